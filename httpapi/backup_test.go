@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -163,36 +162,33 @@ func TestSnapshotIsRefused(t *testing.T) {
 
 // WriteTimeout applies to each chunk, not to the whole snapshot.
 func TestSnapshotOfASlowClient(t *testing.T) {
-	t.Parallel()
-	f := newFakeBackups()
-	f.text = big + big
-	s := startBackups(t, f, func(c *Config) { c.WriteTimeout = ample })
-	c := dial(t, s.addr)
-	if tcp, ok := c.Conn.(*net.TCPConn); !ok || tcp.SetReadBuffer(64<<10) != nil {
-		t.Fatalf("cannot make the buffer of a %T small", c.Conn)
-	}
-	c.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
-	got := 0
-	for b := make([]byte, 1<<20); ; {
-		n, err := io.ReadFull(c, b)
-		got += n
-		if err != nil {
-			break
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeBackups()
+		f.text = big + big
+		s := startBackups(t, f, func(c *Config) { c.WriteTimeout = ample })
+		c := dial(t, s.addr)
+		c.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+		got := 0
+		for b := make([]byte, len(f.text)/16); ; {
+			n, err := io.ReadFull(c, b)
+			got += n
+			if err != nil {
+				break
+			}
+			// In total this takes twice the timeout of one chunk.
+			time.Sleep(ample / 8)
 		}
-		// In total this takes twice the timeout of one chunk.
-		busyFor(ample / 8)
-	}
-	if got < len(f.text) {
-		t.Errorf("%d of %d bytes came", got, len(f.text))
-	}
-	stuck := dial(t, s.addr)
-	stuck.shrinkReadBuffer()
-	stuck.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\n\r\n")
-	eventually.True(t, patience, "the server hangs up", func() error {
-		if n := s.open(); n != 0 {
-			return fmt.Errorf("%d connections are open", n)
+		if got < len(f.text) {
+			t.Errorf("%d of %d bytes came", got, len(f.text))
 		}
-		return nil
+		stuck := dial(t, s.addr)
+		stuck.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\n\r\n")
+		eventually.True(t, patience, "the server hangs up", func() error {
+			if n := s.open(); n != 0 {
+				return fmt.Errorf("%d connections are open", n)
+			}
+			return nil
+		})
 	})
 }
 
@@ -202,24 +198,25 @@ const restored = `{"message":"RESTORED","topics_created":1,"channels_created":2,
 	`"topics_removed":3,"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":7}`
 
 func TestRestore(t *testing.T) {
-	t.Parallel()
-	f := newFakeBackups()
-	s := startBackups(t, f, func(c *Config) { c.MaxBodyBytes = 4 })
-	large := strings.Repeat("x", 2<<20)
-	for query, foreign := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
-		if got := exchange(t, s.addr, "POST /cluster/restore"+query, chunked(large)); got != okJSON(restored) {
-			t.Fatalf("%q: got %q", query, got)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeBackups()
+		s := startBackups(t, f, func(c *Config) { c.MaxBodyBytes = 4 })
+		large := strings.Repeat("x", 2<<20)
+		for query, foreign := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
+			if got := exchange(t, s.addr, "POST /cluster/restore"+query, chunked(large)); got != okJSON(restored) {
+				t.Fatalf("%q: got %q", query, got)
+			}
+			if got := await(t, f.got, "the body"); got != large || f.foreign != foreign {
+				t.Errorf("%q: %d bytes, foreign %v", query, len(got), f.foreign)
+			}
 		}
-		if got := await(t, f.got, "the body"); got != large || f.foreign != foreign {
-			t.Errorf("%q: %d bytes, foreign %v", query, len(got), f.foreign)
+		// The larger body limit does not apply to other routes.
+		for _, line := range []string{"POST /topic/create?topic=t", "GET /cluster/snapshot"} {
+			if got := exchange(t, s.addr, line, chunked("12345")); !strings.HasPrefix(got, "HTTP/1.1 400 ") {
+				t.Errorf("%s: got %q", line, got)
+			}
 		}
-	}
-	// The larger body limit does not apply to other routes.
-	for _, line := range []string{"POST /topic/create?topic=t", "GET /cluster/snapshot"} {
-		if got := exchange(t, s.addr, line, chunked("12345")); !strings.HasPrefix(got, "HTTP/1.1 400 ") {
-			t.Errorf("%s: got %q", line, got)
-		}
-	}
+	})
 }
 
 func TestRestoreWithoutABody(t *testing.T) {
@@ -261,71 +258,75 @@ func TestRestoreIsRefused(t *testing.T) {
 }
 
 func TestOversizedRestore(t *testing.T) {
-	t.Parallel()
-	f := newFakeBackups()
-	s := startBackups(t, f, func(c *Config) { c.MaxSnapshotBytes = 1000 })
-	if got := exchange(t, s.addr, "POST /cluster/restore",
-		chunked(strings.Repeat("x", 1000))); got != okJSON(restored) {
-		t.Errorf("at the limit: got %q", got)
-	}
-	got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 1001)))
-	if !strings.HasPrefix(got, "HTTP/1.1 413 ") ||
-		!strings.Contains(got,
-			`{"message":"TOO_LARGE",`+
-				`"reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
-		t.Errorf("above the limit: got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeBackups()
+		s := startBackups(t, f, func(c *Config) { c.MaxSnapshotBytes = 1000 })
+		if got := exchange(t, s.addr, "POST /cluster/restore",
+			chunked(strings.Repeat("x", 1000))); got != okJSON(restored) {
+			t.Errorf("at the limit: got %q", got)
+		}
+		got := exchange(t, s.addr, "POST /cluster/restore", chunked(strings.Repeat("x", 1001)))
+		if !strings.HasPrefix(got, "HTTP/1.1 413 ") ||
+			!strings.Contains(got,
+				`{"message":"TOO_LARGE",`+
+					`"reason":"nothing was restored: the request body exceeds the limit of 1000 bytes"}`) {
+			t.Errorf("above the limit: got %q", got)
+		}
+	})
 }
 
 // BodyTimeout applies to each chunk, not to the whole body.
 func TestRestoreOfASlowClient(t *testing.T) {
-	t.Parallel()
-	f := newFakeBackups()
-	s := startBackups(t, f, func(c *Config) { c.BodyTimeout = ample })
-	c := dial(t, s.addr)
-	const pieces = 16
-	c.send(fmt.Sprintf("POST /cluster/restore HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: %d\r\n\r\n",
-		pieces*chunkBytes))
-	for range pieces {
-		c.send(strings.Repeat("x", chunkBytes))
-		// In total this takes twice the timeout of one chunk.
-		busyFor(ample / 8)
-	}
-	if got := ownLines.ReplaceAllString(c.receive(), ""); got != okJSON(restored) {
-		t.Errorf("got %q", got)
-	}
-	slow := dial(t, s.addr)
-	slow.send("POST /cluster/restore HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n")
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		tick := time.NewTicker(5 * time.Millisecond)
-		defer tick.Stop()
-		// A trickle of bytes must not extend the deadline.
-		for range tick.C {
-			if _, err := io.WriteString(slow, "x"); err != nil {
-				return
-			}
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeBackups()
+		s := startBackups(t, f, func(c *Config) { c.BodyTimeout = ample })
+		c := dial(t, s.addr)
+		const pieces = 16
+		c.send("POST /cluster/restore HTTP/1.1\r\nHost: h\r\nConnection: close\r\n")
+		c.send(fmt.Sprintf("Content-Length: %d\r\n\r\n", pieces*chunkBytes))
+		for range pieces {
+			c.send(strings.Repeat("x", chunkBytes))
+			// In total this takes twice the timeout of one chunk.
+			time.Sleep(ample / 8)
 		}
-	}()
-	got := slow.receive()
-	if !strings.HasPrefix(got, "HTTP/1.1 400 ") || !strings.Contains(got, `{"message":"INVALID_REQUEST","reason":"`) {
-		t.Errorf("got %q", got)
-	}
-	_ = slow.Close()
-	await(t, stopped, "the writer")
+		if got := ownLines.ReplaceAllString(c.receive(), ""); got != okJSON(restored) {
+			t.Errorf("got %q", got)
+		}
+		slow := dial(t, s.addr)
+		slow.send("POST /cluster/restore HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n")
+		stopped := make(chan struct{})
+		go func() {
+			defer close(stopped)
+			tick := time.NewTicker(5 * time.Millisecond)
+			defer tick.Stop()
+			// A trickle of bytes must not extend the deadline.
+			for range tick.C {
+				if _, err := io.WriteString(slow, "x"); err != nil {
+					return
+				}
+			}
+		}()
+		got := slow.receive()
+		if !strings.HasPrefix(got, "HTTP/1.1 400 ") ||
+			!strings.Contains(got, `{"message":"INVALID_REQUEST","reason":"`) {
+			t.Errorf("got %q", got)
+		}
+		_ = slow.Close()
+		await(t, stopped, "the writer")
+	})
 }
 
 // The read and write deadlines must not cancel a restore that outlasts them.
 func TestRestoreOutlastsDeadlines(t *testing.T) {
-	t.Parallel()
-	f := newFakeBackups()
-	f.lasts = ample + short
-	s := startBackups(t, f, func(c *Config) { c.BodyTimeout, c.WriteTimeout = ample, ample })
-	if got := exchange(t, s.addr, "POST /cluster/restore",
-		chunked(strings.Repeat("x", 3*chunkBytes))); got != okJSON(restored) {
-		t.Errorf("got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeBackups()
+		f.lasts = ample + short
+		s := startBackups(t, f, func(c *Config) { c.BodyTimeout, c.WriteTimeout = ample, ample })
+		if got := exchange(t, s.addr, "POST /cluster/restore",
+			chunked(strings.Repeat("x", 3*chunkBytes))); got != okJSON(restored) {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 // deadlines counts the read deadlines that are set.

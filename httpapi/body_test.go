@@ -101,13 +101,14 @@ func TestApplyDeletesFirst(t *testing.T) {
 
 // The upload takes longer than WriteTimeout, which net/http starts at the end of the header.
 func TestSlowUploadGetsItsResponse(t *testing.T) {
-	t.Parallel()
-	s := start(t, Config{Replica: newFakeReplica(t), BodyTimeout: ample + short, WriteTimeout: ample})
-	c := dial(t, s.addr)
-	c.send("POST /topics/apply HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n{")
-	if got := c.receive(); !strings.Contains(got, "the limit is 550ms for each 64 KiB") {
-		t.Errorf("got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t), BodyTimeout: ample + short, WriteTimeout: ample})
+		c := dial(t, s.addr)
+		c.send("POST /topics/apply HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n{")
+		if got := c.receive(); !strings.Contains(got, "the limit is 550ms for each 64 KiB") {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 // A client that waits for 100 Continue is rejected before it has sent the body.
@@ -121,18 +122,19 @@ func TestDeclaredSizeIsRejectedImmediately(t *testing.T) {
 }
 
 func TestLingeringDoesNotDelayClose(t *testing.T) {
-	t.Parallel()
-	s := startServer(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: ample, LingerTimeout: time.Hour})
-	c := dial(t, s.addr)
-	c.send("GET /pi")
-	if got := c.receive(); strings.Count(got, "HTTP/1.1 ") != 1 || !strings.HasPrefix(got, "HTTP/1.1 408 ") {
-		t.Errorf("got %q", got)
-	}
-	closed := make(chan error, 1)
-	go func() { closed <- s.Close(t.Context()) }()
-	if err := await(t, closed, "Close"); err != nil {
-		t.Error(err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		s := startServer(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: ample, LingerTimeout: time.Hour})
+		c := dial(t, s.addr)
+		c.send("GET /pi")
+		if got := c.receive(); strings.Count(got, "HTTP/1.1 ") != 1 || !strings.HasPrefix(got, "HTTP/1.1 408 ") {
+			t.Errorf("got %q", got)
+		}
+		closed := make(chan error, 1)
+		go func() { closed <- s.Close(t.Context()) }()
+		if err := await(t, closed, "Close"); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestWatchOfTheMostAndLongestTopics(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime/pprof"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -51,6 +52,14 @@ func (c *meteredConn) Read(b []byte) (int, error) {
 // No route reads more than its limits, or waits for a body for longer than BodyTimeout, whether it
 // needs the body or not. Lingering is off, because it discards input by time and not by size.
 func TestEveryRouteIsBounded(t *testing.T) {
+	// A CPU profile cannot run in virtual time. While this one runs, its route fails immediately.
+	if pprof.StartCPUProfile(io.Discard) == nil {
+		defer pprof.StopCPUProfile()
+	}
+	inVirtualTime(t, checkEveryRouteIsBounded)
+}
+
+func checkEveryRouteIsBounded(t *testing.T) {
 	const (
 		maxHeader, maxBody = 4 << 10, 64 << 10
 		// net/http drains up to 256 KiB of an unread body, both before and after the response.
@@ -61,7 +70,7 @@ func TestEveryRouteIsBounded(t *testing.T) {
 	// The start of an 8 MiB chunk, long enough for a route without a limit to exceed maxRead.
 	largeBody := "Transfer-Encoding: chunked\r\n\r\n800000\r\n" + big[:maxRead+64<<10]
 	for _, required := range []bool{false, true} {
-		below, err := net.Listen("tcp", "127.0.0.1:0")
+		below, err := hostOf(t).Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +83,7 @@ func TestEveryRouteIsBounded(t *testing.T) {
 				MaxBodyBytes:     maxBody,
 				MaxSnapshotBytes: maxBody,
 				BodyTimeout:      short,
-				LingerTimeout:    time.Nanosecond,
+				LingerTimeout:    -time.Second,
 			}),
 			addr: below.Addr().String(),
 		}
@@ -96,17 +105,10 @@ func TestEveryRouteIsBounded(t *testing.T) {
 				t.Errorf("%s: of a large body %d bytes are read", request, n)
 			}
 		}
-		// Check the routes concurrently, because net/http waits half a second before it closes such
-		// a connection.
-		var all sync.WaitGroup
 		for _, route := range append(Routes(), Route{Method: http.MethodGet, Path: "/none"},
 			Route{Method: http.MethodPut, Path: "/topics"}) {
-			query := "?topic=t&channel=c&node=n:1&address=a&name=n"
-			if route.Path == "/debug/pprof/profile" {
-				query += "&seconds=1"
-			}
-			all.Go(func() { check(route.Method + " " + route.Path + query + " HTTP/1.1\r\nHost: h\r\n") })
+			const query = "?topic=t&channel=c&node=n:1&address=a&name=n"
+			check(route.Method + " " + route.Path + query + " HTTP/1.1\r\nHost: h\r\n")
 		}
-		all.Wait()
 	}
 }

@@ -48,30 +48,33 @@ func TestManyChangesInOneRequest(t *testing.T) {
 
 // One invalid change rejects the whole request.
 func TestRefusedChanges(t *testing.T) {
-	f := newFakeReplica(t)
-	s := start(t, Config{Replica: f})
-	const good = `{"action":"create","topic":"t"}`
-	for bad, want := range map[string]string{
-		`{"action":"create","topic":"*"}`:                  "400 INVALID_ARG_TOPIC",
-		`{"action":"delete","topic":"t","channel":"a b"}`:  "400 INVALID_ARG_CHANNEL",
-		`{"action":"held","topic":"t"}`:                    "400 INVALID_ARG_ACTION",
-		`{"action":"create","top`:                          "400 INVALID_REQUEST",
-		`[]`:                                               "400 INVALID_REQUEST",
-		`"` + strings.Repeat("x", maxApplyBytes-len(good)): "413 TOO_LARGE",
-	} {
-		got := postChanges(t, s, good+bad)
-		code, word, _ := strings.Cut(want, " ")
-		if !strings.HasPrefix(got, "HTTP/1.1 "+code) || !strings.Contains(got, `{"message":"`+word+`"`) {
-			t.Errorf("%.50s: %.300s", bad, got)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		s := start(t, Config{Replica: f})
+		const good = `{"action":"create","topic":"t"}`
+		for bad, want := range map[string]string{
+			`{"action":"create","topic":"*"}`:                 "400 INVALID_ARG_TOPIC",
+			`{"action":"delete","topic":"t","channel":"a b"}`: "400 INVALID_ARG_CHANNEL",
+			`{"action":"held","topic":"t"}`:                   "400 INVALID_ARG_ACTION",
+			`{"action":"create","top`:                         "400 INVALID_REQUEST",
+			`[]`:                                              "400 INVALID_REQUEST",
+			`"` + strings.Repeat("x", 2*maxApplyObjectBytes):  "413 TOO_LARGE",
+		} {
+			got := postChanges(t, s, good+bad)
+			code, word, _ := strings.Cut(want, " ")
+			if !strings.HasPrefix(got, "HTTP/1.1 "+code) || !strings.Contains(got, `{"message":"`+word+`"`) {
+				t.Errorf("%.50s: %.300s", bad, got)
+			}
 		}
-	}
-	if all := f.takeProposed(); len(all) > 0 {
-		t.Errorf("%d changes were proposed", len(all))
-	}
-	f.onChange = func(context.Context) error { return api.ErrNoLeader }
-	if got := postChanges(t, s, good); !strings.HasPrefix(got, "HTTP/1.1 503") || !strings.Contains(got, "NO_LEADER") {
-		t.Errorf("without a leader: %s", got)
-	}
+		if all := f.takeProposed(); len(all) > 0 {
+			t.Errorf("%d changes were proposed", len(all))
+		}
+		f.onChange = func(context.Context) error { return api.ErrNoLeader }
+		got := postChanges(t, s, good)
+		if !strings.HasPrefix(got, "HTTP/1.1 503") || !strings.Contains(got, "NO_LEADER") {
+			t.Errorf("without a leader: %s", got)
+		}
+	})
 }
 
 // A client may change only its own topics.

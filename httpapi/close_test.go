@@ -58,33 +58,37 @@ func openAll(t *testing.T, s *running, inWork bool) {
 }
 
 func TestCloseIsImmediateWithoutRequests(t *testing.T) {
-	s := start(t, Config{Replica: newFakeReplica(t)})
-	openAll(t, s, false)
-	begin := time.Now()
-	if err := s.close(t, patience); err != nil {
-		t.Error(err)
-	}
-	// net/http alone would take five seconds.
-	if took := time.Since(begin); took > 3*time.Second {
-		t.Errorf("took %v", took)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t)})
+		openAll(t, s, false)
+		begin := time.Now()
+		if err := s.close(t, patience); err != nil {
+			t.Error(err)
+		}
+		// net/http alone would take five seconds.
+		if took := time.Since(begin); took > 3*time.Second {
+			t.Errorf("took %v", took)
+		}
+	})
 }
 
 func TestCloseAbortsUnfinishedRequests(t *testing.T) {
-	replica := newFakeReplica(t)
-	replica.status = bigStatus
-	log, logged := newLog(slog.LevelWarn)
-	s := start(t, Config{Replica: replica, Logger: log})
-	openAll(t, s, true)
-	if err := s.close(t, short); err != nil {
-		t.Error(err)
-	}
-	if n := s.open(); n != 0 {
-		t.Errorf("%d connections are open", n)
-	}
-	if !strings.Contains(logged.String(), "aborting unfinished requests") {
-		t.Errorf("log: %q", logged)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		replica.status = bigStatus
+		log, logged := newLog(slog.LevelWarn)
+		s := start(t, Config{Replica: replica, Logger: log})
+		openAll(t, s, true)
+		if err := s.close(t, short); err != nil {
+			t.Error(err)
+		}
+		if n := s.open(); n != 0 {
+			t.Errorf("%d connections are open", n)
+		}
+		if !strings.Contains(logged.String(), "aborting unfinished requests") {
+			t.Errorf("log: %q", logged)
+		}
+	})
 }
 
 func TestCloseLetsRequestsFinish(t *testing.T) {
@@ -121,47 +125,51 @@ func TestCloseLetsRequestsFinish(t *testing.T) {
 }
 
 func TestCloseCancelsHandlers(t *testing.T) {
-	replica := newFakeReplica(t)
-	entered := make(chan struct{})
-	wait := func(ctx context.Context) error {
-		entered <- struct{}{}
-		<-ctx.Done()
-		return ctx.Err()
-	}
-	replica.onChange, replica.onRead = wait, wait
-	log, logged := newLog(slog.LevelError)
-	s := start(t, Config{Replica: replica, Logger: log})
-	dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
-	await(t, entered, "the change")
-	// net/http does not notice a closed connection while there is an unread body.
-	dial(t, s.addr).send("GET /topics HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n")
-	await(t, entered, "the read")
-	if err := s.close(t, short); err != nil {
-		t.Error(err)
-	}
-	if logged.String() != "" {
-		t.Errorf("a canceled request is no error: %s", logged)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		entered := make(chan struct{})
+		wait := func(ctx context.Context) error {
+			entered <- struct{}{}
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		replica.onChange, replica.onRead = wait, wait
+		log, logged := newLog(slog.LevelError)
+		s := start(t, Config{Replica: replica, Logger: log})
+		dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
+		await(t, entered, "the change")
+		// net/http does not notice a closed connection while there is an unread body.
+		dial(t, s.addr).send("GET /topics HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n")
+		await(t, entered, "the read")
+		if err := s.close(t, short); err != nil {
+			t.Error(err)
+		}
+		if logged.String() != "" {
+			t.Errorf("a canceled request is no error: %s", logged)
+		}
+	})
 }
 
 func TestCloseReportsStuckHandlers(t *testing.T) {
-	replica := newFakeReplica(t)
-	entered, release := make(chan struct{}), make(chan struct{})
-	replica.onChange = func(context.Context) error {
-		close(entered)
-		<-release
-		return nil
-	}
-	s := start(t, Config{Replica: replica, StopTimeout: short})
-	dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
-	await(t, entered, "the change")
-	if err := s.close(t, short); !errors.Is(err, ErrStuck) {
-		t.Errorf("got %v", err)
-	}
-	if err := s.Close(context.Background()); !errors.Is(err, ErrStuck) {
-		t.Errorf("second Close: %v", err)
-	}
-	close(release)
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		entered, release := make(chan struct{}), make(chan struct{})
+		replica.onChange = func(context.Context) error {
+			close(entered)
+			<-release
+			return nil
+		}
+		s := start(t, Config{Replica: replica, StopTimeout: short})
+		dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
+		await(t, entered, "the change")
+		if err := s.close(t, short); !errors.Is(err, ErrStuck) {
+			t.Errorf("got %v", err)
+		}
+		if err := s.Close(context.Background()); !errors.Is(err, ErrStuck) {
+			t.Errorf("second Close: %v", err)
+		}
+		close(release)
+	})
 }
 
 func TestCloseBeforeServe(t *testing.T) {

@@ -75,22 +75,24 @@ func TestPublishers(t *testing.T) {
 
 // Draining an nsqd wakes a long poll of /publishers.
 func TestPublishersWait(t *testing.T) {
-	f := withTwoNsqds(t)
-	s := start(t, Config{Replica: f})
-	index := f.registry.State().Modified(fsm.WatchKey{Nodes: true})
-	answers := make(chan string, 1)
-	waiting := dial(t, s.addr)
-	waiting.send(fmt.Sprintf("GET /publishers?topic=orders&index=%d&wait=1m HTTP/1.1\r\nHost: h\r\n\r\n", index))
-	go func() { answers <- waiting.receive() }()
-	select {
-	case got := <-answers:
-		t.Fatalf("answered at once: %s", got)
-	case <-time.After(50 * time.Millisecond):
-	}
-	f.apply(t, fsm.Drain("two:4151", ""))
-	if got := await(t, answers, "the answer"); strings.Contains(got, `"two"`) || !strings.Contains(got, `"one"`) {
-		t.Errorf("answer %s", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		f := withTwoNsqds(t)
+		s := start(t, Config{Replica: f})
+		index := f.registry.State().Modified(fsm.WatchKey{Nodes: true})
+		answers := make(chan string, 1)
+		waiting := dial(t, s.addr)
+		waiting.send(fmt.Sprintf("GET /publishers?topic=orders&index=%d&wait=1m HTTP/1.1\r\nHost: h\r\n\r\n", index))
+		go func() { answers <- waiting.receive() }()
+		select {
+		case got := <-answers:
+			t.Fatalf("answered at once: %s", got)
+		case <-time.After(50 * time.Millisecond):
+		}
+		f.apply(t, fsm.Drain("two:4151", ""))
+		if got := await(t, answers, "the answer"); strings.Contains(got, `"two"`) || !strings.Contains(got, `"one"`) {
+			t.Errorf("answer %s", got)
+		}
+	})
 }
 
 func TestDrainRequests(t *testing.T) {

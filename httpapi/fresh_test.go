@@ -33,7 +33,7 @@ func get(t testing.TB, s *running, target string, header ...string) got {
 	for i := 0; i < len(header); i += 2 {
 		request.Header.Set(header[i], header[i+1])
 	}
-	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	response, err := transportOf(t).RoundTrip(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,35 +226,37 @@ func TestAgeIsThatOfTheState(t *testing.T) {
 
 // A long poll responds at the requested consistency level.
 func TestBlockingQueryKeepsItsConsistency(t *testing.T) {
-	f := newFakeReplica(t)
-	f.apply(t, fsm.CreateChannel("t", "c"))
-	var fail atomic.Bool
-	f.onFresh = func(context.Context, consistency.Level) error {
-		if fail.Load() {
-			return api.ErrNotConfirmed
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		f.apply(t, fsm.CreateChannel("t", "c"))
+		var fail atomic.Bool
+		f.onFresh = func(context.Context, consistency.Level) error {
+			if fail.Load() {
+				return api.ErrNotConfirmed
+			}
+			return nil
 		}
-		return nil
-	}
-	s := start(t, Config{Replica: f})
-	for _, c := range []struct {
-		target      string
-		code        int
-		level       string
-		unconfirmed string
-	}{
-		{"/topics?consistency=linearizable", 503, "", ""},
-		{"/channels?topic=t", 200, "local", "true"},
-		{"/channels?topic=none", 503, "", ""},
-	} {
-		fail.Store(false)
-		answered := later(t, s, c.target+"&index=2&wait=200ms")
-		waits(t, f, answered, 1)
-		fail.Store(true)
-		if g := await(t, answered, c.target); g.code != c.code || g.header.Get(headerConsistency) != c.level ||
-			g.header.Get(headerUnconfirmed) != c.unconfirmed {
-			t.Errorf("%s: %d %s %v", c.target, g.code, g.body, g.header)
+		s := start(t, Config{Replica: f})
+		for _, c := range []struct {
+			target      string
+			code        int
+			level       string
+			unconfirmed string
+		}{
+			{"/topics?consistency=linearizable", 503, "", ""},
+			{"/channels?topic=t", 200, "local", "true"},
+			{"/channels?topic=none", 503, "", ""},
+		} {
+			fail.Store(false)
+			answered := later(t, s, c.target+"&index=2&wait=200ms")
+			waits(t, f, answered, 1)
+			fail.Store(true)
+			if g := await(t, answered, c.target); g.code != c.code || g.header.Get(headerConsistency) != c.level ||
+				g.header.Get(headerUnconfirmed) != c.unconfirmed {
+				t.Errorf("%s: %d %s %v", c.target, g.code, g.body, g.header)
+			}
 		}
-	}
+	})
 }
 
 func TestConditionalRequests(t *testing.T) {
@@ -356,25 +358,26 @@ func TestBlockingQueries(t *testing.T) {
 }
 
 func TestBlockingQueryEnds(t *testing.T) {
-	t.Parallel()
-	f := newFakeReplica(t)
-	f.apply(t, fsm.CreateTopic("t"))
-	s := start(t, Config{Replica: f, WriteTimeout: 300 * time.Millisecond})
-	for _, query := range []string{"index=2&wait=500ms", "index=9&wait=1ms", "index=0", "index=1", "wait=1h"} {
-		// The wait also outlasts WriteTimeout.
-		get(t, s, "/topics?"+query).expect(t, query, 200, `{"topics":["t"]}`)
-	}
-	answered := later(t, s, "/topics?index=2&wait=10h")
-	waits(t, f, answered, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	if err := s.Close(ctx); err != nil {
-		t.Error(err)
-	}
-	await(t, answered, "the answer").expect(t, "while the server closes", 200, `{"topics":["t"]}`)
-	if n := f.registry.Watchers(); n != 0 {
-		t.Errorf("%d still wait", n)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		f.apply(t, fsm.CreateTopic("t"))
+		s := start(t, Config{Replica: f, WriteTimeout: 300 * time.Millisecond})
+		for _, query := range []string{"index=2&wait=500ms", "index=9&wait=1ms", "index=0", "index=1", "wait=1h"} {
+			// The wait also outlasts WriteTimeout.
+			get(t, s, "/topics?"+query).expect(t, query, 200, `{"topics":["t"]}`)
+		}
+		answered := later(t, s, "/topics?index=2&wait=10h")
+		waits(t, f, answered, 1)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		if err := s.Close(ctx); err != nil {
+			t.Error(err)
+		}
+		await(t, answered, "the answer").expect(t, "while the server closes", 200, `{"topics":["t"]}`)
+		if n := f.registry.Watchers(); n != 0 {
+			t.Errorf("%d still wait", n)
+		}
+	})
 }
 
 func TestBlockingQueryOfAClientThatLeaves(t *testing.T) {

@@ -200,7 +200,7 @@ func (s *running) shut() {
 // startServer is like start, but the caller must close the server.
 func startServer(t testing.TB, cfg Config) *running {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := hostOf(t).Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ type client struct {
 
 func dial(t testing.TB, addr string) client {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
+	conn, err := hostOf(t).DialContext(t.Context(), "tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,6 +232,14 @@ func (c client) send(text string) {
 	c.t.Helper()
 	if _, err := io.WriteString(c, text); err != nil {
 		c.t.Fatalf("send: %v", err)
+	}
+}
+
+// closeWrite half-closes the connection.
+func (c client) closeWrite() {
+	c.t.Helper()
+	if err := c.Conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
+		c.t.Fatal(err)
 	}
 }
 
@@ -300,11 +308,4 @@ func unchunk(t testing.TB, response string) string {
 		t.Fatalf("read body: %v", err)
 	}
 	return string(b)
-}
-
-// busyFor blocks for d. It is for tests in which elapsed time is the subject.
-func busyFor(d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	<-t.C
 }

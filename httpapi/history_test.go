@@ -64,7 +64,7 @@ func TestHistoryWaits(t *testing.T) {
 	go func() { answer <- historyOf(t, s, "?topic=b&index=1&wait=1m") }()
 	// Wait until the request is blocked.
 	for replica.registry.Watchers() == 0 {
-		busyFor(time.Millisecond)
+		time.Sleep(time.Millisecond)
 	}
 	replica.apply(t, fsm.CreateTopic("a"))
 	replica.apply(t, fsm.CreateTopic("b"))

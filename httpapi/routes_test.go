@@ -89,10 +89,12 @@ func TestProfiles(t *testing.T) {
 // A profile may run for longer than the WriteTimeout.
 func TestLongProfiles(t *testing.T) {
 	t.Parallel()
-	s := start(t, Config{Replica: newFakeReplica(t), WriteTimeout: 900 * time.Millisecond})
-	const gzip = "\x1f\x8b"
-	expectProfile(t, s, "/debug/pprof/profile?seconds=1", gzip)
-	expectProfile(t, s, "/debug/pprof/goroutine?seconds=1", gzip)
+	expect := func(t *testing.T, path string) {
+		const gzip = "\x1f\x8b"
+		expectProfile(t, start(t, Config{Replica: newFakeReplica(t), WriteTimeout: 900 * time.Millisecond}), path, gzip)
+	}
+	inVirtualTime(t, func(t *testing.T) { expect(t, "/debug/pprof/goroutine?seconds=1") })
+	expect(t, "/debug/pprof/profile?seconds=1") // The CPU profiler needs real time.
 }
 
 func expectProfile(t *testing.T, s *running, path, want string) {

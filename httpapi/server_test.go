@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -16,71 +15,77 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// short is for timeouts that must expire. ample is for timeouts that must not, even on a busy
-// machine.
+// Timeouts for tests in virtual time.
 const (
 	short = 50 * time.Millisecond
 	ample = 500 * time.Millisecond
 )
 
 func TestSilentConnectionIsClosed(t *testing.T) {
-	s := start(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: short})
-	if got := dial(t, s.addr).receive(); got != "" {
-		t.Errorf("got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: short})
+		if got := dial(t, s.addr).receive(); got != "" {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func TestSlowHeaderIsClosed(t *testing.T) {
-	s := start(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: short})
-	c := dial(t, s.addr)
-	c.send("GET /ping HTTP/1.1\r\nX: ")
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		tick := time.NewTicker(time.Millisecond)
-		defer tick.Stop()
-		// A trickle of bytes must not extend the deadline.
-		for range tick.C {
-			if _, err := io.WriteString(c, "X"); err != nil {
-				return
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t), ReadHeaderTimeout: short})
+		c := dial(t, s.addr)
+		c.send("GET /ping HTTP/1.1\r\nX: ")
+		stopped := make(chan struct{})
+		go func() {
+			defer close(stopped)
+			tick := time.NewTicker(time.Millisecond)
+			defer tick.Stop()
+			// A trickle of bytes must not extend the deadline.
+			for range tick.C {
+				if _, err := io.WriteString(c, "X"); err != nil {
+					return
+				}
 			}
+		}()
+		got := c.receive()
+		want := "REQUEST_TIMEOUT: the request line and header did not arrive within the limit of 50ms"
+		if !strings.HasPrefix(got, "HTTP/1.1 408 ") || bodyOf(t, got) != want {
+			t.Errorf("got %q", got)
 		}
-	}()
-	got := c.receive()
-	want := "REQUEST_TIMEOUT: the request line and header did not arrive within the limit of 50ms"
-	if !strings.HasPrefix(got, "HTTP/1.1 408 ") || bodyOf(t, got) != want {
-		t.Errorf("got %q", got)
-	}
-	_ = c.Close()
-	await(t, stopped, "the writer")
+		_ = c.Close()
+		await(t, stopped, "the writer")
+	})
 }
 
 func TestIdleConnectionIsClosed(t *testing.T) {
-	s := start(t, Config{Replica: newFakeReplica(t), IdleTimeout: short})
-	c := dial(t, s.addr)
-	c.send("GET /ping HTTP/1.1\r\nHost: h\r\n\r\n")
-	if got := c.receive(); !strings.HasSuffix(got, "\r\n\r\nOK") {
-		t.Errorf("got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t), IdleTimeout: short})
+		c := dial(t, s.addr)
+		c.send("GET /ping HTTP/1.1\r\nHost: h\r\n\r\n")
+		if got := c.receive(); !strings.HasSuffix(got, "\r\n\r\nOK") {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func TestHugeQueryIsRefused(t *testing.T) {
-	t.Parallel()
-	s := start(t, Config{Replica: newFakeReplica(t)})
-	get := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic="+strings.Repeat("a", n), "") }
-	if got := get(95 << 10); got != notFound("TOPIC_NOT_FOUND") {
-		t.Errorf("below the limit: got %q", got)
-	}
-	if got := get(101 << 10); !strings.HasPrefix(got, "HTTP/1.1 431 ") || !strings.HasSuffix(got, "96 KiB") {
-		t.Errorf("above the limit: got %q", got)
-	}
-	pairs := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic=t"+strings.Repeat("&a", n-1), "") }
-	if got := pairs(maxPairs); got != notFound("TOPIC_NOT_FOUND") {
-		t.Errorf("as many pairs as url.ParseQuery takes: got %q", got)
-	}
-	if got := pairs(maxPairs + 1); got != invalidRequest("the query exceeds the limit of 10000 parameters") {
-		t.Errorf("more pairs than url.ParseQuery takes: got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t)})
+		get := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic="+strings.Repeat("a", n), "") }
+		if got := get(95 << 10); got != notFound("TOPIC_NOT_FOUND") {
+			t.Errorf("below the limit: got %q", got)
+		}
+		if got := get(101 << 10); !strings.HasPrefix(got, "HTTP/1.1 431 ") || !strings.HasSuffix(got, "96 KiB") {
+			t.Errorf("above the limit: got %q", got)
+		}
+		pairs := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic=t"+strings.Repeat("&a", n-1), "") }
+		if got := pairs(maxPairs); got != notFound("TOPIC_NOT_FOUND") {
+			t.Errorf("as many pairs as url.ParseQuery takes: got %q", got)
+		}
+		if got := pairs(maxPairs + 1); got != invalidRequest("the query exceeds the limit of 10000 parameters") {
+			t.Errorf("more pairs than url.ParseQuery takes: got %q", got)
+		}
+	})
 }
 
 func invalidRequest(reason string) string {
@@ -88,81 +93,72 @@ func invalidRequest(reason string) string {
 }
 
 func TestBodyWithoutEnd(t *testing.T) {
-	tooSlow := invalidRequest("the request body did not arrive within the limit of 50ms")
-	s := start(t, Config{Replica: newFakeReplica(t), BodyTimeout: short})
-	for _, test := range []struct{ line, want string }{
-		{"GET /lookup?topic=t", tooSlow},
-		{"GET /cluster/fingerprint", tooSlow},
-		{"POST /topic/create?topic=t", tooSlow},
-		{"GET /ping", plainAnswer("OK")}, // the handler ignores the body, but net/http reads it
-		{"GET /none", notFound("NOT_FOUND")},
-	} {
-		c := dial(t, s.addr)
-		c.send(test.line + " HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\nx")
-		if got := ownLines.ReplaceAllString(c.receive(), ""); got != test.want {
-			t.Errorf("%s: got %q, want %q", test.line, got, test.want)
+	inVirtualTime(t, func(t *testing.T) {
+		tooSlow := invalidRequest("the request body did not arrive within the limit of 50ms")
+		s := start(t, Config{Replica: newFakeReplica(t), BodyTimeout: short})
+		for _, test := range []struct{ line, want string }{
+			{"GET /lookup?topic=t", tooSlow},
+			{"GET /cluster/fingerprint", tooSlow},
+			{"POST /topic/create?topic=t", tooSlow},
+			{"GET /ping", plainAnswer("OK")}, // the handler ignores the body, but net/http reads it
+			{"GET /none", notFound("NOT_FOUND")},
+		} {
+			c := dial(t, s.addr)
+			c.send(test.line + " HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\nx")
+			if got := ownLines.ReplaceAllString(c.receive(), ""); got != test.want {
+				t.Errorf("%s: got %q, want %q", test.line, got, test.want)
+			}
 		}
-	}
+	})
 }
 
 func TestHugeBody(t *testing.T) {
-	t.Parallel()
-	replica := newFakeReplica(t)
-	s := start(t, Config{Replica: replica, MaxBodyBytes: 4})
-	const request = "POST /topic/create?topic=t"
-	got := exchange(t, s.addr, request, "5\r\n12345\r\n0\r\n\r\n")
-	want := `{"message":"INVALID_REQUEST","reason":"the request body exceeds the limit of 4 bytes"}`
-	if !strings.HasPrefix(got, "HTTP/1.1 400 ") || bodyOf(t, got) != want {
-		t.Errorf("above the limit: got %q", got)
-	}
-	if got := replica.takeProposed(); len(got) != 0 {
-		t.Errorf("proposed %v", got)
-	}
-	if got := exchange(t, s.addr, request, "4\r\n1234\r\n0\r\n\r\n"); got != done {
-		t.Errorf("at the limit: got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		s := start(t, Config{Replica: replica, MaxBodyBytes: 4})
+		const request = "POST /topic/create?topic=t"
+		got := exchange(t, s.addr, request, "5\r\n12345\r\n0\r\n\r\n")
+		want := `{"message":"INVALID_REQUEST","reason":"the request body exceeds the limit of 4 bytes"}`
+		if !strings.HasPrefix(got, "HTTP/1.1 400 ") || bodyOf(t, got) != want {
+			t.Errorf("above the limit: got %q", got)
+		}
+		if got := replica.takeProposed(); len(got) != 0 {
+			t.Errorf("proposed %v", got)
+		}
+		if got := exchange(t, s.addr, request, "4\r\n1234\r\n0\r\n\r\n"); got != done {
+			t.Errorf("at the limit: got %q", got)
+		}
+	})
 }
 
 // The read deadline must be cleared at the end of the body, or net/http would treat its expiry as a
 // disconnect.
 func TestBodyDeadlineEndsWithTheBody(t *testing.T) {
-	t.Parallel()
-	replica := newFakeReplica(t)
-	replica.onChange = func(ctx context.Context) error {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(ample + short):
-			return nil
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		replica.onChange = func(ctx context.Context) error {
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(ample + short):
+				return nil
+			}
 		}
-	}
-	s := start(t, Config{Replica: replica, BodyTimeout: ample})
-	if got := exchange(t, s.addr, "POST /topic/create?topic=t", "1\r\nx\r\n0\r\n\r\n"); got != done {
-		t.Errorf("got %q", got)
-	}
+		s := start(t, Config{Replica: replica, BodyTimeout: ample})
+		if got := exchange(t, s.addr, "POST /topic/create?topic=t", "1\r\nx\r\n0\r\n\r\n"); got != done {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
-// big exceeds the buffers of a loopback connection whose client has a small receive buffer.
-var big = strings.Repeat("x", 8<<20)
+// big exceeds the buffers of a simulated connection.
+var big = strings.Repeat("x", 2<<20)
 
 func bigStatus(context.Context) api.Status { return api.Status{Name: big} }
-
-// shrinkReadBuffer shrinks the client's receive buffer, so that the server's send buffer fills up sooner.
-func (c client) shrinkReadBuffer() {
-	c.t.Helper()
-	tcp, ok := c.Conn.(*net.TCPConn)
-	if !ok {
-		c.t.Fatalf("%T is no TCP connection", c.Conn)
-	}
-	if err := tcp.SetReadBuffer(4 << 10); err != nil {
-		c.t.Fatal(err)
-	}
-}
 
 // startReading requests the status and reads only the first bytes of the response.
 func startReading(c client) {
 	c.t.Helper()
-	c.shrinkReadBuffer()
 	c.send("GET /cluster/status HTTP/1.1\r\nHost: h\r\n\r\n")
 	if _, err := io.ReadFull(c, make([]byte, 10)); err != nil {
 		c.t.Fatal(err)
@@ -170,50 +166,52 @@ func startReading(c client) {
 }
 
 func TestClientThatStopsReading(t *testing.T) {
-	t.Parallel()
-	replica := newFakeReplica(t)
-	replica.status = bigStatus
-	s := start(t, Config{Replica: replica, WriteTimeout: ample})
-	startReading(dial(t, s.addr))
-	eventually.True(t, patience, "the connections are counted", func() error {
-		if n := s.open(); n != 0 {
-			return fmt.Errorf("%d connections are open", n)
-		}
-		return nil
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		replica.status = bigStatus
+		s := start(t, Config{Replica: replica, WriteTimeout: ample})
+		startReading(dial(t, s.addr))
+		eventually.True(t, patience, "the connections are counted", func() error {
+			if n := s.open(); n != 0 {
+				return fmt.Errorf("%d connections are open", n)
+			}
+			return nil
+		})
 	})
 }
 
 // This exercises net/http's own write deadline, not the one that encode renews: the pipelined
 // requests fit into the socket buffers, but their responses do not.
 func TestClientThatNeverReads(t *testing.T) {
-	t.Parallel()
-	replica := newFakeReplica(t)
-	for i := range 2000 {
-		replica.apply(t, fsm.CreateTopic(fmt.Sprintf("topic-of-no-short-name-%d", i)))
-	}
-	s := start(t, Config{Replica: replica, WriteTimeout: ample})
-	c := dial(t, s.addr)
-	c.shrinkReadBuffer()
-	c.send(strings.Repeat("GET /topics HTTP/1.1\r\nHost: h\r\n\r\n", 1000))
-	eventually.True(t, patience, "the server hangs up", func() error {
-		if n := s.open(); n != 0 {
-			return fmt.Errorf("%d connections are open", n)
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		for i := range 2000 {
+			replica.apply(t, fsm.CreateTopic(fmt.Sprintf("topic-of-no-short-name-%d", i)))
 		}
-		return nil
+		s := start(t, Config{Replica: replica, WriteTimeout: ample})
+		c := dial(t, s.addr)
+		c.send(strings.Repeat("GET /topics HTTP/1.1\r\nHost: h\r\n\r\n", 1000))
+		eventually.True(t, patience, "the server hangs up", func() error {
+			if n := s.open(); n != 0 {
+				return fmt.Errorf("%d connections are open", n)
+			}
+			return nil
+		})
 	})
 }
 
 func TestWriteTimeoutStartsWhenTheChangeIsDone(t *testing.T) {
-	t.Parallel()
-	replica := newFakeReplica(t)
-	replica.onChange = func(context.Context) error {
-		busyFor(ample + short)
-		return nil
-	}
-	s := start(t, Config{Replica: replica, WriteTimeout: ample})
-	if got := exchange(t, s.addr, "POST /topic/create?topic=t", ""); got != done {
-		t.Errorf("got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		replica.onChange = func(context.Context) error {
+			time.Sleep(ample + short)
+			return nil
+		}
+		s := start(t, Config{Replica: replica, WriteTimeout: ample})
+		if got := exchange(t, s.addr, "POST /topic/create?topic=t", ""); got != done {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func TestPanicEndsOneRequestOnly(t *testing.T) {
@@ -237,17 +235,18 @@ func TestPanicEndsOneRequestOnly(t *testing.T) {
 }
 
 func TestWriteTimeoutStartsWhenTheAnswerIsRendered(t *testing.T) {
-	t.Parallel()
-	replica := newFakeReplica(t)
-	replica.status = func(context.Context) api.Status {
-		busyFor(ample + short)
-		return api.Status{}
-	}
-	s := start(t, Config{Replica: replica, WriteTimeout: ample})
-	if got := exchange(t, s.addr, "GET /cluster/status", ""); !strings.HasPrefix(got, "HTTP/1.1 200 ") ||
-		!strings.HasSuffix(got, "}") {
-		t.Errorf("got %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		replica.status = func(context.Context) api.Status {
+			time.Sleep(ample + short)
+			return api.Status{}
+		}
+		s := start(t, Config{Replica: replica, WriteTimeout: ample})
+		if got := exchange(t, s.addr, "GET /cluster/status", ""); !strings.HasPrefix(got, "HTTP/1.1 200 ") ||
+			!strings.HasSuffix(got, "}") {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func TestInvalidChangesAreNotProposed(t *testing.T) {

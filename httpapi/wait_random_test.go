@@ -65,7 +65,7 @@ func (f *laggard) Position() (applied uint64, cluster, leader string, lastContac
 // follow applies batches of up to 16 entries, with pauses of up to 3 ms between them.
 func (f *laggard) follow(ctx context.Context, t *testing.T, random *rand.Rand) {
 	for ctx.Err() == nil {
-		busyFor(time.Duration(random.IntN(3000)) * time.Microsecond)
+		time.Sleep(time.Duration(random.IntN(3000)) * time.Microsecond)
 		missing := f.log.after(f.registry.State().Index())
 		if len(missing) == 0 {
 			continue
@@ -84,43 +84,44 @@ func (f *laggard) follow(ctx context.Context, t *testing.T, random *rand.Rand) {
 // Clients carry their index from replica to replica while channels change. No client may miss a
 // change, get an older response, or get the same response before its wait is over.
 func TestBlockingQueriesAtRotatingReplicas(t *testing.T) {
-	t.Parallel()
-	const replicas, clients, questions = 3, 6, 60
-	ctx, cancel := context.WithCancel(t.Context())
-	var background, asking sync.WaitGroup
-	defer background.Wait()
-	defer cancel()
-	log := &sharedLog{}
-	log.commit(fsm.OpenReplica("r1"), fsm.CreateTopic("t"))
-	var servers []*running
-	for i := range replicas {
-		f := &laggard{&fakeReplica{registry: fsm.New()}, log}
-		background.Go(func() { f.follow(ctx, t, rand.New(rand.NewPCG(1, uint64(i)))) })
-		servers = append(servers, start(t, Config{Replica: f}))
-	}
-	background.Go(func() {
-		for ctx.Err() == nil {
-			log.commit(fsm.CreateChannel("t", "c"), fsm.DeleteChannel("t", "c"))
-			busyFor(5 * time.Millisecond)
+	inVirtualTime(t, func(t *testing.T) {
+		const replicas, clients, questions = 3, 6, 60
+		ctx, cancel := context.WithCancel(t.Context())
+		var background, asking sync.WaitGroup
+		defer background.Wait()
+		defer cancel()
+		log := &sharedLog{}
+		log.commit(fsm.OpenReplica("r1"), fsm.CreateTopic("t"))
+		var servers []*running
+		for i := range replicas {
+			f := &laggard{&fakeReplica{registry: fsm.New()}, log}
+			background.Go(func() { f.follow(ctx, t, rand.New(rand.NewPCG(1, uint64(i)))) })
+			servers = append(servers, start(t, Config{Replica: f}))
 		}
-	})
-	for client := range clients {
-		asking.Go(func() {
-			index := uint64(1)
-			for i := range questions {
-				var err error
-				if index, err = askAfter(ctx, servers[(client+i)%replicas], index); err != nil {
-					t.Errorf("client %d, question %d: %v", client, i, err)
-					return
-				}
+		background.Go(func() {
+			for ctx.Err() == nil {
+				log.commit(fsm.CreateChannel("t", "c"), fsm.DeleteChannel("t", "c"))
+				time.Sleep(5 * time.Millisecond)
 			}
 		})
-	}
-	asking.Wait()
+		for client := range clients {
+			asking.Go(func() {
+				index := uint64(1)
+				for i := range questions {
+					var err error
+					if index, err = askAfter(ctx, t, servers[(client+i)%replicas], index); err != nil {
+						t.Errorf("client %d, question %d: %v", client, i, err)
+						return
+					}
+				}
+			})
+		}
+		asking.Wait()
+	})
 }
 
 // askAfter waits for a change after index, and returns the index of the response.
-func askAfter(ctx context.Context, s *running, index uint64) (uint64, error) {
+func askAfter(ctx context.Context, t testing.TB, s *running, index uint64) (uint64, error) {
 	const wait = patience / 2
 	began := time.Now()
 	url := fmt.Sprintf("http://%s/lookup?topic=t&index=%d&wait=%s", s.addr, index, wait)
@@ -128,7 +129,7 @@ func askAfter(ctx context.Context, s *running, index uint64) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	response, err := transportOf(t).RoundTrip(request)
 	if err != nil {
 		return 0, err
 	}

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -54,14 +53,16 @@ func TestBlockingQueryAfterRevertedChange(t *testing.T) {
 
 // A replica never responds with a state older than the client's.
 func TestBlockingQueryAtAReplicaThatIsBehind(t *testing.T) {
-	f := newFakeReplica(t)
-	f.apply(t, fsm.CreateTopic("t"))
-	f.contact = time.Hour
-	s := start(t, Config{Replica: f})
-	behind := `{"message":"INDEX_NOT_REACHED"}`
-	get(t, s, "/topics?index=3&wait=0s").expect(t, "without a wait", 503, behind)
-	get(t, s, "/topics?index=3&wait=300ms").expect(t, "after the wait", 503, behind)
-	get(t, s, "/topics?index=2&wait=0s").expect(t, "what the client has", 200, `{"topics":["t"]}`)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		f.apply(t, fsm.CreateTopic("t"))
+		f.contact = time.Hour
+		s := start(t, Config{Replica: f})
+		behind := `{"message":"INDEX_NOT_REACHED"}`
+		get(t, s, "/topics?index=3&wait=0s").expect(t, "without a wait", 503, behind)
+		get(t, s, "/topics?index=3&wait=300ms").expect(t, "after the wait", 503, behind)
+		get(t, s, "/topics?index=2&wait=0s").expect(t, "what the client has", 200, `{"topics":["t"]}`)
+	})
 }
 
 // A replica that stays behind gives up long before the end of the client's wait.
@@ -122,10 +123,12 @@ func (f cutOff) FreshAsOf() time.Time { return f.since }
 // consistency and max_stale apply to the final response, so the wait ends when they can no longer
 // be met.
 func TestBlockingQueryEndsWhenItsReplicaIsCutOff(t *testing.T) {
-	f := newFakeReplica(t)
-	s := start(t, Config{Replica: cutOff{f, time.Now()}})
-	await(t, later(t, s, "/topics?index=1&wait=10m&max_stale=1s"), "the end of the wait").
-		expect(t, "topics", 503, `{"message":"STALE"}`)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		s := start(t, Config{Replica: cutOff{f, time.Now()}})
+		await(t, later(t, s, "/topics?index=1&wait=10m&max_stale=1s"), "the end of the wait").
+			expect(t, "topics", 503, `{"message":"STALE"}`)
+	})
 }
 
 const waitingRequest = "GET /topics?index=1&wait=10m HTTP/1.1\r\nHost: h\r\n\r\n"
@@ -170,9 +173,7 @@ func TestClientThatHalfCloses(t *testing.T) {
 	c := dial(t, s.addr)
 	c.send(waitingRequest)
 	waits(t, f, nil, 1)
-	if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	c.closeWrite()
 	if got := bodyOf(t, c.receive()); got != `{"topics":[]}` {
 		t.Errorf("got %q", got)
 	}
@@ -181,27 +182,27 @@ func TestClientThatHalfCloses(t *testing.T) {
 // A client that half-closes right after its request still gets a response, even for a linearizable
 // read.
 func TestClientThatHalfClosesAtOnce(t *testing.T) {
-	f := newFakeReplica(t)
-	f.onFresh = func(ctx context.Context, _ consistency.Level) error {
-		// If the half-close canceled the context, it would do so within this time.
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(300 * time.Millisecond):
-			return nil
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		f.onFresh = func(ctx context.Context, _ consistency.Level) error {
+			// If the half-close canceled the context, it would do so within this time.
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(300 * time.Millisecond):
+				return nil
+			}
 		}
-	}
-	s := start(t, Config{Replica: f})
-	for _, query := range []string{"", "&index=1&wait=10m"} {
-		c := dial(t, s.addr)
-		c.send("GET /topics?consistency=linearizable" + query + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
-		if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
-			t.Fatal(err)
+		s := start(t, Config{Replica: f})
+		for _, query := range []string{"", "&index=1&wait=10m"} {
+			c := dial(t, s.addr)
+			c.send("GET /topics?consistency=linearizable" + query + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+			c.closeWrite()
+			if got := bodyOf(t, c.receive()); got != `{"topics":[]}` {
+				t.Errorf("%q: got %q", query, got)
+			}
 		}
-		if got := bodyOf(t, c.receive()); got != `{"topics":[]}` {
-			t.Errorf("%q: got %q", query, got)
-		}
-	}
+	})
 }
 
 // stage applies each change as a separate entry.

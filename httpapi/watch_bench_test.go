@@ -46,7 +46,7 @@ func BenchmarkWatchOthers(b *testing.B) {
 	changes := 0
 	for ; b.Loop(); changes++ {
 		f.apply(b, fsm.CreateTopic(fmt.Sprint("other", changes)))
-		busyFor(every)
+		time.Sleep(every)
 	}
 	b.ReportMetric(float64((processorTime(b)-cpu).Microseconds())/float64(changes), "cpu-µs/change")
 	b.ReportMetric(float64(kept)/streams, "B/stream")

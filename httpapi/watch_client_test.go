@@ -57,7 +57,7 @@ func askToWatch(ctx context.Context, t testing.TB, s *running, query, lastID str
 	if lastID != "" {
 		request.Header.Set("Last-Event-ID", lastID)
 	}
-	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	response, err := transportOf(t).RoundTrip(request)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -152,7 +152,7 @@ func changeAtRandom(t *testing.T, f *fakeReplica, random *rand.Rand, names []str
 			}
 			continue
 		case 1, 2:
-			busyFor(time.Duration(random.IntN(3)) * time.Millisecond)
+			time.Sleep(time.Duration(random.IntN(3)) * time.Millisecond)
 			continue
 		}
 		kinds := []fsm.Change{fsm.CreateTopic(name), fsm.DeleteTopic(name), fsm.CreateChannel(name, channel),

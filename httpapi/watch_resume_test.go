@@ -86,38 +86,40 @@ func (c *watchClient) nextKind(t *testing.T) string {
 // up, and sends the client elsewhere if it cannot. If it is already up to date, the index must be
 // from a lost log.
 func TestWatchAheadOfTheReplica(t *testing.T) {
-	f := newFakeReplica(t)
-	f.apply(t, fsm.CreateTopic("a"))
-	catchUp := func(context.Context) error { return nil }
-	f.onFresh = func(ctx context.Context, level consistency.Level) error {
-		if level != consistency.Linearizable {
-			t.Errorf("it is asked for %s", level)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		f.apply(t, fsm.CreateTopic("a"))
+		catchUp := func(context.Context) error { return nil }
+		f.onFresh = func(ctx context.Context, level consistency.Level) error {
+			if level != consistency.Linearizable {
+				t.Errorf("it is asked for %s", level)
+			}
+			return catchUp(ctx)
 		}
-		return catchUp(ctx)
-	}
-	s := start(t, quick(f))
+		s := start(t, quick(f))
 
-	catchUp = func(context.Context) error {
-		f.apply(t, fsm.CreateTopic("b"))
-		f.apply(t, fsm.CreateTopic("c"))
-		return nil
-	}
-	c := openWatch(t, s, "", seen(3))
-	c.expect(`3 topic {"topic":"c","index":4,`+nobody, `4 ready {"index":4}`)
-	c.close()
+		catchUp = func(context.Context) error {
+			f.apply(t, fsm.CreateTopic("b"))
+			f.apply(t, fsm.CreateTopic("c"))
+			return nil
+		}
+		c := openWatch(t, s, "", seen(3))
+		c.expect(`3 topic {"topic":"c","index":4,`+nobody, `4 ready {"index":4}`)
+		c.close()
 
-	catchUp = func(ctx context.Context) error { // the replica is partitioned
-		<-ctx.Done()
-		return errors.New("no leader")
-	}
-	response := askToWatch(t.Context(), t, s, "", seen(5))
-	body, err := io.ReadAll(response.Body)
-	_ = response.Body.Close()
-	if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "STALE") {
-		t.Errorf("%s %s, %v; want 503 STALE", response.Status, body, err)
-	}
+		catchUp = func(ctx context.Context) error { // the replica is partitioned
+			<-ctx.Done()
+			return errors.New("no leader")
+		}
+		response := askToWatch(t.Context(), t, s, "", seen(5))
+		body, err := io.ReadAll(response.Body)
+		_ = response.Body.Close()
+		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "STALE") {
+			t.Errorf("%s %s, %v; want 503 STALE", response.Status, body, err)
+		}
 
-	catchUp = func(context.Context) error { return nil }
-	openWatch(t, s, "?topic=a", seen(5)).expect(`0 resync {}`, `0 topic {"topic":"a","index":2,`+nobody,
-		`4 ready {"index":4}`)
+		catchUp = func(context.Context) error { return nil }
+		openWatch(t, s, "?topic=a", seen(5)).expect(`0 resync {}`, `0 topic {"topic":"a","index":2,`+nobody,
+			`4 ready {"index":4}`)
+	})
 }

@@ -56,45 +56,49 @@ func TestWatchOrder(t *testing.T) {
 
 // A client gets one event per change, and only for the topics that it watches.
 func TestWatchSendsOnlyWatchedTopics(t *testing.T) {
-	f := newFakeReplica(t)
-	s := start(t, quick(f))
-	one, two := openWatch(t, s, "?topic=a", ""), openWatch(t, s, "?topic=a&topic=b", "")
-	one.expect(`0 gone {"topic":"a","index":0}`, `1 ready {"index":1}`)
-	two.expect(`0 gone {"topic":"a","index":0}`, `0 gone {"topic":"b","index":0}`, `1 ready {"index":1}`)
-	for i := range 20 {
-		f.apply(t, fsm.CreateTopic(fmt.Sprint("other", i)))
-	}
-	one.expectLines(": heartbeat", "")
-	two.expectLines(": heartbeat", "")
-	f.apply(t, fsm.CreateTopic("a"))
-	want := fmt.Sprintf(`22 topic {"topic":"a","index":22,` + nobody)
-	one.expect(want)
-	two.expect(want)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		s := start(t, quick(f))
+		one, two := openWatch(t, s, "?topic=a", ""), openWatch(t, s, "?topic=a&topic=b", "")
+		one.expect(`0 gone {"topic":"a","index":0}`, `1 ready {"index":1}`)
+		two.expect(`0 gone {"topic":"a","index":0}`, `0 gone {"topic":"b","index":0}`, `1 ready {"index":1}`)
+		for i := range 20 {
+			f.apply(t, fsm.CreateTopic(fmt.Sprint("other", i)))
+		}
+		one.expectLines(": heartbeat", "")
+		two.expectLines(": heartbeat", "")
+		f.apply(t, fsm.CreateTopic("a"))
+		want := fmt.Sprintf(`22 topic {"topic":"a","index":22,` + nobody)
+		one.expect(want)
+		two.expect(want)
+	})
 }
 
 // A channel may outlive its ephemeral topic. Its removal causes no event, because the topic is
 // already gone.
 func TestWatchSendsGoneOnce(t *testing.T) {
-	f := newFakeReplica(t)
-	session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
-		RemoteAddress:    "h:1",
-		Hostname:         "h",
-		BroadcastAddress: "h",
-		TCPPort:          4150,
-		HTTPPort:         4151,
-		Version:          "1.3.0",
-	}))
-	f.apply(t, fsm.CreateChannel("e#ephemeral", "c"))
-	c := openWatch(t, start(t, quick(f)), "", seen(3))
-	c.expect(`3 ready {"index":3}`)
-	f.apply(t, fsm.Unregister(session, "e#ephemeral", ""))
-	c.expect(`4 gone {"topic":"e#ephemeral","index":4}`)
-	f.apply(t, fsm.DeleteChannel("e#ephemeral", "c"))
-	for range 2 { // the first heartbeat may have come before the change
-		if e, err := c.nextOrBeat(); e.kind != beat {
-			t.Fatalf("%v, %v", e, err)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+			RemoteAddress:    "h:1",
+			Hostname:         "h",
+			BroadcastAddress: "h",
+			TCPPort:          4150,
+			HTTPPort:         4151,
+			Version:          "1.3.0",
+		}))
+		f.apply(t, fsm.CreateChannel("e#ephemeral", "c"))
+		c := openWatch(t, start(t, quick(f)), "", seen(3))
+		c.expect(`3 ready {"index":3}`)
+		f.apply(t, fsm.Unregister(session, "e#ephemeral", ""))
+		c.expect(`4 gone {"topic":"e#ephemeral","index":4}`)
+		f.apply(t, fsm.DeleteChannel("e#ephemeral", "c"))
+		for range 2 { // the first heartbeat may have come before the change
+			if e, err := c.nextOrBeat(); e.kind != beat {
+				t.Fatalf("%v, %v", e, err)
+			}
 		}
-	}
+	})
 }
 
 func TestWatchResumes(t *testing.T) {
@@ -138,63 +142,66 @@ func restoreItself(t testing.TB, f *fakeReplica) {
 
 // A client that stops reading is disconnected in the middle of an event, without a final chunk.
 func TestWatcherThatStopsReading(t *testing.T) {
-	t.Parallel()
-	f := newFakeReplica(t)
-	for i := range 2000 {
-		f.apply(t, fsm.CreateChannel("t", fmt.Sprintf("a-channel-of-no-short-name-%d", i)))
-	}
-	cfg := quick(f)
-	cfg.WriteTimeout = ample
-	cfg.Watch.Heartbeat = patience
-	s := start(t, cfg)
-	c := dial(t, s.addr)
-	c.send("GET /watch?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
-	if _, err := io.ReadFull(c, make([]byte, 10)); err != nil {
-		t.Fatal(err)
-	}
-	n := 0
-	eventually.True(t, patience, "the client is cut off", func() error {
-		n++
-		f.apply(t, fsm.CreateChannel("t", fmt.Sprint("c", n)))
-		if n := s.open(); n != 0 {
-			return fmt.Errorf("%d connections are open", n)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		for i := range 2000 {
+			f.apply(t, fsm.CreateChannel("t", fmt.Sprintf("a-channel-of-no-short-name-%d", i)))
 		}
-		return nil
+		cfg := quick(f)
+		cfg.WriteTimeout = ample
+		cfg.Watch.Heartbeat = patience
+		s := start(t, cfg)
+		c := dial(t, s.addr)
+		c.send("GET /watch?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
+		if _, err := io.ReadFull(c, make([]byte, 10)); err != nil {
+			t.Fatal(err)
+		}
+		n := 0
+		eventually.True(t, patience, "the client is cut off", func() error {
+			n++
+			f.apply(t, fsm.CreateChannel("t", fmt.Sprint("c", n)))
+			if n := s.open(); n != 0 {
+				return fmt.Errorf("%d connections are open", n)
+			}
+			return nil
+		})
+		got, err := io.ReadAll(c)
+		if err == nil && bytes.HasSuffix(got, []byte("\r\n0\r\n\r\n")) {
+			t.Error("the stream has an end")
+		}
+		t.Logf("%d bytes of %d changes, then %v", len(got), n, err)
 	})
-	got, err := io.ReadAll(c)
-	if err == nil && bytes.HasSuffix(got, []byte("\r\n0\r\n\r\n")) {
-		t.Error("the stream has an end")
-	}
-	t.Logf("%d bytes of %d changes, then %v", len(got), n, err)
 }
 
 // WriteTimeout applies to each event, not to the whole stream.
 func TestWatchOutlivesTheWriteTimeout(t *testing.T) {
-	f := newFakeReplica(t)
-	cfg := quick(f)
-	cfg.WriteTimeout, cfg.Watch.Heartbeat = short, patience
-	s := start(t, cfg)
-	c := openWatch(t, s, "", "")
-	c.expect(`1 ready {"index":1}`)
-	busyFor(2 * short)
-	const n = 20 // enough to overflow the buffer
-	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
-		RemoteAddress:    "h:1",
-		Hostname:         strings.Repeat("h", 8<<10),
-		BroadcastAddress: "h",
-		TCPPort:          1,
-		HTTPPort:         1,
-	}))
-	for i := range n {
-		f.apply(t, fsm.Register(2, fmt.Sprint("t", i), ""))
-	}
-	for last := uint64(0); last < n+2; {
-		e, err := c.next()
-		if err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		cfg := quick(f)
+		cfg.WriteTimeout, cfg.Watch.Heartbeat = short, patience
+		s := start(t, cfg)
+		c := openWatch(t, s, "", "")
+		c.expect(`1 ready {"index":1}`)
+		time.Sleep(2 * short)
+		const n = 20 // enough to overflow the buffer
+		f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+			RemoteAddress:    "h:1",
+			Hostname:         strings.Repeat("h", 8<<10),
+			BroadcastAddress: "h",
+			TCPPort:          1,
+			HTTPPort:         1,
+		}))
+		for i := range n {
+			f.apply(t, fsm.Register(2, fmt.Sprint("t", i), ""))
 		}
-		last = e.id
-	}
+		for last := uint64(0); last < n+2; {
+			e, err := c.next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			last = e.id
+		}
+	})
 }
 
 // Close must end the streams, because they never finish by themselves.
