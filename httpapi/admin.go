@@ -46,11 +46,11 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request, q query) response 
 		return responseMissingAddress
 	}
 	member, err := s.cfg.Replica.Join(r.Context(), address)
-	word := "JOINING"
+	outcome := "JOINING"
 	if member {
-		word = "MEMBER"
+		outcome = "MEMBER"
 	}
-	return s.adminResponse(w, r, "JOIN_REFUSED", err, map[string]string{"message": word})
+	return s.adminResponse(w, r, "JOIN_REFUSED", err, map[string]string{"message": outcome})
 }
 
 func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response {
@@ -71,20 +71,21 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	}
 	if err != nil && len(left.Removed) > 0 {
 		s.renewWrite(w)
-		reason := fmt.Sprintf("the replica has not left, but %v had been removed by then: %v", left.Removed, err)
+		reason := fmt.Sprintf("this replica failed to leave after removing %v: %v", left.Removed, err)
 		return errorWithReason(api.ErrNotCommitted.Code, api.ErrNotCommitted.Message, reason)
 	}
 	return s.adminResponse(w, r, "LEAVE_REFUSED", err, left)
 }
 
-// removedSince returns the other replicas that were members before but are not in now.
+// removedSince returns the members of before, except this replica, that are no longer in the Raft
+// configuration.
 func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	var removed []api.RemovedReplica
 	for _, old := range before {
-		stays := slices.ContainsFunc(now.Members, func(m api.Member) bool {
+		remains := slices.ContainsFunc(now.Members, func(m api.Member) bool {
 			return m.ID == old.ID && m.Role != api.RoleNone
 		})
-		if old.Role != api.RoleNone && old.ID != now.ID && !stays {
+		if old.Role != api.RoleNone && old.ID != now.ID && !remains {
 			removed = append(removed, api.RemovedReplica{Name: old.Name, ID: old.ID})
 		}
 	}
@@ -129,28 +130,28 @@ func (q query) force() (force, ok bool) {
 }
 
 // parseFlag parses an optional boolean parameter. ok is false if the value is invalid.
-func parseFlag(text string, given bool) (is, ok bool) {
+func parseFlag(text string, given bool) (value, ok bool) {
 	if !given {
 		return false, true
 	}
-	is, err := strconv.ParseBool(text)
-	return is, err == nil
+	value, err := strconv.ParseBool(text)
+	return value, err == nil
 }
 
-// adminResponse returns the response to a cluster operation: done on success, and otherwise the
-// error. refused is the error code to use for a generic api.ErrRefused.
-func (s *Server) adminResponse(w http.ResponseWriter, r *http.Request, refused string, err error, done any) response {
+// adminResponse encodes the result of a cluster operation, or err if it is not nil. refused is the
+// operation's error code for a generic api.ErrRefused.
+func (s *Server) adminResponse(w http.ResponseWriter, r *http.Request, refused string, err error, result any) response {
 	s.renewWrite(w)
 	if err == nil {
-		return s.encode(w, done)
+		return s.encode(w, result)
 	}
 	known, ok := api.AsPermanent(err)
 	if !ok {
 		return s.requestError(r, err)
 	}
-	word := known.Message
+	code := known.Message
 	if errors.Is(err, api.ErrRefused) {
-		word = refused
+		code = refused
 	}
-	return errorWithReason(known.Code, word, err.Error())
+	return errorWithReason(known.Code, code, err.Error())
 }

@@ -91,7 +91,7 @@ func (f forcingAdmin) Leave(context.Context, bool) error {
 
 func TestForcedLeaveReportsRemovals(t *testing.T) {
 	const failed = `503 {"message":"NOT_COMMITTED",` +
-		`"reason":"the replica has not left, but [r3 (id c)] had been removed by then: no"}`
+		`"reason":"this replica failed to leave after removing [r3 (id c)]: no"}`
 	for want, err := range map[string]error{
 		`200 {"message":"LEFT","removed":[{"name":"r3","id":"c"}]}`: nil,
 		failed: api.Errorf(api.ErrRefused, "no"),

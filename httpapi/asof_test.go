@@ -91,17 +91,17 @@ func TestAgeIsSampledBeforeEachState(t *testing.T) {
 				f.confirm = func() error { return api.ErrNotConfirmed }
 			}
 			s := start(t, Config{Replica: f})
-			answered := later(t, s, c.target)
+			responses := later(t, s, c.target)
 			if c.change {
-				waits(t, f.fakeReplica, answered, 1)
+				waits(t, f.fakeReplica, responses, 1)
 				f.apply(t, fsm.CreateChannel("u", "c"))
 				f.apply(t, fsm.CreateChannel("t", "d"))
 			}
-			g := await(t, answered, c.target)
+			g := await(t, responses, c.target)
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if strings.Contains(f.calls, "RR") || strings.Contains(f.calls, "CR") || !strings.HasSuffix(f.calls, "FR") {
-				t.Errorf("the order was %s", f.calls)
+				t.Errorf("calls were made in the order %s", f.calls)
 			}
 			const hour = 3600000
 			hours := uint64(100 - strings.Count(f.calls, "F"))
@@ -117,13 +117,13 @@ func TestStaleReadThatWaits(t *testing.T) {
 	f := newAging(t)
 	s := start(t, Config{Replica: f})
 	stale := `{"message":"STALE"}`
-	await(t, later(t, s, "/topics?index=2&wait=10m&max_stale=1h"), "the answer").expect(t,
+	await(t, later(t, s, "/topics?index=2&wait=10m&max_stale=1h"), "the response").expect(t,
 		"from the beginning", 503, stale)
-	answered := later(t, s, "/topics?index=2&wait=10m&max_stale=99h59m")
-	waits(t, f.fakeReplica, answered, 1)
+	responses := later(t, s, "/topics?index=2&wait=10m&max_stale=99h59m")
+	waits(t, f.fakeReplica, responses, 1)
 	f.lose()
 	f.apply(t, fsm.CreateTopic("u"))
-	await(t, answered, "the answer").expect(t, "since", 503, stale)
+	await(t, responses, "the response").expect(t, "since", 503, stale)
 }
 
 // A long poll of /channels that could not be confirmed at first tries again after its wait.
@@ -137,13 +137,13 @@ func TestReadIsConfirmedAfterItsWait(t *testing.T) {
 		return err
 	}
 	s := start(t, Config{Replica: f})
-	answered := later(t, s, "/channels?topic=t&index=2&wait=10m")
-	waits(t, f.fakeReplica, answered, 1)
+	responses := later(t, s, "/channels?topic=t&index=2&wait=10m")
+	waits(t, f.fakeReplica, responses, 1)
 	mu.Lock()
 	err = nil
 	mu.Unlock()
 	f.apply(t, fsm.CreateChannel("t", "d"))
-	g := await(t, answered, "the answer")
+	g := await(t, responses, "the response")
 	if g.code != 200 || g.header.Get(headerConsistency) != "linearizable" || g.header.Get(headerUnconfirmed) != "" {
 		t.Errorf("%d %v", g.code, g.header)
 	}

@@ -114,7 +114,7 @@ func TestEveryRouteRequiresItsPermission(t *testing.T) {
 	}
 }
 
-func TestRefusedRequestsAreCounted(t *testing.T) {
+func TestRejectedRequestsAreCounted(t *testing.T) {
 	var counted counters.Set
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t), Counters: &counted})
 	defer func() { _ = s.Close(t.Context()) }()
@@ -174,7 +174,7 @@ func TestNsqdsWithoutChannelsAreNoticed(t *testing.T) {
 	})
 }
 
-func TestRefusalSaysWhatToDo(t *testing.T) {
+func TestRejectionExplainsTheFix(t *testing.T) {
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
 	w := httptest.NewRecorder()
@@ -218,7 +218,7 @@ func TestOnlyVisibleTopics(t *testing.T) {
 		cancel()
 		if body := w.Body.String(); !strings.Contains(body, want) ||
 			want != "FORBIDDEN" && (strings.Contains(body, "other") || strings.Contains(body, `"two"`)) {
-			t.Errorf("%s: %s, want %s and nothing of others", path, body, want)
+			t.Errorf("%s: %s, want %s and no other client's topics", path, body, want)
 		}
 	}
 }
@@ -254,7 +254,7 @@ func TestFilteredListingsHaveNoETag(t *testing.T) {
 		tag := askWithToken(s, "team", path, "").Header().Get(headerTag)
 		for _, token := range []string{"team", "read"} {
 			if w := askWithToken(s, token, path, tag); w.Code != want {
-				t.Errorf("%s with the tag %s of a client with patterns, and the token %s: %d, want %d",
+				t.Errorf("%s with the ETag %s of a topic-restricted client and the token %s: %d, want %d",
 					path, tag, token, w.Code, want)
 			}
 		}
@@ -305,7 +305,7 @@ func TestRevokedTokenEndsStream(t *testing.T) {
 	stream := bufio.NewReader(resp.Body)
 	for range 20 { // some heartbeats
 		if _, err := stream.ReadString('\n'); err != nil {
-			t.Fatalf("it ends before: %v", err)
+			t.Fatalf("the stream ended before the token was revoked: %v", err)
 		}
 	}
 	allow("new")
@@ -339,7 +339,7 @@ func TestAuditAndSecrets(t *testing.T) {
 	}
 	if strings.Count(text, "msg=audit") != 2 || strings.Contains(text, "access_token=write") ||
 		strings.Contains(text, "topsecret") {
-		t.Errorf("the log has a token, or an audit record of a read:\n%s", text)
+		t.Errorf("the log contains a token or an audit record for a read:\n%s", text)
 	}
 }
 

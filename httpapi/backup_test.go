@@ -56,7 +56,7 @@ func (f *fakeBackups) RestoreBackup(
 		return api.RestoreReport{}, fmt.Errorf("read backup: %w", err)
 	}
 	if n, err := body.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
-		return api.RestoreReport{}, fmt.Errorf("after the end: %d %w", n, err)
+		return api.RestoreReport{}, fmt.Errorf("read after EOF: %d %w", n, err)
 	}
 	if f.lasts > 0 {
 		select {
@@ -142,15 +142,15 @@ func TestTruncatedSnapshotIsDetectable(t *testing.T) {
 		c := dial(t, s.addr)
 		c.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\n\r\n")
 		if got := c.receive(); strings.HasSuffix(got, "0\r\n\r\n") || strings.Contains(got, "Content-Length") {
-			t.Errorf("size %d: the answer ends as if it were whole: %.300q", size, got)
+			t.Errorf("size %d: a truncated response looks complete: %.300q", size, got)
 		}
 		if !strings.Contains(logged.String(), "broken") {
-			t.Errorf("size %d: the log has %q", size, logged)
+			t.Errorf("size %d: the error is missing from the log %q", size, logged)
 		}
 	}
 }
 
-func TestSnapshotIsRefused(t *testing.T) {
+func TestSnapshotErrors(t *testing.T) {
 	f := newFakeBackups()
 	f.backupErr = api.ErrNotReady
 	s := startBackups(t, f, nil)
@@ -161,7 +161,7 @@ func TestSnapshotIsRefused(t *testing.T) {
 }
 
 // WriteTimeout applies to each chunk, not to the whole snapshot.
-func TestSnapshotOfASlowClient(t *testing.T) {
+func TestSnapshotWithSlowClient(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeBackups()
 		f.text = big + big
@@ -179,11 +179,11 @@ func TestSnapshotOfASlowClient(t *testing.T) {
 			time.Sleep(ample / 8)
 		}
 		if got < len(f.text) {
-			t.Errorf("%d of %d bytes came", got, len(f.text))
+			t.Errorf("received %d of %d bytes", got, len(f.text))
 		}
 		stuck := dial(t, s.addr)
 		stuck.send("GET /cluster/snapshot HTTP/1.1\r\nHost: h\r\n\r\n")
-		eventually.True(t, patience, "the server hangs up", func() error {
+		eventually.True(t, patience, "the server closes the connection", func() error {
 			if n := s.open(); n != 0 {
 				return fmt.Errorf("%d connections are open", n)
 			}
@@ -230,7 +230,7 @@ func TestRestoreWithoutABody(t *testing.T) {
 	}
 }
 
-func TestRestoreIsRefused(t *testing.T) {
+func TestRestoreErrors(t *testing.T) {
 	for _, c := range []struct {
 		err          error
 		query        string
@@ -276,7 +276,7 @@ func TestOversizedRestore(t *testing.T) {
 }
 
 // BodyTimeout applies to each chunk, not to the whole body.
-func TestRestoreOfASlowClient(t *testing.T) {
+func TestRestoreWithSlowClient(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeBackups()
 		s := startBackups(t, f, func(c *Config) { c.BodyTimeout = ample })
@@ -353,7 +353,7 @@ func (r *eagerEOFReader) Read(b []byte) (int, error) {
 
 // Every chunk after the first sets a deadline. The end of the body does not, even if io.EOF arrives
 // together with the last bytes, as it does with a Content-Length.
-func TestPieceReader(t *testing.T) {
+func TestBodyDeadlinePerChunk(t *testing.T) {
 	text := bytes.Repeat([]byte("x"), 3*chunkBytes)
 	for want, body := range map[int]io.Reader{3: bytes.NewReader(text), 2: &eagerEOFReader{*bytes.NewReader(text)}} {
 		d := &deadlines{}

@@ -79,7 +79,7 @@ func TestConcurrentAppliesShareTheirSlots(t *testing.T) {
 			go func() {
 				body := strings.NewReader(strings.Repeat(paddedChange(40), 2*maxApplying))
 				if w := recordPost(ctx, s, applyPath, body); w.Code == http.StatusOK {
-					t.Errorf("a request that was canceled halfway reports %s", w.Body)
+					t.Errorf("a canceled request reported success: %s", w.Body)
 				}
 			}()
 		}
@@ -95,7 +95,7 @@ func TestApplyDeletesFirst(t *testing.T) {
 	body := strings.Repeat(`{"action":"create","topic":"new"}`, 2*maxApplying) + `{"action":"delete","topic":"old"}`
 	recordPost(t.Context(), New(Config{Replica: f}), applyPath, strings.NewReader(body))
 	if i := slices.IndexFunc(f.takeProposed(), func(c fsm.Change) bool { return c.Topic == "old" }); i != 0 {
-		t.Errorf("the deletion is change %d", i)
+		t.Errorf("the deletion was proposed at position %d, want 0", i)
 	}
 }
 

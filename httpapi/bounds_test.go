@@ -93,7 +93,7 @@ func checkEveryRouteIsBounded(t *testing.T) {
 			c := dial(t, s.addr)
 			_, _ = io.WriteString(c, request+"X: "+strings.Repeat("x", 4*maxHeader)+"\r\n\r\n")
 			if got := c.receive(); !strings.HasPrefix(got, "HTTP/1.1 431 ") {
-				t.Errorf("%s: a large header is answered %.100q", request, got)
+				t.Errorf("%s: response to an oversized header is %.100q, want 431", request, got)
 			}
 			c = dial(t, s.addr)
 			c.send(request + "Content-Length: 10\r\n\r\nx")
@@ -102,7 +102,7 @@ func checkEveryRouteIsBounded(t *testing.T) {
 			_, _ = io.WriteString(c, request+largeBody)
 			c.receive()
 			if n := l.from(c.LocalAddr()); n > maxRead {
-				t.Errorf("%s: of a large body %d bytes are read", request, n)
+				t.Errorf("%s: the server read %d bytes of an oversized body", request, n)
 			}
 		}
 		for _, route := range append(Routes(), Route{Method: http.MethodGet, Path: "/none"},

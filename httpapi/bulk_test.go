@@ -36,18 +36,18 @@ func TestManyChangesInOneRequest(t *testing.T) {
 	}
 	// and that it listens
 	if logged := strings.Count(lines.String(), "200 POST"); logged != 1 || strings.Count(lines.String(), "\n") != 2 {
-		t.Errorf("the log has\n%.1000s", lines.String())
+		t.Errorf("unexpected log:\n%.1000s", lines.String())
 	}
 	if c := f.registry.State().Counts(); c.Topics != n+2 || c.Channels != 1 {
 		t.Errorf("%+v", c)
 	}
 	if f.asked.Address != "127.0.0.1" {
-		t.Errorf("asked by %+v", f.asked)
+		t.Errorf("unexpected requester %+v", f.asked)
 	}
 }
 
 // One invalid change rejects the whole request.
-func TestRefusedChanges(t *testing.T) {
+func TestInvalidBulkChanges(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeReplica(t)
 		s := start(t, Config{Replica: f})
@@ -67,7 +67,7 @@ func TestRefusedChanges(t *testing.T) {
 			}
 		}
 		if all := f.takeProposed(); len(all) > 0 {
-			t.Errorf("%d changes were proposed", len(all))
+			t.Errorf("%d changes were proposed, want 0", len(all))
 		}
 		f.onChange = func(context.Context) error { return api.ErrNoLeader }
 		got := postChanges(t, s, good)
@@ -78,7 +78,7 @@ func TestRefusedChanges(t *testing.T) {
 }
 
 // A client may change only its own topics.
-func TestChangesOfOthersTopics(t *testing.T) {
+func TestBulkChangesOfForbiddenTopics(t *testing.T) {
 	f := newFakeReplica(t)
 	s := New(Config{Replica: f, Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
@@ -104,9 +104,9 @@ func TestTopicsWithTheirChannels(t *testing.T) {
 	const want = `{"topics":["a","b"],"channels":{"a":["x","y"],"b":[]}}`
 	get(t, s, "/topics?channels=true&consistency=linearizable").expect(t, "channels", http.StatusOK, want)
 	get(t, s, "/topics?channels=false").expect(t, "without them", http.StatusOK, `{"topics":["a","b"]}`)
-	answered := later(t, s, "/topics?channels=true&index=4&wait=10m")
-	waits(t, f, answered, 1)
+	responses := later(t, s, "/topics?channels=true&index=4&wait=10m")
+	waits(t, f, responses, 1)
 	f.apply(t, fsm.CreateChannel("b", "z")) // leaves the list of topics unchanged
-	await(t, answered, "the change").expect(t, "after a change", http.StatusOK,
+	await(t, responses, "the change").expect(t, "after a change", http.StatusOK,
 		`{"topics":["a","b"],"channels":{"a":["x","y"],"b":["z"]}}`)
 }

@@ -17,7 +17,7 @@ func TestChannelsWaitForAMajority(t *testing.T) {
 	f.onFresh = func(ctx context.Context, _ consistency.Level) error {
 		end, ok := ctx.Deadline()
 		if !ok {
-			return errors.New("for ever")
+			return errors.New("the request has no deadline")
 		}
 		least, most = time.Until(end), end.Sub(asked)
 		return nil
@@ -25,6 +25,6 @@ func TestChannelsWaitForAMajority(t *testing.T) {
 	s := start(t, Config{Replica: f})
 	get(t, s, "/channels?topic=t")
 	if least > channelsWait || most < 500*time.Millisecond {
-		t.Errorf("a majority has between %s and %s", least, most)
+		t.Errorf("the timeout for confirmation is between %s and %s", least, most)
 	}
 }

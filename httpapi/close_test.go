@@ -145,7 +145,7 @@ func TestCloseCancelsHandlers(t *testing.T) {
 			t.Error(err)
 		}
 		if logged.String() != "" {
-			t.Errorf("a canceled request is no error: %s", logged)
+			t.Errorf("a canceled request was logged as an error: %s", logged)
 		}
 	})
 }
@@ -219,17 +219,17 @@ func TestLateConnectionIsRefused(t *testing.T) {
 	c.unused.Close()
 	c.onState(late, http.StateNew)
 	if _, err := latePeer.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("the late one is open: %v", err)
+		t.Errorf("the connection accepted during Close is still open: %v", err)
 	}
 	c.onState(late, http.StateClosed)
 	_ = early.SetReadDeadline(time.Now())
 	if _, err := early.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("the early one, which has had a request, was closed: %v", err)
+		t.Errorf("the active connection was closed too early: %v", err)
 	}
 	if n := c.forceClose(time.Millisecond); n != 1 {
-		t.Errorf("%d connections left, want the early one", n)
+		t.Errorf("%d connections left, want 1", n)
 	}
 	if _, err := early.Read(make([]byte, 1)); !errors.Is(err, io.ErrClosedPipe) {
-		t.Errorf("the early one was not closed in the end: %v", err)
+		t.Errorf("forceClose did not close the active connection: %v", err)
 	}
 }

@@ -20,7 +20,7 @@ func TestCursor(t *testing.T) {
 			t.Errorf("%q is %+v, %v; want %+v", text, got, err, want)
 		}
 		if again, err := parseCursor(got.String()); err != nil || again != got {
-			t.Errorf("%+v is written %q, which is %+v, %v", got, got, again, err)
+			t.Errorf("%+v formats as %q, which parses as %+v, %v", got, got, again, err)
 		}
 	}
 	for _, text := range []string{"", "-", "01234567-", "01234567-x", "01234567--1", "01234567-1-2",

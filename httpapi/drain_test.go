@@ -79,18 +79,19 @@ func TestPublishersWait(t *testing.T) {
 		f := withTwoNsqds(t)
 		s := start(t, Config{Replica: f})
 		index := f.registry.State().Modified(fsm.WatchKey{Nodes: true})
-		answers := make(chan string, 1)
+		responses := make(chan string, 1)
 		waiting := dial(t, s.addr)
 		waiting.send(fmt.Sprintf("GET /publishers?topic=orders&index=%d&wait=1m HTTP/1.1\r\nHost: h\r\n\r\n", index))
-		go func() { answers <- waiting.receive() }()
+		go func() { responses <- waiting.receive() }()
 		select {
-		case got := <-answers:
-			t.Fatalf("answered at once: %s", got)
+		case got := <-responses:
+			t.Fatalf("responded without blocking: %s", got)
 		case <-time.After(50 * time.Millisecond):
 		}
 		f.apply(t, fsm.Drain("two:4151", ""))
-		if got := await(t, answers, "the answer"); strings.Contains(got, `"two"`) || !strings.Contains(got, `"one"`) {
-			t.Errorf("answer %s", got)
+		got := await(t, responses, "the response")
+		if strings.Contains(got, `"two"`) || !strings.Contains(got, `"one"`) {
+			t.Errorf("unexpected response %s", got)
 		}
 	})
 }
@@ -129,7 +130,7 @@ func TestDrainRequests(t *testing.T) {
 	f.onChange = func(context.Context) error { return api.Errorf(api.ErrRefused, "upgrade every replica first") }
 	if got := exchange(t, s.addr, "POST /producer/drain?node=one:4151", ""); !strings.Contains(got, "409 Conflict") ||
 		!strings.Contains(got, `{"message":"DRAIN_REFUSED","reason":"upgrade every replica first"}`) {
-		t.Errorf("too old: %s", got)
+		t.Errorf("with a replica too old to drain: %s", got)
 	}
 }
 
@@ -174,14 +175,14 @@ func TestDrainNeedsAllTopics(t *testing.T) {
 		t.Errorf("drain: %s", got)
 	}
 	if got := ask(http.MethodGet, "/publishers"); !strings.Contains(got, `"one"`) || strings.Contains(got, `"two"`) {
-		t.Errorf("publishers of all topics that it may read: %s", got)
+		t.Errorf("publishers of all permitted topics: %s", got)
 	}
 	if got := ask(http.MethodGet, "/publishers?topic=team-new"); !strings.Contains(got, `"one"`) ||
 		!strings.Contains(got, `"two"`) {
 		t.Errorf("publishers of a new topic: %s", got)
 	}
 	if got := ask(http.MethodGet, "/publishers?topic=orders"); !strings.Contains(got, `"FORBIDDEN"`) {
-		t.Errorf("publishers of another's topic: %s", got)
+		t.Errorf("publishers of a forbidden topic: %s", got)
 	}
 }
 

@@ -215,7 +215,7 @@ func TestAgeIsThatOfTheState(t *testing.T) {
 	asked := 0
 	f.onFreshAsOf = func() {
 		if asked++; asked > 1 {
-			t.Error("asked again after the state was taken")
+			t.Error("FreshAsOf was called again after the state was read")
 		}
 	}
 	s := start(t, Config{Replica: f})
@@ -248,10 +248,10 @@ func TestBlockingQueryKeepsItsConsistency(t *testing.T) {
 			{"/channels?topic=none", 503, "", ""},
 		} {
 			fail.Store(false)
-			answered := later(t, s, c.target+"&index=2&wait=200ms")
-			waits(t, f, answered, 1)
+			responses := later(t, s, c.target+"&index=2&wait=200ms")
+			waits(t, f, responses, 1)
 			fail.Store(true)
-			if g := await(t, answered, c.target); g.code != c.code || g.header.Get(headerConsistency) != c.level ||
+			if g := await(t, responses, c.target); g.code != c.code || g.header.Get(headerConsistency) != c.level ||
 				g.header.Get(headerUnconfirmed) != c.unconfirmed {
 				t.Errorf("%s: %d %s %v", c.target, g.code, g.body, g.header)
 			}
@@ -280,35 +280,35 @@ func TestConditionalRequests(t *testing.T) {
 	before := get(t, s, "/lookup?topic=t").header.Get("ETag")
 	f.apply(t, fsm.CreateTopic("other"))
 	if g := get(t, s, "/lookup?topic=t", "If-None-Match", before); g.code != 304 {
-		t.Errorf("another topic's change: %d", g.code)
+		t.Errorf("after a change to another topic: status %d", g.code)
 	}
 	f.apply(t, fsm.CreateChannel("t", "c"))
 	if g := get(t, s, "/lookup?topic=t", "If-None-Match", before); g.code != 200 || g.header.Get("ETag") == before {
-		t.Errorf("after its own change: %d %s", g.code, g.header.Get("ETag"))
+		t.Errorf("after a change to the topic: %d %s", g.code, g.header.Get("ETag"))
 	}
 }
 
 // later starts a long poll and returns a channel that receives its response.
 func later(t *testing.T, s *running, target string) <-chan got {
 	t.Helper()
-	answered := make(chan got, 1)
-	go func() { answered <- get(t, s, target) }()
-	return answered
+	responses := make(chan got, 1)
+	go func() { responses <- get(t, s, target) }()
+	return responses
 }
 
 // waits blocks until the server is waiting for a change, and fails the test if it has already
 // responded.
-func waits(t *testing.T, f *fakeReplica, answered <-chan got, waiters int) {
+func waits(t *testing.T, f *fakeReplica, responses <-chan got, waiters int) {
 	t.Helper()
-	eventually.True(t, patience, fmt.Sprintf("%d wait", waiters), func() error {
+	eventually.True(t, patience, fmt.Sprintf("%d requests are blocked", waiters), func() error {
 		if n := f.registry.Watchers(); n != waiters {
-			return fmt.Errorf("%d do", n)
+			return fmt.Errorf("%d are blocked", n)
 		}
 		return nil
 	})
 	select {
-	case g := <-answered:
-		t.Errorf("answered at once: %d %s", g.code, g.body)
+	case g := <-responses:
+		t.Errorf("responded without blocking: %d %s", g.code, g.body)
 	default:
 	}
 }
@@ -337,23 +337,23 @@ func TestBlockingQueries(t *testing.T) {
 		{"/lookup?topic=new", fsm.CreateTopic("c"), fsm.CreateTopic("new"), `{"channels":[],"producers":[]}`},
 	} {
 		index := get(t, s, c.target).header.Get(headerIndex)
-		answered := later(t, s, c.target+func() string {
+		responses := later(t, s, c.target+func() string {
 			if strings.Contains(c.target, "?") {
 				return "&index=" + index
 			}
 			return "?index=" + index
 		}())
-		waits(t, f, answered, 1)
+		waits(t, f, responses, 1)
 		f.apply(t, c.nothing)
-		waits(t, f, answered, 1)
+		waits(t, f, responses, 1)
 		f.apply(t, c.it)
-		g := await(t, answered, c.target)
+		g := await(t, responses, c.target)
 		if g.code != 200 || g.body != c.want || number(t, g.header.Get(headerIndex)) <= number(t, index) {
 			t.Errorf("%s after %s: %d %s at %s", c.target, index, g.code, g.body, g.header.Get(headerIndex))
 		}
 	}
 	if n := f.registry.Watchers(); n != 0 {
-		t.Errorf("%d still wait", n)
+		t.Errorf("%d watchers remain, want 0", n)
 	}
 }
 
@@ -366,16 +366,16 @@ func TestBlockingQueryEnds(t *testing.T) {
 			// The wait also outlasts WriteTimeout.
 			get(t, s, "/topics?"+query).expect(t, query, 200, `{"topics":["t"]}`)
 		}
-		answered := later(t, s, "/topics?index=2&wait=10h")
-		waits(t, f, answered, 1)
+		responses := later(t, s, "/topics?index=2&wait=10h")
+		waits(t, f, responses, 1)
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		if err := s.Close(ctx); err != nil {
 			t.Error(err)
 		}
-		await(t, answered, "the answer").expect(t, "while the server closes", 200, `{"topics":["t"]}`)
+		await(t, responses, "the response").expect(t, "while the server closes", 200, `{"topics":["t"]}`)
 		if n := f.registry.Watchers(); n != 0 {
-			t.Errorf("%d still wait", n)
+			t.Errorf("%d watchers remain, want 0", n)
 		}
 	})
 }
@@ -391,7 +391,7 @@ func TestBlockingQueryOfAClientThatLeaves(t *testing.T) {
 }
 
 // go-nsq may send a token with its lookups. Without an auth file, every route ignores it.
-func TestAuthorizationIsNotRefused(t *testing.T) {
+func TestTokenIsIgnoredWithoutAuthFile(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("t"))
 	s := start(t, Config{Replica: f})

@@ -250,7 +250,7 @@ func (c client) receive() string {
 	b, err := io.ReadAll(c)
 	var timeout net.Error
 	if errors.As(err, &timeout) && timeout.Timeout() {
-		c.t.Fatalf("the server has not hung up; so far %q", b)
+		c.t.Fatalf("the server did not close the connection; received %q", b)
 	}
 	return string(b)
 }
@@ -290,7 +290,7 @@ func await[T any](t testing.TB, c <-chan T, what string) T {
 	case v := <-c:
 		return v
 	case <-time.After(patience):
-		t.Fatalf("waited in vain for %s", what)
+		t.Fatalf("timed out waiting for %s", what)
 		panic("unreachable")
 	}
 }

@@ -60,16 +60,16 @@ func TestHistory(t *testing.T) {
 func TestHistoryWaits(t *testing.T) {
 	replica := newFakeReplica(t)
 	s := start(t, Config{Replica: replica})
-	answer := make(chan api.History, 1)
-	go func() { answer <- historyOf(t, s, "?topic=b&index=1&wait=1m") }()
+	reply := make(chan api.History, 1)
+	go func() { reply <- historyOf(t, s, "?topic=b&index=1&wait=1m") }()
 	// Wait until the request is blocked.
 	for replica.registry.Watchers() == 0 {
 		time.Sleep(time.Millisecond)
 	}
 	replica.apply(t, fsm.CreateTopic("a"))
 	replica.apply(t, fsm.CreateTopic("b"))
-	if h := await(t, answer, "an answer"); len(h.Records) != 1 || h.Records[0].Index != 3 || h.Index != 3 {
-		t.Errorf("the answer is %+v", h)
+	if h := await(t, reply, "the response"); len(h.Records) != 1 || h.Records[0].Index != 3 || h.Index != 3 {
+		t.Errorf("unexpected response %+v", h)
 	}
 }
 

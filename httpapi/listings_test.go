@@ -56,7 +56,7 @@ func refusing(t *testing.T) map[int]*running {
 }
 
 // No client may mistake an error that nsqlookupd never returns for an empty list.
-func TestConsumersSurviveRefusals(t *testing.T) {
+func TestConsumersSurviveErrors(t *testing.T) {
 	for status, s := range refusing(t) {
 		for _, path := range []string{"/lookup?ts=1&topic=t", "/nodes?ts=1", "/topics", "/channels?topic=t"} {
 			g := get(t, s, path, "Accept", "*/*")
@@ -65,7 +65,7 @@ func TestConsumersSurviveRefusals(t *testing.T) {
 			}
 			for _, c := range consumers {
 				if !c.keeps(g.code, g.body) {
-					t.Errorf("%s loses its nsqds by %d %q of %s", c.name, g.code, g.body, path)
+					t.Errorf("%s would drop its nsqds after %d %q from %s", c.name, g.code, g.body, path)
 				}
 			}
 		}

@@ -61,7 +61,7 @@ func TestPrometheusDiscoversNsqds(t *testing.T) {
 	s.cfg.Replica = replica
 	// An empty list would make Prometheus drop all its targets.
 	if code, _ := ask(s, "/sd/nsqd", ""); code != http.StatusServiceUnavailable {
-		t.Errorf("while it is not ready: %d", code)
+		t.Errorf("status %d while the replica is not ready", code)
 	}
 }
 
@@ -101,7 +101,7 @@ func TestWaitingRequestsAreCounted(t *testing.T) {
 	s := start(t, Config{Replica: replica})
 	shows := func(lines ...string) {
 		t.Helper()
-		eventually.True(t, patience, "the metrics have it", func() error {
+		eventually.True(t, patience, "the request is counted", func() error {
 			_, body := ask(s.Server, "/metrics", "")
 			for _, line := range lines {
 				if !strings.Contains(body, "\n"+line+"\n") {

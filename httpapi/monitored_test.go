@@ -26,7 +26,7 @@ func TestHealthHasOneStatusForAllMethods(t *testing.T) {
 			want := ask(http.MethodGet, path).Code
 			for _, method := range []string{http.MethodHead, http.MethodOptions} {
 				if got := ask(method, path).Code; got != want {
-					t.Errorf("%s: %s %s answers %d, and GET %d", name, method, path, got, want)
+					t.Errorf("%s: %s %s returned %d, but GET returned %d", name, method, path, got, want)
 				}
 			}
 		}
@@ -34,7 +34,7 @@ func TestHealthHasOneStatusForAllMethods(t *testing.T) {
 			t.Errorf("%s: Allow %q", name, got)
 		}
 		if got := ask(http.MethodHead, "/ping").Code; got != http.StatusMethodNotAllowed { // as in nsqlookupd
-			t.Errorf("%s: HEAD /ping answers %d", name, got)
+			t.Errorf("%s: HEAD /ping returned %d", name, got)
 		}
 	}
 }

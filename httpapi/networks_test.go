@@ -73,14 +73,14 @@ func askFrom(s *Server, client, line, tag string) *httptest.ResponseRecorder {
 // hostsIn returns the hosts in a response, in order and separated by commas.
 func hostsIn(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
-	var answer struct {
+	var reply struct {
 		Producers, Publishers []fsm.ProducerInfo
 	}
-	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
+	if err := json.Unmarshal(w.Body.Bytes(), &reply); err != nil {
 		t.Fatalf("%v: %s", err, w.Body)
 	}
 	var hosts []string
-	for _, p := range append(answer.Producers, answer.Publishers...) {
+	for _, p := range append(reply.Producers, reply.Publishers...) {
 		hosts = append(hosts, p.BroadcastAddress)
 	}
 	return strings.Join(hosts, ",")
@@ -118,17 +118,17 @@ func TestClientsSeeTheirNetwork(t *testing.T) {
 		if strings.HasPrefix(c.path, "/lookup") {
 			for other, otherTag := range tagOf {
 				if tag == otherTag && body != other {
-					t.Errorf("%s %s: its tag %s is also that of %s", c.client, c.path, tag, other)
+					t.Errorf("%s %s: ETag %s is shared with %s", c.client, c.path, tag, other)
 				}
 			}
 			tagOf[body] = tag
 		}
 		if again := askFrom(s, c.client, "GET "+c.path, tag); again.Code != http.StatusNotModified {
-			t.Errorf("%s %s with its own tag: %d", c.client, c.path, again.Code)
+			t.Errorf("%s %s with its own ETag: status %d", c.client, c.path, again.Code)
 		}
 	}
 	if w := askFrom(s, outside, "GET /sd/nsqd", ""); !strings.Contains(w.Body.String(), `"nsq.example.com:14151"`) {
-		t.Errorf("Prometheus outside gets %s", w.Body)
+		t.Errorf("an external Prometheus got %s", w.Body)
 	}
 	for _, path := range []string{"/topics", "/channels?topic=t&zone=b&nearest=x"} {
 		if in, out := askFrom(s, inB, "GET "+path, ""),
@@ -148,19 +148,19 @@ func TestClientsSeeTheirNetwork(t *testing.T) {
 func TestWaitingClientsSeeTheirNetwork(t *testing.T) {
 	s, replica := placedServer(t)
 	path := fmt.Sprintf("GET /lookup?topic=t&wait=1m&index=%d", replica.registry.State().Index())
-	answers := make(chan *httptest.ResponseRecorder, 2)
+	responses := make(chan *httptest.ResponseRecorder, 2)
 	for _, line := range []string{path, path + "&zone=b&nearest=1"} {
-		go func() { answers <- askFrom(s, "203.0.113.9", line, "") }()
+		go func() { responses <- askFrom(s, "203.0.113.9", line, "") }()
 	}
-	eventually.True(t, patience, "two reads wait", func() error {
+	eventually.True(t, patience, "two reads are blocked", func() error {
 		if text := askFrom(s, "203.0.113.9", "GET /metrics", "").Body.String(); !strings.Contains(text,
 			"waiting_reads 2") {
-			return errors.New("they do not")
+			return errors.New("the reads are not blocked yet")
 		}
 		return nil
 	})
 	replica.apply(t, fsm.CreateChannel("t", "c"))
-	got := []string{hostsIn(t, await(t, answers, "an answer")), hostsIn(t, await(t, answers, "another answer"))}
+	got := []string{hostsIn(t, await(t, responses, "a response")), hostsIn(t, await(t, responses, "a response"))}
 	slices.Sort(got)
 	if want := []string{"10.1.0.1,nsq.example.com", "nsq.example.com"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
@@ -185,7 +185,7 @@ func TestTombstoneByATranslatedAddress(t *testing.T) {
 	replica.readErr = http.ErrAbortHandler
 	if w := askFrom(s, "203.0.113.9", "POST /topic/tombstone?topic=t&node=nsq.example.com:14151",
 		""); w.Code != http.StatusInternalServerError {
-		t.Errorf("nobody knows which nsqd is meant, and the answer is %d", w.Code)
+		t.Errorf("tombstone for an ambiguous address returned %d", w.Code)
 	}
 	if left := replica.takeProposed(); len(left) > 0 {
 		t.Errorf("proposed: %+v", left)
@@ -227,11 +227,11 @@ func TestPatternsDoNotEvictCachedResponses(t *testing.T) {
 	for range 50 {
 		if body, _, _ := s.bodyFor(&some, replica.registry.State()); !strings.Contains(string(body),
 			"nsq.example.com") {
-			t.Fatalf("a client with patterns gets %.1000s", body)
+			t.Fatalf("a topic-restricted client got %.1000s", body)
 		}
 	}
 	if again, _, _ := s.bodyFor(&all, replica.registry.State()); &again[0] != &kept[0] {
-		t.Error("the answer for the network was made again")
+		t.Error("the cached response for the network was evicted")
 	}
 }
 

@@ -341,7 +341,7 @@ func TestRoutingIsNsqlookupds(t *testing.T) {
 		handle, _, _ := theirs.Lookup(method, path)
 		mine, _, _ := ours.Lookup(method, path)
 		if (handle == nil) != (mine == nil) {
-			t.Fatalf("%s %s: a handler here and none there", method, path)
+			t.Fatalf("%s %s: has a handler, but nsqlookupd has none", method, path)
 		}
 		if handle != nil {
 			return

@@ -24,7 +24,7 @@ func (o *overlaid) ReadFresh(ctx context.Context, level consistency.Level, topic
 	return o.more.registry.State().Over(s), nil
 }
 
-func (o *overlaid) Ready() (bool, string) { return true, "answers with more" }
+func (o *overlaid) Ready() (bool, string) { return true, "serves an overlay" }
 
 // A response that includes uncommitted changes is marked by a header, has no ETag, and reports only
 // committed indexes.
@@ -55,7 +55,7 @@ func TestOverlayResponses(t *testing.T) {
 		}
 	}
 	if body := exchange(t, s.addr, "GET /readyz?verbose", ""); !strings.Contains(body,
-		"ready: yes: answers with more\n") {
+		"ready: yes: serves an overlay\n") {
 		t.Error(body)
 	}
 }

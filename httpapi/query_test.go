@@ -20,7 +20,7 @@ func FuzzQuery(f *testing.F) {
 		want, wantErr := url.ParseQuery(raw)
 		got, err := parseQuery(raw)
 		if (err != nil) != (wantErr != nil) {
-			t.Fatalf("%q: error %v, url.ParseQuery says %v", raw, err, wantErr)
+			t.Fatalf("%q: error %v, url.ParseQuery returns %v", raw, err, wantErr)
 		}
 		if err != nil {
 			return
@@ -29,7 +29,7 @@ func FuzzQuery(f *testing.F) {
 			value, ok := got.get(key)
 			values, wantOK := want[key]
 			if ok != wantOK || ok && value != values[0] {
-				t.Fatalf("%q: %s is %q, %v; url.ParseQuery says %q, %v", raw, key, value, ok, values, wantOK)
+				t.Fatalf("%q: %s is %q, %v; url.ParseQuery returns %q, %v", raw, key, value, ok, values, wantOK)
 			}
 		}
 	})

@@ -147,7 +147,7 @@ func TestRequestLog(t *testing.T) {
 		exchange(t, s.addr, line, "")
 		form := regexp.MustCompile(`level=INFO msg="` + want + ` \(127\.0\.0\.1:[0-9]+\) [0-9.]+(ns|µs|ms|s)"`)
 		if !form.MatchString(logged.String()) {
-			t.Errorf("nothing like %s in the log:\n%s", form, logged)
+			t.Errorf("no match for %s in the log:\n%s", form, logged)
 		}
 	}
 }

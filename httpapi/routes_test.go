@@ -13,7 +13,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	for _, e := range table() {
 		name := e.Method + " " + e.Path
 		if seen[name] {
-			t.Errorf("%s is there twice", name)
+			t.Errorf("duplicate route %s", name)
 		}
 		seen[name] = true
 		if strings.HasPrefix(e.Kind.String(), "Kind(") {

@@ -68,7 +68,7 @@ func TestIdleConnectionIsClosed(t *testing.T) {
 	})
 }
 
-func TestHugeQueryIsRefused(t *testing.T) {
+func TestOversizedQuery(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := start(t, Config{Replica: newFakeReplica(t)})
 		get := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic="+strings.Repeat("a", n), "") }
@@ -80,10 +80,10 @@ func TestHugeQueryIsRefused(t *testing.T) {
 		}
 		pairs := func(n int) string { return exchange(t, s.addr, "GET /lookup?topic=t"+strings.Repeat("&a", n-1), "") }
 		if got := pairs(maxPairs); got != notFound("TOPIC_NOT_FOUND") {
-			t.Errorf("as many pairs as url.ParseQuery takes: got %q", got)
+			t.Errorf("at the parameter limit: got %q", got)
 		}
 		if got := pairs(maxPairs + 1); got != invalidRequest("the query exceeds the limit of 10000 parameters") {
-			t.Errorf("more pairs than url.ParseQuery takes: got %q", got)
+			t.Errorf("above the parameter limit: got %q", got)
 		}
 	})
 }
@@ -191,7 +191,7 @@ func TestClientThatNeverReads(t *testing.T) {
 		s := start(t, Config{Replica: replica, WriteTimeout: ample})
 		c := dial(t, s.addr)
 		c.send(strings.Repeat("GET /topics HTTP/1.1\r\nHost: h\r\n\r\n", 1000))
-		eventually.True(t, patience, "the server hangs up", func() error {
+		eventually.True(t, patience, "the server closes the connection", func() error {
 			if n := s.open(); n != 0 {
 				return fmt.Errorf("%d connections are open", n)
 			}
@@ -216,14 +216,14 @@ func TestWriteTimeoutStartsWhenTheChangeIsDone(t *testing.T) {
 
 func TestPanicEndsOneRequestOnly(t *testing.T) {
 	replica := newFakeReplica(t)
-	replica.onRead = func(context.Context) error { panic("no such luck") }
+	replica.onRead = func(context.Context) error { panic("injected panic") }
 	log, logged := newLog(slog.LevelInfo)
 	s := start(t, Config{Replica: replica, Logger: log})
 	want := jsonAnswer("500 Internal Server Error", `{"message":"INTERNAL_ERROR"}`)
 	if got := exchange(t, s.addr, "GET /lookup?topic=t&wait=0s", ""); got != want {
 		t.Errorf("got %q", got)
 	}
-	for _, part := range []string{"level=ERROR", "no such luck", "TestPanicEndsOneRequestOnly",
+	for _, part := range []string{"level=ERROR", "injected panic", "TestPanicEndsOneRequestOnly",
 		"500 GET /lookup?topic=t"} {
 		if !strings.Contains(logged.String(), part) {
 			t.Errorf("no %q in the log: %s", part, logged)
@@ -234,7 +234,7 @@ func TestPanicEndsOneRequestOnly(t *testing.T) {
 	}
 }
 
-func TestWriteTimeoutStartsWhenTheAnswerIsRendered(t *testing.T) {
+func TestWriteTimeoutStartsAfterEncoding(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		replica := newFakeReplica(t)
 		replica.status = func(context.Context) api.Status {

@@ -122,7 +122,7 @@ func TestLongPollsReleaseTheirSlot(t *testing.T) {
 			t.Fatalf("%s: %v", path, err)
 		}
 		if code := ask(); code == http.StatusOK {
-			t.Errorf("%s: answered without a place", path)
+			t.Errorf("%s: responded although the limit of watches was reached", path)
 		}
 		watches.Leave()
 	}

@@ -110,7 +110,7 @@ func TestBlockingQueriesAtRotatingReplicas(t *testing.T) {
 				for i := range questions {
 					var err error
 					if index, err = askAfter(ctx, t, servers[(client+i)%replicas], index); err != nil {
-						t.Errorf("client %d, question %d: %v", client, i, err)
+						t.Errorf("client %d, request %d: %v", client, i, err)
 						return
 					}
 				}
@@ -138,9 +138,9 @@ func askAfter(ctx context.Context, t testing.TB, s *running, index uint64) (uint
 	switch slept := time.Since(began); {
 	case err != nil:
 	case got <= index:
-		err = fmt.Errorf("index=%d is answered with %d", index, got)
+		err = fmt.Errorf("index=%d returned index %d", index, got)
 	case slept >= wait:
-		err = fmt.Errorf("index=%d slept for %s, until there was %d", index, slept, got)
+		err = fmt.Errorf("index=%d blocked for %s before returning index %d", index, slept, got)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", response.Status, err)

@@ -41,10 +41,10 @@ func TestBlockingQueryAfterRevertedChange(t *testing.T) {
 	f.contact = time.Hour
 	s := start(t, Config{Replica: f})
 	// The client saw index 3 at another replica.
-	answered := later(t, s, "/lookup?topic=t&index=3&wait=10m")
-	waits(t, f, answered, 1)
+	responses := later(t, s, "/lookup?topic=t&index=3&wait=10m")
+	waits(t, f, responses, 1)
 	f.stage(t, fsm.CreateChannel("t", "c"), fsm.DeleteChannel("t", "c"))
-	g := await(t, answered, "the answer")
+	g := await(t, responses, "the response")
 	g.expect(t, "lookup", 200, `{"channels":[],"producers":[]}`)
 	if index := g.header.Get(headerIndex); index != "4" {
 		t.Errorf("index %s", index)
@@ -91,14 +91,14 @@ func TestBlockingQueryFromAnotherHistory(t *testing.T) {
 		get(t, s, "/topics?wait=10m&"+query).expect(t, query, 200, `{"topics":["t","u"]}`)
 	}
 	cluster := get(t, s, "/topics").header.Get(headerCluster)
-	answered := later(t, s, "/topics?index=3&wait=10m&cluster="+cluster)
-	waits(t, f, answered, 1)
+	responses := later(t, s, "/topics?index=3&wait=10m&cluster="+cluster)
+	waits(t, f, responses, 1)
 	f.apply(t, fsm.CreateTopic("v"))
-	await(t, answered, "the change").expect(t, "topics", 200, `{"topics":["t","u","v"]}`)
+	await(t, responses, "the change").expect(t, "topics", 200, `{"topics":["t","u","v"]}`)
 }
 
 // A client that passes back the index of a response blocks, even in an empty cluster.
-func TestNoAnswerHasIndexZero(t *testing.T) {
+func TestNoResponseHasIndexZero(t *testing.T) {
 	f := newFakeReplica(t)
 	s := start(t, Config{Replica: f})
 	for i, target := range []string{"/topics?", "/nodes?", "/lookup?topic=t&", "/channels?topic=t&",
@@ -181,7 +181,7 @@ func TestClientThatHalfCloses(t *testing.T) {
 
 // A client that half-closes right after its request still gets a response, even for a linearizable
 // read.
-func TestClientThatHalfClosesAtOnce(t *testing.T) {
+func TestClientThatHalfClosesImmediately(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeReplica(t)
 		f.onFresh = func(ctx context.Context, _ consistency.Level) error {

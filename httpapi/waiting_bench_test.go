@@ -39,10 +39,10 @@ func BenchmarkWaiting(b *testing.B) {
 		b.StartTimer()
 		start := time.Now()
 		f.apply(b, fsm.CreateChannel("t", "c"))
-		answer := make([]byte, 1<<10)
+		reply := make([]byte, 1<<10)
 		var first time.Duration
 		for i, c := range conns {
-			if _, err := c.Read(answer); err != nil {
+			if _, err := c.Read(reply); err != nil {
 				b.Fatal(err)
 			}
 			if i == 0 {

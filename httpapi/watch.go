@@ -52,7 +52,7 @@ const (
 
 var (
 	responseNotReady         = message(http.StatusServiceUnavailable, "NOT_READY")
-	responseInvalidLastSeen  = message(http.StatusBadRequest, "INVALID_LAST_EVENT_ID")
+	responseInvalidEventID   = message(http.StatusBadRequest, "INVALID_LAST_EVENT_ID")
 	responseInvalidHeartbeat = message(http.StatusBadRequest, "INVALID_ARG_HEARTBEAT")
 
 	responseTooManyTopics = errorWithReason(http.StatusBadRequest, "TOO_MANY_TOPICS",
@@ -107,8 +107,8 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) response {
 		c.resyncs = q.resumes
 	}
 	err := c.run(r.Context(), q.topics, q.heartbeat)
-	if errors.Is(err, errNotReady) || errors.Is(err, errNotFresh) {
-		_ = c.out.comment(err.Error() + ": ask another one")
+	if errors.Is(err, errNotReady) || errors.Is(err, errStale) {
+		_ = c.out.comment(err.Error() + "; try another replica")
 	}
 	s.log.Debug("HTTP: watch ended", "from", r.RemoteAddr, "reason", err)
 	return response{code: http.StatusOK, form: formSent}
@@ -127,8 +127,8 @@ type watchQuery struct {
 	last      cursor // the Last-Event-ID, if resumes is set
 }
 
-// namesCluster reports whether event IDs include the cluster. Clients that use only what release
-// 0.1.0 offered get plain numbers, because they may compare them.
+// namesCluster reports whether event IDs include the cluster ID. Clients that use only the
+// parameters of release 0.1.0 get plain numbers, because they may compare IDs numerically.
 func (q watchQuery) namesCluster() bool { return q.modern || q.last.cluster != "" }
 
 // parseWatchQuery parses a /watch request. If problem is not nil, it is the response to send.
@@ -152,11 +152,11 @@ func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *respon
 	q.modern = values.Has("heartbeat") || values.Has("max_stale")
 	q.heartbeat = s.cfg.Watch.Heartbeat
 	if values.Has("heartbeat") {
-		asked, err := time.ParseDuration(values.Get("heartbeat"))
-		if err != nil || asked <= 0 {
+		interval, err := time.ParseDuration(values.Get("heartbeat"))
+		if err != nil || interval <= 0 {
 			return q, &responseInvalidHeartbeat
 		}
-		q.heartbeat = min(max(asked, minHeartbeat), maxHeartbeat)
+		q.heartbeat = min(max(interval, minHeartbeat), maxHeartbeat)
 	}
 	q.stale = staleness{limit: s.cfg.Watch.MaxStale}
 	if values.Has("max_stale") {
@@ -167,7 +167,7 @@ func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *respon
 	}
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
 		if q.last, err = parseCursor(last); err != nil {
-			return q, &responseInvalidLastSeen
+			return q, &responseInvalidEventID
 		}
 		q.resumes = true
 	}

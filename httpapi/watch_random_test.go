@@ -47,7 +47,7 @@ func (r *reader) take(t testing.TB, e watched) {
 		r.topics[is.Topic] = fmt.Sprintf(`{"channels":%s,"producers":%s}`, is.Channels, is.Producers)
 	}
 	if before, ok := r.index[is.Topic]; ok && (is.Index < before || is.Index == before && !r.pages) {
-		t.Errorf("%s at %d comes after it at %d", e, is.Index, before)
+		t.Errorf("topic %s went back to index %d from %d", e, is.Index, before)
 	}
 	r.index[is.Topic] = is.Index
 	r.events++
@@ -59,7 +59,7 @@ func (r *reader) check(t testing.TB, s *fsm.State, names []string) {
 	for _, name := range names {
 		body, ok := s.Lookup(name)
 		if got, has := r.topics[name]; has != ok || got != string(body) {
-			t.Errorf("%s: the client knows %q, %v; it is %q, %v", name, got, has, body, ok)
+			t.Errorf("%s: the client has %q, %v; want %q, %v", name, got, has, body, ok)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func readInPieces(t *testing.T, s *running, r *reader, query string, most int, r
 			r.take(t, e)
 			lastID = seen(e.id)
 			if final > 0 && e.id >= final {
-				t.Logf("%d events in %d pieces up to index %d", r.events, pieces, final)
+				t.Logf("%d events over %d connections up to index %d", r.events, pieces, final)
 				return
 			}
 		}
@@ -223,13 +223,13 @@ func TestManyWatchers(t *testing.T) {
 		for len(r.topics) < len(want) {
 			e, err := c.next()
 			if err != nil {
-				t.Fatalf("watcher %d knows %d of %d: %v", i, len(r.topics), len(want), err)
+				t.Fatalf("watcher %d received %d of %d topics: %v", i, len(r.topics), len(want), err)
 			}
 			r.take(t, e)
 		}
 		for name := range r.topics {
 			if !want[name] {
-				t.Errorf("watcher %d was told of %s", i, name)
+				t.Errorf("watcher %d received the unwatched topic %s", i, name)
 			}
 		}
 	}

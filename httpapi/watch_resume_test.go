@@ -47,7 +47,7 @@ func TestWatchAfterARecovery(t *testing.T) {
 		c.close()
 	}
 	if c := openWatch(t, s, "?topic=a", ""); c.nextKind(t) == "resync" {
-		t.Error("a client that knows nothing is told to forget it")
+		t.Error("a new client received a resync event")
 	}
 }
 
@@ -92,7 +92,7 @@ func TestWatchAheadOfTheReplica(t *testing.T) {
 		catchUp := func(context.Context) error { return nil }
 		f.onFresh = func(ctx context.Context, level consistency.Level) error {
 			if level != consistency.Linearizable {
-				t.Errorf("it is asked for %s", level)
+				t.Errorf("read at level %s, want linearizable", level)
 			}
 			return catchUp(ctx)
 		}

@@ -14,45 +14,45 @@ import (
 func TestStaleness(t *testing.T) {
 	const limit, old = 2 * time.Second, 3 * time.Second
 	for name, c := range map[string]struct {
-		asked bool
+		requested bool
 		// ages holds the age at each check. The stream ends at the last one, unless that is 0.
 		ages []time.Duration
 	}{
-		"fresh":                         {false, []time.Duration{1, limit, 0}},
-		"lost":                          {false, []time.Duration{1, old, old}},
-		"lost, with a limit":            {true, []time.Duration{1, old, old}},
-		"paused":                        {false, []time.Duration{1, old, 1, old, 0}},
-		"stale from the beginning":      {false, []time.Duration{old, old, -1, old, 0}},
-		"likewise, with a limit":        {true, []time.Duration{old, old}},
-		"fresh in the end, and no more": {false, []time.Duration{old, old, 1, old, -1}},
+		"fresh":                    {false, []time.Duration{1, limit, 0}},
+		"lost":                     {false, []time.Duration{1, old, old}},
+		"lost, with a limit":       {true, []time.Duration{1, old, old}},
+		"paused":                   {false, []time.Duration{1, old, 1, old, 0}},
+		"stale from the beginning": {false, []time.Duration{old, old, -1, old, 0}},
+		"stale, with a limit":      {true, []time.Duration{old, old}},
+		"stale, fresh, then stale": {false, []time.Duration{old, old, 1, old, -1}},
 	} {
-		f := staleness{limit: limit, requested: c.asked}
+		f := staleness{limit: limit, requested: c.requested}
 		for i, age := range c.ages {
-			ends, again := f.check(age)
-			if last := i == len(c.ages)-1 && age != 0; ends != last {
-				t.Errorf("%s: look %d at %s: ends is %v", name, i, age, ends)
+			expired, next := f.check(age)
+			if last := i == len(c.ages)-1 && age != 0; expired != last {
+				t.Errorf("%s: check %d at age %s: expired = %v", name, i, age, expired)
 			}
-			if again < staleRecheck || again > limit {
-				t.Errorf("%s: look again after %s", name, again)
+			if next < staleRecheck || next > limit {
+				t.Errorf("%s: next check after %s is out of range", name, next)
 			}
 		}
 	}
 }
 
-// ageing is a replica whose age a test sets.
-type ageing struct {
+// agingReplica is a replica whose age a test sets.
+type agingReplica struct {
 	*fakeReplica
 	age atomic.Int64
 }
 
-func (f *ageing) FreshAsOf() time.Time { return time.Now().Add(-time.Duration(f.age.Load())) }
+func (f *agingReplica) FreshAsOf() time.Time { return time.Now().Add(-time.Duration(f.age.Load())) }
 
 // A stream ends when its replica becomes stale. A stream that starts at a stale replica continues,
 // unless the client has set max_stale.
 func TestWatchOfAStaleReplica(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeReplica(t)
-		aged := &ageing{fakeReplica: f}
+		aged := &agingReplica{fakeReplica: f}
 		cfg := quick(f)
 		cfg.Replica, cfg.Watch.Heartbeat = aged, patience
 		s := start(t, cfg)
@@ -64,7 +64,7 @@ func TestWatchOfAStaleReplica(t *testing.T) {
 		began := time.Now()
 		aged.age.Store(int64(time.Hour))
 		for name, c := range map[string]*watchClient{"plain": plain, "strict": strict} {
-			c.expectLines(": this replica has lost the leader, and may be behind: ask another one", "")
+			c.expectLines(": this replica has lost contact with the leader and may be stale; try another replica", "")
 			if e, err := c.next(); !errors.Is(err, io.EOF) {
 				t.Errorf("%s: %v, %v", name, e, err)
 			}
@@ -93,7 +93,7 @@ func TestWatchHeartbeat(t *testing.T) {
 		} {
 			c := openWatch(t, s, query, "")
 			if got := c.header.Get("X-Raftlookup-Heartbeat"); got != want {
-				t.Errorf("%q: a heartbeat each %q ms, want %s", query, got, want)
+				t.Errorf("%q: heartbeat interval is %q ms, want %s", query, got, want)
 			}
 			c.close()
 		}

@@ -15,9 +15,9 @@ import (
 // latest state. A slow client therefore skips intermediate states and uses no extra memory. A
 // client that does not accept an event within the WriteTimeout is disconnected.
 //
-// An event's ID is an index up to which the client has everything. In a batch of topics, only the
-// last event carries the new index and the others repeat the previous one, so a client can resume
-// after any event without missing a change.
+// An event's ID is an index up to which the client has received every change. In a batch of topics,
+// only the last event carries the new index and earlier events repeat the previous one, so a client
+// can resume after any event without missing a change.
 type watcher struct {
 	s         *Server
 	out       eventWriter
@@ -25,8 +25,8 @@ type watcher struct {
 	client    string // the client's host:port
 	changes   *fsm.Watcher
 	all       bool            // whether the stream covers all topics
-	gone      map[string]bool // requested topics that the client knows do not exist
-	sentIndex uint64          // the client has everything up to this index
+	gone      map[string]bool // requested topics for which the last event was "gone"
+	sentIndex uint64          // the client has received every change up to this index
 	sendAll   bool            // whether the next update must send every topic
 	resyncs   bool            // whether the client must first discard its state
 	stale     staleness
@@ -39,16 +39,16 @@ type watcher struct {
 // These errors explain why the server ended a stream.
 var (
 	errStopping = errors.New("the server is stopping")
-	errNotReady = errors.New("this replica is not ready any more")
-	errNotFresh = errors.New("this replica has lost the leader, and may be behind")
+	errNotReady = errors.New("this replica is no longer ready")
+	errStale    = errors.New("this replica has lost contact with the leader and may be stale")
 )
 
 // run sends the topics and then each change to them, until an error ends the stream.
 func (c *watcher) run(ctx context.Context, topics []string, period time.Duration) error {
 	heartbeat := time.NewTicker(period)
 	defer heartbeat.Stop()
-	_, again := c.stale.check(c.s.age()) // This records whether the replica starts out fresh.
-	recheck := time.NewTimer(again)
+	_, next := c.stale.check(c.s.age()) // This records whether the replica starts out fresh.
+	recheck := time.NewTimer(next)
 	defer recheck.Stop()
 	c.changes = c.s.cfg.Replica.Watch(watchKeys(topics)...)
 	defer c.changes.Stop()
@@ -92,11 +92,11 @@ func (c *watcher) await(ctx context.Context, heartbeat <-chan time.Time, recheck
 		case <-due:
 			due = nil
 		case <-recheck.C:
-			ends, again := c.stale.check(c.s.age())
-			if ends {
-				return errNotFresh
+			expired, next := c.stale.check(c.s.age())
+			if expired {
+				return errStale
 			}
-			recheck.Reset(again)
+			recheck.Reset(next)
 		case <-heartbeat:
 			if ok, _ := c.s.cfg.Replica.Ready(); !ok {
 				return errNotReady // Another replica may be ready.
@@ -117,7 +117,7 @@ func (c *watcher) await(ctx context.Context, heartbeat <-chan time.Time, recheck
 	return nil
 }
 
-// sendChanges sends what the client does not have yet.
+// sendChanges sends the topics that have changed since sentIndex, or all topics if sendAll is set.
 func (c *watcher) sendChanges(ctx context.Context, first bool) error {
 	state, changed := c.changes.Take()
 	index := state.Index()
@@ -247,7 +247,7 @@ func appendIndex(b []byte, index uint64) []byte {
 }
 
 // staleRecheck is the delay before a stream confirms that its replica is stale. The process may
-// only have been paused, and be fresh again a moment later.
+// only have been paused, and catch up a moment later.
 const staleRecheck = 250 * time.Millisecond
 
 // staleness decides when a stream ends because its replica is stale. A stream that starts on a
@@ -265,13 +265,13 @@ type staleness struct {
 func (f *staleness) rejects(age time.Duration) bool { return f.requested && isTooStale(age, f.limit) }
 
 // check reports whether the stream must end at that age, and returns the time until the next check.
-func (f *staleness) check(age time.Duration) (ends bool, again time.Duration) {
+func (f *staleness) check(age time.Duration) (expired bool, next time.Duration) {
 	if !isTooStale(age, f.limit) {
 		f.wasFresh = true
 		f.wasStale = false
 		return false, max(f.limit-age, staleRecheck)
 	}
-	ends = f.wasStale && (f.wasFresh || f.requested)
+	expired = f.wasStale && (f.wasFresh || f.requested)
 	f.wasStale = true
-	return ends, staleRecheck
+	return expired, staleRecheck
 }

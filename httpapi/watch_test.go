@@ -157,7 +157,7 @@ func TestWatcherThatStopsReading(t *testing.T) {
 			t.Fatal(err)
 		}
 		n := 0
-		eventually.True(t, patience, "the client is cut off", func() error {
+		eventually.True(t, patience, "the client is disconnected", func() error {
 			n++
 			f.apply(t, fsm.CreateChannel("t", fmt.Sprint("c", n)))
 			if n := s.open(); n != 0 {
@@ -167,7 +167,7 @@ func TestWatcherThatStopsReading(t *testing.T) {
 		})
 		got, err := io.ReadAll(c)
 		if err == nil && bytes.HasSuffix(got, []byte("\r\n0\r\n\r\n")) {
-			t.Error("the stream has an end")
+			t.Error("the aborted stream was terminated like a complete one")
 		}
 		t.Logf("%d bytes of %d changes, then %v", len(got), n, err)
 	})
@@ -299,6 +299,6 @@ func TestWatchUnsubscribesWhenItEnds(t *testing.T) {
 	s.shut() // waits until the stream has ended
 	f.apply(t, fsm.CreateTopic("a"))
 	if _, changed := (<-replica.made).Take(); len(changed) > 0 {
-		t.Errorf("%v is noted for it", changed)
+		t.Errorf("the stopped watcher still recorded changes to %v", changed)
 	}
 }

@@ -22,9 +22,9 @@ func TestLimitOfWatches(t *testing.T) {
 	f.apply(t, fsm.CreateTopic("t"))
 	s := start(t, Config{Replica: f, Watches: gate.NewWatches(1, slog.New(slog.DiscardHandler), nil)})
 	const waiting, stream = "GET /lookup?topic=t&index=2&wait=10m", "GET /watch"
-	room := func() { // for one that waits
+	room := func() { // waits until a blocking read is admitted
 		t.Helper()
-		eventually.True(t, patience, "there is room", func() error {
+		eventually.True(t, patience, "a slot is free", func() error {
 			if got := exchange(t, s.addr, "GET /lookup?topic=t&index=2&wait=1ms",
 				""); !strings.HasPrefix(got, "HTTP/1.1 200") {
 				return errors.New(got)
@@ -36,26 +36,26 @@ func TestLimitOfWatches(t *testing.T) {
 		room()
 		c := dial(t, s.addr)
 		c.send(open + " HTTP/1.1\r\nHost: h\r\n\r\n")
-		eventually.True(t, patience, "it waits", func() error { // before another request takes its place
+		eventually.True(t, patience, "the request is blocked", func() error { // before another request takes its place
 			if n := f.registry.Watchers(); n != 1 {
-				return fmt.Errorf("%d watch", n)
+				return fmt.Errorf("%d watchers", n)
 			}
 			return nil
 		})
 		for _, other := range []string{waiting, stream} {
 			if got := exchange(t, s.addr, other, ""); !strings.Contains(got,
 				`{"message":"LIMIT_REACHED","reason":"this replica has reached its limit of 1 `) {
-				t.Errorf("%s beside %s: %s", other, open, got)
+				t.Errorf("%s while %s is open: %s", other, open, got)
 			}
 		}
 		if got := exchange(t, s.addr, "GET /lookup?topic=t&index=1", ""); !strings.HasPrefix(got, "HTTP/1.1 200") {
-			t.Errorf("a read that need not wait: %s", got)
+			t.Errorf("non-blocking read: %s", got)
 		}
 		_ = c.Close()
 	}
 	room()
 	if n := f.registry.Watchers(); n > 0 {
-		t.Errorf("%d refused requests still watch", n)
+		t.Errorf("%d rejected requests still hold a watcher", n)
 	}
 }
 
@@ -105,9 +105,9 @@ func watchMemory(b *testing.B, path string, secure bool) float64 {
 			b.Fatal(err)
 		}
 	}
-	eventually.True(b, patience, "all wait", func() error {
+	eventually.True(b, patience, "all requests are blocked", func() error {
 		if n := f.registry.Watchers(); n < clients {
-			return errors.New("some do not")
+			return errors.New("some are not blocked yet")
 		}
 		return nil
 	})
