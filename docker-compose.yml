@@ -1,4 +1,4 @@
-# A raftlookupd cluster of three replicas. The status page is at http://127.0.0.1:4161/.
+# A raftlookupd cluster of three replicas. The console is at http://127.0.0.1:4161/.
 #   make up                               builds the image and starts them
 #   make down                             stops them and removes their data
 #   docker-compose --profile nsq up -d    adds an nsqd, and nsqadmin at http://127.0.0.1:4190

@@ -95,14 +95,16 @@ func (c *checker) addRejected(kind string, culprits []api.Member) {
 		}
 	}
 	n := len(culprits)
-	f.Why = plural(n, "the other replicas reject its connections; ", "they reject each other's connections; ") +
-		c.impact()
+	names := joinNames(f.Where)
+	f.Why = plural(n,
+		"the other replicas reject connections from "+names,
+		names+" reject each other's connections") + "; " + c.impact()
 	if kind == Certificate {
 		f.What = plural(n,
 			Replica+" and its peers do not trust each other's certificates",
 			Replica+" do not trust each other's certificates")
-		f.Do = fmt.Sprintf("issue the certificate from the cluster's CA, or add its CA to -cluster-tls-ca on the "+
-			"other replicas; for the exact error, on %s: `journalctl -u raftlookupd | grep TLS`", joinNames(f.Where))
+		f.Do = fmt.Sprintf("make sure that each replica's certificate is signed by a CA in the other replicas' "+
+			"-cluster-tls-ca; to see the exact error, run this on %s: `journalctl -u raftlookupd | grep TLS`", names)
 	} else {
 		f.What = Replica + plural(n, " has different cluster keys than its peers", " have different cluster keys")
 		f.Do = c.resetAdvice(toReset)

@@ -69,7 +69,7 @@ func (c *checker) checkCertificateExpiry() {
 		left := formatDuration(expiring[0].until.Sub(c.Now))
 		f := renewalFinding(expiring, plural(n, "expires in ", "expire, the first in ")+left)
 		f.Severity = api.Warning
-		f.Why = "new TLS connections will be rejected after that"
+		f.Why = "once a certificate expires, new TLS connections are rejected"
 		c.add(f)
 	}
 }
@@ -109,8 +109,7 @@ func renewalFinding(certs []certificate, predicate string) api.Finding {
 		Kind:  Certificate,
 		Where: owners,
 		What:  fmt.Sprintf("%s %s: %s", Count(len(certs), "TLS certificate"), predicate, joinNames(details)),
-		Do: fmt.Sprintf("issue new certificates and copy them to %s, which %s them without a restart; "+
-			"on the machine that holds the CA's key: `lookupctl tls renew`",
-			joinNames(owners), plural(len(owners), "loads", "load")),
+		Do: "issue new certificates on the machine that holds the CA's key: `lookupctl tls renew`; " +
+			"then copy them to " + joinNames(owners) + "; no restart is needed",
 	}
 }

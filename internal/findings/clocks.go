@@ -40,7 +40,7 @@ func (c *checker) checkClocks() {
 	f := api.Finding{
 		Severity: api.Warning,
 		Kind:     ClockSkew,
-		Why:      "certificates and tokens expire at the wrong time there, and log timestamps do not line up",
+		Why:      "certificates and tokens expire at the wrong time, and log timestamps do not line up",
 	}
 	var states, details []string
 	for _, m := range c.members {

@@ -25,8 +25,9 @@ func (c *checker) checkFullDisks() {
 			Kind:     DiskFull,
 			Where:    []string{m.Name},
 			What:     "the disk on " + Replica + " is full",
-			Why:      fmt.Sprintf("%s cannot store changes and rejects nsqds; %s", m.Name, c.impact()),
-			Do:       fmt.Sprintf("free some space, and the replica recovers on its own; on %s: `%s`", m.Name, command),
+			Why:      fmt.Sprintf("%s cannot store changes, so it turns nsqds away; %s", m.Name, c.impact()),
+			Do: fmt.Sprintf("check the disk usage on %[1]s: `%[2]s`; "+
+				"%[1]s recovers on its own once you free some space", m.Name, command),
 		})
 	}
 }
@@ -42,14 +43,14 @@ func (c *checker) checkSlowDisks() {
 			Kind:     SlowDisk,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", Replica, latency),
-			Do: "find out what else uses the disk, or move the data path to a faster one; " +
-				"on " + m.Name + ": `iostat -x 5`",
+			Do: "check for other disk activity on " + m.Name + ": `iostat -x 5`; " +
+				"if there is none, move the data path to a faster disk",
 		}
 		switch {
 		case m.Role == api.RoleLeader:
-			f.Why = m.Name + " is the leader, so every change takes at least that long"
+			f.Why = fmt.Sprintf("%s is the leader, so every change takes at least %s", m.Name, latency)
 		case m.Role != api.RoleVoter:
-			f.Why = "lookups on this replica are stale by that much"
+			f.Why = fmt.Sprintf("lookups on %s are about %s out of date", m.Name, latency)
 		case latency >= HangingWrite:
 			f.Why = m.Name + " is too slow to win an election; " + c.impact()
 		default:
@@ -76,14 +77,14 @@ func (c *checker) checkOpenFiles() {
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s is limited to %d open files", Replica, r.MaxFiles),
 			Why:      "every connection from an nsqd, an HTTP client or another replica needs a file descriptor",
-			Do: "set LimitNOFILE=65536 in the systemd unit; to raise the limit without a restart, on " + m.Name +
-				": `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`",
+			Do: "set LimitNOFILE=65536 in the systemd unit; to raise the limit without a restart, run this on " +
+				m.Name + ": `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`",
 		}
 		if nearLimit {
 			f.Severity = api.Problem
 			f.What = fmt.Sprintf("%s is running out of file descriptors: %d of %d are in use",
 				Replica, r.OpenFiles, r.MaxFiles)
-			f.Why = "at the limit, it cannot accept connections from nsqds, clients or other replicas"
+			f.Why = "at the limit, " + m.Name + " cannot accept connections from nsqds, clients or other replicas"
 		}
 		c.add(f)
 	}
@@ -101,9 +102,9 @@ func (c *checker) checkTempDataPath() {
 			Where:    []string{m.Name},
 			What: Replica + " stores its data in a temporary directory: " +
 				"-data-path is not set, and no default location is writable",
-			Why: "a restart loses everything that nsqds do not register again, " +
-				"such as tombstones and the topics and channels created over HTTP",
-			Do: "restart " + m.Name + " with a directory that its user can write to: `-data-path /var/lib/raftlookupd`",
+			Why: "a restart loses the tombstones, and the topics and channels that were created over HTTP; " +
+				"only what nsqds register again comes back",
+			Do: "restart " + m.Name + " with a permanent, writable directory: `-data-path /var/lib/raftlookupd`",
 		})
 	}
 }

@@ -2,7 +2,7 @@
 // to fix it.
 //
 // Every replica publishes a Report about itself and passes all the reports it has to Of, so all
-// replicas show the same findings in /cluster/status. The status page, lookupctl, the metrics and
+// replicas show the same findings in /cluster/status. The console, lookupctl, the metrics and
 // the log only present these findings and make no diagnosis of their own. One root cause produces
 // one finding: a replica that is unreachable because its certificate has expired is not also
 // reported as down.
@@ -14,8 +14,9 @@
 // # Wording
 //
 // What is a headline, optionally followed by a colon and details; see Headline. Why and Do consist
-// of lowercase clauses separated by semicolons, which the status page turns into sentences. In Do,
-// a command is enclosed in backticks and follows the clause that says where or why to run it.
+// of lowercase clauses separated by semicolons. Each clause is displayed as a sentence, so it must
+// stand on its own: it states one idea and names its subject. In Do, a command is enclosed in
+// backticks and follows the clause that says where or why to run it.
 //
 // Of contacts no replica and reads no clock. The package starts no goroutines.
 package findings

@@ -157,7 +157,7 @@ func repeatedErrors(s *errorSeries) Condition {
 		Kind:     RepeatedErrors,
 		Severity: s.severity,
 		What:     Replica + " keeps logging an error: " + s.text,
-		Why:      fmt.Sprintf("it was logged %d times in %s", s.count, formatDuration(s.last.Sub(s.first))),
+		Why:      fmt.Sprintf("the error occurred %d times in %s", s.count, formatDuration(s.last.Sub(s.first))),
 		Do:       "read the log on " + Replica + ": `journalctl -u raftlookupd -g ERROR -n 20`",
 	}
 }

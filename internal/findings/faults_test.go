@@ -37,7 +37,7 @@ func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
 func TestSplitBrainIsReportedByEveryReplica(t *testing.T) {
 	f := threeVoters()
 	f.report(2, func(r *Report) { r.Strays = []Stray{{ID: "9", Name: "r9"}} })
-	s := wantFindings(t, f, "problem split_brain r9|to keep this side, reset r9; |on r9: ")
+	s := wantFindings(t, f, "problem split_brain r9|includes r1, reset r9; on r9, ")
 	if !strings.HasPrefix(s.Summary.Title, "Split brain") {
 		t.Errorf("summary %+v", s.Summary)
 	}
@@ -103,7 +103,7 @@ func TestFailedHandshakesAreSummedOverReplicas(t *testing.T) {
 	f.Status.Members[1].ClientTLS.Failed = failed
 	wantFindings(t, f)
 	f.Status.Members[2].ClientTLS.Failed = failed
-	wantFindings(t, f, "warning tls_handshakes_failing r1,r2,r3|10.0.0.9 fail because they do not trust|SSL_CERT_FILE")
+	wantFindings(t, f, "warning tls_handshakes_failing r1,r2,r3|10.0.0.9 do not trust|SSL_CERT_FILE")
 }
 
 func TestRedirectedNsqds(t *testing.T) {

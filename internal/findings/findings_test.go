@@ -150,7 +150,7 @@ var causes = map[string]struct {
 	"a reader is dead": {func(f *Facts) {
 		f.join("r4", "reader")
 		f.lose(3, "gone")
-	}, []string{"warning|replica_down|r4|it does not vote"}, "Operational, with 1 warning"},
+	}, []string{"warning|replica_down|r4|r4 does not vote"}, "Operational, with 1 warning"},
 	"an election": {
 		change:  func(f *Facts) { f.leaderless(time.Second) },
 		summary: "Electing a new leader",
@@ -199,7 +199,7 @@ var causes = map[string]struct {
 	"the same with topics": {func(f *Facts) {
 		f.join("r4", "none").Health = api.HealthOtherCluster
 		f.Status.WaitingFor, f.Status.Registry.Topics = "it is the only replica of its own cluster", 1
-	}, []string{"problem|no_cluster|r1|make the other replicas join it; otherwise move its data aside"},
+	}, []string{"problem|no_cluster|r1|make the other replicas join r1|on r1, move the data aside"},
 		"r1 has formed a separate cluster"},
 	"just started outside a cluster": {
 		change:  func(f *Facts) { f.Status.Role = "none"; f.report(0, func(r *Report) { r.UptimeMS = 900 }) },
@@ -360,7 +360,7 @@ var causes = map[string]struct {
 	"keys of two": {func(f *Facts) {
 		f.Status.Members = f.Status.Members[:2]
 		f.rejectBoth(KeyMismatch, 0, 1)
-	}, []string{"problem|other_keys|r1, r2|r1 and r2 have different cluster keys|on r2: ", "warning|number_of_voters"},
+	}, []string{"problem|other_keys|r1, r2|r1 and r2 have different cluster keys|on r2, ", "warning|number_of_voters"},
 		"different cluster keys"},
 	"keys replaced now": {change: func(f *Facts) {
 		f.Status.Members[1].Key, f.Status.Members[0].Key, f.Status.Members[2].Key = "aa", "aa", "bb"
@@ -429,7 +429,7 @@ var causes = map[string]struct {
 	}, []string{"warning|slow_disk|r3|if another voter fails"}, "Operational"},
 	"a slow reader": {func(f *Facts) {
 		f.join("r4", "reader").WriteMS = 300
-	}, []string{"warning|slow_disk|r4|lookups on this replica are stale"}, "Operational"},
+	}, []string{"warning|slow_disk|r4|lookups on r4 are about 300ms out of date"}, "Operational"},
 	"a disk just below the threshold": {change: func(f *Facts) { f.Status.Members[1].WriteMS = 199 }},
 	"slow, and hanging": {func(f *Facts) { f.Status.Members[0].WriteMS, f.Status.Members[1].WriteMS = 300, 1200 },
 		[]string{"problem|slow_disk|r2|a write takes 1.2s|too slow to win an election", "warning|slow_disk|r1"},
@@ -506,7 +506,7 @@ var causes = map[string]struct {
 		[]string{"warning|deleted_topic||t on n1:4151 and others|topic=t'`"}, "Operational"},
 	"an nsqd at 0.0.0.0": {func(f *Facts) {
 		f.Registry.Addresses = []WrongNsqd{{"0.0.0.0:4150", "web1", "it is no address"}}
-	}, []string{"problem|nsqd_address||0.0.0.0:4150 on web1"}, "unreachable address"},
+	}, []string{"problem|nsqd_address||on web1 advertises 0.0.0.0:4150"}, "unreachable address"},
 	"two nsqds at one address": {func(f *Facts) {
 		f.Status.Registry.Conflicts = []api.Conflict{{
 			Producer: "q:4150",
@@ -516,7 +516,8 @@ var causes = map[string]struct {
 				Replica:       "r2",
 			}, {Hostname: "web2", RemoteAddress: "10.0.0.2:9", Replica: "r2"}},
 		}}
-	}, []string{"warning|nsqd_address|r2|q:4150 is claimed by web1 (from 10.0.0.1:9 to r2) and web2"}, "Operational"},
+	}, []string{"warning|nsqd_address|r2|q:4150 is claimed by web1 (connected to r2 from 10.0.0.1:9) and web2"},
+		"Operational"},
 	"nsqds without channels": {func(f *Facts) {
 		f.report(1, func(r *Report) { r.Lacking = 2 })
 	}, []string{"problem|nsqd_without_channels|r2|2 nsqds could not fetch a new topic's channels"}, "2 nsqds"},

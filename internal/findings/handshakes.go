@@ -13,24 +13,26 @@ const minFailedHandshakes = 3
 // handshakeCauses explains the causes in api.FailedHandshakes.
 var handshakeCauses = map[string]struct{ what, do string }{
 	"distrusted": {
-		what: "they do not trust the replica's certificate",
-		do:   "give them the CA (SSL_CERT_FILE for the NSQ tools), and use an address that is in the certificate",
+		what: "do not trust the replica's certificate",
+		do: "give the clients the CA certificate (the NSQ tools read SSL_CERT_FILE); " +
+			"make sure that they connect to a name or IP address that the replica's certificate lists",
 	},
 	"no_certificate": {
-		what: "they present no client certificate",
-		do:   "give them one, or relax -tls-client-auth-policy",
+		what: "present no client certificate",
+		do:   "give each client a certificate, or relax -tls-client-auth-policy",
 	},
 	"certificate": {
-		what: "their client certificate is rejected",
-		do:   "renew it, or add its CA to -tls-root-ca-file",
+		what: "present a certificate that the replica rejects",
+		do:   "renew the client certificate, or add its CA to -tls-root-ca-file",
 	},
 	"version": {
-		what: "they only support older TLS versions",
-		do:   "upgrade them, or lower -tls-min-version",
+		what: "support only older TLS versions",
+		do:   "upgrade the clients, or lower -tls-min-version",
 	},
 	"no_tls": {
-		what: "they connect to the TCP port without TLS",
-		do:   "run a TLS proxy next to each nsqd, or set -tls-required=true instead of all",
+		what: "connect to the TCP port without TLS",
+		do: "run a TLS proxy next to each nsqd, " +
+			"or allow plaintext on the TCP port by changing -tls-required=all to -tls-required=true",
 	},
 }
 
@@ -58,15 +60,15 @@ func (c *checker) checkHandshakes() {
 			Severity: api.Warning,
 			Kind:     TLSHandshakes,
 			Where:    distinct(replicas[cause]),
-			What: "client TLS handshakes keep failing: connections from " +
-				joinNames(distinct(addresses[cause])) + " fail",
-			Why: "these clients cannot look up topics or register",
-			Do:  "the log has details: `journalctl -u raftlookupd | grep 'a connection'`",
+			Why:      "these clients cannot look up topics or register",
+			Do:       "to see the exact error, search the log: `journalctl -u raftlookupd | grep 'a connection'`",
 		}
+		what := "cannot connect"
 		if explained, ok := handshakeCauses[cause]; ok {
-			f.What += " because " + explained.what
+			what = explained.what
 			f.Do = explained.do + "; " + f.Do
 		}
+		f.What = "client TLS handshakes keep failing: clients at " + joinNames(distinct(addresses[cause])) + " " + what
 		c.add(f)
 	}
 }

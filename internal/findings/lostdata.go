@@ -9,8 +9,8 @@ import (
 
 // recoverAdvice explains how to proceed when a majority of the voters has lost its data.
 const recoverAdvice = "restarting or waiting will not help; restore the original data paths or volumes; " +
-	"if they are lost for good, recover from one surviving replica (for Kubernetes, see docs/emergencies.md): " +
-	"`raftlookupd recover -help`"
+	"if the data is lost for good, rebuild the cluster from one surviving replica: `raftlookupd recover -help`; " +
+	"on Kubernetes, follow the recovery steps in docs/kubernetes.md"
 
 // checkLostData reports voters that came back with empty data paths while there is no leader to
 // admit them as new replicas.
@@ -30,8 +30,8 @@ func (c *checker) checkLostData() {
 	}
 	do := recoverAdvice
 	if c.voting.Voters-len(names) >= c.voting.Needed {
-		do = "bring back the other voters, so that they can elect a leader to admit the empty replicas; " +
-			"to list them: `lookupctl members`"
+		do = "bring back the other voters, so that the cluster can elect a leader; " +
+			"to see which voters are down, run: `lookupctl members`"
 	}
 	c.add(api.Finding{
 		Severity: api.Problem,

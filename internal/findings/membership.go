@@ -11,7 +11,8 @@ import (
 // joinGrace is how long a new replica may take to join a cluster before that is reported.
 const joinGrace = 5 * time.Second
 
-const outsideClusterImpact = "it serves no lookups and accepts no nsqds"
+// outsideClusterImpact follows the name of a replica that is not in a cluster.
+const outsideClusterImpact = " cannot serve lookups or accept nsqds"
 
 // checkNoCluster reports that this replica has not joined a cluster, or has joined one but has not
 // received any of its log yet.
@@ -25,27 +26,28 @@ func (c *checker) checkNoCluster() {
 		Kind:     NoCluster,
 		Where:    []string{s.Name},
 		What:     Replica + notInCluster,
-		Why:      outsideClusterImpact,
-		Do: "the replica keeps trying on its own; " +
-			"to make it join an existing cluster, pass the address of any member: `lookupctl join ADDRESS`",
+		Why:      s.Name + outsideClusterImpact,
+		Do: s.Name + " keeps trying on its own; " +
+			"to point it at an existing cluster, pass the address of any member: `lookupctl join ADDRESS`",
 	}
 	switch {
 	case s.WaitingFor != "":
 		f.What += ": " + s.WaitingFor
 		if c.Reports[s.ID].Fault == NoCluster {
-			f.Do = "waiting will not help; fix the reason for the rejection and restart the replica; " +
-				"with systemd: `sudo systemctl restart raftlookupd`"
+			f.Do = "waiting will not help; fix the cause of the rejection, then restart " + s.Name +
+				": `sudo systemctl restart raftlookupd`"
 		}
 	case s.ClusterID != "":
 		f.What = Replica + noLeaderContact
-		f.Do = "it catches up as soon as the leader reaches it; " +
-			"to find out what is in the way, on another replica: `lookupctl doctor`"
+		f.Do = s.Name + " will catch up once the leader can reach it; " +
+			"to find out why the leader cannot, run this on another replica: `lookupctl doctor`"
 	case s.Reason != "":
 		f.What += ": it " + s.Reason
 	}
 	if others := c.leaderlessCluster(); s.ClusterID == "" && len(others) > 0 {
-		f.Why += fmt.Sprintf("; the cluster of %s has no leader to admit it", joinNames(others))
-		f.Do = "start that cluster's other voters; if a majority of them lost their data, " + recoverAdvice
+		f.Why += fmt.Sprintf("; only a leader can admit %s, and the existing cluster (%s) has no leader",
+			s.Name, joinNames(others))
+		f.Do = "start the voters that are down; if a majority of the voters lost their data, " + recoverAdvice
 	}
 	c.add(f)
 }
@@ -71,9 +73,10 @@ func (c *checker) checkUnknownReplicas() {
 				Severity: api.Warning,
 				Kind:     NoCluster,
 				Where:    []string{m.Name},
-				What:     Replica + " tried to join, but was rejected: its address is " + m.Addresses.HTTP,
-				Why:      outsideClusterImpact,
-				Do:       "its status page and its log give the reason; fix that and restart it",
+				What:     Replica + " tried to join, but was rejected",
+				Why:      m.Name + outsideClusterImpact,
+				Do: fmt.Sprintf("find the cause in the log of %[1]s, or in its web console at %[2]s; "+
+					"fix the cause, then restart %[1]s", m.Name, m.Addresses.HTTP),
 			})
 		}
 	}
@@ -82,19 +85,21 @@ func (c *checker) checkUnknownReplicas() {
 		// Without a leader, checkSplitBrain reports the other cluster.
 	case s.WaitingFor != "" && s.Leader == s.Name:
 		// This replica is a cluster of one, although its -join names other replicas.
-		do := "on this replica, pass the address of the replica that has your topics: `lookupctl join ADDRESS`"
+		do := "to move " + s.Name + " into the other cluster, run this on " + s.Name +
+			" with the address of a member of that cluster: `lookupctl join ADDRESS`"
 		if s.Registry.Topics+s.Registry.Producers > 0 {
 			// A replica with data does not join another cluster.
-			do = "if it has your topics, make the other replicas join it; otherwise " +
-				c.resetAdvice(api.Member{ID: s.ID, Name: s.Name})
+			do = fmt.Sprintf("to keep the topics on %[1]s, make the other replicas join %[1]s; "+
+				"to keep the other cluster instead, reset %[1]s; %[2]s",
+				s.Name, c.resetAdvice(api.Member{ID: s.ID, Name: s.Name}))
 		}
 		c.add(api.Finding{
 			Severity: api.Problem,
 			Kind:     NoCluster,
 			Where:    []string{s.Name},
 			What:     Replica + " has formed a separate cluster: it does not include " + joinNames(foreign),
-			Why: "each cluster lists only its own nsqds and topics; " +
-				"this usually means that the replicas were first started without -join",
+			Why: "the usual cause is that the replicas were first started without -join; " +
+				"each cluster lists only its own nsqds and topics",
 			Do: do,
 		})
 	default:
@@ -106,9 +111,9 @@ func (c *checker) checkUnknownReplicas() {
 			Where:    foreign,
 			What:     fmt.Sprintf("-join points to %s, which %s in another cluster", Replica, isOrAre(n)),
 			Why:      "the clusters stay separate, but a new replica with the same -join may join the wrong one",
-			Do: plural(n,
-				"if it should join this cluster, its status page explains how; otherwise remove it from -join",
-				"if they should join this cluster, their status pages explain how; otherwise remove them from -join"),
+			Do: fmt.Sprintf("if %[1]s should be in this cluster, follow the advice in %[2]s; "+
+				"otherwise, remove %[1]s from -join",
+				joinNames(foreign), plural(n, "its web console", "their web consoles")),
 		})
 	}
 }

@@ -49,7 +49,7 @@ func (c *checker) checkPartitions() {
 				Why:      c.impact(),
 				// A TLS handshake needs full-size packets, so an MTU black hole looks like a partition.
 				Do: fmt.Sprintf("check the firewall, the routes and the MTU between %s and %s; "+
-					"on both machines: `sudo nft list ruleset`", a.Name, b.Name),
+					"to list the firewall rules, run this on both machines: `sudo nft list ruleset`", a.Name, b.Name),
 			})
 		}
 	}
@@ -79,9 +79,9 @@ func (c *checker) checkDNS() {
 		Kind:     DNSFailure,
 		Where:    names,
 		What:     "DNS is not responding on " + Replica,
-		Why: "running replicas keep using cached addresses, but new replicas, nsqds and consumers " +
-			"may not find each other",
-		Do: fmt.Sprintf("repair or replace the DNS servers; to list them, on %s: `cat /etc/resolv.conf`",
+		Why: "running replicas keep working with cached addresses; " +
+			"a replica, nsqd or consumer that starts now may be unable to find the cluster",
+		Do: fmt.Sprintf("repair or replace the DNS servers; to list them, run this on %s: `cat /etc/resolv.conf`",
 			joinNames(names)),
 	})
 }
@@ -118,7 +118,7 @@ func (c *checker) checkRaftTimeout() {
 		What: fmt.Sprintf("-raft-timeout is too short for this network: a round trip from %s to %s takes %s",
 			slowest.From, slowest.To, slowest.RoundTrip),
 		Why: "heartbeats and votes arrive too late, so leadership flaps or no leader is elected",
-		Do: fmt.Sprintf("restart %s one at a time with: `-raft-timeout %s`",
-			strings.Join(names, ", "), slowest.Needed),
+		Do: fmt.Sprintf("restart %s%s with a longer timeout: `-raft-timeout %s`",
+			strings.Join(names, ", "), plural(len(names), "", " one at a time"), slowest.Needed),
 	})
 }

@@ -94,11 +94,11 @@ func (c *checker) checkOfflineNsqds() {
 		subject = fmt.Sprintf("%d of %d nsqds", n, online+len(c.Registry.Gone))
 	}
 	f.What = fmt.Sprintf("%s %s offline: %s", subject, isOrAre(n), joinNames(offline))
-	f.Why = "messages queued on an offline nsqd are not delivered until it is back, " +
-		"and raftlookupd cannot tell how many there are"
-	f.Do = fmt.Sprintf("start %[1]s again; with systemd: `sudo systemctl start nsqd`; "+
-		"if you stopped %[1]s on purpose, mark %[1]s as drained: %[2]s",
-		plural(n, "it", "them"), strings.Join(drainCommands, "; "))
+	f.Why = "any messages queued on an offline nsqd are not delivered until that nsqd is back; " +
+		"raftlookupd cannot tell how many messages are queued"
+	f.Do = fmt.Sprintf("start %s again: `sudo systemctl start nsqd`; "+
+		"if you stopped %s on purpose, mark it as drained to clear this finding: %s",
+		plural(n, "the nsqd", "each nsqd"), plural(n, "the nsqd", "an nsqd"), strings.Join(drainCommands, "; "))
 	if len(f.Topics) > 0 {
 		f.Severity = api.Problem
 		f.Topics = distinct(f.Topics)
@@ -114,10 +114,11 @@ func (c *checker) checkNsqdAddresses() {
 		c.add(api.Finding{
 			Severity: api.Problem,
 			Kind:     NsqdAddress,
-			What: fmt.Sprintf("an nsqd advertises an unreachable address: %s on %s (%s)",
-				nsqd.Name, nsqd.Host, nsqd.Fault),
-			Why: "consumers cannot connect to it, so its messages are not delivered",
-			Do:  "restart it with a hostname or IP address that consumers can reach: `nsqd -broadcast-address NAME …`",
+			What: fmt.Sprintf("an nsqd advertises an unreachable address: the nsqd on %s advertises %s (%s)",
+				nsqd.Host, nsqd.Name, nsqd.Fault),
+			Why: "consumers cannot connect to this nsqd, so its messages are not delivered",
+			Do: "restart the nsqd with a hostname or IP address that consumers can reach: " +
+				"`nsqd -broadcast-address NAME …`",
 		})
 	}
 	conflicts := c.Status.Registry.Conflicts
@@ -125,7 +126,8 @@ func (c *checker) checkNsqdAddresses() {
 		var hosts, replicas []string
 		for _, claim := range conflict.Claims {
 			replicas = append(replicas, claim.Replica)
-			hosts = append(hosts, fmt.Sprintf("%s (from %s to %s)", claim.Hostname, claim.RemoteAddress, claim.Replica))
+			hosts = append(hosts, fmt.Sprintf("%s (connected to %s from %s)",
+				claim.Hostname, claim.Replica, claim.RemoteAddress))
 		}
 		c.add(api.Finding{
 			Severity: api.Warning,
@@ -133,9 +135,9 @@ func (c *checker) checkNsqdAddresses() {
 			Where:    distinct(replicas),
 			What: fmt.Sprintf("nsqds on different machines advertise the same address: %s is claimed by %s",
 				conflict.Producer, joinNames(hosts)),
-			Why: "consumers reach only one of them, so messages on the others are not delivered",
-			Do: "if an nsqd has just moved, wait a minute; " +
-				"otherwise give each nsqd its own address: `nsqd -broadcast-address NAME …`",
+			Why: "consumers reach only one of these nsqds, so messages on the others are not delivered",
+			Do: "if an nsqd has just moved to another machine, wait for its old connection to time out; " +
+				"otherwise, give each nsqd its own address: `nsqd -broadcast-address NAME …`",
 		})
 	}
 }
@@ -152,14 +154,14 @@ func (c *checker) checkMissedChannels() {
 			Kind:     NsqdChannels,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s could not fetch a new topic's channels from %s", Count(n, "nsqd"), Replica),
-			Why:      "consumers of those channels may miss messages",
-			Do: "the log on " + m.Name + " names the nsqds and the reason: " +
+			Why:      "until an nsqd creates a channel, that channel's consumers may miss messages",
+			Do: "to see which nsqds failed and why, search the log on " + m.Name + ": " +
 				"`journalctl -u raftlookupd | grep channels`",
 		}
 		if m.ClientTLS.Required && m.ClientTLS.CertificateRequired {
-			f.What += fmt.Sprintf(": %s redirected to HTTPS", plural(n, "it was", "they were"))
-			f.Do = "nsqd cannot present the client certificate that -tls-client-auth-policy requires; " +
-				"use -auth-file instead of the policy, or restart " + m.Name + " with: `-tls-required=false`"
+			f.What += ": the request was redirected to HTTPS, which requires a client certificate"
+			f.Do = "nsqd cannot present a client certificate, so replace -tls-client-auth-policy with -auth-file; " +
+				"alternatively, allow plain HTTP by restarting " + m.Name + " with: `-tls-required=false`"
 		}
 		c.add(f)
 	}
@@ -176,9 +178,9 @@ func (c *checker) checkEnrollment() {
 			Severity: api.Warning,
 			Kind:     NotEnrolled,
 			Where:    []string{name},
-			What:     "no nsqd is connected to " + Replica + ": they connect only to other replicas",
-			Why: "the nsqds' lists of lookupds do not include it, and may still name removed replicas; " +
-				"if the replicas that they do use fail, the nsqds disappear from lookups",
+			What:     "no nsqd is connected to " + Replica,
+			Why: name + " is missing from the nsqds' -lookupd-tcp-address lists, which are probably out of date; " +
+				"an nsqd disappears from lookups if all the replicas on its list fail",
 			Do: "give every nsqd the current list of replicas: `lookupctl enroll --all`",
 		})
 	}

@@ -54,25 +54,27 @@ func (c *checker) addDown(severity api.Severity, down []api.Member) {
 			mayBeRunning = true
 		}
 	}
+	names := joinNames(f.Where)
 	if mayBeRunning {
 		f.What = Replica + " " + isOrAre(n) + " not responding"
-		f.Why = plural(n, "it", "they") + " may be down, paused or partitioned; " + f.Why
+		f.Why = names + " may be down, paused or partitioned; " + f.Why
 	}
 	if severity == api.Warning {
-		f.Why = plural(n, "it does", "they do") + " not vote, so quorum is not affected"
+		f.Why = names + plural(n, " does", " do") + " not vote, so quorum is not affected"
 	}
 	if longest > 0 {
 		f.Since = c.Now.Add(-longest).Truncate(time.Second)
 	}
-	f.Do = fmt.Sprintf("restart %s; with systemd: `sudo systemctl restart raftlookupd`", joinNames(f.Where))
+	f.Do = fmt.Sprintf("restart %s: `sudo systemctl restart raftlookupd`", names)
 	switch {
 	case c.leader != "": // Only a leader can remove a replica.
 		for _, m := range down {
-			f.Do += fmt.Sprintf("; only if %s is gone for good: `lookupctl remove %s`", m.Name, Quote(m.Name))
+			f.Do += fmt.Sprintf("; if %s is gone for good, remove it from the cluster: `lookupctl remove %s`",
+				m.Name, Quote(m.Name))
 		}
 	case c.voting.Able < c.voting.Needed:
-		f.Do += "; if a majority of the voters lost their data, restarting will not help, " +
-			"and you must recover from one surviving replica: `raftlookupd recover -help`"
+		f.Do += "; if a majority of the voters lost their data, restarting will not help; " +
+			"in that case, rebuild the cluster from one surviving replica: `raftlookupd recover -help`"
 	}
 	c.add(f)
 }
@@ -96,18 +98,19 @@ func (c *checker) checkReadiness() {
 			Kind:     NotReady,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s is not ready: it %s", Replica, m.Health),
-			Why:      "its responses may be stale; " + c.impact(),
+			Why:      "lookups on " + m.Name + " may be stale; " + c.impact(),
 			Do:       readLogAdvice(m.Name),
 		}
 		if m.LookupsFail {
-			f.Why = "it rejects every lookup; " + c.impact()
+			f.Why = m.Name + " rejects every lookup; " + c.impact()
 		}
 		if m.Health == api.HealthNotInGossip {
 			f.Kind = Partition
-			f.What = "gossip cannot reach " + Replica + ": only its cluster port responds"
-			f.Why = "the other replicas will be slow to notice if it fails or changes its address"
+			f.What = "gossip cannot reach " + Replica + ": its Raft port responds, but its gossip port does not"
+			f.Why = "the other replicas will be slow to notice if " + m.Name + " fails or changes its address"
 			f.Do = fmt.Sprintf("allow TCP and UDP traffic to port %s between all replicas; "+
-				"to check the firewall, on %s: `sudo nft list ruleset`", portOf(m.Addresses.Gossip, "4163"), m.Name)
+				"to list the firewall rules, run this on %s: `sudo nft list ruleset`",
+				portOf(m.Addresses.Gossip, "4163"), m.Name)
 		}
 		c.add(f)
 	}
@@ -132,10 +135,10 @@ func (c *checker) checkLeader() {
 		Kind:     NoLeader,
 		What:     "the cluster cannot elect a leader",
 		Since:    c.Now.Add(-millis(s.LeaderlessMS)).Truncate(time.Second),
-		Why: "no changes can be committed; " + lookupState(s) +
-			"; the replicas may be unable to reach each other's cluster ports",
+		Why: "the replicas may be unable to reach each other's cluster ports; " +
+			"no changes can be committed without a leader; " + lookupState(s),
 		Do: "check the state of each replica: `lookupctl members`; " +
-			"then read the log on each of them: `journalctl -u raftlookupd -n 50`",
+			"then read each replica's log: `journalctl -u raftlookupd -n 50`",
 	}
 	if s.WaitingFor != "" {
 		f.What += ": " + s.WaitingFor
@@ -154,9 +157,9 @@ func (c *checker) checkUncommitted() {
 				Kind:     Overlay,
 				Where:    []string{m.Name},
 				What:     "lookups on " + Replica + " include uncommitted changes",
-				Why: "with -without-quorum=overlay, it keeps accepting nsqds, " +
-					"so replicas may return different results until quorum is restored",
-				Do: "bring back the replicas that are down; to list them: `lookupctl members`",
+				Why: m.Name + " has no quorum, but -without-quorum=overlay lets it keep accepting registrations; " +
+					"replicas may return different results until quorum is restored",
+				Do: "bring back the replicas that are down; to list them, run: `lookupctl members`",
 			})
 		case millis(r.PendingMS) >= commitGrace && c.leader != "" && !c.explained[m.ID]:
 			c.add(api.Finding{
@@ -164,7 +167,7 @@ func (c *checker) checkUncommitted() {
 				Kind:     Stuck,
 				Where:    []string{m.Name},
 				What:     "changes from " + Replica + " are not being committed",
-				Why:      "topics and channels that nsqds register there do not appear in lookups",
+				Why:      "topics and channels that nsqds register with " + m.Name + " do not appear in lookups",
 				Do:       readLogAdvice(m.Name),
 			})
 		}
@@ -182,9 +185,10 @@ func (c *checker) checkLag() {
 			Kind:     Behind,
 			Where:    []string{m.Name},
 			What:     Replica + " is lagging far behind the leader",
-			Why:      "its responses are stale, and it cannot stand in for a failed voter until it catches up",
-			Do: "if it does not catch up, its CPU, disk or network is too slow; " +
-				"on " + m.Name + ": `iostat -x 5`",
+			Why: fmt.Sprintf("lookups on %[1]s are stale; "+
+				"if another voter fails, commits may have to wait until %[1]s catches up", m.Name),
+			Do: fmt.Sprintf("if %[1]s does not catch up, its CPU, disk or network is too slow; "+
+				"to check the CPU and the disk, run this on %[1]s: `iostat -x 5`", m.Name),
 		})
 	}
 }
@@ -201,8 +205,9 @@ func (c *checker) checkDivergence() {
 			Kind:     Diverged,
 			Where:    []string{m.Name},
 			What:     "the registry on " + Replica + " differs from the leader's",
-			Why:      "its responses are wrong; the cause is a memory or disk error, or a bug in raftlookupd",
-			Do:       c.resetAdvice(m),
+			Why: "the cause is a memory error, a disk error or a bug in raftlookupd; " +
+				"lookups on " + m.Name + " may return wrong results",
+			Do: c.resetAdvice(m),
 		})
 	}
 }
@@ -219,6 +224,6 @@ func (c *checker) resetAdvice(m api.Member) string {
 	}
 	script := fmt.Sprintf("systemctl stop raftlookupd; mv %s %s; systemctl start raftlookupd",
 		Quote(path), Quote(path+".old"))
-	return fmt.Sprintf("move its data aside and restart it, so that it resyncs from the other replicas; "+
-		"on %s: `sudo sh -c %s`", m.Name, Quote(script))
+	return fmt.Sprintf("on %s, move the data aside and restart raftlookupd, "+
+		"which then resyncs from the other replicas: `sudo sh -c %s`", m.Name, Quote(script))
 }

@@ -37,9 +37,9 @@ func (c *checker) checkRestartLoops() {
 			Kind:     Restarting,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s keeps restarting: %d starts in %s", Replica, loop.Starts, within),
-			Why:      "it may be running out of memory, crashing or failing a health check; " + c.impact(),
-			Do: fmt.Sprintf("find out why it exits, and raise its memory limit if it is OOM-killed; on %s: "+
-				"`journalctl -u raftlookupd -n 50`; in Kubernetes: `kubectl describe pod %s`", m.Name, Quote(m.Name)),
+			Why:      m.Name + " may be running out of memory, crashing or failing a health check; " + c.impact(),
+			Do: fmt.Sprintf("%s; on Kubernetes, check why the pod exited: `kubectl describe pod %s`; "+
+				"if %s was OOM-killed, raise its memory limit", readLogAdvice(m.Name), Quote(m.Name), m.Name),
 		})
 	}
 }

@@ -32,7 +32,7 @@ func (c *checker) checkVoterCount() {
 	n := c.voting.Voters
 	if f, wrong := NumberOfVoters(n); wrong && n > 1 {
 		if seed := c.Status.Addresses.Gossip; seed != "" {
-			f.Do += fmt.Sprintf("; on another machine: `raftlookupd -join %s`", seed)
+			f.Do += fmt.Sprintf(" by running this on another machine: `raftlookupd -join %s`", seed)
 		}
 		c.add(f)
 	}
@@ -44,14 +44,14 @@ func NumberOfVoters(n int) (f api.Finding, wrong bool) {
 	switch {
 	case n == 1:
 		f.What = "the cluster has only one voter"
-		f.Why = "changes and lookups both fail while it is down"
+		f.Why = "changes and lookups both fail whenever that voter is down"
 		f.Do = "add two replicas"
 	case n > 0 && n%2 == 0:
 		f.What = fmt.Sprintf("the cluster has an even number of voters (%d)", n)
-		f.Why = fmt.Sprintf("quorum is %d, so it tolerates %s, the same as with %d voters",
+		f.Why = fmt.Sprintf("quorum is %d, so the cluster tolerates only %s, no more than it would with %d voters",
 			n/2+1, Count(n-n/2-1, "failure"), n-1)
 		if n == 2 {
-			f.Why = "quorum needs both voters, so it is lost when either one fails"
+			f.Why = "the cluster loses quorum if either voter fails"
 		}
 	default:
 		return f, false
@@ -86,9 +86,10 @@ func (c *checker) checkVersions() {
 		Where:    outdated,
 		What:     "the replicas run different versions: " + strings.Join(details, "; "),
 		Why:      "new features stay disabled until every replica is upgraded",
-		Do: fmt.Sprintf("install %s on %s, one replica at a time; "+
-			"before each restart, on %s: `lookupctl can-restart %s`",
-			newest, joinNames(outdated), replicasOf[newest][0], Quote(outdated[0])),
+		Do: fmt.Sprintf("install %s on %s%s; "+
+			"to check that a replica is safe to restart, run this on %s: `lookupctl can-restart %s`",
+			newest, joinNames(outdated), plural(len(outdated), "", ", one replica at a time"),
+			replicasOf[newest][0], Quote(outdated[0])),
 	})
 }
 
@@ -110,10 +111,10 @@ func (c *checker) checkAddresses() {
 	})
 	owners := make(map[string]string)
 	for _, m := range c.members {
-		for _, a := range []struct{ address, users, flag string }{
-			{m.Addresses.HTTP, "nsqds, which fetch the channels of new topics there,", "-broadcast-address"},
-			{m.Addresses.Cluster, "the other replicas", "-cluster-advertise-address"},
-			{m.Addresses.Gossip, "the other replicas", "-gossip-advertise-address"},
+		for _, a := range []struct{ address, purpose, flag string }{
+			{m.Addresses.HTTP, "nsqds use this address to fetch the channels of new topics", "-broadcast-address"},
+			{m.Addresses.Cluster, "replicas use this address for Raft", "-cluster-advertise-address"},
+			{m.Addresses.Gossip, "replicas use this address for gossip", "-gossip-advertise-address"},
 		} {
 			host, _, err := net.SplitHostPort(a.address)
 			if err != nil {
@@ -128,12 +129,12 @@ func (c *checker) checkAddresses() {
 			}
 			if fault := hostaddr.Fault(host); fault != "" && (!oneMachine || !hostaddr.IsLoopback(host)) {
 				f.What = fmt.Sprintf("%s advertises an unreachable address: %s (%s)", Replica, a.address, fault)
-				f.Why = a.users + " cannot connect to it"
+				f.Why = a.purpose + ", so they cannot reach " + m.Name
 				c.add(f)
 			} else if other := owners[a.address]; other != "" && other != m.Name && !c.isSharedName(a.address) {
 				f.Where = []string{other, m.Name}
 				f.What = Replica + " advertise the same address: " + a.address
-				f.Why = a.users + " reach only one of them"
+				f.Why = fmt.Sprintf("%s, so they reach either %s or %s, but not both", a.purpose, other, m.Name)
 				c.add(f)
 			}
 			owners[a.address] = m.Name
@@ -168,7 +169,7 @@ func (c *checker) checkClosedPorts() {
 		Kind:     ClosedPorts,
 		Where:    []string{c.Status.Name},
 		What:     Replica + " could not open its cluster ports: " + c.Closed,
-		Why:      "no other replica can join it, so lookups fail whenever it is down",
+		Why:      fmt.Sprintf("no other replica can join %[1]s, so lookups fail whenever %[1]s is down", c.Status.Name),
 		Do: "to form a cluster, restart " + c.Status.Name + " on ports that are free: " +
 			"`-cluster-address 0.0.0.0:5162 -gossip-address 0.0.0.0:5163`",
 	})

@@ -52,11 +52,11 @@ func (c *checker) checkSplitBrain() {
 			Severity: api.Problem,
 			Kind:     NoCluster,
 			Where:    []string{self.Name},
-			What: fmt.Sprintf("%s is still in the old cluster: %s %s now in another cluster",
-				Replica, joinNames(names), isOrAre(len(names))),
+			What: fmt.Sprintf("%s was left behind in an old cluster: its former %s %s %s moved to a new cluster",
+				Replica, plural(len(names), "peer", "peers"), joinNames(names), plural(len(names), "has", "have")),
 			Why: c.impact(),
-			Do: "if that cluster was recovered after losing its majority, this replica must rejoin it; " +
-				c.resetAdvice(self),
+			Do: fmt.Sprintf(`if you created the new cluster with "raftlookupd recover", `+
+				"%s must discard its old data before it can join; %s", self.Name, c.resetAdvice(self)),
 		})
 		return
 	}
@@ -64,10 +64,11 @@ func (c *checker) checkSplitBrain() {
 		Severity: api.Problem,
 		Kind:     SplitBrain,
 		Where:    names,
-		What:     "split brain with " + Replica + ": one cluster became two after raftlookupd recover",
-		Why:      "the two sides do not share changes, so a lookup may miss nsqds and topics",
-		Do: "keep the side with the better registry, and do not run recover again; to compare them, on each side: " +
-			"`lookupctl topics`; to keep this side, reset " + joinNames(names) + "; " +
-			c.resetAdvice(api.Member{Name: joinNames(names)}),
+		What:     "split brain with " + Replica + `: "raftlookupd recover" has split this cluster in two`,
+		Why:      "the two clusters do not share changes, so a lookup may miss nsqds and topics",
+		Do: fmt.Sprintf("do not run recover again; "+
+			"to decide which cluster to keep, list the topics of each one: `lookupctl topics`; "+
+			"if you keep the cluster that includes %s, reset %s; %s",
+			self.Name, joinNames(names), c.resetAdvice(api.Member{Name: joinNames(names)})),
 	})
 }

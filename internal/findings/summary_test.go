@@ -36,8 +36,8 @@ func TestLeftBehind(t *testing.T) {
 	f.Status.Members[3].Name = "r2"
 	found := Of(f)
 	if len(found) != 2 ||
-		!strings.Contains(found[0].What, "r1 is still in the old cluster: r2 is now in another cluster") ||
-		!strings.Contains(found[0].Do, "on r1: `sudo sh -c") || found[1].What != "r3 is down" {
+		!strings.Contains(found[0].What, "left behind in an old cluster: its former peer r2 has moved") ||
+		!strings.Contains(found[0].Do, "on r1, move the data aside") || found[1].What != "r3 is down" {
 		t.Errorf("%+v", found)
 	}
 }

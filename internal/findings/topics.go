@@ -49,8 +49,9 @@ func (c *checker) checkIdleTopics() {
 		Topics:   idle,
 		What: fmt.Sprintf("%s %s channels, but no nsqd: %s",
 			Count(len(idle), "topic"), plural(len(idle), "has", "have"), joinTopics(idle)),
-		Why: "this is normal for a topic that was declared ahead of time or copied from nsqlookupd",
-		Do:  "no action is needed unless you expect messages there; an nsqd registers a topic with its first message",
+		Why: "this is normal for a topic that was created in advance or copied from nsqlookupd",
+		Do: "no action is needed unless you expect messages on such a topic; " +
+			"an nsqd registers a topic when the first message is published to it",
 	})
 }
 
@@ -96,9 +97,10 @@ func unheldFinding(channels []UnheldChannel, state string) api.Finding {
 		Kind:     ChannelUnheld,
 		Topics:   distinct(topics),
 		What:     fmt.Sprintf("%s %s: %s", Count(len(channels), "channel"), state, list),
-		Why: "an nsqd that starts serving a topic creates all of its registered channels, " +
-			"and a channel without consumers fills the disk",
-		Do: "if no consumer needs " + plural(len(channels), "it", "them") + ": " + strings.Join(commands, "; "),
+		Why: "the next nsqd that creates the topic will also create every channel that the registry lists for it; " +
+			"a channel without consumers fills that nsqd's disk",
+		Do: "if no consumer needs " + plural(len(channels), "the channel, delete it", "the channels, delete them") +
+			" from the registry: " + strings.Join(commands, "; "),
 	}
 }
 
@@ -125,12 +127,14 @@ func (c *checker) checkDeletedTopics() {
 			Topics:   []string{topic},
 			What: fmt.Sprintf("a topic was deleted from the registry but still exists on nsqds: %s on %s",
 				topic, joinNames(at)),
-			Why: "consumers cannot find its messages until it is restored or the nsqds restart",
-			Do: "to restore it with the channels that the nsqds hold: `lookupctl topic create " +
-				Quote(topic) + "`; " +
-				"then: `lookupctl snapshot save --force now.snap`; then: `lookupctl snapshot restore now.snap`; " +
-				"or see what restoring a backup would change: `lookupctl snapshot restore --dry-run FILE`; " +
-				"only if you meant to delete it and its messages, run this for each nsqd: " +
+			Why: "consumers cannot find the topic's messages until the topic is restored or those nsqds restart",
+			Do: "to undo the deletion, first create the topic again: `lookupctl topic create " + Quote(topic) + "`; " +
+				"next, save a snapshot: `lookupctl snapshot save --force now.snap`; " +
+				"finally, restore the snapshot, which puts the topic's nsqds and channels back into lookups: " +
+				"`lookupctl snapshot restore now.snap`; " +
+				"if you would rather restore a backup, preview its effect first: " +
+				"`lookupctl snapshot restore --dry-run FILE`; " +
+				"only if you meant to delete the topic and its messages, delete it on each nsqd too: " +
 				"`curl -X POST " + Quote(deleteURL) + "`",
 		})
 	}

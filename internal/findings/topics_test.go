@@ -49,7 +49,7 @@ func TestDeletedTopicAdvisesRestoringFirst(t *testing.T) {
 		f.report(0, func(r *Report) { r.Deleted = append(r.Deleted, Deleted{Topic: "orders", Nsqd: nsqd}) })
 	}
 	do := wantFindings(t, f, "warning deleted_topic|snapshot restore").Findings[0].Do
-	if !strings.HasPrefix(do, "to restore it") || strings.Count(do, "/topic/delete") != 1 {
+	if !strings.HasPrefix(do, "to undo the deletion") || strings.Count(do, "/topic/delete") != 1 {
 		t.Errorf("advice: %s", do)
 	}
 }

@@ -16,7 +16,7 @@ func TestDoctor(t *testing.T) {
 		r := lookupctl(t, a, "--timeout", "1s", "doctor")
 		for _, want := range []string{
 			"PROBLEM      r3 is down\n  Impact     the cluster still works, but one more failure loses quorum\n" +
-				"  Fix        restart r3; ",
+				"  Fix        restart r3: ",
 			"\n1 problem, 0 warnings. Checked: the cluster, as its replicas see it.\n" +
 				"Not checked: the replicas' advertised addresses"} {
 			if !strings.Contains(r.stdout.String(), want) {
@@ -33,7 +33,7 @@ func TestDoctor(t *testing.T) {
 				`"kind":"configuration","where":[],"topics":[],`+
 				`"what":"the configuration is invalid: -raft-timeout: must be from 50ms to 10s, not 1ms",`+
 				`"why":"the replica cannot start",`+
-				"\"do\":\"correct the setting; to list all flags: `raftlookupd -help`\""+
+				"\"do\":\"correct the setting; to list the flags, run: `raftlookupd -help`\""+
 				`}],`+
 				`"checks":["configuration"],"not_checked":[]}`+"\n",
 			"lookupctl: 1 problem found; see above for details\n")

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -24,8 +25,23 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 	if details != "" {
 		pg.fact("  Details", plain, "%s", details)
 	}
-	pg.fact("  Impact", plain, "%s", f.Why)
-	pg.fact("  Fix", plain, "%s", p.withConnectionFlags(f.Do))
+	pg.clauses("  Impact", f.Why)
+	pg.clauses("  Fix", p.withConnectionFlags(f.Do))
+}
+
+// clause matches text up to the next semicolon that is not part of a command in backticks.
+var clause = regexp.MustCompile("(?:`[^`]*`|[^;])+;?")
+
+// clauses adds the Why or the Do of a finding. On a terminal, each clause starts a new line.
+func (pg *page) clauses(title, text string) {
+	if pg.width == 0 {
+		pg.fact(title, plain, "%s", text)
+		return
+	}
+	for _, part := range clause.FindAllString(text, -1) {
+		pg.fact(title, plain, "%s", strings.TrimSpace(part))
+		title = ""
+	}
 }
 
 // withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in text, so that

@@ -15,7 +15,7 @@ import (
 
 // An nsqd has two names. The HTTP API and the JSON output identify it by its node, which is
 // broadcast_address:http_port. Text for people uses its display name, broadcast_address:tcp_port,
-// as the history, the findings and the status page do. Every command accepts both.
+// as the history, the findings and the console do. Every command accepts both.
 
 // displayNames maps the nodes and HTTP addresses of the nsqds that lookupctl has seen in responses to
 // their display names. It is safe for concurrent use.

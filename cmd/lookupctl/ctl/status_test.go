@@ -14,8 +14,8 @@ r3    voter   gone     -        -       0.1.0    -        -        3m12s
 
 PROBLEM      r3 is down
   Impact     the cluster still works, but one more failure loses quorum
-  Fix        restart r3; with systemd: ` + "`" + `sudo systemctl restart raftlookupd` +
-		"`" + `; only if r3 is gone for good: ` + "`" + `lookupctl --addr http://a remove r3` + "`" + `
+  Fix        restart r3: ` + "`" + `sudo systemctl restart raftlookupd` +
+		"`; if r3 is gone for good, remove it from the cluster: `lookupctl --addr http://a remove r3`" + `
 
 r3 is down. 2 of 3 voters are healthy. One more failure loses quorum. The leader is r1.
 `
@@ -128,8 +128,8 @@ Addresses    nsqd -, HTTP -
 NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
 
 PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there
-  Impact     it serves no lookups and accepts no nsqds
-  Fix        the replica keeps trying on its own; to make it join an existing cluster, pass the address of any member: `+
+  Impact     r9 cannot serve lookups or accept nsqds
+  Fix        r9 keeps trying on its own; to point it at an existing cluster, pass the address of any member: `+
 		"`lookupctl --addr http://a join ADDRESS`"+`
 
 r9 has not joined a cluster. 3 replicas, 1 is there.

@@ -51,10 +51,12 @@ func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) [
 	}
 	switch kind, answered := m.pingByTCP(ctx, address); {
 	case answered && kind == encrypted && m.ClusterTLS.GossipKeys == "":
-		f.What = fmt.Sprintf("gossip is encrypted, but this replica has no key: %s (-join %s) expects one",
+		f.What = fmt.Sprintf("gossip is encrypted, but this replica has no key: "+
+			"the peer at %s (-join %s) requires one",
 			address, seed)
 	case answered && kind == encrypted:
-		f.What = fmt.Sprintf("the gossip key is wrong, or UDP is blocked: %s (-join %s) ignores the key in %s",
+		f.What = fmt.Sprintf("the gossip key is wrong, or UDP is blocked: "+
+			"the peer at %s (-join %s) does not respond to a ping encrypted with the key in %s",
 			address, seed, m.ClusterTLS.GossipKeys)
 	case answered && m.ClusterTLS.GossipKeys != "":
 		f.What = fmt.Sprintf("this replica encrypts gossip, but its peer does not: %s (-join %s)", address, seed)

@@ -49,8 +49,8 @@ func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 	defer cancel()
 	var outside string
 	if c.isOutside(look) {
-		outside = "the replicas' advertised addresses, because none is reachable from here: " +
-			"this machine seems to be outside their network (a container network, for example)"
+		outside = "the replicas' advertised addresses, because this machine seems to be outside their network " +
+			"(a container network, for example)"
 	} else {
 		checks = append(checks, Check{stepReach, c.checkReachability}, Check{stepNames, c.checkDNS})
 	}
@@ -110,8 +110,8 @@ func (c *Cluster) checkAnswer(m api.Member, a Answer) []Finding {
 			Where:    []string{m.Name},
 			What: fmt.Sprintf("this machine cannot reach a replica's HTTP port: %s at %s: %v",
 				m.Name, m.Addresses.HTTP, a.Err),
-			Why: "the other replicas can reach it, but nsqds and clients may have the same problem",
-			Do:  "check the firewall, or give the replica a different -broadcast-address",
+			Why: m.Name + " is up, but nsqds and consumers may also be unable to reach its HTTP port",
+			Do:  "check the firewall, or give " + m.Name + " a different -broadcast-address",
 		}}
 	}
 	var found []Finding
@@ -134,7 +134,8 @@ func (c *Cluster) hasFinding(m api.Member, kind string) bool {
 // checkExpiry returns a finding if the certificate named by what has expired or is due for renewal.
 // A zero until means that there is no certificate.
 func checkExpiry(now, from, until time.Time, what string) []Finding {
-	const do = "renew it, and the replica loads it without a restart; for example: `lookupctl tls renew`"
+	const do = "renew the certificate, for example with: `lookupctl tls renew`; " +
+		"the replica loads the new certificate without a restart"
 	left := until.Sub(now)
 	switch {
 	case until.IsZero() || !findings.RenewalDue(now, from, until):
@@ -150,7 +151,7 @@ func checkExpiry(now, from, until time.Time, what string) []Finding {
 	return []Finding{{
 		Severity: api.Warning,
 		What:     fmt.Sprintf("a TLS certificate expires in %s: %s", findings.Count(int(left.Hours()/24), "day"), what),
-		Why:      "new TLS connections will be rejected after that",
+		Why:      "once the certificate expires, new TLS connections are rejected",
 		Do:       do,
 	}}
 }
@@ -193,8 +194,8 @@ func checkResolvable(
 					Severity: api.Warning,
 					What: fmt.Sprintf("an advertised hostname does not resolve on this machine: %s, used by %s",
 						host, user),
-					Why: "consumers and nsqds cannot connect unless they can resolve it",
-					Do:  "add it to DNS, or restart the program with a different -broadcast-address",
+					Why: "consumers and nsqds cannot connect to " + host + " unless they can resolve the name",
+					Do:  "add " + host + " to DNS, or change the -broadcast-address that names it",
 				})
 			}
 		})

@@ -43,9 +43,9 @@ func (c *Cluster) checkDeployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindOverlayOff,
 			Where:    without,
-			What: "every nsqd lists all replicas, but overlay is off: " +
-				"-without-quorum=serve is set on " + joinNames(without),
-			Why: "without a quorum, lookups miss new topics and nsqds, which independent nsqlookupds would list",
+			What: "this cluster could use -without-quorum=overlay: every nsqd is connected to every voter, " +
+				"but -without-quorum=serve is set on " + joinNames(without),
+			Why: "with serve, lookups do not show new topics or nsqds while quorum is lost; with overlay, they do",
 			Do:  "restart the replicas one at a time with: `-without-quorum=overlay`",
 		})
 	}
@@ -54,10 +54,12 @@ func (c *Cluster) checkDeployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindOverlayUnsafe,
 			Where:    with,
-			What:     "overlay is on, but not every nsqd lists all replicas: " + joinNames(partial),
-			Why:      "a partitioned replica keeps its nsqds, so the other replicas stop listing them",
-			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
-				"behind a load balancer, restart the replicas with: `-without-quorum=serve`",
+			What: "-without-quorum=overlay is unsafe for some nsqds: " + joinNames(partial) +
+				" should be connected to every voter",
+			Why: "with overlay, a partitioned replica keeps its nsqd connections open instead of closing them; " +
+				"an nsqd that is connected only to that replica disappears from lookups on the other replicas",
+			Do: "connect every nsqd to all replicas: `lookupctl enroll --all`; " +
+				"if the nsqds connect through a load balancer, restart the replicas with: `-without-quorum=serve`",
 		})
 	}
 	if len(single) > 0 {
@@ -66,10 +68,9 @@ func (c *Cluster) checkDeployment() []Finding {
 			Kind:     kindSingleReplica,
 			What: fmt.Sprintf("%s connected to only one replica: %s",
 				countIs(len(single), "nsqd"), joinNames(single)),
-			Why: "an nsqd that knows only one replica disappears from lookups when that replica fails, " +
-				"and cannot fetch a new topic's channels",
-			Do: "give every nsqd all replicas: `lookupctl enroll --all`; " +
-				"if nsqds connect through a load balancer or Service, give its DNS name to every replica: " +
+			Why: "if that replica fails, the nsqd disappears from lookups and cannot fetch the channels of new topics",
+			Do: "connect every nsqd to all replicas: `lookupctl enroll --all`; " +
+				"if the nsqds connect through a load balancer, make every replica advertise the balancer's name: " +
 				"`-broadcast-address NAME`",
 		})
 	}

@@ -79,7 +79,7 @@ func (m machine) checkDataPath(ctx context.Context) []Finding {
 		return append(found, Finding{
 			Severity: api.Problem,
 			What:     "writes to the disk hang: " + dir,
-			Why:      "a replica on this disk cannot commit anything, and exits",
+			Why:      "a replica that uses this disk would exit, because it could not commit anything",
 			Do:       "repair or replace the disk",
 		})
 	}
@@ -90,7 +90,8 @@ func unwritable(dir string, err error) []Finding {
 		Severity: api.Problem,
 		What:     fmt.Sprintf("the data path is not writable: %s: %v", dir, err),
 		Why:      "the replica cannot start",
-		Do:       "set -data-path to a directory that the replica's user can write to, and run doctor as that user",
+		Do: "set -data-path to a directory that the replica's user can write to; " +
+			"make sure that you run doctor as that user",
 	}}
 }
 
@@ -142,7 +143,7 @@ func checkSyncTimes(dir string, times []time.Duration, commit time.Duration) []F
 		return []Finding{{
 			Severity: api.Problem,
 			What:     what,
-			Why:      "commits may time out, and nsqd disconnects after waiting for one second",
+			Why:      "commits may time out; an nsqd disconnects if it waits more than one second for a response",
 			Do:       do,
 		}}
 	case median >= slowSync:

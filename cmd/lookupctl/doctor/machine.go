@@ -44,7 +44,7 @@ func configErrors(err error) (found []Finding) {
 			Severity: api.Problem,
 			What:     "the configuration is invalid: " + line,
 			Why:      "the replica cannot start",
-			Do:       "correct the setting; to list all flags: `raftlookupd -help`",
+			Do:       "correct the setting; to list the flags, run: `raftlookupd -help`",
 		})
 	}
 	return found
@@ -55,8 +55,8 @@ func configWarnings(warnings []string) (found []Finding) {
 		found = append(found, Finding{
 			Severity: api.Warning,
 			What:     "a setting looks wrong: " + warning,
-			Why:      "it may not have the intended effect",
-			Do:       "correct it; to see the settings in effect: `raftlookupd config`",
+			Why:      "the setting may not have the intended effect",
+			Do:       "correct the setting; to see the settings in effect, run: `raftlookupd config`",
 		})
 	}
 	return found
@@ -131,7 +131,7 @@ func (m machine) checkPorts(_ context.Context) (found []Finding) {
 			Severity: api.Warning,
 			What:     "all of the replica's ports are in use",
 			Why:      "this replica or another one is probably running already",
-			Do:       "if that is intended, no action is needed; a second replica needs its own ports",
+			Do:       "if the replica is already running, no action is needed; otherwise, choose other ports",
 		}}
 	}
 	slices.SortFunc(found, func(a, b Finding) int { return strings.Compare(a.What, b.What) })
@@ -154,8 +154,9 @@ func checkBroadcastAddress(
 ) []Finding {
 	f := Finding{
 		Severity: api.Problem,
-		Why:      "nsqds fetch the channels of new topics from that address, so consumers could miss messages",
-		Do:       "set -broadcast-address to a hostname or IP address that nsqds can reach",
+		Why: "nsqds use this address to fetch the channels of new topics; " +
+			"if an nsqd cannot reach it, consumers may miss messages",
+		Do: "set -broadcast-address to a hostname or IP address that nsqds can reach",
 	}
 	if fault := hostaddr.Fault(host); fault != "" {
 		f.What = fmt.Sprintf("the broadcast address is unreachable: %s (%s)", host, fault)
@@ -169,9 +170,10 @@ func checkBroadcastAddress(
 	}
 	if !slices.ContainsFunc(ips, func(ip string) bool { return !hostaddr.IsLoopback(ip) }) {
 		f.Severity = api.Warning
-		f.What = fmt.Sprintf("the broadcast address resolves to loopback: %s is %s on this machine",
+		f.What = fmt.Sprintf("the broadcast address resolves to loopback: on this machine, %s resolves to %s",
 			host, joinNames(ips))
-		f.Why = "if DNS returns the same, nsqds on other machines cannot fetch the channels of new topics"
+		f.Why = fmt.Sprintf("if other machines also resolve %s to loopback, their nsqds cannot reach this replica "+
+			"to fetch the channels of new topics", host)
 		return []Finding{f}
 	}
 	return nil

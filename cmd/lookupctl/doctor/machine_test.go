@@ -124,7 +124,7 @@ func TestBroadcastAddress(t *testing.T) {
 	}
 	for host, want := range map[string]string{
 		"lookup1": "",
-		"debian":  "is 127.0.1.1 on this machine",
+		"debian":  "debian resolves to 127.0.1.1",
 		"typo":    "does not resolve",
 		"0.0.0.0": "is unreachable",
 	} {

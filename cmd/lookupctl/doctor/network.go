@@ -81,9 +81,9 @@ func (m machine) checkSeed(ctx context.Context, seed string) (found []Finding) {
 			found = append(found, Finding{
 				Severity: api.Warning,
 				What:     fmt.Sprintf("a -join address does not respond: %s (%s): %v", address, seed, err),
-				Why:      "if a replica runs there, this one cannot join it",
-				Do: "start that replica, or allow traffic from this machine to its ports 4162 (TCP) and 4163 " +
-					"(TCP and UDP)",
+				Why:      "this replica cannot join the cluster through that address",
+				Do: "start the replica at that address; " +
+					"if it is already running, open its ports 4162 (TCP) and 4163 (TCP and UDP) to this machine",
 			})
 			continue
 		}

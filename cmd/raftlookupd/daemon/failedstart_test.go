@@ -68,7 +68,7 @@ func TestDaemonExitsAfterEachStartFailure(t *testing.T) {
 	})
 }
 
-// keepSurveying makes a daemon call the other replicas until the test ends, as its status page does.
+// keepSurveying makes a daemon call the other replicas until the test ends, as its console does.
 func keepSurveying(t *testing.T, r *running) {
 	ctx, stop := context.WithCancel(t.Context())
 	var polling sync.WaitGroup

@@ -117,7 +117,7 @@ func (c clientCertificate) Reload() (changed bool, err error) {
 	return c.Server.Reload()
 }
 
-// publishCAFile tells the status page which CA file lookupctl needs in order to trust this replica.
+// publishCAFile tells the console which CA file lookupctl needs in order to trust this replica.
 func (d *Daemon) publishCAFile() {
 	if d.certs != nil {
 		// The certificate itself is a candidate, because it is its own CA if it is self-signed.

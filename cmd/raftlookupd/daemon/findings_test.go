@@ -99,7 +99,7 @@ func TestTwoEmptyVolumes(t *testing.T) {
 			replicas = append(replicas, m.launch(m.daemon(cfg)))
 		}
 		replicas[0].reports("lookups fail", "r2 and r3 restarted without their data", "raftlookupd recover")
-		replicas[1].reports("the cluster of r1 has no leader", "raftlookupd recover")
+		replicas[1].reports("the existing cluster (r1) has no leader", "raftlookupd recover")
 	})
 }
 

@@ -48,14 +48,16 @@ func (d *Daemon) restartChecks() []restartCheck {
 		{
 			subject: "settings",
 			run:     func() error { return d.checkSettings(cfg) },
-			do: "fix the file before " + findings.Replica + " restarts; to check it, run `lookupctl doctor FILE` on " +
-				"that machine, as the replica's user and with its configuration file or flags",
+			do: "fix the file before " + findings.Replica + " restarts; to check the fix, run this on " +
+				findings.Replica + " as the replica's user: `lookupctl doctor CONFIG_FILE`; " +
+				"if there is no configuration file, pass the replica's flags after -- instead",
 		},
 		{
 			subject: "data path",
 			run:     replica.CheckDataPath,
-			do: "if the owner, the permissions or a read-only mount are the cause, correct them; otherwise, while " +
-				"the other replicas are healthy, stop " + findings.Replica + ", move its data path away and start it",
+			do: "check the data path for a wrong owner, wrong permissions or a read-only mount; " +
+				"if its files are missing or damaged, first make sure that the other replicas are healthy; " +
+				"then stop " + findings.Replica + ", move its data path aside and start it again",
 		},
 	}
 }
@@ -98,7 +100,7 @@ func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck)
 				Severity: api.Problem,
 				Subject:  check.subject,
 				What:     findings.Replica + " would not start again: " + api.OneLine(err),
-				Why:      "it keeps running with what it has already loaded, but its next start would fail",
+				Why:      findings.Replica + " is working now, but it will fail to start after its next restart",
 				Do:       check.do,
 			})
 		}

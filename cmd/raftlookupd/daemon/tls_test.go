@@ -133,7 +133,7 @@ func TestInvalidCertificateFailsTheStart(t *testing.T) {
 	}
 }
 
-// The status page adds the right CA file to the lookupctl commands that it shows.
+// The console adds the right CA file to the lookupctl commands that it shows.
 func TestCAForCommands(t *testing.T) {
 	c := withCertificate(t, testConfig(t, "r1"))
 	r := start(t, c)
