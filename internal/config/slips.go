@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/spelling"
 )
 
 // slip is an unknown name that was probably meant to be one of raftlookupd's own settings. Ignoring
@@ -66,7 +68,7 @@ func (p *parser) supersedes(o option, s slip) bool {
 // one typo in its prefix.
 func (p *parser) checkPrefix(key, value string) {
 	prefix, name, _ := strings.Cut(strings.ToUpper(key), "_")
-	if value == "" || distance(prefix+"_", envPrefix) > 1 {
+	if _, near := spelling.Within(prefix+"_", envPrefix, 1); value == "" || !near {
 		return
 	}
 	p.slips = append(p.slips, slip{

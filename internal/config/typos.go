@@ -22,7 +22,8 @@ func (p *parser) closestOption(name string) (meant option, ok bool) {
 		if o.flagOnly || o.name == "config" {
 			continue
 		}
-		if d := distance(name, o.name); (len(o.name) >= minFuzzyLength && d < best) || d == 0 {
+		d, near := spelling.Within(name, o.name, maxTypos)
+		if near && ((len(o.name) >= minFuzzyLength && d < best) || d == 0) {
 			best, meant = d, o
 		}
 	}
@@ -57,13 +58,4 @@ func sameWords(name, option string) bool {
 		rest = rest[1:]
 	}
 	return true
-}
-
-// distance returns the edit distance between a and b. If their lengths differ by more than maxTypos,
-// it skips the computation and returns maxTypos+1, which keeps very long input cheap.
-func distance(a, b string) int {
-	if len(a) > len(b)+maxTypos || len(b) > len(a)+maxTypos {
-		return maxTypos + 1
-	}
-	return spelling.Distance(a, b)
 }
