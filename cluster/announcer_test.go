@@ -269,6 +269,7 @@ func TestHelloReportsTheLastIndexDuringAStart(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		change(t, r, fsm.CreateTopic("topic"))
 		starting := &identity{
+			members:  gossip.NewMembers(),
 			cfg:      r.cfg,
 			data:     r.data,
 			log:      r.stores.Log,

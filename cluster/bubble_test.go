@@ -121,7 +121,7 @@ type firewall struct {
 	indexOf map[string]int // by the address of the cluster port
 	blocked map[link]bool
 	conns   map[link][]net.Conn
-	drops   func(l link, heartbeat bool) bool
+	drops   func(l link, written []byte) bool
 }
 
 func newFirewall() *firewall {
@@ -169,6 +169,17 @@ func (f *firewall) block(l link) {
 
 // dropAppends makes the AppendEntries requests fail for which drops returns true. It does not work with TLS.
 func (f *firewall) dropAppends(drops func(l link, heartbeat bool) bool) {
+	f.drop(func(l link, p []byte) bool {
+		return bytes.Contains(p, []byte("PrevLogEntry")) && drops(l, bytes.Contains(p, []byte("PrevLogEntry\x00")))
+	})
+}
+
+// dropCalls makes all RPCs fail. It does not work with TLS.
+func (f *firewall) dropCalls() {
+	f.drop(func(_ link, p []byte) bool { return bytes.Contains(p, []byte(" HTTP/1.1\r\n")) })
+}
+
+func (f *firewall) drop(drops func(l link, written []byte) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.drops = drops
@@ -192,8 +203,7 @@ func (c filteredConn) Write(p []byte) (int, error) {
 	c.firewall.mu.Lock()
 	drops := c.firewall.drops
 	c.firewall.mu.Unlock()
-	if drops != nil && bytes.Contains(p, []byte("PrevLogEntry")) &&
-		drops(c.link, bytes.Contains(p, []byte("PrevLogEntry\x00"))) {
+	if drops != nil && drops(c.link, p) {
 		return 0, errCut
 	}
 	return c.TCPConn.Write(p)

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/host"
@@ -55,10 +54,6 @@ type Config struct {
 	// Paused reports whether this process was suspended at any point since the given time. If
 	// Paused is nil, the process is assumed never to have been suspended.
 	Paused func(since time.Time) bool
-
-	// format makes the replica advertise an older log entry format. Only tests set it, to imitate
-	// an earlier release.
-	format func() uint64
 }
 
 // Limits bounds what clients can add to the registry, and controls how many changes may be
@@ -83,14 +78,6 @@ type Limits struct {
 
 func (l Limits) max() limits.Max {
 	return limits.Max{Topics: l.Topics, ChannelsPerTopic: l.ChannelsPerTopic, Registrations: l.Registrations}
-}
-
-// knownFormat returns the newest log entry format that this replica advertises.
-func (c Config) knownFormat() uint64 {
-	if c.format != nil {
-		return c.format()
-	}
-	return duties.KnownFormat
 }
 
 func (c Config) paused(since time.Time) bool { return c.Paused != nil && c.Paused(since) }

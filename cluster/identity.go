@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
@@ -30,10 +31,9 @@ type identity struct {
 	keys     *keys.Store
 	registry *fsm.Registry
 	journal  *journal.Journal
+	members  *gossip.Members
 	fail     func(error)
 
-	// gossipAddress is nil until gossip has bound its port. Earlier handshakes omit the address.
-	gossipAddress atomic.Pointer[string]
 	// left is true while this replica is leaving or has left its cluster, so that no leader adds it.
 	left atomic.Bool
 }
@@ -62,7 +62,7 @@ func (i *identity) meta() gossip.Meta {
 		HTTP:        i.cfg.Clients.HTTP,
 		ClusterHost: host,
 		ClusterPort: port,
-		Format:      i.cfg.knownFormat(),
+		Format:      duties.KnownFormat,
 		InForce:     i.registry.Head().Format(),
 		Start:       newest.Number,
 		Nonce:       newest.Nonce,
@@ -72,12 +72,9 @@ func (i *identity) meta() gossip.Meta {
 
 // Hello implements port.Local.
 func (i *identity) Hello() peers.Hello {
-	me, address := i.meta(), ""
-	if bound := i.gossipAddress.Load(); bound != nil {
-		address = *bound
-	}
+	me := i.meta()
 	h := peers.Hello{
-		Replica:   peers.Announced(me, address),
+		Replica:   peers.Announced(me, i.gossipAddress(me)),
 		Starts:    i.start.starts,
 		Last:      i.start.lastIndex,
 		Address:   me.ClusterAddress(),
@@ -90,6 +87,15 @@ func (i *identity) Hello() peers.Hello {
 		h.Last = max(h.Last, last)
 	}
 	return h
+}
+
+// gossipAddress returns the address under which gossip lists this start of the replica, or "" if
+// gossip is not running yet. A member with the same ID may be another start, or a copy.
+func (i *identity) gossipAddress(me gossip.Meta) string {
+	if m, _ := i.members.Get(me.ID); m.Start == me.Start && m.Nonce == me.Nonce {
+		return m.Gossip
+	}
+	return ""
 }
 
 // DataRefused implements port.Local. The port has already closed all connections, because a vote

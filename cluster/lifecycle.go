@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
@@ -28,9 +26,10 @@ type lifecycle struct {
 	acquired []func() error
 	// started is true once Open can no longer fail.
 	started bool
-	// stop cancels the context of the tasks.
-	stop  context.CancelFunc
-	tasks *errgroup.Group
+	// running is the context of the tasks. It is canceled by stop, or when a task fails.
+	running context.Context
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
 	// background runs short-lived goroutines, which exit once the cluster port is closed.
 	background await.Group
 
@@ -43,7 +42,20 @@ type lifecycle struct {
 	closeErr error
 }
 
-func newLifecycle() *lifecycle { return &lifecycle{failure: make(chan error, 1)} }
+func newLifecycle() *lifecycle {
+	running, stop := context.WithCancel(context.Background())
+	return &lifecycle{running: running, stop: stop, failure: make(chan error, 1)}
+}
+
+// run starts a task. An error from it is fatal, and stops the other tasks.
+func (l *lifecycle) run(task func(context.Context) error) {
+	l.tasks.Go(func() {
+		if err := task(l.running); err != nil {
+			l.fail(err)
+			l.stop()
+		}
+	})
+}
 
 // fail records a fatal error, unless there is one already. It does not block.
 func (l *lifecycle) fail(err error) {
@@ -84,9 +96,6 @@ func (l *lifecycle) release() error {
 // startTasks starts the goroutines that run until Close.
 func (r *Replica) startTasks() {
 	r.lifecycle.started = true
-	ctx, stop := context.WithCancel(context.Background())
-	r.lifecycle.stop = stop
-	r.lifecycle.tasks, ctx = errgroup.WithContext(ctx)
 	sender := journal.NewSender(r.journal, r.measures.Proposer(r.router), r.format, r.replaceIncarnation)
 	for _, task := range []func(context.Context) error{
 		r.membership.Form,
@@ -121,13 +130,7 @@ func (r *Replica) startTasks() {
 		r.leader.CleanUpDeadServers,
 		r.leader.Run,
 	} {
-		r.lifecycle.tasks.Go(func() error {
-			err := task(ctx)
-			if err != nil {
-				r.lifecycle.fail(err)
-			}
-			return err
-		})
+		r.lifecycle.run(task)
 	}
 }
 
@@ -173,13 +176,12 @@ func (r *Replica) shutdown() error {
 		r.leader.GiveUpSurplusVote()
 	}
 	r.lifecycle.stop()
-	r.rpcServer.Close()
 	// Close the connections before waiting for the tasks, which may be stuck on a hung disk. A
 	// leader with such a disk would keep its lease for as long as it sends heartbeats.
 	_ = r.transport.Close()
 	r.port.Close()
 	late := runWithin(closeWait, func() error {
-		_ = r.lifecycle.tasks.Wait() // Failed has delivered the error.
+		r.lifecycle.tasks.Wait()
 		return nil
 	})
 	return errors.Join(late, r.lifecycle.release())

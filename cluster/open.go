@@ -98,6 +98,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		keys:     keyStore,
 		registry: registry,
 		journal:  pending,
+		members:  members,
 		fail:     life.fail,
 	}
 	self.left.Store(cfg.Left || (data.Identity().HasLeft() && len(cfg.Gossip.Join) == 0))
@@ -134,6 +135,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 
 	// Raft needs its transport, its stores and the FSM, and each of them needs to query Raft.
 	late := new(lateRaft)
+	raftLog := raftlog.New(log, data, table)
 	configuration := servers.NewConfiguration(data.ID, late, client)
 	leadership := servers.NewLeadership(data.ID, late)
 	disk := &storage.DiskWatch{
@@ -154,7 +156,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Snapshots: stores.Snapshots,
 		Dir:       data.Dir,
 		Log:       log,
-		RaftLog:   raftlog.New(log, data, table),
+		RaftLog:   raftLog,
 	})
 	life.atRelease(func() error { _ = transport.Close(); return nil })
 	electionTimeout := elections.NewTimeout(data.ID, late.Load, cfg.RaftTimeout, log)
@@ -216,7 +218,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	measures := measure.New()
 	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout)
 	node, err := startRaft(raftParts{
-		config:    raftConfig(cfg, data.ID, raftlog.New(log, data, table)),
+		config:    raftConfig(cfg, data.ID, raftLog),
 		fsm:       newRaftFSM(registry, applied, dispatcher),
 		log:       transport.Retaining(logStore),
 		stable:    stableStore,
@@ -245,7 +247,6 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		return nil, err
 	}
 	life.atRelease(gossiper.Close)
-	self.gossipAddress.Store(&gossiper.Address)
 
 	// Nothing below can fail. These components manage and observe the running cluster.
 	directory := servers.NewDirectory(servers.DirectoryConfig{
@@ -305,7 +306,6 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	leader := duties.New(duties.Config{
 		Settings:        cfg.Settings,
 		BootstrapExpect: cfg.BootstrapExpect,
-		KnownFormat:     cfg.knownFormat,
 		Paused:          cfg.paused,
 		Fail:            life.fail,
 		Data:            data,

@@ -139,8 +139,8 @@ func TestFollowerWithoutResponsesIsIsolated(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 2, func(_ int, cfg *Config) { cfg.IsolationTimeout = time.Second })
 		c.checkSameState()
-		leader, f := c.leader(), c.follower()
-		leader.rpcServer.Close()
+		f := c.follower()
+		c.net.dropCalls()
 		eventually.True(t, eventually.Soon, "isolated", func() error {
 			if f.leadership.Term().Leader == "" || !f.reads.IsIsolated() {
 				return fmt.Errorf("leader %q, isolated: %v", f.leadership.Term().Leader, f.reads.IsIsolated())

@@ -48,7 +48,6 @@ type Replica struct {
 	peers     *peers.Table
 	port      *port.Port
 	client    *rpc.Client
-	rpcServer *rpc.Server // set by serve, because its handlers are methods of Replica
 	announcer *announcer
 	gossip    *gossip.Gossip
 	members   *gossip.Members

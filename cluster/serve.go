@@ -16,14 +16,15 @@ import (
 
 // serve starts handling the Raft, journal and RPC connections of other replicas.
 func (r *Replica) serve() {
-	r.rpcServer = rpc.NewServer(r.rpcHandler(), r.peers, r.log)
+	calls := rpc.NewServer(r.rpcHandler(), r.peers, r.log)
+	r.lifecycle.atRelease(func() error { calls.Close(); return nil })
 	r.port.Serve(port.Handlers{
 		Raft: func(c net.Conn, from port.Peer) {
 			r.transport.ServeConn(c, from)
 			r.succession.Ended(from.ID)
 		},
 		Journal:   r.leader.ServeJournal,
-		Call:      r.rpcServer.ServeConn,
+		Call:      calls.ServeConn,
 		IsServer:  r.transport.IsServer,
 		Invited:   r.membership.Invited,
 		Connected: r.joinIfMissing,

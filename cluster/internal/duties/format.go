@@ -45,7 +45,7 @@ func formatToRaise(inForce uint64, servers []serverFormat) uint64 {
 // serverFormat returns the format that the server with the given ID supports.
 func (l *Leader) serverFormat(id string) serverFormat {
 	if id == l.data.ID {
-		return serverFormat{l.knownFormat(), true}
+		return serverFormat{KnownFormat, true}
 	}
 	known := l.peers.Get(id)
 	m, _ := l.members.Get(id)

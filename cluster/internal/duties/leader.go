@@ -41,8 +41,6 @@ type Config struct {
 	tuning.Settings
 	// BootstrapExpect is the size that the cluster was configured to have.
 	BootstrapExpect int
-	// KnownFormat returns the newest log entry format that this replica supports.
-	KnownFormat func() uint64
 	// Paused reports whether this process was suspended at any point since the given time.
 	Paused func(since time.Time) bool
 	// Fail shuts this replica down with an error. It must not block.
@@ -88,8 +86,7 @@ type settings struct {
 // Leader performs the leader's duties while this replica leads, and forwards requests to the current
 // leader otherwise.
 type Leader struct {
-	cfg         settings
-	knownFormat func() uint64
+	cfg settings
 
 	data       *storage.DataPath
 	disk       *storage.DiskWatch
@@ -138,26 +135,25 @@ func NewSeen() *Seen { return &Seen{Tombstones: newTombstones()} }
 // New returns a Leader. It starts no goroutines.
 func New(cfg Config) *Leader {
 	l := &Leader{
-		cfg:         settings{Settings: cfg.Settings, BootstrapExpect: cfg.BootstrapExpect},
-		knownFormat: cfg.KnownFormat,
-		data:        cfg.Data,
-		disk:        cfg.Disk,
-		raft:        cfg.Raft,
-		transport:   cfg.Transport,
-		servers:     cfg.Servers,
-		leadership:  cfg.Leadership,
-		registry:    cfg.Registry,
-		applied:     cfg.Applied,
-		directory:   cfg.Directory,
-		members:     cfg.Members,
-		peers:       cfg.Peers,
-		detector:    cfg.Detector,
-		dialer:      cfg.Dialer,
-		client:      cfg.Client,
-		isolation:   cfg.Isolation,
-		membership:  cfg.Membership,
-		log:         cfg.Log,
-		Seen:        cfg.Seen,
+		cfg:        settings{Settings: cfg.Settings, BootstrapExpect: cfg.BootstrapExpect},
+		data:       cfg.Data,
+		disk:       cfg.Disk,
+		raft:       cfg.Raft,
+		transport:  cfg.Transport,
+		servers:    cfg.Servers,
+		leadership: cfg.Leadership,
+		registry:   cfg.Registry,
+		applied:    cfg.Applied,
+		directory:  cfg.Directory,
+		members:    cfg.Members,
+		peers:      cfg.Peers,
+		detector:   cfg.Detector,
+		dialer:     cfg.Dialer,
+		client:     cfg.Client,
+		isolation:  cfg.Isolation,
+		membership: cfg.Membership,
+		log:        cfg.Log,
+		Seen:       cfg.Seen,
 		keys: keys.NewDistributor(cfg.Keys, keyHolders{cfg.Data, cfg.Servers, cfg.Directory},
 			cfg.Client, cfg.TLS, cfg.Log),
 		transfers: &transferWatch{
