@@ -61,7 +61,8 @@ func withPort(host, port string) string {
 }
 
 // canAnnounce reports whether gossip can advertise host. If host is a DNS name, it also returns the
-// IP address to advertise. given is true if the operator configured host specifically for gossip.
+// IP address to advertise. The parameter given is true if the operator configured host specifically
+// for gossip.
 func canAnnounce(host string, given bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
 	if host == "" || hostaddr.IsLiteral(host) || given && hostaddr.IsLoopback(host) {
 		return "", host != ""

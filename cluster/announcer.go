@@ -22,8 +22,9 @@ const (
 // announcer tells the other replicas that this replica has started, by opening a connection to each
 // of them and performing only the handshake.
 //
-// Replicas remember each other's starts. They can therefore detect a data path that was copied or
-// replaced by an older one, and reject it in the handshake. See peers.Table.Meet.
+// Replicas remember each other's start history. They can therefore detect a data path that was
+// copied or restored from an older version, and reject its replica in the handshake. See
+// peers.Table.Meet.
 type announcer struct {
 	data    *storage.DataPath
 	port    *port.Port
@@ -42,9 +43,9 @@ func (a *announcer) announce() {
 	wg.Wait()
 }
 
-// announceToMembers shakes hands with each member for which gossip reports a new start, or whose IP
-// address is not cached. The handshake records both in the peer table. It runs until ctx is
-// canceled.
+// announceToMembers performs a handshake with each member that has restarted according to gossip,
+// or whose IP address is not cached. The handshake records the start and the address in the peer
+// table. announceToMembers runs until ctx is canceled.
 func (a *announcer) announceToMembers(ctx context.Context) error {
 	t := time.NewTicker(announceRetry)
 	defer t.Stop()

@@ -63,7 +63,7 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 	registry := fsm.New()
 	if err := registry.Restore(file); err != nil {
 		// A decoding error may mean that the file is damaged or that a newer version wrote it. Read
-		// the rest of the file so that its checksums show which.
+		// the rest of the file so that its checksums can tell the two cases apart.
 		if _, damage := io.Copy(io.Discard, file); damage != nil {
 			err = damage
 		}
@@ -114,7 +114,7 @@ func checkHeader(h snapfile.Header, s *fsm.State) error {
 	return nil
 }
 
-// checkNames rejects invalid topic and channel names, which no replica can have written.
+// checkNames rejects invalid topic and channel names, which a genuine backup cannot contain.
 func checkNames(t topicContents) error {
 	if !fsm.ValidName(t.name) {
 		return fmt.Errorf("%w: %q is not a valid topic name", snapfile.ErrDamaged, t.name)

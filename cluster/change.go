@@ -19,12 +19,11 @@ type changeResult chan error
 func (c changeResult) Complete(_ uint64, err error) { c <- err }
 
 // Change proposes a change on behalf of an HTTP client, and blocks until it is committed and
-// applied on this replica. It waits for 3 s, or for up to 10 s while commits are slow, since some
-// clients wait that long.
+// applied on this replica. It gives up after 3 s, or after up to 10 s while commits are slow.
 //
-// An error from package fsm means that the registry rejected the change, and api.ErrRefused that
-// some replica is too old for it. After api.ErrNoLeader or api.ErrNotCommitted the change may still
-// be committed.
+// An error from package fsm means that the registry rejected the change, and api.ErrRefused means
+// that some replica runs a release that does not support it. After api.ErrNoLeader or
+// api.ErrNotCommitted the change may still be committed.
 func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	switch {
 	case r.self.left.Load(): // The replica may restart before the change is applied.

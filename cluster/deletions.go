@@ -28,13 +28,14 @@ type deletions struct {
 	next int
 }
 
-// deletion is a deletion and the time when this replica applied it.
+// deletion pairs a deleted topic or channel with the time when this replica applied the deletion.
 type deletion struct {
 	fsm.Deletion
 	at time.Time
 }
 
-// observe records an entry's deletions, unless the entry came from this replica, whose ID is own.
+// observe records an entry's deletions, unless the entry came from this replica. own is this
+// replica's ID.
 func (d *deletions) observe(o *fsm.Outcome, own string, now time.Time) {
 	if len(o.Deleted) == 0 || o.Replica == own {
 		return

@@ -28,11 +28,12 @@ type dispatcher struct {
 	// fail shuts this replica down.
 	fail func(error)
 
-	// divergences counts the checkpoints that the registry has failed to match since this start.
+	// divergences counts the checkpoints at which the registry's fingerprint differed from the
+	// leader's, since this replica started.
 	divergences atomic.Int64
 
 	deletions deletions
-	// diverges is true from a failed checkpoint until a snapshot replaces the registry.
+	// diverges is true from a fingerprint mismatch until a snapshot replaces the registry.
 	diverges atomic.Bool
 }
 
@@ -99,7 +100,8 @@ func (d *dispatcher) restored() {
 	if err := d.stores.DropObsolete(); err != nil {
 		d.log.Warn("cannot delete log entries that a snapshot made obsolete", "error", err)
 	}
-	d.diverges.Store(false) // The snapshot came from the leader.
+	// The snapshot came from the leader, so the registry matches the leader's again.
+	d.diverges.Store(false)
 	s := d.registry.State()
 	d.seen.Tombstones.Restore(s)
 	d.catchUp(s)
@@ -112,13 +114,15 @@ func (d *dispatcher) catchUp(s *fsm.State) {
 	if !ok || !d.journal.Owns(me.ID, me.Incarnation) {
 		return
 	}
-	d.sessions.Resync(s) // The snapshot may cover a restore.
+	// The snapshot may include a backup restore, whose Resync event this replica has missed.
+	d.sessions.Resync(s)
 	held := s.SessionsOf(me.ID, me.Incarnation)
 	for _, mine := range d.sessions.All() {
 		if n := mine.Number(); n <= me.Last && !held[n] {
 			d.sessions.Reopen(n)
 		}
 	}
-	d.journal.Observe(me.Last, func(uint64) error { return nil }) // This comes last, as in applied.
+	// Update the journal last, for the same reason as in applied.
+	d.journal.Observe(me.Last, func(uint64) error { return nil })
 	d.journal.SetLost(me.Lost)
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// GossipConfig holds the gossip addresses of a replica, and the addresses at which it looks for others.
+// GossipConfig holds a replica's own gossip addresses, and the addresses at which it looks for other
+// replicas.
 type GossipConfig = gossip.Config
 
 // startGossip starts gossip and gives it the addresses at which to look for other replicas. It may
@@ -49,8 +50,8 @@ func seeds(cfg Config, data *storage.DataPath) []string {
 // GossipPort returns the port on which gossip listens.
 func (r *Replica) GossipPort() int { return r.gossip.Port }
 
-// joinIfMissing makes gossip rejoin if a replica has a connection to this one but gossip does not
-// report it as a live member of this cluster.
+// joinIfMissing makes gossip retry its join addresses if a replica is connected to this one but
+// gossip does not list it as a live member of this cluster.
 func (r *Replica) joinIfMissing(id string) {
 	m, known := r.members.Get(id)
 	if !known || !m.Alive || (m.Cluster != "" && m.Cluster != r.data.Cluster()) {

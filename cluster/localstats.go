@@ -127,7 +127,7 @@ func (r *Replica) lookupsFail() bool {
 }
 
 // busyStart is how long a replica omits round-trip times from its stats after it starts. The
-// process is busy during that time, so they would reflect its load rather than the network.
+// process is busy during that time, so the times would reflect its load rather than the network.
 const busyStart = 10 * time.Second
 
 // roundedUp returns d in milliseconds, rounded up.

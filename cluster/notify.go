@@ -52,14 +52,15 @@ func (n *commitNotifier) run(ctx context.Context) error {
 	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
 		applied = n.applied.Load()
 		if term := n.leadership.Term(); !term.Own {
-			// A follower can infer that the leader has stored every committed entry, because Raft
-			// elects only such a leader.
+			// A follower can record that the leader has every committed entry, because Raft elects
+			// only a leader that does.
 			if term.HasLeader() {
 				n.peers.SetAcked(term.Leader, applied)
 			}
 			continue
 		}
-		if n.raft.LastIndex() > applied { // The next entries will carry the commit index.
+		// No notification is needed, because the next entries will carry the commit index.
+		if n.raft.LastIndex() > applied {
 			continue
 		}
 		servers := n.servers.All()
@@ -116,7 +117,8 @@ func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) e
 		}
 		await.Sleep(ctx, wait)
 	}
-	return nil // The follower is far behind.
+	// Give up, because the follower is far behind.
+	return nil
 }
 
 // send sends a follower the index of the last applied entry. It returns true if the follower has

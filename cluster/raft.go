@@ -60,7 +60,8 @@ func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (nod
 		}
 	}()
 	var newest *raft.SnapshotMeta
-	if list, err := stores.Snapshots.List(); err == nil && len(list) > 0 { // NewRaft reports the same error.
+	// Ignore an error here, because NewRaft reports it too.
+	if list, err := stores.Snapshots.List(); err == nil && len(list) > 0 {
 		newest = list[0]
 	}
 	node, err = raft.NewRaft(p.config, measures.FSM(p.fsm, newest), p.log, p.stable, stores.Snapshots, p.transport)
@@ -75,10 +76,11 @@ func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (nod
 	return node, nil
 }
 
-// format returns the log entry format in force, according to the entries that this replica has
-// applied.
+// format returns the cluster's current log entry format, according to the entries that this replica
+// has applied.
 func (r *Replica) format() journal.FormatAt {
-	at := r.reads.FreshAsOf() // Read this first, so that the format is at least as fresh.
+	// Read the time before the format, so that the format is at least as recent.
+	at := r.reads.FreshAsOf()
 	return journal.FormatAt{Format: r.registry.Head().Format(), At: at}
 }
 

@@ -39,7 +39,8 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 	if err != nil || ctx.Err() != nil {
 		return s, err
 	}
-	if me, _ := s.Replica(r.data.ID); me.Last < acked { // Read timed out waiting for a commit.
+	// Read has timed out waiting for an acknowledged change to commit.
+	if me, _ := s.Replica(r.data.ID); me.Last < acked {
 		return cmp.Or(r.overlay.Start(), s), nil
 	}
 	return s, nil

@@ -52,9 +52,10 @@ func (r *Replica) readiness() (ok bool, fault, reason string) {
 
 // readiness holds the facts that decide whether a replica should get traffic.
 type readiness struct {
-	// caughtUp is true once the replica's first change since it started has been applied.
+	// caughtUp is true once the first change of this run has been applied, which shows that the
+	// replica has caught up with the log.
 	caughtUp bool
-	// left is true if the replica has left its cluster and is blank.
+	// left is true if the replica has left its cluster and discarded its data.
 	left bool
 	// refused is true if the cluster that the replica wants to join has rejected it.
 	refused bool
@@ -84,7 +85,7 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 	case f.left:
 		return false, findings.NotReady, "has left its cluster"
 	case f.refused:
-		// lookupctl join recognizes this exact text, also in older releases.
+		// Do not change this text. lookupctl join matches on it, including in older releases.
 		return false, findings.NoCluster, "is refused by the cluster that it is to join"
 	case !f.caughtUp || f.age < 0:
 		return false, findings.NoLeader, "has not caught up since its start"

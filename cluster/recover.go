@@ -39,7 +39,7 @@ type Server struct {
 
 // Recover turns the replica of a data path into the only member of a new cluster with the same
 // registry, and returns what the data path contains. It is the last resort for a cluster that has
-// permanently lost its quorum. With dry, it writes nothing. The replica must not be running.
+// permanently lost its quorum. If dry is set, it writes nothing. The replica must not be running.
 //
 // Every entry in the log is treated as committed, and entries that this replica never received are
 // lost. The new cluster gets a new ID, so that the other replicas of the old cluster cannot rejoin
@@ -143,7 +143,7 @@ func (r *replay) apply(entry *raft.Log) (err error) {
 func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
 	// If Recover has run on this data path before, keep the former peers that it recorded.
 	former := slices.Clone(d.Identity().Former)
-	// A damaged file yields an empty table.
+	// Ignore the error, because a damaged file just yields an empty table.
 	table, _ := peers.LoadTable(d, d.Identity().Cluster, peers.TableConfig{})
 	for _, peer := range table.All() {
 		former = append(former, storage.FormerPeer{ID: peer.ID, Name: peer.Name, Addresses: peer.Where()})

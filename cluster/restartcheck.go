@@ -11,8 +11,8 @@ import (
 // CheckKeyFile returns the error that Open would return for this Config.GossipKeyFile.
 func CheckKeyFile(path string) error { return keys.CheckFile(path) }
 
-// CheckDataPath returns an error if the replica could not restart from its data path. It blocks for
-// as long as the disk does.
+// CheckDataPath returns an error if the replica could not restart from its data path. It blocks if
+// the disk hangs.
 func (r *Replica) CheckDataPath() error {
 	if err := platform.CheckWritable(r.data.Dir); err != nil {
 		return fmt.Errorf("its data path is not writable: %w", err)

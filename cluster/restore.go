@@ -26,11 +26,12 @@ const (
 )
 
 // RestoreBackup replaces the registry's topics and channels with the ones in a file that Backup wrote.
-// Its changes go through the log like any others, and the history attributes them to by.
+// Its changes go through the log like any others, and the history attributes them to the requester
+// passed as by.
 //
-// Topics and channels that nsqds hold are kept even if the file lacks them. The file's sessions,
-// producers, tombstones and ephemeral names are ignored. Instead, every replica registers again what
-// its connected nsqds hold of the restored topics; see journal.Sessions.Resync.
+// Topics and channels that nsqds have registered are kept even if the file lacks them. The file's
+// sessions, producers, tombstones and ephemeral names are ignored. Instead, every replica registers
+// its connected nsqds again for the restored topics; see journal.Sessions.Resync.
 //
 // Limits do not apply, because a recovery must not stop halfway. The report lists any limits that the
 // result exceeds.
@@ -284,7 +285,8 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 		}
 	}
 	if !exists {
-		return true // Creating a channel would create the topic too.
+		// Skip the channels, because creating one would create the topic too.
+		return true
 	}
 	for _, channel := range wanted.channels {
 		if fsm.IsEphemeral(channel) || hasChannel(present.channels, channel) {

@@ -67,7 +67,8 @@ func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 }
 
 // closeAfter closes a connection when its term ends, so that its pending batches fail and are sent
-// again. It does not wait for a new leader, because the connection may hang until TCP retransmits.
+// again. It does not wait for a new leader, because the connection might otherwise hang until TCP
+// retransmits.
 func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 	select {
 	case <-term.Over:
@@ -81,7 +82,8 @@ func (r *router) isOpen(term *servers.Term) bool { return r.term == term && r.fo
 
 // isConnected reports whether there is a connection to the current leader. It does not block.
 func (r *router) isConnected() bool {
-	if !r.mu.TryLock() { // A dial is in progress.
+	// If the lock is held, a dial is in progress.
+	if !r.mu.TryLock() {
 		return false
 	}
 	defer r.mu.Unlock()

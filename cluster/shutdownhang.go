@@ -15,9 +15,9 @@ import (
 //
 // It works around hashicorp/raft issue 611: the future of Shutdown never resolves if a replication
 // goroutine hangs, which would hang Close too. After the timeout the stores stay open, because Raft
-// panics if they are closed underneath it, and bbolt survives without Close.
-// TestPlainPipelineStrandsAFollower demonstrates the issue, and TestCloseWhenTheLogHangs another
-// cause.
+// panics if they are closed underneath it, and bbolt does not need a clean Close.
+// TestPlainPipelineStrandsAFollower demonstrates the issue, and TestCloseWhenTheLogHangs covers a
+// hung disk, which has the same effect.
 func stopRaft(node *raft.Raft, transport *raftnet.Transport, p *port.Port, stores *raftStores) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()

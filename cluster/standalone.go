@@ -15,8 +15,8 @@ const standalonePoll = 2 * time.Millisecond
 // AwaitStandalone blocks until a replica that runs without others is ready, or ctx is done. It
 // returns immediately if readiness depends on other replicas, or on a disk that is full.
 //
-// Raft waits for heartbeats before its first election, but nobody can send any to a sole server. So
-// AwaitStandalone starts the election.
+// Raft waits for a heartbeat timeout before its first election, but a sole server will never
+// receive a heartbeat. AwaitStandalone therefore starts the election immediately.
 func (r *Replica) AwaitStandalone(ctx context.Context) {
 	identity := r.data.Identity()
 	if len(seeds(r.cfg, r.data)) > 0 || identity.Expects(r.cfg.BootstrapExpect) != 1 || r.cfg.Reader {
@@ -29,7 +29,8 @@ func (r *Replica) AwaitStandalone(ctx context.Context) {
 		}
 		if !elected && r.servers.SoleServer() && r.raft.State() == raft.Follower {
 			elected = true
-			// Elect blocks while Raft waits for the disk. If it fails, Raft's timeout still applies.
+			// Call Elect in the background, because it blocks while Raft waits for the disk. If it
+			// fails, Raft's own timeout starts the election.
 			r.lifecycle.background.Go(func() { _ = r.transport.Elect() })
 		}
 		if !await.Sleep(ctx, standalonePoll) {

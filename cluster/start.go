@@ -43,8 +43,8 @@ func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err er
 }
 
 // openJournal creates the journal for this run of the replica. The journal's first change records
-// the new incarnation in the registry. Once that change is applied, so is everything that was
-// committed before the replica started.
+// the new incarnation in the registry. Once that change is applied, the replica has also applied
+// everything that was committed before it started.
 func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal, error) {
 	j := journal.New(data.ID, s.incarnation)
 	j.NoteCommit(2 * s.took) // A commit is two writes in sequence: the leader's, then a follower's.

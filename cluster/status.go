@@ -18,7 +18,8 @@ import (
 // the probes. If Registry.Pending is 0, the result reflects every change that was submitted to this
 // replica before the call.
 func (r *Replica) Status(ctx context.Context) api.Status {
-	pending := r.journal.Length() // Read this first, so that the registry is at least as recent.
+	// Read the journal first, so that the registry state is at least as recent.
+	pending := r.journal.Length()
 	ready, reason := r.Ready()
 	if pending > 0 && r.data.Cluster() == "" {
 		pending-- // Do not count the replica's own first change, which no client requested.
@@ -141,7 +142,8 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		s.LastContactMS = seen.Stats.LastContactMS
 		s.Divergences = seen.Stats.Divergences
 	}
-	if s.ClusterTLS.Mode == "" && known.Format > 0 { // The table has the mode from an earlier handshake.
+	// Fall back to the TLS mode that the peer table has from an earlier handshake.
+	if s.ClusterTLS.Mode == "" && known.Format > 0 {
 		s.ClusterTLS.Mode = api.TLSMode(known.TLS.String())
 	}
 	if !seen.Since.IsZero() {
@@ -157,7 +159,8 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 			s.GoneMS = 0
 		}
 	}
-	if seen.State != peers.Alive && seen.Stats.ID != "" { // Other replicas can still reach it.
+	// This replica cannot reach the member, but other replicas still can.
+	if seen.State != peers.Alive && seen.Stats.ID != "" {
 		s.Alive = true
 		s.Health = api.HealthHealthy
 		s.GoneMS = 0

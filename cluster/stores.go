@@ -73,7 +73,8 @@ func (s *raftStores) close() error {
 	if s.inUse {
 		return nil
 	}
-	_ = s.votes.Wait() // startRaft has reported the error.
+	// Ignore the error, because startRaft has already reported it.
+	_ = s.votes.Wait()
 	return errors.Join(s.Stable.Retire(), s.Close())
 }
 

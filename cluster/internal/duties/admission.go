@@ -77,8 +77,8 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	return Admission{}
 }
 
-// prepareAdmission removes the dead servers whose name a new replica takes. It returns an error if the
-// replica must not be added now. The caller holds l.reconfiguring.
+// prepareAdmission removes the dead servers that have the same name as a new replica. It returns an
+// error if the replica must not be added now. The caller holds l.reconfiguring.
 func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesakes []string) error {
 	if me, _ := l.members.Get(l.data.ID); me.Left {
 		return errors.New("the leader is leaving the cluster")
@@ -121,12 +121,13 @@ func (l *Leader) isLeaving(m gossip.Member) bool {
 	return ok
 }
 
-// stillLeaves reports whether gossip still lists a removed member with the incarnation that it had
-// when it left, which is passed as removed. A different incarnation means that the replica has
+// stillLeaves reports whether gossip still lists a removed member with the same incarnation that it
+// had when it left. removed is that incarnation. A different incarnation means that the replica has
 // restarted and may be added again.
 func stillLeaves(m gossip.Member, removed uint64) bool { return !m.Left && m.Incarnation == removed }
 
-// refusal returns the reason why a member can never be added as it is, or "" if there is none.
+// refusal returns the reason why a member is rejected outright instead of just having to wait, or
+// "" if there is none.
 func (l *Leader) refusal(m gossip.Member) string {
 	if m.Cluster != "" && m.Cluster != l.data.Cluster() {
 		return l.foreign(m)
@@ -150,7 +151,8 @@ func afterProbe(answered bool, state peers.State) (add bool, waits Admission) {
 	switch {
 	case answered:
 		return true, Admission{}
-	case state == peers.Dead: // Gossip has not noticed the death yet.
+	// The replica is dead, but gossip has not noticed yet.
+	case state == peers.Dead:
 		return false, Admission{}
 	}
 	return false, Admission{Delayed: "it does not respond on its cluster port"}

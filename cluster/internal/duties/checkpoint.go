@@ -9,7 +9,8 @@ import (
 )
 
 // checkpointInterval is the number of log entries between checkpoints. The registry keeps its
-// fingerprints for more entries than this, so it can always compare a checkpoint.
+// fingerprints for more entries than this, so every replica still has its own fingerprint to
+// compare with a checkpoint.
 const checkpointInterval = 1024
 
 // idleCheckpoint is how long the log may be idle before the leader commits a checkpoint. The

@@ -17,11 +17,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// errFormat means that an entry uses a format that is not in force yet. The sender retries by
-// encoding the entry again from its journal, and will have learned the format by then.
+// errFormat means that an entry uses a log format that the cluster has not switched to yet. The
+// sender retries by encoding the entry again from its journal, and will know the current format by
+// then.
 var errFormat = errors.New("the entry has a format that is not in force")
 
-// checkFormat returns errFormat for an entry whose format is not in force.
+// checkFormat returns errFormat if an entry needs a newer log format than inForce.
 func checkFormat(entry []byte, inForce uint64) error {
 	if inForce >= KnownFormat {
 		return nil
@@ -48,7 +49,8 @@ func (l *Leader) Propose(entry []byte) func(context.Context) error {
 }
 
 // ProposeFor proposes a batch that another replica has forwarded. It rejects an implausible
-// incarnation, because committing one would lock that replica out forever.
+// incarnation, because committing one would make the registry reject all of that replica's later
+// batches.
 func (l *Leader) ProposeFor(h fsm.Header, entry []byte) func(context.Context) error {
 	if known, _ := l.registry.Head().Replica(h.Replica); !storage.CanFollow(known.Incarnation, h.Incarnation) {
 		return rpc.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d",

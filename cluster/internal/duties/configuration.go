@@ -73,8 +73,8 @@ func checkNonvoter(servers map[string]raft.Server, id string) error {
 	return nil
 }
 
-// AddVoter implements autopilot.Raft. It promotes a non-voter if that server responds and the
-// enlarged set of voters has a responsive majority. For any other ID it does nothing, because
+// AddVoter implements autopilot.Raft. It promotes a non-voter if that server responds and a
+// majority of the enlarged set of voters responds too. For any other ID it does nothing, because
 // autopilot may ask again for a replica that it has just promoted.
 func (p pilotRaft) AddVoter(
 	id raft.ServerID,

@@ -27,7 +27,7 @@ const (
 )
 
 // deadAges maps the ID of each dead server to how long this replica has seen it dead. Every replica
-// tracks these ages, so that a new leader continues where the previous one stopped.
+// tracks these ages, so that a leader change does not reset them.
 type deadAges map[string]time.Duration
 
 // advance returns the ages of the currently dead servers after step has elapsed. Ages grow only if
@@ -83,8 +83,8 @@ func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader 
 //
 // An even number of voters tolerates as many failures as the odd number below it, so removing one
 // costs nothing. Removing one of an odd number would reduce fault tolerance, so the dead voter
-// stays until a replacement arrives. The exception is an oversized cluster with two dead voters, as
-// is left after several machines were replaced together. Both of those are removed.
+// stays until a replacement arrives. The exception is an oversized cluster with two dead voters,
+// which happens when several machines are replaced together. Both dead voters are then removed.
 func (c settings) deadVoterLimit(voters, dead int) (limit time.Duration, removable bool) {
 	switch {
 	case voters%2 == 0:
@@ -96,8 +96,8 @@ func (c settings) deadVoterLimit(voters, dead int) (limit time.Duration, removab
 }
 
 // CleanUpDeadServers measures how long servers have been dead, until the context is canceled. While
-// this replica leads, it removes them as deadVoterLimit and nonvoterDeadAfter allow. A removed
-// replica is added again when it comes back.
+// this replica leads, it removes the servers that have been dead for longer than deadVoterLimit or
+// nonvoterDeadAfter. A removed replica is added again when it comes back.
 func (l *Leader) CleanUpDeadServers(ctx context.Context) error {
 	period := cleanupPeriod
 	if l.cfg.DeadAfter > 0 {
@@ -168,9 +168,10 @@ func (l *Leader) checkRemovable(ctx context.Context, id string) error {
 
 var errNoReplacement = errors.New("no other voter has replaced it")
 
-// makeRoomFor removes one unresponsive voter, if there is any, before the replica with the given id
-// is promoted. The promotion then raises fault tolerance instead of the size of the quorum, so the
-// next machine may stop as soon as the new one votes. An explicit Config.DeadAfter turns this off.
+// makeRoomFor removes one unresponsive voter, if there is any, before the replica with the given ID
+// is promoted. The new voter then replaces the unresponsive one instead of enlarging the quorum, so
+// a rolling replacement can stop the next machine as soon as the promotion is done. Setting
+// Config.DeadAfter disables this.
 //
 // answering holds the voters that have just responded. The caller holds l.reconfiguring.
 func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[string]bool) error {

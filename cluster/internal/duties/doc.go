@@ -8,11 +8,11 @@
 //   - distributes the cluster's keys;
 //   - commits checkpoints, with which replicas detect a diverged registry;
 //   - clears expired tombstones;
-//   - hands leadership to a voter with better links or a faster disk, and steps aside if entries do not
-//     commit although heartbeats arrive.
+//   - hands leadership to a voter with better links or a faster disk, and steps down if entries do not
+//     commit even though heartbeats succeed.
 //
-// WatchOrphans, ForgetUnused and CleanUpDeadServers also run on followers, where they only measure ages.
-// A new leader therefore continues where the previous one stopped.
+// WatchOrphans, ForgetUnused and CleanUpDeadServers also run on followers, where they only track how
+// long things have been due for removal. A leader change therefore does not restart those timers.
 //
 // Any replica accepts requests to remove a replica, transfer leadership or change keys, and forwards
 // them to the leader. Changes of Raft's configuration are serialized, and each is checked against the
@@ -24,7 +24,7 @@
 //     period, which gives the nsqd time to register at another replica.
 //   - A checkpoint is a log entry that contains the fingerprint (a hash) of the leader's registry.
 //   - The format of log entries determines which kinds of changes they may contain.
-//   - A reader is a replica that was started never to vote.
+//     A reader is a replica that is configured as a permanent non-voter.
 //
 // Most decisions are pure functions with table tests. The loops around them gather the inputs and act
 // on the result.

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// orphanAges holds how long this replica has seen each group of orphans. Every replica tracks these
-// ages, so that a new leader continues where the previous one stopped.
+// orphanAges holds how long this replica has known of each group of orphaned sessions. Every
+// replica tracks these ages, so that a leader change does not restart the grace period.
 type orphanAges map[fsm.OrphanGroup]time.Duration
 
 // orphanTick describes one interval of WatchOrphans.
@@ -54,7 +54,7 @@ func (a orphanAges) advance(tick orphanTick) orphanAges {
 }
 
 // due returns the commands that expire the groups whose age has reached the grace period, in the
-// order of groups. format is the log entry format in force.
+// order of groups. format is the log entry format that the cluster is using.
 func (a orphanAges) due(grace time.Duration, format uint64, groups []fsm.OrphanGroup) []fsm.Change {
 	var changes []fsm.Change
 	for _, g := range groups {
@@ -114,8 +114,8 @@ func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
 	e.term = term
 }
 
-// WatchOrphans tracks the ages of orphans, and expires them while this replica leads. It runs until
-// ctx is canceled.
+// WatchOrphans tracks the ages of orphaned sessions, and expires those sessions while this replica
+// leads. It runs until ctx is canceled.
 func (l *Leader) WatchOrphans(ctx context.Context) error {
 	var watch orphanExpiry
 	await.Tick(ctx, await.Period(l.cfg.ReplicaGrace), func(step time.Duration) {

@@ -12,32 +12,34 @@ import (
 )
 
 const (
-	// scansPerGrace is how often the registry is scanned within one grace period. A scan reads all
-	// topics, so it is much less frequent than the check for orphans.
+	// scansPerGrace is how many times ForgetUnused scans the registry within one grace period. A
+	// scan reads all topics, so it is much less frequent than the check for orphaned sessions.
 	scansPerGrace = 20
 
-	// drainRetention is how long a drain is kept after its nsqd has disconnected. It is long enough
-	// for maintenance, and at least as long as an undrained nsqd would be reported as offline.
+	// drainRetention is how long an nsqd stays marked as drained after it has disconnected. It is
+	// long enough for maintenance, and at least as long as the nsqd would otherwise be reported as
+	// offline.
 	drainRetention = 24 * time.Hour
 )
 
 // expiryRequester is what the history shows as the origin of the changes in this file.
 var expiryRequester = fsm.Requester{Caller: "expiry"}
 
-// ForgetUnused removes ephemeral topics and channels that no nsqd has held for the grace period,
-// and the drains of nsqds that are long gone. Every replica measures the ages, so that a new leader
-// continues where the previous one stopped. It runs until the context is canceled.
+// ForgetUnused removes ephemeral topics and channels that no nsqd has had registered for the grace
+// period, and the drain marks of nsqds that disconnected long ago. Every replica tracks the ages,
+// so that a leader change does not reset them. ForgetUnused runs until the context is canceled.
 //
 // The changes go through the leader's own journal, and use only kinds of change that earlier
-// releases can apply. The registry rejects a Prune of a name that is held when the entry is
-// applied, so a concurrent registration is never lost.
+// releases can apply. The registry rejects a Prune of a name that an nsqd has registered by the
+// time the entry is applied, so a concurrent registration is never lost.
 func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	var vacancies vacancyAges
 	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
 	await.Tick(ctx, period, func(step time.Duration) {
 		term, state := l.leadership.Term(), l.registry.State()
 		if !term.HasLeader() {
-			step = 0 // No nsqd can register a name without a leader.
+			// Stop the clock, because no nsqd can register a name while there is no leader.
+			step = 0
 		}
 		vacancies.advance(state, step)
 		if term.Own {
@@ -49,7 +51,7 @@ func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 }
 
 // commitWhileLeading commits changes one batch at a time, so that they never crowd the changes of
-// nsqds out of the journal. Whatever remains after an error is due again at the next scan.
+// nsqds out of the journal. After an error, the next scan finds the remaining changes again.
 func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, changes []fsm.Change) {
 	for batch := range slices.Chunk(changes, journal.MaxBatchChanges) {
 		for _, c := range batch {
@@ -63,7 +65,7 @@ func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, cha
 	}
 }
 
-// vacancyAges tracks how long each ephemeral name has been without a holder. The zero value is
+// vacancyAges tracks how long each ephemeral topic and channel has had no nsqd. The zero value is
 // ready for use.
 type vacancyAges struct {
 	// elapsed is the sum of all steps.
@@ -75,7 +77,8 @@ type vacancyAges struct {
 	firstSeen map[fsm.Vacancy]time.Duration
 }
 
-// advance adds step to the ages, and starts the vacancies that are new in state at age 0.
+// advance adds step to all ages, and starts tracking the ephemeral names in state that have newly
+// lost their last nsqd.
 func (a *vacancyAges) advance(state *fsm.State, step time.Duration) {
 	a.elapsed += step
 	if state.Index() == a.index {
@@ -94,8 +97,9 @@ func (a *vacancyAges) advance(state *fsm.State, step time.Duration) {
 	a.firstSeen = firstSeen
 }
 
-// due returns the changes that remove the names that have been vacant for the grace period. They
-// are in reverse order, because a topic's channels are a sorted slice that shrinks fastest at its end.
+// due returns the changes that remove the names that have had no nsqd for the grace period. The
+// changes are in reverse name order, because a topic's channels are a sorted slice, and deleting from
+// its end is cheapest.
 func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 	var changes []fsm.Change
 	for _, v := range slices.Backward(a.vacancies) {
@@ -106,10 +110,10 @@ func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 	return changes
 }
 
-// abandonedDrains returns the changes that end the drains of disconnected nsqds for which the
-// history has no record newer than drainRetention. It uses the history because, unlike a timer, the
+// abandonedDrains returns Undrain changes for the drained nsqds that are disconnected and have no
+// history record newer than drainRetention. It uses the history because, unlike a timer, the
 // history survives when replicas are restarted or replaced. The history's size limit also bounds
-// the number of drains in a fleet that replaces its nsqds quickly.
+// the number of drain marks in a fleet that replaces its nsqds quickly.
 func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
 	if len(state.Drained()) == 0 {
 		return nil

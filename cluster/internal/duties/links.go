@@ -19,8 +19,8 @@ import (
 const (
 	// linkCheck is how often the leader decides which links to probe.
 	linkCheck = 500 * time.Millisecond
-	// probeInterval is how often a link without symptoms is probed, so that a fault is found before a large
-	// change needs the link.
+	// probeInterval is how often a link that seems healthy is probed, so that a fault is found before a
+	// large change needs the link.
 	probeInterval = time.Minute
 	// probeRetry is the interval between probes of a link on which replication times out although
 	// the probes succeed. Such a link may have little bandwidth, and more frequent probes would
@@ -80,7 +80,8 @@ func (w *progressWatch) watchLinks(ctx context.Context) {
 	})
 }
 
-// answersHeartbeats reports whether small packets get to a replica and back.
+// answersHeartbeats reports whether a replica responds to heartbeats, which shows that small
+// packets get through in both directions.
 func (w *progressWatch) answersHeartbeats(term uint64, id string) bool {
 	last := w.transport.LastContacts(term, []string{id})[0]
 	return time.Since(last) < w.peers.ScaleTimeout(raftnet.Timeout)

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// maxNewcomers is how many new replicas may be catching up at the same time.
+	// maxNewcomers is how many newly added replicas may be catching up with the log at the same
+	// time.
 	maxNewcomers = 8
 	// maxAdded is how many new replicas the leader adds within newcomerTime.
 	maxAdded = 30
-	// newcomerTime is how long a new replica that does not catch up counts against maxNewcomers.
+	// newcomerTime is how long a new replica counts against maxNewcomers if it never catches up.
 	newcomerTime = time.Minute
 )
 

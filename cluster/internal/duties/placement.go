@@ -26,10 +26,10 @@ const (
 	transferPauseMax = 10 * time.Minute
 )
 
-// bestConnected returns the voter that reaches the most voters, if it reaches more of them than the
-// leader does. The longest log breaks ties. A candidate must be within healthyLag entries of last,
-// the leader's last index. reached lists the voters that the leader reaches, and answers holds
-// their responses.
+// bestConnected returns the voter that can reach the most voters, provided that it reaches more
+// than the leader does. The longest log breaks ties. A candidate must be within healthyLag entries
+// of last, the leader's last index. reached lists the voters that the leader can reach, and answers
+// holds their responses.
 func bestConnected(
 	leader string,
 	reached, voters []string,
@@ -74,13 +74,13 @@ type transferLimiter struct {
 	choice string
 	// moved is the time of the last transfer, or zero.
 	moved time.Time
-	// pause is the current backoff after moved.
+	// pause is how long after moved the next transfer is allowed.
 	pause time.Duration
 }
 
 // step reports whether to transfer leadership to choice now, which requires the same choice twice
-// in a row. term is the term in which this replica leads, or 0. choice is a better placed voter, or
-// "".
+// in a row. term is the term in which this replica leads, or 0. choice is the ID of a voter that
+// would make a better leader, or "".
 func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	if term != t.term {
 		t.term = term
@@ -103,7 +103,7 @@ func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	return true
 }
 
-// placementClock decides when watchPlacement searches for a better placed voter.
+// placementClock decides when watchPlacement searches for a voter that would make a better leader.
 type placementClock struct {
 	// looked is the time of the last search.
 	looked time.Time
@@ -131,7 +131,8 @@ func (c *placementClock) due(now time.Time, silent time.Duration, slow, found bo
 // is canceled.
 func (l *Leader) watchPlacement(ctx context.Context) {
 	silent := min(SilentTimeouts*l.cfg.RaftTimeout, l.cfg.IsolationTimeout/3)
-	limiter := &l.limiter // The backoff carries over from earlier terms.
+	// Reuse the limiter, so that its backoff carries over from earlier terms.
+	limiter := &l.limiter
 	limiter.step(time.Now(), l.leadership.Term().Led(), "")
 	var clock placementClock
 	await.Tick(ctx, slowDiskPoll, func(time.Duration) {
@@ -159,7 +160,8 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 		} else {
 			err = l.TransferTo(ctx, choice)
 		}
-		if err != nil && !errors.Is(err, context.Canceled) { // The end of the term cancels the context.
+		// A canceled context only means that the term has ended.
+		if err != nil && !errors.Is(err, context.Canceled) {
 			l.log.Warn("leadership was not transferred", "error", err)
 		}
 	})
@@ -168,17 +170,17 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 // BetterPlaced returns the ID of a voter that would make a better leader than this replica, and the
 // reason. It returns "" if there is none. It blocks for about a second at most.
 //
-// A voter that the leader cannot reach is unable to register its nsqds, even though another voter
-// may reach it. The voter that reaches the most voters should therefore lead. Nobody reaches a
-// voter that is down, so that does not move leadership. Among equally connected voters, one that
+// A voter that the leader cannot reach is unable to register its nsqds, even if other voters can
+// reach it. The voter that reaches the most voters should therefore lead. A voter that is down is
+// unreachable for everyone, so it causes no transfer. Among equally well connected voters, one that
 // commits much faster should lead; see quickest.
 //
 // A voter whose link to the leader drops large packets counts as unreachable. In that case the
 // candidates must prove their own links with large probes too.
 //
 // BetterPlaced queries the other voters only if one of them has been unreachable for the duration
-// silent, or if commits are slow. A voter that responds to an RPC counts as reachable, because it
-// does not respond to heartbeats while it installs a snapshot.
+// silent, or if commits are slow. A voter that responds to an RPC counts as reachable even if it
+// misses heartbeats, because it may be installing a snapshot.
 func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Duration) (id, why string) {
 	others := l.servers.OtherVoters()
 	var reached, unheard []string

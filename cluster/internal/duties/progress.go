@@ -35,7 +35,7 @@ type progressWatch struct {
 	log        *slog.Logger
 	conditions *findings.Conditions
 
-	// stalled is true while the leader has entries to commit and its commit index stands still.
+	// stalled is true while the leader has entries to commit and its commit index does not advance.
 	stalled atomic.Bool
 
 	mu sync.Mutex

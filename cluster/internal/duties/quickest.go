@@ -15,9 +15,8 @@ const minSpeedup = 3
 const never time.Duration = math.MaxInt64
 
 // commits estimates how long a commit would take if the replica that sent this reachAnswer were the
-// leader. followers has one element for each other voter, and answers supplies their disk
-// latencies. The result is the constant never if the replica reaches too few followers for a
-// quorum.
+// leader. followers lists the other voters, and answers supplies their disk latencies. If the
+// replica reaches too few followers for a quorum, commits returns the constant named never.
 //
 // The leader writes an entry before it sends it, and the entry is committed once enough followers
 // have written it too.
@@ -40,9 +39,10 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 }
 
 // quickest returns the voter that should replace a slow leader. The voter must be able to commit
-// minSpeedup times faster even without the current leader's acknowledgments, because that leader's
-// log may be longer and its disk may hang. The voter must also be within healthyLag entries of
-// last, the leader's last index. mine describes the leader, and others lists all other voters.
+// minSpeedup times faster even without the current leader's acknowledgments, because the current
+// leader's disk may hang, and its longer log may keep it from voting. The voter must also be within
+// healthyLag entries of last, the leader's last index. mine describes the leader, and others lists
+// all other voters.
 func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
 	now := mine.commits(others, answers)
 	least := now / minSpeedup

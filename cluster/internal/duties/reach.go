@@ -22,16 +22,17 @@ const (
 	// ReachPath is the path of ServeReach.
 	ReachPath = "/reach"
 	// reachTimeout limits the requests that ServeReach makes. It is shorter than rpc.CallTimeout, so
-	// that the response comes in time.
+	// that ServeReach responds before its caller times out.
 	reachTimeout = 300 * time.Millisecond
 )
 
-// reachAnswer lists the voters that a replica reaches, out of those that a leader has asked about. It
-// must stay small enough for one packet, because it has to pass a link that drops large ones.
+// reachAnswer lists which of the voters in a leader's request a replica can reach. It must fit in one
+// small packet, because it may have to cross a link that drops large packets.
 type reachAnswer struct {
 	Reached   []string `json:"reached"`    // Reached holds replica IDs.
 	LastIndex uint64   `json:"last_index"` // LastIndex is the end of the replica's log.
-	WriteMS   int64    `json:"write_ms"`   // WriteMS is storage.DiskWatch.WriteTime.
+	// WriteMS is the replica's disk latency. See storage.DiskWatch.WriteTime.
+	WriteMS int64 `json:"write_ms"`
 	// TripsMS maps each ID in Reached to its round-trip time. Older releases do not send it.
 	TripsMS map[string]int64 `json:"trips_ms"`
 

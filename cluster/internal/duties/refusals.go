@@ -42,7 +42,9 @@ func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 	// Shuffle the members so that none starves while admissions are rate-limited.
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	for _, m := range members {
-		if ctx.Err() != nil { // The next term's duties wait for this loop to return.
+		// Return promptly, because the next term's duties cannot start until this loop has
+		// returned.
+		if ctx.Err() != nil {
 			return
 		}
 		a := l.ReconcileMember(ctx, m)

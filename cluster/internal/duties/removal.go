@@ -17,8 +17,8 @@ import (
 // (api.AsPermanent), nothing was changed.
 //
 // Remove never needs to remove a second replica: if the responsive voters are a quorum with the
-// dead one, they are also a quorum without it. Removing a former member succeeds, because the
-// leader may have been quicker than the operator.
+// dead one, they are also a quorum without it. Removing a replica that is no longer a member
+// succeeds, because the leader may have removed it automatically just before.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
 		_, member := l.servers.All()[id]
@@ -43,8 +43,9 @@ func (l *Leader) formerMember(name string) string {
 	return ""
 }
 
-// checkTarget returns a permanent error if the ID is unknown (in is false), or if a name was given
-// and differs from actual, the name of the replica with that ID.
+// checkTarget returns a permanent error if the ID is not in Raft's configuration, or if a name was
+// given that does not match the ID. in reports whether the configuration contains the ID, and
+// actual is the name of that replica.
 func checkTarget(name, id string, in bool, actual string) error {
 	switch {
 	case !in:
@@ -141,8 +142,8 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 // the remaining voters have a quorum.
 type removal struct {
 	name string
-	// keeps explains why the replica does not count as dead. It is empty if the replica is dead or
-	// is leaving voluntarily.
+	// keeps is the reason why the replica does not count as dead, and so must stay. It is empty if
+	// the replica is dead or is leaving voluntarily.
 	keeps string
 	votes bool
 	// voters is the number of voters in the cluster.

@@ -40,7 +40,8 @@ type Request struct {
 
 const (
 	verbRemove = "remove"
-	// verbResign asks for the removal of a surplus voter that is shutting down.
+	// verbResign asks the leader to remove a voter that is shutting down, if the number of voters
+	// is even.
 	verbResign = "resign"
 	// verbTransfer asks for a transfer of leadership.
 	verbTransfer = "transfer"
@@ -104,9 +105,9 @@ func (r reply) result() (id string, err error) {
 	return "", fmt.Errorf("%w: %s", errNotDone, r.Reason)
 }
 
-// forwardToLeader has the leader execute a request, and returns the ID of the removed replica or
-// the new leader. It retries until it gets a definite result, for requestTimeout at most. Requests
-// are idempotent.
+// forwardToLeader sends a request to the leader, and returns the ID of the removed replica or the
+// new leader. It retries until it gets a definite result, for requestTimeout at most. Requests are
+// idempotent.
 func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

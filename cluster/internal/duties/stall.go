@@ -24,9 +24,9 @@ const (
 	stallRound = time.Second
 	// stallReported is how long a stall must last before it is reported as a finding.
 	stallReported = 10 * time.Second
-	// abstention is how long a leader that has stepped aside refrains from starting an election. It
-	// has the longest log, so it would otherwise be reelected if the successor's first attempt
-	// failed.
+	// abstention is how long a leader that has handed over during a stall refrains from starting an
+	// election. It has the longest log, so it would otherwise be reelected if the successor's first
+	// attempt failed.
 	abstention = 5 * time.Second
 )
 
@@ -90,7 +90,8 @@ func (w *progressWatch) watchCommits(ctx context.Context) {
 		if w.raft.CommitIndex() != committed {
 			return
 		}
-		if lasted >= scale(stallReported) && !diskFull { // A full disk is a finding of its own.
+		// A full disk is reported as a separate finding.
+		if lasted >= scale(stallReported) && !diskFull {
 			w.conditions.Set(stallCondition(lasted))
 		}
 		if choice == "" || choice != current.choice {
@@ -126,9 +127,9 @@ func (w *progressWatch) measureRate(s *stall) int {
 // findSuccessor returns the voter that should replace this stalled leader, or "". It also reports
 // whether a voter's disk is full.
 //
-// To qualify, a voter must transfer within reachTimeout as many bytes as this leader delivers in a
-// second. Leadership therefore does not move when all links are equally slow or broken, or when all
-// replicas are overloaded.
+// To qualify, a voter must be able to send, within reachTimeout, as many bytes as this leader
+// delivers in a whole second. Leadership therefore does not move when all links are equally slow or
+// broken, or when all replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
 		return "", false
@@ -149,12 +150,12 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 	return "", diskFull
 }
 
-// ableToLead returns the voters that could win an election and commit within the limit without the
-// help of the current leader, which would not vote for them because its log is longer. others holds
-// all voters except the leader.
+// ableToLead returns the voters that could win an election and then commit an entry within the
+// given time limit. They must manage without the current leader, which would not vote for them
+// because its log is longer. others holds all voters except the leader.
 //
-// The result is sorted by log, shortest first. A voter that kept up with the leader while the
-// majority did not is probably on the leader's side of the network fault.
+// The result is sorted by log length, shortest first. A voter that kept up with the leader while
+// the majority did not is probably on the leader's side of the network fault.
 func ableToLead(others []string, answers map[string]reachAnswer, limit time.Duration) []string {
 	var able []string
 	for _, id := range slices.Sorted(slices.Values(others)) {
@@ -178,9 +179,9 @@ func ableToLead(others []string, answers map[string]reachAnswer, limit time.Dura
 	return able
 }
 
-// successorOnRequest returns the voter to which a stalled leader can hand over on an operator's
-// request: wanted, or the best one if wanted is "". ok is false if this leader is not stalled, or if
-// that voter could not win.
+// successorOnRequest returns the voter to which a stalled leader can hand over when an operator
+// requests a transfer. That is the voter with the ID wanted, or the best candidate if wanted is "".
+// ok is false if this leader is not stalled, or if that voter could not win an election.
 func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (id string, ok bool) {
 	others := w.servers.OtherVoters()
 	failing := func(id string) bool { return w.transport.LastError(id) != nil }

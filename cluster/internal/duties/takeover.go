@@ -15,9 +15,9 @@ import (
 // mistake.
 const takeoverAfter = 3 * time.Second
 
-// decideTakeover decides whether a new replica may take the name of an existing server. If given is
-// true, it may. If refused is true, it needs another name. If both are false it must wait, because
-// the server may come back.
+// decideTakeover decides whether a new replica may take the name of an existing server. The result
+// given is true if it may, and refused is true if it needs another name. If both are false, the new
+// replica must wait, because the server may come back.
 func decideTakeover(holder peers.Liveness, now time.Time) (given, refused bool) {
 	return holder.State == peers.Dead && now.Sub(holder.Since) >= takeoverAfter, holder.State == peers.Alive
 }

@@ -62,7 +62,8 @@ func (l *Leader) Run(ctx context.Context) error {
 		l.checkpoints,
 		l.clearTombstones,
 		l.watchPlacement,
-		func(ctx context.Context) { // Autopilot promotes new replicas to voters.
+		// This duty runs autopilot, which promotes new replicas to voters.
+		func(ctx context.Context) {
 			pilot.Start(ctx)
 			<-ctx.Done()
 			<-pilot.Stop()
@@ -76,7 +77,8 @@ func (l *Leader) establish(ctx context.Context, term *servers.Term) bool {
 	for {
 		s := l.registry.Head()
 		committed := l.ProposeCommands(fsm.Checkpoint(s.Index(), s.Fingerprint()))
-		if l.leadership.Term() != term { // The entry may have been committed in a later term.
+		// Check the term again, because the entry may have been committed in a later one.
+		if l.leadership.Term() != term {
 			return false
 		}
 		if committed {

@@ -88,8 +88,8 @@ func cannotLead(s peers.Stats, answered bool, last uint64) string {
 	return ""
 }
 
-// errHeld means that a replica cannot become the leader now, because the transport is backing off
-// from replicating to it.
+// errHeld means that a replica cannot become the leader now, because replication to it is failing
+// and being retried.
 var errHeld = errors.New("it is not accepting log entries at the moment")
 
 // TransferTo transfers leadership from this replica to the voter with the given ID, and blocks
@@ -119,8 +119,8 @@ func (l *Leader) successor(ctx context.Context) (best string, ok bool) {
 	return bestSuccessor(l.detector.StatsOf(ctx, l.servers.OtherVoters()))
 }
 
-// bestSuccessor returns the ID of the replica with the longest log, but prefers one with a fast
-// disk that is within healthyLag entries of that. ok is false if stats is empty.
+// bestSuccessor returns the ID of the replica with the longest log, but prefers a replica with a
+// fast disk if its log is at most healthyLag entries shorter. ok is false if stats is empty.
 func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	var longest uint64
 	for _, s := range stats {
@@ -142,9 +142,9 @@ func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 // an election at any time and voters compare logs. The vote requests depose this leader whatever
 // the outcome.
 //
-// standAside blocks until this replica is deposed or ctx is canceled, and serves no leader reads
-// meanwhile. It resumes them afterwards, because the voter may have failed before it requested any
-// votes.
+// standAside blocks until this replica is deposed or ctx is canceled, and suspends the leader's
+// reads meanwhile. It resumes the reads afterwards, because the voter may have failed before it
+// requested any votes.
 func standAside(ctx context.Context, transport *raftnet.Transport, term *servers.Term, from, to string) error {
 	me := []byte(from) // A replica's ID is also its Raft address.
 	request := raft.TimeoutNowRequest{

@@ -36,8 +36,8 @@ type transferWatch struct {
 	failedAt time.Time
 }
 
-// refusalStep caps how much the gap between two rejections counts, because a longer gap means that
-// the process was suspended.
+// refusalStep caps how much of the time between two rejections is added to transferWatch.refused,
+// because a longer gap means that the process was suspended.
 const refusalStep = time.Second
 
 // noteFailure records that a transfer to the replica with the given ID has failed.

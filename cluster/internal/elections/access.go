@@ -46,7 +46,7 @@ type Dialer interface {
 	Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
-// accessFault records since when this replica has been unable to connect to a leader.
+// accessFault records when this replica's connections to a leader began to fail.
 type accessFault struct {
 	leader string
 	since  time.Time
@@ -110,8 +110,8 @@ func (a *Access) Closed() (leader string, err error) {
 	return f.leader, f.err
 }
 
-// replace starts an election if this replica can connect to a majority of voters, none of them can
-// connect to the leader, and nextLeader picks this replica.
+// replace starts an election if a majority of the voters are reachable and report that they cannot
+// connect to the leader, and if nextLeader picks this replica.
 func (a *Access) replace(ctx context.Context, leader string) {
 	me, voters := a.id, a.servers.Voters()
 	if !voters[me] {
@@ -128,8 +128,8 @@ func (a *Access) replace(ctx context.Context, leader string) {
 	a.campaign("a majority of voters cannot connect to the leader", leader)
 }
 
-// accessAnswer is a voter's opinion of a leader. Here Ended means that the voter cannot connect to
-// the leader.
+// accessAnswer is a voter's report on whether it can connect to a leader. Here, Ended means that it
+// cannot.
 type accessAnswer struct {
 	answer
 	// Follows is true if the voter still receives that leader's heartbeats.
@@ -154,8 +154,8 @@ func nextLeader(voters int, answers map[string]accessAnswer) string {
 	return id
 }
 
-// answer returns this replica's opinion of a leader. If this replica currently knows no leader, it
-// makes a test connection, for probeTimeout at most.
+// answer reports whether this replica can connect to a leader. If this replica currently knows no
+// leader, it makes a test connection, which takes at most probeTimeout.
 func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	closed, _ := a.Closed()
 	known := a.leadership.Term().Leader
@@ -168,7 +168,7 @@ func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	return accessAnswer{a.ownAnswer(ended), known == leader}
 }
 
-// Serve responds to another voter with this replica's opinion of the leader whose ID is in the
+// Serve tells another voter whether this replica can connect to the leader whose ID is in the
 // query.
 func (a *Access) Serve(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Content-Type", "application/json")

@@ -64,7 +64,8 @@ func (w *Succession) Run(ctx context.Context) error {
 		case id := <-w.ended:
 			for w.leadership.Term().Leader == id && w.servers.Voters()[w.id] && w.probe(ctx, id).Ended {
 				w.succeed(ctx, id)
-				await.Sleep(ctx, probeRetry) // A voter may have responded too late, so try again.
+				// Pause and try again, in case a voter responded too late.
+				await.Sleep(ctx, probeRetry)
 			}
 		}
 	}
@@ -80,7 +81,8 @@ func (w *Succession) succeed(ctx context.Context, leader string) {
 	w.campaign("the leader's process has exited", leader)
 }
 
-// answer is a voter's opinion of the leader, along with its own fitness to take over.
+// answer is a voter's report on whether the leader is gone, together with the facts that rank the
+// voter as a successor.
 type answer struct {
 	// Ended is true if nothing listens at the leader's addresses, or if the process there is not
 	// the leader.
@@ -150,7 +152,9 @@ func (w *Succession) Serve(rw http.ResponseWriter, req *http.Request) {
 	if id := req.URL.Query().Get("id"); id != w.id && w.servers.Voters()[id] {
 		a = w.probe(req.Context(), id)
 		if a.Ended {
-			w.Ended(id) // This replica's own probe may have come before the process exited.
+			// Probe again locally, because this replica's own probe may have run before the process
+			// exited.
+			w.Ended(id)
 		}
 	}
 	rw.Header().Set("Content-Type", "application/json")

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// writesPerTimeout is how many vote writes must fit into an election timeout: the candidate's
-	// write, the concurrent writes of the other voters, and the same again as a margin for slower
-	// disks.
+	// writesPerTimeout is how many consecutive vote writes must fit into an election timeout. An
+	// election needs two: the candidate's write, and then the concurrent writes of the other
+	// voters. The other two are a margin for slower disks.
 	writesPerTimeout = 4
 	// maxTimeout bounds the election timeout.
 	maxTimeout = 10 * time.Second
@@ -22,8 +22,8 @@ const (
 	resetAfter = 3 * time.Second
 )
 
-// Timeout lengthens Raft's election timeout while elections keep failing. Raft would reuse the same
-// timeout, so votes that take longer than that to write would always arrive too late.
+// Timeout lengthens Raft's election timeout while elections keep failing. Raft alone never changes
+// the timeout, so no election could succeed if writing a vote took longer than the timeout.
 //
 // The timeout starts before the candidate writes its own vote. On a slow disk the first election
 // therefore fails, but it measures how much time the next one needs.
@@ -59,7 +59,7 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 }
 
 // electionTimeout returns the timeout after the given number of consecutive elections, on a disk
-// where writing a vote takes the duration write.
+// with the given latency. write is the time that it takes to store a vote.
 func electionTimeout(configured, write time.Duration, tries int) time.Duration {
 	timeout := max(configured, writesPerTimeout*write)
 	for ; tries > 0 && timeout < maxTimeout; tries-- {
@@ -99,7 +99,6 @@ func (t *Timeout) Run(ctx context.Context, of *servers.Leadership) error {
 	}
 }
 
-// reset restores the configured timeout.
 func (t *Timeout) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

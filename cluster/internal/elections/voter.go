@@ -59,7 +59,8 @@ func (v *voter) campaign(why, leader string) {
 	}
 }
 
-// ownAnswer returns this replica's opinion of the leader, along with the state of its own log.
+// ownAnswer returns this replica's report on whether the leader is gone, along with the state of
+// its own log.
 func (v *voter) ownAnswer(ended bool) answer {
 	mine := v.local.Stats()
 	return answer{Ended: ended, LastIndex: mine.LastIndex, LastTerm: mine.LastTerm, Slow: mine.IsSlow()}

@@ -56,15 +56,16 @@ func checkNode(n *memberlist.Node) (Meta, netip.AddrPort, error) {
 }
 
 const (
-	// maxNonServers bounds the live nodes that are not servers of this replica's cluster, such as
-	// newcomers that the leader has not added yet. A higher limit would delay failure detection,
-	// because memberlist probes one node per second.
+	// maxNonServers bounds the number of live gossip nodes that are not Raft servers of this
+	// cluster, such as new replicas that the leader has not added yet. A higher limit would delay
+	// failure detection, because memberlist probes one node per second.
 	maxNonServers = 32
-	// maxLives bounds the live nodes of one server. A restarting server has two for a few seconds.
+	// maxLives bounds the number of live gossip nodes with the same server ID. Each start creates a
+	// new node, so a restarting server has two for a few seconds.
 	maxLives = 4
 	// maxRecent bounds the nodes that are alive or died within recentWindow. The limit applies to
 	// each server separately, and to all non-servers together. memberlist keeps dead nodes for
-	// about that long, and sends them to other replicas.
+	// about recentWindow, and sends them to other replicas.
 	maxRecent    = 64
 	recentWindow = time.Minute
 )
@@ -98,8 +99,8 @@ func (ms *Members) checkRoom(node, id string) error {
 	return nil
 }
 
-// forgetNonServers removes all but the maxRecent most recently deceased nodes that are not servers.
-// The caller must hold ms.mu.
+// forgetNonServers removes dead nodes that are not Raft servers, except for the maxRecent that died
+// most recently. The caller must hold ms.mu.
 func (ms *Members) forgetNonServers() {
 	servers := ms.servers()
 	var dead []Member

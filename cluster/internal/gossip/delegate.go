@@ -9,8 +9,8 @@ func (g *Gossip) NodeMeta(int) []byte {
 	if err != nil {
 		return nil
 	}
-	// Metadata that leaves no room for a signature goes out unsigned. A cluster that requires
-	// signatures then knows this replica only through the cluster port.
+	// If the metadata leaves no room for a signature, send it unsigned. A cluster that requires
+	// signatures then learns about this replica only through the cluster port.
 	if g.callbacks.Keys == nil || len(b) > maxUnsealed {
 		return b
 	}
@@ -52,7 +52,7 @@ func (g *Gossip) observe(n *memberlist.Node) {
 	if before := g.members.node(n.Name); !before.Alive || before.Cluster != m.Cluster {
 		g.noteArrival(m)
 	}
-	// Learn comes first, because Members wakes goroutines that dial the replica.
+	// Call Learn first, because updating Members wakes goroutines that dial the replica.
 	g.callbacks.Learn(seen)
 	g.members.Put(seen)
 }

@@ -5,16 +5,16 @@
 // name, cluster and addresses. Announcements that are accepted are passed to Callbacks.Learn and then
 // listed in Members.
 //
-// IP addresses are reused across clusters, so a replica never joins an address blindly. It first peeks at
-// the member list there, which changes nothing on either side. A member joins only its own cluster. A
-// replica that has no cluster yet (a "blank" one) joins only what it finds at its own join addresses, and
-// Survey reports what that is. Nodes of any other cluster are rejected however they arrive, and are
-// shunned if they were already listed.
+// IP addresses are reused across clusters, so a replica never joins an address blindly. It first reads
+// the member list there without merging it, which this package calls a peek. A member joins only its own
+// cluster. A replica that has no cluster yet (a "blank" one) joins only what it finds at its own join
+// addresses, and Survey reports what that is. Nodes of any other cluster are rejected however they
+// arrive, and if they are already listed, nothing more is sent to them.
 //
 // Any program can send to the gossip port. A guard in front of memberlist therefore passes on only
-// messages that a replica could have sent, in bounded numbers and sizes, and only plausible, correctly
-// signed nodes are listed. Encrypted messages are bounded in size but not inspected, since only a holder
-// of the key can make memberlist open one.
+// messages that a replica could have sent, in bounded numbers and sizes, and only nodes with plausible,
+// correctly signed metadata are listed. Encrypted messages are bounded in size but not inspected, since
+// only a holder of the key can make memberlist decrypt one.
 //
 // Gossip is only a hint, and may be late or wrong. Raft's configuration decides who is a member of the
 // cluster.

@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// foreignFor is how long a node of another cluster is shunned after it was last heard of. It
-	// spans several of memberlist's push/pull rounds.
+	// foreignFor is how long a node of another cluster stays blocked after it was last announced.
+	// It spans several of memberlist's push/pull rounds.
 	foreignFor = 2 * time.Minute
-	// maxForeign bounds the shunned nodes, because any program may invent them.
+	// maxForeign bounds the number of blocked nodes, because any program can announce made-up
+	// nodes.
 	maxForeign = 256
 )
 
@@ -31,8 +32,8 @@ func (g *Gossip) checkCluster(node string, m Meta) error {
 	}
 	g.foreign.add(node, m.Cluster)
 	if listed.Alive && (listed.Cluster == "" || own == "") {
-		// A neighbor that had no cluster has joined one, possibly one that it founded together with
-		// this replica.
+		// A listed node that had no cluster has now joined one. Accept it, because it may have
+		// bootstrapped that cluster together with this replica.
 		return nil
 	}
 	return rejection

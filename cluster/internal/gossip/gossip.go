@@ -78,7 +78,8 @@ type Gossip struct {
 	// remembered are the addresses of the cluster's members before this start.
 	remembered []string
 
-	// contacts is the result of the last survey, and surveyed is when that survey began.
+	// contacts is the result of the last survey of the join addresses, and surveyed is when that
+	// survey began.
 	contacts []Contact
 	surveyed time.Time
 	// outdated is when a known replica last joined a cluster, which invalidates earlier surveys.
@@ -114,8 +115,8 @@ type Callbacks struct {
 	Keys *keys.Store
 	// Servers returns the IDs of Raft's servers. It runs under memberlist's lock, and may be nil.
 	Servers func() map[string]bool
-	// Diagnose is called when no replica responds at the join addresses. It explains which of them
-	// name the wrong port, or returns "". It may block for seconds.
+	// Diagnose is called when no replica responds at the join addresses. It describes the addresses
+	// that have the wrong port, or returns "". It may block for seconds.
 	Diagnose func(ctx context.Context, addresses []string) string
 	// Migrating reports whether nsqlookupd instances run at the join addresses, which explains why
 	// no replica responds there. It may block for seconds, and may be nil.
@@ -187,7 +188,8 @@ func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gos
 	if callbacks.Keys != nil {
 		callbacks.Keys.Subscribe(func() {
 			g.Rekey()
-			g.UpdateSoon() // The metadata is signed with the keys.
+			// Announce the metadata again, because its signature depends on the keys.
+			g.UpdateSoon()
 		})
 	}
 	return g, nil

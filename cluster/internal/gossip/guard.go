@@ -150,7 +150,8 @@ func (g *guard) PacketCh() <-chan *memberlist.Packet { return g.packets }
 // StreamCh implements memberlist.Transport.
 func (g *guard) StreamCh() <-chan net.Conn { return g.streams }
 
-// WriteToAddress implements memberlist.NodeAwareTransport. It drops packets to shunned nodes.
+// WriteToAddress implements memberlist.NodeAwareTransport. It drops packets to nodes of other
+// clusters.
 func (g *guard) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if g.shuns(a.Name) {
 		return time.Now(), nil
@@ -196,7 +197,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	if s.in == nil {
 		var first [1]byte
 		if n, err := s.Conn.Read(first[:]); n == 0 {
-			// The peer sent nothing, as in a port scan.
+			// The peer sent nothing, which is typical of a port scan.
 			return 0, err
 		}
 		in, err := readStream(io.MultiReader(strings.NewReader(string(first[:])), s.Conn), time.Now())

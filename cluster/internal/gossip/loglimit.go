@@ -10,9 +10,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// logLimiter rate-limits memberlist's log to one line per minute in each of these groups: each
-// remote host (which covers port scans), each kind of ignored claim about a node, and each kind of
-// failed send. Other lines are not limited.
+// logLimiter rate-limits memberlist's log. It allows one line per minute for each remote host
+// (which covers port scans), for each kind of ignored node update, and for each kind of failed
+// send. Other lines are not limited.
 type logLimiter struct {
 	to    io.Writer
 	lines logging.Repeats

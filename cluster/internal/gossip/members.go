@@ -45,7 +45,6 @@ func (m Meta) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster ==
 // deadKept is how long dead servers stay listed.
 const deadKept = 24 * time.Hour
 
-// NewMembers returns an empty list.
 func NewMembers() *Members {
 	return &Members{
 		nodes:   make(map[string]Member),
@@ -79,8 +78,8 @@ func (ms *Members) Put(m Member) {
 }
 
 // setSightings replaces the list of replicas of other clusters that were found at this replica's
-// join addresses. They take no part in gossip, and are listed only so that the status can report
-// the misconfiguration.
+// join addresses. Those replicas do not gossip with this one, and are listed only so that the
+// status can report the misconfiguration.
 func (ms *Members) setSightings(sightings []Member) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()

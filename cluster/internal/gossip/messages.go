@@ -73,12 +73,12 @@ type (
 	}
 )
 
-// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time,
-// which is the Unix time in seconds. A node refutes a false claim about itself with a higher
+// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time.
+// The limit is the Unix time in seconds. A node refutes a false claim about itself with a higher
 // incarnation, so a claim with the largest uint32 could never be refuted. Because this limit keeps
 // growing, any accepted claim can be refuted a second later.
 func newestIncarnation(now time.Time) uint32 {
-	// least applies while the clock has not been set.
+	// least is the limit on a machine whose clock has not been set.
 	const least = 1 << 20
 	return uint32(min(max(now.Unix(), least), math.MaxUint32-1)) //nolint:forbidigo // It only has to grow.
 }

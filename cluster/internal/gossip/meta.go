@@ -43,7 +43,8 @@ type Meta struct {
 	// Start and Nonce are the fields of the replica's current storage.Start.
 	Start uint64 `json:"s,omitempty"`
 	Nonce uint32 `json:"o,omitempty"`
-	// InForce is the log entry format that the cluster is using, as far as the replica knows.
+	// InForce is the log entry format that the cluster is currently using, as far as the replica
+	// knows.
 	InForce uint64 `json:"f,omitempty"`
 
 	// TLS is the TLS mode of the cluster port.

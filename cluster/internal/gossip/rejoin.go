@@ -15,11 +15,12 @@ const (
 	// responded, or while a Raft server is missing from gossip.
 	joinPauseMin = 200 * time.Millisecond
 	joinPauseMax = 10 * time.Second
-	// blankPauseMax replaces joinPauseMax while this replica has no cluster, because whether it may join
-	// or found one depends on a recent survey.
+	// blankPauseMax replaces joinPauseMax while this replica has no cluster, because it needs recent
+	// results from its join addresses to decide whether to join or bootstrap one.
 	blankPauseMax = 2 * time.Second
-	// joinInterval is the pause when all is well. Joining continues even then, because after a
-	// partition each side may see all the servers that it knows about.
+	// joinInterval is the pause between join attempts when no replica is missing. The attempts
+	// continue even then, because after a partition each side may see all the servers that it knows
+	// about.
 	joinInterval = 10 * time.Second
 	// startupGrace is how long after startup unresponsive join addresses cause no warning, because
 	// replicas that are started together come up a moment apart.
@@ -38,7 +39,7 @@ type joinState struct {
 	// tries counts the consecutive failed attempts.
 	tries int
 
-	// locked is the last reported explanation of a missing or wrong key or certificate; see
+	// locked is the last explanation that was logged for a missing or wrong key or certificate. See
 	// fetchKeys.
 	locked string
 }
@@ -61,7 +62,7 @@ func (s joinState) next() (time.Duration, joinState) {
 }
 
 // KeyFetcher looks for newer keys when gossip fails at the given addresses, and reports whether it
-// found any. If it found none, the result why may explain which certificate or key is missing or
+// found any. If it found none, its string result may explain which certificate or key is missing or
 // wrong. A KeyFetcher may block for seconds.
 type KeyFetcher func(ctx context.Context, addresses []string) (found bool, why string)
 
@@ -76,8 +77,8 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		contacts := g.joinRound(ctx)
 		state.found = g.hasFound(contacts)
 		state.missing = len(g.unseen()) > 0
-		// Finding other newcomers does not help if the cluster to join is one whose gossip this
-		// replica cannot decrypt.
+		// Finding other replicas without a cluster is not enough if this replica cannot decrypt the
+		// gossip of the cluster that it should join.
 		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
 		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
 			continue
@@ -91,8 +92,8 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 			state.locked = ""
 			g.problem.Store(new(string))
 		case state.locked != "" || slices.ContainsFunc(contacts, Contact.encrypted):
-		// The warning is repeated because its reason changes: a name that did not resolve may now lead
-		// to a firewall.
+		// The warning is repeated because its reason changes: for example, a name that did not resolve
+		// may now resolve to a blocked address.
 		case (state.blank || g.list.NumMembers() == 1) && !time.Now().Before(nextDiagnosis) && ctx.Err() == nil:
 			level := slog.LevelWarn
 			nextDiagnosis = time.Now().Add(time.Minute)
@@ -109,7 +110,8 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 	}
 }
 
-// hasFound reports whether this replica is in touch with others, or has no address but its own to try.
+// hasFound reports whether this replica has reached another replica, or has no join address other than
+// its own.
 func (g *Gossip) hasFound(contacts []Contact) bool {
 	count := make(map[ContactState]int)
 	own := g.callbacks.Describe().Cluster
@@ -196,7 +198,8 @@ func lacksKeyAfter(member bool) int {
 	if member {
 		return 6
 	}
-	// The first attempt may come before the other replicas are ready to hand out keys.
+	// Allow one failure, because the first attempt may run before the other replicas are ready to
+	// hand out keys.
 	return 1
 }
 

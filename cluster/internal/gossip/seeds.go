@@ -40,8 +40,8 @@ func appendNew(list []string, addresses ...string) []string {
 	return list
 }
 
-// joinRound peeks at every address, joins those that lead to the right replicas, and returns what it
-// has found.
+// joinRound reads the member list at every address, joins the addresses where suitable replicas
+// respond, and returns what it has found.
 func (g *Gossip) joinRound(ctx context.Context) []Contact {
 	if cluster := g.callbacks.Describe().Cluster; cluster != "" {
 		return g.rejoin(ctx, cluster)
@@ -50,7 +50,8 @@ func (g *Gossip) joinRound(ctx context.Context) []Contact {
 }
 
 // joinAsBlank is joinRound for a replica that has no cluster. It surveys the join addresses, and
-// joins the clusters that it finds there, or the other newcomers if it finds no cluster.
+// joins the clusters that it finds there, or, if it finds none, the other replicas that have no
+// cluster.
 func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
 	began := time.Now()
 	contacts := g.peekAll(ctx, g.Addresses(), func(Contact) {})
@@ -117,7 +118,7 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	return contacts
 }
 
-// peekAll calls peekEach for all addresses concurrently.
+// peekAll runs peekEach concurrently for all addresses.
 func (g *Gossip) peekAll(ctx context.Context, addresses []string, found func(Contact)) []Contact {
 	results := make([][]Contact, min(len(addresses), MaxSeeds))
 	var wg sync.WaitGroup
@@ -128,12 +129,13 @@ func (g *Gossip) peekAll(ctx context.Context, addresses []string, found func(Con
 	return slices.Concat(results...)
 }
 
-// join exchanges member lists with the replica that a peek has found. The next round retries a failure.
+// join merges member lists with a replica that Peek has found. After a failure, the next round tries
+// again.
 func (g *Gossip) join(c Contact) {
 	g.joinAddress(c.ip.String())
 
-	// A load balancer may have routed the join to a different replica than the peek, or back to
-	// this one.
+	// A load balancer may have routed the join to a different replica than the one that Peek
+	// reached, or back to this one.
 	found := c.responder()
 	missed := slices.IndexFunc(found, func(m Member) bool {
 		return m.Cluster == c.Cluster && m.Gossip != c.ip.String() && !g.members.node(m.Node).Alive

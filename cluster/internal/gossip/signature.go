@@ -41,10 +41,11 @@ func signed(node string, address netip.AddrPort, meta []byte) []string {
 // errUnsigned rejects a node that claims to be a member without a valid signature.
 var errUnsigned = errors.New("it claims to be a member but has no valid signature")
 
-// verify requires a valid signature from a node that claims to belong to this cluster, and from one
-// that has a server's ID but claims to have no cluster. Until all servers have the keys, it accepts
-// every node. A server that claims to have moved to another cluster, as after `raftlookupd
-// recover`, needs no signature; the handshake on the cluster port checks that claim.
+// verify checks a node's signature. A valid signature is required if the node claims to belong to
+// this cluster, or if it has a server's ID but claims to have no cluster. Until all servers have
+// the keys, verify accepts every node. A server that claims to have moved to another cluster, as
+// after `raftlookupd recover`, needs no signature, because the handshake on the cluster port checks
+// that claim.
 func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte) error {
 	// An announcement that is already listed may still be circulating with a signature from before
 	// a key change.

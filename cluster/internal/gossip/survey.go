@@ -23,10 +23,9 @@ const (
 	balancerPeeks = 8
 )
 
-// ContactState is the outcome of a peek at one IP address.
+// ContactState is the outcome of probing one IP address with Peek.
 type ContactState int
 
-// The outcomes of a peek.
 const (
 	// Silent means that the machine or DNS did not respond, so anything may be there.
 	Silent ContactState = iota
@@ -83,8 +82,9 @@ func (c Contact) responder() []Member {
 	return found
 }
 
-// mayHideCluster reports whether a replica without a cluster responded at an address that it does
-// not announce. That address may be a load balancer with other replicas behind it.
+// mayHideCluster reports whether the responding replica has no cluster and was reached at an
+// address other than the one it advertises. That address may be a load balancer with cluster
+// members behind it.
 func (c Contact) mayHideCluster() bool {
 	announces := func(m Member) bool { return m.Gossip == c.ip.String() }
 	return c.Cluster == "" && len(c.members) > 0 && !slices.ContainsFunc(c.members, announces)
@@ -108,7 +108,8 @@ func (s Survey) decisive() []Contact {
 	return s.Contacts
 }
 
-// Clusters returns the clusters that this replica has reached, each with the number of its addresses.
+// Clusters returns the clusters that this replica has reached, each with the number of join addresses
+// that lead to it.
 func (s Survey) Clusters() map[string]int {
 	clusters := make(map[string]int)
 	for _, c := range s.decisive() {
@@ -119,7 +120,7 @@ func (s Survey) Clusters() map[string]int {
 	return clusters
 }
 
-// MostReached returns the greatest number of addresses that belong to one cluster.
+// MostReached returns the largest number of join addresses that lead to a single cluster.
 func (s Survey) MostReached() int {
 	most := 0
 	for _, n := range s.Clusters() {
@@ -128,9 +129,9 @@ func (s Survey) MostReached() int {
 	return most
 }
 
-// NeedsKeys reports whether the addresses whose gossip this replica cannot decrypt are at least as
-// numerous as the addresses of any one cluster that it has reached. If so, the right cluster to
-// join may be behind the encrypted addresses.
+// NeedsKeys reports whether the right cluster to join may be one whose gossip this replica cannot
+// decrypt. That is the case unless a cluster that it has reached is found at more addresses than
+// are undecryptable.
 func (s Survey) NeedsKeys() bool {
 	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()
@@ -166,8 +167,9 @@ func (g *Gossip) outdateSurvey() {
 	g.JoinSoon()
 }
 
-// Peek finds out what is at each IP address of a gossip address (host:port), using the given keys.
-// It changes neither side's member list, and blocks for at most a few seconds.
+// Peek reads the member list at each IP address that a gossip address (host:port) resolves to,
+// using the given keys. It changes neither side's member list, and blocks for at most a few
+// seconds.
 func (g *Gossip) Peek(ctx context.Context, address string, ring keys.Ring) []Contact {
 	return g.peekEach(ctx, address, ring, func(Contact) {})
 }
@@ -188,8 +190,8 @@ func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, f
 	}
 	wg.Wait()
 
-	// A dual-stack name often leads to replicas that listen on only one address family. If only one
-	// family responds, drop the results of the other.
+	// A dual-stack name often resolves to replicas that listen on only one address family. If only
+	// one family responds, drop the results for the other family.
 	responds := make(map[bool]bool)
 	for _, c := range contacts {
 		responds[c.ip.Addr().Is4()] = responds[c.ip.Addr().Is4()] || c.responds()

@@ -36,8 +36,8 @@ func newTransport(h host.Host, mc *memberlist.Config) (transport, error) {
 	})
 }
 
-// hostTransport is a transport on a host whose network has been replaced. Its channels must be drained
-// until Shutdown returns.
+// hostTransport is the transport for a host.Host whose network has been replaced, as in a simulation.
+// Its channels must be drained until Shutdown returns.
 type hostTransport struct {
 	host    host.Host
 	tcp     net.Listener

@@ -26,9 +26,9 @@ type Distributor struct {
 	tls           certs.Use
 	log           *slog.Logger
 	confirmations confirmations
-	// stepping is held while the keys change. It is also held from the time a newcomer is sent the
-	// keys until it has been added to the cluster. Otherwise a rotation could advance by two steps
-	// in between, and lock the newcomer out.
+	// stepping is held while the keys change. It is also held from the time a joining replica is
+	// sent the keys until it has been added to the cluster. Otherwise a rotation could advance by
+	// two steps in between, and lock that replica out.
 	stepping await.Mutex
 }
 
@@ -107,8 +107,9 @@ func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (agai
 	return true, d.replace(now, next)
 }
 
-// next returns the step that follows once every server has the current keys. If TLS is required,
-// every replica can receive a gossip key, so next also turns on gossip encryption.
+// next returns the keys of the next rotation step, to be used once every server has the current
+// keys. If TLS is required, every replica can safely receive a gossip key, so next also enables
+// gossip encryption.
 func (d *Distributor) next(now Keys) (next Keys, more bool) {
 	next, more = now.Next()
 	if !more && len(now.Gossip.Keys) == 0 && d.tls == certs.RequiresTLS {
@@ -127,8 +128,8 @@ func (d *Distributor) firstForGossip() Ring {
 	return Ring{}.With(New())
 }
 
-// Admit sends the keys to a newcomer. The keys do not change until done is called, which the caller
-// must do even after an error.
+// Admit sends the keys to a replica that is about to join. The keys do not change until done is
+// called, which the caller must do even after an error.
 func (d *Distributor) Admit(ctx context.Context, id string) (done func(), err error) {
 	d.stepping.Lock()
 	if cluster := d.cluster.ClusterID(); cluster != "" {
@@ -145,7 +146,7 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	has, err := d.replicas.GiveKeys(ctx, id, now)
 	switch {
 	case err != nil || has.Step <= now.Step:
-	// A previous leader gave this server newer keys but did not reach everyone. Adopt them.
+	// A previous leader sent newer keys to this server but not to all servers. Adopt those keys.
 	case slices.Contains(d.cluster.OtherServers(), id):
 		err = d.replace(now, has)
 	default:

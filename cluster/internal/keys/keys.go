@@ -6,10 +6,10 @@ import "log/slog"
 // gossip. The zero value holds no keys.
 type Keys struct {
 	Cluster string `json:"cluster_id"`
-	// Step is a version number, which keeps a replica from going back to older keys.
+	// Step is a version number, which keeps a replica from reverting to older keys.
 	Step uint64 `json:"step"`
-	// Required is set once every server has a key of Members. From then on, replicas without one
-	// are rejected.
+	// Required is set once every server has a key from the Members ring. From then on, replicas
+	// without one are rejected.
 	Required bool `json:"required,omitempty"`
 	Members  Ring `json:"members"`
 	Gossip   Ring `json:"gossip"`
@@ -18,8 +18,8 @@ type Keys struct {
 // First generates the initial keys of a cluster.
 func First(cluster string) Keys { return Keys{Cluster: cluster, Step: 1, Members: Ring{}.With(New())} }
 
-// Next returns the step that follows once every server has confirmed k. more is false if there is
-// none.
+// Next returns the keys of the next rotation step, to be used once every server has confirmed k.
+// more is false if there is no further step.
 func (k Keys) Next() (next Keys, more bool) {
 	next = k
 	next.Required = true

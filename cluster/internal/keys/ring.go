@@ -89,8 +89,8 @@ func (r Ring) Without(i int) Ring {
 	return r
 }
 
-// next returns the next step of a rotation: Sole first becomes the primary key, and then the only
-// one. Outside a rotation the ring is unchanged.
+// next returns the next step of a rotation. The key that Sole identifies first becomes the primary
+// key, and then the only key. Outside a rotation the ring is unchanged.
 func (r Ring) next() Ring {
 	switch i := r.Find(r.Sole); {
 	case i > 0:

@@ -36,8 +36,8 @@ func Open(data *storage.DataPath) (*Store, error) {
 		return nil, err
 	}
 	if !hasChecksum {
-		// The keys may not change for years, so add the checksum now. If that fails, the next start
-		// tries again.
+		// The file has no checksum and may not change for years, so rewrite it now to add one. If
+		// that fails, the next start tries again.
 		_ = s.save(k)
 	}
 	s.current.Store(&k)
@@ -66,7 +66,8 @@ func (s *Store) Gossip() Ring {
 }
 
 // Get returns the keys of the given cluster, or the zero Keys if this replica does not have them.
-// It does not block. A newcomer receives a cluster's keys shortly before it becomes a member.
+// It does not block. A joining replica receives a cluster's keys shortly before it becomes a
+// member.
 func (s *Store) Get(cluster string) Keys {
 	if k := s.now(); cluster != "" && k.Cluster == cluster {
 		return k

@@ -20,10 +20,11 @@ const (
 	// maxGrantNames bounds the number of names in one request, and maxGrantBytes bounds its size.
 	maxGrantNames = 256
 	maxGrantBytes = 64 << 10
-	// grantTimeout bounds a call. Together with changeWait it stays below nsqadmin's 5 s.
+	// grantTimeout bounds one RPC to GrantsPath. Together with changeWait in package cluster, it
+	// stays below nsqadmin's 5 s timeout.
 	grantTimeout = 1500 * time.Millisecond
-	// registerGrantTimeout is how long a REGISTER waits for the call. The wait counts toward the
-	// commit timeout.
+	// registerGrantTimeout is how long a REGISTER waits for the leader's response. The wait counts
+	// toward the commit timeout.
 	registerGrantTimeout = 200 * time.Millisecond
 )
 
@@ -72,9 +73,9 @@ type pendingGrant struct {
 }
 
 // ask asks the leader to reserve a name, and returns the limit that the name would exceed. It
-// returns withinLimits if the leader does not respond before ctx is done, or is too old to serve
-// GrantsPath. An nsqd must be able to register during an election, so the local check has to
-// suffice then.
+// returns withinLimits if the leader does not respond before ctx is done, or runs a release that
+// does not serve GrantsPath. An nsqd must be able to register during an election, so the local
+// check has to suffice then.
 func (g *grantClient) ask(ctx context.Context, name registryName) limitFlag {
 	p := &pendingGrant{
 		name:      name,
@@ -124,7 +125,8 @@ func (g *grantClient) call(batch []*pendingGrant) {
 	for _, p := range batch {
 		request.Names = append(request.Names, p.name)
 	}
-	body, _ := json.Marshal(request) // Strings and numbers always encode.
+	// Marshaling strings and numbers cannot fail.
+	body, _ := json.Marshal(request)
 
 	term := g.leadership.Term()
 	ctx, cancel := term.Context(context.Background())

@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// grantLifetime is how long the leader holds a name for another replica. It matters only if the
-	// change never commits, because a grant is dropped as soon as the name is in the registry.
+	// grantLifetime is how long the leader keeps a name reserved for another replica. It matters
+	// only if the change never commits, because the reservation is dropped as soon as the name is
+	// in the registry.
 	grantLifetime = 10 * time.Second
 	// recountInterval bounds how long an expired grant is still counted while the log is idle.
 	recountInterval = time.Second
@@ -28,7 +29,8 @@ func (n registryName) in(s *fsm.State) bool {
 	return topic && (n.Channel == "" || channel)
 }
 
-// reservation holds a name from the check of the limits until its change is applied.
+// reservation keeps a name counted against the limits from the time it is checked until its change
+// is applied.
 type reservation struct {
 	name registryName
 	// number is the change's number in the local journal, or 0 until the change is queued.
@@ -59,8 +61,8 @@ type ledger struct {
 	validUntil  time.Time
 }
 
-// reserve holds a name for a change of this replica, and reports whether the registry lacks it. The
-// caller must pass the reservation to finish unless a limit is exceeded.
+// reserve reserves a name for a change of this replica, and reports whether the name is missing
+// from the registry. The caller must pass the reservation to finish unless a limit is exceeded.
 //
 // A name that exists is reserved too, because a deletion may be queued ahead of the change.
 func (l *ledger) reserve(source ledgerSource, limits Max, name registryName) (*reservation, bool, limitFlag) {
@@ -85,7 +87,7 @@ func (l *ledger) finish(r *reservation, number uint64) {
 	}
 }
 
-// grant holds a name for a change of another replica.
+// grant reserves a name for a change of another replica.
 func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limitFlag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,8 +102,9 @@ func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limit
 	return exceeded
 }
 
-// observe drops the grants that the last entry has fulfilled. It must be called for every entry,
-// because a grant would keep its slot if the name were deleted before the ledger had seen it.
+// observe drops the grants whose names the last entry has added to the registry. It must be called
+// for every entry, because a grant would keep its slot if the name were deleted again before the
+// ledger had seen it.
 func (l *ledger) observe(source ledgerSource) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,8 +130,8 @@ func (l *ledger) add(state *fsm.State, limits Max, r *reservation) limitFlag {
 	return withinLimits
 }
 
-// refresh returns the current state, after dropping the reservations that are over and counting the
-// rest against that state. The caller holds the lock.
+// refresh drops the reservations that were applied or have expired, recounts the rest against the
+// current state, and returns that state. The caller holds the lock.
 func (l *ledger) refresh(source ledgerSource) *fsm.State {
 	applied, state := source()
 	now := time.Now()
@@ -156,7 +159,8 @@ func (l *ledger) refresh(source ledgerSource) *fsm.State {
 	return state
 }
 
-// count records the parts of a reserved name that state lacks. The caller holds the lock.
+// count records the topic and the channel of a reserved name as new, unless state already contains
+// them. The caller holds the lock.
 func (l *ledger) count(state *fsm.State, name registryName) {
 	hasTopic, hasChannel, _ := state.Size(name.Topic, name.Channel)
 	if !hasTopic {

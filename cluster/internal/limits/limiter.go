@@ -78,7 +78,8 @@ func New(cfg Config) *Limiter {
 	}
 }
 
-// Observe releases the grants that the latest entry has fulfilled. It does not block.
+// Observe releases the reservations of followers whose names the latest entry has added to the
+// registry. It does not block.
 func (l *Limiter) Observe() { l.ledger.observe(l.position) }
 
 // Admit checks a change against the limits. registrations is how many registrations the change's

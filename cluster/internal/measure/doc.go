@@ -1,4 +1,4 @@
-// Package measure defines the Prometheus metrics of a replica's part in the cluster.
+// Package measure defines the Prometheus metrics for a replica's Raft, storage and cluster state.
 //
 // Measures wraps the log store, the FSM and the proposer to time writes, commits and snapshots. All other
 // metrics are read from the sources in Replica at each scrape. The package only observes: it changes

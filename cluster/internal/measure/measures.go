@@ -83,8 +83,8 @@ func (m *Measures) Proposer(below journal.Proposer) journal.Proposer {
 type timedProposer struct {
 	journal.Proposer
 	commit prometheus.Observer
-	// failing is the send time of the first batch in the current run of failures. Only the sender's
-	// Collect goroutine uses it.
+	// failing is the send time of the first batch in the current series of failures. Only the
+	// sender's Collect goroutine uses it.
 	failing time.Time
 }
 

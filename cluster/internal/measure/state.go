@@ -38,10 +38,11 @@ type Replica struct {
 	Gossip     *gossip.Gossip
 	Registry   *fsm.Registry
 	Journal    *journal.Journal
-	Overlay    *overlay.Overlay // may be nil
-	Local      interface{ Stats() peers.Stats }
-	Reads      interface{ Age() time.Duration }
-	Watcher    Watcher
+	// Overlay may be nil.
+	Overlay *overlay.Overlay
+	Local   interface{ Stats() peers.Stats }
+	Reads   interface{ Age() time.Duration }
+	Watcher Watcher
 }
 
 // Watcher supplies the current findings and the figures behind them. *report.Watcher implements it.
@@ -51,7 +52,7 @@ type Watcher interface {
 	MayFail() int
 	// Gone returns how many nsqds are offline without having been drained.
 	Gone() int
-	// LongestGone returns how long the first of those nsqds has been offline.
+	// LongestGone returns the longest time that any such nsqd has been offline.
 	LongestGone() time.Duration
 }
 
@@ -136,8 +137,8 @@ func (r Replica) ofMembers() []metrics.Reading {
 	}
 }
 
-// showFindings emits a sample for each finding and each replica that it concerns. It emits 0 for
-// every kind that does not concern the replica named own.
+// showFindings emits a sample for each finding and each replica that it concerns. For this replica,
+// whose name is own, it also emits 0 for every other kind of finding.
 func showFindings(own string, found []api.Finding, show metrics.Show) {
 	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
 	for _, kind := range findings.Kinds() {

@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 )
 
-// A blank replica becomes a member in one of two ways, and must consent to either: a leader adds it
-// after it has accepted that cluster's keys (MayJoin), or a founder lists it in the first configuration
-// after it has raised no objection (Objection). Both depend only on what this replica has found at its
-// own join addresses, never on who has contacted it.
+// A replica without a cluster becomes a member in one of two ways, and must consent to either. A leader
+// can add it once it has accepted that cluster's keys (MayJoin). Or the replica that bootstraps a
+// cluster can list it in the first configuration if it has raised no objection (Objection). Its consent
+// depends only on what it has found at its own join addresses, never on who has contacted it.
 
 const (
 	// absentGrace is how long bootstrapping waits for a -join address at which no replica runs. A
@@ -27,9 +27,10 @@ const (
 	smallestHiddenCluster = 3
 )
 
-// MayJoin returns an error unless this blank replica should join the given cluster. If the join
-// addresses lead to several clusters, the given one must be found at more addresses than any other
-// cluster that may have a leader. MayJoin may block for one RPC to each other cluster.
+// MayJoin returns an error unless this replica, which has no cluster, should join the given
+// cluster. If the join addresses lead to several clusters, the given one must be found at more
+// addresses than any other cluster that may have a leader. MayJoin may block for one RPC to each
+// other cluster.
 func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
@@ -48,7 +49,7 @@ func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	return nil
 }
 
-// mayHaveLeader reports false only if a member of the cluster confirms that it knows no leader.
+// mayHaveLeader returns true unless a member of the given cluster confirms that it knows no leader.
 func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 	members := m.livingOthers()
 	i := slices.IndexFunc(members, func(other gossip.Member) bool { return other.Cluster == cluster })
@@ -69,7 +70,8 @@ func (m *Membership) reachedMembers() []gossip.Member {
 	})
 }
 
-// Objection returns why this replica must not be a founder of a new cluster now, or "". It does not block.
+// Objection returns why this replica must not take part in bootstrapping a cluster now, or "". It does not
+// block.
 func (m *Membership) Objection() string {
 	survey := m.seeds.Survey()
 	if why := clusterMayExist(survey); why != "" {

@@ -106,7 +106,8 @@ func (m *Membership) Bootstrap(servers []raft.Server) error {
 	if cluster := m.data.Cluster(); cluster != "" {
 		return alreadyIn(cluster)
 	}
-	// Write an existing ID again, because the earlier write may have failed halfway.
+	// Write the cluster ID even if there already is one, because the earlier write may have failed
+	// halfway.
 	err := m.data.Enter(storage.Forming, func(me *storage.Identity) {
 		me.Cluster = cmp.Or(me.Cluster, storage.RandomID())
 	})
@@ -161,15 +162,16 @@ func alreadyIn(cluster string) error {
 	return fmt.Errorf("this replica is already part of cluster %.8s…", cluster)
 }
 
-// BecomeMember durably records that this blank replica now belongs to the given cluster, in the
-// phase as. It must return before the replica accepts anything from that cluster.
+// BecomeMember durably records that this replica, which had no cluster, now belongs to the given
+// one. The parameter as is its new phase. BecomeMember must return before the replica accepts
+// anything from that cluster.
 func (m *Membership) BecomeMember(cluster string, as storage.Phase) error {
 	if err := m.data.Enter(as, func(me *storage.Identity) { me.Cluster = cluster }); err != nil {
 		return err
 	}
-	// The peer table could not be saved while this replica had no cluster.
+	// Save the peer table now, because it is not saved while a replica has no cluster.
 	m.background.Go(func() { _ = m.peers.Save() })
-	// Close the unauthenticated connections that were allowed while it was blank.
+	// Close the unauthenticated connections that were allowed while this replica had no cluster.
 	m.port.DropUnauthenticated()
 	m.log.Info("joined a cluster", "cluster", cluster)
 	m.gossip.UpdateSoon()

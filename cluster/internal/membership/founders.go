@@ -17,7 +17,8 @@ import (
 // founders, including this replica. Otherwise it returns the reason. seeds are the gossip addresses
 // at which this replica looks for others, and members is gossip's complete list, sorted by name.
 //
-// Among the replicas that expect each other, the one with the smallest ID bootstraps.
+// Of the replicas that are waiting to form a cluster together, the one with the smallest ID
+// bootstraps it.
 func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why string, founders []gossip.Member) {
 	others := livingExcept(me.ID, members)
 	switch {
@@ -51,8 +52,8 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 	return "", founders
 }
 
-// expecting returns the live replicas that intend to found a cluster with this one, or the reason
-// why no cluster may be founded.
+// expecting returns the live replicas that are waiting to bootstrap a cluster with this one, or the
+// reason why no cluster may be bootstrapped.
 func expecting(me gossip.Meta, members []gossip.Member) (why string, with []gossip.Member) {
 	for _, m := range members {
 		switch {
@@ -77,9 +78,9 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 }
 
 // firstVoters returns the initial configuration of a new cluster, in which every founder votes, or
-// the reason why it cannot be bootstrapped yet. id is this replica's ID. ask is called concurrently
-// for the Stats of all other founders. Each must confirm that it has never belonged to a cluster
-// and has no objection.
+// the reason why it cannot be bootstrapped yet. id is this replica's ID. ask fetches the Stats of
+// another founder, and is called concurrently. Each founder must confirm that it has never belonged
+// to a cluster and has no objection.
 func firstVoters(
 	id string,
 	founders []gossip.Member,

@@ -42,11 +42,12 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	if slices.Contains(newer, true) {
 		return true, ""
 	}
-	return false, cmp.Or(reasons...) // One reason is enough, because a cluster shares its keys.
+	// Return only the first reason, because all replicas of a cluster have the same keys.
+	return false, cmp.Or(reasons...)
 }
 
 // fetchFrom fetches and stores the keys of the replica at a cluster port, and reports whether they are
-// newer. It also returns that replica's Hello, if the replica hands out its keys or TLS is off.
+// newer. It also returns that replica's Hello, provided that the replica sent its keys or TLS is off.
 func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []string) (newer bool, other peers.Hello) {
 	if m.tls == nil { // Keys travel only over TLS.
 		other, _ = m.port.Probe(ctx, "", port)
@@ -65,9 +66,9 @@ func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []str
 
 // askKeys requests the keys of the replica at a cluster port.
 //
-// The port is only a guess, and may belong to another cluster with the same CA. A blank replica
-// therefore counts the addresses at which the keys decrypt gossip, and treats the keys as usable
-// only if that count exceeds the argument reached.
+// The port is only a guess, and may belong to another cluster with the same CA. A replica without a
+// cluster therefore tries the keys at the given gossip addresses. It treats the keys as usable only
+// if they work at more addresses than the number passed as reached.
 func (m *Membership) askKeys(
 	ctx context.Context,
 	port string,
@@ -113,8 +114,9 @@ func (m *Membership) anyClusterPort(
 	return slices.ContainsFunc(ports, func(port string) bool { return try(ctx, port) })
 }
 
-// fetchKeysAt makes a blank replica fetch and store the keys of the cluster at a gossip address. It
-// reports whether it found keys that decrypt the gossip there, which requires TLS.
+// fetchKeysAt makes a replica that has no cluster fetch and store the keys of the cluster at a
+// gossip address. It reports whether it found keys that decrypt the gossip there, which requires
+// TLS.
 func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
 	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
 		k, _, usable := m.askKeys(ctx, port, []string{address}, 0)
@@ -127,7 +129,7 @@ func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
 
 // canFetchKeysAt reports whether the replica at a gossip address has its own gossip key and accepts this
 // replica's certificate. A member cannot fetch the keys of another cluster, but it can find out that it
-// will get them once it is blank.
+// will get them once it has left its own cluster.
 func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	_, wanted, _ := net.SplitHostPort(address)
 	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
@@ -137,8 +139,8 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	})
 }
 
-// acceptKeys stores k if it is newer and belongs to this replica's cluster, or if this replica is
-// blank. It reports whether it stored k.
+// acceptKeys stores k if it is newer and belongs to this replica's cluster, or if this replica has
+// no cluster. It reports whether it stored k.
 func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	own := m.data.Cluster()
 	err := m.keys.Update(func(now keys.Keys) (keys.Keys, error) {

@@ -11,8 +11,8 @@ import (
 // grace period while their nsqds move. With force, the leader first removes dead voters if the rest
 // would otherwise lack a quorum.
 //
-// The replica must then be closed and opened again; see Restart. It comes back blank, with a new
-// ID, and waits to be told to join a cluster.
+// The replica must then be closed and opened again; see Restart. It comes back with no data and a
+// new ID, and waits to be told to join a cluster.
 //
 // Leave may block for seconds. It ignores the cancellation of ctx, because a replica must not stay
 // half removed. If the error is permanent (api.AsPermanent), nothing was changed.
@@ -50,9 +50,9 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	return m.RestartBlank(nil)
 }
 
-// knownToBeOut reports whether this replica has seen its own removal and has lost touch with the
-// cluster since. In any other case only a leader can confirm that it is out, because its log may lag
-// behind or be empty.
+// knownToBeOut reports whether this replica has seen its own removal and has since lost contact with
+// the cluster. In any other case only a leader can confirm the removal, because this replica's log
+// may lag behind or be empty.
 func (m *Membership) knownToBeOut() bool {
 	return m.servers.Removed() && !m.leadership.Term().HasLeader()
 }

@@ -21,7 +21,8 @@ func (m *Membership) diagnoseLockout(ctx context.Context, address string, other 
 		}
 	}
 	mine := m.keys.Gossip().Used()
-	// Only a key from the key file needs an operator, because the cluster distributes its own keys.
+	// Report only a mismatch with the key file. The cluster distributes its own keys without an
+	// operator's help.
 	if other.Gossip == "" || other.GossipKey == mine || mine != m.keys.File().Used() {
 		return ""
 	}

@@ -16,8 +16,8 @@ func (m *Membership) livingOthers() []gossip.Member {
 	return livingExcept(m.data.ID, m.members.All())
 }
 
-// SeesOtherCluster reports whether gossip lists a live member of another cluster. For a blank
-// replica, that is any cluster.
+// SeesOtherCluster reports whether gossip lists a live member of another cluster. If this replica
+// has no cluster, any cluster counts.
 func (m *Membership) SeesOtherCluster() bool {
 	return seesOtherCluster(m.members.All(), m.data.Cluster())
 }

@@ -70,10 +70,11 @@ type Config struct {
 	// leaving or has left its cluster, so that no leader adds it again.
 	Left *atomic.Bool
 
-	Data       *storage.DataPath
-	Space      *storage.Space
-	Keys       *keys.Store
-	TLS        *certs.Peers // nil without TLS
+	Data  *storage.DataPath
+	Space *storage.Space
+	Keys  *keys.Store
+	// TLS is nil if the cluster port does not use TLS.
+	TLS        *certs.Peers
 	Peers      *peers.Table
 	Port       Port
 	Client     Client

@@ -38,7 +38,8 @@ func (w waitReason) logEvery() time.Duration {
 	return formationLog
 }
 
-// admissionPollInterval is how often a blank replica asks a cluster why it has not been added.
+// admissionPollInterval is how often a replica that wants to join asks the cluster why it has not
+// been added.
 const admissionPollInterval = time.Second
 
 // admissionPoller caches a cluster's explanation of why it has not added this replica.

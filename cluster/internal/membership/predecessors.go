@@ -15,9 +15,9 @@ type Predecessors interface {
 	Replicas() int
 }
 
-// isFirst reports whether this replica is the first of a cluster that replaces nsqlookupds. It then
-// forms the cluster alone, and the others join it. Package predecessor explains why no two replicas
-// can be the first.
+// isFirst reports whether this replica is the first to start in an in-place migration from
+// nsqlookupds. It then bootstraps the cluster alone, and the later replicas join it. Package
+// predecessor explains why two replicas cannot both be the first.
 func (m *Membership) isFirst(ctx context.Context) bool {
 	me := m.meta()
 	if m.predecessors == nil || me.Expect < 2 || me.Reader || me.Left || len(m.livingOthers()) > 0 {
@@ -27,9 +27,9 @@ func (m *Membership) isFirst(ctx context.Context) bool {
 	return all
 }
 
-// explainMigration returns what this blank replica is waiting for during a migration, when
-// nsqlookupds still run where replicas are expected. If there is no migration, it returns why, the
-// ordinary reason.
+// explainMigration returns what this replica is waiting for during a migration, when nsqlookupds
+// still run where replicas are expected. If there is no migration, it returns the argument why
+// unchanged.
 func (m *Membership) explainMigration(ctx context.Context, why string) string {
 	me := m.meta()
 	if m.predecessors == nil || me.Expect < 2 || me.Reader || me.Left || m.SeesOtherCluster() {

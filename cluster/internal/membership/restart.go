@@ -16,7 +16,7 @@ func (m *Membership) RestartBlank(addresses []string) error {
 }
 
 // Restart returns a channel that is closed when this replica must be closed and opened again,
-// because it has left its cluster or is about to join another one as a blank replica.
+// because it has left its cluster or is about to join another one with empty state.
 func (m *Membership) Restart() <-chan struct{} { return m.restart }
 
 // HasLeft reports whether this replica has left its cluster and has not been told to join another.

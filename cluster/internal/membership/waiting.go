@@ -77,7 +77,8 @@ func (m *Membership) JoinsOtherCluster() string {
 	return ""
 }
 
-// Refused reports whether this replica is blank and a leader has rejected it.
+// Refused reports whether this replica has no cluster and a leader has rejected its attempt to
+// join.
 func (m *Membership) Refused() bool { return m.data.Cluster() == "" && m.waiting.Load().refused }
 
 // wrongCluster explains that this replica is not in the cluster at its -join addresses, and what to
@@ -97,9 +98,9 @@ func (m *Membership) wrongCluster() string {
 const joinMissing = "; -join is missing, so this replica does not look for the others: start it with -join and " +
 	"their gossip addresses"
 
-// missingReplicas describes how many founders are still missing. with lists the founders found so
-// far, including this replica. looks is true if this replica has addresses at which to look for
-// more.
+// missingReplicas describes how many founders are still missing. The argument with lists the
+// founders found so far, including this replica. looks is true if this replica has addresses at
+// which to look for more.
 func missingReplicas(with []gossip.Member, expect int, looks bool) string {
 	why := fmt.Sprintf("%d of %d seen (%s), waiting for %d more", len(with), expect, names(with), expect-len(with))
 	if !looks {
@@ -109,7 +110,7 @@ func missingReplicas(with []gossip.Member, expect int, looks bool) string {
 }
 
 // duplicateName describes two founders that have the same name, or returns "" if all names are
-// distinct. with must be sorted by name.
+// distinct. The founders must be sorted by name.
 func duplicateName(with []gossip.Member) string {
 	for i, m := range with[:max(0, len(with)-1)] {
 		if next := with[i+1]; next.Name == m.Name {

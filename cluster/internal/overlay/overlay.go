@@ -26,36 +26,48 @@ const (
 // Overlay builds states that include pending changes. It is safe for concurrent use. A nil Overlay
 // is always off.
 type Overlay struct {
-	Log       *slog.Logger
-	Replica   string // ID of this replica
-	Journal   *journal.Journal
-	Registry  *fsm.Registry // the replicated registry
-	Connected func() bool   // reports whether this replica can commit changes; must not block
+	Log *slog.Logger
+	// Replica is this replica's ID.
+	Replica string
+	Journal *journal.Journal
+	// Registry is the replicated registry.
+	Registry *fsm.Registry
+	// Connected reports whether this replica can commit changes. It must not block.
+	Connected func() bool
 
-	on         atomic.Bool
-	leaderless time.Duration // owned by Run's goroutine
+	on atomic.Bool
+	// leaderless is how long there has been no leader. Only Run's goroutine uses it.
+	leaderless time.Duration
 
-	mu     sync.Mutex // guards the following fields
+	// mu guards the following fields.
+	mu     sync.Mutex
 	layers layers
-	until  uint64 // last change number of the current round; 0 while there is no leader
-	rounds int    // completed rounds; see end
+	// until is the last change number of the backlog that end is waiting for. It is 0 while there
+	// is no leader.
+	until uint64
+	// rounds counts the backlogs that have been applied since a leader returned. See end.
+	rounds int
 }
 
 // layers holds a committed state and the private registry that was copied from it.
 type layers struct {
 	committed *fsm.State
-	copied    *fsm.Registry // nil until a copy is needed
-	next      uint64        // number of the first change that copied lacks
-	top       *fsm.State    // the latest state of copied
-	both      *fsm.State    // top.Over(committed)
+	// copied is the private registry. It is nil until a copy is needed.
+	copied *fsm.Registry
+	// next is the number of the first change that has not been applied to copied.
+	next uint64
+	// top is the latest state of copied.
+	top *fsm.State
+	// both is the result of top.Over(committed).
+	both *fsm.State
 }
 
 // On reports whether reads include pending changes. It does not block.
 func (o *Overlay) On() bool { return o != nil && o.on.Load() }
 
-// Run turns the Overlay on after the replica has had no leader for After. It turns the Overlay off
-// once there is a leader and every change that reads have shown is committed. Run returns when ctx
-// is canceled.
+// Run turns the Overlay on after the replica has had no leader for the duration After. It turns the
+// Overlay off once there is a leader and every change that reads have shown is committed. Run
+// returns when ctx is canceled.
 func (o *Overlay) Run(ctx context.Context) error {
 	if o != nil {
 		await.Tick(ctx, period, o.check)
@@ -122,9 +134,11 @@ func (o *Overlay) renew() {
 	o.state()
 }
 
-// end turns the Overlay off once every change that reads may have shown is committed. It waits for
-// the journal's backlog to be applied twice. The cluster may have dropped this replica's sessions,
-// and the changes that reopen them are queued only while the first backlog is being applied.
+// end turns the Overlay off once every change that reads may have exposed is committed. It first
+// waits for the journal's current backlog to be applied, and then for the changes that were queued
+// in the meantime. The second wait is needed because the cluster may have dropped this replica's
+// sessions, and the changes that reopen them are queued only while the first backlog is being
+// applied.
 func (o *Overlay) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -10,9 +10,9 @@ import (
 // first.
 const handshakeTrips = 6
 
-// Failed records that a call to a replica, started at begun, got no response. A timeout is ignored
-// if the replica has responded to anything since, or if the link is too slow to complete a
-// handshake and a call in that time.
+// Failed records that a call to a replica got no response. begun is when the call started. A
+// timeout is ignored if the replica has responded to another call since then, or if the link is too
+// slow to complete a handshake and a call in that time.
 func (t *Table) Failed(id string, begun time.Time, f Failure) {
 	if errors.Is(f.Err, context.Canceled) { // The caller did not wait for the response.
 		return
@@ -56,7 +56,7 @@ func (t *Table) ResetHeartbeats() {
 
 // Unreachable returns the IDs of the replicas whose heartbeats have been failing for the duration
 // d. Failures before a suspension of this process do not count, because responses may have arrived
-// during it.
+// while it was suspended.
 func (t *Table) Unreachable(d time.Duration) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +114,8 @@ func (t *Table) results(id string) callResults {
 	}
 	if v := &known.calls; !v.since.IsZero() && !v.absent && t.Paused(v.since) {
 		v.since = time.Now()
-		v.heard = v.since // This also invalidates earlier reports from gossip and the leader.
+		// Advancing heard also invalidates earlier reports from gossip and from the leader.
+		v.heard = v.since
 	}
 	return known.calls
 }

@@ -52,8 +52,8 @@ type Local interface {
 // hundred milliseconds.
 type Pinger interface{ Answers(id string) bool }
 
-// Asker requests a replica's Stats, along with its cached Stats of the replicas in about. It
-// records the outcome of the call in the Table.
+// Asker requests a replica's Stats, along with the Stats that the replica has cached for the IDs
+// listed in about. It records the outcome of the call in the Table.
 type Asker interface {
 	Stats(ctx context.Context, id string, about ...string) (Stats, error)
 }
@@ -120,7 +120,7 @@ func (d *FailureDetector) unanswered() (ids []string) {
 	return ids
 }
 
-// Refusal returns why calls to a replica fail although it may still be running, as a value for
+// Refusal returns the reason why calls fail to a replica that may still be running, as a value for
 // findings.Report.Refused. It returns "" if calls succeed.
 func (d *FailureDetector) Refusal(id string) string {
 	calls := d.Table.results(id)

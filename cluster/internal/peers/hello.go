@@ -10,7 +10,7 @@ import (
 // later versions may add more.
 type Hello struct {
 	Replica
-	// Starts is the history of starts of the replica's data path.
+	// Starts is the start history of the replica's data path.
 	storage.Starts
 	// Last is the index of the newest entry on the replica's disk, in the log or a snapshot.
 	Last uint64 `json:"last"`

@@ -34,8 +34,8 @@ type callResults struct {
 	trips      roundTrips
 }
 
-// answered returns a copy of r that records a response. It keeps the heartbeat failures, because
-// only a successful heartbeat clears them.
+// answered returns a copy of r that records a response. The copy keeps the heartbeat failures,
+// because only a successful heartbeat clears them.
 func (r callResults) answered(now time.Time) callResults {
 	return callResults{heard: now, heartbeats: r.heartbeats, trips: r.trips}
 }
@@ -171,10 +171,11 @@ const HeartbeatTimeout = time.Second
 // heartbeat can take that long to fail.
 const stillFailing = 2 * HeartbeatTimeout
 
-// The and method returns a copy of f that includes another failed heartbeat. The argument still is
-// stillFailing, scaled by Table.ScaleTimeout.
+// The and method returns a copy of f that includes another failed heartbeat. The caller passes the
+// scaled value of stillFailing as still.
 func (f failureStreak) and(now time.Time, still time.Duration) failureStreak {
-	if now.Sub(f.last) > still { // This is also true for the very first failure.
+	// Start a new streak. This also applies to the very first failure.
+	if now.Sub(f.last) > still {
 		f.first = now
 	}
 	f.last = now

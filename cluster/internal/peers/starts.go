@@ -9,7 +9,8 @@ import (
 )
 
 // Verdict is the result of comparing a replica's Hello with the Record for its ID. It distinguishes
-// the real replica from one that runs on a copy of its data path.
+// the real replica from a process that runs on a copy of its data path. The "start on record" is
+// the last process start that was accepted for that ID.
 type Verdict int
 
 const (
@@ -35,7 +36,7 @@ type Meeting struct {
 	// Refusal explains why the replica is rejected and what to do. It is empty if the replica is
 	// accepted.
 	Refusal string
-	// IsNew is false if the previous rejection was for the same start of the replica, and true
+	// IsNew is false if the same process of this replica was already rejected last time, and true
 	// otherwise.
 	IsNew bool
 	// Changed is true if the table must be saved before the connection is used.
@@ -44,10 +45,10 @@ type Meeting struct {
 	Done func()
 }
 
-// Meet accepts or rejects a replica based on its Hello, and records the result. It accepts a newer
-// start only if the process of the start on record has stopped responding. So if a data path was
-// copied, the process that is already running stays and the other exits. The callback answers
-// checks whether the recorded process still responds, and may block.
+// Meet accepts or rejects a replica based on its Hello, and records the result. It accepts a newly
+// started process only if the previous process with that ID has stopped responding. So if a data
+// path was copied, the process that is already running stays and the other exits. The function
+// passed as answers checks whether the previous process still responds, and may block.
 func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
 	known, done := t.beginJudging(id, said.NewestStart())
 	m := Meeting{Done: done}
@@ -92,7 +93,8 @@ func judge(known Record, said Hello, runs bool) Verdict {
 			return OlderStart
 		case kept && nonce != known.Start.Nonce:
 			return CopiedStart
-		// This takes precedence over ShortLog, whose advice is to remove the replica.
+		// StillRuns takes precedence over ShortLog, which would advise the operator to remove a
+		// running replica.
 		case runs:
 			return StillRuns
 		}
@@ -145,10 +147,11 @@ func (j Verdict) Explain(known Record, said Hello) string {
 	return ""
 }
 
-// beginJudging returns a replica's record. If now is a new start, it also blocks the replica's
-// other handshakes for new starts until done is called, so that each start is judged once, however
-// many connections it opens. Handshakes for the start on record never wait. Otherwise a disk that
-// hangs while the table is saved would make that replica look unresponsive.
+// beginJudging returns a replica's record. If the start in now is not the one on record,
+// beginJudging also blocks that replica's other handshakes for new starts until done is called.
+// Each start is therefore judged once, however many connections it opens. Handshakes for the start
+// on record never wait, because a disk that hangs while the table is saved would otherwise make the
+// running replica look unresponsive.
 func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -178,15 +181,16 @@ func (t *Table) beginJudging(id string, now storage.Start) (known Record, done f
 // history of a restarted copy includes its most recently rejected start.
 const maxRefused = 8
 
-// refuse records that a start belongs to a copy, and reports whether that is new. Without this
-// record, a service manager could restart the copy until its history no longer overlaps the
-// original's, and the copy would be accepted while the original is paused. The caller holds the
-// lock.
+// refuse records that a start came from a copied data path, and reports whether that start was not
+// recorded before. Without this record, a service manager could restart the copy until its start
+// history no longer overlaps the original's, and the copy would then be accepted while the original
+// is paused. The caller holds the lock.
 func (t *Table) refuse(known *Record, start storage.Start) bool {
 	if slices.Contains(known.Refused, start) {
 		return false
 	}
-	all := append(slices.Clone(known.Refused), start) // Copies of the record share the old slice.
+	// Clone the slice, because copies of the record share it.
+	all := append(slices.Clone(known.Refused), start)
 	known.Refused = all[max(0, len(all)-maxRefused):]
 	t.markDirty()
 	return true

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// statsMaxAge is how long cached Stats count as current. It exceeds two polling periods of the
-// status, because relayed Stats can be that old.
+// statsMaxAge is how long cached Stats count as current. It is longer than two status polls,
+// because Stats that another replica relays can be that old.
 const statsMaxAge = 3500 * time.Millisecond
 
 // statsCache holds the latest Stats of other replicas, received directly or relayed by a third
@@ -45,8 +45,8 @@ func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 		}
 	}
 	s.About = nil
-	// A replica that has stopped trusting this one omits its report. Keep the data path that it
-	// last sent.
+	// A replica that has stopped trusting this one omits its report. Keep the data path from its
+	// last report.
 	if s.Report.DataPath == "" {
 		s.Report.DataPath = h.directly[id].Report.DataPath
 	}
@@ -84,8 +84,8 @@ func (h *statsCache) last(id string) Stats {
 	return h.directly[id].Stats
 }
 
-// recent returns a replica's current Stats, direct or relayed, with its clock advanced by their
-// age. It returns the zero value if there are none.
+// recent returns a replica's current Stats, direct or relayed, with the reported clock advanced by
+// the age of the Stats. It returns the zero value if there are none.
 func (h *statsCache) recent(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,8 +103,8 @@ func (h *statsCache) recent(id string) Stats {
 	return s.Stats
 }
 
-// heardByOthersSince reports whether another replica has heard from the given one recently, and
-// after since.
+// heardByOthersSince reports whether another replica has recently heard from the given replica, at
+// a time later than since.
 func (h *statsCache) heardByOthersSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

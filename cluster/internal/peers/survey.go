@@ -53,7 +53,8 @@ func (s *surveys) join() *survey {
 	defer s.mu.Unlock()
 	if s.current == nil {
 		s.current = &survey{done: make(chan struct{}), seen: make(map[string]Seen)}
-		s.wake <- struct{}{} // This cannot block, because the previous survey consumed its token.
+		// This send cannot block, because the previous survey has drained the channel.
+		s.wake <- struct{}{}
 	}
 	return s.current
 }

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// MaxRecords bounds the size of a Table, far above that of any real cluster. Replicas known
-	// only from gossip are evicted first, because any program can invent them. After that, the
-	// least recently seen go first.
+	// MaxRecords bounds the size of a Table, and is far above the size of any real cluster.
+	// Replicas known only from gossip are evicted first, because any program can announce made-up
+	// replicas. After those, the least recently seen are evicted.
 	MaxRecords = 64
 	// maxAddresses bounds the cluster addresses kept for one replica.
 	maxAddresses = 3
@@ -31,7 +31,8 @@ const (
 // because gossip forgets members and lags by seconds. It is safe for concurrent use, and only Save
 // and Meet block.
 type Table struct {
-	// NewStart is signaled when gossip reports a start that no handshake has confirmed yet.
+	// NewStart is signaled when gossip reports that a replica has restarted and no handshake has
+	// confirmed that yet.
 	NewStart chan struct{}
 
 	TableConfig
@@ -53,7 +54,7 @@ type Table struct {
 	dirty bool
 	// waiting holds the channels that NextAnswer has returned, by ID.
 	waiting map[string]chan struct{}
-	// judging holds the IDs for which beginJudging has admitted a handshake.
+	// judging holds the IDs of the replicas whose new start is being checked. See beginJudging.
 	judging map[string]bool
 	// judged is broadcast when an ID leaves judging.
 	judged *sync.Cond
@@ -72,7 +73,8 @@ type Record struct {
 	Hint string `json:"hint,omitempty"`
 	// Acked is the highest committed index that the replica has acknowledged.
 	Acked uint64 `json:"acked,omitempty"`
-	// Refused holds the most recent starts that were rejected as copies.
+	// Refused holds the most recent starts that were rejected because they ran on a copied data
+	// path.
 	Refused []storage.Start `json:"refused,omitempty"`
 
 	calls callResults
@@ -99,7 +101,7 @@ func (r *Record) HasNewStart() bool {
 
 // TableConfig holds the settings of a Table. All fields are optional.
 type TableConfig struct {
-	// RaftTimeout is this replica's -raft-timeout, by which ScaleTimeout scales.
+	// RaftTimeout is this replica's -raft-timeout, which determines the factor in ScaleTimeout.
 	RaftTimeout time.Duration
 	// Paused reports whether this process was suspended at any point since the given time.
 	Paused func(since time.Time) bool
@@ -296,7 +298,9 @@ func (t *Table) LearnGossip(m gossip.Member) {
 	before := *known
 	if m.Incarnation > known.Incarnation {
 		known.gossiped.newer = true
-	} else { // Gossip may lack room for these fields, so keep the handshake's values.
+		// Gossip metadata may omit these fields for lack of space, so keep the values from the
+		// handshake.
+	} else {
 		m.Format = known.Format
 		m.Version = known.Version
 		m.TLS = known.TLS

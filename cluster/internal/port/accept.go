@@ -20,8 +20,9 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	if err != nil {
 		return req, err
 	}
-	// A dialer that claims to be a newcomer may really be a server, which must authenticate.
-	// Telling the two apart requires Raft's configuration, so such a handshake waits for Serve.
+	// A dialer that claims to have no cluster may really be a server, which must authenticate.
+	// Telling the two apart requires Raft's configuration, so such a handshake waits until Serve is
+	// called.
 	claimsNewcomer := req.from.Cluster == "" && req.kind == KindCall && p.requiresAuth("")
 	if (req.kind == KindRaft || req.kind == KindJournal || claimsNewcomer) && !p.awaitServing() {
 		return req, net.ErrClosed
@@ -74,7 +75,7 @@ func (p *Port) answer(c *trackedConn, req request) error {
 	switch level {
 	case unauthorized:
 		rejection = ErrUnauthenticated
-	// Anyone can invent identities, so strangers are kept out of the peer table.
+	// Anyone can claim any ID, so keep unverified replicas out of the peer table.
 	case stranger:
 		c.setPeer(req.from.ID, req.hello.NewestStart(), false)
 	default:
@@ -115,9 +116,9 @@ func (p *Port) admit(req request) error {
 	return nil
 }
 
-// noteMisdirected remembers a cluster member that connected while expecting a different replica, so
-// that a replica that has lost its data can ask that member for the gossip keys. It applies only to
-// TLS connections, and only while the local replica has no cluster.
+// noteMisdirected remembers a cluster member that dialed this address expecting a different
+// replica. If this replica has lost its data, it can then ask that member for the gossip keys. This
+// applies only to TLS connections, and only while this replica has no cluster.
 func (p *Port) noteMisdirected(c *trackedConn, req request) {
 	if p.local.Self().Cluster != "" || req.from.Cluster == "" || req.hello.Address == "" || !IsEncrypted(c) {
 		return

@@ -76,10 +76,10 @@ type trust int
 const (
 	// authenticated means that the replica has proved that it holds one of the cluster's keys.
 	authenticated trust = iota
-	// trusted means that the replica has not authenticated and does not have to.
+	// trusted means that the replica has not authenticated, but authentication is not required.
 	trusted
-	// stranger means that the replica's identity cannot be verified. It may only make and serve
-	// calls.
+	// stranger means that the replica's identity cannot be verified. It may use only RPC
+	// connections.
 	stranger
 	// unauthorized means that the replica must authenticate but has not, so it is rejected.
 	unauthorized
@@ -89,8 +89,8 @@ const (
 // side's signature was valid.
 //
 // Once every server has the cluster's keys, members must authenticate every connection. There are
-// two exceptions, both limited to RPC connections. First, a newcomer has no valid keys, so it
-// receives them in an unauthenticated call. Second, a TLS certificate is accepted in place of a
+// two exceptions, both limited to RPC connections. First, a joining replica has no valid keys, so
+// it receives them in an unauthenticated call. Second, a TLS certificate is accepted in place of a
 // signature, so that a server that missed a key rotation can fetch the new keys.
 func (p *Port) trustOf(other Peer, kind byte, encrypted, signed bool) trust {
 	exempt := kind == KindCall && (encrypted || p.local.Self().Cluster == "")

@@ -58,8 +58,9 @@ func (c *trackedConn) setPeer(id string, start storage.Start, authenticated bool
 	c.authenticated = authenticated
 }
 
-// dropOtherStarts closes the connections to all processes of a replica except the one identified by
-// now, so that a superseded process cannot continue to vote or acknowledge entries.
+// dropOtherStarts closes the connections to every process of a replica except the current one,
+// whose start is passed as now. A superseded process then cannot continue to vote or acknowledge
+// entries.
 func (p *Port) dropOtherStarts(id string, now storage.Start) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -69,7 +69,7 @@ func (p *Port) probeOnce(ctx context.Context, id, address string, secure bool) (
 	return other.hello, err
 }
 
-// accepter is what the dialer knows about the other side after its first reply.
+// accepter is what the dialer knows about the other side after that side's first reply.
 type accepter struct {
 	hello peers.Hello
 	claim claim
@@ -109,7 +109,7 @@ func (p *Port) beginHandshake(c *trackedConn, kind byte, id string) (accepter, e
 	return accepter{hello, toSign, level}, err
 }
 
-// finishHandshake checks the accepter's history, sends the verdict along with the dialer's
+// finishHandshake checks the accepter's start history, sends the verdict along with the dialer's
 // signature, and reads the accepter's verdict on this replica.
 func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error {
 	me := p.local.Self()

@@ -19,7 +19,7 @@ import (
 //
 // An ID is a string with a one-byte length, and a Hello or a reply is JSON with a two-byte length.
 // Each side signs the other's challenge with the cluster's keys (see claim), and checks the other's
-// history only after authenticating it (see checkHistory).
+// start history only after authenticating it (see checkHistory).
 //
 // The accepter rejects a dialer that expects a different replica or cluster, because addresses move
 // between machines and a Raft server obeys any message with a higher term. See hashicorp/raft issue
@@ -95,10 +95,11 @@ const maxMessage = 4096
 type reply struct {
 	// Reason says why the other side is rejected. It is empty if the other side is accepted.
 	Reason string `json:"reason,omitempty"`
-	// History is set if the rejection concerns the other side's data path. That replica must exit.
+	// History is set if the other side is rejected because its data path is an outdated copy. That
+	// replica must then exit.
 	History bool `json:"history,omitempty"`
-	// Another is set if the accepter is not the replica, or not in the cluster, that the dialer
-	// expected.
+	// Another is set if the dialer expected a different replica or a different cluster at this
+	// address.
 	Another bool `json:"another,omitempty"`
 	// Hello describes the accepter in its first reply.
 	Hello *peers.Hello `json:"hello,omitempty"`
@@ -131,7 +132,9 @@ func (p *Port) checkReply(theirs reply, cluster string, from trust) error {
 	own := p.local.Self().Cluster
 	fromMember := (from == authenticated || from == trusted) && own != "" && own == cluster
 	if theirs.History && fromMember {
-		p.Close() // A vote from this replica could elect a leader that lacks an acknowledged change.
+		// Close the port immediately, because a vote from this replica could elect a leader that
+		// lacks an acknowledged change.
+		p.Close()
 		p.local.DataRefused(theirs.Reason)
 	}
 	return err

@@ -103,7 +103,8 @@ func (p *Port) dispatch(c net.Conn, req request) {
 		select {
 		case <-p.serving:
 			handle = p.handlers.Call
-		case <-p.running.Done(): // A failed start never calls Serve.
+		// If startup fails, Serve is never called.
+		case <-p.running.Done():
 		}
 	}
 	if handle == nil {

@@ -27,16 +27,18 @@ const (
 	// KindCall carries HTTP; see rpc.Client.
 	KindCall byte = 'C'
 	// kindProbe only asks for the identity and start history of the listening replica. The accepter
-	// does not check the dialer's history, because that check sends probes itself, and two replicas
-	// that probed each other would deadlock.
+	// does not check the dialer's start history, because that check sends probes itself, and two
+	// replicas that probed each other would deadlock.
 	kindProbe byte = 'P'
 
 	// HandshakeTimeout bounds connecting plus the handshake, on both sides. Like the port's other
 	// timeouts, it is scaled by peers.Table.ScaleTimeout.
 	HandshakeTimeout = 2 * time.Second
-	// maxPending bounds the connections that are in their handshake. A new one evicts the oldest.
+	// maxPending bounds the connections that have not finished their handshake. At the limit, a new
+	// connection evicts the oldest.
 	maxPending = 256
-	// maxJournals bounds the journal connections per replica. A healthy replica briefly has two.
+	// maxJournals bounds the journal connections per replica. A healthy replica has one, or briefly
+	// two.
 	maxJournals = 8
 	// maxCalls bounds the RPC connections per replica. A healthy replica has one per call in flight.
 	maxCalls = 64
@@ -92,7 +94,8 @@ type Handlers struct {
 	// every replica as a possible server, which must authenticate.
 	IsServer func(id string) bool
 	// Invited is called when a cluster opens a Raft connection to this replica while it belongs to no
-	// cluster. It joins that cluster, or returns why it does not. It may wait for the disk.
+	// cluster. It either joins that cluster or returns the reason for not joining. It may wait for
+	// the disk.
 	Invited func(cluster string) error
 	// Connected is called for each new connection to or from a replica. It must not block.
 	Connected func(id string)

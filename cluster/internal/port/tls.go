@@ -21,7 +21,7 @@ const tlsRetryInterval = time.Minute
 // certificate is not mistaken for errHungUp.
 type tlsError struct {
 	reason string
-	// begun is set if the other side speaks TLS at all.
+	// begun is set if the other side responded with TLS at all.
 	begun bool
 	// kind classifies the failure for findings.Report.Refused.
 	kind string

@@ -24,10 +24,10 @@ const (
 	majorityMaxAge = 10 * time.Millisecond
 )
 
-// Freshness tracks the latest time as of which this replica is fresh, meaning that it has applied
-// everything that was committed by then.
+// Freshness tracks how up to date this replica is. A replica is "fresh as of" a time if it has
+// applied everything that was committed by that time.
 //
-// Heartbeats cannot show this, because a follower receives them even when it is thousands of
+// Heartbeats do not prove freshness, because a follower receives them even when it is thousands of
 // entries behind. Each replica therefore requests the leader's read index every freshPeriod. Once
 // it has applied that index, it is fresh as of the time of the request.
 //
@@ -36,14 +36,15 @@ const (
 type Freshness struct {
 	// Started is a time before this replica queued its first change.
 	Started time.Time
-	// asOf is the freshness established by requests to the leader, or nil before the first.
+	// asOf is the time as of which requests to the leader have shown this replica to be fresh. It
+	// is nil before the first such request.
 	asOf atomic.Pointer[time.Time]
 	// answered is the send time of the latest request that the leader responded to.
 	answered atomic.Pointer[time.Time]
 	// majority caches the result of lastMajority.
 	majority atomic.Pointer[majorityContact]
-	// commits is a commit index that this replica, as the leader, had not yet applied at the
-	// recorded time.
+	// commits records a commit index that this replica, as the leader, had not applied yet, and the
+	// time when it saw that index.
 	commits atomic.Pointer[freshTarget]
 
 	// target is the read index that this replica is catching up to, or zero. Only KeepFresh uses
@@ -66,14 +67,15 @@ func (t freshTarget) pending(now time.Time) bool {
 	return t.index != 0 && now.Sub(t.asOf) < targetTimeout
 }
 
-// majorityContact records, as of checkedAt, when the leader of a term last had contact with a
-// majority.
+// majorityContact records when the leader of a term last had contact with a majority. checkedAt is
+// when that was computed.
 type majorityContact struct {
 	term               uint64
 	checkedAt, contact time.Time
 }
 
-// advance moves the freshness forward to the given time. It never moves it back.
+// advance records that this replica is fresh as of the given time, unless a later time is already
+// recorded.
 func (c *Freshness) advance(to time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,8 +128,8 @@ type leaderAnswer struct {
 	err      error
 }
 
-// timedAnswer calls ask, whose results are those of askLeader, and records the time before the
-// call.
+// timedAnswer calls ask, which has the same results as askLeader, and records the time just before
+// the call.
 func timedAnswer(
 	now func() time.Time,
 	ask func() (index uint64, age time.Duration, answered bool, err error),
@@ -142,13 +144,13 @@ func timedAnswer(
 func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked.Add(-a.age)} }
 
 // isNextTarget reports whether this response should become the target that the replica catches up
-// to. It must be a success from a leader that recently heard from a majority. It never replaces a
-// pending target, whose lower index will be reached sooner.
+// to. The response must be a success from a leader that recently heard from a majority. It never
+// replaces a pending target, whose lower index will be reached sooner.
 func (a leaderAnswer) isNextTarget(present freshTarget) bool {
 	return !present.pending(a.asked) && a.err == nil && a.age <= rpc.MaxAge
 }
 
-// reachTarget advances the freshness if the target has been applied.
+// reachTarget advances the freshness if the target's read index has been applied.
 func (r *Reads) reachTarget() {
 	c := &r.Freshness
 	if c.target.index != 0 && r.applied.Load() >= c.target.index {
@@ -249,14 +251,14 @@ type freshFacts struct {
 	majority time.Time
 	// lease is how long after that contact no other leader can be elected.
 	lease time.Duration
-	// asOf is the freshness established by requests to the leader.
+	// asOf is the time as of which requests to the leader have shown the replica to be fresh.
 	asOf time.Time
 }
 
 // freshAsOf returns the latest time at which a replica's registry is known to have been up to date.
-// For a leader with a valid lease, that is when it had last applied every committed entry. Once the
-// lease has expired, for example after the process was suspended, the time is capped at the
-// leader's last contact with a majority.
+// For a leader with a valid lease, that is the last time at which it had no committed entry left to
+// apply. Once the lease has expired, for example after the process was suspended, the time is
+// capped at the leader's last contact with a majority.
 func freshAsOf(now time.Time, f freshFacts) time.Time {
 	leading := f.applied
 	if now.Sub(f.majority) > f.lease && f.majority.Before(leading) {

@@ -49,7 +49,8 @@ func isolated(leaderless, timeout time.Duration) bool { return leaderless >= tim
 func (r *Reads) ConnectedToLeader() bool {
 	term := r.leadership.Term()
 	if !term.Own && r.client.LosesBatches() && r.journal.Length() > 0 {
-		return false // Small requests pass, but the changes of nsqds do not.
+		// The link passes small requests but drops batches of changes.
+		return false
 	}
 	return r.space.Full() == nil &&
 		isConnected(term.HasLeader(), term.Own, ageOf(time.Now(), loadTime(&r.answered)), r.isolationTimeout)
@@ -59,9 +60,10 @@ func (r *Reads) ConnectedToLeader() bool {
 // disconnected.
 const maxUnanswered = 5 * time.Second
 
-// isConnected reports whether a replica counts as connected to the leader. known is true if the
-// replica knows a leader, and itself is true if it is the leader. answered is how long ago it sent
-// the latest request that got a response from the leader, or negative if none did.
+// isConnected reports whether a replica counts as connected to the leader. The parameter known is
+// true if the replica knows a leader, and the parameter itself is true if the replica is that
+// leader. answered is the age of its latest request that the leader responded to, or negative if
+// there is none.
 //
 // Receiving heartbeats is not enough, because changes travel in the other direction.
 func isConnected(known, itself bool, answered, isolation time.Duration) bool {

@@ -198,9 +198,10 @@ func answersNeeded(voters map[string]bool, leader string) int {
 	return need
 }
 
-// askTerm requests a voter's term in the background, and calls answered within rpc.CallTimeout. It
-// does nothing and returns false if a request to that voter is still in flight. The request runs to
-// completion even if the read no longer needs it, because canceling it would close the connection.
+// askTerm requests a voter's term in the background, and passes the result to the callback answered
+// within rpc.CallTimeout. It does nothing and returns false if a request to that voter is still in
+// flight. The request runs to completion even if the read no longer needs it, because canceling it
+// would close the connection.
 func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 	if _, busy := r.unanswered.LoadOrStore(id, true); busy {
 		return false

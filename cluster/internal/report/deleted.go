@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// deletionSettles is how long to wait before reporting a deleted topic that nsqds still have.
-	// It gives the client time to delete the topic on the nsqds too.
+	// deletionSettles is how long to wait before reporting that a topic was deleted from the
+	// registry but still exists on nsqds. It gives the client time to delete the topic on the nsqds
+	// too.
 	deletionSettles = 3 * time.Second
 	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
 	deletionsSeen = 100
-	// topicsTold and nsqdsTold bound the topics in a report and the nsqds per topic, because
-	// peers.Stats must stay small.
+	// topicsTold and nsqdsTold bound the number of topics in a report and of nsqds per topic,
+	// because peers.Stats must stay small.
 	topicsTold = 10
 	nsqdsTold  = 3
 )
@@ -46,7 +47,8 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 	deletions := slices.Collect(maps.Values(newest(state.History(history.Filter{
 		Kind:  history.TopicDeleted,
 		Limit: deletionsSeen,
-		// Skip ephemeral topics, whose frequent expiry would crowd out an accidental deletion.
+		// Skip ephemeral topics, because they expire so often that they would push an accidental
+		// deletion out of the result.
 		Visible: func(topic string) bool { return !fsm.IsEphemeral(topic) },
 	}))))
 	slices.SortFunc(deletions, func(a, b history.Record) int {
@@ -81,7 +83,8 @@ func stillWith(topic string, state *fsm.State, connected []*journal.Session) (st
 	}
 	slices.SortFunc(still, func(a, b findings.Deleted) int { return cmp.Compare(a.Nsqd, b.Nsqd) })
 	if len(still) > nsqdsTold {
-		still = slices.Clone(still[:nsqdsTold]) // Clone it to free the rest.
+		// Clone the slice so that the rest of its array can be freed.
+		still = slices.Clone(still[:nsqdsTold])
 		still[0].More = true
 	}
 	return still

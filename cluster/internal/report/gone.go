@@ -12,8 +12,9 @@ import (
 )
 
 // goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back,
-// unless they were drained or retired. connected holds the current nsqds, and idle the topics that
-// none of them holds. more is true if the history is full, so that the result may be incomplete.
+// unless they were drained, before or after they stopped. connected lists the current nsqds, and
+// idle lists the topics that none of them has registered. more is true if the history is full, so
+// that the result may be incomplete.
 func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bool, now time.Time) (
 	gone []findings.GoneNsqd, more bool,
 ) {
@@ -34,7 +35,8 @@ func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bo
 	for topic, last := range newest(state.History(history.Filter{Kind: history.TopicIdle})) {
 		if idle[topic] {
 			lastHolder[last.Producer] = append(lastHolder[last.Producer], topic)
-			// The nsqd's own disconnect record may already have been evicted from the history.
+			// Use this record too, because the nsqd's own disconnect record may already have been
+			// evicted from the history.
 			note(last)
 		}
 	}
@@ -69,7 +71,8 @@ func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bo
 	return gone, more
 }
 
-// retirements returns the index at which each nsqd was last drained, unless that was undone.
+// retirements returns the log index at which each nsqd was last drained. It omits nsqds that were
+// undrained afterwards.
 func retirements(state *fsm.State) map[history.Producer]uint64 {
 	drained := make(map[history.Producer]uint64)
 	for _, r := range state.History(history.Filter{Kind: history.NsqdDrained}) {
@@ -88,20 +91,20 @@ type tenure struct {
 	hostname string
 	// arrived is the index at which the nsqd first connected from this address.
 	arrived uint64
-	// fading is the index of the first sign that the nsqd is going away, or 0 if it has connected
-	// since.
+	// fading is the index at which the nsqd first went silent or lost a connection, or 0 if it has
+	// connected again since.
 	fading uint64
 	// returned is the index at which an nsqd connected from this address after the address had been
 	// removed from lookups.
 	returned uint64
-	// vacated is the index at which the address began to fade before the reconnection at returned.
+	// vacated is the value that fading had just before the reconnection that returned records.
 	vacated  uint64
 	unlisted bool
 }
 
-// succeeds reports whether the nsqd of t replaced the nsqd of old, which is going away. That is the
-// case if t first connected after old began to fade, or if t reconnected after that point and had
-// been absent the whole time that old was running.
+// succeeds reports whether t's nsqd has replaced old's nsqd. That is the case if t first connected
+// after old began to disconnect. It is also the case if t reconnected after that point and had been
+// absent for as long as old was running.
 func (t tenure) succeeds(old tenure) bool {
 	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }
@@ -151,7 +154,7 @@ func tenures(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer
 
 // movedNsqds returns the nsqds that came back at another address, as the pods of a StatefulSet do.
 // An nsqd has moved if another one with the same hostname and TCP port connected after it began to
-// go away. nsqds that ran at the same time do not count as replacing each other.
+// disconnect. nsqds that ran at the same time do not count as replacing each other.
 func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	type identity struct {
 		hostname string
@@ -173,9 +176,9 @@ func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Produ
 	return moved
 }
 
-// renamedNsqds returns the nsqds that came back with a different broadcast address or port. That is
-// assumed if, after one left, an unknown nsqd connected from the same IP address with either the
-// same port or the same broadcast address.
+// renamedNsqds returns the nsqds that came back with a different broadcast address or port. An nsqd
+// counts as renamed if, after it disconnected, a new nsqd connected from the same IP address with
+// either the same port or the same broadcast address.
 func renamedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	first, last := make(map[history.Producer]history.Record), make(map[history.Producer]history.Record)
 	kinds := []history.Kind{history.NsqdConnected, history.NsqdDisconnected, history.NsqdCut, history.NsqdExpired}

@@ -38,17 +38,19 @@ type ReporterConfig struct {
 	// Describe, if set, adds information about the client ports to a report.
 	Describe func(*findings.Report)
 
-	Data      *storage.DataPath
-	Registry  *fsm.Registry
-	Journal   *journal.Journal
-	Sessions  *journal.Sessions
-	Overlay   *overlay.Overlay // may be nil
+	Data     *storage.DataPath
+	Registry *fsm.Registry
+	Journal  *journal.Journal
+	Sessions *journal.Sessions
+	// Overlay may be nil.
+	Overlay   *overlay.Overlay
 	Servers   *servers.Configuration
 	Directory *servers.Directory
 	Peers     *peers.Table
 	Detector  *peers.FailureDetector
 	Prober    Prober
-	Errors    *findings.ErrorLog // may be nil
+	// Errors may be nil.
+	Errors *findings.ErrorLog
 }
 
 // NewReporter returns a Reporter. The caller must call Refresh periodically.

@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	// A replica is in a restart loop after loopRestarts restarts within loopWindow. That is more
-	// than any documented procedure needs.
+	// A replica is in a restart loop after loopRestarts restarts within loopWindow. No documented
+	// procedure needs that many restarts.
 	loopRestarts = 5
 	loopWindow   = 10 * time.Minute
 	// minStableUptime is how long a replica must stay up, at least, to end a restart loop.
 	minStableUptime = 30 * time.Second
 )
 
-// restart is a new start of a replica.
+// restart records one observed restart of a replica.
 type restart struct {
 	at time.Time
-	// number counts all starts of the replica.
+	// number is the replica's total number of starts.
 	number uint64
 }
 
@@ -70,7 +70,8 @@ func (t *restartTracker) observe(now time.Time, numbers map[string]uint64) map[s
 	return loops
 }
 
-// ownRestarts returns the recent restarts of a standalone replica, which no other one observes.
+// ownRestarts returns the recent restarts of a standalone replica, which has no other replica to
+// observe it.
 func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
 	var restarts []restart
 	for i, r := range state.History(history.Filter{Kind: history.ReplicaStarted}) {

@@ -13,7 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// strayProbeWait bounds the handshakes that look for strays.
+// strayProbeWait bounds the handshakes that look for known replicas that now run in another
+// cluster.
 const strayProbeWait = 500 * time.Millisecond
 
 // whereabouts is what a probe reveals about a replica.

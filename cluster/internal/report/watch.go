@@ -21,15 +21,15 @@ const (
 	period = 2 * time.Second
 	// longestPause is the longest interval between scans of a large registry that keeps changing.
 	longestPause = 10 * time.Second
-	// enrolledBy is how long a replica may be without nsqds after a start, pause or partition.
-	// nsqds try to reconnect every 15 s.
+	// enrolledBy is how long a replica may have no nsqds after a start, pause or partition before
+	// that is reported. nsqds try to reconnect every 15 s.
 	enrolledBy = time.Minute
 	// leaderSilence is how long a replica may be out of contact before it counts as leaderless.
 	leaderSilence = 3 * time.Second
 )
 
-// NewWatcher returns the Watcher of the replica with the given name. closed explains why other
-// replicas cannot connect to this one, and is empty if they can.
+// NewWatcher returns the Watcher of the replica with the given name. The argument closed explains
+// why other replicas cannot connect to this one, and is empty if they can.
 func NewWatcher(name, closed string, c *servers.Configuration, l *servers.Leadership, d *servers.Directory) *Watcher {
 	return &Watcher{name: name, closed: closed, servers: c, leadership: l, directory: d}
 }
@@ -106,8 +106,7 @@ func (w *Watcher) Gone() int {
 	return len(w.registry.Gone)
 }
 
-// LongestGone returns how long the first of the offline nsqds has been gone, or 0 if there are
-// none.
+// LongestGone returns the longest time that any nsqd has been offline, or 0 if none is offline.
 func (w *Watcher) LongestGone() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// Configuration answers questions about Raft's latest configuration, which may not be committed
-// yet. Only the methods that take a context block.
+// Configuration provides queries on Raft's latest configuration, which may not be committed yet.
+// Only the methods that take a context block.
 type Configuration struct {
 	// own is this replica's ID.
 	own  string

@@ -36,7 +36,6 @@ type DirectoryConfig struct {
 	Peers      *peers.Table
 }
 
-// NewDirectory returns a Directory.
 func NewDirectory(cfg DirectoryConfig) *Directory {
 	return &Directory{
 		id:         cfg.ID,

@@ -73,7 +73,8 @@ func (t *Term) Establish() {
 	t.established.Store(&now)
 }
 
-// Established returns how long the term has been established. ok is false if it is not.
+// Established returns the time since Establish was called. ok is false if it has not been called in
+// this term.
 func (t *Term) Established() (lasts time.Duration, ok bool) {
 	since := t.established.Load()
 	if since == nil {

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// writeChunk is the most that a ProgressConn writes at once. Where the operating system does not
-	// report acknowledgements, a completed write is the only sign of progress.
+	// writeChunk is the most that a ProgressConn writes at once. On systems that do not report TCP
+	// acknowledgements, a completed write is the only sign of progress.
 	writeChunk = 16 << 10
 	// PollInterval is how often a blocked sender checks whether its data is moving.
 	PollInterval = 100 * time.Millisecond
@@ -29,7 +29,7 @@ type ProgressConn struct {
 // Progress is the state of the data written to a ProgressConn.
 type Progress struct {
 	Written int
-	// Unacked is the part of the written data that is known not to have arrived yet.
+	// Unacked is how many of the written bytes are known not to have arrived yet.
 	Unacked int
 	// MovedAt is when a write last completed or Unacked last changed.
 	MovedAt time.Time
