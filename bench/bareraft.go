@@ -177,7 +177,8 @@ func (b *bench) bareStorm(to *figure) error {
 	defer c.close()
 	entry := make([]byte, bareBatch*bareChange)
 	entries := max(1, b.sizes.nsqds*b.sizes.topics/bareBatch)
-	if err := c.flood(entry, max(1, entries/10)); err != nil { // warm-up
+	// Warm up first.
+	if err := c.flood(entry, max(1, entries/10)); err != nil {
 		return err
 	}
 	m, err := startMeter()

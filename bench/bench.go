@@ -13,7 +13,6 @@ import (
 	"time"
 )
 
-// Exit codes.
 const (
 	exitDone = 0
 	// exitFailed means that a measurement could not be made. A slow result is not a failure.

@@ -128,7 +128,8 @@ func serveConstant(ctx context.Context, address, file string) error {
 			for name, value := range header {
 				h[name] = value
 			}
-			_, _ = w.Write(a.Body) // fails only if the client has disconnected
+			// Write fails only if the client has disconnected.
+			_, _ = w.Write(a.Body)
 		})
 	}
 	server := &http.Server{Addr: address, Handler: mux}

@@ -25,8 +25,9 @@ type fileRow struct {
 }
 
 type fileFigure struct {
-	Of     string    `json:"of"`
-	Values []float64 `json:"values,omitempty"` // one per run, sorted
+	Of string `json:"of"`
+	// Values holds one value for each run, sorted.
+	Values []float64 `json:"values,omitempty"`
 	Note   string    `json:"note,omitempty"`
 }
 

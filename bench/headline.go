@@ -35,8 +35,8 @@ func (w workload) register(i int, n *nsqd) error {
 	return nil
 }
 
-// connectToAll starts a system and connects each nsqd to every server. Connection i of the stage's
-// fleet belongs to nsqd i modulo nsqds.
+// connectToAll starts a system and connects each nsqd to every server. Connection number i in the
+// stage's fleet belongs to the nsqd with the number i%nsqds.
 func connectToAll(ctx context.Context, start starter, nsqds int) (*stage, error) {
 	s, err := start(ctx)
 	if err != nil {

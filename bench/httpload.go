@@ -25,21 +25,25 @@ type httpLoad struct {
 	// addresses are assigned to the clients round-robin.
 	addresses []string
 	clients   int
-	method    string // GET if empty
+	// method defaults to GET.
+	method string
 	// request returns the path of a client's nth request.
 	request func(client, n int) string
 	// every is the pause between two requests, or zero for none.
 	every time.Duration
-	tls   *tls.Config // nil for plain connections
+	// tls is nil for plaintext connections.
+	tls *tls.Config
 }
 
 // loadResult holds the results of an httpLoad.
 type loadResult struct {
-	count  int
-	bytes  int64 // total size of the bodies
-	took   []time.Duration
-	ended  []time.Time
-	failed int // responses other than 200
+	count int
+	// bytes is the total size of the bodies.
+	bytes int64
+	took  []time.Duration
+	ended []time.Time
+	// failed is the number of responses other than 200.
+	failed int
 	wall   time.Duration
 }
 
@@ -175,7 +179,8 @@ func discardChunks(r *bufio.Reader) (total int64, err error) {
 		if err != nil {
 			return total, fmt.Errorf("%w: %w", errHTTP, err)
 		}
-		if _, err := discard(r, size+2); err != nil { // the chunk and its CRLF
+		// Discard the chunk and its CRLF.
+		if _, err := discard(r, size+2); err != nil {
 			return total, err
 		}
 		if size == 0 {

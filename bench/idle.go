@@ -10,9 +10,12 @@ import (
 
 // idleFigures holds the cost of idle connections.
 type idleFigures struct {
-	memory  figure // per connection
-	cpu     figure // in percent of one core
-	entries figure // growth of the Raft log
+	// memory is the memory per connection.
+	memory figure
+	// cpu is the CPU use, in percent of one core.
+	cpu figure
+	// entries is the growth of the Raft log.
+	entries figure
 }
 
 // idle measures the cost of many nsqds that send nothing but PINGs.

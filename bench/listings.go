@@ -63,7 +63,7 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// filled starts a system and loads it with the registrations of one storm.
+// filled starts a system and loads it with the registrations of one registration storm.
 func (b *bench) filled(ctx context.Context, start starter) (*stage, error) {
 	st, err := b.stage(ctx, start, b.sizes.nsqds, 0)
 	if err != nil {

@@ -22,8 +22,9 @@ type lookupCase struct {
 	// aims holds the performance targets: stock is relative to nsqlookupd, and floor is relative to
 	// a server that sends a constant response. If floor is empty, that second comparison is
 	// omitted.
-	aims  struct{ stock, floor string }
-	flags []string // passed to both programs
+	aims struct{ stock, floor string }
+	// flags are passed to both programs.
+	flags []string
 }
 
 const sharedTopics = 3

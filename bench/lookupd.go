@@ -15,8 +15,9 @@ type lookupd struct {
 	name, bin string
 	args      []string
 	// dir holds the server's log and a replica's data path.
-	dir       string
-	tcp, http string // listen addresses
+	dir string
+	// tcp and http are the listen addresses.
+	tcp, http string
 	// ready is a path that returns 200 once the server is ready.
 	ready string
 }

@@ -34,7 +34,8 @@ type nsqd struct {
 	response [maxResponse]byte
 	pinged   time.Time
 	slowest  time.Duration
-	done     int // completed commands
+	// done is the number of completed commands.
+	done int
 	// pending counts E_PENDING responses. They mean that the change is queued, and nsqd ignores
 	// them.
 	pending int

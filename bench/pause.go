@@ -17,7 +17,8 @@ import (
 // pauses holds the longest gaps between commits before and during a snapshot.
 type pauses struct {
 	before, during time.Duration
-	writing        time.Duration // duration of the snapshot
+	// writing is the duration of the snapshot.
+	writing time.Duration
 }
 
 func (p pauses) String() string {

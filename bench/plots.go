@@ -18,7 +18,8 @@ func plots() map[string]func([]row) string {
 const (
 	plotWidth  = 900.0
 	plotMargin = 24.0
-	plotTop    = 92.0 // leaves room for the title and the note
+	// plotTop leaves room for the title and the note.
+	plotTop = 92.0
 )
 
 func newPlot(height float64, title, note string) *svg.Canvas {

@@ -15,7 +15,8 @@ const clockTick = 10 * time.Millisecond
 // parseCPU sums utime and stime, fields 14 and 15 of /proc/PID/stat. The process name in field 2
 // may contain spaces and parentheses, so fields are counted from the end of the name.
 func parseCPU(stat string) (time.Duration, error) {
-	const first = 3 // number of the first field after the name
+	// first is the number of the first field after the name.
+	const first = 3
 	end := strings.LastIndex(stat, ") ")
 	if end < 0 {
 		return 0, fmt.Errorf("no name in %q", stat)
@@ -37,7 +38,7 @@ func parseCPU(stat string) (time.Duration, error) {
 
 // resident is the resident memory of a process, in bytes.
 type resident struct {
-	all float64 // VmRSS
+	all float64
 	// file is the resident memory that is backed by mapped files: the binary and a replica's Raft
 	// log.
 	file float64

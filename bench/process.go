@@ -14,7 +14,8 @@ import (
 const (
 	// exitTimeout is how long a server may take to exit after SIGTERM.
 	exitTimeout = 30 * time.Second
-	tailLines   = 20 // log lines quoted in errors
+	// tailLines is the number of log lines quoted in errors.
+	tailLines = 20
 )
 
 var errExited = errors.New("the program has exited")

@@ -14,9 +14,11 @@ const consumerInterval = 20 * time.Millisecond
 
 // reconnectResult holds the measurements of reconnect for one program.
 type reconnectResult struct {
-	took    figure
-	lookups int // lookups during the reconnect
-	missing int // lookups that failed or lacked an nsqd
+	took figure
+	// lookups is the number of lookups during the reconnect.
+	lookups int
+	// missing is the number of lookups that failed or lacked an nsqd.
+	missing int
 }
 
 // reconnect kills the lookupd that all nsqds are connected to, and measures how long they take to

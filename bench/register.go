@@ -111,7 +111,8 @@ func (b *bench) registerTo(s *system, at *lookupd, run, channels int, to *figure
 	}
 	defer n.conn.Close()
 	topic := topicOf("single", run, 0)
-	for i := range max(1, channels/20) { // warm-up
+	// Warm up first.
+	for i := range max(1, channels/20) {
 		if err := n.register(topicOf("warm", run, 0), fmt.Sprintf("channel-%d", i)); err != nil {
 			return err
 		}
@@ -133,7 +134,8 @@ func (b *bench) registerTo(s *system, at *lookupd, run, channels int, to *figure
 
 func (b *bench) commits(bare *bareCluster, to *figure) error {
 	entry := make([]byte, 2*bareChange)
-	for range max(1, b.sizes.commits/20) { // warm-up
+	// Warm up first.
+	for range max(1, b.sizes.commits/20) {
 		if err := bare.commit(entry); err != nil {
 			return err
 		}

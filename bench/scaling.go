@@ -11,7 +11,8 @@ import (
 
 // usage is the memory and the CPU time that a server has used so far.
 type usage struct {
-	memory float64 // bytes
+	// memory is in bytes.
+	memory float64
 	cpu    time.Duration
 }
 

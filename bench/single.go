@@ -7,7 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// single measures one nsqd that registers as many topics as all the nsqds of a storm combined.
+// single measures one nsqd that registers as many topics as all the nsqds of a registration storm
+// combined.
 func (b *bench) single(ctx context.Context) error {
 	topics := b.sizes.nsqds * b.sizes.topics
 	took := map[string]*figure{nsqlookupd: {who: nsqlookupd}, raftlookupd: {who: raftlookupd}}

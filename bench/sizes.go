@@ -4,25 +4,41 @@ import "time"
 
 // sizes scales the measurements. Each REGISTER creates two registrations: a topic and its channel.
 type sizes struct {
-	runs      int
-	nsqds     int           // nsqds in a storm
-	topics    int           // topics per nsqd, with one channel each
-	shared    int           // topics that all nsqds share
-	common    int           // shared topics in the headline subject
-	channels  int           // channels registered sequentially
-	commits   int           // sequential REGISTERs that each wait for their commit
-	producers int           // producers of the widest topic
-	clients   int           // concurrent HTTP clients
-	load      time.Duration // duration of each HTTP measurement
-	underLoad time.Duration // time limit for a storm with concurrent readers
-	settle    time.Duration // idle time before memory is read
-	idle      int           // connections that only send PINGs
-	idleFor   time.Duration
-	idlePing  time.Duration
-	grown     int   // factor by which the growth subject scales a storm
-	restarts  []int // REGISTERs loaded before each restart measurement
-	trials    int   // trials of failover and leadership transfer
-	visible   int   // trials of registration visibility
+	runs int
+	// nsqds is the number of nsqds in a storm.
+	nsqds int
+	// topics is the number of topics per nsqd, with one channel each.
+	topics int
+	// shared is the number of topics that all nsqds share.
+	shared int
+	// common is the number of shared topics in the headline subject.
+	common int
+	// channels is the number of channels registered sequentially.
+	channels int
+	// commits is the number of sequential REGISTERs that each wait for their commit.
+	commits int
+	// producers is the number of producers of the widest topic.
+	producers int
+	// clients is the number of concurrent HTTP clients.
+	clients int
+	// load is the duration of each HTTP measurement.
+	load time.Duration
+	// underLoad is the time limit for a storm with concurrent readers.
+	underLoad time.Duration
+	// settle is the idle time before memory is read.
+	settle time.Duration
+	// idle is the number of connections that only send PINGs.
+	idle     int
+	idleFor  time.Duration
+	idlePing time.Duration
+	// grown is the factor by which the growth subject scales a storm.
+	grown int
+	// restarts holds the number of REGISTERs that are loaded before each restart measurement.
+	restarts []int
+	// trials is the number of trials of failover and leadership transfer.
+	trials int
+	// visible is the number of trials of registration visibility.
+	visible int
 }
 
 // full returns the sizes of a real run, which takes under 20 minutes on two cores.

@@ -19,12 +19,13 @@ func (b *bench) replicas(n int, flags ...string) starter {
 // stage is a system together with the nsqds connected to it.
 type stage struct {
 	*system
-	fleet  fleet
-	topics int // topics registered so far
+	fleet fleet
+	// topics is the number of topics registered so far.
+	topics int
 }
 
-// stage starts a system and connects nsqds to it. As a warm-up, each nsqd registers the number of
-// topics given by warm. Those topics stay registered.
+// stage starts a system and connects nsqds to it. warm is the number of topics that each nsqd
+// registers first, as a warm-up. Those topics stay registered.
 func (b *bench) stage(ctx context.Context, start starter, nsqds, warm int) (*stage, error) {
 	s, err := start(ctx)
 	if err != nil {

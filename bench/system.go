@@ -19,8 +19,10 @@ type system struct {
 	who     string
 	servers []*lookupd
 	dir     string
-	gossip  string      // the value of -join
-	tls     *tls.Config // client configuration, or nil for plaintext
+	// gossip is the value of -join.
+	gossip string
+	// tls is the client configuration, or nil for plaintext.
+	tls *tls.Config
 }
 
 // quiet makes both programs log errors only.

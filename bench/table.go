@@ -25,7 +25,7 @@ const (
 	inSeconds      = unit(quantity.Seconds)
 	inBytes        = unit(quantity.Bytes)
 	bytesPerSecond = unit(quantity.BytesPerSecond)
-	inPercent      = unit(quantity.Percent) // percent of one core
+	inPercent      = unit(quantity.Percent)
 	inNumbers      = unit(quantity.Number)
 )
 
@@ -41,10 +41,12 @@ func digits(v float64) string { return inNumbers.format(v) }
 
 // figure is one program's result in a row.
 type figure struct {
-	who    string
-	values []float64 // one per run; empty if not measured
-	note   string    // printed after the value
-	cost   cost
+	who string
+	// values holds one value for each run. It is empty if nothing was measured.
+	values []float64
+	// note is printed after the value.
+	note string
+	cost cost
 }
 
 func (f figure) format(u unit) string {

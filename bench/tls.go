@@ -17,7 +17,8 @@ const plain = "without TLS"
 
 // certificates holds a CA and one certificate that all replicas share.
 type certificates struct {
-	ca, cert, key string // file paths
+	// ca, cert and key are file paths.
+	ca, cert, key string
 	roots         *x509.CertPool
 }
 

@@ -16,12 +16,15 @@ const (
 
 // latencies holds the read latencies of one program, with one value per run.
 type latencies struct {
-	p99       figure
-	p50       []float64
-	worst     []float64
-	failed    int       // responses other than 200
-	rates     []float64 // REGISTER rates of the concurrent storm
-	abandoned bool      // the storm hit its time limit
+	p99   figure
+	p50   []float64
+	worst []float64
+	// failed is the number of responses other than 200.
+	failed int
+	// rates holds the REGISTER rates of the concurrent registration storm.
+	rates []float64
+	// abandoned is set if the registration storm hit its time limit.
+	abandoned bool
 }
 
 // underLoad measures /lookup latency during a storm. nsqlookupd's readers block its writers so
@@ -99,7 +102,8 @@ func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *latencies) 
 	done()
 	if to.abandoned {
 		st.close()
-		<-stormed // fails, because the servers were killed
+		// Ignore the storm's error, because the servers were killed.
+		<-stormed
 	}
 	if err := errors.Join(err, readErr); err != nil {
 		return err

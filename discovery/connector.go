@@ -21,10 +21,10 @@ type view struct {
 	// producers holds the addresses, as host:port, in the response that has just arrived.
 	producers []string
 	// listedEarlier holds the addresses from the most recent responses of the other polled servers.
-	// These producers do not count as missing. They are not dialed either, because that could
-	// recreate a topic that has since been deleted.
+	// These producers do not count as missing. The consumer does not connect to them either,
+	// because that could recreate a topic that has since been deleted.
 	listedEarlier []string
-	// complete reports that a producer absent from both lists is known to be unlisted. If it is
+	// complete is set if a producer that is in neither list is known to be unlisted. If complete is
 	// false, the state of such a producer is unknown.
 	complete bool
 	// since is the time of the previous poll, which is the earliest that a newly missing producer
@@ -34,12 +34,17 @@ type view struct {
 
 // producer is the state of one nsqd that the consumer is, or should be, connected to.
 type producer struct {
-	expires    time.Time // when to disconnect; zero while it is listed
-	queued     bool      // It is in connector.queue.
-	connecting bool      // ConnectToNSQD is in progress.
-	failed     bool      // The last attempt failed.
-	delay      time.Duration
-	next       time.Time // earliest time of the next attempt
+	// expires is when to disconnect from the producer. It is zero while the producer is listed.
+	expires time.Time
+	// queued is set while the producer is in connector.queue.
+	queued bool
+	// connecting is set while ConnectToNSQD is in progress.
+	connecting bool
+	// failed is set if the last connection attempt failed.
+	failed bool
+	delay  time.Duration
+	// next is the earliest time of the next attempt.
+	next time.Time
 }
 
 func (p *producer) missing() bool { return !p.expires.IsZero() }
@@ -53,21 +58,23 @@ type outcome struct {
 // connector keeps a consumer connected to the producers in the latest view. Its fields belong to
 // the goroutine that calls run.
 type connector struct {
-	d          *Discovery
-	consumer   Consumer
-	producers  map[string]*producer
-	queue      []string // addresses to connect to
+	d         *Discovery
+	consumer  Consumer
+	producers map[string]*producer
+	// queue holds the addresses to connect to.
+	queue      []string
 	connecting int
 	outcomes   chan outcome
 	retry      *time.Timer
-	retryAt    time.Time // when retry fires; zero if no attempt has failed
+	// retryAt is when the retry timer fires, or zero if no attempt has failed.
+	retryAt time.Time
 
 	// expiry fires when the next missing producer is due to be disconnected.
 	expiry *time.Timer
-	// pausedAt is when the views became incomplete, or zero if the latest view is complete. The
-	// Linger countdown is paused while it is set.
+	// pausedAt is when the producer list became incomplete, or zero if the latest list is complete.
+	// The Linger countdown is paused while pausedAt is set.
 	pausedAt time.Time
-	// resumedAt is when views last became complete.
+	// resumedAt is when the producer list last became complete again.
 	resumedAt time.Time
 }
 

@@ -21,7 +21,8 @@ var errTooLong = errors.New("longer than 16 MiB")
 // event is one server-sent event. A heartbeat is an event without a kind.
 type event struct {
 	kind string
-	data []byte // valid until the next event is read
+	// data is valid until the next event is read.
+	data []byte
 }
 
 // eventReader reads server-sent events (WHATWG HTML, 9.2). Lines must end with \n, and an event's data must be one

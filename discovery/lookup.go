@@ -61,7 +61,8 @@ func (s *source) lookup(ctx context.Context, base string) (view, error) {
 // get sends a GET request for the topic. more is appended to the query.
 func (s *source) get(ctx context.Context, address, more, accept string) (*http.Response, error) {
 	query := "topic=" + url.QueryEscape(s.d.cfg.Topic) + more
-	if s.d.cfg.Topic == "" { // Publishers may have no topic.
+	// The topic is optional for Publishers.
+	if s.d.cfg.Topic == "" {
 		query = strings.TrimPrefix(more, "&")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"?"+query, nil)
@@ -78,6 +79,7 @@ func (s *source) get(ctx context.Context, address, more, accept string) (*http.R
 // statusError returns an error with the status and the beginning of the body.
 func statusError(resp *http.Response) error {
 	const enough = 200
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, enough)) // The text is only for the log.
+	// Ignore a read error, because the text is only for the log.
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, enough))
 	return fmt.Errorf("server returned %s: %q", resp.Status, text)
 }

@@ -19,8 +19,8 @@ const (
 	// publishersWait is the duration of a long poll. If the replica's machine dies, Run fails over
 	// after publishersWait plus requestTimeout.
 	publishersWait = 10 * time.Second
-	// publishersPause is the minimum interval between requests, because a large fleet of nsqds
-	// changes constantly.
+	// publishersPause is the minimum interval between requests, because in a large fleet the list
+	// changes constantly and every long poll would return immediately.
 	publishersPause = time.Second
 	// publishersStale is the maximum staleness of a response.
 	publishersStale = 5 * time.Second
@@ -36,15 +36,20 @@ var ErrNoPublisher = errors.New("discovery: no nsqd accepts messages")
 // Publishers tracks the nsqds that a program can publish to, which are the ones that are alive and
 // not drained. Create one with NewPublishers and start Run. It is safe for concurrent use.
 type Publishers struct {
-	source  *source
-	replica int // index in source.order of the replica that Run is polling
+	source *source
+	// replica is the index in source.order of the replica that Run is polling.
+	replica int
 
-	mu     sync.Mutex
-	known  chan struct{} // closed after the first response
-	having []string      // TCP addresses of the nsqds that have the topic
+	mu sync.Mutex
+	// known is closed after the first response.
+	known chan struct{}
+	// having holds the TCP addresses of the nsqds that have the topic.
+	having []string
 	others []string
-	absent map[string]absence // backoff of the nsqds that recently failed
-	turn   int                // round-robin counter, incremented by Addresses
+	// absent holds the backoff of each nsqd that recently failed.
+	absent map[string]absence
+	// turn is the round-robin counter, which Addresses increments.
+	turn int
 }
 
 // absence is the period during which a failed nsqd is tried last.

@@ -20,8 +20,8 @@ const (
 	// attemptDelay is the head start that a server gets before the next one is tried in parallel,
 	// as in Happy Eyeballs (RFC 8305).
 	attemptDelay = 200 * time.Millisecond
-	// A server that cannot be followed is retried with exponential backoff from firstDelay to
-	// lastDelay. For nsqlookupd, the upper limit is PollInterval instead.
+	// A server whose /watch stream cannot be opened is retried with exponential backoff from
+	// firstDelay to lastDelay. For nsqlookupd, the upper limit is PollInterval instead.
 	firstDelay = 250 * time.Millisecond
 	lastDelay  = 2 * time.Second
 	// refreshInterval is how often an unchanged view is resent, in case the consumer has lost a
@@ -40,15 +40,19 @@ type source struct {
 	d      *Discovery
 	views  chan<- view
 	client *http.Client
-	order  []*server // shuffled, to spread clients across the servers
+	// order is shuffled, to spread clients across the servers.
+	order []*server
 }
 
 // server is one of the configured addresses: a replica or a stock nsqlookupd.
 type server struct {
-	base    string
-	delay   time.Duration // current backoff
-	next    time.Time     // earliest time of the next attempt
-	failing bool          // The last request failed.
+	base string
+	// delay is the current backoff.
+	delay time.Duration
+	// next is the earliest time of the next attempt.
+	next time.Time
+	// failing is set if the last request failed.
+	failing bool
 }
 
 func newSource(d *Discovery, views chan<- view) *source {
@@ -80,7 +84,7 @@ func (s *source) run(ctx context.Context) {
 			return
 		}
 		s.d.log.Warn("lost the connection to a replica; failing over", "replica", found.from.base, "error", err)
-		// An incomplete view pauses Linger during the failover.
+		// Send an incomplete view, which pauses the Linger countdown during the failover.
 		s.send(ctx, view{})
 		s.moveToEnd(found.from, time.Since(began))
 		sleep(ctx, rand.N(reconnectSpread))
@@ -174,7 +178,7 @@ func (r pollResults) add(from *server, response view, servers int, now time.Time
 }
 
 // tryServer tries to open a stream from one server, and polls /lookup after each failure, until it
-// succeeds or searching is canceled. The stream itself lives until ctx is canceled.
+// succeeds or the searching context is canceled. The stream itself lives until ctx is canceled.
 func (s *source) tryServer(ctx, searching context.Context, srv *server, results chan<- result) {
 	for {
 		sleep(searching, time.Until(srv.next))

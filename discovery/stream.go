@@ -19,9 +19,10 @@ const (
 
 // stream is an open /watch response from a replica.
 type stream struct {
-	from    *server
-	events  *eventReader
-	ctx     context.Context // the request's context
+	from   *server
+	events *eventReader
+	// ctx is the request's context.
+	ctx     context.Context
 	end     func(error)
 	body    io.Closer
 	silence *time.Timer
@@ -63,7 +64,8 @@ func (s *source) open(ctx, searching context.Context, srv *server) (*stream, err
 }
 
 func (s *source) begin(t *stream) error {
-	// With two and a half heartbeats per Silence, one late heartbeat does not cause a failover.
+	// Request two and a half heartbeats per Silence period, so that one late heartbeat does not
+	// cause a failover.
 	beat := s.d.cfg.Silence * 2 / 5
 	resp, err := s.get(t.ctx, t.from.base+"/watch", "&max_stale="+maxStale+"&heartbeat="+beat.String(),
 		"text/event-stream")

@@ -65,8 +65,9 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	err := s.cfg.Replica.Leave(r.Context(), force)
 	left := api.Left{Message: "LEFT"}
 	if force {
-		// A forced leave removes a dead voter only when the quorum depends on this replica, so
-		// every such removal is in this replica's log, even if the leader's response was lost.
+		// Comparing the members finds every forced removal, even if the leader's response was lost.
+		// A dead voter is removed only when the quorum depends on this replica, so the removal must
+		// be in this replica's log.
 		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
 	}
 	if err != nil && len(left.Removed) > 0 {

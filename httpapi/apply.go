@@ -23,8 +23,8 @@ const (
 	// maxApplyObjectBytes is the largest JSON object in that body, with the white space before it.
 	// Decoding an object takes several times its size.
 	maxApplyObjectBytes = 1 << 20
-	// maxApplying bounds the uncommitted changes of all apply requests together. It is large
-	// because a batch commits as fast as a single change.
+	// maxApplying bounds the uncommitted changes of all apply requests together. The limit is high
+	// because a whole batch commits as fast as a single change.
 	maxApplying = 512
 )
 
@@ -33,9 +33,11 @@ var responseInvalidAction = message(http.StatusBadRequest, "INVALID_ARG_ACTION")
 // registryChange is one object in the body of applyPath. `lookupctl -o json apply` prints changes in
 // this form.
 type registryChange struct {
-	Action  string `json:"action"` // create or delete
-	Topic   string `json:"topic"`
-	Channel string `json:"channel"` // "" for the topic itself
+	// Action is "create" or "delete".
+	Action string `json:"action"`
+	Topic  string `json:"topic"`
+	// Channel is empty if the change applies to the topic itself.
+	Channel string `json:"channel"`
 }
 
 // validate returns the response to an invalid change, or nil.
@@ -51,8 +53,8 @@ func (c registryChange) validate() *response {
 	return nil
 }
 
-// changeSet holds the valid changes of a request as lines of "topic channel". That takes less memory
-// than the body, whereas an fsm.Change takes ten times as much as its JSON.
+// changeSet holds the valid changes of a request as lines of "topic channel". The lines take less
+// memory than the request body, whereas fsm.Change values would take ten times as much as the body.
 type changeSet struct {
 	deletions strings.Builder
 	creations strings.Builder
@@ -166,7 +168,8 @@ func readChanges(w http.ResponseWriter, r *http.Request) (changes *changeSet, pr
 // objectLimiter keeps a json.Decoder from buffering more than maxApplyObjectBytes.
 type objectLimiter struct {
 	body io.Reader
-	// start is the offset at which the current object begins, and offset that of the next Read.
+	// start is the offset at which the current object begins, and offset is the position of the
+	// next Read.
 	start  int64
 	offset int64
 }

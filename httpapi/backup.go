@@ -15,8 +15,8 @@ import (
 const (
 	snapshotPath = "/cluster/snapshot"
 	restorePath  = "/cluster/restore"
-	// previewPath is a route and not a parameter of restorePath, because a replica of an earlier
-	// release would ignore the parameter and restore the file.
+	// previewPath is a separate route instead of a parameter of restorePath, because a replica of
+	// an earlier release would ignore the parameter and restore the file.
 	previewPath = "/cluster/restore/preview"
 	// chunkBytes is how much of a snapshot is sent within one WriteTimeout.
 	chunkBytes = 64 << 10
@@ -25,12 +25,12 @@ const (
 // Backups saves and restores the whole registry.
 type Backups interface {
 	// Backup returns the registry's index and a function that writes the registry as of that index.
-	// It blocks for at most 250 ms; write blocks as long as its writer does.
+	// Backup blocks for at most 250 ms, and the returned function blocks only on its writer.
 	Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error)
-	// RestoreBackup replaces the registry's topics and channels with those of a backup. With foreign
-	// it accepts a backup of another cluster. It reads all of body before it changes anything, and
-	// its error wraps any error of body. It blocks until the restore is complete or ctx is canceled.
-	// The history attributes the changes to by.
+	// RestoreBackup replaces the registry's topics and channels with the ones in a backup. If
+	// foreign is set, it accepts a backup of another cluster. It reads all of body before it changes
+	// anything, and wraps any read error. It blocks until the restore is complete or ctx is
+	// canceled. The history attributes the changes to the requester passed as by.
 	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.RestoreReport, error)
 	// PreviewRestore reports what RestoreBackup would do, and changes nothing.
 	PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error)

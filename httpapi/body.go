@@ -32,7 +32,7 @@ var (
 type bodyRule struct {
 	maxBytes int64
 	// large marks a route that expects a large body. Its timeout applies to each bodyChunk instead
-	// of the whole body, and exceeding maxBytes is 413 instead of nsqlookupd's 400.
+	// of the whole body, and exceeding maxBytes returns 413 instead of nsqlookupd's 400.
 	large bool
 	// buffered marks a route whose memory grows with the body. A restore is not charged against
 	// maxBufferedBytes, because only one runs at a time.
@@ -68,7 +68,8 @@ func (s *Server) serveWithBody(next http.Handler, w http.ResponseWriter, r *http
 		}
 	}()
 
-	// net/http inspects the type of the original request's body to decide how much of it to discard.
+	// Replace the body on a copy of the request, because net/http inspects the type of the original
+	// body to decide how much of it to discard.
 	limited := *r
 	limited.Body = body
 	next.ServeHTTP(w, &limited)
@@ -78,15 +79,16 @@ func (s *Server) serveWithBody(next http.Handler, w http.ResponseWriter, r *http
 // *api.Error.
 type limitedBody struct {
 	io.ReadCloser
-	server   *Server
-	w        http.ResponseWriter
-	rule     bodyRule
-	declared int64 // the Content-Length, or -1
+	server *Server
+	w      http.ResponseWriter
+	rule   bodyRule
+	// declared is the Content-Length, or -1.
+	declared int64
 
 	chunkLeft int
 	charged   int64
-	// err is the error that ended the body. No deadline may be set after that, because net/http
-	// would mistake its expiry for a disconnect.
+	// err is the error that ended the body. No read deadline may be set once the body has ended,
+	// because net/http would mistake an expired deadline for a disconnect.
 	err error
 }
 
@@ -113,7 +115,8 @@ func (b *limitedBody) read(p []byte) (int, error) {
 	}
 	n, err := b.ReadCloser.Read(p)
 	b.chunkLeft -= n
-	// Only bytes that have arrived are charged, so a client cannot take the budget with a header.
+	// Charge only the bytes that have arrived, so that a client cannot use up the budget just by
+	// declaring a large Content-Length.
 	if b.rule.buffered && !b.server.buffered.grow(&b.charged, int64(n)) {
 		return 0, api.Errorf(api.ErrOverloaded,
 			"the bodies of concurrent requests exceed the limit of %s; try again", formatBytes(maxBufferedBytes))

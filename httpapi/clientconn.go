@@ -62,15 +62,19 @@ func clientConnOf(conn net.Conn) *clientConn {
 type connPhase = int32
 
 const (
-	phaseIdle     connPhase = iota // no byte of a request has arrived
-	phaseHeader                    // part of the header has arrived
-	phaseHandling                  // the header is complete
-	phaseRejected                  // clientConn has responded itself
+	// phaseIdle means that no byte of a request has arrived.
+	phaseIdle connPhase = iota
+	// phaseHeader means that part of the header has arrived.
+	phaseHeader
+	// phaseHandling means that the header is complete.
+	phaseHandling
+	// phaseRejected means that clientConn has responded itself.
+	phaseRejected
 )
 
-// clientConn makes sure that a client which exceeds a limit learns which one. net/http has no hooks
-// for that: it closes the connection without a response after a header timeout, its 431 does not name
-// the limit, and it resets a connection whose client is still sending.
+// clientConn makes sure that a client that exceeds a limit is told which limit it was. net/http has
+// no hooks for this. It closes the connection without a response after a header timeout, its 431 does
+// not name the limit, and it resets a connection whose client is still sending.
 type clientConn struct {
 	net.Conn
 	server *Server
@@ -118,8 +122,8 @@ func (c *clientConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// reject sends the connection's last response. It is text, because the request may be one for a
-// listing; see response.forClient.
+// reject sends the connection's last response. The response is plain text, because the request may
+// be for a listing such as /lookup; see response.forClient.
 func (c *clientConn) reject(code int, message, reason string) {
 	c.phase.Store(phaseRejected)
 	c.unread.Store(true)

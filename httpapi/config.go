@@ -48,7 +48,7 @@ type Config struct {
 	// Metrics is the registry that the Server adds its metrics to and serves at /metrics. If it is
 	// nil, a new one is created.
 	Metrics *prometheus.Registry
-	// Channels, if not nil, is told whether each nsqd could fetch the channels of a new topic.
+	// Channels, if not nil, records whether each nsqd could fetch the channels of a new topic.
 	Channels *channelcheck.Check
 	// TLSRequired redirects plaintext requests to HTTPS, except for health checks.
 	TLSRequired bool
@@ -71,8 +71,9 @@ type Config struct {
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection may be idle between two requests.
 	IdleTimeout time.Duration
-	// LingerTimeout is the time for each 64 KiB of a rejected request to arrive. The server discards
-	// them before it closes the connection, so that the client can finish and read the response.
+	// LingerTimeout is how long the server waits for each further 64 KiB of a rejected request. It
+	// discards that data before it closes the connection, so that the client can finish sending and
+	// read the response.
 	LingerTimeout time.Duration
 	// StopTimeout is how long Close waits for handlers to return after it has closed their
 	// connections and canceled their contexts.

@@ -13,8 +13,9 @@ import (
 // Shutdown is not enough: it waits five seconds for a connection that has sent nothing, and does
 // not wait for the goroutines of the connections that it closes.
 type conns struct {
-	all    connset.Set[net.Conn]
-	unused connset.Set[net.Conn] // connections that have not sent a request yet
+	all connset.Set[net.Conn]
+	// unused holds the connections that have not sent a request yet.
+	unused connset.Set[net.Conn]
 
 	// lingering holds the sockets whose input clientConn.Close is discarding.
 	lingering connset.Set[net.Conn]

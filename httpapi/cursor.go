@@ -13,7 +13,8 @@ const clusterDigits = 8
 // cursor is a position in the log of a particular cluster. An index alone is ambiguous, because a
 // recovered cluster reuses the indexes of the entries that were lost.
 type cursor struct {
-	cluster string // prefix of the cluster ID; empty if the client did not send one
+	// cluster is a prefix of the cluster ID. It is empty if the client did not send one.
+	cluster string
 	index   uint64
 }
 

@@ -20,9 +20,10 @@ import (
 // stacks. After hijacking, two small goroutines need a quarter of that. The cost is that the
 // connection is closed after the response.
 type longPoll struct {
-	s     *Server
-	conn  net.Conn
-	line  string // the request as it is logged; empty if logging is off
+	s    *Server
+	conn net.Conn
+	// line is the request as it appears in the log. It is empty if logging is off.
+	line  string
 	start time.Time
 	read  *waitingRead
 	route *metrics.Route
@@ -78,8 +79,8 @@ func (p *longPoll) run() {
 	}
 }
 
-// respond sends the response if there is one yet, and reports whether it did. It is a separate
-// function to keep the stack small while the read waits.
+// respond sends the response if it is ready, and reports whether it did. It is a separate function
+// to keep the stack small while the read waits.
 func (p *longPoll) respond(over bool) bool {
 	a, err := p.read.check(p.s.base, over)
 	if err != nil {

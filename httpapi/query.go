@@ -11,8 +11,8 @@ import (
 const (
 	// maxPairs is the maximum number of parameters that url.ParseQuery accepts.
 	maxPairs = 10_000
-	// maxPlainPairs is the maximum number of parameters for which a query is searched instead of
-	// parsed.
+	// maxPlainPairs is the largest number of parameters for which get scans the raw query instead
+	// of parsing it.
 	maxPlainPairs = 64
 )
 
@@ -22,8 +22,9 @@ var responseTooManyPairs = errorWithReason(http.StatusBadRequest, "INVALID_REQUE
 // query is a parsed query string. Nearly all queries contain no escapes; those are kept as a string
 // that get searches, which avoids allocations.
 type query struct {
-	raw    string
-	values url.Values // set instead of raw if the query needed parsing
+	raw string
+	// values is set instead of raw if the query had to be parsed.
+	values url.Values
 }
 
 // parseQuery returns an error if and only if url.ParseQuery does.
@@ -70,7 +71,7 @@ func params(r *http.Request) (q query, problem *response) {
 	if r.Body == nil || r.Body == http.NoBody {
 		return q, nil
 	}
-	// At the end of the body, net/http clears the read deadline that guard has set.
+	// Reading the body to its end also makes net/http clear the read deadline that guard has set.
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
 		return query{}, bodyResponse(err)
 	}

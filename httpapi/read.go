@@ -89,9 +89,9 @@ type readOptions struct {
 	maxStale time.Duration
 	// after makes the read wait for a change after this position, unless its index is 0.
 	after cursor
-	// wait bounds that wait.
+	// wait is the longest that the read may wait for a change.
 	wait time.Duration
-	// asked is when the request arrived, by which time the client had already seen after.
+	// asked is when the request arrived. The client had already seen the position in after by then.
 	asked time.Time
 	// tags holds the If-None-Match header.
 	tags   []string
@@ -135,7 +135,7 @@ func (o *readOptions) parse(q query) (problem *response) {
 			return &responseInvalidIndex
 		}
 		cluster, _ := q.get("cluster")
-		// Copy it so that a long poll does not keep the request in memory.
+		// Copy the cluster ID so that a long poll does not keep the request in memory.
 		o.after.cluster = strings.Clone(cluster)
 		o.asked = time.Now()
 	}
@@ -164,7 +164,7 @@ func (o *readOptions) parseClient(r *http.Request, q query) (problem *response) 
 	}
 	zone, _ := q.get("zone")
 	region, _ := q.get("region")
-	// Copy them so that a long poll does not keep the request in memory.
+	// Copy the strings so that a long poll does not keep the request in memory.
 	o.client.Zone = strings.Clone(zone)
 	o.client.Region = strings.Clone(region)
 	if text, ok := q.get("nearest"); ok {

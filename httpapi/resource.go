@@ -16,7 +16,8 @@ type resource struct {
 	publishers *string
 }
 
-// waitsFor returns the topic to pass to Replica.ReadFresh.
+// waitsFor returns the topic whose pending changes the read must wait for, to pass to
+// Replica.ReadFresh.
 func (r resource) waitsFor() string {
 	if r.Topic == fsm.AllTopics {
 		return ""
@@ -146,8 +147,9 @@ func publishers(s *fsm.State, topic string, visible func(topic string) bool) []f
 	return found
 }
 
-// preferred compares two publishers, the better one first. A message for an nsqd that does not have
-// its topic yet waits until consumers have found that nsqd.
+// preferred orders two publishers, the better one first. An nsqd that already has the topic is
+// better, because a message published to any other nsqd waits until consumers have discovered that
+// nsqd.
 func preferred(a, b fsm.Publisher) int {
 	switch {
 	case a.HasTopic == b.HasTopic:

@@ -22,19 +22,25 @@ import (
 type form uint8
 
 const (
-	formPlain form = iota // none; net/http detects the content type
-	formEmpty             // X-NSQ-Content-Type only, as for a successful write
-	formJSON              // X-NSQ-Content-Type and Content-Type
-	formSent              // the handler has written the response itself
-	formNone              // there is no response yet
+	// formPlain sets no header, so net/http detects the content type.
+	formPlain form = iota
+	// formEmpty sets only X-NSQ-Content-Type, as for a successful write.
+	formEmpty
+	// formJSON sets X-NSQ-Content-Type and Content-Type.
+	formJSON
+	// formSent means that the handler has written the response itself.
+	formSent
+	// formNone means that there is no response yet.
+	formNone
 )
 
 // response is what a handler returns. Its body may be shared and must not be modified.
 type response struct {
-	code  int
-	form  form
-	body  []byte
-	fresh freshHeader // set for reads only
+	code int
+	form form
+	body []byte
+	// fresh is set only for reads.
+	fresh freshHeader
 	// text is the plain-text form of a JSON error; see forClient.
 	text string
 }
@@ -45,7 +51,8 @@ var (
 	nsqContentType  = []string{"nsq; version=1.0"}
 )
 
-// Constant responses. The status and error codes are nsqlookupd's, except in the last group.
+// These responses are constant. The status and error codes match nsqlookupd's, except in the last
+// group.
 var (
 	responseOK   = response{code: http.StatusOK, form: formPlain, body: []byte("OK")}
 	responseDone = response{code: http.StatusOK, form: formEmpty}
@@ -106,8 +113,8 @@ func (s *Server) encode(w http.ResponseWriter, v any) response {
 	return response{code: http.StatusOK, form: formJSON, body: b}
 }
 
-// requestError returns the response to a request that the replica failed. It logs the error unless
-// the client caused it.
+// requestError returns the response for a request that failed with an error from the replica. It
+// logs the error unless the client caused it.
 func (s *Server) requestError(r *http.Request, err error) response {
 	var known *api.Error
 	if r.Context().Err() != nil && !errors.As(err, &known) {
@@ -173,7 +180,7 @@ var ownParameters = []string{"consistency", "max_stale", "index", "cluster", "wa
 // because JavaNSQClient parses only the first token.
 func (a response) forClient(r *http.Request) response {
 	switch a.code {
-	// nsqlookupd returns these too.
+	// nsqlookupd also returns these status codes, so clients already handle them.
 	case http.StatusOK, http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed:
 		return a
 	}

@@ -12,9 +12,10 @@ const retryMillis = "1000"
 // eventWriter writes server-sent events (WHATWG HTML, 9.2). Each write gets its own WriteTimeout.
 // After a failed write net/http sends nothing more, so the client discards the incomplete event.
 type eventWriter struct {
-	s   *Server
-	w   http.ResponseWriter
-	buf []byte // reused between events
+	s *Server
+	w http.ResponseWriter
+	// buf is reused between events.
+	buf []byte
 }
 
 // begin sends and flushes the response header, which announces the heartbeat interval.

@@ -17,7 +17,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) response {
 }
 
 // catchUpWait is how long a status request waits for this replica to catch up with the leader, so
-// that the effect of the operator's last command shows on any replica.
+// that every replica shows the effect of the operator's last command.
 const catchUpWait = 250 * time.Millisecond
 
 // currentStatus returns the cluster status, without the findings about topics that the client may

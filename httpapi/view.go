@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	// channelsWait is how long /channels attempts a linearizable read if the client did not choose
-	// a level. nsqd requests the channels only once, when it creates a topic (nsqio/nsq,
+	// channelsWait is how long /channels tries to complete a linearizable read if the client did
+	// not choose a level. nsqd requests the channels only once, when it creates a topic (nsqio/nsq,
 	// nsqd/nsqd.go, GetTopic). A channel that is missing at that moment gets no messages until a
 	// consumer subscribes.
 	channelsWait = 500 * time.Millisecond
-	// leaseWait is how long a leader may take to apply its committed entries, for a client whose
-	// max_stale is below that.
+	// leaseWait is how long a read waits for the leader to apply its committed entries, if the
+	// client's max_stale is shorter than leaseWait.
 	leaseWait = 250 * time.Millisecond
 )
 
@@ -42,7 +42,8 @@ func (s *Server) readNow(r *http.Request, o *readOptions) response {
 // view is a state of the registry, together with what is known about its staleness.
 type view struct {
 	state *fsm.State
-	// asOf is a time by which the state contains every commit, or zero if unknown.
+	// asOf is a time such that the state contains everything committed before it. It is zero if no
+	// such time is known.
 	asOf  time.Time
 	level consistency.Level
 	// maxStale is the staleness that the client accepts, or negative for any.
@@ -98,8 +99,8 @@ func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 	return v, err
 }
 
-// viewAt reads the state at a consistency level. It takes the freshness first, because the replica
-// may catch up after the state was read.
+// viewAt reads the state at a consistency level. It reads the replica's freshness before the state,
+// because a later reading could overstate how fresh the state is.
 func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
 	v = view{level: level, maxStale: o.maxStale, asOf: s.cfg.Replica.FreshAsOf()}
 	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
@@ -124,9 +125,10 @@ func (s *Server) leads() bool {
 	return leader != "" && leader == s.cfg.Info.Name
 }
 
-// currentView returns a view of everything committed so far, for a client whose max_stale is so
-// small that v could exceed it while the response is built. Only a leader that holds its lease can
-// do that without a round trip; otherwise currentView returns v.
+// currentView returns a view that includes everything committed so far. It is for a client whose
+// max_stale is so small that v could become too stale while the response is built. Only a leader
+// that holds its lease can provide such a view without a round trip, so on any other replica
+// currentView returns v.
 func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
 	ctx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
@@ -149,8 +151,8 @@ func (s *Server) responseFrom(v view, o *readOptions) response {
 	body, modified, seen := s.bodyFor(o, v.state)
 	s.metrics.Read(v.level, v.result())
 	if v.unconfirmed && string(body) == noChannels {
-		// Given an empty list, nsqd would create no channels. Given an error, it tries another
-		// replica.
+		// Return an error instead of an unconfirmed empty list. An empty list would make nsqd
+		// create no channels, whereas an error makes it try another replica.
 		return responseNotConfirmed
 	}
 	if v.tooStale() {
@@ -170,8 +172,8 @@ func (s *Server) responseFrom(v view, o *readOptions) response {
 	switch {
 	case body == nil:
 		a = responseTopicNotFound
-	// Overlaid or filtered bodies get no ETag, because the same tag would identify different
-	// bodies.
+	// A body that includes uncommitted changes or omits topics gets no ETag, because the same tag
+	// would identify different bodies.
 	case !fresh.overlay && !o.leavesOut():
 		fresh.tag = entityTag(cluster, fresh.index, seen)
 	}
@@ -210,7 +212,8 @@ type freshHeader struct {
 	level          consistency.Level
 	tag            string
 	unconfirmed    bool
-	overlay        bool // whether the response includes uncommitted changes
+	// overlay is set if the response includes uncommitted changes.
+	overlay bool
 }
 
 // Header names, in net/http's canonical form.

@@ -16,10 +16,11 @@ const (
 	// behindWait is how long a long poll waits for this replica to reach the client's index, before
 	// it tells the client to try another replica.
 	behindWait = 5 * time.Second
-	// behindPeriod is how often such a poll checks whether the client's index belongs to a log that
-	// was lost.
+	// behindPeriod is how often a long poll that is ahead of this replica checks whether the
+	// client's index belongs to a log that was lost.
 	behindPeriod = 100 * time.Millisecond
-	// confirmPeriod is how often a long poll above the local level is reconfirmed.
+	// confirmPeriod is how often a long poll repeats its consistency check, if its level is
+	// stronger than local.
 	confirmPeriod = 10 * time.Second
 	// leastPeriod is the minimum interval between checks while nothing changes.
 	leastPeriod = 10 * time.Millisecond
@@ -30,26 +31,35 @@ var responseBehind = message(http.StatusServiceUnavailable, "INDEX_NOT_REACHED")
 
 // waitFacts holds everything that determines whether a long poll keeps waiting.
 type waitFacts struct {
-	after    uint64 // the index that the client has seen
-	modified uint64 // the index of the resource's last applied change
-	applied  uint64 // this replica's applied index
-	foreign  bool   // the client's index is from another cluster
-	caughtUp bool   // everything committed before the request is applied
-	over     bool   // the wait has expired
-	late     bool   // behindWait has expired
+	// after is the index that the client has seen.
+	after uint64
+	// modified is the index of the resource's last applied change.
+	modified uint64
+	// applied is this replica's applied index.
+	applied uint64
+	// foreign is set if the client's index is from another cluster.
+	foreign bool
+	// caughtUp is set if everything committed before the request is applied.
+	caughtUp bool
+	// over is set if the wait has expired.
+	over bool
+	// late is set if behindWait has expired.
+	late bool
 }
 
 // waitResult is the next step of a long poll.
 type waitResult uint8
 
 const (
-	waitOn        waitResult = iota
-	respondNow               // respond from this replica's state
-	replicaBehind            // report that this replica has not reached the client's index
+	waitOn waitResult = iota
+	// respondNow responds from this replica's state.
+	respondNow
+	// replicaBehind reports that this replica has not reached the client's index.
+	replicaBehind
 )
 
-// decide returns the next step. It compares against the client's index, and not against this
-// replica's state when the request arrived, which may have been older.
+// decide returns the next step. It looks for changes after the client's index, not after this
+// replica's index when the request arrived, because this replica may have been behind the client.
 func (f waitFacts) decide() waitResult {
 	behind := f.applied < f.after
 	switch {
@@ -71,8 +81,10 @@ func (f waitFacts) decide() waitResult {
 type waitingRead struct {
 	s       *Server
 	options readOptions
-	change  *fsm.Watcher  // created before each check, so that no change is missed
-	recheck time.Duration // time until the next check if nothing changes
+	// change is created before each check, so that no change is missed.
+	change *fsm.Watcher
+	// recheck is the time until the next check if nothing changes.
+	recheck time.Duration
 }
 
 // readAfter serves a read with ?index=, once the resource has changed after that index or the wait
@@ -145,7 +157,7 @@ func (r *waitingRead) wait(ctx context.Context, end <-chan bool) (over bool, err
 	return false, nil
 }
 
-// check returns the response if the read is complete, and otherwise one with formNone.
+// check returns the response if the read is complete, and a response with formNone otherwise.
 func (r *waitingRead) check(ctx context.Context, over bool) (a response, err error) {
 	r.change = r.s.cfg.Replica.Watch(r.options.WatchKey)
 	defer func() {

@@ -119,12 +119,15 @@ func (s *Server) age() time.Duration { return view{asOf: s.cfg.Replica.FreshAsOf
 
 // watchQuery holds the parameters of a /watch request.
 type watchQuery struct {
-	topics    []string // empty for all topics
+	// topics is empty if the client watches all topics.
+	topics    []string
 	heartbeat time.Duration
 	stale     staleness
-	modern    bool // whether the client sent a parameter that release 0.1.0 lacked
-	resumes   bool
-	last      cursor // the Last-Event-ID, if resumes is set
+	// modern is set if the client sent a parameter that release 0.1.0 did not have.
+	modern  bool
+	resumes bool
+	// last is the Last-Event-ID, if resumes is set.
+	last cursor
 }
 
 // namesCluster reports whether event IDs include the cluster ID. Clients that use only the

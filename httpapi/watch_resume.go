@@ -15,14 +15,17 @@ const resumeWait = time.Second
 type resumption uint8
 
 const (
-	resumeFromStart  resumption = iota // the client discards its state and receives everything
-	resumeFromCursor                   // the client receives the changes since its last event
-	resumeElsewhere                    // this replica may be behind the client
+	// resumeFromStart means that the client discards its state and receives everything.
+	resumeFromStart resumption = iota
+	// resumeFromCursor means that the client receives the changes since its last event.
+	resumeFromCursor
+	// resumeElsewhere means that this replica may be behind the client.
+	resumeElsewhere
 )
 
-// resumptionAfter decides how a client resumes after the event last, at a replica that has applied
-// the log up to index. confirmed means that nothing beyond index was committed when the client
-// connected, so a later event must come from a log that was lost.
+// resumptionAfter decides how to resume a stream whose last event was at the cursor last, on a
+// replica that has applied the log up to index. confirmed means that nothing beyond index was
+// committed when the client connected, so a later cursor must come from a log that was lost.
 func resumptionAfter(last cursor, clusterID string, index uint64, confirmed bool) resumption {
 	switch {
 	case !last.isOf(clusterID):

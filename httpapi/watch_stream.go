@@ -19,18 +19,24 @@ import (
 // only the last event carries the new index and earlier events repeat the previous one, so a client
 // can resume after any event without missing a change.
 type watcher struct {
-	s         *Server
-	out       eventWriter
-	cluster   string // the cluster ID, or empty if event IDs are plain numbers
-	client    string // the client's host:port
-	changes   *fsm.Watcher
-	all       bool            // whether the stream covers all topics
+	s   *Server
+	out eventWriter
+	// cluster is the cluster ID, or empty if event IDs are plain numbers.
+	cluster string
+	// client is the client's host:port.
+	client  string
+	changes *fsm.Watcher
+	// all is set if the stream covers all topics.
+	all       bool
 	gone      map[string]bool // requested topics for which the last event was "gone"
 	sentIndex uint64          // the client has received every change up to this index
-	sendAll   bool            // whether the next update must send every topic
-	resyncs   bool            // whether the client must first discard its state
-	stale     staleness
-	visible   func(topic string) bool // the client's topic filter; nil allows all
+	// sendAll is set if the next update must send every topic.
+	sendAll bool
+	// resyncs is set if the client must first be told to discard its state.
+	resyncs bool
+	stale   staleness
+	// visible is the client's topic filter. If it is nil, all topics are visible.
+	visible func(topic string) bool
 	// authorize returns the client's current topic filter, or an error if it has lost its
 	// permission.
 	authorize func() (visible func(topic string) bool, err error)
@@ -47,7 +53,8 @@ var (
 func (c *watcher) run(ctx context.Context, topics []string, period time.Duration) error {
 	heartbeat := time.NewTicker(period)
 	defer heartbeat.Stop()
-	_, next := c.stale.check(c.s.age()) // This records whether the replica starts out fresh.
+	// The first check records whether the replica is fresh when the stream starts.
+	_, next := c.stale.check(c.s.age())
 	recheck := time.NewTimer(next)
 	defer recheck.Stop()
 	c.changes = c.s.cfg.Replica.Watch(watchKeys(topics)...)
@@ -99,11 +106,13 @@ func (c *watcher) await(ctx context.Context, heartbeat <-chan time.Time, recheck
 			recheck.Reset(next)
 		case <-heartbeat:
 			if ok, _ := c.s.cfg.Replica.Ready(); !ok {
-				return errNotReady // Another replica may be ready.
+				// End the stream, because another replica may be ready.
+				return errNotReady
 			}
 			var err error
 			if c.visible, err = c.authorize(); err != nil {
-				return err // The client sees the error when it reconnects.
+				// End the stream. The client gets the error when it reconnects.
+				return err
 			}
 			if err := c.out.comment("heartbeat"); err != nil {
 				return err
@@ -254,10 +263,13 @@ const staleRecheck = 250 * time.Millisecond
 // stale replica continues unless the client set a limit. Otherwise clients would reconnect in a
 // loop while no replica is fresh.
 type staleness struct {
-	limit     time.Duration
-	requested bool // whether the client set the limit
-	wasFresh  bool // whether the replica has been fresh during this stream
-	wasStale  bool // whether it was stale at the last check
+	limit time.Duration
+	// requested is set if the client chose the limit.
+	requested bool
+	// wasFresh is set if the replica has been fresh at some point during this stream.
+	wasFresh bool
+	// wasStale is set if the replica was stale at the last check.
+	wasStale bool
 }
 
 // rejects reports whether a new stream must be rejected at the given age. A negative age means

@@ -21,8 +21,10 @@ import (
 type module struct {
 	Path, Version string
 	dir           string
-	files         map[string][]byte // license and notice files, by path within the module
-	ids           []string          // their SPDX identifiers
+	// files holds the license and notice files, keyed by their path within the module.
+	files map[string][]byte
+	// ids holds the SPDX identifiers of the licenses.
+	ids []string
 }
 
 // licenceFile matches the names of the files that must be distributed with a program.
@@ -62,7 +64,7 @@ func (r Release) modules() ([]module, error) {
 	return all, nil
 }
 
-// standardLibrary returns the module "std" of the Go that builds the programs.
+// standardLibrary returns the module "std" of the Go toolchain that builds the programs.
 func (r Release) standardLibrary() (*module, error) {
 	out, err := output(r.command(Target{}, "env", "GOVERSION", "GOROOT"))
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/goreleaser/nfpm/v2"
-	_ "github.com/goreleaser/nfpm/v2/deb" // registers itself
-	_ "github.com/goreleaser/nfpm/v2/rpm" // registers itself
+	_ "github.com/goreleaser/nfpm/v2/deb"
+	_ "github.com/goreleaser/nfpm/v2/rpm"
 )
 
 // pack builds a deb or rpm package, as defined by nfpm.yaml, from the files that Make has staged in

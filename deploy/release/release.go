@@ -30,9 +30,12 @@ func Targets() []Target {
 
 // Release holds the inputs of a release build.
 type Release struct {
-	Root    string // the repository's directory
-	Out     string // the output directory; files that are already there also get a checksum
-	Version string // a semantic version without the leading "v"
+	// Root is the repository's directory.
+	Root string
+	// Out is the output directory. Files that are already there also get a checksum.
+	Out string
+	// Version is a semantic version without the leading "v".
+	Version string
 	Time    time.Time
 	Targets []Target
 }

@@ -41,7 +41,8 @@ func (r Release) writeSBOM(modules []module) error {
 	if err != nil {
 		return err
 	}
-	// Scanners lag behind the specification, so this is not its newest version.
+	// Use an older version of the specification, because scanners do not support the newest one
+	// yet.
 	return errors.Join(cdx.NewBOMEncoder(f, cdx.BOMFileFormatJSON).SetPretty(true).EncodeVersion(bom,
 		cdx.SpecVersion1_5), f.Close())
 }

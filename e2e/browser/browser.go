@@ -42,7 +42,8 @@ func Open(t testing.TB, url string, width, height int64) *Page {
 		t.Skip("chromium is not installed (Debian package chromium): no page can be shown")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.DisableGPU,
-		chromedp.NoSandbox, // the sandbox is unavailable to root
+		// Chromium's sandbox is unavailable to root.
+		chromedp.NoSandbox,
 		chromedp.IgnoreCertErrors)
 	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(cancel)
@@ -61,7 +62,8 @@ func Open(t testing.TB, url string, width, height int64) *Page {
 		}
 	})
 	t.Cleanup(func() {
-		_ = chromedp.Cancel(ctx) // waits for the browser to exit
+		// Cancel waits for the browser to exit.
+		_ = chromedp.Cancel(ctx)
 		cancelPage()
 		reader.Wait()
 	})

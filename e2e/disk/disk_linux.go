@@ -16,15 +16,18 @@ import (
 
 // Disk is a private ext4 file system.
 type Disk struct {
-	Dir string // mount point, as seen from this process
+	// Dir is the mount point, as seen from this process.
+	Dir string
 
 	size   int64
 	shell  *exec.Cmd
 	stdin  io.WriteCloser
 	stdout *bufio.Scanner
 
-	mu     sync.Mutex // held while the shell runs a command
-	frozen int        // Freeze calls without a matching Thaw
+	// mu is held while the shell runs a command.
+	mu sync.Mutex
+	// frozen is the number of Freeze calls without a matching Thaw.
+	frozen int
 
 	// using prevents Fill from running concurrently with LosePower, which unmounts the disk. Lock
 	// it after mu.
@@ -145,7 +148,8 @@ func (d *Disk) Fill() (free func() error, err error) {
 		return nil
 	}
 	var end int64
-	// The bound on end keeps this from filling the host's disk if a remount has failed.
+	// Stop at the size of the disk, so that a failed remount cannot make this loop fill the host's
+	// disk.
 	for piece := d.size; piece >= 1<<10 && end < d.size; {
 		switch err := unix.Fallocate(int(f.Fd()), 0, end, piece); {
 		case errors.Is(err, unix.ENOSPC):
@@ -163,8 +167,10 @@ func (d *Disk) Fill() (free func() error, err error) {
 // have a file open on the disk.
 func (d *Disk) LosePower() error {
 	const (
-		shutdown   = 0x8004587d // EXT4_IOC_SHUTDOWN (linux/fs/ext4/ext4.h)
-		noLogFlush = 2          // EXT4_GOING_FLAGS_NOLOGFLUSH
+		// shutdown is EXT4_IOC_SHUTDOWN (linux/fs/ext4/ext4.h).
+		shutdown = 0x8004587d
+		// noLogFlush is EXT4_GOING_FLAGS_NOLOGFLUSH.
+		noLogFlush = 2
 	)
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -23,9 +23,10 @@ type Balancer struct {
 	listener net.Listener
 	all      sync.WaitGroup
 
-	mu    sync.Mutex
-	next  int
-	fails map[*Replica]int // consecutive failed health checks
+	mu   sync.Mutex
+	next int
+	// fails counts each replica's consecutive failed health checks.
+	fails map[*Replica]int
 	conns map[net.Conn]*Replica
 }
 

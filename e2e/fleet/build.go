@@ -30,7 +30,8 @@ func Build(dir, root string, flags ...string) (Programs, error) {
 	}
 	var env []string
 	if len(flags) > 0 {
-		env = append(env, "CGO_ENABLED=1") // required by -race
+		// -race requires cgo.
+		env = append(env, "CGO_ENABLED=1")
 	}
 	return p, errors.Join(run(".", nil, "build", "-o", dir, "tool"),
 		run(root, nil, "build", "-o", dir, "./cmd/lookupctl"),

@@ -40,7 +40,8 @@ func (f *Fleet) NewConsumer(name, channel string, topics, addresses []string) (*
 	c := &Consumer{Node: node, Topic: topics[0], Channel: channel}
 	args := []string{"-channel", channel, "-output-dir", c.dir(), "-sync-interval", "1s",
 		"-consumer-opt", "lookupd_poll_interval,5s",
-		// By default, a kept-alive connection to a machine that lost power blocks polling for a minute.
+		// Shorten the timeout, because by default a kept-alive connection to a machine that lost power
+		// blocks polling for a minute.
 		"-consumer-opt", "lookupd_poll_timeout,3s"}
 	for _, topic := range topics {
 		args = append(args, "-topic", topic)

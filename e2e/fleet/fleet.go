@@ -32,9 +32,10 @@ type Fleet struct {
 	Lab      *netlab.Lab
 	Replicas []*Replica
 	Nsqds    []*Nsqd
-	Security *Security // nil unless Secure was called
+	// Security is nil unless Secure was called.
+	Security *Security
 
-	named    bool // set by UseNames
+	named    bool
 	programs Programs
 	client   *http.Client
 	// patient is the HTTP client for nsqds. It has a longer timeout, because an nsqd may query

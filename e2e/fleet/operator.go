@@ -34,7 +34,7 @@ func Lack(ctx context.Context, name string, replicas ...*Replica) error {
 func (f *Fleet) SpareName() string { return fmt.Sprint("r", len(f.Replicas)+1) }
 
 // Spare prepares one more replica, without starting it or adding it to the fleet. Once started, it
-// forms its own cluster until it is told to join another.
+// runs as its own cluster until it is told to join another.
 func (f *Fleet) Spare() (*Replica, error) {
 	node, err := f.Lab.Add(f.SpareName())
 	if err != nil {

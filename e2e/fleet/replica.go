@@ -30,14 +30,18 @@ const (
 // Replica is one raftlookupd, or an nsqlookupd if it comes from Stock.
 type Replica struct {
 	*netlab.Node
-	Process *netlab.Process // from the most recent start
-	Program string          // binary for the next start; empty for the fleet's raftlookupd
+	// Process is the process from the most recent start.
+	Process *netlab.Process
+	// Program is the binary for the next start. If it is empty, the fleet's raftlookupd is used.
+	Program string
 
 	fleet *Fleet
 	args  []string
-	at    []string // the flags that contain addresses
+	// at holds the flags that contain addresses.
+	at []string
 
-	secured atomic.Bool // whether the running process requires TLS
+	// secured is set if the running process requires TLS.
+	secured atomic.Bool
 }
 
 // Name returns the replica's name, which is also its node's name.
@@ -200,12 +204,14 @@ type Status struct {
 	Registry     struct {
 		Index       uint64
 		Fingerprint string
-		LogLevel    uint64 `json:"log_level"` // the active log format; older releases report it too
+		// LogLevel is the active log format, under the name that older releases also report.
+		LogLevel uint64 `json:"log_level"`
 	}
 	Members []struct {
 		Name, Role string
 		ID         string
-		LogLevel   uint64 `json:"log_level"` // the newest log format that the member supports
+		// LogLevel is the newest log format that the member supports.
+		LogLevel uint64 `json:"log_level"`
 	}
 }
 

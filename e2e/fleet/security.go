@@ -37,10 +37,14 @@ var secureFlags = []string{
 // Credentials describes which certificates the replicas present, and which CAs and tokens they
 // accept. There are two CAs, numbered 0 and 1.
 type Credentials struct {
-	Signer  int      // the CA that signs the certificates
-	Trusted []int    // the CAs that the replicas trust
-	Tokens  []string // the client tokens that the replicas accept
-	Expired string   // the replica whose peer certificate has expired, if any
+	// Signer is the CA that signs the certificates.
+	Signer int
+	// Trusted holds the CAs that the replicas trust.
+	Trusted []int
+	// Tokens holds the client tokens that the replicas accept.
+	Tokens []string
+	// Expired is the replica whose peer certificate has expired, if any.
+	Expired string
 }
 
 // Security holds the secrets of a fleet whose replicas require TLS and a token. Clients always
@@ -48,15 +52,20 @@ type Credentials struct {
 // use.
 type Security struct {
 	fleet *Fleet
-	dir   string // holds the clients' files
-	cas   [2]authority
-	roots *x509.CertPool // the CAs that clients trust
+	// dir holds the clients' files.
+	dir string
+	cas [2]authority
+	// roots holds the CAs that clients trust.
+	roots *x509.CertPool
 
-	mu          sync.Mutex // held while a replica's files are written and it starts
+	// mu is held while a replica's files are written and it starts.
+	mu          sync.Mutex
 	credentials Credentials
-	token       string // the token that clients send
-	former      string // the token that they sent before
-	issued      map[*Replica]certificates
+	// token is the token that clients send.
+	token string
+	// former is the token that clients sent before the current one.
+	former string
+	issued map[*Replica]certificates
 }
 
 type authority struct {
@@ -114,7 +123,8 @@ var sharedKey = regexp.MustCompile(`"([A-Za-z0-9+/]{43}=)"`)
 
 // KeepKeys registers the replica's current shared keys with logscan as secrets.
 func (r *Replica) KeepKeys() {
-	text, _ := os.ReadFile(filepath.Join(r.DataPath(), "keys.json")) // a new replica has no keys yet
+	// Ignore the error, because a new replica has no keys yet.
+	text, _ := os.ReadFile(filepath.Join(r.DataPath(), "keys.json"))
 	for _, key := range sharedKey.FindAllSubmatch(text, -1) {
 		logscan.Keep(string(key[1]))
 	}
@@ -229,7 +239,8 @@ func (s *Security) Reload(ctx context.Context) {
 	for _, r := range s.equipped() {
 		p := r.Process
 		if _, err := r.Get(ctx, "/ping"); err == nil {
-			_ = p.Signal(syscall.SIGHUP) // fails only if the process has exited
+			// Signal fails only if the process has exited.
+			_ = p.Signal(syscall.SIGHUP)
 		}
 	}
 }

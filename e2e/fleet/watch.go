@@ -23,13 +23,17 @@ type Watcher struct {
 	start time.Time
 	stop  func()
 
-	mu       sync.Mutex
-	since    map[*Nsqd]time.Time // when each nsqd became expected
-	ended    map[*Nsqd]time.Time // when it stopped being expected
-	seen     map[*Nsqd]time.Time // when a replica last listed it
+	mu sync.Mutex
+	// since holds the time from which each nsqd is expected to be listed.
+	since map[*Nsqd]time.Time
+	// ended holds the time from which each nsqd is no longer expected.
+	ended map[*Nsqd]time.Time
+	// seen holds the time when a replica last listed each nsqd.
+	seen     map[*Nsqd]time.Time
 	gaps     map[place]*gap
 	absences []Absence
-	polls    int // responses that counted
+	// polls counts the 200 and 404 responses.
+	polls int
 }
 
 // place is one nsqd's entry in one listing, /lookup or /nodes, of one replica.
@@ -39,14 +43,16 @@ type place struct {
 	listing string
 }
 
-// gap is an absence that is still going on.
+// gap is a period in which an nsqd is missing that has not ended yet.
 type gap struct{ first, last time.Time }
 
 // Absence is a period in which a replica did not list an expected nsqd.
 type Absence struct {
 	Nsqd, Replica, Listing string
-	After                  time.Duration // start, relative to the watcher's start
-	Length                 time.Duration // from the first response without the nsqd to the first with it
+	// After is when the absence began, relative to the watcher's start.
+	After time.Duration
+	// Length is the time from the first response without the nsqd to the next response with it.
+	Length time.Duration
 }
 
 func (a Absence) String() string {
@@ -164,7 +170,7 @@ func (l listed) has(n *Nsqd, listing string) bool {
 	return false
 }
 
-// note records a response that was requested at asked and received at now.
+// note records a response. asked is when it was requested, and now is when it was received.
 func (w *Watcher) note(r *Replica, listing string, rows listed, asked, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -203,9 +209,11 @@ func (w *Watcher) close(at place, end time.Time) {
 
 // Sightings holds the results of a Watcher.
 type Sightings struct {
-	Start    time.Time
-	Absences []Absence // longest first
-	Polls    int       // number of 200 and 404 responses
+	Start time.Time
+	// Absences is sorted by length, longest first.
+	Absences []Absence
+	// Polls is the number of 200 and 404 responses.
+	Polls int
 }
 
 // Longest returns the length of the longest absence.

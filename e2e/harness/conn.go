@@ -25,7 +25,8 @@ const (
 // return errors instead of failing the test, so they can be called outside the test's goroutine.
 type Conn struct {
 	net.Conn
-	Timeout time.Duration // applies to each read and write
+	// Timeout applies to each read and write.
+	Timeout time.Duration
 }
 
 // Dial connects without sending the protocol magic.

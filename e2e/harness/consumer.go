@@ -199,11 +199,13 @@ func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 func ReadLines(dirs ...string) *Inbox {
 	in := &Inbox{}
 	for _, dir := range dirs {
-		files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
+		// Glob cannot fail, because the pattern is valid.
+		files, _ := filepath.Glob(filepath.Join(dir, "*"))
 		for _, file := range files {
 			text, err := os.ReadFile(file)
 			if err != nil {
-				continue // nsq_to_file may have renamed the file
+				// nsq_to_file may have renamed the file.
+				continue
 			}
 			for line := range strings.Lines(string(text)) {
 				in.add(strings.TrimSuffix(line, "\n"))

@@ -25,9 +25,12 @@ type FakeNsqd struct {
 
 	mu            sync.Mutex
 	Registrations []string
-	sent          int    // registrations sent on the current connection
-	registeredAt  string // the lookupd's address, once registration is complete
-	lastErr       error  // the error that ended the previous connection
+	// sent is the number of registrations sent on the current connection.
+	sent int
+	// registeredAt is the lookupd's address, once registration is complete.
+	registeredAt string
+	// lastErr is the error that ended the previous connection.
+	lastErr error
 
 	// Stop disconnects the nsqd and waits until the connection is closed.
 	Stop func()

@@ -15,7 +15,8 @@ import (
 // links is the network between the replicas of a ProxiedCluster. Each replica advertises a proxy in
 // front of its cluster port, and the proxy assigns each connection to a Link.
 type links struct {
-	ctx context.Context // canceled when the test ends
+	// ctx is canceled when the test ends.
+	ctx context.Context
 	wg  sync.WaitGroup
 
 	mu    sync.Mutex
@@ -27,9 +28,10 @@ type linkKey struct{ from, to string }
 
 // Link carries all connections that one replica opens to another. Each Link can fail independently.
 type Link struct {
-	mu         sync.Mutex
-	rejecting  bool
-	passes     chan struct{} // closed unless the link is silenced
+	mu        sync.Mutex
+	rejecting bool
+	// passes is a closed channel, except while the link is silenced.
+	passes     chan struct{}
 	ctx        context.Context
 	closeConns context.CancelFunc
 }
@@ -155,7 +157,8 @@ func (w *Link) Silence() {
 	select {
 	case <-w.passes:
 		w.passes = make(chan struct{})
-	default: // already silent
+	// The link is already silenced.
+	default:
 	}
 }
 
@@ -264,7 +267,7 @@ func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 // Heal restores a link after Cut or Silence. Data that was held back is then delivered.
 func (w *ProxiedCluster) Heal(link *Link) { link.heal(w.ctx) }
 
-// Link returns the link through which from reaches to.
+// Link returns the link over which the first replica reaches the second.
 func (w *ProxiedCluster) Link(from, to *Replica) *Link {
 	return w.link(w.ids[from.Name], w.ports[to.Name])
 }

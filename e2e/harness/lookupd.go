@@ -16,9 +16,11 @@ type Lookupd struct {
 	*Process
 	Name, Bin string
 	Args      []string
-	TCP, HTTP string // listen addresses, as host:port
+	// TCP and HTTP are the listen addresses, as host:port.
+	TCP, HTTP string
 	Client    *http.Client
-	ReadyPath string // returns 200 once the server is ready
+	// ReadyPath returns 200 once the server is ready.
+	ReadyPath string
 }
 
 // StartNsqlookupd starts a real nsqlookupd and waits until it serves.

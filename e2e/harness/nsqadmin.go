@@ -54,9 +54,10 @@ func (a *Nsqadmin) Do(method, path, body string, out *AdminResponse) error {
 
 // AdminResponse holds the fields of nsqadmin's API responses that tests read.
 type AdminResponse struct {
-	Message string          `json:"message"`
-	Topics  json.RawMessage `json:"topics"` // names, or objects in a response about one node
-	Nodes   []AdminNode     `json:"nodes"`
+	Message string `json:"message"`
+	// Topics is a list of names, or a list of objects in a response about one node.
+	Topics json.RawMessage `json:"topics"`
+	Nodes  []AdminNode     `json:"nodes"`
 	// The remaining fields appear only in /api/topics/NAME.
 	Channels []struct {
 		Name string `json:"channel_name"`

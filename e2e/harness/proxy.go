@@ -50,7 +50,8 @@ func Pipe(ctx context.Context, from net.Conn, address string) {
 	defer context.AfterFunc(ctx, func() { from.Close() })()
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		io.Copy(to, from) // an error is just the end of the connection
+		// An error only means that the connection has closed.
+		io.Copy(to, from)
 		to.Close()
 	})
 	io.Copy(from, to)

@@ -60,7 +60,8 @@ func Find(log string) (found []string) {
 			present = append(present, secret)
 		}
 	}
-	for line := range strings.Lines(log) { // unlike bufio.Scanner, handles lines of any length
+	// Unlike bufio.Scanner, strings.Lines handles lines of any length.
+	for line := range strings.Lines(log) {
 		is := IsFailure(line) || secret.MatchString(line)
 		for _, secret := range present {
 			is = is || strings.Contains(line, secret)

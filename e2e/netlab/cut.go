@@ -10,10 +10,14 @@ import (
 // Link selects all or part of the traffic from one node to another.
 type Link struct {
 	From, To *Node
-	Protocol string // tcp or udp; all if empty
-	Port     int    // destination port; all if 0
-	Percent  int    // share of packets to drop at random; all if 0
-	MTU      int    // drop only packets longer than this; all if 0
+	// Protocol is "tcp" or "udp". An empty string selects both.
+	Protocol string
+	// Port is the destination port. 0 selects all ports.
+	Port int
+	// Percent is the share of packets to drop at random. 0 selects all packets.
+	Percent int
+	// MTU restricts the link to packets longer than this many bytes. 0 selects all packets.
+	MTU int
 }
 
 // Links is a set of links that are cut and healed together.

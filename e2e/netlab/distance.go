@@ -20,7 +20,8 @@ func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	n.taps = []*os.File{near, far} // Close stops the relays by closing these
+	// Close stops the relays by closing these files.
+	n.taps = []*os.File{near, far}
 	go relay(near, far, oneWay)
 	go relay(far, near, oneWay)
 	return errors.Join(ip("-n", n.namespace, "link", "set", "eth0", "address", n.mac), n.connect(l.hub, port))
@@ -35,8 +36,10 @@ type frame struct {
 // relay forwards frames after a delay, until one of the interfaces is closed.
 func relay(from, to *os.File, after time.Duration) {
 	const (
-		largest = 2048 // more than the MTU of 1500
-		most    = 4096 // frames beyond this are dropped, as in a router
+		// largest exceeds the MTU of 1500.
+		largest = 2048
+		// most is the queue length beyond which frames are dropped, as in a router.
+		most = 4096
 	)
 	frames := make(chan frame, most)
 	defer close(frames)
@@ -59,6 +62,7 @@ func deliver(frames <-chan frame, to *os.File) {
 	for f := range frames {
 		timer.Reset(time.Until(f.due))
 		<-timer.C
-		_, _ = to.Write(f.data) // fails while the interface is down
+		// Write fails while the interface is down.
+		_, _ = to.Write(f.data)
 	}
 }

@@ -26,16 +26,22 @@ const (
 
 // Lab is a bridge with its nodes.
 type Lab struct {
-	prefix string // common prefix of the lab's namespace names
-	hub    string // the namespace that holds the bridge
-	dir    string // parent of the nodes' directories
+	// prefix is the common prefix of the lab's namespace names.
+	prefix string
+	// hub is the namespace that holds the bridge.
+	hub string
+	// dir is the parent of the nodes' directories.
+	dir string
 
 	mu    sync.Mutex
 	nodes []*Node
-	links map[int]Links // active cuts by number
-	cuts  int           // number of cuts made so far
+	// links holds the active cuts, keyed by number.
+	links map[int]Links
+	// cuts is the number of cuts made so far.
+	cuts  int
 	moves int
-	names *NameServer // nil until ServeNames is called
+	// names is nil until ServeNames is called.
+	names *NameServer
 }
 
 // New creates a lab whose nodes keep their files below dir. The name must be unique among the open
@@ -88,7 +94,8 @@ func (l *Lab) Add(name string) (*Node, error) {
 	if err := ip("netns", "add", n.namespace); err != nil {
 		return nil, err
 	}
-	l.nodes = append(l.nodes, n) // so that Close removes it even if the rest fails
+	// Record the node first, so that Close removes it even if the remaining steps fail.
+	l.nodes = append(l.nodes, n)
 	var err error
 	if l.names != nil {
 		err = l.useNames()

@@ -14,12 +14,15 @@ import (
 // NameFault determines how a NameServer responds to queries.
 type NameFault int32
 
-// These are the behaviors of a NameServer.
 const (
-	NamesRight   NameFault = iota // resolves every node
-	NamesSilent                   // does not respond
-	NamesUnknown                  // returns NXDOMAIN
-	NamesSwapped                  // returns another node's address
+	// NamesRight resolves every node.
+	NamesRight NameFault = iota
+	// NamesSilent does not respond.
+	NamesSilent
+	// NamesUnknown returns NXDOMAIN.
+	NamesUnknown
+	// NamesSwapped returns another node's address.
+	NamesSwapped
 )
 
 // NameServer is a DNS server that resolves node names. It is the only one that the nodes' programs
@@ -41,7 +44,8 @@ func (l *Lab) ServeNames() (*NameServer, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.names = s
-	go s.serve() // exits when the socket is closed
+	// The goroutine exits when the socket is closed.
+	go s.serve()
 	return s, l.useNames()
 }
 
@@ -87,7 +91,8 @@ func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 		}
 		labels, at = append(labels, string(message[at+1:end])), end
 	}
-	end := at + 5 // the name's terminator, the type and the class
+	// The question ends with the name's terminator, the type and the class.
+	end := at + 5
 	if end > len(message) {
 		return nil
 	}

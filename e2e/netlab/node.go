@@ -13,17 +13,20 @@ import (
 // Node is a network namespace that stands for one machine.
 type Node struct {
 	Name, IP string
-	Dir      string // working directory of its programs
+	// Dir is the working directory of the node's programs.
+	Dir string
 
 	namespace string
 	mac       string
-	moved     string        // the address assigned by Move
-	named     bool          // set by SetHosts
-	ahead     time.Duration // set by SetUptime
-	slowings  int           // number of active Slow calls
-	taps      []*os.File    // created by Distance
-	log       *os.File      // set by LogTo
-	syncs     *syncs        // set by MaySlowSyncs
+	// moved is the address assigned by Move.
+	moved string
+	named bool
+	ahead time.Duration
+	// slowings is the number of active Slow calls.
+	slowings  int
+	taps      []*os.File
+	log       *os.File
+	syncs     *syncs
 	mu        sync.Mutex
 	processes []*Process
 }

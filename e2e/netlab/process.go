@@ -14,8 +14,9 @@ import (
 type Process struct {
 	*subprocess.Process
 
-	mu     sync.Mutex
-	pauses int // number of active pauses
+	mu sync.Mutex
+	// pauses is the number of active pauses.
+	pauses int
 }
 
 // Start starts a program that logs to <name>.log in the node's directory. It is killed when the lab

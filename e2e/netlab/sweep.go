@@ -48,8 +48,9 @@ var ErrNotPermitted = errors.New("network namespaces cannot be created here")
 
 // process identifies a process by PID and start time, because PIDs are reused.
 type process struct {
-	pid   int
-	start string // in clock ticks since boot
+	pid int
+	// start is the start time, in clock ticks since boot.
+	start string
 }
 
 const mark = "netlab"
@@ -60,7 +61,8 @@ func self() (process, error) { return running(os.Getpid()) }
 
 // running identifies the process that currently has the given PID, from /proc/PID/stat (proc(5)).
 func running(pid int) (process, error) {
-	const startTime = 20 // field number, counted from the end of the process name
+	// startTime is the field's number, counted from the end of the process name.
+	const startTime = 20
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return process{}, err

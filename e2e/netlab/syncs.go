@@ -9,9 +9,10 @@ import (
 
 // syncs delays the fsync and fdatasync calls of a node's programs.
 type syncs struct {
-	mu      sync.Mutex
-	by      time.Duration
-	changed chan struct{} // closed when by changes
+	mu sync.Mutex
+	by time.Duration
+	// changed is closed when the delay changes.
+	changed chan struct{}
 }
 
 // MaySlowSyncs makes SlowSyncs apply to the programs started from now on. It returns an error if

@@ -80,7 +80,8 @@ func onOwnThread(f func()) {
 	go func() {
 		runtime.LockOSThread()
 		if children, err := os.ReadFile("/proc/thread-self/children"); err == nil && len(children) > 0 {
-			onOwnThread(f) // lands on another thread, because this one is locked
+			// The call lands on another thread, because this one is locked.
+			onOwnThread(f)
 			runtime.UnlockOSThread()
 			close(found)
 			return
@@ -95,7 +96,8 @@ func onOwnThread(f func()) {
 // children until they are released through the returned file.
 func filterSyncs() (*os.File, error) {
 	filter := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // load the system call number
+		// Load the system call number.
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FDATASYNC, Jt: 2},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FSYNC, Jt: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: retAllow},
@@ -109,7 +111,8 @@ func filterSyncs() (*os.File, error) {
 	if errno != 0 {
 		return nil, fmt.Errorf("%w: filter system calls: %w", ErrNotPermitted, errno)
 	}
-	err := unix.SetNonblock(int(fd), true) // so that Close interrupts a read
+	// Make the descriptor non-blocking, so that Close interrupts a read.
+	err := unix.SetNonblock(int(fd), true)
 	return os.NewFile(fd, "seccomp"), err
 }
 

@@ -33,7 +33,8 @@ func (p *Process) SetWallClock(ahead time.Duration) error {
 	if err := p.Pause(); err != nil {
 		return err
 	}
-	defer p.Resume() // fails only if the process has exited
+	// Resume fails only if the process has exited.
+	defer p.Resume()
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", p.Pid()), os.O_RDWR, 0)
 	if err != nil {
 		return err

@@ -44,7 +44,8 @@ func (r *run) addNsqds(ctx context.Context, balancer *fleet.Balancer) error {
 			return err
 		}
 	}
-	twin := r.scene.Nsqds[1] // connected to all replicas
+	// This nsqd is connected to all replicas.
+	twin := r.scene.Nsqds[1]
 	r.shared = twin.Node.Name
 	r.traffic.Share(twin)
 	n, err := r.scene.NewNsqd(ctx, "balanced", balancer.Address())
@@ -63,8 +64,8 @@ func (r *run) addMoving(ctx context.Context, name string, move func(*fleet.Nsqd)
 	return nil
 }
 
-// track starts expecting n to be listed and publishing to it. err is the error from starting n, and
-// know lists its replicas.
+// track starts publishing to n, and expects it to be listed from now on. err is the error from
+// starting n, and know lists the replicas that n connects to.
 func (r *run) track(ctx context.Context, n *fleet.Nsqd, err error, know []*fleet.Replica) error {
 	if err == nil {
 		err = r.watcher.Expect(ctx, n)

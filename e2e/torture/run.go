@@ -21,16 +21,23 @@ import (
 
 // Config configures a run.
 type Config struct {
-	Seed     int64
-	Length   time.Duration // how long faults are injected
+	Seed int64
+	// Length is how long faults are injected.
+	Length   time.Duration
 	Replicas int
-	Faults   []string // the kinds to draw from, such as f1
-	Secure   bool     // require TLS and tokens
-	Older    string   // if set, the binary that a minority of the replicas run
-	Scenario string   // if set, a fixed script that replaces the random faults
+	// Faults lists the kinds of fault to draw from, such as f1.
+	Faults []string
+	// Secure makes the replicas require TLS and tokens.
+	Secure bool
+	// Older, if set, is the binary that a minority of the replicas run.
+	Older string
+	// Scenario, if set, names a fixed script that replaces the random faults.
+	Scenario string
 	Longest  time.Duration
-	Calm     time.Duration // pause between two groups of faults
-	Dir      string        // the result directory
+	// Calm is the pause between two groups of faults.
+	Calm time.Duration
+	// Dir is the result directory.
+	Dir      string
 	Programs fleet.Programs
 	Log      *slog.Logger
 }
@@ -43,9 +50,9 @@ const (
 	recoverTimeout = 60 * time.Second
 	// majorityTimeout is how long a majority that a fault has not touched may take to commit.
 	majorityTimeout = 20 * time.Second
-	// Each time faults have been injected for quietAfter, the run pauses them for the duration
-	// quiet. The pause is long enough for dead nsqds to expire (invariant i7) and for live ones to
-	// reconnect (i6). Shorter runs have no quiet period.
+	// After each period of quietAfter with faults, the run injects none for the duration quiet.
+	// That is long enough for dead nsqds to expire (invariant i7) and for live ones to reconnect
+	// (i6). Shorter runs have no such pause.
 	quiet      = 75 * time.Second
 	quietAfter = 150 * time.Second
 	// minRate is the minimum number of completed operations per second. A run with fewer proves
@@ -61,11 +68,14 @@ type run struct {
 	begin      time.Time
 	chance     *rand.Rand
 	extraKinds []extraKind
-	groups     int // groups of faults injected so far
-	traffic    *traffic.Traffic
-	watcher    *fleet.Watcher
-	knows      map[string][]string // the replicas that each nsqd connects to
-	shared     string              // the nsqd whose broadcast address a simulated nsqd also uses
+	// groups is the number of groups of faults injected so far.
+	groups  int
+	traffic *traffic.Traffic
+	watcher *fleet.Watcher
+	// knows holds the replicas that each nsqd connects to.
+	knows map[string][]string
+	// shared is the nsqd whose broadcast address a simulated nsqd also uses.
+	shared string
 }
 
 // extraKind is a kind of fault that is injected in addition to a group's regular faults.
@@ -74,7 +84,8 @@ type extraKind struct {
 	// chance is this kind's own random source, so that a seed draws the same regular faults whether
 	// or not this kind is enabled.
 	chance *rand.Rand
-	every  int // injected with every nth group
+	// every is the number of fault groups from one injection of this kind to the next.
+	every int
 }
 
 // newExtraKinds returns all extra kinds.
@@ -315,7 +326,8 @@ func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Rep
 			if replica.Process.HasExited() {
 				err := fmt.Errorf("%s has exited: %s", replica.Name(), replica.Process.Tail(1))
 				if broken == "" && r.scene.MayEnd(replica.Name()) {
-					return err // it exited after Revive, so the next attempt restarts it
+					// The replica exited after Revive, so the next attempt restarts it.
+					return err
 				}
 				ended = err
 				return nil

@@ -12,9 +12,11 @@ import (
 // scenario is a fixed script of faults.
 type scenario struct {
 	name, what string
-	flags      []string // passed to every replica
-	play       func(*run, context.Context) error
-	older      bool // start the replicas with the last release
+	// flags are passed to every replica.
+	flags []string
+	play  func(*run, context.Context) error
+	// older makes the replicas start with the last release.
+	older bool
 }
 
 // scenarios lists the scenarios in the order in which they run.

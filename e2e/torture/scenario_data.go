@@ -28,7 +28,8 @@ func copyBack(r *run, ctx context.Context) error {
 		})
 		return err
 	})
-	f.Length = 8 * time.Second // time for an election and more traffic
+	// Leave time for an election and more traffic.
+	f.Length = 8 * time.Second
 	return r.step(ctx, f, nil)
 }
 

@@ -49,7 +49,8 @@ func vanish(r *run, ctx context.Context) error {
 			return err
 		}
 	}
-	return fleet.Hold(ctx, pingInterval) // an nsqd notices only at its next PING
+	// An nsqd notices a lost connection only at its next PING.
+	return fleet.Hold(ctx, pingInterval)
 }
 
 // catchUp isolates a follower for long enough that the leader backs off from contacting it.

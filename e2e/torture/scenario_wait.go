@@ -53,7 +53,8 @@ func thereAndBack(r *run, ctx context.Context) error {
 		}
 		return nil
 	})
-	fleet.Hold(ctx, settle+time.Second) // wait until the pause no longer excuses a violation
+	// Wait until the pause no longer excuses a violation.
+	fleet.Hold(ctx, settle+time.Second)
 	for _, topic := range topics {
 		ask("witness", asked, history.Operation{Action: history.Lookup, Topic: topic})
 	}

@@ -25,9 +25,11 @@ type Network struct {
 	Addresses map[string]string `toml:"addresses"`
 
 	prefix netip.Prefix
-	reach  map[endpoint]endpoint // Addresses, parsed
+	// reach is Addresses in parsed form.
+	reach map[endpoint]endpoint
 
-	// ignored describes the entries that repeat this network or one of its addresses in another spelling.
+	// ignored describes the entries that have no effect because they repeat this network, or one of its
+	// addresses, in a different notation.
 	ignored []string
 }
 
@@ -40,8 +42,9 @@ type endpoint struct {
 // File holds the contents of a networks file and a cache of responses derived from it. The zero
 // value has no networks. A File is safe for concurrent use.
 type File struct {
-	reload.File[[]Network] // sorted smallest network first
-	cache                  cache
+	// The networks are sorted by size, smallest first.
+	reload.File[[]Network]
+	cache cache
 }
 
 // Open reads a networks file. The error lists everything that is wrong with it.

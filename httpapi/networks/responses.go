@@ -73,7 +73,8 @@ func (f *File) Publishers(c Client, publishers []fsm.Publisher) Response {
 func itself(info *fsm.ProducerInfo) *fsm.ProducerInfo { return info }
 
 func encode(value any) Response {
-	body, _ := json.Marshal(value) // Strings and numbers always marshal.
+	// Marshaling strings and numbers cannot fail.
+	body, _ := json.Marshal(value)
 	hash := fnv.New64a()
 	_, _ = hash.Write(body)
 	return Response{Body: body, Tag: fmt.Sprintf("-%x", hash.Sum64())}

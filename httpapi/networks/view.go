@@ -14,7 +14,8 @@ func nodeName(n fsm.ProducerInfo) string { return n.BroadcastAddress + ":" + str
 
 // Client describes a client that requests a list of nsqds.
 type Client struct {
-	Remote string // the client's host:port
+	// Remote is the client's host:port.
+	Remote string
 	// Zone and Region are the location that the client reports. If both are empty, the location of
 	// its network is used.
 	Zone, Region string
@@ -25,7 +26,6 @@ type Client struct {
 // place is the location of a client or an nsqd. An empty field is unknown.
 type place struct{ zone, region string }
 
-// The distances between two places.
 const (
 	sameZone = iota
 	sameRegion
@@ -48,8 +48,11 @@ func (p place) distance(o place) int {
 type view struct {
 	from    place
 	nearest int
-	all     *[]Network // used to locate nsqds; nil if from is unknown
-	through *Network   // the network whose address translations apply, or nil
+	// all holds the networks, which are used to locate nsqds. It is nil if the client's location is
+	// unknown.
+	all *[]Network
+	// through is the network whose address translations apply, or nil.
+	through *Network
 }
 
 // view returns how a client sees nsqds in lookups.

@@ -19,7 +19,8 @@ type ClientTLS struct {
 
 // PlainClient is a client that was served over plain HTTP.
 type PlainClient struct {
-	Address   string `json:"address"` // IP address
+	// Address is the client's IP address.
+	Address   string `json:"address"`
 	UserAgent string `json:"user_agent"`
 	// Path and AgoMS describe the client's most recent request.
 	Path  string `json:"path"`
@@ -28,7 +29,8 @@ type PlainClient struct {
 
 // FailedHandshakes counts the recent TLS handshakes of one client that failed for the same cause.
 type FailedHandshakes struct {
-	Address string `json:"address"` // IP address
+	// Address is the client's IP address.
+	Address string `json:"address"`
 	// Cause is the reason label of raftlookupd_tls_handshake_failures_total, such as distrusted.
 	Cause string `json:"cause"`
 	Count int    `json:"count"`

@@ -43,7 +43,8 @@ func unavailable(message, reason string) *Error {
 	return &Error{http.StatusServiceUnavailable, message, reason}
 }
 
-// These errors have the status code 503: the replica cannot serve the request at present.
+// These errors have the status code 503, which means that the replica cannot serve the request
+// right now.
 var (
 	ErrNotReady     = unavailable("NOT_READY", "this replica has not caught up since it started")
 	ErrNoLeader     = unavailable("NO_LEADER", "no leader is known")

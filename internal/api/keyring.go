@@ -14,8 +14,9 @@ type Keyring struct {
 
 // SharedKey describes one key of a Keyring.
 type SharedKey struct {
-	Purpose     KeyPurpose `json:"purpose"`
-	Fingerprint string     `json:"fingerprint"` // 8 hexadecimal digits
+	Purpose KeyPurpose `json:"purpose"`
+	// Fingerprint is 8 hexadecimal digits that identify the key.
+	Fingerprint string `json:"fingerprint"`
 	// InUse reports that the leader uses this key. Other keys are only accepted.
 	InUse bool `json:"in_use"`
 	// Installed and UsedBy count the replicas that hold the key and that use it.

@@ -4,14 +4,16 @@ package api
 type Nsqds struct {
 	// Nsqds is sorted by address and TCP port.
 	Nsqds []Nsqd `json:"nsqds"`
-	// Drained is sorted in the same way, and includes nsqds that are not connected.
+	// Drained is sorted by address and TCP port, and includes nsqds that are not connected.
 	Drained []Drained `json:"drained"`
 }
 
 // Drained is an nsqd that /publishers omits, so that it receives no new messages.
 type Drained struct {
-	Node     string `json:"node"`     // broadcast_address:http_port
-	Producer string `json:"producer"` // broadcast_address:tcp_port
+	// Node is the nsqd's broadcast_address:http_port.
+	Node string `json:"node"`
+	// Producer is the nsqd's broadcast_address:tcp_port.
+	Producer string `json:"producer"`
 	// Reason is the optional reason that the operator gave.
 	Reason string `json:"reason"`
 }

@@ -6,13 +6,16 @@ package api
 // Role is the part that a replica plays in its Raft cluster.
 type Role string
 
-// The roles of a replica.
 const (
-	RoleLeader  Role = "leader"
-	RoleVoter   Role = "voter"
-	RoleJoining Role = "joining" // a non-voter that awaits promotion; release 0.1.0 reports "reader"
-	RoleReader  Role = "reader"  // a non-voter that was started with -reader
-	RoleNone    Role = "none"    // not in the Raft configuration
+	RoleLeader Role = "leader"
+	RoleVoter  Role = "voter"
+	// RoleJoining is a non-voter that is waiting for promotion. Release 0.1.0 reports it as
+	// "reader".
+	RoleJoining Role = "joining"
+	// RoleReader is a non-voter that was started with -reader.
+	RoleReader Role = "reader"
+	// RoleNone is a replica that is not in the Raft configuration.
+	RoleNone Role = "none"
 )
 
 // Votes reports whether a replica with this role counts toward the quorum.
@@ -22,7 +25,6 @@ func (r Role) Votes() bool { return r == RoleLeader || r == RoleVoter }
 // but not ready, the value is that member's Status.Reason instead of one of the constants.
 type Health string
 
-// The fixed values of Health.
 const (
 	// HealthHealthy means that the member responds and is ready.
 	HealthHealthy Health = "healthy"
@@ -41,11 +43,12 @@ const (
 // TLSMode is a value of -cluster-tls.
 type TLSMode string
 
-// The TLS modes of the cluster port.
 const (
-	TLSOff     TLSMode = "off"
-	TLSPrefer  TLSMode = "prefer"  // use TLS with the replicas that support it
-	TLSRequire TLSMode = "require" // reject plaintext connections
+	TLSOff TLSMode = "off"
+	// TLSPrefer uses TLS with the replicas that support it.
+	TLSPrefer TLSMode = "prefer"
+	// TLSRequire rejects plaintext connections.
+	TLSRequire TLSMode = "require"
 )
 
 // Enabled reports whether the mode uses TLS at all.
@@ -54,7 +57,6 @@ func (m TLSMode) Enabled() bool { return m == TLSPrefer || m == TLSRequire }
 // WithoutQuorum is a value of -without-quorum: what lookups return while nothing can be committed.
 type WithoutQuorum string
 
-// The values of WithoutQuorum.
 const (
 	// WithoutQuorumServe serves the last committed registry.
 	WithoutQuorumServe WithoutQuorum = "serve"
@@ -65,7 +67,6 @@ const (
 // Severity ranks a Finding.
 type Severity string
 
-// The severities of a finding.
 const (
 	// Problem means that something does not work, or is about to fail.
 	Problem Severity = "problem"
@@ -91,8 +92,9 @@ func (s Severity) Level() int {
 // KeyPurpose identifies what a SharedKey is used for.
 type KeyPurpose string
 
-// The purposes of a SharedKey.
 const (
-	KeyOfMembers KeyPurpose = "members" // authenticates replicas as members of the cluster
-	KeyOfGossip  KeyPurpose = "gossip"  // encrypts gossip
+	// KeyOfMembers authenticates replicas as members of the cluster.
+	KeyOfMembers KeyPurpose = "members"
+	// KeyOfGossip encrypts gossip.
+	KeyOfGossip KeyPurpose = "gossip"
 )

@@ -16,15 +16,18 @@ import (
 
 // Credentials holds everything that can identify a client.
 type Credentials struct {
-	Token       string            // empty if the client sent none
-	Certificate *x509.Certificate // already verified, or nil
+	// Token is empty if the client sent none.
+	Token string
+	// Certificate is the verified client certificate, or nil.
+	Certificate *x509.Certificate
 	Address     netip.Addr
 }
 
 // Caller is an identified client, with the auth file entries that match it.
 type Caller struct {
-	entries     []*Entry
-	certificate string // common name of the client certificate, if any
+	entries []*Entry
+	// certificate is the common name of the client certificate, if any.
+	certificate string
 }
 
 // UnauthorizedError means that the client must authenticate, or that its token is invalid.
@@ -124,9 +127,9 @@ func (e *Entry) rank() int {
 	return 3
 }
 
-// May returns nil if the caller has the permission, for all of the given topics. Otherwise it
-// returns an UnauthorizedError if the caller lacks the permission entirely and matches no token or
-// certificate entry, and a ForbiddenError in all other cases.
+// May returns nil if the caller has the permission for all of the given topics. Otherwise it
+// returns a ForbiddenError, or an UnauthorizedError if the caller has neither a known token nor a
+// known certificate and lacks the permission for every topic.
 func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
 		text := fmt.Sprintf("%s lacks the %s permission", c, permission)

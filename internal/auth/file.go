@@ -29,16 +29,23 @@ const (
 
 // Entry identifies a group of clients and lists their permissions.
 type Entry struct {
-	Name        string   `toml:"name"`
-	TokenSHA256 string   `toml:"token_sha256,omitempty"` // hex-encoded
-	Certificate string   `toml:"certificate,omitempty"`  // common name or DNS name in a client certificate
-	Network     string   `toml:"network,omitempty"`      // such as 10.0.0.0/8
-	May         []string `toml:"may"`
-	Topics      []string `toml:"topics,omitempty"` // patterns that limit read and write; empty means all
-	NotAfter    Moment   `toml:"not_after,omitempty"`
+	Name string `toml:"name"`
+	// TokenSHA256 is the hash of the token, in hexadecimal.
+	TokenSHA256 string `toml:"token_sha256,omitempty"`
+	// Certificate is a common name or DNS name in a client certificate.
+	Certificate string `toml:"certificate,omitempty"`
+	// Network is a CIDR range, such as 10.0.0.0/8.
+	Network string   `toml:"network,omitempty"`
+	May     []string `toml:"may"`
+	// Topics holds patterns that restrict the read and write permissions. An empty list means all
+	// topics.
+	Topics   []string `toml:"topics,omitempty"`
+	NotAfter Moment   `toml:"not_after,omitempty"`
 
-	digest  []byte       // decoded TokenSHA256, or nil
-	network netip.Prefix // parsed Network
+	// digest is TokenSHA256 in decoded form, or nil.
+	digest []byte
+	// network is Network in parsed form.
+	network netip.Prefix
 }
 
 // Moment is a timestamp in an auth file. A timestamp without a zone is in UTC, so that all replicas

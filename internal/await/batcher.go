@@ -9,11 +9,13 @@ import (
 // request never joins a call that is already in progress, so its result is always at least as fresh
 // as the request.
 type Batcher[T any] struct {
-	ask  func(context.Context) (T, error)
-	wake chan struct{} // signaled when next becomes non-nil
+	ask func(context.Context) (T, error)
+	// wake is signaled when next becomes non-nil.
+	wake chan struct{}
 
-	mu   sync.Mutex
-	next *Call[T] // the call that has been requested but not started, or nil
+	mu sync.Mutex
+	// next is the call that has been requested but not started, or nil.
+	next *Call[T]
 }
 
 // Call is one call of a Batcher's function, which several requests may share.

@@ -7,7 +7,8 @@ import "sync"
 type Group struct {
 	mu    sync.Mutex
 	count int
-	none  chan struct{} // closed when count drops to 0; nil if nobody is waiting
+	// none is closed when count drops to 0. It is nil if no goroutine is waiting.
+	none chan struct{}
 }
 
 // Go runs f in a new goroutine.

@@ -13,7 +13,8 @@ import (
 // virtual time advances while the holder sleeps. Use sync.Mutex for short critical sections.
 type Mutex struct {
 	once sync.Once
-	slot chan struct{} // holds one element while the Mutex is locked
+	// slot holds one element while the Mutex is locked.
+	slot chan struct{}
 }
 
 func (m *Mutex) init() { m.once.Do(func() { m.slot = make(chan struct{}, 1) }) }

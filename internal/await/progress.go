@@ -11,8 +11,9 @@ import (
 type Progress struct {
 	at atomic.Uint64
 
-	mu    sync.Mutex
-	grown chan struct{} // closed by the next Set; nil while no goroutine waits
+	mu sync.Mutex
+	// grown is closed by the next Set. It is nil if no goroutine is waiting.
+	grown chan struct{}
 }
 
 // Load returns the current value.
@@ -29,7 +30,8 @@ func (p *Progress) Set(to uint64) {
 	}
 }
 
-// Wait blocks until the value reaches at, or returns the context's error if ctx is canceled first.
+// Wait blocks until the value is at least at. It returns the context's error if ctx is canceled
+// first.
 func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	for {
 		grown := p.until(at)
@@ -44,7 +46,8 @@ func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	}
 }
 
-// until returns nil if the value has reached at, and otherwise a channel that the next Set closes.
+// until returns nil if the value has reached the target. Otherwise it returns a channel that the
+// next Set closes.
 func (p *Progress) until(at uint64) <-chan struct{} {
 	if p.Load() >= at {
 		return nil

@@ -6,8 +6,8 @@ import (
 )
 
 // Tick calls f every period with the time since the previous call, until ctx is canceled. That time
-// is capped at two periods, so that a pause of the process, during which no message could arrive,
-// does not expire the caller's timeouts.
+// is capped at two periods. No message can arrive while the process is paused, so a pause must not
+// expire the caller's timeouts.
 func Tick(ctx context.Context, period time.Duration, f func(step time.Duration)) {
 	t := time.NewTicker(period)
 	defer t.Stop()

@@ -70,8 +70,10 @@ func ReadAuthority(p Pair) (*Authority, error) {
 
 // Leaf describes a certificate for a replica or a client.
 type Leaf struct {
-	Name  string   // common name
-	Hosts []string // DNS names, IP addresses and URIs; empty for a client
+	// Name is the common name.
+	Name string
+	// Hosts lists DNS names, IP addresses and URIs. It is empty for a client.
+	Hosts []string
 }
 
 // Issue creates a key and a certificate. The certificate is always valid for client authentication,

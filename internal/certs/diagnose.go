@@ -17,8 +17,10 @@ import (
 // TLSProblem describes why this replica cannot establish TLS with another one. The zero value means
 // that there is no problem.
 type TLSProblem struct {
-	What string // the problem
-	Do   string // the fix
+	// What describes the problem.
+	What string
+	// Do describes the fix.
+	Do string
 }
 
 // String returns the problem and its fix as one sentence, or "" for the zero value.
@@ -44,8 +46,8 @@ const (
 func (p *Peers) Diagnose(ctx context.Context, h host.Host, address string) TLSProblem {
 	ctx, cancel := context.WithTimeout(ctx, diagnoseWait)
 	defer cancel()
-	// Without a certificate of our own, trust nothing, so that the error carries the peer's
-	// certificate.
+	// If this replica has no certificate, trust no CA, so that the verification error contains the
+	// peer's certificate.
 	with := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool(), ServerName: RoleOf("")}
 	if p != nil {
 		with = p.Client()
@@ -96,7 +98,9 @@ func handshake(ctx context.Context, h host.Host, address string, with *tls.Confi
 	defer func() { _ = c.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	if secure, ok := c.(*tls.Conn); ok {
-		_ = secure.CloseWrite() // The server then either closes or has already sent an alert.
+		// After a half-close, the server closes the connection unless it has already sent an alert,
+		// so the read below does not hang.
+		_ = secure.CloseWrite()
 	}
 	_, err = io.ReadFull(c, make([]byte, 1))
 	return err

@@ -12,8 +12,10 @@ var warnBefore = []time.Duration{1, 24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 
 // Expiry produces one warning each at 30 days, 7 days and one day before a certificate expires, and
 // one when it has expired. The zero value is ready to use.
 type Expiry struct {
-	end    time.Time     // expiry time of the certificate being tracked
-	warned time.Duration // most urgent threshold reported so far, or 0
+	// end is the expiry time of the certificate being tracked.
+	end time.Time
+	// warned is the most urgent threshold reported so far, or 0.
+	warned time.Duration
 }
 
 // Check returns the warning that is due for a certificate that expires at end, or "".

@@ -17,13 +17,20 @@ import (
 // FlagNames holds the flag names and advice that explanations of failed handshakes use for one kind
 // of port.
 type FlagNames struct {
-	CA         string // flag for the CAs that sign the other side's certificates
-	Cert       string // flag for this replica's certificate
-	ClientAuth string // flag that requires client certificates
-	MinVersion string // flag for the minimum TLS version
-	TLSOnly    string // why plaintext connections are rejected, and what to do
-	Distrusted string // what to do if a client does not trust Cert
-	NoTLS      string // what to do if a server does not use TLS
+	// CA is the flag for the CAs that sign the other side's certificates.
+	CA string
+	// Cert is the flag for this replica's certificate.
+	Cert string
+	// ClientAuth is the flag that requires client certificates.
+	ClientAuth string
+	// MinVersion is the flag for the minimum TLS version.
+	MinVersion string
+	// TLSOnly explains why plaintext connections are rejected, and what to do.
+	TLSOnly string
+	// Distrusted explains what to do if a client does not trust the certificate.
+	Distrusted string
+	// NoTLS explains what to do if a server does not use TLS.
+	NoTLS string
 }
 
 // ForClients applies to the client ports, and ForReplicas to the cluster port.
@@ -67,7 +74,8 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 		strings.Contains(text, "remote error: tls: bad certificate"),
 		strings.Contains(text, "remote error: tls: unknown certificate"),
 		strings.Contains(text, "remote error: tls: expired certificate"),
-		strings.Contains(text, "bad record MAC"): // OpenSSL sends its alert unencrypted.
+		// OpenSSL sends its alert unencrypted, which crypto/tls reports as a bad MAC.
+		strings.Contains(text, "bad record MAC"):
 		return "distrusted", "the client does not trust this replica's certificate: " + w.Distrusted
 	case strings.Contains(text, "unsupported versions"):
 		return "version", "the client only supports TLS versions older than " + w.MinVersion + " allows"
@@ -97,8 +105,8 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 }
 
 // HasExpired reports whether a handshake with a server failed because a certificate is expired or
-// not yet valid. The result theirs is true if it is the server's certificate, and ours if it is
-// this replica's.
+// not yet valid. The first result is true if that is the server's certificate, and the second if it
+// is this replica's.
 func HasExpired(err error) (theirs, ours bool) {
 	var invalid x509.CertificateInvalidError
 	alert := alertOf(err)

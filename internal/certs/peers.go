@@ -17,15 +17,18 @@ import (
 // certificate that is signed by a shared CA and contains the DNS name from RoleOf. Addresses are
 // not verified, because they can change. Peers is safe for concurrent use.
 type Peers struct {
-	Required bool          // Plaintext connections are rejected.
-	Counters *counters.Set // counts failed handshakes; may be nil
+	// Required is set if plaintext connections are rejected.
+	Required bool
+	// Counters counts failed handshakes. It may be nil.
+	Counters *counters.Set
 
 	files Files
 	role  string
 
 	reloading sync.Mutex
-	sum       [sha256.Size]byte // checksum of the files that current was built from
-	current   atomic.Pointer[tls.Config]
+	// sum is the checksum of the files that current was built from.
+	sum     [sha256.Size]byte
+	current atomic.Pointer[tls.Config]
 }
 
 // Use is a replica's -cluster-tls mode. The numeric values are part of the protocol between

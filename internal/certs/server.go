@@ -16,9 +16,12 @@ import (
 
 // Files names PEM files.
 type Files struct {
-	Cert string // certificate, followed by any intermediates
-	Key  string // private key for Cert
-	CA   string // CAs that verify the other side; may be empty
+	// Cert contains the certificate, followed by any intermediates.
+	Cert string
+	// Key is the private key for Cert.
+	Key string
+	// CA contains the CAs that verify the other side. It may be empty.
+	CA string
 }
 
 // Warnings describes the parts of the certificate and CA files that cannot be used.
@@ -39,8 +42,9 @@ type Server struct {
 	minVersion uint16
 
 	reloading sync.Mutex
-	sum       [sha256.Size]byte // checksum of the files that current was built from
-	current   atomic.Pointer[tls.Config]
+	// sum is the checksum of the files that current was built from.
+	sum     [sha256.Size]byte
+	current atomic.Pointer[tls.Config]
 }
 
 // NewServer loads the files for a listener. minVersion is a crypto/tls constant such as
@@ -118,13 +122,15 @@ func (s *Server) CAFile(files ...string) string {
 
 // loaded holds the parsed contents of Files.
 type loaded struct {
-	pair  tls.Certificate
-	roots *x509.CertPool    // nil without a CA file
-	sum   [sha256.Size]byte // checksum of the files
+	pair tls.Certificate
+	// roots is nil if there is no CA file.
+	roots *x509.CertPool
+	// sum is the checksum of the files.
+	sum [sha256.Size]byte
 }
 
-// load reads and parses the files. It returns nil on error, or if the files are unchanged since the
-// checksum former was taken.
+// load reads and parses the files. It returns nil on error, or if the checksum of the files still
+// equals former.
 func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 	c, sum, err := f.read()
 	if err != nil || sum == former {

@@ -57,9 +57,11 @@ type Check struct {
 	cfg     Config
 	creator *creator
 
-	mu      sync.Mutex
-	asked   map[netip.Addr]asked // clients whose last request has not succeeded yet
-	lacking map[netip.Addr]bool  // nsqds that a warning was logged for
+	mu sync.Mutex
+	// asked holds the clients whose last request has not succeeded yet.
+	asked map[netip.Addr]asked
+	// lacking holds the nsqds that a warning was logged for.
+	lacking map[netip.Addr]bool
 }
 
 // asked is a request that has not succeeded yet.
@@ -95,7 +97,7 @@ func (c *Check) Redirected(client string) { c.note(client, notFollowed) }
 // Refused records a request that was denied by the auth file.
 func (c *Check) Refused(client string) { c.note(client, refused) }
 
-// Served records a successful request.
+// Served records a request for channels that succeeded.
 func (c *Check) Served(client string) { c.note(client, nil) }
 
 func (c *Check) note(client string, p *problem) {
@@ -138,7 +140,8 @@ func (c *Check) Run(ctx context.Context) error {
 func (c *Check) check(now time.Time) {
 	due := c.takeDue(now)
 	if len(due) > 0 && c.cfg.SharedName != nil && c.cfg.SharedName() {
-		// The load balancer may have sent the redirected request to another replica.
+		// Ignore redirects that were not followed, because a load balancer may have sent the
+		// redirected request to another replica.
 		maps.DeleteFunc(due, func(_ netip.Addr, a asked) bool { return a.problem == notFollowed })
 	}
 	if len(due)+c.Lacking() == 0 {

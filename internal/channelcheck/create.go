@@ -81,18 +81,23 @@ type session struct {
 	check *Check
 	nsqd  string
 
-	mu      sync.Mutex
-	done    map[string]bool        // topics that have been checked
-	waiting map[string]*registered // topics that are still to be checked
-	active  bool                   // whether work is running
-	ended   bool
-	warned  bool // whether a failure was logged since the last success
+	mu sync.Mutex
+	// done holds the topics that have been checked.
+	done map[string]bool
+	// waiting holds the topics that are still to be checked.
+	waiting map[string]*registered
+	// active is set while the work method is running.
+	active bool
+	ended  bool
+	// warned is set if a failure has been logged since the last success.
+	warned bool
 }
 
 // registered holds the channels that the nsqd has registered for one topic.
 type registered struct {
 	channels map[string]bool
-	due      time.Time // when to compare them with the registry
+	// due is when to compare the channels with the registry.
+	due time.Time
 }
 
 func (s *session) Register(topic, channel string) (pending bool, err error) {
@@ -167,8 +172,8 @@ func (s *session) work() {
 	}
 }
 
-// takeDue removes and returns the topics that are due. If no topic is waiting, it returns false and
-// work must return.
+// takeDue removes and returns the topics that are due. If no topic is waiting, it returns false,
+// and the work method must then exit.
 func (s *session) takeDue(now time.Time) (due map[string]*registered, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,7 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// parseArgs returns the values on the command line by option name. It carries out -help and -version.
+// parseArgs returns the values on the command line by option name. It also handles -help and
+// -version.
 func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, error) {
 	if len(args) > 0 && args[0] != "" && args[0][0] != '-' {
 		// Tolerate a repeated program name, which is common when the program is an image's

@@ -24,9 +24,11 @@ type Config struct {
 
 // Lookup holds the settings of the nsqlookupd protocols.
 type Lookup struct {
-	TCPAddress       string // host:port
-	HTTPAddress      string // host:port
-	BroadcastAddress string // host
+	// TCPAddress and HTTPAddress are listen addresses, as host:port.
+	TCPAddress  string
+	HTTPAddress string
+	// BroadcastAddress is a host without a port.
+	BroadcastAddress string
 	Nsqds            Nsqds
 }
 
@@ -45,8 +47,9 @@ type Security struct {
 	// ClientAuth is "", "request", "require" or "require-verify".
 	ClientAuth string
 	// Required is "false", "true", "all" or "tcp-https", which is the same as "all".
-	Required   string
-	MinVersion string // "tls1.0" to "tls1.3"
+	Required string
+	// MinVersion ranges from "tls1.0" to "tls1.3".
+	MinVersion string
 
 	// AuthFile and NetworksFile are optional TOML files, which packages auth and networks read.
 	AuthFile     string
@@ -92,10 +95,11 @@ type Replica struct {
 // Membership holds the settings with which replicas find and reach each other. An advertise address
 // without a port uses the port of the corresponding listen address.
 type Membership struct {
-	ClusterAddress          string // host:port
-	ClusterAdvertiseAddress string // host[:port]
-	GossipAddress           string // host:port
-	GossipAdvertiseAddress  string // host[:port]
+	// The listen addresses have the form host:port, and the advertise addresses host[:port].
+	ClusterAddress          string
+	ClusterAdvertiseAddress string
+	GossipAddress           string
+	GossipAdvertiseAddress  string
 	Join                    []string
 	BootstrapExpect         int
 	ClusterTLS              ClusterTLS
@@ -162,7 +166,8 @@ func (c *Config) complete(given given) {
 		delete(given, "gossip-advertise-address")
 	}
 	if c.Security.RequiresClientCertificate() && c.Security.Cert != "" && !given.Given("tls-required") {
-		c.Security.Required = "true" // A plaintext client would bypass the policy. nsqd does the same.
+		// Require TLS, as nsqd does, because a plaintext client would otherwise bypass the policy.
+		c.Security.Required = "true"
 	}
 	if !given.Given("bootstrap-expect") && len(c.Join) == 0 {
 		c.BootstrapExpect = 1

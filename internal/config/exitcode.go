@@ -8,7 +8,7 @@ func ExitCode(args, environ []string, preset int) int {
 	const name = "settings-exit-code"
 	p := newParser()
 	given := p.environment(environ)[name]
-	// readFlags returns the flags that precede the first error.
+	// Ignore the error, because readFlags still returns the flags that precede it.
 	if line, _, _ := p.readFlags(args); line[name].value != nil {
 		given = line[name]
 	}

@@ -76,7 +76,7 @@ func (f wordField) get(c *Config) any { return *f(c) }
 func (f wordField) show(c *Config) string { return textField(f).show(c) }
 
 // tlsRequiredField is a boolean with a third value, "all". It also accepts nsqd's "tcp-https",
-// which means "all" here although it is the weaker setting in nsqd.
+// which is treated as "all" even though in nsqd it is weaker than "true".
 type tlsRequiredField func(*Config) *string
 
 func (f tlsRequiredField) set(c *Config, value any) error {

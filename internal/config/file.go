@@ -105,7 +105,8 @@ const maxIgnoredKeys = 20
 func (p *parser) addForeign(foreign []string, at place, value any) []string {
 	o, near := p.closestOption(at.name)
 	if _, table := value.(map[string]any); table {
-		near = false // checkTable handles tables.
+		// Tables are checked by checkTable.
+		near = false
 	} else if !near {
 		p.noteSlip(at, p.paraphrasedBy(at.name))
 	}
@@ -125,7 +126,7 @@ func (p *parser) addForeign(foreign []string, at place, value any) []string {
 	return append(foreign, name)
 }
 
-// noteSlip records a key that may have been meant as one of the candidates.
+// noteSlip records an unknown key that may be a misspelling of one of the candidates.
 func (p *parser) noteSlip(at place, candidates []option) {
 	candidates = slices.DeleteFunc(candidates, func(o option) bool { return !o.inFile() })
 	p.slips = append(p.slips, slip{at: at, candidates: candidates, spell: option.key})
@@ -149,7 +150,8 @@ func (p *parser) checkTable(f settingsFile, key toml.Key) {
 	at.name = key.String()
 	switch table := strings.ToLower(key[0]); {
 	case table == "entry" && last == "may":
-		p.noteSlip(at, []option{p.option("auth-file")}) // The contents of an auth file.
+		// This looks like the contents of an auth file.
+		p.noteSlip(at, []option{p.option("auth-file")})
 	case strings.Contains(table, "nsq") && !strings.Contains(table, "lookupd"):
 		// The table belongs to another of NSQ's programs.
 	default:

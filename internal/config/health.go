@@ -16,7 +16,7 @@ type Health struct {
 	Given bool
 	// CA, Cert and Key are the optional -tls-root-ca-file, -tls-cert and -tls-key for https URLs.
 	CA, Cert, Key string
-	TokenFile     string // optional
+	TokenFile     string
 }
 
 // ParseHealth parses the arguments of "raftlookupd healthcheck". The URL comes from the single

@@ -17,11 +17,13 @@ type option struct {
 	// computed describes a default that depends on the machine or on other settings. An empty string in
 	// the file selects that default, because nsqlookupd's example file contains such a line.
 	computed string
-	// check validates the value on its own, and may be nil. Validate checks combinations of settings.
+	// check validates the value in isolation, and may be nil. Combinations of settings are checked by
+	// Validate.
 	check check
 	// common marks the flags that the short help describes.
 	common bool
-	// flagOnly excludes the setting from both the environment and the file, and notFile only from the file.
+	// flagOnly excludes the setting from both the environment and the file. notFile excludes it from the
+	// file only.
 	flagOnly bool
 	notFile  bool
 }

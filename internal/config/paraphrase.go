@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// paraphrasedBy returns the settings that a name describes in other words, best match first.
+// paraphrasedBy returns the settings that an unknown name probably refers to in different words,
+// best match first.
 func (p *parser) paraphrasedBy(name string) []option {
 	if setting, ok := foreignTerms[separators.ReplaceAllString(strings.ToLower(name), "-")]; ok {
 		return []option{p.option(setting)}
@@ -81,8 +82,8 @@ var (
 	protectionWords = []string{"auth", "tls", "allow", "gossip", "cert", "ca", "key"}
 
 	// foreignTerms are other servers' names for our security settings. They are matched as whole
-	// terms because their individual words are too common: a wrapper script may well have a
-	// variable for a user or an access log.
+	// terms because their individual words, such as "user" or "access", are common in unrelated
+	// variables.
 	foreignTerms = map[string]string{
 		"tokens-file":   "auth-file",
 		"users-file":    "auth-file",

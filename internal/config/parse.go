@@ -31,7 +31,7 @@ func ParseFor(hostname string, args, environ []string, out io.Writer) (Config, e
 }
 
 func newParser() *parser {
-	// Without a hostname, Validate asks for the flags that depend on it.
+	// If the hostname is unavailable, Validate asks for the flags whose defaults depend on it.
 	hostname, _ := os.Hostname()
 	return &parser{options: options(), config: defaults(hostname), given: given{}}
 }

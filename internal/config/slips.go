@@ -49,9 +49,9 @@ func (p *parser) usesPathOf(o option, s slip) bool {
 	return shown == quote(s.value) || strings.HasPrefix(shown, inside)
 }
 
-// supersedes reports whether the setting o was given explicitly, so that the misspelled name s can
-// be ignored. If o is a security setting that was given its default value, such as auth_file = ""
-// from a template, s is ignored only if it has that value too.
+// supersedes reports whether the setting o was given explicitly, in which case its probable
+// misspelling s can be ignored. There is one exception: if o is a security setting that was set to
+// its default, such as auth_file = "" from a template, s is ignored only if it has the same value.
 func (p *parser) supersedes(o option, s slip) bool {
 	if !p.given.Given(o.name) {
 		return false
@@ -64,8 +64,8 @@ func (p *parser) supersedes(o option, s slip) bool {
 	return s.value != "" && o.field.set(&other, s.value) == nil && shown == o.field.show(&other)
 }
 
-// checkPrefix records a variable that would be a security setting if it were not for its case or
-// one typo in its prefix.
+// checkPrefix records a variable that would name a security setting except for its letter case or
+// for one typo in its prefix.
 func (p *parser) checkPrefix(key, value string) {
 	prefix, name, _ := strings.Cut(strings.ToUpper(key), "_")
 	if _, near := spelling.Within(prefix+"_", envPrefix, 1); value == "" || !near {
@@ -107,15 +107,17 @@ func (p *parser) checkStrayWords(words []string) {
 	}
 }
 
-// isDecoration reports whether r may precede a flag's name after a copy from a formatted page or a
-// quoting mistake: any kind of dash, quote, backslash or invisible character.
+// isDecoration reports whether r is a character that can end up before a flag's name through
+// copying from a formatted page or through a quoting mistake: any kind of dash, quote, backslash or
+// invisible character.
 func isDecoration(r rune) bool { return r > '~' || strings.ContainsRune(`-\'"`+"`", r) }
 
 // ownSettingLike returns the setting that a stray word names, unless nsqlookupd has it too.
 func (p *parser) ownSettingLike(name string) (option, bool) {
 	name = strings.TrimPrefix(strings.TrimRight(name, `:"'`), envPrefix)
 	if strings.ContainsAny(name, "/.") {
-		return option{}, false // A path or a host.
+		// The word is a path or a host name.
+		return option{}, false
 	}
 	if o, ok := p.closestOption(name); ok {
 		return o, !o.sharedWithNsqlookupd()

@@ -38,8 +38,8 @@ func (p *parser) closestOption(name string) (meant option, ok bool) {
 	return option{}, false
 }
 
-// sameWords reports whether name is the option with extra words at the end (tls-cert-file), or with
-// up to half of its words omitted, other than the first (tls-ca-file).
+// sameWords reports whether name is the option's name with extra words at the end (tls-cert-file),
+// or with up to half of its words omitted (tls-ca-file). The first word must be present.
 func sameWords(name, option string) bool {
 	if strings.HasPrefix(name, option+"-") {
 		return true

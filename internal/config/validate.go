@@ -40,7 +40,8 @@ func (c *Config) validateAddresses(v *violations) {
 		{"cluster-advertise-address", c.ClusterAdvertiseAddress},
 		{"gossip-advertise-address", c.GossipAdvertiseAddress},
 	} {
-		// These default to -broadcast-address, whose errors have already been reported.
+		// Skip an address that defaults to -broadcast-address, because that flag's error has
+		// already been reported.
 		if err := dialAddress(a.address); err != nil && a.address != c.BroadcastAddress {
 			v.add("-%s: %w", a.name, err)
 		}

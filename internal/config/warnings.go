@@ -27,7 +27,8 @@ func (c *Config) warnAboutRisks(warn func(format string, args ...any)) {
 			"their channels and lose messages: set -tls-required=false to keep plain HTTP open, or true if a proxy "+
 			"presents one for each nsqd", c.Place("tls-client-auth-policy"), c.Security.ClientAuth)
 	}
-	if c.Security.Required == "tcp-https" { // nsqio/nsq, apps/nsqd/options.go
+	// The value comes from nsqd (nsqio/nsq, apps/nsqd/options.go).
+	if c.Security.Required == "tcp-https" {
 		warn("%s: tcp-https redirects plain HTTP and also rejects every nsqd without a TLS proxy, "+
 			"because nsqd connects to lookupds in plaintext. "+
 			"Unlike in nsqd, it is the stricter value: use true to only redirect HTTP, "+

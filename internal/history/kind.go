@@ -8,26 +8,35 @@ import (
 // Kind identifies what happened. The numbers are stored in snapshots and must never be reused.
 type Kind uint8
 
-// Record kinds. docs/reference/http.md explains each of them.
+// These are the record kinds. docs/reference/http.md explains each of them.
 const (
 	TopicCreated Kind = 1 + iota
 	TopicDeleted
 	ChannelCreated
 	ChannelDeleted
 	Tombstoned
-	Unregistered // an nsqd unregistered a topic or channel
+	// Unregistered means that an nsqd unregistered a topic or channel.
+	Unregistered
 	NsqdConnected
-	NsqdDisconnected // the nsqd closed its connection
-	NsqdCut          // the connection broke; the nsqd stays listed for the grace period
-	NsqdExpired      // the nsqd did not reconnect within the grace period
-	NsqdSilent       // the nsqd stopped sending PINGs
-	NsqdHeard        // the nsqd resumed sending PINGs
+	// NsqdDisconnected means that the nsqd closed its connection.
+	NsqdDisconnected
+	// NsqdCut means that the connection broke. The nsqd stays listed for the grace period.
+	NsqdCut
+	// NsqdExpired means that the nsqd did not reconnect within the grace period.
+	NsqdExpired
+	// NsqdSilent means that the nsqd stopped sending PINGs.
+	NsqdSilent
+	// NsqdHeard means that the nsqd resumed sending PINGs.
+	NsqdHeard
 	ReplicaStarted
 	ReplicaLost
 	ReplicaBack
-	NsqdDrained   // the nsqd should get no new messages
-	NsqdUndrained // the nsqd accepts new messages again
-	TopicIdle     // the last nsqd of a topic with channels is gone
+	// NsqdDrained means that the nsqd should get no new messages.
+	NsqdDrained
+	// NsqdUndrained means that the nsqd accepts new messages again.
+	NsqdUndrained
+	// TopicIdle means that a topic with channels has lost its last nsqd.
+	TopicIdle
 )
 
 // names maps kinds to their names. Kind 0 stands for any kind from a newer version.

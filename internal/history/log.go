@@ -22,22 +22,30 @@ const AllTopics = "*"
 
 // Record describes one change. Fields that its kind does not use are empty.
 type Record struct {
-	Index    uint64    `json:"index"` // index of the log entry
-	Time     time.Time `json:"time"`  // when the leader wrote the entry, by the leader's clock
-	Kind     Kind      `json:"kind"`
-	Topic    string    `json:"topic"`
-	Channel  string    `json:"channel"`
-	Producer Producer  `json:"producer"` // the nsqd, as broadcast_address:tcp_port
-	Unlisted bool      `json:"unlisted"` // the change removed the nsqd from all listings
-	Replica  string    `json:"replica"`  // replica that the nsqd or client was connected to
-	Address  string    `json:"address"`  // remote address of the nsqd or client
-	Caller   string    `json:"caller"`   // entry of the auth file that matched the client
+	// Index is the index of the log entry.
+	Index uint64 `json:"index"`
+	// Time is when the leader wrote the entry, by the leader's clock.
+	Time    time.Time `json:"time"`
+	Kind    Kind      `json:"kind"`
+	Topic   string    `json:"topic"`
+	Channel string    `json:"channel"`
+	// Producer identifies the nsqd by its broadcast_address:tcp_port.
+	Producer Producer `json:"producer"`
+	// Unlisted is set if the change removed the nsqd from all listings.
+	Unlisted bool `json:"unlisted"`
+	// Replica is the replica that the nsqd or client was connected to.
+	Replica string `json:"replica"`
+	// Address is the remote address of the nsqd or client.
+	Address string `json:"address"`
+	// Caller is the auth file entry that matched the client.
+	Caller string `json:"caller"`
 
 	// Nsqd is set in NsqdDisconnected and NsqdExpired records.
 	Nsqd NsqdDetails `json:"-"`
 }
 
-// NsqdDetails identifies an nsqd beyond its Producer, after it has left the registry.
+// NsqdDetails holds the details of an nsqd, other than its Producer address, that are still needed
+// after it has left the registry.
 type NsqdDetails struct {
 	Hostname string
 	HTTPPort int
@@ -82,9 +90,11 @@ func At(millis int64) time.Time { return time.UnixMilli(millis).UTC() }
 
 // Log is the history of a registry. It is safe for concurrent use.
 type Log struct {
-	mu    sync.RWMutex
-	rings [len(names)]ring // by kind
-	last  uint64           // number of the newest record
+	mu sync.RWMutex
+	// rings is indexed by kind.
+	rings [len(names)]ring
+	// last is the number of the newest record.
+	last uint64
 }
 
 // ring holds the most recent records of one kind.
@@ -144,14 +154,21 @@ func (l *Log) add(r *Record) {
 
 // Filter selects records. A zero field matches everything.
 type Filter struct {
-	Topic    string // records of this topic and of AllTopics
-	Producer string // broadcast_address:tcp_port, or only the address
+	// Topic selects the records of this topic and of AllTopics.
+	Topic string
+	// Producer is a broadcast_address:tcp_port, or only the address.
+	Producer string
 	Kind     Kind
-	Omit     Kind                    // a kind to exclude; ignored if Kind is set
-	After    uint64                  // exclusive lower bound on the index
-	UpTo     uint64                  // inclusive upper bound on the index
-	Limit    int                     // return only this many of the newest matches
-	Visible  func(topic string) bool // if set, only records of topics that it accepts
+	// Omit is a kind to exclude. It is ignored if Kind is set.
+	Omit Kind
+	// After is an exclusive lower bound on the index.
+	After uint64
+	// UpTo is an inclusive upper bound on the index.
+	UpTo uint64
+	// Limit restricts the result to this many of the newest matches.
+	Limit int
+	// Visible, if set, selects the records of the topics for which it returns true.
+	Visible func(topic string) bool
 }
 
 // matches reports whether a record passes the filter, ignoring Kind, Omit, After and Limit.

@@ -1,5 +1,4 @@
-// Package host describes the machine that a program runs on: its network, its name, its disk's syncs and its boot
-// clock.
+// Package host describes the machine that a program runs on: its network, hostname, fsync and boot clock.
 //
 // The daemon reaches all of these through one Host value, which it hands down to each component as a field. The zero
 // Host is the real machine. Tests substitute a machine of package simnet, so that whole clusters run inside one

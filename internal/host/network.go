@@ -52,7 +52,8 @@ func (h Host) DialTLS(ctx context.Context, network, address string, config *tls.
 	}
 	if config.ServerName == "" {
 		config = config.Clone()
-		config.ServerName, _, _ = net.SplitHostPort(address) // The dial reports a malformed address.
+		// Ignore the error, because the dial reports a malformed address.
+		config.ServerName, _, _ = net.SplitHostPort(address)
 	}
 	raw, err := h.DialContext(ctx, network, address)
 	if err != nil {

@@ -104,7 +104,8 @@ func GatherFacts(h host.Host, seeds []string, bind string,
 }
 
 // preferIPv4 returns the facts about IPv4 unless those about IPv6 are strictly better. An IPv6-only
-// host often has an IPv4 address that leads nowhere, such as that of a container bridge.
+// host often has an IPv4 address that other machines cannot reach, such as that of a container
+// bridge.
 func preferIPv4(ipv4, ipv6 AddressFacts) AddressFacts {
 	if ipv6.connectivity() > ipv4.connectivity() {
 		return ipv6
@@ -145,7 +146,8 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	}
 	f.ToOthers = slices.DeleteFunc(from, func(ip netip.Addr) bool { return !ip.IsValid() })
 	if f.OneHost || f.Joined {
-		enough() // The hostname is not needed.
+		// Cancel the hostname lookup, because its result is not needed.
+		enough()
 	}
 	f.Hostname = <-named
 	for _, ip := range f.Hostname {
@@ -160,7 +162,8 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 		f.Routed = append(f.Routed, SourceFor(context.WithoutCancel(ctx), h, family, unused))
 	}
 	f.Gateway = slices.ContainsFunc(f.Routed, Reachable)
-	all, _ := h.InterfaceAddrs() // A service manager's sandbox may forbid this.
+	// Ignore the error, because a service manager's sandbox may forbid listing the interfaces.
+	all, _ := h.InterfaceAddrs()
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 			f.Routed = append(f.Routed, prefix.Addr())

@@ -14,8 +14,8 @@ const (
 	// writeSize is the maximum size of a Write that combines several lines. Writes to a pipe are
 	// atomic up to this size (PIPE_BUF), so the lines of different programs do not interleave.
 	writeSize = 4096
-	// keptSize is the capacity to which a buffer shrinks once it has been empty for keptFor. Only
-	// bursts need more.
+	// keptSize is the capacity to which a buffer shrinks once it has been empty for the duration
+	// keptFor. Only bursts of logging need more.
 	keptSize = 64 << 10
 	keptFor  = 10 * time.Second
 	// firstRetry and lastRetry are the first and the longest delay before a failed Write is tried again.
@@ -27,13 +27,17 @@ const (
 // underlying writer. Lines that do not fit are dropped, and replaced by one line that counts them.
 // A failed Write is retried from where it stopped.
 type Buffer struct {
-	w       io.Writer
-	limit   int
-	wake    chan struct{} // signaled when there may be lines to write
-	closing chan struct{} // closed when Close is called; later lines are rejected
-	abandon chan struct{} // closed when Close stops waiting
-	giveUp  sync.Once     // closes abandon
-	done    chan struct{} // closed when the goroutine has exited
+	w     io.Writer
+	limit int
+	// wake is signaled when there may be lines to write.
+	wake chan struct{}
+	// closing is closed when Close is called. Later lines are rejected.
+	closing chan struct{}
+	// abandon is closed when Close stops waiting.
+	abandon chan struct{}
+	giveUp  sync.Once
+	// done is closed when the goroutine has exited.
+	done chan struct{}
 
 	mu sync.Mutex
 	// text holds complete lines. The goroutine has already taken the bytes before head.
@@ -97,7 +101,8 @@ func (b *Buffer) write(level slog.Level, line []byte) error {
 	return nil
 }
 
-// fits reports whether there is room for a line. The last eighth of the buffer is for warnings and errors.
+// fits reports whether there is room for a line. The last eighth of the buffer is reserved for warnings
+// and errors.
 func (b *Buffer) fits(level slog.Level, size int) bool {
 	after := len(b.text) - b.head + size
 	if level >= slog.LevelWarn {

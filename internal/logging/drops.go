@@ -9,8 +9,9 @@ import (
 
 // drops counts dropped lines.
 type drops struct {
-	lines    int
-	warnings int // lines at WARNING or above
+	lines int
+	// warnings counts the lines at WARNING or above.
+	warnings int
 }
 
 func (d *drops) add(level slog.Level) {

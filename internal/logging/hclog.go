@@ -22,7 +22,7 @@ func HCLog(l *slog.Logger, name string) hclog.Logger {
 		Level:   level,
 		Output:  io.Discard,
 		Exclude: func(hclog.Level, string, ...any) bool { return true },
-	}) // Exclude keeps hclog from formatting records itself.
+	})
 	h.RegisterSink(&hclogSink{l})
 	return h
 }

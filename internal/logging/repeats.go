@@ -19,8 +19,9 @@ type Repeats struct {
 }
 
 type repeatedLine struct {
-	passed  time.Time
-	skipped int // lines suppressed since the last one was logged
+	passed time.Time
+	// skipped counts the lines that were suppressed since the last one was logged.
+	skipped int
 }
 
 // Pass reports whether a line with this key should be logged now. skipped is the number of lines
@@ -31,7 +32,8 @@ func (r *Repeats) Pass(now time.Time, key string) (skipped int, ok bool) {
 	if _, known := r.last[key]; !known && len(r.last) >= maxKeys {
 		maps.DeleteFunc(r.last, func(_ string, line repeatedLine) bool { return now.Sub(line.passed) >= r.Every })
 		if len(r.last) >= maxKeys {
-			key = "" // The overflow key.
+			// All further keys share the empty key.
+			key = ""
 		}
 	}
 	line := r.last[key]

@@ -39,8 +39,10 @@ type textHandler struct {
 	out    sink
 	level  slog.Level
 	prefix string
-	attrs  []byte // rendered once, in WithAttrs
-	group  string // empty, or ending in a dot
+	// attrs is rendered once, in WithAttrs.
+	attrs []byte
+	// group is empty or ends with a dot.
+	group string
 }
 
 func (h *textHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= h.level }
@@ -124,7 +126,8 @@ func valueText(v slog.Value) string {
 		switch x := v.Any().(type) {
 		case []byte:
 			return string(x)
-		case error: // %+v would print the stack that some errors carry
+		// Errors need their own case, because %+v would print the stack that some of them carry.
+		case error:
 			return fmt.Sprintf("%v", x)
 		default:
 			return fmt.Sprintf("%+v", x)

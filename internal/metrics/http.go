@@ -13,8 +13,10 @@ import (
 
 // HTTP holds the metrics of the HTTP API. It is safe for concurrent use.
 type HTTP struct {
-	Streams prometheus.Gauge // open /watch streams
-	Waiting prometheus.Gauge // blocking reads in progress
+	// Streams is the number of open /watch streams.
+	Streams prometheus.Gauge
+	// Waiting is the number of blocking reads in progress.
+	Waiting prometheus.Gauge
 
 	reads  [consistency.Linearizable + 1][len(readResults)]prometheus.Counter
 	routes map[[2]string]*Route
@@ -22,7 +24,7 @@ type HTTP struct {
 
 // Route counts the requests of one route.
 type Route struct {
-	requests *prometheus.CounterVec // by code
+	requests *prometheus.CounterVec
 	frequent map[int]prometheus.Counter
 	duration prometheus.Observer
 	epoch    time.Time
@@ -31,12 +33,15 @@ type Route struct {
 // ReadResult is the result of a read.
 type ReadResult uint8
 
-// The results of a read.
 const (
-	ReadOK          ReadResult = iota
-	ReadStale                  // the state was staler than the client allows
-	ReadUnconfirmed            // /channels was served without confirmation by a quorum
-	ReadFailed                 // no leader or quorum responded in time, or this replica has not caught up
+	ReadOK ReadResult = iota
+	// ReadStale means that the state was staler than the client allows.
+	ReadStale
+	// ReadUnconfirmed means that /channels was served without confirmation by a quorum.
+	ReadUnconfirmed
+	// ReadFailed means that no leader or quorum responded in time, or this replica has not caught
+	// up.
+	ReadFailed
 )
 
 var readResults = [...]string{ReadOK: "ok", ReadStale: "stale", ReadUnconfirmed: "unconfirmed", ReadFailed: "failed"}

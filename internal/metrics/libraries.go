@@ -44,7 +44,8 @@ func newLibraries(to prometheus.Registerer) *Libraries {
 	for _, m := range []struct {
 		key        libraryKey
 		name, help string
-		unit       float64 // in seconds
+		// unit is the library's unit, in seconds.
+		unit float64
 	}{
 		{libraryKey{"raft", "commitTime"}, "raft_commit_duration_seconds",
 			"Leader: from the proposal of an entry to its commit.", 1},

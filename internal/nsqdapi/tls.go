@@ -57,7 +57,8 @@ func settings(files certs.Files) (*tls.Config, error) {
 		return nil, fmt.Errorf("use CA file %s: %w", f.Path, err)
 	}
 	if c.RootCAs, err = x509.SystemCertPool(); err != nil {
-		c.RootCAs = x509.NewCertPool() // There are no system CAs.
+		// The system has no CAs, so start with an empty pool.
+		c.RootCAs = x509.NewCertPool()
 	}
 	for _, ca := range more {
 		c.RootCAs.AddCert(ca)
@@ -82,7 +83,8 @@ func (f follower) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	var refusal struct { // See nsqd/http.go in nsqio/nsq.
+	// The format comes from nsqd/http.go in nsqio/nsq.
+	var refusal struct {
 		Message string `json:"message"`
 		Port    uint16 `json:"https_port"`
 	}

@@ -41,8 +41,8 @@ func FollowLinks(path string) (string, error) {
 }
 
 // CopyOwnerAndMode gives f the owner, group and permissions of the file at from, which f is about
-// to replace. It does nothing if that file does not exist. If this user may not give files away,
-// it still copies the permissions, and returns an error that wraps fs.ErrPermission.
+// to replace. It does nothing if that file does not exist. If this user may not change a file's
+// owner, it still copies the permissions, and returns an error that wraps fs.ErrPermission.
 func CopyOwnerAndMode(f *os.File, from string) error {
 	old, err := os.Stat(from)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,7 +66,8 @@ func CopyOwnerAndMode(f *os.File, from string) error {
 		return nil
 	}
 	if err := f.Chown(owner.UID, owner.GID); err != nil {
-		_ = f.Chown(-1, owner.GID) // A member of the group may still preserve that.
+		// A user who cannot change the owner may still be able to preserve the group.
+		_ = f.Chown(-1, owner.GID)
 		return err
 	}
 	return nil

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	maxResponse = 64 << 20 // bytes
+	// maxResponse bounds the size of a response, in bytes.
+	maxResponse = 64 << 20
 	// userAgent lets a replica tell these probes from the requests of clients.
 	userAgent = "raftlookupd-migration"
 )
@@ -35,7 +36,8 @@ func get(ctx context.Context, c *http.Client, at netip.AddrPort, path string, li
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Accept", "application/vnd.nsq; version=1.0") // Otherwise old versions wrap the body.
+	// Without this header, old versions of nsqlookupd wrap the body in an envelope.
+	req.Header.Set("Accept", "application/vnd.nsq; version=1.0")
 	req.Header.Set("User-Agent", userAgent)
 	resp, err := c.Do(req)
 	if err != nil {

@@ -35,11 +35,12 @@ const (
 	failureLifetime = 24 * time.Hour
 )
 
-// errReplaced cancels the reads of a copy.
+// errReplaced cancels the reads of a copy when the source nsqlookupd has been replaced.
 var errReplaced = errors.New("the nsqlookupd was replaced before the copy finished")
 
-// copier copies the topics and channels of one nsqlookupd, which is the only record of any that no
-// nsqd holds. It has no deadline: each request is retried until it succeeds.
+// copier copies the topics and channels of one nsqlookupd into the cluster, because that nsqlookupd
+// is the only record of the ones that no nsqd has registered. It has no deadline: each request is
+// retried until it succeeds.
 //
 // Reads do not wait for writes, so the data is safe in memory even if the cluster only gains a
 // quorum once the last nsqlookupd has been replaced.
@@ -53,12 +54,16 @@ type copier struct {
 	log        *slog.Logger
 	conditions *findings.Conditions
 
-	mu       sync.Mutex
-	total    int // number of topics
-	copied   int
-	progress time.Time // when a topic was last read or copied
-	failure  error     // the most recent error
-	rejected error     // the last change that the cluster will never accept
+	mu sync.Mutex
+	// total is the number of topics.
+	total  int
+	copied int
+	// progress is when a topic was last read or copied.
+	progress time.Time
+	// failure is the most recent error.
+	failure error
+	// rejected is the error of the last change that the cluster rejected permanently.
+	rejected error
 }
 
 // topic is a topic with its channels.

@@ -1,13 +1,14 @@
 // Package predecessor handles the nsqlookupds that a cluster replaces in place, machine by machine.
 //
-// A Finder probes the machines of -join. A Migration repeats that while replicas are missing, and
-// acts on the result: it lets the first replica form the cluster alone, copies the topics and
-// channels of the nsqlookupds, and detects data left by an attempt that was rolled back.
+// A Finder probes the machines listed in -join. A Migration repeats the probes while replicas are
+// missing, and acts on the results: it lets the first replica form the cluster alone, copies the
+// topics and channels of the nsqlookupds, and detects data left by an earlier migration that was
+// rolled back.
 //
-// These decisions rest on one fact: a replica holds the HTTP port of the nsqlookupd that it
-// replaced. If replica A has seen an nsqlookupd on B's machine since A started, then B started
-// later, and cannot have seen one on A's machine. So at most one running replica is the first, and
-// two replicas never both give way to each other.
+// These decisions rely on the fact that a replica takes over the HTTP port of the nsqlookupd that
+// it replaces. If replica A has seen an nsqlookupd on B's machine since A started, then B started
+// later, and cannot have seen an nsqlookupd on A's machine. So at most one running replica
+// considers itself the first, and two replicas never both abandon their clusters for each other's.
 //
 // Migration.Run owns the package's goroutines.
 package predecessor

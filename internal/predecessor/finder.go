@@ -39,19 +39,21 @@ const (
 	unknown program = iota
 	nsqlookupd
 	replica
-	member // a living replica of this replica's cluster
+	// member is a live replica of this replica's cluster.
+	member
 )
 
 // machine is what a probe has found on another machine.
 type machine struct {
-	host    string
-	ips     []netip.Addr
-	runs    program
-	address netip.AddrPort // at which an nsqlookupd or a replica responded
+	host string
+	ips  []netip.Addr
+	runs program
+	// address is where an nsqlookupd or a replica responded.
+	address netip.AddrPort
 }
 
-// probe returns what runs on each other machine, in the order of Hosts. It sends nothing to the
-// machines of members. It blocks for twice probeTimeout at most.
+// probe returns what runs on each other machine, in the order of Hosts. It skips the IP addresses
+// in members. It blocks for twice probeTimeout at most.
 func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
@@ -126,7 +128,8 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 }
 
 // clusterAt returns the cluster of the replica at address, or "" if that is not known. replacesThis
-// reports whether that replica has seen an nsqlookupd where this one listens now.
+// reports whether that replica has seen an nsqlookupd at the address where this replica now
+// listens.
 func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id string, replacesThis bool) {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()

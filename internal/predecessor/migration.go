@@ -20,7 +20,7 @@ const probeInterval = 2 * time.Second
 
 // Cluster is this replica's view of its cluster. Only Create may block.
 type Cluster interface {
-	// ID returns the cluster's id, or "" while the replica belongs to none.
+	// ID returns the cluster's ID, or "" while the replica belongs to none.
 	ID() string
 	// Members returns the IP addresses of the other members that are alive.
 	Members() []netip.Addr
@@ -30,7 +30,7 @@ type Cluster interface {
 	Create(ctx context.Context, topic, channel string) error
 }
 
-// Voter is where another voter was last seen.
+// Voter holds the last known addresses of another voter.
 type Voter struct {
 	IP netip.Addr
 	// HTTP is the host:port that it announced to clients.
@@ -59,15 +59,20 @@ type Migration struct {
 	log        *slog.Logger
 	conditions *findings.Conditions
 
-	probed     chan struct{} // closed after the first probe
+	// probed is closed after the first probe.
+	probed     chan struct{}
 	probedOnce sync.Once
 
-	mu       sync.Mutex
-	pending  map[string]netip.AddrPort // by host; see Replaces
-	running  int                       // nsqlookupds at the last probe
-	replicas int                       // see Replicas
-	first    bool                      // see Nsqlookupds
-	verdict  Verdict
+	mu sync.Mutex
+	// pending holds the addresses that Replaces returns, keyed by host.
+	pending map[string]netip.AddrPort
+	// running is the number of nsqlookupds that the last probe found.
+	running int
+	// replicas is the value that Replicas returns.
+	replicas int
+	// first is set if this replica is the first to be migrated. See Nsqlookupds.
+	first   bool
+	verdict Verdict
 }
 
 // NewMigration returns the Migration of a replica with the given -bootstrap-expect.
@@ -123,7 +128,7 @@ func (m *Migration) Replicas() int {
 	return m.replicas
 }
 
-// TakeVerdict returns the result of the last Run, once.
+// TakeVerdict returns the result of the last Run, and clears it.
 func (m *Migration) TakeVerdict() Verdict {
 	if m == nil {
 		return Keep
@@ -148,7 +153,7 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 	defer cancel()
 	defer m.probedOnce.Do(func() { close(m.probed) })
 
-	sources := make(map[string]context.CancelCauseFunc) // by host
+	sources := make(map[string]context.CancelCauseFunc)
 	wasStranded := false
 	for round := 0; ; round++ {
 		machines, superseded := m.survey(ctx, cluster)
@@ -156,8 +161,8 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 			return false
 		}
 		rolledBack := m.record(machines)
-		// Recover only if two consecutive probes find this replica stranded. The delay gives a
-		// voter that has merely moved to other ports time to make contact.
+		// Recover only if two consecutive probes find that the other voters were rolled back. The
+		// delay gives a voter that has merely moved to other ports time to make contact.
 		stranded := m.isStranded(machines, cluster.LostVoters())
 		switch {
 		case superseded:
@@ -245,9 +250,10 @@ func (m *Migration) isPending(host string) bool {
 	return m.pending[host].IsValid()
 }
 
-// isStranded reports whether this replica must continue without the lost voters. Only the first
-// replica of the migration may do so. Any other, such as a reader that is not listed in -join,
-// would form a second cluster alongside the one that the next migration attempt creates.
+// isStranded reports whether the other voters were rolled back to nsqlookupd, so that this replica
+// must continue without them. Only the first replica of the migration may do so. Any other, such as
+// a reader that is not listed in -join, would form a second cluster alongside the one that the next
+// migration attempt creates.
 func (m *Migration) isStranded(machines []machine, lost []Voter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

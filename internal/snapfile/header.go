@@ -12,7 +12,8 @@ const (
 	format    = 1
 	maxHeader = 16 << 10
 	maxChunk  = 64 << 10
-	maxFirst  = len(magic) + 10 // maximum length of the first line
+	// maxFirst is the maximum length of the first line.
+	maxFirst = len(magic) + 10
 )
 
 // A Reader returns these errors, wrapped with details.
@@ -27,17 +28,24 @@ var (
 
 // Header describes the registry in a file. Its JSON encoding must not exceed 16 KiB.
 type Header struct {
-	Format      int       `json:"format"` // set by the Writer
-	ClusterID   string    `json:"cluster_id"`
-	Index       uint64    `json:"index"`       // last log index that the registry includes
-	Fingerprint string    `json:"fingerprint"` // 32 hex digits
-	TakenAt     time.Time `json:"taken_at"`    // UTC, truncated to the second
-	TakenBy     string    `json:"taken_by"`    // name of the replica
-	Version     string    `json:"version"`     // release that wrote the file
-	Topics      int       `json:"topics"`
-	Channels    int       `json:"channels"`
-	Producers   int       `json:"producers"`
-	Sessions    int       `json:"sessions"` // excludes orphans
+	// Format is set by the Writer.
+	Format    int    `json:"format"`
+	ClusterID string `json:"cluster_id"`
+	// Index is the last log index that the registry includes.
+	Index uint64 `json:"index"`
+	// Fingerprint is the registry's fingerprint, as 32 hexadecimal digits.
+	Fingerprint string `json:"fingerprint"`
+	// TakenAt is in UTC, truncated to the second.
+	TakenAt time.Time `json:"taken_at"`
+	// TakenBy is the name of the replica.
+	TakenBy string `json:"taken_by"`
+	// Version is the release that wrote the file.
+	Version   string `json:"version"`
+	Topics    int    `json:"topics"`
+	Channels  int    `json:"channels"`
+	Producers int    `json:"producers"`
+	// Sessions does not count orphaned sessions.
+	Sessions int `json:"sessions"`
 }
 
 // encode returns the first two lines of the file.

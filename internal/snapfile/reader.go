@@ -19,10 +19,13 @@ import (
 type Reader struct {
 	Header Header
 
-	src  *bufio.Reader
-	sum  hash.Hash // checksum of the bytes read so far
-	left int       // unread bytes in the current chunk
-	err  error     // first error or io.EOF; Read keeps returning it
+	src *bufio.Reader
+	// sum is the checksum of the bytes read so far.
+	sum hash.Hash
+	// left is the number of unread bytes in the current chunk.
+	left int
+	// err is the first error or io.EOF, which Read keeps returning.
+	err error
 }
 
 // NewReader reads the header of a file.

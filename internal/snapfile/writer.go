@@ -9,10 +9,13 @@ import (
 
 // Writer writes a snapshot file. The file is complete only after Close has returned nil.
 type Writer struct {
-	dst   io.Writer // writes to both the file and sum
-	sum   hash.Hash
-	chunk []byte // pending chunk, starting with room for its length
-	err   error  // first error; later calls keep returning it
+	// dst writes to both the file and sum.
+	dst io.Writer
+	sum hash.Hash
+	// chunk is the pending chunk, which starts with room for its length.
+	chunk []byte
+	// err is the first error, which later calls keep returning.
+	err error
 }
 
 // lengthBytes is the size of a chunk's length prefix.

@@ -30,8 +30,9 @@ type Curve struct {
 
 // Graph is a time series plot whose vertical axis starts at 0.
 type Graph struct {
-	Curves  []Curve
-	Minutes float64 // the length of the horizontal axis
+	Curves []Curve
+	// Minutes is the length of the horizontal axis.
+	Minutes float64
 	Unit    quantity.Unit
 }
 
@@ -75,7 +76,8 @@ func (g Graph) most() float64 {
 	most := 0.0
 	for _, curve := range g.Curves {
 		for _, p := range curve.Points {
-			if p[1] > most { // false for NaN
+			// The comparison is false for NaN.
+			if p[1] > most {
 				most = p[1]
 			}
 		}

@@ -35,9 +35,11 @@ text{fill:#f0f6fc}.card{fill:#0d1117;stroke:#3d444d}.soft{fill:#9198a1}
 // and class arguments are space-separated names from style.
 type Canvas struct {
 	width, height float64
-	title         string // for screen readers
-	style         string // CSS appended to the common style
-	elements      strings.Builder
+	// title describes the picture for screen readers.
+	title string
+	// style is CSS that is appended to the common style.
+	style    string
+	elements strings.Builder
 }
 
 // New returns an empty picture.

@@ -37,8 +37,9 @@ const (
 
 // Tracker records the clients of one replica. The zero value is ready and safe for concurrent use.
 type Tracker struct {
-	mu      sync.Mutex
-	plain   []plainClient // most recent first
+	mu sync.Mutex
+	// plain is sorted by request time, most recent first.
+	plain   []plainClient
 	failing map[failureKey]failures
 }
 

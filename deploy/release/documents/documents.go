@@ -89,7 +89,8 @@ func relink(root, page string, text []byte, places map[string]string) []byte {
 			return append(parts[1], filepath.ToSlash(relative)...)
 		}
 		if _, err := os.Stat(filepath.Join(root, target)); err != nil {
-			return found // This is a URL or code.
+			// The target is not a file in the repository, so it is a URL or code.
+			return found
 		}
 		return append(parts[1], repository+target...)
 	})

@@ -50,7 +50,8 @@ type options struct {
 	program  string
 	older    string
 	race     bool
-	secure   *bool // nil if the flag was not given
+	// secure is nil if the flag was not given.
+	secure *bool
 }
 
 func (o *options) flags() *flag.FlagSet {
@@ -122,15 +123,18 @@ func run(ctx context.Context, args []string) int {
 	if code == 0 && o.keep == "" {
 		os.RemoveAll(dir)
 	}
-	_ = exec.Command("chmod", "-R", "a+rX", dir).Run() // the run needs root, but its reader may not be root
-	os.Remove(dir)                                     // succeeds only if the run never started
+	// The run needs root, but the user who reads the results may not be root.
+	_ = exec.Command("chmod", "-R", "a+rX", dir).Run()
+	// Remove succeeds only if the directory is empty, which means that the run never started.
+	os.Remove(dir)
 	return code
 }
 
 // prepare creates the result directory.
 func (o *options) prepare() (dir string, err error) {
 	if there, _ := os.ReadDir(o.keep); len(there) > 0 {
-		return "", fmt.Errorf("-keep: %s is not empty", o.keep) // the records of two runs would be mixed
+		// Otherwise the records of two runs would be mixed.
+		return "", fmt.Errorf("-keep: %s is not empty", o.keep)
 	}
 	if err := netlab.Check(); err != nil {
 		return "", err

@@ -20,7 +20,8 @@ const jumpTimeout = 10 * time.Second
 // jump steps a replica's wall clock forward or back until the fault ends. Alternatively, it
 // restarts the replica with a different monotonic clock, as if on another machine.
 func jump(s *Scene, r *rand.Rand) Fault {
-	victim, by := one(s, r), time.Second<<r.IntN(25) // up to a year
+	// The clock jumps by up to a year.
+	victim, by := one(s, r), time.Second<<r.IntN(25)
 	if r.IntN(2) == 0 {
 		by = -by
 	}
@@ -87,7 +88,8 @@ func restartWithOtherUptime(s *Scene, victim *fleet.Replica, by time.Duration) F
 				if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &up); err != nil {
 					return err
 				}
-				victim.SetUptime(max(by, -time.Duration(up.Nano()/2))) // a monotonic clock cannot be negative
+				// Limit the step, because a monotonic clock cannot be negative.
+				victim.SetUptime(max(by, -time.Duration(up.Nano()/2)))
 				return start(s, []*fleet.Replica{victim})
 			}, nil
 		},

@@ -14,9 +14,9 @@ import (
 const copyTimeout = 60 * time.Second
 
 // OlderCopy restarts victim from an outdated copy of its data. It takes the copy, kills the replica
-// called behind, and calls change. It then kills knowing, the only other replica that has the
-// change, and restores the copy. Neither victim nor behind has the change now, so they must not
-// form a quorum.
+// passed as behind, and calls change. It then kills the replica passed as knowing, which is the
+// only other one that has the change, and restores the copy. Neither of the two remaining replicas
+// has the change now, so they must not form a quorum.
 func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() error) Fault {
 	return Fault{
 		What:     "older copy of the data of " + victim.Name(),
@@ -37,7 +37,8 @@ func OlderCopy(s *Scene, victim, knowing, behind *fleet.Replica, change func() e
 					return err
 				}
 				s.wiped.Store(true)
-				return startAnew(s, victim) // as the replicas that reject the copy advise
+				// Restart the victim without data, as the replicas that reject the copy advise.
+				return startAnew(s, victim)
 			}, err
 		},
 	}

@@ -48,7 +48,8 @@ func startAnew(s *Scene, r *fleet.Replica) error {
 func (s *Scene) atRest(r *fleet.Replica, change func(dataPath string) error) error {
 	s.starting.Lock()
 	defer s.starting.Unlock()
-	r.Process.Kill() // another fault may have restarted it
+	// Another fault may have restarted the replica.
+	r.Process.Kill()
 	return change(r.DataPath())
 }
 

@@ -17,31 +17,42 @@ import (
 
 // Fault is one fault, ready to be injected.
 type Fault struct {
-	Kind     string
-	What     string
-	Replicas []string // the replicas or nsqds that it affects
-	Joins    bool     // an additional replica is a voter during the fault
-	Length   time.Duration
-	Begin    func(ctx context.Context) (end func() error, err error)
+	Kind string
+	What string
+	// Replicas holds the replicas or nsqds that the fault affects.
+	Replicas []string
+	// Joins is set if an additional replica is a voter during the fault.
+	Joins  bool
+	Length time.Duration
+	Begin  func(ctx context.Context) (end func() error, err error)
 }
 
 // Scene is a fleet together with the state that its faults share.
 type Scene struct {
 	*fleet.Fleet
-	Restarted func(replica string) // called before a process is restarted
+	// Restarted is called before a process is restarted.
+	Restarted func(replica string)
 	Restore   func(ctx context.Context, at *fleet.Replica, file string) error
 	Import    func(ctx context.Context, at, from *fleet.Replica) error
-	Longest   time.Duration         // maximum duration of a fault
-	Names     *netlab.NameServer    // nil unless the replicas use DNS names
-	Disks     map[string]*disk.Disk // by replica name, for those that have their own
+	// Longest is the maximum duration of a fault.
+	Longest time.Duration
+	// Names is nil unless the replicas use DNS names.
+	Names *netlab.NameServer
+	// Disks holds, by replica name, the disks of the replicas that have their own.
+	Disks map[string]*disk.Disk
 
-	mayEnd   sync.Map       // names of replicas that a fault may have caused to exit
-	starting sync.Mutex     // held while a process starts or its data is changed
-	wiped    atomic.Bool    // a replica has lost its data and may not be a voter yet
-	spare    *fleet.Replica // created on first use, by the fault that set wiped
+	// mayEnd holds the names of the replicas that a fault may have caused to exit.
+	mayEnd sync.Map
+	// starting is held while a process starts or its data is changed.
+	starting sync.Mutex
+	// wiped is set if a replica has lost its data and may not be a voter again yet.
+	wiped atomic.Bool
+	// spare is an extra replica. The fault that has set wiped creates it on first use.
+	spare *fleet.Replica
 
 	importing sync.Mutex
-	stock     *fleet.Replica // an nsqlookupd to import from, created on first use
+	// stock is an nsqlookupd to import from. It is created on first use.
+	stock *fleet.Replica
 }
 
 // All returns the fleet's replicas, and the spare one if it has ever run. It must not be called
@@ -71,10 +82,12 @@ func (s *Scene) Reset() {
 
 // These kinds of fault are injected in addition to the regular ones.
 const (
-	Secrets  = "f17" // only in secured fleets
+	// Secrets applies only to fleets that require TLS and tokens.
+	Secrets  = "f17"
 	SlowDisk = "f20"
-	Names    = "f21" // only in fleets that use DNS names
-	Clocks   = "f22"
+	// Names applies only to fleets that use DNS names.
+	Names  = "f21"
+	Clocks = "f22"
 )
 
 // kinds maps each kind of fault to its description and the function that draws one.

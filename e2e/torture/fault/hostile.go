@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	intruders      = 8
-	intruderStays  = time.Second // how long a connection stays open after its data
-	mostBytes      = 65_000      // with a prefix, this still fits into one UDP packet
+	intruders = 8
+	// intruderStays is how long a connection stays open after it has sent its data.
+	intruderStays = time.Second
+	// mostBytes is small enough to fit into one UDP packet together with a prefix.
+	mostBytes      = 65_000
 	intruderPauses = 50 * time.Millisecond
 )
 
@@ -25,8 +27,10 @@ var prefixes = map[int][]string{
 	4161: {"GET /lookup?topic=",
 		"POST /topic/create?topic=%00 HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n",
 		"POST /cluster/restore HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", ""},
-	clusterPort:      {"R\x01", "J\x02", "C\x02", "P\x02", "R\x02\x00\x00\x00", ""}, // handshake kind and version
-	fleet.GossipPort: {"\x00", "\x04", "\x06", "\x07", "\x09", ""},                  // memberlist message types
+	// These are handshake kinds and versions.
+	clusterPort: {"R\x01", "J\x02", "C\x02", "P\x02", "R\x02\x00\x00\x00", ""},
+	// These are memberlist's message types.
+	fleet.GossipPort: {"\x00", "\x04", "\x06", "\x07", "\x09", ""},
 }
 
 // intrude sends garbage to all ports of a replica. Clients and other replicas must not be affected,

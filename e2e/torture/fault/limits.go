@@ -31,7 +31,8 @@ func exhaust(s *Scene, r *rand.Rand) Fault {
 			// fault.
 			before.Cur = before.Max
 			return func() error {
-				unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil) // fails only if the process has exited
+				// Prlimit fails only if the process has exited.
+				unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil)
 				return nil
 			}, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &few, nil)
 		},

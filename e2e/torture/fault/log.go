@@ -25,7 +25,8 @@ func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 			if err != nil {
 				return nil, err
 			}
-			const room = 1 << 20 // enough for its log until it is the leader
+			// room is enough for what the replica logs until it is the leader.
+			const room = 1 << 20
 			_, err = unix.FcntlInt(from.Fd(), unix.F_SETPIPE_SZ, room)
 			end := func() error {
 				read := make(chan error, 1)
@@ -106,6 +107,7 @@ func addToLog(victim *fleet.Replica, elsewhere io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, err = own.Write(bytes.ReplaceAll(text, []byte{0}, nil)) // drop the padding that filled the pipe
+	// Drop the padding that filled the pipe.
+	_, err = own.Write(bytes.ReplaceAll(text, []byte{0}, nil))
 	return errors.Join(err, own.Close())
 }

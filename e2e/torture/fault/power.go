@@ -14,7 +14,8 @@ func losePower(s *Scene, r *rand.Rand) Fault {
 		What:     "cut the power of " + strings.Join(names(victims), ", "),
 		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
-			s.starting.Lock() // keep any process from starting on the disk
+			// Keep any process from starting on the disk meanwhile.
+			s.starting.Lock()
 			defer s.starting.Unlock()
 			var errs []error
 			for _, v := range victims {

@@ -42,7 +42,8 @@ func start(s *Scene, replicas []*fleet.Replica) error {
 	var errs []error
 	for _, r := range replicas {
 		if !r.Process.HasExited() {
-			continue // another fault has already restarted it
+			// Another fault has already restarted the replica.
+			continue
 		}
 		s.Restarted(r.Name())
 		errs = append(errs, r.Start())
@@ -93,7 +94,8 @@ func Pause(victims ...*fleet.Replica) Fault {
 			}
 			return func() error {
 				for _, p := range stopped {
-					p.Resume() // fails only if the process has exited
+					// Resume fails only if the process has exited.
+					p.Resume()
 				}
 				return nil
 			}, nil
@@ -109,7 +111,8 @@ func transfer(s *Scene, r *rand.Rand) Fault {
 		Replicas: []string{to.Name()},
 		Length:   1,
 		Begin: func(ctx context.Context) (func() error, error) {
-			from.Transfer(ctx, to) // other faults may make this fail
+			// Ignore the error, because other faults may make the transfer fail.
+			from.Transfer(ctx, to)
 			return func() error { return nil }, nil
 		},
 	}

@@ -62,7 +62,8 @@ func Replace(s *Scene, victim *fleet.Replica, program string) Fault {
 // expectTooOld checks that an older binary exits promptly on a replica's data path, and logs the
 // reason.
 func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older string) error {
-	s.starting.Lock() // keep other faults from starting the current version
+	// Keep other faults from starting the current version.
+	s.starting.Lock()
 	defer s.starting.Unlock()
 	victim.Process.Kill()
 	s.Restarted(victim.Name())
@@ -80,11 +81,13 @@ func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older s
 	}
 	// The exit code is -1 after a signal.
 	if code, err := victim.Process.ExitCode(detectTime); err == nil && code <= 0 {
-		return nil // another fault has stopped it
+		// Another fault has stopped the replica.
+		return nil
 	}
 	last := victim.Process.Tail(1)
 	if strings.Contains(last, "has no IP address") {
-		return nil // another fault has broken DNS, so it got no further
+		// Another fault has broken DNS, so the replica exited before it read its log.
+		return nil
 	}
 	if !strings.HasSuffix(last, "upgrade this replica") {
 		return fmt.Errorf("release 0.1.0 exited without the expected reason: %s", last)

@@ -31,7 +31,8 @@ const pointsOfALine = 200
 
 // Write writes an SVG with one panel for each quantity and one line for each replica.
 func Write(w io.Writer, usages []history.Usage) error {
-	const width, height, title, margin = 900.0, 140.0, 24.0, 16.0 // in pixels
+	// The sizes are in pixels.
+	const width, height, title, margin = 900.0, 140.0, 24.0, 16.0
 	if len(usages) == 0 {
 		return fmt.Errorf("nothing was measured")
 	}

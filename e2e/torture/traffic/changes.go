@@ -23,7 +23,8 @@ const (
 // change keeps changing and reading the current topics through random replicas, until ctx is
 // canceled.
 func (t *Traffic) change(ctx context.Context, client string, r *rand.Rand) {
-	known := map[string]uint64{} // the newest index that the client has seen of each topic
+	// known holds the newest index that the client has seen for each topic.
+	known := map[string]uint64{}
 	for ctx.Err() == nil {
 		topic := t.topic(r)
 		o := history.Draw(r, known[topic])
@@ -34,7 +35,8 @@ func (t *Traffic) change(ctx context.Context, client string, r *rand.Rand) {
 		if o.Answer != nil && o.Answer.Exists {
 			known[topic] = max(known[topic], o.Answer.Index)
 		}
-		t.out.Add(o) // even if canceled, because it may have taken effect
+		// Record the operation even if it was canceled, because it may have taken effect.
+		t.out.Add(o)
 		fleet.Hold(ctx, time.Duration(r.Int64N(int64(t.pause))))
 	}
 }

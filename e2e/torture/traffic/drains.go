@@ -14,8 +14,10 @@ import (
 )
 
 const (
-	drainPause = time.Second // longest pause between two rounds
-	drainOne   = 8           // a visitor is drained with a chance of one in this many
+	// drainPause is the longest pause between two rounds.
+	drainPause = time.Second
+	// drainOne is the inverse of the probability that a short-lived nsqd is drained.
+	drainOne = 8
 )
 
 // drain keeps draining simulated nsqds, and records any later /publishers response that lists one

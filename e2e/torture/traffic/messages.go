@@ -69,7 +69,8 @@ func (t *Traffic) deliver(ctx context.Context, consumers []*fleet.Consumer) erro
 	if records == nil {
 		return err
 	}
-	return nil // missing messages are for package check to report
+	// Missing messages are not an error here, because package check reports them.
+	return nil
 }
 
 // without returns the elements of all that are not in others.

@@ -19,7 +19,8 @@ import (
 // between commands is shorter than nsqd's 15 s.
 const (
 	nsqdTimeout = time.Second
-	nsqdPause   = 3 * time.Second // maximum
+	// nsqdPause is the longest pause between two commands.
+	nsqdPause = 3 * time.Second
 )
 
 // simulate acts as an nsqd that randomly registers and unregisters the topics, and reconnects to a

@@ -14,7 +14,7 @@ import (
 )
 
 // operatorPause is the longest pause between two commands, each of which starts a process.
-const operatorPause = time.Second // the longest pause
+const operatorPause = time.Second
 
 // operate keeps running lookupctl commands against random replicas, until ctx is canceled.
 func (t *Traffic) operate(ctx context.Context, r *rand.Rand) {

@@ -27,7 +27,8 @@ func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file stri
 	_, err = replica.Lookupctl(ctx, "snapshot", "restore", file)
 	o.End = t.now()
 	if err != nil {
-		o.Status = 0 // it may have been partly applied
+		// The restore may have been partly applied.
+		o.Status = 0
 		o.Message = err.Error()
 	}
 	for _, o.Topic = range t.recent(o.Start) {

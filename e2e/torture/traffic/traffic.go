@@ -34,22 +34,30 @@ type Traffic struct {
 	out   *history.Writer
 	begin time.Time
 	seed  uint64
-	pause time.Duration // pauseBetween, scaled for the run's length
+	// pause is pauseBetween, scaled for the length of the run.
+	pause time.Duration
 
-	loops   sync.WaitGroup
-	active  context.Context    // context of the clients that change, read and publish
-	end     context.CancelFunc // cancels active
-	endRest context.CancelFunc // stops the clients that only observe
+	loops sync.WaitGroup
+	// active is the context of the clients that change, read and publish.
+	active context.Context
+	// end cancels active.
+	end context.CancelFunc
+	// endRest stops the clients that only observe.
+	endRest context.CancelFunc
 
-	mu     sync.Mutex
-	lives  map[string]int
-	topics []usedTopic // in order of first use
+	mu    sync.Mutex
+	lives map[string]int
+	// topics is in order of first use.
+	topics []usedTopic
 	ghosts map[sighting]*history.Ghost
-	ended  map[string]history.Moment // when each departed nsqd stopped
+	// ended holds the time when each departed nsqd stopped.
+	ended  map[string]history.Moment
 	marked map[string]string
-	done   int // operations that got a response
+	// done is the number of operations that got a response.
+	done int
 
-	published []string // messages acknowledged by real nsqds
+	// published holds the messages that real nsqds have acknowledged.
+	published []string
 }
 
 // Start starts all clients for a run of the given length. Times in the records are relative to

@@ -11,9 +11,11 @@ import (
 )
 
 const (
-	shortestStay = 20 * time.Second // consumers poll every five seconds
+	// shortestStay spans several polls of the consumers, which poll every five seconds.
+	shortestStay = 20 * time.Second
 	longestStay  = 40 * time.Second
-	stopTimeout  = 30 * time.Second // nsqd finishes its requests first
+	// stopTimeout leaves nsqd time to finish its requests.
+	stopTimeout = 30 * time.Second
 )
 
 // Share adds a simulated nsqd with the same broadcast address as a real one. It registers and

@@ -13,7 +13,6 @@ import (
 // Level is the consistency level of a read.
 type Level uint8
 
-// The consistency levels, from weakest to strongest.
 const (
 	// Local reads the registry of this replica, which may lag behind the leader.
 	Local Level = iota

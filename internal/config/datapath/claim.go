@@ -9,9 +9,10 @@ import (
 )
 
 // claimFile is locked from when a process chooses its directory until it begins to shut down,
-// whereas the replica's own lock is held until the data is closed. The two locks let a new process
-// distinguish two cases. If both are held, another lookupd is running in this directory. If only
-// the replica's lock is held, the previous process is shutting down and is worth waiting for.
+// whereas the replica's own lock file stays locked until the data path is closed. The two locks let
+// a new process distinguish two cases. If both are held, another lookupd is running in this
+// directory. If only the replica's lock is held, the previous process is shutting down and is worth
+// waiting for.
 const claimFile = "serving"
 
 // Claim marks a directory as chosen by this process until release is called. It returns false if

@@ -29,7 +29,8 @@ type Place struct {
 	Writable bool
 	// InUse reports that another process keeps its data there.
 	InUse bool
-	// Claimed reports that the other process is not shutting down; see Claim.
+	// Claimed reports that another process is using the directory and is not shutting down. See
+	// Claim.
 	Claimed bool
 }
 

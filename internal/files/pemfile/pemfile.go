@@ -16,7 +16,6 @@ import (
 // File is the path and the content of a PEM file.
 type File struct{ Path, Text string }
 
-// Read reads a PEM file.
 func Read(path string) (File, error) {
 	text, err := textfile.Read(path, textfile.Large) // Bundles with revocation lists can be large.
 	return File{path, text}, err
@@ -142,7 +141,8 @@ func summarize(problems []string) string {
 
 type block struct {
 	*pem.Block
-	name string // used in errors, such as "block 2 (CERTIFICATE, line 21)"
+	// name identifies the block in errors, as in "block 2 (CERTIFICATE, line 21)".
+	name string
 }
 
 const (

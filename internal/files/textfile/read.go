@@ -9,10 +9,12 @@ import (
 	"unicode/utf16"
 )
 
-// Size limits for Read.
+// These are size limits to pass to Read.
 const (
-	Limit = 1 << 20  // suits most files
-	Large = 32 << 20 // suits files with up to 100,000 entries
+	// Limit suits most files.
+	Limit = 1 << 20
+	// Large suits files with up to 100,000 entries.
+	Large = 32 << 20
 )
 
 // Read returns the content of a file of at most limit bytes. It strips a byte order mark, converts

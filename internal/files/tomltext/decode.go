@@ -10,7 +10,7 @@ const (
 	// maxDepth bounds the nesting of tables and arrays. None of our file formats needs more than
 	// four levels.
 	maxDepth = 32
-	// perPart is the memory overhead in bytes that package toml has for each component of a key.
+	// perPart is the memory overhead in bytes that package toml incurs for each component of a key.
 	perPart = 40
 	// The full paths of all keys may take maxPaths bytes of memory, plus pathsPerByte for each byte
 	// of input.

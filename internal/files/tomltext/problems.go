@@ -20,7 +20,8 @@ type Problems struct {
 }
 
 type problem struct {
-	line int // 0 if unknown
+	// line is 0 if it is unknown.
+	line int
 	what string
 }
 

@@ -5,19 +5,25 @@ import "strings"
 // scanner estimates the memory that package toml would use for the keys in a file. Up to the first
 // syntax error, it finds every key that package toml finds.
 type scanner struct {
-	rest   string
-	line   int
-	beyond int // line at which a limit was exceeded, or 0
-	paths  int // memory for the paths of all keys, including the tables that dotted keys imply
+	rest string
+	line int
+	// beyond is the line at which a limit was exceeded, or 0.
+	beyond int
+	// paths is the memory used by the paths of all keys, including the tables that dotted keys
+	// imply.
+	paths int
 
-	table int   // memory for the path of the current [table]
-	open  []int // memory for the path of each open array and inline table
+	// table is the memory used by the path of the current [table].
+	table int
+	// open holds the memory used by the path of each open array and inline table.
+	open []int
 	item
 }
 
 // item is the key, value or table name that is being scanned.
 type item struct {
-	letters, dots   int // counted in the key only
+	// letters and dots count only the characters of the key.
+	letters, dots   int
 	isTable, valued bool
 }
 
@@ -112,7 +118,8 @@ func (s *scanner) count() { s.paths += s.path() * (s.dots + 1) }
 
 func (s *scanner) begin(c byte) {
 	switch {
-	case s.isTable: // the second [ of [[table]]
+	// This is the second [ of [[table]].
+	case s.isTable:
 	case c == '[' && len(s.open) == 0 && s.item == item{}:
 		s.table = 0
 		s.isTable = true

@@ -15,10 +15,11 @@ type Member interface {
 
 // Set holds open connections. The zero value is an empty Set, and it is safe for concurrent use.
 type Set[T Member] struct {
-	mu      sync.Mutex
-	open    map[T]struct{}
-	closed  bool          // set permanently by Close and Seal
-	drained chan struct{} // created on first use; see Drained
+	mu   sync.Mutex
+	open map[T]struct{}
+	// closed is set permanently by Close and Seal.
+	closed  bool
+	drained chan struct{}
 }
 
 // Add adds a connection. After Close or Seal it returns false, and the caller must close the

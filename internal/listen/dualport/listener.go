@@ -51,15 +51,16 @@ type Listener struct {
 	accepted chan accepted
 	closing  chan struct{}
 	once     sync.Once
-	pending  connset.Set[net.Conn] // connections that Accept has not returned yet
+	// pending holds the connections that Accept has not returned yet.
+	pending  connset.Set[net.Conn]
 	refusals *gate.Refusals
 }
 
 // proxyPolicy implements proxyproto.ConnPolicyFunc. Only trusted proxies may claim another address.
 func (c Config) proxyPolicy(o proxyproto.ConnPolicyOptions) (proxyproto.Policy, error) {
 	if c.ProxyFrom.Contains(gate.AddressOf(o.Upstream)) {
-		// REQUIRE would also reject health checks that send nothing, so prepare checks for the
-		// header instead.
+		// Return USE instead of REQUIRE, which would also reject health checks that send nothing.
+		// The prepare method checks for the header instead.
 		return proxyproto.USE, nil
 	}
 	return proxyproto.SKIP, nil
@@ -131,7 +132,7 @@ func (l *Listener) run() {
 	}
 }
 
-// hand passes a to Accept. It returns false if the listener is closed first.
+// hand passes a connection or an error to Accept. It returns false if the listener is closed first.
 func (l *Listener) hand(a accepted) bool {
 	select {
 	case l.accepted <- a:
@@ -215,8 +216,9 @@ func (l *Listener) refuse(c net.Conn, rule, reason string) {
 // conn is a connection whose first byte has been read.
 type conn struct {
 	net.Conn
-	first  [1]byte
-	unread bool // whether Read has yet to return first
+	first [1]byte
+	// unread is set until Read has returned the first byte.
+	unread bool
 }
 
 // Read implements net.Conn.

@@ -20,7 +20,7 @@ const (
 	// meanwhile.
 	answerTimeout = 10 * time.Millisecond
 	// maxSilent is how many connections from outside the allowed networks may stay open as long as
-	// they send nothing. This lets the TCP health checks of load balancers pass.
+	// they send no data. This lets the TCP health checks of load balancers pass.
 	maxSilent = 16
 )
 
@@ -50,10 +50,13 @@ type Gate struct {
 	cfg      Config
 	refusals *Refusals
 
-	mu     sync.Mutex
-	open   int
-	from   map[netip.Addr]int // open connections by address
-	silent int                // connections awaiting rejection; not counted in open or from
+	mu   sync.Mutex
+	open int
+	// from counts the open connections of each address.
+	from map[netip.Addr]int
+	// silent counts the connections that will be rejected at their first byte. They are not
+	// included in open or from.
+	silent int
 }
 
 // New returns a Gate with the given rules.
@@ -110,8 +113,8 @@ type Conn struct {
 	net.Conn
 	gate *Gate
 
-	// due is a deferred rejection, carried out when the client sends its first byte, or nil. Only
-	// the reading goroutine uses it.
+	// due is the rejection to carry out when the client sends its first byte, or nil. Only the
+	// reading goroutine uses it.
 	due *refusal
 
 	// The fields below are guarded by the gate's mu. client is the address that this connection is
@@ -168,7 +171,7 @@ func (c *Conn) CloseWrite() error { return CloseWrite(c.Conn) }
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // pass counts the connection if the rules allow it. Otherwise it rejects the connection, either now
-// or at its first byte. shown is the address to log.
+// or at its first byte. The parameter shown is the address to log.
 func (c *Conn) pass(shown net.Addr, client netip.Addr, isNew bool) bool {
 	rule, err := c.gate.enter(c, client, isNew)
 	if err == nil || errors.Is(err, net.ErrClosed) {
@@ -188,7 +191,8 @@ func (c *Conn) refuse(r refusal) {
 	c.gate.refusals.Add(r.client, r.rule, r.reason.Error())
 	if c.gate.cfg.Answer != nil {
 		_ = c.SetWriteDeadline(time.Now().Add(answerTimeout))
-		_, _ = c.Write(c.gate.cfg.Answer) // The response fits in the socket buffer.
+		// The write does not block, because the response fits in the socket buffer.
+		_, _ = c.Write(c.gate.cfg.Answer)
 	}
 	_ = c.Close()
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// Networks is a list of networks.
 type Networks []netip.Prefix
 
 // Contains reports whether any of the networks contains the address.
@@ -39,15 +38,17 @@ func CloseWrite(c net.Conn) error {
 // Refusals counts the rejected connections of a port, and logs at most one per minute for each
 // client address.
 type Refusals struct {
-	port     string
-	log      *slog.Logger
-	family   *counters.Family // labeled with the listener and the rule
-	listener string           // the value of the listener label
+	port string
+	log  *slog.Logger
+	// family is labeled with the listener and the rule.
+	family *counters.Family
+	// listener is the value of the listener label.
+	listener string
 	counters *counters.Set
 	lines    logging.Repeats
 }
 
-// NewRefusals returns the Refusals of a port, which is named in the log as given. family is
+// NewRefusals returns the Refusals of a port. port is its name in the log, and family is
 // counters.Limits or counters.Handshakes.
 func NewRefusals(port string, log *slog.Logger, c *counters.Set, family *counters.Family) *Refusals {
 	listener, _, _ := strings.Cut(strings.ToLower(port), " ")

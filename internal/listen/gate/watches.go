@@ -13,8 +13,10 @@ import (
 
 // The kinds of requests that Watches counts.
 const (
-	Stream      = "stream" // a /watch stream
-	WaitingRead = "read"   // a long poll with ?index=
+	// Stream is a /watch stream.
+	Stream = "stream"
+	// WaitingRead is a long poll with ?index=.
+	WaitingRead = "read"
 )
 
 // Watches limits the number of concurrent watch streams and long polls, each of which holds memory

@@ -43,8 +43,8 @@ func ToHTTP(reason string) []byte {
 		len(body), body)
 }
 
-// HTTP wraps the listener of an HTTP server. If an nsqd connects, the listener sends it answer,
-// logs reason and closes the connection. All other connections are unaffected.
+// HTTP wraps the listener of an HTTP server. If an nsqd connects, the listener sends it the bytes
+// in answer, logs the reason and closes the connection. All other connections are unaffected.
 func HTTP(l net.Listener, answer []byte, reason string, refusals *gate.Refusals) net.Listener {
 	return &listener{l, answer, reason, refusals}
 }
@@ -68,7 +68,8 @@ func (l *listener) Accept() (net.Conn, error) {
 // conn inspects the first byte that it reads.
 type conn struct {
 	net.Conn
-	listener *listener // nil after the first byte
+	// listener is nil once the first byte has been read.
+	listener *listener
 }
 
 // Read implements net.Conn. It returns io.EOF for an nsqd, whose protocol begins with a space,

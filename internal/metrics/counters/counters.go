@@ -1,5 +1,6 @@
 // Package counters counts rare events, such as rejected requests, which package metrics exports. It
-// is separate so that lookupctl, which imports some of its users, does not depend on Prometheus.
+// is a separate package so that the packages that count events, some of which lookupctl imports, do
+// not depend on Prometheus.
 package counters
 
 import (
@@ -53,7 +54,7 @@ func Families() []*Family { return []*Family{Limits, Handshakes, Reloads, Auth, 
 // Value is one counter.
 type Value struct {
 	*Family
-	Values [2]string // the label values
+	Values [2]string
 	Count  uint64
 }
 
@@ -65,7 +66,7 @@ type key struct {
 
 // Set holds the counters of a replica. The zero value is ready to use, and a nil *Set counts
 // nothing. It is safe for concurrent use.
-type Set struct{ all sync.Map } // from key to *atomic.Uint64
+type Set struct{ all sync.Map }
 
 // Add counts one event, with one value for each of the family's labels. The values must come from a
 // small set, because each new combination creates a permanent counter.

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// Limit is the longest gap between two beats that does not count as a pause. It must be well
-	// below nsqd's one-second response timeout, but above the 400 ms for which a goroutine can wait
-	// for a CPU on a busy machine (load 20 on 2 cores).
+	// Limit is the longest gap between two clock readings that does not count as a pause. It must
+	// be well below nsqd's one-second response timeout, but above the 400 ms for which a goroutine
+	// can wait for a CPU on a busy machine (load 20 on 2 cores).
 	Limit = 600 * time.Millisecond
 	// beat is the interval at which a Watch reads the clocks. A pause longer than Limit is always
 	// detected, and one shorter than Limit-beat never is.
@@ -23,13 +23,15 @@ type Watch struct {
 	read    func() reading
 	onPause func(time.Duration)
 
-	mu    sync.Mutex
-	last  reading   // the clocks at the last beat
-	ended time.Time // when the last pause ended, or zero
+	mu sync.Mutex
+	// last is the most recent reading of the clocks.
+	last reading
+	// ended is when the last pause ended, or zero.
+	ended time.Time
 }
 
-// New returns a Watch. Call Run immediately, because the time until the first beat counts as a
-// pause. onPause, if not nil, is called with the length of each pause.
+// New returns a Watch. Call Run immediately, because the time until its first clock reading counts
+// as a pause. onPause, if not nil, is called with the length of each pause.
 func New(h host.Host, onPause func(time.Duration)) *Watch {
 	if onPause == nil {
 		onPause = func(time.Duration) {}
@@ -39,7 +41,7 @@ func New(h host.Host, onPause func(time.Duration)) *Watch {
 	return w
 }
 
-// Run reads the clocks at each beat until ctx is canceled, and returns nil.
+// Run reads the clocks periodically until ctx is canceled, and returns nil.
 func (w *Watch) Run(ctx context.Context) error {
 	t := time.NewTicker(beat)
 	defer t.Stop()
@@ -68,7 +70,7 @@ func (w *Watch) beat() {
 }
 
 // Since reports whether a pause overlapped the time from t until now. It also detects a pause that has just ended,
-// before the next beat, because after SIGCONT any goroutine may run first.
+// before Run has noticed it, because after SIGCONT any goroutine may run first.
 func (w *Watch) Since(t time.Time) bool {
 	if w == nil {
 		return false

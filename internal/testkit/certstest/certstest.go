@@ -16,7 +16,7 @@ const Cluster = "test"
 // Authority is a certificate authority.
 type Authority struct {
 	*certs.Authority
-	Cert []byte // PEM-encoded
+	Cert []byte
 }
 
 // New returns a new CA.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// given counts the ports tried so far.
+// given counts the ports that have been tried so far.
 var given atomic.Uint32
 
 // take returns the first of n consecutive ports. They lie below Linux's ephemeral range, at an

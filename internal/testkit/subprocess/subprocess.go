@@ -39,7 +39,8 @@ func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	}
 	go func() {
 		defer close(p.Exited)
-		_ = cmd.Wait() // the result is in cmd.ProcessState
+		// The result is in cmd.ProcessState.
+		_ = cmd.Wait()
 	}()
 	return p, nil
 }
@@ -52,7 +53,8 @@ func StartLogged(name string, cmd *exec.Cmd) (*Process, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", name, err)
 	}
-	defer func() { _ = log.Close() }() // the program has its own descriptor
+	// Close this copy of the file. The child has its own descriptor.
+	defer func() { _ = log.Close() }()
 	if cmd.Stdout == nil {
 		cmd.Stdout = log
 		cmd.Stderr = log
@@ -77,7 +79,8 @@ func (p *Process) Interrupt() error { return interrupt(p.Cmd.Process) }
 
 // Kill kills the program, as kill -9 does, and waits for it to exit.
 func (p *Process) Kill() {
-	_ = p.Cmd.Process.Kill() // fails only if it has already exited
+	// Kill fails only if the process has already exited.
+	_ = p.Cmd.Process.Kill()
 	<-p.Exited
 }
 

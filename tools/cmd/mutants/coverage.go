@@ -17,9 +17,10 @@ import (
 
 // test is one test function together with its coverage.
 type test struct {
-	name   string
-	took   time.Duration
-	blocks map[string][]cover.ProfileBlock // keyed by import path and file name
+	name string
+	took time.Duration
+	// blocks is keyed by import path and file name.
+	blocks map[string][]cover.ProfileBlock
 }
 
 // covers reports whether the test executes the mutated code. The conditions of a switch belong to
@@ -56,8 +57,10 @@ func before(at token.Position, line, column int) bool {
 // files there.
 type program struct {
 	path, pkg string
-	limit     time.Duration // timeout for one test
-	tests     []test        // fastest first
+	// limit is the timeout for one test.
+	limit time.Duration
+	// tests is sorted by duration, fastest first.
+	tests []test
 }
 
 // command returns a command that runs the tests matching pattern, with limit as their timeout.

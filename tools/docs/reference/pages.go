@@ -2,7 +2,7 @@ package reference
 
 import (
 	"bytes"
-	_ "embed" // for the templates
+	_ "embed"
 	"fmt"
 	"io"
 	"os"

@@ -145,9 +145,11 @@ func listed(page, program string) []string {
 
 // tableRow is a row of a table in a page.
 type tableRow struct {
-	section string // the nearest heading above the table
-	first   string // title of the first column
-	cells   []string
+	// section is the nearest heading above the table.
+	section string
+	// first is the title of the first column.
+	first string
+	cells []string
 }
 
 // tables returns the rows of all tables in a page, with backquotes removed.
