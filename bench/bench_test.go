@@ -22,7 +22,7 @@ func TestMedian(t *testing.T) {
 	} {
 		before := slices.Clone(c.values)
 		if got := median(c.values); got != c.want || !slices.Equal(before, c.values) {
-			t.Errorf("median of %v: %v, want %v, and the values as they were: %v", before, got, c.want, c.values)
+			t.Errorf("median of %v = %v, want %v; the input must stay unchanged, got %v", before, got, c.want, c.values)
 		}
 	}
 }

@@ -134,7 +134,7 @@ func TestFailoverFromSilentReplica(t *testing.T) {
 		time.Sleep(time.Hour)
 		first := net.followed()
 		if n := len(net.takeRequests()); n != 1 {
-			t.Errorf("%d requests of one that beats", n)
+			t.Errorf("%d requests to a replica that sends heartbeats, want 1", n)
 		}
 		net.set(first, func(r *fakeReplica) { r.mute = true })
 		time.Sleep(31 * time.Second)
@@ -257,7 +257,7 @@ func TestFailedConnectionsAreRetried(t *testing.T) {
 		before := consumer.attemptsAt(c)
 		time.Sleep(30 * time.Second)
 		if n := consumer.attemptsAt(c) - before; n != 0 {
-			t.Errorf("%d attempts of one that is not listed", n)
+			t.Errorf("%d connection attempts to an unlisted nsqd, want 0", n)
 		}
 		net.lists(a, b, c) // c is retried immediately, despite its earlier failures.
 		net.lists(a, b)
@@ -287,7 +287,7 @@ func TestConnectionsThatHang(t *testing.T) {
 		synctest.Wait()
 		select {
 		case err := <-ended:
-			t.Errorf("Run has returned %v before the consumer was connected", err)
+			t.Errorf("Run returned %v before the consumer was connected", err)
 		default:
 		}
 		close(hang)
@@ -316,7 +316,7 @@ func TestManyProducers(t *testing.T) {
 		net.lists(append(all, a)...)
 		consumer.set(func() {
 			if n := len(consumer.busy); n != maxConnecting {
-				t.Errorf("%d connections are made at once", n)
+				t.Errorf("%d concurrent connection attempts, want maxConnecting", n)
 			}
 		})
 		close(hang)
@@ -378,7 +378,7 @@ func TestConfig(t *testing.T) {
 		}
 		for _, want := range test.want {
 			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v lacks %q", err, want)
+				t.Errorf("%v does not contain %q", err, want)
 			}
 		}
 	}

@@ -91,7 +91,7 @@ func TestAddresses(t *testing.T) {
 	}
 	for _, bad := range []string{"", "[]", `{"producers":7}`, `{"producers":[{"tcp_port":"x"}]}`, `{"producers":[]}x`} {
 		if got, err := addressesIn([]byte(bad)); err == nil {
-			t.Errorf("%q gives %v", bad, got)
+			t.Errorf("addressesIn(%q) = %v, want an error", bad, got)
 		}
 	}
 }

@@ -113,7 +113,7 @@ func (c *fakeConsumer) expect(want ...string) {
 	slices.Sort(c.calls)
 	slices.Sort(want)
 	if !slices.Equal(c.calls, want) {
-		c.t.Errorf("the consumer was told %v, want %v", c.calls, want)
+		c.t.Errorf("consumer calls = %v, want %v", c.calls, want)
 	}
 	c.calls = nil
 }

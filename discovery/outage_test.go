@@ -34,7 +34,7 @@ func TestFailoverFromHungStream(t *testing.T) {
 		time.Sleep(time.Hour)
 		consumer.expect("+" + a)
 		if n := len(net.takeRequests()); n != 1 {
-			t.Errorf("%d requests of one that beats", n)
+			t.Errorf("%d requests to a replica that sends heartbeats, want 1", n)
 		}
 		first := net.followed()
 		net.set(first, func(r *fakeReplica) { r.mute, r.hangs = true, true })

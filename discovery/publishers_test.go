@@ -150,7 +150,7 @@ func TestPublishersOrder(t *testing.T) {
 			all := list.Addresses()
 			first[all[0]]++
 			if all[2] != c {
-				t.Errorf("%v: the last one must be that without the topic", all)
+				t.Errorf("%v: the nsqd without the topic must come last", all)
 			}
 		}
 		if first[a] != 5 || first[b] != 5 {

@@ -42,7 +42,7 @@ func TestChangedSince(t *testing.T) {
 				for _, name := range topicNames {
 					in := slices.Contains(changed, name)
 					if before[name] != after[name] && !in {
-						t.Fatalf("%s has changed between %d and %d, and is not among %v",
+						t.Fatalf("%s changed between %d and %d, but is not among %v",
 							name, older.Index(), newer.Index(), changed)
 					}
 					if after[name] != "" && in != (newer.Modified(WatchKey{Topic: name}) > older.Index()) {

@@ -32,7 +32,7 @@ func TestExactlyOnce(t *testing.T) {
 			done = deliver(t, r, index, l.changes, from, to, done, &results)
 		}
 		if r.State().Fingerprint() != clean.State().Fingerprint() {
-			t.Fatalf("content differs from one clean delivery")
+			t.Fatalf("content differs from that after a single clean delivery")
 		}
 		if wantFirst != 1 || int(wantLast) != len(results) {
 			t.Fatalf("%d results, clean delivery has %d to %d", len(results), wantFirst, wantLast)
@@ -53,7 +53,7 @@ func deliver(t *rapid.T, r *Registry, index uint64, changes []Change, from, to, 
 	switch known := done > 0; {
 	case !known && (from > 0 || to == 0):
 		if !errors.Is(o.Err, ErrNotOpen) || r.State().Fingerprint() != before {
-			t.Fatalf("an incarnation that has not begun: %v", o.Err)
+			t.Fatalf("batch from an unopened incarnation: %v", o.Err)
 		}
 	case from > done:
 		var gap *GapError
@@ -111,19 +111,19 @@ func TestRejectedBatches(t *testing.T) {
 			before := l.r.State()
 			o := l.apply(journalEntry(test.header, test.changes...))
 			if refusal(o.Err) != refusal(test.want) || len(o.Events) > 0 || o.Last >= o.First || o.Results != nil {
-				t.Fatalf("outcome %+v, want refusal %v", o, test.want)
+				t.Fatalf("outcome %+v, want rejection %v", o, test.want)
 			}
 			if o.Replica != test.header.Replica || o.Incarnation != test.header.Incarnation {
-				t.Fatalf("refusal of %s/%d, want %s/%d",
+				t.Fatalf("rejection of %s/%d, want %s/%d",
 					o.Replica, o.Incarnation, test.header.Replica, test.header.Incarnation)
 			}
 			after := l.r.State()
 			if after.Fingerprint() != before.Fingerprint() || after.Index() != before.Index()+1 {
-				t.Fatalf("refused entry changed %s to %s, index %d",
+				t.Fatalf("rejected entry changed %s to %s, index %d",
 					before.Fingerprint(), after.Fingerprint(), after.Index())
 			}
 			if d := ask(after, []string{"t", "never"}).diff(ask(before, []string{"t", "never"})); d != "" {
-				t.Fatalf("refused entry changed %s", d)
+				t.Fatalf("rejected entry changed %s", d)
 			}
 		})
 	}

@@ -52,7 +52,7 @@ func TestDrain(t *testing.T) {
 	a.send(CloseSession(one))
 	l.r = restored(t, snapshot(t, l.r.State()))
 	if got := l.r.State().Drained(); len(got) != 1 || got[0] != (Drained{h1, "h1:4151", "the disk is old"}) {
-		t.Errorf("drained while it is gone: %+v", got)
+		t.Errorf("drained nsqds after the disconnect = %+v", got)
 	}
 	a.send(Drain("h1:4151", "")) // An empty reason keeps the existing one.
 	a.identify(nsqd("h1"))
@@ -76,7 +76,7 @@ func TestDrain(t *testing.T) {
 		}
 	}
 	if len(said) != 2 || said[0] != history.NsqdDrained || said[1] != history.NsqdUndrained {
-		t.Errorf("the history has %v", said)
+		t.Errorf("history = %v", said)
 	}
 }
 

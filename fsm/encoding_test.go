@@ -138,7 +138,7 @@ func TestTruncatedEntries(t *testing.T) {
 		for n := 2; n < len(body); n++ {
 			var e entry
 			if err := e.decode(seal(body[:n]), true); !errors.Is(err, errMalformed) {
-				t.Fatalf("%s cut to %d: %v", name, n, err)
+				t.Fatalf("%s truncated to %d: %v", name, n, err)
 			}
 		}
 	}
@@ -289,7 +289,7 @@ func TestCheckChange(t *testing.T) {
 		}
 		for n := range encoded {
 			if err := CheckChange(encoded[:n]); !errors.Is(err, errMalformed) {
-				t.Errorf("%s cut to %d: %v", s.name, n, err)
+				t.Errorf("%s truncated to %d: %v", s.name, n, err)
 			}
 		}
 		if err := CheckChange(append(encoded, 0)); !errors.Is(err, errMalformed) {

@@ -183,7 +183,7 @@ func TestGoldenIsRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d := ask(r.State(), topics).diff(ask(want.State(), topics)); d != "" {
-			t.Fatalf("the %s holds something else: %s", name, d)
+			t.Fatalf("the %s has different content: %s", name, d)
 		}
 		if r.State().Format() != want.State().Format() {
 			t.Fatalf("the %s has format %d", name, r.State().Format())

@@ -43,7 +43,7 @@ func TestStatesBuiltOnDemand(t *testing.T) {
 		for _, s := range seen { // Read them only after many later entries.
 			want := each[s.Index()]
 			if !slices.Equal(snapshot(t, s), snapshot(t, want)) {
-				t.Fatalf("state %d differs from the one of a registry that was asked after each entry", s.Index())
+				t.Fatalf("state %d differs from that of a registry that was read after each entry", s.Index())
 			}
 			if d := ask(s, topicNames).diff(ask(want, topicNames)); d != "" {
 				t.Fatalf("state %d: %s", s.Index(), d)
@@ -88,7 +88,7 @@ func TestStatesWhileEntriesArrive(t *testing.T) {
 			for last := uint64(0); ; {
 				s := l.r.State()
 				if s.Index() < last || s.Counts().Topics%2 != 0 {
-					t.Errorf("the State of entry %d, with %d topics, after that of entry %d",
+					t.Errorf("got the State of entry %d, with %d topics, after the State of entry %d",
 						s.Index(), s.Counts().Topics, last)
 				}
 				last = s.Index()
@@ -191,7 +191,7 @@ func TestSessionIndexIsBounded(t *testing.T) {
 	}
 	c := l.r.sessions[a.key(s)].cohort
 	if c.held != 30 || len(c.topics) > 3*30+16 {
-		t.Errorf("it has %d topics and %d names", c.held, len(c.topics))
+		t.Errorf("the cohort holds %d topics and indexes %d names", c.held, len(c.topics))
 	}
 	a.send(CloseSession(s))
 	for i := range 30 {

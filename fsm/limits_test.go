@@ -89,7 +89,7 @@ func TestTextLengths(t *testing.T) {
 				l.journal("a").send(OpenSession(nsqd("h")), Register(2, "t", "c"))
 				l.decide(RaiseFormat(MaxFormat))
 				if o := l.apply(f.entry(strings.Repeat("n", n))); o.Err != nil {
-					t.Errorf("length %d: refused: %v", n, o.Err)
+					t.Errorf("length %d: rejected: %v", n, o.Err)
 				}
 				restored(t, snapshot(t, l.r.State()))
 			}

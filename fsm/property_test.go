@@ -41,17 +41,17 @@ func TestAgreesWithModel(t *testing.T) {
 			kept = append(kept, keptState{w.r.State(), want})
 			f, content := w.r.State().Fingerprint(), w.m.content(want)
 			if other, ok := contents[content]; ok && other != f {
-				t.Fatalf("two fingerprints, %s and %s, of one content:\n%s", f, other, content)
+				t.Fatalf("two fingerprints, %s and %s, for the same content:\n%s", f, other, content)
 			}
 			if other, ok := owners[f]; ok && other != content {
-				t.Fatalf("one fingerprint of two contents:\n%s\n%s", content, other)
+				t.Fatalf("the same fingerprint for different contents:\n%s\n%s", content, other)
 			}
 			contents[content], owners[f] = f, content
 		}
 		t.Repeat(actions)
 		for i, k := range kept {
 			if d := ask(k.state, topicNames).diff(k.said); d != "" {
-				t.Fatalf("state %d has changed since: %s", i, d)
+				t.Fatalf("state %d changed after it was published: %s", i, d)
 			}
 		}
 	})
@@ -74,7 +74,7 @@ func checkCopy(t *rapid.T, s *State, want answers) {
 		t.Fatalf("restored %d %s, was %d %s", again.Index(), again.Fingerprint(), s.Index(), s.Fingerprint())
 	}
 	if !slices.Equal(snapshot(t, again), snap) {
-		t.Fatalf("snapshot of what a snapshot restored differs from it")
+		t.Fatalf("a restored registry produces a different snapshot")
 	}
 }
 
@@ -84,7 +84,7 @@ func (w *world) checkOutcome(t *rapid.T) {
 		return
 	}
 	if got, want := refusal(w.last.Err), refusal(w.outcome.refused); got != want {
-		t.Fatalf("refused with %q, want %q", got, want)
+		t.Fatalf("rejected with %q, want %q", got, want)
 	}
 	first, n := w.outcome.first, uint64(len(w.outcome.results))
 	if n == 0 && w.last.Last >= w.last.First || n > 0 && (w.last.First != first || w.last.Last != first+n-1) {

@@ -51,7 +51,7 @@ func wantSame(t *rapid.T, a, b *replayed) {
 		}
 	}
 	if d := ask(a.r.State(), topicNames).diff(ask(b.r.State(), topicNames)); d != "" {
-		t.Fatalf("answers differ: %s", d)
+		t.Fatalf("responses differ: %s", d)
 	}
 }
 

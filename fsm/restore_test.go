@@ -80,7 +80,7 @@ func flipBits(t *testing.T, source *State) {
 		}
 		accepted++
 		if d := ask(r.State(), sampleTopics).diff(want); d != "" || r.State().Fingerprint() != source.Fingerprint() {
-			t.Fatalf("bit %d: other content accepted: %s", bit, d)
+			t.Fatalf("bit %d: corrupt content was accepted: %s", bit, d)
 		}
 		wantImmutable(t, r)
 	}
@@ -128,7 +128,7 @@ func frames(t testing.TB, snap []byte) [][]byte {
 	for rest := snap[len(snapshotMagic)+1:]; len(rest) > 0; {
 		n, size := binary.Uvarint(rest)
 		if size <= 0 || n > uint64(len(rest)-size) {
-			t.Fatalf("not a whole snapshot: %x", rest)
+			t.Fatalf("incomplete snapshot: %x", rest)
 		}
 		parts = append(parts, rest[size:size+int(n)])
 		rest = rest[size+int(n):]

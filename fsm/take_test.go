@@ -36,7 +36,7 @@ func TestTake(t *testing.T) {
 			if s.ready() {
 				state, changed := s.Take()
 				if got = fmt.Sprint(changed); state != l.r.State() {
-					t.Errorf("watcher %d takes an old state", i)
+					t.Errorf("watcher %d got an old state", i)
 				}
 			}
 			if got != want[i] {

@@ -119,14 +119,14 @@ func TestTombstoneEndsWithRegistration(t *testing.T) {
 			second := a.identify(nsqd("h1"))
 			a.send(Register(second, "t", ""), Tombstone("t", "h1:4151"))
 			if o := a.send(Unregister(second, "t", "")); len(o.Events) > 0 {
-				t.Fatalf("gone though the first session has the topic: %+v", o.Events)
+				t.Fatalf("the tombstone was removed although the first session has the topic: %+v", o.Events)
 			}
 			events := end(a, s1)
 			if len(events) == 0 || events[0] != (Event{Kind: TombstoneGone, ID: 4, Topic: "t", Producer: h1}) {
 				t.Fatalf("events %+v", events)
 			}
 			if l.r.State().Counts().Tombstones != 0 {
-				t.Fatal("still there")
+				t.Fatal("the tombstone was not removed")
 			}
 		})
 	}

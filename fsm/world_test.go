@@ -234,7 +234,7 @@ func (w *world) raise(t *rapid.T) {
 // tooEarly delivers an entry whose format the registry has not reached.
 func (w *world) tooEarly(t *rapid.T) {
 	if w.m.format == MaxFormat {
-		t.Skip("it is in force")
+		t.Skip("the newest format is already active")
 	}
 	id, l := w.draw(t)
 	if w.m.format == 1 {

@@ -168,7 +168,7 @@ func TestNsqdsWithoutChannelsAreNoticed(t *testing.T) {
 			withCertificate("admin", true)(status)
 			secured.handler.ServeHTTP(w, status)
 			if !strings.Contains(w.Body.String(), c.want) {
-				t.Errorf("the status lacks %s: %s", c.want, w.Body)
+				t.Errorf("the status does not contain %s: %s", c.want, w.Body)
 			}
 		}
 	})
@@ -334,7 +334,7 @@ func TestAuditAndSecrets(t *testing.T) {
 			`request="POST /topic/create?access_token=hidden&topic=t" result=403`,
 	} {
 		if !strings.Contains(text, want) {
-			t.Errorf("the log lacks %s:\n%s", want, text)
+			t.Errorf("the log does not contain %s:\n%s", want, text)
 		}
 	}
 	if strings.Count(text, "msg=audit") != 2 || strings.Contains(text, "access_token=write") ||

@@ -161,7 +161,7 @@ func TestConsistency(t *testing.T) {
 			t.Errorf("%+v: unconfirmed %q", c, is)
 		}
 		if is := fmt.Sprint(asked); g.code != c.code || g.header.Get(headerConsistency) != c.level || is != c.asked {
-			t.Errorf("%+v: %d %q, asked %s", c, g.code, g.header.Get(headerConsistency), is)
+			t.Errorf("%+v: %d %q, requested level %s", c, g.code, g.header.Get(headerConsistency), is)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestMetricsOfTopics(t *testing.T) {
 	for _, line := range []string{`raftlookupd_topic_channels{topic="greetings"} 1`,
 		`raftlookupd_topic_producers{topic="orders"} 1`} {
 		if !strings.Contains(body, "\n"+line+"\n") {
-			t.Errorf("%s lacks %s", body, line)
+			t.Errorf("%s does not contain %s", body, line)
 		}
 	}
 }

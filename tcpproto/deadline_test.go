@@ -23,7 +23,7 @@ func endsAfter(t *testing.T, nc net.Conn, since time.Time, want time.Duration) {
 		t.Fatalf("got %q, %v; want the end of the connection", b, err)
 	}
 	if got := time.Since(since); got != want {
-		t.Errorf("ended after %v, want %v", got, want)
+		t.Errorf("closed after %v, want %v", got, want)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 		session := <-r.opened
 		ends(t, session, "DETACH")
 		if got := time.Since(begin); got != 5*time.Second {
-			t.Errorf("cut off after %v, want 5s", got)
+			t.Errorf("disconnected after %v, want 5s", got)
 		}
 	})
 }

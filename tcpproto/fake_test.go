@@ -200,7 +200,7 @@ func talk(t testing.TB, addr, conversation string) []string {
 	}
 	b, err := io.ReadAll(nc)
 	if err != nil {
-		t.Fatalf("read answers: %v after %q", err, b)
+		t.Fatalf("read responses: %v after %q", err, b)
 	}
 	answers, err := frames(b)
 	if err != nil {
@@ -221,14 +221,14 @@ func expect(t testing.TB, r io.Reader, want string) {
 	t.Helper()
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		t.Fatalf("read answer %q: %v", want, err)
+		t.Fatalf("read response %q: %v", want, err)
 	}
 	got := make([]byte, binary.BigEndian.Uint32(head[:]))
 	if _, err := io.ReadFull(r, got); err != nil {
-		t.Fatalf("read answer %q: %v", want, err)
+		t.Fatalf("read response %q: %v", want, err)
 	}
 	if string(got) != want {
-		t.Fatalf("answer %q, want %q", got, want)
+		t.Fatalf("response = %q, want %q", got, want)
 	}
 }
 

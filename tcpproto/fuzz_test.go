@@ -172,14 +172,14 @@ func FuzzConversation(f *testing.F) {
 
 		if len(data) >= 4 && wrongport.IsHTTP(data[:4]) {
 			if !strings.HasPrefix(nc.out.String(), "HTTP/1.1 400 ") || r.count() > 0 {
-				t.Errorf("HTTP is answered %q", nc.out.String())
+				t.Errorf("response to an HTTP request = %q", nc.out.String())
 			}
 			return
 		}
 		want := converse(data)
 		got, err := frames(nc.out.Bytes())
 		if err != nil || !slices.Equal(got, want.answers) {
-			t.Errorf("answers %q (%v), want %q", got, err, want.answers)
+			t.Errorf("responses = %q (%v), want %q", got, err, want.answers)
 		}
 		if opened := r.count() == 1; opened != want.identified {
 			t.Errorf("session opened: %v, want %v", opened, want.identified)

@@ -75,7 +75,7 @@ func TestBadIdentify(t *testing.T) {
 			r := &fakeReplica{}
 			_, addr := start(t, Config{Open: r.open})
 			if got, want := talk(t, addr, magicV1+tc[0]), []string{tc[1]}; !slices.Equal(got, want) {
-				t.Errorf("answers %q, want %q", got, want)
+				t.Errorf("responses = %q, want %q", got, want)
 			}
 			if r.count() != 0 {
 				t.Error("a session was opened")
@@ -145,6 +145,6 @@ func TestOpenFails(t *testing.T) {
 	_, addr := start(t, Config{Open: r.open})
 	got := talk(t, addr, magicV1+identify(identifyBody)+"PING\n")
 	if want := []string{"E_UNAVAILABLE IDENTIFY not accepting nsqds right now"}; !slices.Equal(got, want) {
-		t.Errorf("answers %q, want %q", got, want)
+		t.Errorf("responses = %q, want %q", got, want)
 	}
 }

@@ -107,7 +107,7 @@ func TestBeforeIdentify(t *testing.T) {
 			r := &fakeReplica{}
 			_, addr := start(t, Config{Open: r.open})
 			if got := talk(t, addr, magicV1+tc.say); !slices.Equal(got, tc.answers) {
-				t.Errorf("answers %q, want %q", got, tc.answers)
+				t.Errorf("responses = %q, want %q", got, tc.answers)
 			}
 			if r.count() != 0 {
 				t.Error("a session was opened")
@@ -123,7 +123,7 @@ func TestAfterIdentify(t *testing.T) {
 			_, addr := start(t, Config{Open: r.open})
 			got := talk(t, addr, magicV1+identify(identifyBody)+tc.say)
 			if want := append([]string{testGreetingJSON}, tc.answers...); !slices.Equal(got, want) {
-				t.Errorf("answers %q, want %q", got, want)
+				t.Errorf("responses = %q, want %q", got, want)
 			}
 			s := r.only(t)
 			wait(t, s.closed, "session closes")
@@ -169,7 +169,7 @@ func TestOutcomesOfChanges(t *testing.T) {
 			_, addr := start(t, Config{Open: r.open})
 			got := talk(t, addr, magicV1+identify(identifyBody)+say)
 			if want := append([]string{testGreetingJSON}, tc.answers...); !slices.Equal(got, want) {
-				t.Errorf("answers %q, want %q", got, want)
+				t.Errorf("responses = %q, want %q", got, want)
 			}
 			s := r.only(t)
 			wait(t, s.closed, "session closes")
@@ -212,7 +212,7 @@ func TestMagic(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			_, addr := start(t, Config{Open: (&fakeReplica{}).open})
 			if got := talk(t, addr, tc.say); !slices.Equal(got, tc.answers) {
-				t.Errorf("answers %q, want %q", got, tc.answers)
+				t.Errorf("responses = %q, want %q", got, tc.answers)
 			}
 		})
 	}
@@ -246,7 +246,7 @@ func TestLineLimit(t *testing.T) {
 			_, addr := start(t, Config{Open: (&fakeReplica{}).open})
 			got := talk(t, addr, magicV1+identify(identifyBody)+tc.say)
 			if want := append([]string{testGreetingJSON}, tc.answers...); !slices.Equal(got, want) {
-				t.Errorf("answers %.200q, want %.200q", got, want)
+				t.Errorf("responses = %.200q, want %.200q", got, want)
 			}
 		})
 	}

@@ -187,7 +187,7 @@ func TestLingerIsBoundedInBytes(t *testing.T) {
 		_, err := nc.Write(flood)
 		var timeout net.Error
 		if errors.As(err, &timeout) && timeout.Timeout() {
-			t.Fatal("not cut off")
+			t.Fatal("the client was not disconnected")
 		}
 		if err != nil {
 			return
@@ -252,10 +252,10 @@ func TestRejectedRegistrationsAreLoggedOnce(t *testing.T) {
 	_, addr := start(t, Config{Open: r.open, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	answers := talk(t, addr, magicV1+identify(identifyBody)+strings.Repeat("REGISTER t\n", 3))
 	if len(answers) != 4 || answers[3] != "E_LIMIT REGISTER rejected: there are 7 topics already" {
-		t.Errorf("answers: %q", answers)
+		t.Errorf("responses = %q", answers)
 	}
 	if n := strings.Count(out.String(), "E_LIMIT"); n != 1 {
-		t.Errorf("%d lines of three refusals:\n%s", n, out.String())
+		t.Errorf("%d log lines for three rejections, want 1:\n%s", n, out.String())
 	}
 }
 
@@ -353,7 +353,7 @@ func TestLog(t *testing.T) {
 		`level=INFO msg=exiting client=127.0.0.1:`,
 	} {
 		if !strings.Contains(got, want) {
-			t.Errorf("log lacks %q:\n%s", want, got)
+			t.Errorf("the log does not contain %q:\n%s", want, got)
 		}
 	}
 	if strings.Contains(got, strings.Repeat("x", 300)) {

@@ -16,7 +16,7 @@ import (
 func proof(t *testing.T, test func(*testing.T, *plainraft.Network)) {
 	t.Helper()
 	if os.Getenv("LIBRARY_PROOFS") != "1" {
-		t.Skip("make library-proofs runs it")
+		t.Skip("run with make library-proofs")
 	}
 	synctest.Test(t, func(t *testing.T) { test(t, plainraft.NewNetwork(t)) })
 }

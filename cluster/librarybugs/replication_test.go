@@ -98,7 +98,7 @@ func TestPlainHeartbeatOvertakesAWrite(t *testing.T) {
 				saw.Answered, saw.Term)
 		}
 		if !saw.Entry.Success || saw.Entry.Term != 1 {
-			t.Errorf("the leader of term 1 was told %+v", saw.Entry)
+			t.Errorf("the leader of term 1 got %+v", saw.Entry)
 		}
 	})
 }

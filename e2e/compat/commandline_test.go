@@ -64,7 +64,7 @@ func testRecoverInUse(t *testing.T) {
 		harness.StartProcess(t, "recover", harness.Programs.Raftlookupd, "recover", "-data-path", empty, "-yes"),
 		1, "holds no replica")
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
-		t.Errorf("it left %v, error %v", entries, err)
+		t.Errorf("files were left behind: %v, error %v", entries, err)
 	}
 	if _, err := r.Status(); err != nil {
 		t.Error(err)

@@ -126,7 +126,7 @@ func testNamesSurvive(t *testing.T) {
 		return topics
 	}
 	if got := restarted(harness.StartNsqlookupd(t)); len(got) != 0 {
-		t.Errorf("no difference left: nsqlookupd has %v", got)
+		t.Errorf("the difference is gone: nsqlookupd has %v", got)
 	}
 	ours := harness.StartRaftlookupd(t)
 	if got := restarted(ours); !slices.Equal(got, []string{"kept"}) {
@@ -176,7 +176,7 @@ func expectRejection(t *testing.T, c *harness.Conn, code string) {
 	t.Helper()
 	a, err := c.ReadResponse()
 	if err != nil || !strings.HasPrefix(a, code) {
-		t.Errorf("answered %q, %v; want %s", a, err, code)
+		t.Errorf("response = %q, %v; want %s", a, err, code)
 	}
 	if closed, err := c.WaitClosed(harness.CloseTimeout); !closed {
 		t.Errorf("the connection is open, %v", err)
@@ -195,11 +195,11 @@ func bodyOf(size int) string {
 func testIdentifySize(t *testing.T, w twins) {
 	tooLarge := harness.IdentifyCommand(bodyOf(maxBody + 1))
 	if a, err := sendHostile(t, w.oracle, tooLarge).ReadResponse(); err != nil || !strings.HasPrefix(a, "{") {
-		t.Errorf("no difference left: nsqlookupd answered %q, %v", a, err)
+		t.Errorf("the difference is gone: nsqlookupd responded %q, %v", a, err)
 	}
 	largest := sendHostile(t, w.ours, harness.IdentifyCommand(bodyOf(maxBody)))
 	if a, err := largest.ReadResponse(); err != nil || !strings.HasPrefix(a, "{") {
-		t.Errorf("%d bytes: answered %q, %v", maxBody, a, err)
+		t.Errorf("%d bytes: response = %q, %v", maxBody, a, err)
 	}
 	// The declared size alone must trigger the error, because the body may never arrive.
 	expectRejection(t, sendHostile(t, w.ours, tooLarge[:len("IDENTIFY\n")+4]), "E_BAD_BODY")
@@ -212,11 +212,11 @@ const maxLine = 4 << 10
 func testLineLength(t *testing.T, w twins) {
 	tooLong := "PING " + strings.Repeat("x", maxLine-len("PING ")) + "\n"
 	if a, err := sendHostile(t, w.oracle, tooLong).ReadResponse(); err != nil || a != "OK" {
-		t.Errorf("no difference left: nsqlookupd answered %q, %v", a, err)
+		t.Errorf("the difference is gone: nsqlookupd responded %q, %v", a, err)
 	}
 	longest := tooLong[:maxLine-1] + "\n"
 	if a, err := sendHostile(t, w.ours, longest).ReadResponse(); err != nil || a != "OK" {
-		t.Errorf("%d bytes: answered %q, %v", len(longest), a, err)
+		t.Errorf("%d bytes: response = %q, %v", len(longest), a, err)
 	}
 	expectRejection(t, sendHostile(t, w.ours, tooLong), "E_INVALID")
 	// A line without a newline is rejected too, rather than buffered indefinitely.
@@ -238,8 +238,8 @@ func testTombstoneAll(t *testing.T, l *harness.Lookupd) {
 	}
 }
 
-// testSilence sends said and nothing more, and checks that the server closes the connection after
-// the given time.
+// testSilence sends the given string and nothing more, and checks that the server closes the
+// connection after the given time.
 func testSilence(t *testing.T, l *harness.Lookupd, after time.Duration, said string) {
 	t.Parallel()
 	c, err := harness.Dial(l.TCP)
@@ -259,6 +259,6 @@ func testSilence(t *testing.T, l *harness.Lookupd, after time.Duration, said str
 	}
 	closed, err := c.WaitClosed(after + 3*time.Second)
 	if took := time.Since(start); !closed || took < after-time.Second {
-		t.Errorf("closed %v after %v, %v; want it after %v", closed, took, err, after)
+		t.Errorf("closed = %v after %v, %v; want a close after %v", closed, took, err, after)
 	}
 }

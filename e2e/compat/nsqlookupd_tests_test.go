@@ -75,7 +75,7 @@ func nsqInfo(t *testing.T, l *harness.Lookupd) {
 		t.Fatal(err)
 	}
 	if want := "nsqlookupd v" + info.Version + " "; !strings.HasPrefix(string(out), want) {
-		t.Errorf("/info says version %q, the real nsqlookupd %q", info.Version, out)
+		t.Errorf("/info reports version %q, but the real nsqlookupd reports %q", info.Version, out)
 	}
 	c, err := harness.Open(l.TCP)
 	if err != nil {
@@ -88,7 +88,7 @@ func nsqInfo(t *testing.T, l *harness.Lookupd) {
 	}
 	identified := info
 	if err := json.Unmarshal([]byte(greeting), &identified); err != nil || identified != info {
-		t.Errorf("IDENTIFY is answered %s, %v; /info says version %s", greeting, err, info.Version)
+		t.Errorf("IDENTIFY response = %s, %v; /info reports version %s", greeting, err, info.Version)
 	}
 }
 
@@ -181,7 +181,7 @@ func nsqChannelUnregister(t *testing.T, l *harness.Lookupd) {
 		t.Error(err)
 	}
 	if channels, err := l.Channels(topic); err != nil || !slices.Equal(channels, []string{"ch1"}) {
-		t.Errorf("channels %v, %v; a channel outlives its nsqd", channels, err)
+		t.Errorf("channels = %v, %v; want the channel to outlive its nsqd", channels, err)
 	}
 	leave(t, c, l, key)
 }

@@ -320,6 +320,6 @@ func TestConfigCommand(t *testing.T) {
 	code := start.WaitExit(t)
 	if broken := harness.StartProcess(t, "config", harness.Programs.Raftlookupd, args...); code == 0 ||
 		broken.WaitExit(t) != code || !strings.Contains(broken.Stderr.String(), "may is empty") {
-		t.Errorf("a start exits with %d; config says %s", code, broken.Stderr.String())
+		t.Errorf("the daemon exits with %d; config reports %s", code, broken.Stderr.String())
 	}
 }

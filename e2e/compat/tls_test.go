@@ -217,7 +217,7 @@ func TestTokensWithNSQ(t *testing.T) {
 		_ = harness.Call(s.trusting(t), http.MethodPost, "https://"+s.HTTP+"/topic/create?topic=t&"+query, "", nil)
 	}
 	if !strings.Contains(s.Stderr.String(), "access_token=hidden") {
-		t.Error("the log does not have the requests")
+		t.Error("the requests are missing from the log")
 	}
 }
 

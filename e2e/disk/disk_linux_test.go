@@ -46,10 +46,10 @@ func TestLosePower(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text, err := os.ReadFile(synced); string(text) != "text" {
-		t.Errorf("what was synced is %q (%v)", text, err)
+		t.Errorf("the synced file contains %q (%v)", text, err)
 	}
 	if _, err := os.Stat(other); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("what was not synced is there (%v)", err)
+		t.Errorf("the unsynced file survived (%v)", err)
 	}
 	if err := write(other, true); err != nil {
 		t.Error("afterwards:", err)
@@ -111,7 +111,7 @@ func TestFillTakesNoMoreThanTheDisk(t *testing.T) {
 		t.Error(err)
 	}
 	if left.Bavail == 0 {
-		t.Error("it has filled another file system")
+		t.Error("Fill filled a different file system")
 	}
 }
 

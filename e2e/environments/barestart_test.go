@@ -61,7 +61,7 @@ func TestBareStart(t *testing.T) {
 	log := r.Process.Tail(100000) // most lines are HTTP requests
 	for _, text := range []string{"it will be lost on restart", "no other replica can join this one"} {
 		if !strings.Contains(log, text) {
-			t.Errorf("the log lacks %q", text)
+			t.Errorf("the log does not contain %q", text)
 		}
 	}
 	if code, err := r.Process.Stop(t.Context()); code != 0 || err != nil {

@@ -98,7 +98,7 @@ func TestUpgradeBehindNAT(t *testing.T) {
 		must(err)
 	}
 	if seen := watch.Stop(); seen.Polls == 0 || len(seen.Absences) > 0 {
-		t.Errorf("%d answers; absences: %v", seen.Polls, seen.Absences)
+		t.Errorf("%d responses; absences: %v", seen.Polls, seen.Absences)
 	}
 }
 

@@ -178,14 +178,14 @@ func TestReusedAddressMergesNoClusters(t *testing.T) {
 	await(t, "staging is a cluster of its own", func() error {
 		id, err := oneCluster(ctx, staging...)
 		if id == before.ClusterID {
-			t.Fatal("production has absorbed it")
+			t.Fatal("the replica was absorbed by the production cluster")
 		}
 		return err
 	})
 	after, err := production[0].Status(ctx)
 	must(t, err)
 	if fmt.Sprint(voterIDs(after)) != fmt.Sprint(voterIDs(before)) {
-		t.Errorf("production had the voters %+v, and has %+v", before.Members, after.Members)
+		t.Errorf("the production voters changed from %+v to %+v", before.Members, after.Members)
 	}
 	if s, err := reused.Status(ctx); err != nil || len(s.Members) != len(staging) {
 		t.Errorf("staging lists %+v (%v)", s.Members, err)

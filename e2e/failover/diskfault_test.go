@@ -358,7 +358,7 @@ func TestLoneReplicaOnAFullDisk(t *testing.T) {
 	before, told := r.Term(t), len(w.answered())
 	harness.Sleep(ctx, 5*time.Second) // neither an election nor an OK may occur in this time
 	if now, ok := r.Term(t), len(w.answered()); now != before || ok != told {
-		t.Errorf("term %d, then %d; %d REGISTERs were answered OK", before, now, ok-told)
+		t.Errorf("term %d, then %d; %d REGISTERs were acknowledged", before, now, ok-told)
 	}
 	if topics, err := r.Topics(); err != nil || !slices.Contains(topics, "kept") {
 		t.Errorf("topics %v, error %v", topics, err)

@@ -27,7 +27,7 @@ func TestKillInTheMiddleOfRegisters(t *testing.T) {
 		answered := registerUntilKilled(t, l, registrations/2)
 		l.Start(t)
 		if kept := keptInOrder(t, l); kept < answered {
-			t.Errorf("%d topics were answered OK, %d are left", answered, kept)
+			t.Errorf("%d topics were acknowledged, but only %d remain", answered, kept)
 		}
 	})
 	t.Run("default window", func(t *testing.T) {
@@ -35,7 +35,7 @@ func TestKillInTheMiddleOfRegisters(t *testing.T) {
 		answered := registerUntilKilled(t, l, registrations/2)
 		l.Start(t)
 		if kept := keptInOrder(t, l); kept < answered-defaultWindow {
-			t.Errorf("%d topics were answered OK, %d are left: more than the window of %d is lost",
+			t.Errorf("%d topics were acknowledged and %d remain: lost more than the window of %d",
 				answered, kept, defaultWindow)
 		}
 		registerAgain(t, l)
@@ -78,7 +78,7 @@ func registerUntilKilled(t *testing.T, l *harness.Lookupd, enough int) int {
 	}
 	l.Kill()
 	if err := <-ended; err == nil {
-		t.Fatal("all REGISTERs were answered before the kill")
+		t.Fatal("all REGISTERs were acknowledged before the kill")
 	}
 	t.Logf("%d REGISTERs answered before the kill", answered.Load())
 	if answered.Load() < leastAnswered {
@@ -98,7 +98,7 @@ func keptInOrder(t *testing.T, l *harness.Lookupd) int {
 	slices.Sort(topics)
 	for i, topic := range topics {
 		if topic != topicNumber(i) {
-			t.Fatalf("topic %d of %d is %s: something before it is missing", i, len(topics), topic)
+			t.Fatalf("topic %d of %d is %s, so an earlier topic is missing", i, len(topics), topic)
 		}
 	}
 	t.Logf("%d topics after the restart", len(topics))

@@ -27,7 +27,7 @@ func TestOperationsFacts(t *testing.T) {
 	}
 	for _, fault := range diskFaults {
 		if !strings.Contains(page, fault.says) {
-			t.Errorf("the page does not say %q", fault.says)
+			t.Errorf("the page does not contain %q", fault.says)
 		}
 	}
 }

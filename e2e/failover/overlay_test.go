@@ -79,7 +79,7 @@ func restoreQuorum(
 	}
 	harness.Eventually(t, harness.ClusterTimeout, func() error {
 		if err := lists(left.Lookupd); err != nil {
-			t.Fatalf("a gap while the majority comes back: %v", err)
+			t.Fatalf("an nsqd was unlisted while the majority came back: %v", err)
 		}
 		_, err := c.Leader()
 		return errors.Join(err, overlaid(left, "new", ""))

@@ -135,16 +135,16 @@ func expectDiskExit(t *testing.T, r *harness.Replica, p *harness.Process, repair
 	repair()
 	code, said := p.WaitExit(t), exitMessages(p)
 	if code != 1 || len(said) != 1 {
-		t.Fatalf("%s: exit code %d, want 1; it ends with %q, want one line\n%s", p.Name, code, said, p.Stderr.Tail())
+		t.Fatalf("%s: exit code %d, want 1; final messages %q, want one line\n%s", p.Name, code, said, p.Stderr.Tail())
 	}
 	t.Log(said[0])
 	for _, part := range append(says, r.DataPath) {
 		if !strings.Contains(said[0], part) {
-			t.Errorf("%s ends with %q, which lacks %q", p.Name, said[0], part)
+			t.Errorf("%s exited with %q, which does not contain %q", p.Name, said[0], part)
 		}
 	}
 	if strings.Contains(said[0], "move the data path away") {
-		t.Errorf("%s ends with %q, but the data is intact", p.Name, said[0])
+		t.Errorf("%s exited with %q, but the data is intact", p.Name, said[0])
 	}
 }
 

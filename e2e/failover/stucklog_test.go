@@ -294,7 +294,7 @@ func TestSecondSignal(t *testing.T) {
 			return errors.Join(errors.New("it still runs"), r.Cmd.Process.Signal(sig))
 		})
 		if code, said := r.WaitExit(t), exitMessages(r.Process); code != 1 || len(said) > 0 {
-			t.Errorf("%v twice: exit code %d, it ends with %q", sig, code, said)
+			t.Errorf("%v twice: exit code %d, final messages %q", sig, code, said)
 		}
 	}
 }

@@ -230,7 +230,7 @@ func TestUpgradeFromFormat1(t *testing.T) {
 	for _, leader := range []*harness.Replica{r3, r1} {
 		c.MakeLeader(t, leader)
 		if err := r2.Post(drain); err == nil || !strings.Contains(err.Error(), "upgrade every replica first") {
-			t.Errorf("a drain that %s cannot know: %v", r3.Name, err)
+			t.Errorf("a drain that %s does not support: %v", r3.Name, err)
 		}
 		c.WaitConverged(t)
 	}

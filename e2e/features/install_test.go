@@ -15,7 +15,7 @@ import (
 // only a change to go.mod can break it, so it needs E2E_LONG=1.
 func TestGoInstall(t *testing.T) {
 	if os.Getenv("E2E_LONG") != "1" {
-		t.Skip("`make install-check` runs it")
+		t.Skip("run with `make install-check`")
 	}
 	t.Parallel()
 	const module = "github.com/raftlookupd/raftlookupd"
@@ -39,7 +39,7 @@ func TestGoInstall(t *testing.T) {
 	bin := filepath.Join(dir, "go", "bin")
 	if said := command(t, nil, filepath.Join(bin, "raftlookupd"), "-version"); !strings.Contains(said,
 		"-"+head[:12]+" (built w/go") {
-		t.Errorf("it is version %s, from %s", said, head)
+		t.Errorf("unexpected version %s, from %s", said, head)
 	}
 	r := harness.NewRaftlookupd(t)
 	r.Bin = filepath.Join(bin, "raftlookupd")

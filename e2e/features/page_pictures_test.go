@@ -17,7 +17,7 @@ import (
 // E2E_UPDATE=1, because other tests cover the page itself.
 func TestStatusPagePictures(t *testing.T) {
 	if os.Getenv(harness.UpdateEnv) != "1" {
-		t.Skipf("%s=1 takes the pictures", harness.UpdateEnv)
+		t.Skipf("set %s=1 to take the screenshots", harness.UpdateEnv)
 	}
 	const pictures = "../../docs/images/status-page"
 	c := namedCluster(t)

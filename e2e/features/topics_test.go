@@ -107,7 +107,7 @@ func TestMissingChannels(t *testing.T) {
 	t.Logf("the first message was published %s after the nsqd listened", publishImmediately(t, n, "orders", early))
 	publishImmediately(t, n, "clicks", early)
 	if err := errors.Join(n.HasChannels("orders"), n.HasChannels("clicks")); err != nil {
-		t.Fatalf("the nsqd knows channels before a lookupd has answered: %v", err)
+		t.Fatalf("the nsqd has channels before a lookupd has responded: %v", err)
 	}
 	open()
 	harness.Eventually(t, 30*time.Second, func() error {

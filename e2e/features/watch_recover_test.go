@@ -58,7 +58,7 @@ func TestWatchAfterARecovery(t *testing.T) {
 	}
 	_, before := firstEvents(t, r, "")
 	if kinds, _ := firstEvents(t, r, before); kinds != "ready " {
-		t.Errorf("with nothing new the client is told %s", kinds)
+		t.Errorf("events without a change = %s", kinds)
 	}
 	r.Kill()
 	cmd := exec.Command(harness.Programs.Raftlookupd, "recover", "-data-path", r.DataPath, "-yes")
@@ -68,7 +68,7 @@ func TestWatchAfterARecovery(t *testing.T) {
 	}
 	r.Start(t)
 	if kinds, _ := firstEvents(t, r, before); kinds != "resync topic ready " {
-		t.Errorf("after the recovery the client is told %s", kinds)
+		t.Errorf("events after the recovery = %s", kinds)
 	}
 }
 

@@ -37,7 +37,7 @@ func TestMove(t *testing.T) {
 			return nil
 		})
 		if answers(t, a, step.gone) {
-			t.Errorf("%s answers still", step.gone)
+			t.Errorf("%s still responds", step.gone)
 		}
 	}
 	heal, err := l.Cut(OneWay(b, a))
@@ -45,9 +45,9 @@ func TestMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	if answers(t, a, second) {
-		t.Error("a node that has moved cannot be cut off")
+		t.Error("a node that has moved cannot be partitioned")
 	}
 	if err := heal(); err != nil || !answers(t, a, second) {
-		t.Error("still cut when healed", err)
+		t.Error("still partitioned after healing", err)
 	}
 }

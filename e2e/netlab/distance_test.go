@@ -29,7 +29,7 @@ func TestDistance(t *testing.T) {
 			}
 			took, roundTrips := time.Since(begin), 2 // one to connect, one for the request
 			if want := time.Duration(roundTrips) * 4 * oneWay; n != far[0] && took < want {
-				t.Errorf("an answer takes %v, want %v", took, want)
+				t.Errorf("a response took %v, want %v", took, want)
 			}
 			return nil
 		})

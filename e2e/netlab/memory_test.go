@@ -29,7 +29,7 @@ func TestLimitMemory(t *testing.T) {
 		}
 		<-p.Exited
 		if enough := limit > 32<<20; p.Cmd.ProcessState.Success() != enough {
-			t.Errorf("with %d bytes it ends with %v", limit, p.Cmd.ProcessState)
+			t.Errorf("with a limit of %d bytes, the process exited with %v", limit, p.Cmd.ProcessState)
 		}
 		if err := end(); err != nil {
 			t.Error(err)

@@ -62,7 +62,7 @@ func lab(t *testing.T, names ...string) (*Lab, []*Node) {
 			t.Error(err)
 		}
 		if left := named(l.prefix); len(left) > 0 {
-			t.Errorf("Close has left %v", left)
+			t.Errorf("Close left %v behind", left)
 		}
 	})
 	var nodes []*Node
@@ -181,13 +181,13 @@ func TestCuts(t *testing.T) {
 			t.Errorf("%s: a to b, b to a, a to c, another port: %v, want %v", test.name, got, want)
 		}
 		if err := errors.Join(get(client, a, 80), get(client, b, 80)); err != nil {
-			t.Errorf("%s: the test itself is cut off: %v", test.name, err)
+			t.Errorf("%s: the test's own client is partitioned: %v", test.name, err)
 		}
 		if err := heal(); err != nil {
 			t.Fatal(test.name, err)
 		}
 		if !reaches(t, a, b, 80, true) {
-			t.Errorf("%s: still cut when healed", test.name)
+			t.Errorf("%s: still partitioned after healing", test.name)
 		}
 	}
 }
@@ -200,10 +200,10 @@ func TestCutsOverlap(t *testing.T) {
 		t.Fatal(err)
 	}
 	if reaches(t, nodes[0], nodes[1], 80, false) || !reaches(t, nodes[0], nodes[1], 81, true) {
-		t.Error("healing one cut has healed the other, or not itself")
+		t.Error("healing one cut must restore that link and no other")
 	}
 	if err := two(); err != nil || !reaches(t, nodes[0], nodes[1], 80, true) {
-		t.Errorf("still cut when both are healed (%v)", err)
+		t.Errorf("still partitioned after both cuts were healed (%v)", err)
 	}
 }
 
@@ -228,7 +228,7 @@ func TestProcess(t *testing.T) {
 	eventually(t, func() error { return get(client, nodes[0], 80) })
 	p.Kill()
 	if !p.HasExited() || get(client, nodes[0], 80) == nil {
-		t.Error("a killed server answers")
+		t.Error("a killed server still responds")
 	}
 	start(t, nodes[0], "server80", serveAt+"="+nodes[0].IP+":80")
 	eventually(t, func() error { return get(client, nodes[0], 80) })

@@ -34,7 +34,7 @@ func TestSlow(t *testing.T) {
 		return nil
 	})
 	if !answers(t, a, b.IP) {
-		t.Error("the address that clients know is slow, too")
+		t.Error("the clients' address was slowed down too")
 	}
 	if err := second(); err != nil {
 		t.Fatal(err)

@@ -36,7 +36,7 @@ func TestSlowSyncs(t *testing.T) {
 	begin := time.Now()
 	ends(write("slow"))
 	if took := time.Since(begin); took < 2*by {
-		t.Errorf("a program that syncs once ends after %v, want %v", took, 2*by)
+		t.Errorf("a program that syncs once exited after %v, want %v", took, 2*by)
 	}
 	first()
 	second()

@@ -50,7 +50,7 @@ func TestCorpusOfValues(t *testing.T) {
 					return regexp.MustCompile(pattern).MatchString(value)
 				})
 				if !present[value] && !superseded {
-					t.Errorf("this version lacks %s", value)
+					t.Errorf("this version does not accept %s", value)
 				}
 			}
 		})

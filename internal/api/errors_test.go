@@ -9,7 +9,7 @@ func TestErrorsHaveAWordForClients(t *testing.T) {
 		ErrClosed: "CLOSED", ErrIsolated: "ISOLATED",
 	} {
 		if err.Message != want || err.Error() == "" || err.Error() == want {
-			t.Errorf("message %q, text %q; want %q and a text", err.Message, err.Error(), want)
+			t.Errorf("message %q, text %q; want %q and a reason", err.Message, err.Error(), want)
 		}
 	}
 }

@@ -152,11 +152,11 @@ func TestExpiredToken(t *testing.T) {
 	f, _ := open(t, strings.Replace(rules, `topics = ["ci-*", "shared"]`, "not_after = 2030-01-01T12:00:00Z", 1))
 	end := time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 	if _, err := f.Identify(Credentials{Token: "secret"}, end); err != nil {
-		t.Errorf("at its end: %v", err)
+		t.Errorf("at the token's expiry time: %v", err)
 	}
 	if _, err := f.Identify(Credentials{Token: "secret"}, end.Add(1)); err == nil ||
 		!strings.Contains(err.Error(), `token "ci" has expired`) {
-		t.Errorf("after its end: %v", err)
+		t.Errorf("after the token has expired: %v", err)
 	}
 }
 
@@ -232,7 +232,7 @@ func TestManyClients(t *testing.T) {
 				"topics = [\"team-%d-*\", \"shared\"]\n\n", i, i, i)
 	}
 	if all := text.Len() * share; all > textfile.Large {
-		t.Errorf("the file has %d bytes, more than may be read", all)
+		t.Errorf("the file has %d bytes, which exceeds the size limit", all)
 	}
 	f, _ := open(t, text.String())
 	if got := len(*f.Current()); got != clients {
@@ -242,7 +242,7 @@ func TestManyClients(t *testing.T) {
 	runtime.GC()
 	var m runtime.MemStats
 	if runtime.ReadMemStats(&m); m.HeapAlloc > most {
-		t.Errorf("they take %d MiB", m.HeapAlloc>>20)
+		t.Errorf("the entries use %d MiB", m.HeapAlloc>>20)
 	}
 	runtime.KeepAlive(f)
 }

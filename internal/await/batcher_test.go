@@ -39,7 +39,7 @@ func TestRunsAreShared(t *testing.T) {
 	stop()
 	running.Wait()
 	if asked != 2 {
-		t.Errorf("asked %d times", asked)
+		t.Errorf("the function was called %d times, want 2", asked)
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()

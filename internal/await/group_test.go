@@ -24,6 +24,6 @@ func TestRoutinesBeginDuringAWait(t *testing.T) {
 	waiting.Wait()
 	all.Wait()
 	if n := ended.Load(); n != times {
-		t.Errorf("%d have ended, want %d", n, times)
+		t.Errorf("%d goroutines finished, want %d", n, times)
 	}
 }

@@ -27,7 +27,7 @@ func TestProgressWakesWhoeverWaits(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	end()
 	if err := p.Wait(ctx, last); err != nil {
-		t.Errorf("it is there already: %v", err)
+		t.Errorf("Wait for a value that is already reached: %v", err)
 	}
 	if err := p.Wait(ctx, last+1); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)

@@ -140,7 +140,7 @@ func TestExplain(t *testing.T) {
 			continue
 		}
 		if err == nil || dialer == nil || !strings.Contains(explained(err), c.want) {
-			t.Errorf("%s: %v; the client says %v", name, err, dialer)
+			t.Errorf("%s: %v; the client's error is %v", name, err, dialer)
 		}
 	}
 }

@@ -94,7 +94,7 @@ func TestNoCheck(t *testing.T) {
 	var c *Check
 	c.Served("10.0.0.1:1")
 	if c.Lacking() != 0 {
-		t.Error("it lacks something")
+		t.Error("Lacking is not 0")
 	}
 }
 

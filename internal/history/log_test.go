@@ -91,7 +91,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	least, most := records*int(unsafe.Sizeof(numbered{}))>>20,
 		records*(int(unsafe.Sizeof(numbered{}))+5*maxText+2*64)>>20
 	if least > 3 || most > 27 {
-		t.Errorf("%d records take from %d to %d MiB", records, least, most)
+		t.Errorf("%d records use between %d and %d MiB", records, least, most)
 	}
 }
 

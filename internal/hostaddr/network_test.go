@@ -22,6 +22,6 @@ func TestContains(t *testing.T) {
 		}
 	}
 	if Contains(netip.MustParsePrefix("::/0"), netip.Addr{}) || Contains(netip.Prefix{}, netip.MustParseAddr("::1")) {
-		t.Error("a network has no address, or none has one")
+		t.Error("Contains is true for a zero address or a zero network")
 	}
 }

@@ -37,7 +37,7 @@ func TestNamesOutliveNameServers(t *testing.T) {
 	changes := 0
 	n := NewResolver(host.Host{}, map[string][]netip.Addr{"lookup1.example": outer}, func() { changes++ })
 	if got := n.LookUpOwn(t.Context(), "lookup1.example"); !slices.Equal(got, outer) {
-		t.Errorf("its own name leads to %v", got)
+		t.Errorf("the machine's own name resolves to %v", got)
 	}
 	soon, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()

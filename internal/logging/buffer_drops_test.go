@@ -22,7 +22,7 @@ func TestDroppedWarningsAreCounted(t *testing.T) {
 	w.set(false, nil)
 	mustClose(t, b)
 	if want := dropped + " lines=4 warnings_and_errors=2"; !strings.Contains(w.String(), want) {
-		t.Errorf("it does not say %q: %s", want, w.String())
+		t.Errorf("the output does not contain %q: %s", want, w.String())
 	}
 }
 
@@ -35,7 +35,7 @@ func TestDropsGoOnUntilHalfIsFree(t *testing.T) {
 	}
 	b.head += 10 * len(line) // Pretend that ten lines were written.
 	if _ = b.write(slog.LevelInfo, line); b.drops.lines != 2 {
-		t.Errorf("%d lines were dropped, want 2: a little more room is no end of it", b.drops.lines)
+		t.Errorf("%d lines were dropped, want 2 because a little free space must not stop the drops", b.drops.lines)
 	}
 	_ = b.write(slog.LevelWarn, line)
 	if left := b.text[b.head:]; !bytes.HasSuffix(left, append([]byte(dropped+": 2\n"), line...)) {
@@ -95,7 +95,7 @@ func TestCloseEndsTheTries(t *testing.T) {
 		select {
 		case <-b.done:
 		default:
-			t.Error("it is tried on")
+			t.Error("the write is still being retried")
 		}
 		w.set(false, nil)
 	})

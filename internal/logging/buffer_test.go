@@ -120,7 +120,7 @@ func within(t *testing.T, f func()) {
 	select {
 	case <-done:
 	case <-time.After(patience):
-		t.Fatal("it blocks")
+		t.Fatal("the call blocked")
 	}
 }
 
@@ -185,7 +185,7 @@ func TestWriterThatBlocksForLong(t *testing.T) {
 		}
 		if want := strings.Replace(mark, "LOST", strconv.Itoa(n-kept), 1); strings.Count(text, want) != 1 ||
 			strings.Count(text, dropped) != 1 {
-			t.Errorf("%s: it does not say once %q:\n%s", format, want, text[len(text)-1000:])
+			t.Errorf("%s: want exactly one %q:\n%s", format, want, text[len(text)-1000:])
 		}
 		order := []int{strings.Index(text, "first"), strings.LastIndex(text, "flood"),
 			strings.Index(text, dropped), strings.Index(text, "after")}
@@ -256,10 +256,11 @@ func TestErrorsAreKeptWhenTheBufferIsFull(t *testing.T) {
 		mustClose(t, b)
 		text := w.String()
 		if strings.Count(text, dropped) != 2 {
-			t.Errorf("%s: the drops before and after the error are told %d times", format, strings.Count(text, dropped))
+			t.Errorf("%s: the drops before and after the error were reported %d times, want 2",
+				format, strings.Count(text, dropped))
 		}
 		if !strings.Contains(text, "the reason") || !strings.HasSuffix(text, "raftlookupd: the end\n") {
-			t.Errorf("%s: it ends with %q", format, text[len(text)-200:])
+			t.Errorf("%s: the output ends with %q", format, text[len(text)-200:])
 		}
 	}
 }

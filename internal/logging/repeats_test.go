@@ -24,6 +24,6 @@ func TestRepeatsAreBounded(t *testing.T) {
 	}
 	now = now.Add(time.Minute)
 	if left, ok := r.Pass(now, ""); !ok || left != 9*maxKeys-1 {
-		t.Errorf("summary of the others: %d, %v", left, ok)
+		t.Errorf("overflow key: %d, %v", left, ok)
 	}
 }

@@ -31,11 +31,11 @@ func TestUnusualResponses(t *testing.T) {
 	}
 	if err := c.SetLookupds(t.Context(), nsqd, []string{"c:4160"}); err != nil ||
 		asked != `PUT /config/nsqlookupd_tcp_addresses ["c:4160"]` {
-		t.Errorf("asked %s, %v", asked, err)
+		t.Errorf("request = %s, %v", asked, err)
 	}
 	if err := c.CreateChannel(t.Context(), nsqd, "t#ephemeral", "c"); err != nil ||
 		asked != "POST /channel/create?channel=c&topic=t%23ephemeral " {
-		t.Errorf("asked %s, %v", asked, err)
+		t.Errorf("request = %s, %v", asked, err)
 	}
 	body = "<html>"
 	if _, err := c.Info(t.Context(), nsqd); err == nil ||
@@ -49,6 +49,6 @@ func TestUnusualResponses(t *testing.T) {
 		t.Errorf("of a topic that is gone: %v", err)
 	}
 	if _, err := c.Info(t.Context(), "evil.example/path?x="); err == nil {
-		t.Error("a name that is no address is asked")
+		t.Error("Info accepted an invalid address")
 	}
 }

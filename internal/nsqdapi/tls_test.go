@@ -49,7 +49,7 @@ func TestNsqdsThatRequireTLS(t *testing.T) {
 	_, port, _ := net.SplitHostPort(secure.Listener.Addr().String())
 	refusal = `{"message": "TLS_REQUIRED", "https_port": ` + port + `}`
 	if err := set(certs.Files{CA: ca}); err != nil || asked != `PUT /config/nsqlookupd_tcp_addresses ["a:4160"]` {
-		t.Errorf("asked %s, %v", asked, err)
+		t.Errorf("request = %s, %v", asked, err)
 	}
 	if err := set(certs.Files{}); !errors.As(err, new(x509.UnknownAuthorityError)) {
 		t.Errorf("without the CA: %v", err)

@@ -31,11 +31,11 @@ func TestFollowLinks(t *testing.T) {
 		"chain":    "deep/missing",
 	} {
 		if got, err := FollowLinks(filepath.Join(dir, path)); err != nil || got != filepath.Join(dir, want) {
-			t.Errorf("%s leads to %s, error %v; want %s", path, got, err, want)
+			t.Errorf("%s resolves to %s, error %v; want %s", path, got, err, want)
 		}
 	}
 	if got, err := FollowLinks("loop"); err == nil {
-		t.Errorf("a loop leads to %s", got)
+		t.Errorf("a symlink loop resolves to %s, want an error", got)
 	}
 }
 

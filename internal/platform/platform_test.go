@@ -42,14 +42,14 @@ func TestDisk(t *testing.T) {
 		t.Errorf("free space: %d, %v", free, err)
 	}
 	if _, err := FreeSpace(filepath.Join(dir, "missing")); err == nil {
-		t.Error("no error for a missing folder")
+		t.Error("no error for a missing directory")
 	}
 	f, err := os.Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(Sync(f), f.Close()); err != nil {
-		t.Errorf("sync a folder: %v", err)
+		t.Errorf("sync a directory: %v", err)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestConnectionErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := client.Read(make([]byte, 1)); !IsReset(err) || IsRefused(err) {
-		t.Errorf("a connection that was cut off: %v", err)
+		t.Errorf("error of a reset connection: %v", err)
 	}
 	if _, err := net.Dial("tcp", l.Addr().String()); !IsRefused(err) || IsReset(err) {
 		t.Errorf("an address where nothing listens: %v", err)
@@ -109,6 +109,6 @@ func TestLacks(t *testing.T) {
 		t.Errorf("Linux lacks %q, want nothing", got)
 	}
 	if runtime.GOOS != "linux" && Lacks(runtime.GOOS) == "" {
-		t.Errorf("%s lacks nothing, want a text", runtime.GOOS)
+		t.Errorf("Lacks(%s) is empty, want a description", runtime.GOOS)
 	}
 }

@@ -45,7 +45,7 @@ func TestPublish(t *testing.T) {
 	for _, want := range []string{"release\ncreate\nv" + version + "\n--verify-tag\n",
 		"/blob/v" + version + "/docs/upgrading.md", dir + "/a.tar.gz\n" + dir + "/b.deb\n"} {
 		if err != nil || !strings.Contains(out, want) {
-			t.Errorf("%v; the output lacks %q:\n%s", err, want, out)
+			t.Errorf("%v; the output does not contain %q:\n%s", err, want, out)
 		}
 	}
 	if strings.Contains(out, "\n## ") {

@@ -154,7 +154,7 @@ func TestEveryTruncationIsFound(t *testing.T) {
 	for n := range file {
 		_, _, err := readBytes(file[:n])
 		if !errors.Is(err, ErrDamaged) || refused(file[:n]) != nil {
-			t.Errorf("cut to %d: %v", n, err)
+			t.Errorf("truncated to %d: %v", n, err)
 		}
 	}
 	for _, more := range []string{"\x00", "\n", string(file)} {

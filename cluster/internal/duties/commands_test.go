@@ -92,6 +92,6 @@ func TestOutcomeOfHonorsItsContext(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	case <-time.After(eventually.Soon):
-		t.Error("still waiting")
+		t.Error("the call is still blocked")
 	}
 }

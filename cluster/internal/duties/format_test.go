@@ -81,8 +81,8 @@ func TestOldServerHoldsTheFormatBack(t *testing.T) {
 	}
 }
 
-// A new replica that does not support the format in force is not added. The leader logs the reason,
-// and gives it to the replica.
+// A new replica that does not support the cluster's current format is not added. The leader logs
+// the reason, and gives it to the replica.
 func TestReplicaThatLacksTheFormatIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t)
@@ -96,7 +96,7 @@ func TestReplicaThatLacksTheFormatIsRejected(t *testing.T) {
 			t.Error("the replica was added")
 		}
 		if a := l.admissionOf(t, "new"); !strings.Contains(a.Refused, "upgrade it") {
-			t.Errorf("the replica is told %+v", a)
+			t.Errorf("admission = %+v, want advice to upgrade", a)
 		}
 	})
 }

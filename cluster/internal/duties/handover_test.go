@@ -75,7 +75,7 @@ func TestTransfer(t *testing.T) {
 				leader, err := l.Transfer(t.Context(), c.to)
 				if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) ||
 					err == nil && leader != c.leads || l.leadership.Term().Leader != c.leads {
-					t.Errorf("%q, error %v, %q leads; want %q, error %q",
+					t.Errorf("got %q, error %v, leader %q; want %q, error %q",
 						leader, err, l.leadership.Term().Leader, c.leads, c.err)
 				}
 			})
@@ -99,7 +99,7 @@ func TestHandOver(t *testing.T) {
 		z := l.others["z"]
 		delete(l.others, "z")
 		if l.HandOver(); !l.leadership.Term().Own {
-			t.Error("it leads no more, and the other one does not answer")
+			t.Error("gave up leadership although the other voter does not respond")
 		}
 		l.others["z"] = z
 		for range 2 { // The second call runs on a follower.
@@ -136,7 +136,7 @@ func TestBetterPlaced(t *testing.T) {
 				}
 				during(t, l.watchPlacement, func() { time.Sleep(20 * time.Second) })
 				if moved := l.leadership.Term().Leader == "y"; moved != (c.want == "y") {
-					t.Errorf("%q leads", l.leadership.Term().Leader)
+					t.Errorf("unexpected leader %q", l.leadership.Term().Leader)
 				}
 			})
 		})
@@ -189,7 +189,7 @@ func TestSlowLeaderStandsAside(t *testing.T) {
 			log := storage.WatchedLog{LogStore: slowLog{}, DiskWatch: l.disk}
 			for range 2 {
 				if len(dialed) > 0 {
-					t.Error("a fast disk, or one write, moves leadership")
+					t.Error("a fast disk or a single slow write triggered a leadership transfer")
 				}
 				if err := log.StoreLogs([]*raft.Log{{Index: 9}}); err != nil {
 					t.Fatal(err)
@@ -197,7 +197,7 @@ func TestSlowLeaderStandsAside(t *testing.T) {
 			}
 			time.Sleep(3 * slowDiskPoll)
 			if len(dialed) != 1 || <-dialed != "y" {
-				t.Error("y is not asked")
+				t.Error("voter y was not dialed")
 			}
 		})
 	})
@@ -213,7 +213,7 @@ func TestEstablish(t *testing.T) {
 		}
 		done := l.establish(t.Context(), term)
 		if _, is := term.Established(); !is || !done {
-			t.Errorf("established %v after a commit, and says %v", is, done)
+			t.Errorf("after a commit: established = %v, result = %v; want both true", is, done)
 		}
 		term.Suspend()
 		l.cuts("y")
@@ -222,7 +222,7 @@ func TestEstablish(t *testing.T) {
 			t.Error("established without a majority")
 		}
 		if _, is := term.Established(); is {
-			t.Error("it answers reads, and leads no more")
+			t.Error("the term is still established after leadership was lost")
 		}
 	})
 }

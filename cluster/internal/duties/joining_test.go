@@ -192,12 +192,12 @@ func TestNewReplicasThatDoNotCatchUp(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			if n := len(l.servers.OtherServers()); n != maxNewcomers+1 {
-				t.Errorf("%d are added when some have caught up", n)
+				t.Errorf("%d replicas were added after some had caught up", n)
 			}
 			before := l.applied.Load()
 			time.Sleep(newcomerTime)
 			if changes := l.applied.Load() - before; changes != 1 {
-				t.Errorf("%d changes of the servers, and one is dead", changes)
+				t.Errorf("got %d configuration changes, want 1 for the dead server", changes)
 			}
 			if servers := l.servers.All(); len(servers) != maxNewcomers+1 || servers[dead].ID != "" {
 				t.Errorf("%s is dead: servers %v", dead, servers)

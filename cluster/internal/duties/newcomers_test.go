@@ -20,10 +20,10 @@ func TestNewcomerConcurrencyLimit(t *testing.T) {
 		n.add(fmt.Sprint(i), now)
 	}
 	if n.waits(now) == "" {
-		t.Error("one too many")
+		t.Error("a replica beyond the limit was not delayed")
 	}
 	if late := n.settle(now, func(id string) bool { return id == "3" }); len(late) > 0 || n.waits(now) != "" {
-		t.Errorf("3 has caught up: %v are late, the next waits: %q", late, n.waits(now))
+		t.Errorf("after replica 3 caught up: late = %v, delay = %q; want neither", late, n.waits(now))
 	}
 	now = now.Add(newcomerTime)
 	late := n.settle(now, func(string) bool { return false })

@@ -77,7 +77,7 @@ func TestRemove(t *testing.T) {
 					t.Errorf("removed %q, error %v, left are %s; want error %q, %s", id, err, left, c.err, c.servers)
 				}
 				if _, leaves := l.Leaving.Load(c.request.ID); leaves != (c.request.Leaving && err == nil) {
-					t.Errorf("it is kept out: %v", leaves)
+					t.Errorf("replica is marked as leaving: %v, want the opposite", leaves)
 				}
 			})
 		})
@@ -167,7 +167,7 @@ func TestDeadVotersAreReplaced(t *testing.T) {
 					l.RemoveDeadServer(t.Context(), id)
 				}
 				if left := fmt.Sprint(l.servers.OtherServers()); left != c.servers {
-					t.Errorf("one that lives is removed: left are %s", left)
+					t.Errorf("a live replica was removed: remaining servers are %s", left)
 				}
 			})
 		})

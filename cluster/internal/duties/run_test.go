@@ -65,7 +65,7 @@ func TestRun(t *testing.T) {
 				t.Errorf("%d entries in %s, want a checkpoint", after-before, idleCheckpoint)
 			}
 			if hidden() != 1 {
-				t.Error("a tombstone has ended before its lifetime")
+				t.Error("the tombstone was cleared before its lifetime expired")
 			}
 			for range 8 { // Each iteration is a failed heartbeat.
 				l.peers.Heartbeat("z", errors.New("no response"))
@@ -76,11 +76,11 @@ func TestRun(t *testing.T) {
 			}
 			time.Sleep(l.cfg.ReplicaGrace - 5*time.Second)
 			if listed() != 1 {
-				t.Error("its nsqd is unlisted before the grace")
+				t.Error("the replica's nsqd was unlisted before the grace period expired")
 			}
 			time.Sleep(10 * time.Second)
 			if listed() != 0 {
-				t.Error("its nsqd is listed after the grace")
+				t.Error("the replica's nsqd is still listed after the grace period")
 			}
 		})
 	})

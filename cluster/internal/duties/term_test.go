@@ -51,7 +51,7 @@ func TestDutiesEndWithTheirTerm(t *testing.T) {
 				<-ctx.Done()
 				time.Sleep(10 * time.Millisecond)
 				if led != mine {
-					t.Error("the next term has begun")
+					t.Error("the next term began too early")
 				}
 			})
 		}()

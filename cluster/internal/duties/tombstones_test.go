@@ -89,7 +89,7 @@ func TestTombstonesEndInTime(t *testing.T) {
 					ts.clear(ctx, life, func(changes ...fsm.Change) bool {
 						for _, c := range changes {
 							if late := time.Since(due[c.ID]); late < 0 || late > 25*time.Millisecond {
-								t.Errorf("tombstone %d was ended %s late", c.ID, late)
+								t.Errorf("tombstone %d was cleared %s late", c.ID, late)
 							}
 							delete(due, c.ID)
 							ts.Observe(fsm.Event{Kind: fsm.TombstoneGone, ID: c.ID})
@@ -143,12 +143,12 @@ func TestTombstonesWhileCommandsFail(t *testing.T) {
 		}
 		time.Sleep(11 * time.Second)
 		if n, limit := int(asked.Load()), int(10*time.Second/retryCommand)+2; n == 0 || n > limit {
-			t.Errorf("asked %d times in 10 s, want at most %d", n, limit)
+			t.Errorf("proposed %d times in 10 s, want at most %d", n, limit)
 		}
 		works.Store(true)
 		time.Sleep(2 * retryCommand)
 		if n := ended.Load(); n != 3*journal.MaxBatchChanges {
-			t.Errorf("ended %d, want %d", n, 3*journal.MaxBatchChanges)
+			t.Errorf("cleared %d tombstones, want %d", n, 3*journal.MaxBatchChanges)
 		}
 		stop()
 		<-done
@@ -181,13 +181,13 @@ func TestTombstonesRestore(t *testing.T) {
 		time.Sleep(time.Second)
 		ts.Restore(registry.State())
 		if got := ts.Seen(events[0].ID); !got.Equal(start) {
-			t.Errorf("the known one was seen %s later", got.Sub(start))
+			t.Errorf("the known tombstone's time is off by %s", got.Sub(start))
 		}
 		if got := ts.Seen(events[1].ID); !got.Equal(start.Add(time.Second)) {
-			t.Errorf("the new one was seen %s later", got.Sub(start))
+			t.Errorf("the new tombstone was seen %s after the start, want 1s", got.Sub(start))
 		}
 		if got := ts.Seen(99); !got.IsZero() {
-			t.Error("one that is not in the snapshot is left")
+			t.Error("a tombstone that is not in the snapshot was kept")
 		}
 	})
 }

@@ -97,7 +97,7 @@ func TestTransferWatchOfASuspendedReplica(t *testing.T) {
 			w.observe(raft.ErrLeadershipTransferInProgress)
 		}
 		if failures == 0 {
-			t.Error("refusals without end did not close the replica")
+			t.Error("endless rejections did not shut the replica down")
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestTransferWatch(t *testing.T) {
 		w.observe(err)
 	}
 	if failure != nil {
-		t.Errorf("it closed the replica: %v", failure)
+		t.Errorf("the replica was shut down: %v", failure)
 	}
 	w.observe(busy)
 	if failure == nil || !strings.Contains(failure.Error(), "start it again") {
@@ -124,11 +124,11 @@ func TestFailedRecently(t *testing.T) {
 		w := testedWatch(time.Second, func(error) {})
 		w.noteFailure("r2")
 		if !w.failedRecently("r2") || w.failedRecently("r3") {
-			t.Error("it is tried again at once, or another one is not")
+			t.Error("only the target of the failed transfer should count as recently failed")
 		}
 		time.Sleep(w.retry())
 		if w.failedRecently("r2") {
-			t.Error("it is never tried again")
+			t.Error("the failed transfer is never forgotten")
 		}
 	})
 }
@@ -154,7 +154,7 @@ func TestAppliedEntryEndsRefusals(t *testing.T) {
 	l := loneLeader(t)
 	l.transfers.observe(raft.ErrLeadershipTransferInProgress)
 	if err := l.apply([]byte("entry"))(t.Context()); err != nil || !l.transfers.last.IsZero() {
-		t.Errorf("error %v, last refusal %s", err, l.transfers.last)
+		t.Errorf("error %v, last rejection %s; want neither", err, l.transfers.last)
 	}
 }
 
@@ -203,7 +203,7 @@ func TestReadsResumeIfNoElectionFollows(t *testing.T) {
 	go func() {
 		asked := <-other.Consumer()
 		if _, established := term.Established(); established {
-			t.Error("it answers reads")
+			t.Error("the leader still serves reads")
 		}
 		asked.Respond(new(raft.TimeoutNowResponse), nil)
 		end()
@@ -212,7 +212,7 @@ func TestReadsResumeIfNoElectionFollows(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, established := l.leadership.Term().Established(); !established {
-		t.Error("it answers no reads afterwards")
+		t.Error("the leader did not resume serving reads")
 	}
 }
 

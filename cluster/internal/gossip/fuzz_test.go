@@ -112,7 +112,7 @@ func FuzzMessages(f *testing.F) {
 			t.Errorf("%d nodes are listed", n)
 		}
 		if m, err := decodeMeta(g.list.LocalNode().Meta); err != nil || m.Name != "a" {
-			t.Errorf("it announces %+v, %v", m, err)
+			t.Errorf("announced metadata = %+v, %v; want name a", m, err)
 		}
 	})
 }

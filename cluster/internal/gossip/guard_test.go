@@ -63,7 +63,7 @@ func TestImplausibleNodesAreNotListed(t *testing.T) {
 			return nil
 		})
 		if n := len(g.list.Members()); n != 2 {
-			t.Errorf("%d nodes are listed, want itself and the honest one", n)
+			t.Errorf("%d nodes are listed, want the local node and the honest one", n)
 		}
 		join(t, other, g)
 		sees(t, g, other)
@@ -105,7 +105,7 @@ func TestForgedNode(t *testing.T) {
 		})
 		for _, id := range []string{"forged", "unsigned"} {
 			if _, known := g.members.Get(id); known {
-				t.Errorf("the %s one is listed", id)
+				t.Errorf("the %s node is listed", id)
 			}
 		}
 	})
@@ -148,7 +148,7 @@ func TestListWithABadNode(t *testing.T) {
 			return nil
 		})
 		if n := len(g.list.Members()); n != 2 {
-			t.Errorf("%d nodes are listed, want itself and the good one", n)
+			t.Errorf("%d nodes are listed, want the local node and the valid one", n)
 		}
 	})
 }

@@ -25,7 +25,7 @@ func TestInstallKeys(t *testing.T) {
 		}
 		for j := range was {
 			if !bytes.Equal(was[j], before[j]) {
-				t.Errorf("step %d: the keys of a running decryption have changed", i)
+				t.Errorf("step %d: the keys changed under a decryption in progress", i)
 			}
 		}
 		have := ring.GetKeys()
@@ -34,7 +34,7 @@ func TestInstallKeys(t *testing.T) {
 		}
 		for _, key := range have {
 			if (keys.Ring{Keys: want}).Find(keys.Key(key).Fingerprint()) < 0 {
-				t.Errorf("step %d: key %s stays", i, keys.Key(key))
+				t.Errorf("step %d: key %s was not removed", i, keys.Key(key))
 			}
 		}
 	}
@@ -63,7 +63,7 @@ func TestEncryptedGossip(t *testing.T) {
 			t.Error("a replica without the key joined")
 		}
 		if a.Undecrypted.Load() == 0 {
-			t.Error("its message was not counted")
+			t.Error("the undecryptable message was not counted")
 		}
 		late.SetFile(key)
 		b.Rekey()

@@ -89,7 +89,7 @@ func TestMembersWithOldKeysFetchNewOnes(t *testing.T) {
 		}
 		me.AddSeeds(peer.Address, leader.Address)
 		if err := me.KeepJoining(ctx, fetch); err != nil || len(asked) != 1 || asked[0] != leader.Address {
-			t.Errorf("asked %v, want %s (%v)", asked, leader.Address, err)
+			t.Errorf("fetched keys from %v, want %s (%v)", asked, leader.Address, err)
 		}
 	})
 }

@@ -76,10 +76,10 @@ func TestJoinBackoff(t *testing.T) {
 		t.Errorf("when all are seen: %s, %+v", w, next)
 	}
 	if w, _ := (joinState{found: true, missing: true}).next(); w != joinPauseMin {
-		t.Errorf("when a seed answers and a voter is missing: %s", w)
+		t.Errorf("pause when a seed responds and a voter is missing = %s, want the minimum", w)
 	}
 	if w, _ := (joinState{}).next(); w != joinPauseMin {
-		t.Errorf("before a seed has answered: %s", w)
+		t.Errorf("pause before a seed has responded = %s, want the minimum", w)
 	}
 }
 

@@ -99,16 +99,16 @@ func TestSlowCommitsAreAwaited(t *testing.T) {
 			t.Error(err)
 		}
 		if sent != 5 {
-			t.Errorf("4 batches were sent %d times, and only the first one has to be sent again", sent)
+			t.Errorf("4 batches took %d sends, want 5 because only the first must be resent", sent)
 		}
 		if got := j.CommitWait(time.Second); got < 2*commit || got > MaxCommitWait {
-			t.Errorf("the next commit may take %s", got)
+			t.Errorf("CommitWait after a slow commit = %s", got)
 		}
 		for range 100 {
 			j.NoteCommit(time.Millisecond)
 		}
 		if got := j.CommitWait(time.Second); got != time.Second {
-			t.Errorf("after fast commits the next one may take %s", got)
+			t.Errorf("CommitWait after fast commits = %s, want 1s", got)
 		}
 	})
 }

@@ -87,11 +87,11 @@ func TestJournalBatchIsBoundedByBytes(t *testing.T) {
 			t.Errorf("entry of %d bytes", len(b.entry))
 		}
 		if b.first == b.last && changes < 8 {
-			t.Error("a batch of one where three fit")
+			t.Error("a batch has one change although three would fit")
 		}
 	}
 	if changes != 8 {
-		t.Errorf("%d changes were cut, want 8", changes)
+		t.Errorf("%d changes were batched, want 8", changes)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestJournalRewind(t *testing.T) {
 	j.rewind()
 	j.Observe(6, ok)
 	if b, ok := j.next(FormatAt{Format: fsm.MaxFormat}, 1); ok {
-		t.Errorf("batch %d to %d of what is applied", b.first, b.last)
+		t.Errorf("got batch %d to %d although everything is applied", b.first, b.last)
 	}
 	if b, _ := func() (batch, bool) {
 		mustAppend(t, j, topicChange(7), nil)
@@ -171,7 +171,7 @@ func TestJournalWait(t *testing.T) {
 	}
 	select {
 	case <-done:
-		t.Error("the wait for 3 has ended")
+		t.Error("the wait for change 3 returned too early")
 	case <-time.After(20 * time.Millisecond):
 	}
 	j.Observe(3, ok)
@@ -198,14 +198,14 @@ func TestJournalOverload(t *testing.T) {
 		t.Errorf("only %d changes taken", taken)
 	}
 	if _, err := j.Append(fsm.CloseSession(3), nil); err != nil {
-		t.Errorf("the end of a session was refused: %v", err)
+		t.Errorf("the end of a session was rejected: %v", err)
 	}
 	if _, err := j.Append(topicChange(1), nil); !errors.Is(err, api.ErrOverloaded) {
 		t.Errorf("error %v, want overloaded", err)
 	}
 	j.Observe(2, ok)
 	if _, err := j.Append(topicChange(1), nil); err != nil {
-		t.Errorf("still refused when there is room: %v", err)
+		t.Errorf("still rejected although there is room: %v", err)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestJournalClose(t *testing.T) {
 		}
 	}
 	if b, ok := j.next(FormatAt{Format: fsm.MaxFormat}, 1); !ok || b.last != 1 {
-		t.Error("what was queued before is not sent")
+		t.Error("the change that was queued earlier was not sent")
 	}
 }
 
@@ -257,7 +257,7 @@ func TestJournalNotifiesOwnersOnceInOrder(t *testing.T) {
 	j.Observe(99, result) // More than is queued, as can happen after a restart.
 	want := []string{"1:<nil>", "2:<nil>", "4:failed", "5:<nil>", "6:<nil>"}
 	if !slices.Equal(o.told, want) {
-		t.Errorf("owner was told %v, want %v", o.told, want)
+		t.Errorf("owner received %v, want %v", o.told, want)
 	}
 	if j.Applied.Load() != 6 || j.Length() != 0 || j.bytes != 0 {
 		t.Errorf("applied %d, %d changes and %d bytes left", j.Applied.Load(), j.Length(), j.bytes)
@@ -298,7 +298,7 @@ func TestFlush(t *testing.T) {
 			began := time.Now()
 			j.Flush(slog.New(slog.DiscardHandler))
 			if took := time.Since(began); took != want {
-				t.Errorf("with %d of 2 applied it waits for %s, want %s", applied, took, want)
+				t.Errorf("with %d of 2 changes applied, waited for %s, want %s", applied, took, want)
 			}
 		})
 	}

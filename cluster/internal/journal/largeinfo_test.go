@@ -46,7 +46,7 @@ func TestLargeInfosAreBounded(t *testing.T) {
 		}
 		apply()
 		if n := len(fill()); n != 1 {
-			t.Errorf("%d are taken after one has ended", n)
+			t.Errorf("%d sessions were accepted after one ended, want 1", n)
 		}
 		all[1].End(fsm.KindDetach)
 		all[2].End(fsm.KindCloseSession)
@@ -103,11 +103,11 @@ func TestLargeInfoWaitsForTheLog(t *testing.T) {
 			t.Errorf("a small IDENTIFY waited for %s", d)
 		}
 		if d := took(largeNsqd(2)); d != cfg.CommitTimeout {
-			t.Errorf("a large one that is not applied waited for %s", d)
+			t.Errorf("a large IDENTIFY that is never applied waited for %s, want the commit timeout", d)
 		}
 		time.AfterFunc(time.Millisecond, func() { j.Observe(3, ok) })
 		if d := took(largeNsqd(3)); d != time.Millisecond {
-			t.Errorf("one that was applied after 1ms waited for %s", d)
+			t.Errorf("a large IDENTIFY that was applied after 1ms waited for %s", d)
 		}
 	})
 }

@@ -78,7 +78,8 @@ func TestLateClose(t *testing.T) {
 				checkBatch(t, j, 1, 3, tc.want[1], topicChange(4))
 				j.Observe(young, ok)
 				if len(o.told) != 4 || len(j.ends.closes) != 0 || j.bytes != 0 {
-					t.Errorf("told %v; %d ends and %d bytes are left", o.told, len(j.ends.closes), j.bytes)
+					t.Errorf("owner received %v; %d session ends and %d bytes are left",
+						o.told, len(j.ends.closes), j.bytes)
 				}
 			})
 		})
@@ -116,7 +117,7 @@ func TestDetachOfAnUnknownFormat(t *testing.T) {
 		mustAppend(t, j, fsm.Detach(9), nil)
 		mustAppend(t, j, topicChange(3), nil)
 		if b, ok := j.next(FormatAt{Format: 0, At: before}, 1); !ok || b.last != 1 {
-			t.Errorf("a batch up to %d, want what is before the Detach", b.last)
+			t.Errorf("batch ends at %d, want only the change before the Detach", b.last)
 		}
 		j.Observe(1, ok)
 		if b, ok := j.next(FormatAt{Format: 0, At: before}, 1); ok {
@@ -126,7 +127,7 @@ func TestDetachOfAnUnknownFormat(t *testing.T) {
 		time.Sleep(resendPause)
 		synctest.Wait()
 		if len(j.unsent) == 0 {
-			t.Error("it is not tried again")
+			t.Error("the sender was not woken to retry")
 		}
 		checkBatch(t, j, 1, 2, fsm.Detach(9), topicChange(3))
 		j.rewind()

@@ -21,7 +21,7 @@ func TestLostReplicaSendsAtOnce(t *testing.T) {
 		}
 	}
 	if !j.IsLost() {
-		t.Error("it is not lost")
+		t.Error("IsLost = false, want true")
 	}
 }
 

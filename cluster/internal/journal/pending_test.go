@@ -42,7 +42,7 @@ func TestPending(t *testing.T) {
 	}
 	j.Observe(5, ok)
 	if _, ok := j.Pending(5); ok {
-		t.Error("change 5 has left the journal")
+		t.Error("Pending succeeded although change 5 has left the journal")
 	}
 	if _, ok := j.Pending(6); !ok {
 		t.Error("change 6 is in the journal")

@@ -325,7 +325,7 @@ func TestSenderFencedAtTheStart(t *testing.T) {
 			t.Errorf("fenced with %v, want 5", fences)
 		}
 		if me, _ := leader.registry.State().Replica("id"); me.Incarnation != 6 || me.Last != 3*MaxBatchChanges {
-			t.Errorf("the registry knows %+v", me)
+			t.Errorf("unexpected replica record in the registry: %+v", me)
 		}
 	})
 }
@@ -350,7 +350,7 @@ func TestSenderFencedLater(t *testing.T) {
 			synctest.Wait()
 		})
 		if !errors.Is(err, double) {
-			t.Errorf("the sender ended with %v", err)
+			t.Errorf("the sender returned %v", err)
 		}
 	})
 }

@@ -101,7 +101,7 @@ func TestPingAtTheMomentOfTheTimeout(t *testing.T) {
 		last := j.queue[len(j.queue)-1].change
 		for _, active := range []bool{true, false} {
 			if bytes.Equal(last, fsm.AppendChange(nil, new(fsm.SetActive(1, active)))) && s.active != active {
-				t.Fatalf("the session is active: %v, but the registry was told %v at last", s.active, active)
+				t.Fatalf("session active = %v, but the last value sent to the registry was %v", s.active, active)
 			}
 		}
 	}
@@ -127,7 +127,7 @@ func TestReopen(t *testing.T) {
 	s.reopen(1) // A second call is ignored.
 	number := s.Number()
 	if known := s.sessions.byNumber; len(known) != 1 || known[number] != s {
-		t.Errorf("it is known as %v", known)
+		t.Errorf("sessions by number = %v", known)
 	}
 	if number != uint64(before)+1 {
 		t.Errorf("registered as %d, want %d", number, before+1)
@@ -149,7 +149,7 @@ func TestReopen(t *testing.T) {
 	s.Close()
 	after := j.Length()
 	if s.reopen(number); j.Length() != after {
-		t.Error("opened again although it is closed")
+		t.Error("a closed session was reopened")
 	}
 }
 

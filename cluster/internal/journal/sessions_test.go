@@ -46,12 +46,12 @@ func TestSessionAccessors(t *testing.T) {
 		began := time.Now()
 		time.Sleep(time.Second)
 		if info, has := s.Has("topic"); has || info != nsqd(1) || !s.Pinged().Equal(began) {
-			t.Errorf("%+v has the topic: %v; last PING %s ago", info, has, time.Since(s.Pinged()))
+			t.Errorf("%+v: Has = %v; last PING %s ago", info, has, time.Since(s.Pinged()))
 		}
 		register(t, s, "topic", "channel")
 		s.Ping()
 		if _, has := s.Has("topic"); !has || !s.Pinged().Equal(time.Now()) || s.Unapplied() != 3 {
-			t.Errorf("has the topic: %v; last PING %s ago; %d changes are unapplied",
+			t.Errorf("Has = %v; last PING %s ago; %d changes are unapplied",
 				has, time.Since(s.Pinged()), s.Unapplied())
 		}
 		s.Close()
@@ -92,7 +92,7 @@ func TestRejectedChangeEvicts(t *testing.T) {
 		evicted := 0
 		s, _ := loneSession(t, testConfig(), func() { evicted++ })
 		if do(s); evicted != 0 {
-			t.Errorf("%s: evicted, though the journal takes the change", name)
+			t.Errorf("%s: evicted although the journal accepts the change", name)
 		}
 		s, j := loneSession(t, testConfig(), func() { evicted++ })
 		j.Close()

@@ -57,7 +57,7 @@ func TestRegisterWaitsForItsWindow(t *testing.T) {
 					t.Errorf("after %s: pending %v, error %v; want %v after %s", took, pending, err, c.pending, c.took)
 				}
 				if acked := j.Acked.Load() == j.Newest(); acked == c.pending {
-					t.Errorf("reads wait for it: %v", acked)
+					t.Errorf("reads wait for the change: %v, want the opposite", acked)
 				}
 				j.Observe(j.Newest(), ok)
 				if n := s.Unapplied(); n != 0 {
@@ -105,7 +105,7 @@ func TestRegisterThatWaitsIsSentAtOnce(t *testing.T) {
 			began := time.Now()
 			register(t, s, "topic", "")
 			if took := time.Since(began); took != 0 {
-				t.Errorf("it took %s", took)
+				t.Errorf("blocked for %s, want no wait", took)
 			}
 		}); err != nil {
 			t.Error(err)
@@ -165,7 +165,7 @@ func TestLimitsOfASession(t *testing.T) {
 			t.Errorf("step %d: queued was called with %d, want %d", i, queued, j.Newest())
 		}
 		if asked != c.asked || errors.Is(err, errLimit) != refused || (j.Length() == before) != refused {
-			t.Errorf("step %d: asked with %d, want %d; error %v, %d changes queued",
+			t.Errorf("step %d: Admit got %d registrations, want %d; error %v, %d changes queued",
 				i, asked, c.asked, err, j.Length()-before)
 		}
 	}

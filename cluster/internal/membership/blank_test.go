@@ -27,7 +27,7 @@ func TestJoinAsBlankStaysUnknown(t *testing.T) {
 	}
 	<-r.Restart()
 	if theirs, ours := members.All(), r.members.All(); len(theirs) != 1 || len(ours) != 1 {
-		t.Errorf("they list %+v, and this replica lists %+v", theirs, ours)
+		t.Errorf("the other replicas list %+v, and this replica lists %+v", theirs, ours)
 	}
 }
 

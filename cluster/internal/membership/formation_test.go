@@ -37,7 +37,7 @@ func TestMigrationWithBlockedGossip(t *testing.T) {
 	r.gossip.Update()
 	r.predecessors = nsqlookupds{running: 1, replicas: 1}
 	if why := r.tryForming(t.Context()); !strings.Contains(why, "ports 4162 and 4163") {
-		t.Errorf("it waits for %q", why)
+		t.Errorf("waiting for %q, want the ports to be named", why)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestFormTogether(t *testing.T) {
 			r.answers[stats] = c.answer
 		}
 		if why := r.tryForming(t.Context()); !strings.Contains(why, c.want) || (why == "") != (c.want == "") {
-			t.Errorf("it waits for %q, want %q", why, c.want)
+			t.Errorf("waiting for %q, want %q", why, c.want)
 		}
 	}
 	if voters := r.servers.Voters(); len(voters) != 2 || !voters["z"] || !voters[r.data.ID] {
@@ -86,7 +86,8 @@ func TestFormTogether(t *testing.T) {
 	}
 }
 
-// A blank replica reports what it is waiting for, including the reason why a leader rejects it.
+// A replica without a cluster reports what it is waiting for, including the reason why a leader
+// rejects it.
 func TestFormWaits(t *testing.T) {
 	r := newReplica(t, nil)
 	r.sees(gossip.Meta{ID: "m", Name: "m", Cluster: "theirs"})
@@ -108,7 +109,7 @@ func TestFormWaits(t *testing.T) {
 		})
 		end()
 		if err := <-formed; err != nil || r.WaitingFor() != "" || r.Refused() {
-			t.Errorf("error %v; it still waits: %q", err, r.WaitingFor())
+			t.Errorf("error %v; still waiting for %q", err, r.WaitingFor())
 		}
 	}
 }
@@ -134,7 +135,7 @@ func TestOneClusterOnly(t *testing.T) {
 	r := newReplica(t, nil)
 	r.left.Store(true)
 	if err := r.Invited("a"); err == nil || r.data.Cluster() != "" {
-		t.Errorf("it has left, and is of cluster %q: %v", r.data.Cluster(), err)
+		t.Errorf("a replica that has left joined cluster %q: %v", r.data.Cluster(), err)
 	}
 	r.left.Store(false)
 	for _, c := range []struct {
@@ -147,7 +148,7 @@ func TestOneClusterOnly(t *testing.T) {
 		}
 	}
 	if err := r.Bootstrap([]raft.Server{{ID: "me", Address: "me"}}); err == nil || r.raft.LastIndex() > 0 {
-		t.Errorf("it forms a cluster, and is of another: %v", err)
+		t.Errorf("bootstrapped although the replica belongs to another cluster: %v", err)
 	}
 }
 
@@ -219,7 +220,7 @@ func TestIsFirst(t *testing.T) {
 			const missing = "waiting for 2 more"
 			migrating := c.found > 0 && !c.me.Reader && !c.me.Left
 			if why := m.explainMigration(t.Context(), missing); (why != missing) != migrating {
-				t.Errorf("it explains: %s", why)
+				t.Errorf("unexpected explanation: %s", why)
 			}
 		})
 	}

@@ -97,7 +97,7 @@ func TestFounders(t *testing.T) {
 		}
 		slices.Sort(ids)
 		if strings.Join(ids, "") != c.forms || !strings.Contains(why, c.why) || (why == "") != (c.why == "") {
-			t.Errorf("%s: forms one of %q, waits for %q; want %q, %q", name, ids, why, c.forms, c.why)
+			t.Errorf("%s: founders %q, waiting for %q; want %q, %q", name, ids, why, c.forms, c.why)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func TestFirstVoters(t *testing.T) {
 		servers, why := firstVoters("1", with, func(id string) (peers.Stats, error) {
 			switch id {
 			case "1":
-				t.Error("it asks itself")
+				t.Error("the replica asked itself for its stats")
 			case "3":
 				return c.answer, c.err
 			}

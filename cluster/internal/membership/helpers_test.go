@@ -48,8 +48,8 @@ type replica struct {
 // own is a placeholder for the replica's own ID in the voters passed to newReplica.
 const own = "own"
 
-// newReplica returns a member of the cluster "mine" with the given voters, or a blank replica if
-// there are none.
+// newReplica returns a member of the cluster "mine" with the given voters, or a replica without a
+// cluster if there are none.
 func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *replica {
 	t.Helper()
 	data, err := storage.OpenDataPath(t.TempDir(), "me", false)

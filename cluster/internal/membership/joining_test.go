@@ -19,7 +19,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 )
 
-// A blank replica that is told to join saves the address, and may be added from then on.
+// A replica without a cluster that is told to join saves the address, and may be added from then
+// on.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	r, there := newReplica(t, nil), newReplica(t, nil)
@@ -35,7 +36,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("%+v, looks at %v", is, r.gossip.Addresses())
 	}
 	if r.left.Load() {
-		t.Error("no leader may add it")
+		t.Error("the replica is still marked as left, so no leader would add it")
 	}
 }
 
@@ -102,7 +103,7 @@ func TestJoinRefusals(t *testing.T) {
 				t.Errorf("member %v, error %v; want %q", member, err, c.want)
 			}
 			if is := r.data.Identity(); is.Phase != before.Phase || len(is.Given) > 0 || r.left.Load() {
-				t.Errorf("it is %+v, and was %+v; has left %v", is, before, r.left.Load())
+				t.Errorf("identity changed to %+v from %+v; left = %v", is, before, r.left.Load())
 			}
 			r.awaitOwn(t, "it stays", func(m gossip.Meta) bool { return !m.Left })
 		})
@@ -135,7 +136,8 @@ func TestIsServerAddress(t *testing.T) {
 	}
 }
 
-// A member accepts newer keys of its own cluster. A blank replica accepts the keys of any cluster.
+// A member accepts newer keys of its own cluster. A replica without a cluster accepts the keys of
+// any cluster.
 func TestAcceptKeys(t *testing.T) {
 	has := keys.Keys{Cluster: "mine", Step: 3}
 	for name, c := range map[string]struct {
@@ -161,7 +163,7 @@ func TestAcceptKeys(t *testing.T) {
 			want = c.given
 		}
 		if got := r.acceptKeys(c.given); got != c.want || !r.keys.Get(want.Cluster).Equal(want) {
-			t.Errorf("%s: %v, has %+v", name, got, r.keys.Get(want.Cluster))
+			t.Errorf("%s: accepted = %v, stored keys %+v", name, got, r.keys.Get(want.Cluster))
 		}
 	}
 }
@@ -183,7 +185,7 @@ func TestFetchKeys(t *testing.T) {
 		}
 	}
 	if !r.keys.Get("mine").Equal(k) || len(r.gossip.Addresses()) > 0 {
-		t.Errorf("it has %+v, and looks for others at %v", r.keys.Get("mine"), r.gossip.Addresses())
+		t.Errorf("keys = %+v, join addresses = %v; want both unchanged", r.keys.Get("mine"), r.gossip.Addresses())
 	}
 	for want, settings := range map[string]*certs.Peers{
 		"this replica has no certificate": nil,
@@ -206,7 +208,7 @@ func TestFetchKeysIgnoresUnrelatedCluster(t *testing.T) {
 	r, seed := newReplica(t, ca.Peers(t, true)), newReplica(t, nil)
 	r.peers.AddAddress("seeker", unrelated.port.Addr().String())
 	if found, _ := r.FetchKeys(t.Context(), []string{seed.gossip.Address}); found {
-		t.Errorf("it took %+v", r.keys.Get("mine"))
+		t.Errorf("accepted keys that must be rejected: %+v", r.keys.Get("mine"))
 	}
 }
 
@@ -229,7 +231,7 @@ func TestJoinWithAnotherKey(t *testing.T) {
 		t.Error(err)
 	}
 	if got, want := newcomer.keys.Gossip().Used(), member.keys.Gossip().Used(); got != want {
-		t.Errorf("it has the key %s, want %s", got, want)
+		t.Errorf("gossip key = %s, want %s", got, want)
 	}
 	alone := encrypted("mine", own)
 	if err := alone.data.Update(func(me *storage.Identity) { me.Cluster = "its own" }); err != nil {

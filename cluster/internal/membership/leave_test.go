@@ -78,7 +78,7 @@ func TestLeave(t *testing.T) {
 			r.removal = func() error {
 				r.awaitOwn(t, "it leaves", func(m gossip.Meta) bool { return m.Left })
 				if r.journal.Applied.Load() < number {
-					t.Error("a change that was answered OK is not applied")
+					t.Error("an acknowledged change was not applied")
 				}
 				return c.removal
 			}
@@ -89,7 +89,7 @@ func TestLeave(t *testing.T) {
 			}
 			if leaves := c.err == ""; r.restarts() != leaves || r.HasLeft() != (leaves || c.left) ||
 				(r.data.Identity().Phase == storage.Leaving) != leaves {
-				t.Errorf("restarts %v, has left %v, %+v", r.restarts(), r.HasLeft(), r.data.Identity())
+				t.Errorf("restarts = %v, left = %v, identity %+v", r.restarts(), r.HasLeft(), r.data.Identity())
 			}
 			r.awaitOwn(t, "it stays", func(m gossip.Meta) bool { return m.Left == r.HasLeft() || c.did == "" })
 		})
@@ -115,10 +115,10 @@ func TestRemember(t *testing.T) {
 		t.Errorf("written again without a change: %v, %v", err, failed)
 	}
 	if err := r.RestartBlank([]string{"10.0.0.9:4163"}); err != nil || r.HasLeft() {
-		t.Errorf("error %v; it was told to join, and has left: %v", err, r.HasLeft())
+		t.Errorf("error %v; HasLeft = %v after being told to join, want false", err, r.HasLeft())
 	}
 	r.RememberPeers()
 	if is := r.data.Identity(); len(is.Peers) > 0 || !slices.Equal(is.Given, []string{"10.0.0.9:4163"}) {
-		t.Errorf("it has left, and would look for others at %v and %v", is.Peers, is.Given)
+		t.Errorf("after leaving, the stored addresses are %v and %v", is.Peers, is.Given)
 	}
 }

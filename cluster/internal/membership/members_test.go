@@ -65,6 +65,6 @@ func TestGossipAddresses(t *testing.T) {
 		t.Errorf("%d addresses, want %d", len(got), maxAddresses)
 	}
 	if got := gossipAddresses("own", serversOf(ids[1:]...), members); got != nil {
-		t.Errorf("a replica that is no server gets %q", got)
+		t.Errorf("a replica that is not a server got addresses %q, want none", got)
 	}
 }

@@ -23,8 +23,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
 )
 
-// A blank replica asks up to maxAsked members for their leader, and asks the leader why it has not
-// been added. It does so at most once per admissionPollInterval.
+// A replica without a cluster asks up to maxAsked members for their leader, and asks the leader why
+// it has not been added. It does so at most once per admissionPollInterval.
 func TestAskAdmission(t *testing.T) {
 	at := func(id string) string { return id + rpc.AdmissionPath }
 	refuses := rpc.AdmissionAnswer{Leader: "b", Name: "rb", Refused: "its name is taken"}
@@ -71,7 +71,7 @@ func TestAskAdmission(t *testing.T) {
 		}
 		asks.asked = asks.asked.Add(-admissionPollInterval)
 		if asks.ask(t.Context(), r.Membership, "as seen"); r.done() == "" {
-			t.Errorf("%s: not asked again", name)
+			t.Errorf("%s: the leader was not asked again", name)
 		}
 	}
 	if got := new(admissionPoller).ask(t.Context(), newReplica(t, nil).Membership, "as seen"); got.reason != "as seen" {
@@ -99,7 +99,7 @@ func TestAloneDespiteJoin(t *testing.T) {
 	r.joinAddresses = nil
 	check("without -join", "")
 	if with := newReplica(t, nil, own, "z"); with.JoinsOtherCluster() != "" {
-		t.Error("it is not alone")
+		t.Error("JoinsOtherCluster reports a problem although the replica is not alone")
 	}
 }
 
@@ -135,10 +135,10 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 		}
 		if is := r.data.Identity(); is.Phase != before.Phase || is.Cluster != before.Cluster ||
 			len(c.voters) == 0 && r.raft.LastIndex() > 0 {
-			t.Errorf("%s: it is %+v, and was %+v", name, is, before)
+			t.Errorf("%s: identity changed to %+v from %+v", name, is, before)
 		}
 		if r.restarts() {
-			t.Errorf("%s: it restarts", name)
+			t.Errorf("%s: unexpected restart", name)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func TestLoopbackAddressWarning(t *testing.T) {
 	}
 	mine := hostaddr.SourceFor(t.Context(), host.Host{}, "udp", far)
 	if !mine.IsValid() {
-		t.Skip("this machine has no route to another one")
+		t.Skip("this machine has no route to another machine")
 	}
 	if put(netip.AddrPortFrom(mine, 4163).String()); r.warnOfLoopback(t.Context()) {
 		t.Error("warned of a replica on this machine")
@@ -173,12 +173,12 @@ func TestLoopbackAddressWarning(t *testing.T) {
 	if put(far); !r.warnOfLoopback(t.Context()) ||
 		!strings.Contains(log.String(),
 			"set -broadcast-address, -cluster-advertise-address, -gossip-advertise-address") {
-		t.Errorf("no warning, or another one: %s", log.String())
+		t.Errorf("missing or wrong warning: %s", log.String())
 	}
 	me := r.meta()
 	me.Host, me.ClusterHost, r.gossip.Address = "10.0.0.1", "10.0.0.1", "10.0.0.1:4163"
 	if r.meta = func() gossip.Meta { return me }; r.warnOfLoopback(t.Context()) {
-		t.Error("warned of addresses that others reach")
+		t.Error("warned about addresses that other replicas can reach")
 	}
 }
 

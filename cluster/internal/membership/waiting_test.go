@@ -36,7 +36,7 @@ func TestReasons(t *testing.T) {
 		"nobody to look for": {nothingToJoin(nil, nil), "run lookupctl join ADDRESS", "found"},
 	} {
 		if !strings.Contains(c.got, c.want) || c.want == "" && c.got != "" || strings.Contains(c.got, c.not) {
-			t.Errorf("%s: %q, want %q and not %q in it", name, c.got, c.want, c.not)
+			t.Errorf("%s: got %q, want a string with %q and without %q", name, c.got, c.want, c.not)
 		}
 	}
 }

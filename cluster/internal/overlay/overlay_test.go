@@ -78,7 +78,7 @@ func (r *replica) take() {
 	r.t.Helper()
 	entries, ok := r.Journal.Pending(r.taken + 1)
 	if !ok {
-		r.t.Fatal("changes have left the journal that were not committed")
+		r.t.Fatal("uncommitted changes have left the journal")
 	}
 	r.unsent, r.taken = append(r.unsent, entries...), r.Journal.Newest()
 }
@@ -166,7 +166,7 @@ func TestWithoutLeader(t *testing.T) {
 			}
 			time.Sleep(3 * period)
 			if !r.On() {
-				t.Fatal("off, though there is no leader")
+				t.Fatal("the overlay is off although there is no leader")
 			}
 			if s := r.read(); s.Committed() != s {
 				t.Error("a read is marked as overlaid although nothing is pending")
@@ -178,7 +178,7 @@ func TestWithoutLeader(t *testing.T) {
 				for i := range 10 { // more than the register window
 					r.register(s, fmt.Sprintf("topic-%d", i))
 					if got := r.read(); !lists(got, fmt.Sprintf("topic-%d", i), n) || got.Committed() != before {
-						t.Fatalf("nsqd %d was answered OK for topic %d, which is not listed", n, i)
+						t.Fatalf("nsqd %d got OK for topic %d, which is not listed", n, i)
 					}
 				}
 			}
@@ -204,7 +204,7 @@ func TestStartedByARead(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			if !r.On() || !lists(r.read(), "topic", 1) {
-				t.Fatal("the overlay has ended before the log has everything")
+				t.Fatal("the overlay turned off before all changes were committed")
 			}
 			for r.commit() {
 			}
@@ -223,7 +223,7 @@ func TestNotBeforeItHasCaughtUp(t *testing.T) {
 	}
 	r = nil
 	if r.Start() != nil || r.State() != nil || r.On() || r.Run(t.Context()) != nil {
-		t.Error("a replica without an overlay has one")
+		t.Error("a nil overlay is not off")
 	}
 }
 
@@ -263,7 +263,7 @@ func TestSessionsDroppedDuringPartition(t *testing.T) {
 				whole("over")
 			})
 			if r.On() || r.layers.copied != nil {
-				t.Error("the overlay stays")
+				t.Error("the overlay was not turned off and released")
 			}
 		}
 	})

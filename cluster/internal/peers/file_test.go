@@ -117,7 +117,7 @@ func TestTableIsSavedAfterAFailure(t *testing.T) {
 	}
 	b.SetAcked("a", 12)
 	if err := b.Save(); err == nil {
-		t.Fatal("a folder was replaced")
+		t.Fatal("Save replaced a directory")
 	}
 	if err := os.RemoveAll(path); err != nil {
 		t.Fatal(err)

@@ -85,7 +85,7 @@ func TestUnreachableAfterAPause(t *testing.T) {
 		}
 		fails(limit)
 		if got := b.Unreachable(limit); !slices.Contains(got, "id") {
-			t.Errorf("silent %s after a pause: %v, want the replica that died before it", limit, got)
+			t.Errorf("unreachable %s after a pause: %v, want the replica that died before the pause", limit, got)
 		}
 	})
 }

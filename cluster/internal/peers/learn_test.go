@@ -27,10 +27,10 @@ func TestTableLearns(t *testing.T) {
 	first := storage.Starts{}.Next()
 	said := Hello{Replica: Replica{Name: "n", Version: "2", Format: 1, Incarnation: 5}, Starts: first, Address: "h:1"}
 	if !greet(t, b, "a", said) {
-		t.Error("what is new is not kept")
+		t.Error("a handshake with new information did not require a save")
 	}
 	if greet(t, b, "a", said) {
-		t.Error("what is new is to be kept before anything is said, and only that")
+		t.Error("a handshake without new information required a save")
 	}
 	format := func(when string, format uint64, version string, incarnation uint64) {
 		t.Helper()
@@ -57,7 +57,7 @@ func TestTableHandsOutCopies(t *testing.T) {
 	b.Get("a").Addresses[0] = "x"
 	b.All()[0].Addresses[0] = "x"
 	if got := b.Addresses("a"); !slices.Equal(got, []string{"h:1"}) {
-		t.Errorf("its addresses are %v", got)
+		t.Errorf("addresses = %v", got)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestHeardCreatesNoRecord(t *testing.T) {
 	b.SetAcked("a", 7)
 	b.SetAcked("a", 5)
 	if known := b.Get("a"); !known.calls.heard.IsZero() || known.Acked != 7 {
-		t.Errorf("before it was heard: %+v", known)
+		t.Errorf("record before any response = %+v", known)
 	}
 	b.Heard("a")
 	b.Heard("stranger")
@@ -100,7 +100,7 @@ func TestTableKeepsWhatAHandshakeOmits(t *testing.T) {
 	greet(t, b, "a", Hello{Replica: Replica{Name: "n", Format: 1, Gossip: "h:4163"}, Starts: l})
 	greet(t, b, "a", Hello{Replica: Replica{Name: "n", Format: 1}})
 	if known := b.Get("a"); known.Start != l.NewestStart() || known.Gossip != "h:4163" {
-		t.Errorf("it knows %+v", known)
+		t.Errorf("record = %+v", known)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestTableKeepsAnAddressOnce(t *testing.T) {
 		b.AddAddress("a", address)
 	}
 	if got := b.Addresses("a"); !slices.Equal(got, []string{"h:1", "h:2"}) {
-		t.Errorf("its addresses are %v", got)
+		t.Errorf("addresses = %v", got)
 	}
 }
 
@@ -147,7 +147,7 @@ func TestTableLearnsOfReaders(t *testing.T) {
 	for i, reader := range []*bool{new(true), nil, new(false), nil} {
 		greet(t, b, "a", Hello{Replica: Replica{Name: "n"}, Reader: reader})
 		if is, want := b.Get("a").Reader, i < 2; is != want {
-			t.Errorf("greeting %d: a reader: %v", i, is)
+			t.Errorf("handshake %d: Reader = %v, want the opposite", i, is)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func TestOlderStartIsNotLearned(t *testing.T) {
 		})
 		m.Done()
 		if refused := m.Refusal != ""; refused != step.refused {
-			t.Errorf("start %d: refused %v: %s", step.said.Count, refused, m.Refusal)
+			t.Errorf("start %d: rejected = %v: %s", step.said.Count, refused, m.Refusal)
 		}
 	}
 	if known := b.Get("id"); known.Start != second.NewestStart() {

@@ -72,10 +72,10 @@ func TestCallResults(t *testing.T) {
 		t.Errorf("after two failures: %+v", v)
 	}
 	if v = v.failed(start.Add(2), Failure{}); v.absent {
-		t.Error("somebody listens there again, and it counts as absent")
+		t.Error("the replica counts as absent although something listens at its address again")
 	}
 	if v = v.answered(start.Add(3)); v != (callResults{heard: start.Add(3)}) {
-		t.Errorf("after an answer: %+v", v)
+		t.Errorf("after a response: %+v", v)
 	}
 }
 
@@ -85,11 +85,11 @@ func TestCanceledCallIsNotRecorded(t *testing.T) {
 	b.AddAddress("id", "h:1")
 	b.Failed("id", time.Now(), Failure{Err: fmt.Errorf("ask: %w", context.Canceled)})
 	if v := b.Get("id").calls; !v.since.IsZero() {
-		t.Errorf("it counts as silent: %+v", v)
+		t.Errorf("the replica counts as unresponsive: %+v", v)
 	}
 	if b.Failed("id", time.Now(),
 		Failure{Err: fmt.Errorf("ask: %w", context.DeadlineExceeded)}); b.Get("id").calls.since.IsZero() {
-		t.Error("a replica that did not answer in time counts as heard")
+		t.Error("a call that timed out was not recorded as a failure")
 	}
 }
 
@@ -108,7 +108,7 @@ func TestFailuresAcrossAPause(t *testing.T) {
 		t.Error("the silence is as old as before")
 	}
 	if v := b.results("absent"); v.since.After(began) {
-		t.Error("nobody listened there, pause or not")
+		t.Error("a pause reset the failure time of an absent replica")
 	}
 }
 

@@ -51,7 +51,7 @@ func TestJudge(t *testing.T) {
 		}
 		replaces := c.known.Start.Number > 0 && (got == LaterStart || got == ShortLog)
 		if runs := judge(c.known, said, true); (runs == StillRuns) != replaces || !replaces && runs != got {
-			t.Errorf("%s: %d if the known start still answers", name, runs)
+			t.Errorf("%s: verdict %d while the recorded process still responds", name, runs)
 		}
 		if got.Refuses() && (strings.Contains(got.Explain(c.known, Hello{}), "\n") ||
 			got.Explain(c.known, Hello{}) == "") {

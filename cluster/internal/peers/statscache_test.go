@@ -32,7 +32,7 @@ func TestStatsCache(t *testing.T) {
 		lately(3000)
 		a.note("b", Stats{ID: "b", About: b.about([]string{"c", "d"})}, []string{"c", "d"})
 		if a.heardByOthersSince("c", cut) || !a.heardByOthersSince("c", cut.Add(-1)) {
-			t.Error("b has heard c when the link was cut, and not later")
+			t.Error("b must count as having heard from c at the time of the partition, and not later")
 		}
 		time.Sleep(statsMaxAge - time.Second - time.Millisecond)
 		lately(2000 + statsMaxAge.Milliseconds() - 1)
@@ -40,7 +40,7 @@ func TestStatsCache(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		lately(0)
 		if about := b.about([]string{"c"}); len(about) > 0 || a.last("c").Report.ClockMS != 1000 {
-			t.Errorf("b tells %+v, a has heard %+v", about, a.last("c"))
+			t.Errorf("b relays %+v, and a has cached %+v", about, a.last("c"))
 		}
 	})
 }
@@ -70,6 +70,6 @@ func TestStatsCacheForgetsUnlistedReplicas(t *testing.T) {
 	h.note("c", Stats{ID: "c"}, nil)
 	h.retain([]string{"b"})
 	if h.last("b").ID != "b" || len(h.directly) != 1 || len(h.through) != 0 {
-		t.Errorf("directly %v, through others %v; want only b", h.directly, h.through)
+		t.Errorf("direct stats %v, relayed stats %v; want only b", h.directly, h.through)
 	}
 }

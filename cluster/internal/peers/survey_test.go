@@ -38,7 +38,7 @@ func TestAThousandRequestsShareASurvey(t *testing.T) {
 			requests.Go(func() {
 				time.Sleep(time.Duration(i) * probeTimeout / 1001) // All requests arrive during the first survey.
 				if seen := s.do(t.Context()); len(seen) != 3 || seen["c"].Stats.ID != "c" {
-					t.Errorf("the survey has %v", seen)
+					t.Errorf("survey result = %v", seen)
 				}
 			})
 		}
@@ -49,7 +49,7 @@ func TestAThousandRequestsShareASurvey(t *testing.T) {
 		}
 		s.do(t.Context())
 		if probes.Load() != 6 {
-			t.Errorf("%d probes after another request, want 6: it must not get an old result", probes.Load())
+			t.Errorf("%d probes after another request, want 6 because old results must not be reused", probes.Load())
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestSurveyEndsWithoutAllAnswers(t *testing.T) {
 		began := time.Now()
 		seen := s.do(ctx)
 		if took := time.Since(began); took != 100*time.Millisecond || len(seen) != 2 {
-			t.Errorf("%d answers after %s, want 2 after 100ms", len(seen), took)
+			t.Errorf("%d results after %s, want 2 after 100ms", len(seen), took)
 		}
 	})
 }

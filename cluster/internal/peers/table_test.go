@@ -16,7 +16,7 @@ func TestTableOrdersAddresses(t *testing.T) {
 	b.AddAddress("a", "h:1")
 	b.AddAddress("a", "h:2")
 	if got := b.Addresses("a"); !slices.Equal(got, []string{"10.0.0.1:1", "h:2", "h:1"}) {
-		t.Errorf("gossip told of this incarnation first: %v", got)
+		t.Errorf("addresses when gossip reported this incarnation first = %v", got)
 	}
 	b.LearnGossip(gossipedAs("a", 4, 9)) // an older start
 	if got := b.Addresses("a"); slices.Contains(got, "10.0.0.1:9") {
@@ -53,7 +53,7 @@ func TestGossipEvictsNoConfirmedReplica(t *testing.T) {
 		b.LearnGossip(gossipedAs(fmt.Sprint(n), 1, 1))
 	}
 	if got := b.Addresses("server"); !slices.Equal(got, []string{"h:1"}) {
-		t.Errorf("its addresses are %v", got)
+		t.Errorf("addresses = %v", got)
 	}
 }
 
@@ -84,6 +84,6 @@ func TestAddressesOfNames(t *testing.T) {
 	b.NoteIP("198.51.100.1:4162", at)
 	if got := fmt.Sprint(b.LastIPs([]string{"r2.example.com:4162", "r3.example.com:4162",
 		"198.51.100.1:4162"})); got != "[192.0.2.7:4162]" {
-		t.Errorf("it knows %s", got)
+		t.Errorf("cached IP addresses = %s", got)
 	}
 }

@@ -99,7 +99,7 @@ func TestRestartedReplicasDialEachOther(t *testing.T) {
 		dials.Wait()
 		for from, to := range pairs {
 			if got := from.peers.Get(to.id).Start; got.Number != 2 {
-				t.Errorf("%s knows start %+v of %s, want the second", from.id, got, to.id)
+				t.Errorf("%s has start %+v on record for %s, want the second start", from.id, got, to.id)
 			}
 		}
 	})

@@ -34,13 +34,13 @@ func TestHeartbeatWaitsForAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		saw := plainraft.HeartbeatDuringAWrite(plainraft.NewNetwork(t), ourTransport(t))
 		if saw.Answered {
-			t.Error("the heartbeat was answered while the main loop was writing")
+			t.Error("the heartbeat got a response while the main loop was writing")
 		}
 		if saw.Term != 1 {
-			t.Errorf("the write of term 1 ended in term %d", saw.Term)
+			t.Errorf("the write of term 1 completed in term %d", saw.Term)
 		}
 		if !saw.Entry.Success || saw.Entry.Term != 1 || !saw.Beat.Success || saw.Beat.Term != 2 {
-			t.Errorf("the leader of term 1 was told %+v, that of term 2 %+v", saw.Entry, saw.Beat)
+			t.Errorf("the leader of term 1 got %+v, and the leader of term 2 got %+v", saw.Entry, saw.Beat)
 		}
 	})
 }

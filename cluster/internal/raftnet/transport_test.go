@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The index recorded as acknowledged by a follower is that of the last entry that it has accepted
-// and that is also committed.
+// The leader records, as a follower's acknowledged index, the last entry that the follower has
+// accepted and that is also committed.
 func TestAcknowledgedIndexIsRecorded(t *testing.T) {
 	entries := []*raft.Log{{Index: 8}, {Index: 9}}
 	for name, c := range map[string]struct {

@@ -95,7 +95,7 @@ func TestRead(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, _ := newFollower(Config{})
 				if _, err := r.Read(t.Context(), c.topic); !errors.Is(err, api.ErrNotReady) {
-					t.Errorf("before its first change is applied: error %v", err)
+					t.Errorf("read before the first change is applied: error %v, want ErrNotReady", err)
 				}
 				for _, change := range []fsm.Change{fsm.OpenReplica("r1"), fsm.Register(1, "soon", ""),
 					fsm.Register(1, "never", "")} {
@@ -194,7 +194,7 @@ func TestReadFreshAtAFollower(t *testing.T) {
 				}
 				if asked := leader.levels.Load(); (asked != nil) != (c.asked != "") ||
 					asked != nil && *asked != c.asked {
-					t.Errorf("asked for %v, want %q", asked, c.asked)
+					t.Errorf("requested %v, want %q", asked, c.asked)
 				}
 				time.Sleep(time.Second)
 			})
@@ -242,13 +242,13 @@ func TestKeepFresh(t *testing.T) {
 		time.Sleep(3 * freshPeriod)
 		check("all is applied", 7*freshPeriod-leader.age)
 		if !r.ConnectedToLeader() {
-			t.Error("not connected to a leader that answers")
+			t.Error("not connected although the leader responds")
 		}
 		leader.silent.Store(1e6)
 		time.Sleep(maxUnanswered + freshPeriod)
 		check("the leader is silent", 7*freshPeriod-leader.age)
 		if r.ConnectedToLeader() {
-			t.Error("connected to a leader that does not answer")
+			t.Error("connected although the leader does not respond")
 		}
 	})
 }

@@ -146,7 +146,7 @@ func TestAppliedAsOf(t *testing.T) {
 	}
 	c.advance(asked.Add(-time.Second))
 	if got := loadTime(&c.asOf); !got.Equal(asked) {
-		t.Errorf("it went back by %s", asked.Sub(got))
+		t.Errorf("freshness moved backwards by %s", asked.Sub(got))
 	}
 }
 

@@ -100,7 +100,7 @@ func TestLeaderWithoutContactIsConfirmed(t *testing.T) {
 	}
 	other.Store(0)
 	if _, err := r.readIndex(t.Context(), consistency.Leader); err == nil {
-		t.Error("it answers, and no voter has confirmed it")
+		t.Error("got a read index although no voter confirmed the leader")
 	}
 }
 
@@ -120,7 +120,7 @@ func TestReadIndexIsApplied(t *testing.T) {
 	}
 	r.leadership.Term().Suspend()
 	if _, err := r.readIndex(t.Context(), consistency.Leader); !errors.Is(err, errNotLeading) {
-		t.Errorf("nothing is committed in its term: error %v", err)
+		t.Errorf("read index before a commit in this term: error %v, want errNotLeading", err)
 	}
 }
 
@@ -131,15 +131,15 @@ func TestAskTerm(t *testing.T) {
 	for range 2 {
 		answered := make(chan error, 1)
 		if !r.askTerm("other", func(_ uint64, err error) { answered <- err }) {
-			t.Fatal("it is not asked")
+			t.Fatal("askTerm did not send a request")
 		}
 		if err := <-answered; err == nil {
-			t.Error("an answer")
+			t.Error("askTerm succeeded, want an error")
 		}
 	}
 	r.unanswered.Store("other", true)
 	if r.askTerm("other", nil) {
-		t.Error("it is asked twice at a time")
+		t.Error("askTerm sent a second request while the first was in flight")
 	}
 }
 
@@ -225,7 +225,7 @@ func TestAgeOfAReadIndex(t *testing.T) {
 		return 7, nil
 	})
 	if age := ageOfAnswer(t, r); age < took.Truncate(time.Microsecond) {
-		t.Errorf("it is %s old, and took %s", age, took)
+		t.Errorf("reported age %s is less than the %s that the request took", age, took)
 	}
 }
 
@@ -246,7 +246,7 @@ func TestAgeOfTheLastContact(t *testing.T) {
 	r.LeaderIndex = running(t, r.indexFor(consistency.Leader))
 	r.lastContact(time.Now().Add(-old))
 	if age := ageOfAnswer(t, r); age < old {
-		t.Errorf("a follower is told %s", age)
+		t.Errorf("the age reported to a follower is only %s", age)
 	}
 	if _, age, _, err := r.askLeader(t.Context()); err != nil || age < old {
 		t.Errorf("the leader itself: %s, error %v", age, err)
@@ -267,11 +267,11 @@ func TestLeaderDoesNotConfirmItself(t *testing.T) {
 	other.only = "me"
 	other.Store(term)
 	if r.confirmLeadership(t.Context(), term) == nil {
-		t.Error("confirmed, and the other voter has not answered")
+		t.Error("leadership was confirmed although the other voter has not responded")
 	}
 	other.only = ""
 	if err := r.confirmLeadership(t.Context(), term); err != nil {
-		t.Errorf("the other voter has answered: %v", err)
+		t.Errorf("leadership was not confirmed although the other voter responded: %v", err)
 	}
 }
 
@@ -302,12 +302,12 @@ func TestFreshnessOfALeader(t *testing.T) {
 	applied := r.applied.Load()
 	r.applied.Set(0)
 	if asOf := r.FreshAsOf(); !asOf.IsZero() {
-		t.Errorf("nothing is applied, and it is fresh as of %s ago", time.Since(asOf))
+		t.Errorf("fresh as of %s ago although nothing is applied", time.Since(asOf))
 	}
 	r.applied.Set(applied)
 	r.leadership.Term().Suspend()
 	if asOf := r.FreshAsOf(); !asOf.IsZero() {
-		t.Errorf("it answers no reads, and is fresh as of %s ago", time.Since(asOf))
+		t.Errorf("fresh as of %s ago although the leader serves no reads", time.Since(asOf))
 	}
 }
 

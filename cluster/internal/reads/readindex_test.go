@@ -64,7 +64,7 @@ func TestAnswersNeeded(t *testing.T) {
 			ids[string(id)] = true
 		}
 		if got := answersNeeded(ids, "m"); got != want {
-			t.Errorf("m leads the voters %s: %d others have to confirm it, want %d", voters, got, want)
+			t.Errorf("leader m with voters %s needs %d confirmations, want %d", voters, got, want)
 		}
 	}
 }

@@ -26,6 +26,6 @@ func TestAddressesThatNeedNoDNS(t *testing.T) {
 	// This Reporter has no resolver, so any lookup would panic.
 	p := &Reporter{needs: []string{"", "10.0.0.1", "10.0.0.1:5163", "[::1]:5163", "localhost:5163", "fe80::1"}}
 	if p.dnsIsDown(context.Background()) {
-		t.Error("name servers are silent")
+		t.Error("DNS is reported as down")
 	}
 }

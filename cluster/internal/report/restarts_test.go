@@ -32,7 +32,7 @@ func TestRestartLoops(t *testing.T) {
 				t.Errorf("loops: %+v", loops)
 			}
 			if loops = tracker.observe(now.Add(max(minStableUptime, 2*c.gap)), numbers); len(loops) > 0 {
-				t.Errorf("after it has stayed up: %+v", loops)
+				t.Errorf("restart loops after the replica has stayed up: %+v", loops)
 			}
 		})
 	}

@@ -15,7 +15,7 @@ func TestCheckMajority(t *testing.T) {
 		{4, 3, true}, {4, 2, false}, {5, 3, true}, {5, 2, false}, {0, 0, false}} {
 		err := checkMajority(c.voters, c.answering)
 		if (err == nil) != c.ok || err != nil && !errors.Is(err, api.ErrRefused) {
-			t.Errorf("%d of %d answer: %v", c.answering, c.voters, err)
+			t.Errorf("%d of %d voters respond: %v", c.answering, c.voters, err)
 		}
 	}
 }

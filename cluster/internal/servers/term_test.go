@@ -67,12 +67,12 @@ func TestTermsFollowEachOther(t *testing.T) {
 		r.elect(c.leader, c.term)
 		now := l.Term()
 		if same := now == last; same != c.same || isOver(last) == c.same || isOver(now) {
-			t.Errorf("%q leads in term %d: the same as before: %v, the last is over: %v",
+			t.Errorf("leader %q in term %d: same Term as before = %v, previous Term is over = %v",
 				c.leader, c.term, same, isOver(last))
 		}
 		if now.Leader != c.leader || now.Led() != c.led || now.HasLeader() != (c.leader != "") ||
 			now.Own != (c.led > 0) {
-			t.Errorf("%q leads in term %d: %+v", c.leader, c.term, now)
+			t.Errorf("leader %q in term %d: got %+v", c.leader, c.term, now)
 		}
 		last = now
 	}
@@ -121,14 +121,14 @@ func TestAwait(t *testing.T) {
 			t.Errorf("%+v after %s", own, time.Since(begun))
 		}
 		if !own.Lasts(t.Context(), time.Minute) || time.Since(own.Since) != time.Minute {
-			t.Errorf("it has lasted for %s", time.Since(own.Since))
+			t.Errorf("Lasts returned after %s, want a minute", time.Since(own.Since))
 		}
 		ctx, cancel := own.Context(t.Context())
 		defer cancel()
 		r.elect("", 4)
 		l.Term()
 		if own.Lasts(t.Context(), time.Hour) {
-			t.Error("it lasts though it is over")
+			t.Error("Lasts = true although the term is over")
 		}
 		<-ctx.Done()
 		ended, end := context.WithTimeout(t.Context(), time.Second)
@@ -150,7 +150,7 @@ func TestFollow(t *testing.T) {
 	defer end()
 	led, ok := l.Await(ctx, func(t *Term) bool { return t.Own })
 	if !ok {
-		t.Fatal("it does not lead")
+		t.Fatal("the replica did not become the leader")
 	}
 	if err := r.Shutdown().Error(); err != nil {
 		t.Fatal(err)

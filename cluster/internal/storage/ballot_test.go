@@ -19,7 +19,7 @@ func TestBallot(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, sequence, err := decodeBallot(append(raw, 0, 0)); got != b || sequence != 9 || err != nil {
-			t.Errorf("%+v comes back as %+v, sequence %d, error %v", b, got, sequence, err)
+			t.Errorf("%+v decodes as %+v, sequence %d, error %v", b, got, sequence, err)
 		}
 		for i := range raw {
 			raw[i] ^= 1

@@ -172,7 +172,8 @@ func TestStalePageInPlaceOfTheLog(t *testing.T) {
 		bucket := regexp.MustCompile(`(?s)logs[^\x00]`)
 		storagetest.Overwrite(t, path, bucket.ReplaceAllLiteral(whole, append([]byte("logs"), byte(page))))
 		if got, err := inspect(dir); err == nil && !reflect.DeepEqual(got, want) {
-			t.Errorf("with page %d it has %d of %d entries", page, len(got.entries), len(want.entries))
+			t.Errorf("with page %d damaged, got %d of %d entries and no error",
+				page, len(got.entries), len(want.entries))
 		}
 	}
 }

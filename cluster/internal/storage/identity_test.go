@@ -21,7 +21,7 @@ func TestIdentityPredicates(t *testing.T) {
 		"of a cluster that it left": {Identity{Cluster: "c", Phase: Leaving}, true, false},
 	} {
 		if c.is.isBlank() != c.blank || c.is.HasLeft() != c.left {
-			t.Errorf("%s: blank %v, has left %v", name, c.is.isBlank(), c.is.HasLeft())
+			t.Errorf("%s: isBlank = %v, HasLeft = %v", name, c.is.isBlank(), c.is.HasLeft())
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestBlankReplicaIsRenamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d.Close(); d.Name != c.want {
-			t.Errorf("started as %s, given %v: it is called %s, want %s", c.name, c.given, d.Name, c.want)
+			t.Errorf("started as %s, given %v: name = %s, want %s", c.name, c.given, d.Name, c.want)
 		}
 	}
 }
@@ -81,11 +81,11 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	if on := readIdentity(t, d.Dir).Cluster; on != "" || d.Identity().Cluster != "" {
-		t.Errorf("it is of cluster %q, on disk %q", d.Identity().Cluster, on)
+		t.Errorf("cluster = %q in memory and %q on disk, want none", d.Identity().Cluster, on)
 	}
 	d.fsync = func(*os.File) error { return nil }
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err == nil && d.writeSynced(full, []byte("x")) == nil {
-		t.Error("a full disk has taken a file")
+		t.Error("a write to a full disk succeeded")
 	}
 }

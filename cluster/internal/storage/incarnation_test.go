@@ -20,7 +20,7 @@ func TestIncarnationsAreBounded(t *testing.T) {
 	}
 	d := &DataPath{current: Identity{Incarnation: math.MaxUint64}}
 	if next, err := d.NextIncarnation(); !errors.Is(err, ErrIncarnation) {
-		t.Errorf("after the last one: %d, error %v", next, err)
+		t.Errorf("NextIncarnation after the maximum = %d, error %v", next, err)
 	}
 }
 

@@ -100,7 +100,7 @@ func TestLogShorterThanItsMetaPage(t *testing.T) {
 	}
 	storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:size] })
 	if _, refused := survivors(t, dir); refused {
-		t.Error("a file that is as long as it says was refused")
+		t.Error("a file with the correct length was rejected")
 	}
 }
 
@@ -178,7 +178,7 @@ func TestLostPages(t *testing.T) {
 			case at < 2*page && len(got) >= len(want)-1 && equalEntries(got, want[:len(got)]):
 			case at >= 2*page && equalEntries(got, want):
 			default:
-				t.Errorf("page at %d filled with %#x: went on with %d of %d entries", at, filler, len(got), len(want))
+				t.Errorf("page at %d filled with %#x: opened with %d of %d entries", at, filler, len(got), len(want))
 			}
 		}
 	}
@@ -231,7 +231,7 @@ func TestFlippedBytesInChanges(t *testing.T) {
 			found, at = found+1, at+i+len(entry.Data)
 		}
 		if found == 0 {
-			t.Fatalf("entry %d is not in the file in one piece", entry.Index)
+			t.Fatalf("entry %d is not stored contiguously in the file", entry.Index)
 		}
 		for i := range entry.Data {
 			flips++

@@ -235,7 +235,7 @@ func TestObsoleteLeavesALegalState(t *testing.T) {
 			}
 		}
 		if err := after.check(); err != nil || after.Obsolete() != 0 || after.Gap() != 0 {
-			t.Fatalf("%+v without those up to %d: error %v, obsolete %d, gap %d",
+			t.Fatalf("%+v without the entries up to %d: error %v, obsolete %d, gap %d",
 				s, upTo, err, after.Obsolete(), after.Gap())
 		}
 	}

@@ -70,7 +70,7 @@ func TestHungLogStopsHeartbeats(t *testing.T) {
 		}
 		check("when it has ended", false)
 		if len(*said) > 0 {
-			t.Errorf("it ended the replica: %q", *said)
+			t.Errorf("the replica was shut down: %q", *said)
 		}
 	})
 }
@@ -102,7 +102,7 @@ func TestRepeatedLogFailuresAreFatal(t *testing.T) {
 		fail(1)
 		if len(*said) != 1 || !strings.Contains((*said)[0], "free up space") ||
 			!strings.Contains((*said)[0], "/the/data") {
-			t.Errorf("says %q", *said)
+			t.Errorf("unexpected shutdown reason %q", *said)
 		}
 	})
 }
@@ -125,10 +125,10 @@ func TestRepeatedVoteFailuresAreFatal(t *testing.T) {
 		}
 	}
 	if said != 1 || voted != FailureLimit {
-		t.Errorf("ended the replica %d times; it told %d votes of %d", said, voted, FailureLimit)
+		t.Errorf("shut the replica down %d times; reported %d of %d votes", said, voted, FailureLimit)
 	}
 	if _, err := w.GetUint64([]byte(termKey)); err == nil || err.Error() == "not found" {
-		t.Errorf("a replica that ends can vote: error %v", err)
+		t.Errorf("a replica that is shutting down can still vote: error %v", err)
 	}
 }
 
@@ -166,7 +166,7 @@ func TestNothingIsLeftOfAFailedWrite(t *testing.T) {
 	fails.now = true
 	for range 2 {
 		if err := write(1, 3, 4, 5); err == nil {
-			t.Fatal("it did not fail")
+			t.Fatal("the write succeeded, want an error")
 		}
 	}
 	fails.now = false

@@ -109,7 +109,7 @@ func TestIdentityOutlivesAPowerLoss(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := identityIn(t, p.left(p.names)).Incarnation; got != n+1 {
-			t.Errorf("a power loss takes incarnation %d back to %d", n+1, got)
+			t.Errorf("a power loss rolled incarnation %d back to %d", n+1, got)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestPowerLossDuringReset(t *testing.T) {
 		Peers:  old.Peers,
 	}
 	if is := identityIn(t, left); is.ID == old.ID || !reflect.DeepEqual(is, want) {
-		t.Errorf("it is %+v, want %+v", is, want)
+		t.Errorf("identity = %+v, want %+v", is, want)
 	}
 	if delete(left, IdentityFile); len(left) != 1 { // Only the lock file remains.
 		t.Errorf("left are %v", slices.Collect(maps.Keys(left)))

@@ -44,15 +44,15 @@ func checkRejected(t testing.TB, dir string, advice ...string) {
 func checkRejection(t testing.TB, err error, before map[string]string, dir string, advice ...string) {
 	t.Helper()
 	if path := trees.Difference(before, trees.Read(t, dir, storage.LockFile)); path != "" {
-		t.Errorf("%s was changed; it said: %v", path, err)
+		t.Errorf("%s was changed; the error was: %v", path, err)
 	}
 	text := err.Error()
 	if !errors.Is(err, storage.ErrData) || strings.Contains(text, "\n") || !strings.Contains(text, dir) {
-		t.Errorf("it is no ErrData of one line that names %s: %q", dir, text)
+		t.Errorf("want a one-line ErrData that names %s, got %q", dir, text)
 	}
 	for _, a := range advice {
 		if !strings.Contains(text, a) {
-			t.Errorf("error does not say %q: %s", a, text)
+			t.Errorf("error does not contain %q: %s", a, text)
 		}
 	}
 }

@@ -40,12 +40,12 @@ func TestShrink(t *testing.T) {
 		t.Errorf("the log's file still has %d bytes: %v", info.Size(), err)
 	}
 	if _, err := os.Stat(file + ".tmp"); err == nil {
-		t.Error("a temporary file stays")
+		t.Error("a temporary file was left behind")
 	}
 	same := func(a, b raft.Log) bool {
 		return a.Index == b.Index && a.Term == b.Term && string(a.Data) == string(b.Data)
 	}
 	if got := storagetest.Entries(t, dir); !slices.EqualFunc(got, entries, same) {
-		t.Errorf("the log has the entries %v, and had %v", got, entries)
+		t.Errorf("log entries = %v, want %v", got, entries)
 	}
 }

@@ -207,14 +207,14 @@ func TestListMissesTheNewestSnapshot(t *testing.T) {
 	}
 	defer func() { _ = s.Close() }()
 	if list, err := s.Snapshots.List(); err != nil || len(list) != 1 || list[0].ID != filepath.Base(dirs[1]) {
-		t.Errorf("it lists %v, error %v", list, err)
+		t.Errorf("List = %v, error %v", list, err)
 	}
 	for i := range dirs {
 		if err := os.RemoveAll(dirs[len(dirs)-1-i]); err != nil {
 			t.Fatal(err)
 		}
 		if list, err := s.Snapshots.List(); err == nil {
-			t.Errorf("it lists %v", list)
+			t.Errorf("List = %v, want an error", list)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestNewestSnapshotIsWhole(t *testing.T) {
 	newest("while it is written", Entry{})
 	for range 2 {
 		if err := failing.Close(); err == nil {
-			t.Error("closed, though its dir is not there")
+			t.Error("Close succeeded although the snapshot's directory is missing")
 		}
 	}
 	newest("after one that failed", Entry{})

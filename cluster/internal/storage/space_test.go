@@ -15,7 +15,7 @@ import (
 func TestWaitingForSpace(t *testing.T) {
 	d := NewSpace()
 	if !d.await() {
-		t.Error("it closes")
+		t.Error("await reported a shutdown")
 	}
 	for _, ends := range []bool{false, true} {
 		d.Fill(syscall.ENOSPC)
@@ -28,12 +28,12 @@ func TestWaitingForSpace(t *testing.T) {
 			d.Clear()
 		}
 		if again := <-done; again == ends {
-			t.Errorf("goes on: %v", again)
+			t.Errorf("await = %v, want the opposite", again)
 		}
 	}
 	d.Fill(syscall.ENOSPC)
 	if d.Full() != nil || d.await() {
-		t.Error("it goes on after the end")
+		t.Error("await must return false after Close")
 	}
 }
 
@@ -61,6 +61,6 @@ func TestFullDiskIsLoggedOnce(t *testing.T) {
 	space.WarnOfWrite(lines.Logger(), "two", syscall.ENOSPC)
 	space.WarnOfWrite(lines.Logger(), "three", syscall.EIO)
 	if all := lines.String(); strings.Count(all, "\n") != 2 || strings.Contains(all, "two") {
-		t.Errorf("the log has %s", all)
+		t.Errorf("unexpected log: %s", all)
 	}
 }

@@ -35,7 +35,7 @@ func TestNameIsRemembered(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d.Close(); d.Name != "r1" {
-		t.Errorf("it is called %q", d.Name)
+		t.Errorf("name = %q, want r1", d.Name)
 	}
 	if err := startAs(dir, "r1", true); err != nil {
 		t.Error(err)
@@ -73,7 +73,7 @@ func TestDataPathIsNotADirectory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			err := start(path)
 			if err == nil {
-				t.Fatal("it was taken")
+				t.Fatal("got no error, want the data path to be rejected")
 			}
 			if text := err.Error(); !strings.Contains(text, path) || !strings.Contains(text, "cannot be created") ||
 				!strings.Contains(text, "choose another -data-path") {

@@ -50,7 +50,7 @@ func TestStartsAreCounted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err = d.CountStart(); !errors.Is(err, ErrData) || !strings.Contains(err.Error(), advice) {
-			t.Errorf("%s holds %s: error %v", StartsFile, content, err)
+			t.Errorf("%s contains %s: error %v", StartsFile, content, err)
 		}
 		d.Close()
 	}
@@ -72,6 +72,6 @@ func TestStartsThatAreKept(t *testing.T) {
 		}
 	}
 	if _, kept := l.Nonce(l.Count + 1); kept {
-		t.Error("it knows the future")
+		t.Error("got a nonce for a start that has not happened")
 	}
 }

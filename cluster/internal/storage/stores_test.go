@@ -52,7 +52,7 @@ func TestInterruptedBootstrap(t *testing.T) {
 			})
 			voting(t, dir, func(s *Stores) {
 				if got := remembered(t, s.Stable); got.term != c.want {
-					t.Errorf("it remembers %+v, want term %d", got, c.want)
+					t.Errorf("stored ballot = %+v, want term %d", got, c.want)
 				}
 			})
 		})

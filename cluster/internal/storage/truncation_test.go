@@ -11,7 +11,7 @@ import (
 // failures.
 func TestTruncationWatchIgnoresOtherFailures(t *testing.T) {
 	log := &refusingLog{LogStore: raft.NewInmemStore()}
-	w := &TruncationWatch{LogStore: log, Failed: func(err error) { t.Errorf("it ended: %v", err) }}
+	w := &TruncationWatch{LogStore: log, Failed: func(err error) { t.Errorf("the replica was shut down: %v", err) }}
 	if err := errors.Join(w.StoreLogs(entriesOf(1, 1, 9)), w.DeleteRange(1, 3), w.DeleteRange(8, 9),
 		w.StoreLogs(entriesOf(2, 8, 8))); err != nil {
 		t.Fatal(err)

@@ -114,7 +114,7 @@ func TestTermOfTheLog(t *testing.T) {
 			})
 			voting(t, dir, func(s *Stores) {
 				if got := remembered(t, s.Stable); got != c.want {
-					t.Errorf("it remembers %+v, want %+v", got, c.want)
+					t.Errorf("stored ballot = %+v, want %+v", got, c.want)
 				}
 			})
 		})
@@ -141,7 +141,7 @@ func TestNoCrashForgetsAVote(t *testing.T) {
 		voting(t, dir, func(s *Stores) {
 			found := remembered(t, s.Stable)
 			if !found.keepsPromise(given) {
-				t.Fatalf("round %d: it remembers %+v, and has voted as %+v", round, found, given)
+				t.Fatalf("round %d: stored ballot %+v contradicts the vote %+v", round, found, given)
 			}
 			term = max(term, found.term) + 1 + rng.Uint64N(2)*rng.Uint64N(2*termsAhead)
 			given = ballot{votedIn: term, candidate: fmt.Sprint("r", rng.IntN(3))}
@@ -212,7 +212,7 @@ func TestEarlierReleaseResumesAfterCleanShutdown(t *testing.T) {
 			use(s)
 			var err error
 			if older, err = readOlderBallot(s.Bolt); err != nil || older.term == 0 {
-				t.Errorf("while it runs an older program finds %+v, error %v", older, err)
+				t.Errorf("while the replica runs, an older release reads %+v, error %v", older, err)
 			}
 			if err := s.Stable.Retire(); err != nil {
 				t.Fatal(err)
@@ -252,7 +252,7 @@ func TestVoteByEarlierRelease(t *testing.T) {
 	for range 2 {
 		voting(t, dir, func(s *Stores) {
 			if got := remembered(t, s.Stable); got != want {
-				t.Errorf("it remembers %+v, want %+v", got, want)
+				t.Errorf("stored ballot = %+v, want %+v", got, want)
 			}
 			vote(t, s.Stable, 6, "r1")
 			want = ballot{term: 5000, votedIn: 5000, candidate: "r3"}
@@ -282,7 +282,7 @@ func TestVotesOfAClusterThatWasLeft(t *testing.T) {
 	})
 	voting(t, dir, func(s *Stores) {
 		if found := remembered(t, s.Stable); !found.keepsPromise(given) {
-			t.Errorf("it remembers %+v, and has voted as %+v", found, given)
+			t.Errorf("stored ballot %+v contradicts the vote %+v", found, given)
 		}
 	})
 }
@@ -295,7 +295,7 @@ func TestVoteThatCannotBeWritten(t *testing.T) {
 	voting(t, dir, func(s *Stores) {
 		vote(t, s.Stable, 3, "a")
 		if err := s.Stable.Set(voteCandidateKey, []byte("b")); err == nil {
-			t.Error("took a second candidate for one term")
+			t.Error("accepted a second candidate in the same term")
 		}
 		really := s.Stable.sync
 		s.Stable.sync = func(*os.File) error { return broken }
@@ -304,13 +304,13 @@ func TestVoteThatCannotBeWritten(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := s.Stable.Set(voteCandidateKey, []byte("b")); !errors.Is(err, broken) {
-			t.Errorf("the disk has refused a vote: error %v", err)
+			t.Errorf("vote on a failing disk: error %v", err)
 		}
 		if got := remembered(t, s.Stable); got != (ballot{term: 4, votedIn: 3, candidate: "a"}) {
-			t.Errorf("it remembers %+v", got)
+			t.Errorf("stored ballot = %+v", got)
 		}
 		if err := s.Stable.AwaitVote(4, nil); !errors.Is(err, errNoVote) {
-			t.Errorf("the requests of a candidate without its own vote: error %v", err)
+			t.Errorf("AwaitVote after the candidate's vote failed: error %v", err)
 		}
 		s.Stable.sync = really
 		vote(t, s.Stable, 5, "b")
@@ -337,7 +337,7 @@ func TestVoteRequestsWaitForOwnVote(t *testing.T) {
 		}
 		select {
 		case err := <-sent:
-			t.Errorf("sent before the own vote was on disk, error %v", err)
+			t.Errorf("AwaitVote returned before the candidate's vote was on disk, error %v", err)
 		default:
 		}
 		close(write)
@@ -417,7 +417,7 @@ func TestVoteInAClusterThatWasLeftIsNotAdopted(t *testing.T) {
 	for range 2 {
 		voting(t, dir, func(s *Stores) {
 			if got, want := remembered(t, s.Stable), (ballot{term: 3, votedIn: 3, candidate: "r2"}); got != want {
-				t.Errorf("it remembers %+v, want %+v", got, want)
+				t.Errorf("stored ballot = %+v, want %+v", got, want)
 			}
 			if err := errors.Join(s.Stable.Prepare(), s.Stable.Retire()); err != nil {
 				t.Fatal(err)

@@ -53,7 +53,7 @@ func TestKeepWantsAnEmptyDirectory(t *testing.T) {
 	}
 	o := options{keep: dir}
 	if _, err := o.prepare(); err == nil {
-		t.Error("a result is added to another one")
+		t.Error("prepare accepted a directory that already holds a result")
 	}
 }
 

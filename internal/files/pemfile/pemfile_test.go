@@ -66,7 +66,7 @@ func TestCertificates(t *testing.T) {
 	for _, text := range []string{"", key, a[:len(a)/2]} {
 		if _, err := pemfile.Certificates(text); err == nil ||
 			!strings.Contains(err.Error(), "no certificate in PEM form") {
-			t.Errorf("a text without a certificate: %v", err)
+			t.Errorf("input without a certificate: %v", err)
 		}
 	}
 }

@@ -57,12 +57,12 @@ func TestSeal(t *testing.T) {
 	s.Add(a)
 	s.Remove(a)
 	if isDrained(&s) {
-		t.Error("drained although more may come")
+		t.Error("drained although the set is not sealed")
 	}
 	s.Add(a)
 	s.Seal()
 	if a.closed != 0 || s.Add(&conn{}) || isDrained(&s) {
-		t.Error("Seal closed a connection, let one in, or forgot one")
+		t.Error("Seal closed, admitted or dropped a connection")
 	}
 	s.Remove(a)
 	if !isDrained(&s) {

@@ -186,7 +186,7 @@ func TestProxyProtocol(t *testing.T) {
 			if c.from == "" {
 				if _, err := nc.Read(make([]byte, 1)); err == nil ||
 					!strings.Contains(log.String(), "has no PROXY header") {
-					t.Errorf("%s: not refused: %s", name, log.String())
+					t.Errorf("%s: not rejected: %s", name, log.String())
 				}
 				continue
 			}

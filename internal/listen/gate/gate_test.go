@@ -74,13 +74,13 @@ func (g *gated) accept(t *testing.T, from string) *Conn {
 		}
 	}
 	if err != nil && (!c.closed || c.written.String() != "no") {
-		t.Errorf("%s was refused, but closed %v, answered %q", from, c.closed, c.written.String())
+		t.Errorf("%s was rejected, but closed = %v and response = %q", from, c.closed, c.written.String())
 	}
 	accepted, _ := got.(*Conn)
 	return accepted
 }
 
-// counted returns the refusals by rule.
+// counted returns the rejections by rule.
 func (g *gated) counted() string {
 	var all []string
 	for _, v := range g.counters.List() {
@@ -114,7 +114,8 @@ func TestGate(t *testing.T) {
 		{"11.0.0.1:1", "11.0.0.1 is not in an allowed network"},
 		{"10.0.0.2:1", ""},
 		{"10.0.0.3:1", "the limit of 3 connections is reached"},
-		{"10.0.0.3:2", ""}, // refused too, but not logged again
+		// This client is rejected too, but not logged again.
+		{"10.0.0.3:2", ""},
 	} {
 		before := g.log.Len()
 		accepted := g.accept(t, c.from)
@@ -126,17 +127,17 @@ func TestGate(t *testing.T) {
 		}
 	}
 	if got := g.counted(); len(open) != 3 || got != "allow-nsqd 1, max-connections 2, max-connections-per-address 1" {
-		t.Errorf("%d are open, refused: %s", len(open), got)
+		t.Errorf("%d connections are open; rejections: %s", len(open), got)
 	}
 	_, _ = open[0].Close(), open[0].Close() // Closing twice releases one slot.
 	if open = append(open, g.accept(t, "10.0.0.1:4")); open[3] == nil || g.accept(t, "10.0.0.1:5") != nil {
-		t.Error("after one has left, there must be room for one")
+		t.Error("closing one connection must make room for exactly one")
 	}
 	for _, c := range open {
 		_ = c.Close()
 	}
 	if g.gate.open != 0 || len(g.gate.from) != 0 {
-		t.Errorf("%d connections of %v are counted after all have left", g.gate.open, g.gate.from)
+		t.Errorf("%d connections from %v are counted after all were closed", g.gate.open, g.gate.from)
 	}
 }
 
@@ -147,7 +148,7 @@ func TestClientsBehindProxies(t *testing.T) {
 		c := g.accept(t, "10.0.0.9:1") // The per-address limit does not apply to the proxy.
 		client := []string{"1.1.1.1:1", "1.1.1.2:1", "1.1.1.1:2", "1.1.1.3:1"}[i]
 		if c == nil || c.Identify(address(client)) == refused {
-			t.Fatalf("%s: refused is not %v", client, refused)
+			t.Fatalf("%s: want rejected = %v", client, refused)
 		}
 		open = append(open, c)
 	}
@@ -164,7 +165,7 @@ func TestClientsBehindProxies(t *testing.T) {
 		_ = c.Close()
 	}
 	if open[0].Identify(address("1.1.1.1:1")) || g.gate.open != 0 || len(g.gate.from) != 0 {
-		t.Errorf("%d connections of %v are counted after all have left", g.gate.open, g.gate.from)
+		t.Errorf("%d connections from %v are counted after all were closed", g.gate.open, g.gate.from)
 	}
 }
 
@@ -186,20 +187,20 @@ func TestSilentStrangers(t *testing.T) {
 		silent = append(silent, c)
 	}
 	if got := g.counted(); got != "" {
-		t.Errorf("clients that have sent nothing count as %s", got)
+		t.Errorf("clients that have sent nothing were counted as %s", got)
 	}
 	if g.accept(t, "10.0.0.1:1") == nil {
-		t.Error("they take the places of others")
+		t.Error("silent connections use up the slots of allowed clients")
 	}
 	one := &conn{from: "11.0.0.1:2"}
 	g.next = []net.Conn{one}
 	if _, err := g.Listener.Accept(); err == nil || !one.closed || g.counted() != "allow-nsqd 1" {
-		t.Errorf("there may be more than %d of them: %v, refused: %s", maxSilent, err, g.counted())
+		t.Errorf("more than %d silent connections were allowed: %v; rejections: %s", maxSilent, err, g.counted())
 	}
 	for _, c := range silent {
 		_ = c.Close()
 	}
 	if g.gate.silent != 0 {
-		t.Errorf("%d are counted after all have left", g.gate.silent)
+		t.Errorf("%d silent connections are counted after all were closed", g.gate.silent)
 	}
 }

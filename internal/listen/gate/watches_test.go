@@ -34,10 +34,10 @@ func TestWatches(t *testing.T) {
 	}
 	w.Leave()
 	if err := w.Enter(WaitingRead, "10.0.0.1:4"); err != nil {
-		t.Errorf("after one has left: %v", err)
+		t.Errorf("Enter after a Leave: %v", err)
 	}
 	if w.Enter(WaitingRead, "10.0.0.1:5") == nil {
-		t.Error("a refused one has made room")
+		t.Error("a rejected request freed a slot")
 	}
 }
 

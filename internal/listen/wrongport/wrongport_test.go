@@ -17,7 +17,8 @@ import (
 
 func TestHTTP(t *testing.T) {
 	const answer, reason = "\x00\x00\x00\x05right", "it is an nsqd"
-	var log bytes.Buffer // written before each answer, and read after it
+	// The log is written before each response, and read after it.
+	var log bytes.Buffer
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -60,7 +60,7 @@ func TestWhatIsAPause(t *testing.T) {
 				t.Errorf("after the beat: %v, want %v", got, tc.want)
 			}
 			if got := len(*pauses) == 1; got != tc.want {
-				t.Errorf("told of %v, want one: %v", *pauses, tc.want)
+				t.Errorf("reported pauses %v, want exactly one: %v", *pauses, tc.want)
 			}
 		})
 	}
@@ -87,7 +87,7 @@ func TestSinceWhen(t *testing.T) {
 		}
 	}
 	if len(*pauses) != 1 || (*pauses)[0] != 3*time.Second {
-		t.Errorf("told of %v, want one of 3s", *pauses)
+		t.Errorf("reported pauses %v, want one of 3s", *pauses)
 	}
 }
 
@@ -131,6 +131,6 @@ func TestWithoutBeats(t *testing.T) {
 		c.goOn(beat)
 	}
 	if !w.Since(c.now.at) {
-		t.Error("no pause, though nobody looks at the clocks")
+		t.Error("no pause was detected although the clocks were not being read")
 	}
 }

@@ -198,7 +198,7 @@ func hour(growth int64) []history.Usage {
 	return all
 }
 
-// plantedListings returns violations in what clients and nsqds were told.
+// plantedListings returns violations in the responses to clients and nsqds.
 func plantedListings() []planted {
 	event := func(kind string, index uint64, channels ...string) history.Event {
 		return history.Event{Client: "w", Kind: kind, Topic: "t", Index: index, Channels: channels}

@@ -28,7 +28,7 @@ func TestKill(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := p.ExitCode(0); err == nil || p.HasExited() {
-		t.Error("it has ended by itself")
+		t.Error("the process exited on its own")
 	}
 	p.Kill()
 	if code, err := p.ExitCode(time.Minute); code != -1 || err != nil {

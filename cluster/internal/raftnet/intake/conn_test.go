@@ -210,7 +210,7 @@ func TestSnapshotRate(t *testing.T) {
 				t.Errorf("%s: %d bytes, error %v", name, n, err)
 			}
 			if err != nil && time.Since(begun) > 3*stall {
-				t.Errorf("%s: it took %s", name, time.Since(begun))
+				t.Errorf("%s: the read took %s", name, time.Since(begun))
 			}
 			_, _ = conn.Close(), far.Close()
 			sending.Wait()
