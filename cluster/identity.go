@@ -22,7 +22,8 @@ import (
 // this replica.
 var errDataRefused = errors.New("this replica's data path is refused by its cluster")
 
-// identity describes this replica to the others, in handshakes and in gossip. It implements port.Local.
+// identity describes this replica to the other replicas, in handshakes and in gossip. It implements
+// port.Local.
 type identity struct {
 	cfg      Config
 	start    start
@@ -90,7 +91,8 @@ func (i *identity) Hello() peers.Hello {
 }
 
 // gossipAddress returns the address under which gossip lists this start of the replica, or "" if
-// gossip is not running yet. A member with the same ID may be another start, or a copy.
+// gossip is not running yet. A member with the same ID may be an earlier process of this replica,
+// or one that runs on a copy of its data path.
 func (i *identity) gossipAddress(me gossip.Meta) string {
 	if m, _ := i.members.Get(me.ID); m.Start == me.Start && m.Nonce == me.Nonce {
 		return m.Gossip

@@ -36,14 +36,14 @@ type Replica struct {
 	log       *slog.Logger
 	lifecycle *lifecycle
 
-	// Storage.
+	// These fields hold the replica's storage.
 	data      *storage.DataPath
 	stores    *storage.Stores
 	keys      *keys.Store
 	fullDisk  *fullDiskWatch
 	compactor *compactor
 
-	// Communication with other replicas.
+	// These fields handle communication with other replicas.
 	self      *identity
 	peers     *peers.Table
 	port      *port.Port
@@ -53,7 +53,7 @@ type Replica struct {
 	members   *gossip.Members
 	detector  *peers.FailureDetector
 
-	// Consensus and membership.
+	// These fields handle consensus and membership.
 	raft            *raft.Raft
 	transport       *raftnet.Transport
 	servers         *servers.Configuration
@@ -65,7 +65,7 @@ type Replica struct {
 	membership      *membership.Membership
 	leader          *duties.Leader
 
-	// The path of changes and reads.
+	// These fields handle changes and reads.
 	journal  *journal.Journal
 	router   *router
 	registry *fsm.Registry
@@ -77,11 +77,12 @@ type Replica struct {
 	endings    *sessionEndings
 	limiter    *limits.Limiter
 	reads      *reads.Reads
-	overlay    *overlay.Overlay // nil unless Limits.Overlay is set
+	// overlay is nil unless Limits.Overlay is set.
+	overlay *overlay.Overlay
 	// restoring is true while a backup is being restored or previewed.
 	restoring atomic.Bool
 
-	// Status and metrics.
+	// These fields provide the status and the metrics.
 	local    *localStats
 	reporter *report.Reporter
 	watcher  *report.Watcher
@@ -125,8 +126,8 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 
 // Leave removes this replica from its cluster. It stops accepting nsqds and transfers leadership.
 // Its sessions become orphans, which stay listed for the grace period while their nsqds connect to
-// other replicas. The replica must then restart; see Restart. It comes back blank, with a new ID,
-// and waits for Join.
+// other replicas. The replica must then restart; see Restart. It comes back with no data and a new
+// ID, and waits for Join.
 //
 // Leave first checks that the rest of the cluster keeps its quorum. With force, it removes dead
 // voters if that is necessary. It may block for seconds, even after ctx is canceled. If the error
@@ -158,7 +159,7 @@ func (r *Replica) Keyring(ctx context.Context, action, fingerprint string) (api.
 }
 
 // Restart returns a channel that is closed when this replica must be closed and opened again,
-// because it has left its cluster or is about to join another one as a blank replica.
+// because it has left its cluster or is about to join another one with empty state.
 func (r *Replica) Restart() <-chan struct{} { return r.membership.Restart() }
 
 // HasLeft reports whether this replica has left its cluster and has not been told to join another.

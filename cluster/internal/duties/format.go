@@ -26,8 +26,8 @@ type serverFormat struct {
 	current bool
 }
 
-// formatToRaise returns the newer format that can be put in force now, or 0 if there is none. Every
-// server must support it, because a replica stops at a log entry that it cannot decode.
+// formatToRaise returns the newer format that the cluster can switch to now, or 0 if there is none.
+// Every server must support it, because a replica stops at a log entry that it cannot decode.
 func formatToRaise(inForce uint64, servers []serverFormat) uint64 {
 	common := uint64(KnownFormat)
 	for _, s := range servers {
@@ -58,8 +58,8 @@ func formatIsCurrent(known peers.Record, m gossip.Member) bool {
 	return !m.Alive || m.Incarnation <= known.Incarnation
 }
 
-// raiseFormat puts a newer log entry format in force as soon as every server supports it. It runs
-// until ctx is canceled.
+// raiseFormat switches the cluster to a newer log entry format as soon as every server supports it.
+// It runs until ctx is canceled.
 func (l *Leader) raiseFormat(ctx context.Context) {
 	look := func(time.Duration) {
 		inForce := l.registry.Head().Format()

@@ -59,8 +59,8 @@ type Config struct {
 	Registry   *fsm.Registry
 	// Applied is the index of the last entry that the registry has applied.
 	Applied *await.Progress
-	// Seen records what the leader's duties need from the log. The caller must update it as entries
-	// are applied.
+	// Seen records the facts from applied entries that the leader's duties need. The caller must
+	// update it as entries are applied.
 	Seen *Seen
 
 	Directory *servers.Directory

@@ -28,7 +28,8 @@ func absences(run *history.Run) []Violation {
 	for _, s := range run.Statuses {
 		replicas[s.Replica] = true
 	}
-	overlays := map[string]bool{} // replicas that list their own nsqds even without a quorum
+	// overlays holds the replicas that list their own nsqds even without a quorum.
+	overlays := map[string]bool{}
 	for _, o := range run.Operations {
 		if o.Answer != nil && o.Answer.Overlay {
 			overlays[o.Replica] = true

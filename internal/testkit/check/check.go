@@ -10,9 +10,11 @@ import (
 
 // Violation is one breach of an invariant.
 type Violation struct {
-	Invariant string         // i1 to i19
-	At        history.Moment // when it was observed
-	What      string
+	// Invariant is the invariant's name, from i1 to i19.
+	Invariant string
+	// At is when it was observed.
+	At   history.Moment
+	What string
 }
 
 func (v Violation) String() string {

@@ -77,7 +77,8 @@ func interval(o history.Operation) (op porcupine.Operation, counts bool) {
 	if o.Action.Changes() {
 		switch o.Status {
 		case http.StatusOK, http.StatusNotFound:
-		case 0, http.StatusServiceUnavailable: // it may still take effect at any time
+		// The operation may still take effect at any time.
+		case 0, http.StatusServiceUnavailable:
 			op.Return = math.MaxInt64
 		default:
 			return op, false
@@ -108,8 +109,9 @@ func interval(o history.Operation) (op porcupine.Operation, counts bool) {
 
 // topicState is the model's state for one topic.
 type topicState struct {
-	exists   bool
-	channels string // sorted and space-separated
+	exists bool
+	// channels is sorted and space-separated.
+	channels string
 }
 
 // topicModel is the sequential specification of nsqlookupd for one topic.
@@ -136,7 +138,8 @@ func step(s topicState, o history.Operation) (fits bool, next topicState) {
 	case history.DeleteChannel:
 		without := slices.DeleteFunc(split(s.channels), func(c string) bool { return c == o.Channel })
 		return !absent || !slices.Contains(split(s.channels), o.Channel), topicState{s.exists, join(without)}
-	case history.Channels: // /channels does not reveal whether the topic exists
+	// /channels does not reveal whether the topic exists.
+	case history.Channels:
 		return s.channels == join(o.Answer.Channels), s
 	}
 	return s.exists == o.Answer.Exists && s.channels == join(o.Answer.Channels), s

@@ -149,7 +149,8 @@ func deliveries(run *history.Run) []Violation {
 // slowCommands finds nsqd commands that got neither a response nor a closed connection in time,
 // although their replica was running and reachable.
 func slowCommands(run *history.Run) []Violation {
-	const bound = time.Second // nsqd's own timeout (nsqio/nsq, nsqd/lookup_peer.go)
+	// bound is nsqd's own timeout (nsqio/nsq, nsqd/lookup_peer.go).
+	const bound = time.Second
 	slow := map[string]history.Command{}
 	for _, c := range run.Commands {
 		if c.Failure != "timeout" && c.End-c.Start <= bound || touched(run, c.Replica, c.Start, c.End) ||

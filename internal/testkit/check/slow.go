@@ -45,7 +45,8 @@ func standstills(run *history.Run) []Violation {
 		{8 * time.Second, func(near []history.Fault) bool {
 			return onlyGentle(near) && !slices.ContainsFunc(near, isSlow)
 		}},
-		{15 * time.Second, onlyGentle}, // an election among replicas with slow disks
+		// This limit leaves time for an election among replicas with slow disks.
+		{15 * time.Second, onlyGentle},
 	}
 	var accepted []history.Moment
 	for _, o := range run.Operations {

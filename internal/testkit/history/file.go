@@ -17,7 +17,8 @@ type Writer struct {
 	dir   string
 	mu    sync.Mutex
 	files map[string]*file
-	err   error // all errors so far
+	// err joins all errors so far.
+	err error
 }
 
 type file struct {
@@ -27,7 +28,8 @@ type file struct {
 
 // Record is implemented by each record type in this package.
 type Record interface {
-	file() string // the record's file name in a result directory
+	// file returns the name of the record's file in a result directory.
+	file() string
 }
 
 func (Operation) file() string    { return "operations.jsonl" }

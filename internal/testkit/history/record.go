@@ -34,25 +34,34 @@ type Operation struct {
 
 	// The next four fields are the parameters of a read. Level is "", local, leader or
 	// linearizable.
-	Level      string        `json:"level,omitempty"`
-	MaxStale   time.Duration `json:"max_stale,omitempty"` // 0 for no limit
+	Level string `json:"level,omitempty"`
+	// MaxStale is 0 if there is no limit.
+	MaxStale   time.Duration `json:"max_stale,omitempty"`
 	AfterIndex uint64        `json:"after_index,omitempty"`
 	Wait       time.Duration `json:"wait,omitempty"`
 
-	Final   bool    `json:"final,omitempty"` // a read after the topic's last change
-	Status  int     `json:"status"`          // 0 if there was no response, so the outcome is unknown
-	Message string  `json:"message,omitempty"`
-	Answer  *Answer `json:"answer,omitempty"` // set for a successful read
+	// Final marks a read after the topic's last change.
+	Final bool `json:"final,omitempty"`
+	// Status is 0 if there was no response, in which case the outcome is unknown.
+	Status  int    `json:"status"`
+	Message string `json:"message,omitempty"`
+	// Answer is set for a successful read.
+	Answer *Answer `json:"answer,omitempty"`
 }
 
 // Answer is the result of a read.
 type Answer struct {
-	Exists      bool          `json:"exists"` // false for TOPIC_NOT_FOUND
-	Channels    []string      `json:"channels,omitempty"`
-	Index       uint64        `json:"index"`   // X-Raftlookup-Index
-	Applied     uint64        `json:"applied"` // X-Raftlookup-Applied-Index
-	Level       string        `json:"level"`   // X-Raftlookup-Consistency
-	Age         time.Duration `json:"age"`     // X-Raftlookup-Last-Contact; negative if unknown
+	// Exists is false if the response was TOPIC_NOT_FOUND.
+	Exists   bool     `json:"exists"`
+	Channels []string `json:"channels,omitempty"`
+	// Index comes from X-Raftlookup-Index.
+	Index uint64 `json:"index"`
+	// Applied comes from X-Raftlookup-Applied-Index.
+	Applied uint64 `json:"applied"`
+	// Level comes from X-Raftlookup-Consistency.
+	Level string `json:"level"`
+	// Age comes from X-Raftlookup-Last-Contact, and is negative if unknown.
+	Age         time.Duration `json:"age"`
 	Unconfirmed bool          `json:"unconfirmed,omitempty"`
 	// Overlay is X-Raftlookup-Overlay: the result includes uncommitted changes.
 	Overlay bool `json:"overlay,omitempty"`
@@ -61,12 +70,14 @@ type Answer struct {
 // Event is one server-sent event from /watch. Client stays the same when the client resumes its
 // stream on another replica.
 type Event struct {
-	Client   string   `json:"client"`
-	Replica  string   `json:"replica"`
-	At       Moment   `json:"at"`
-	Stream   int      `json:"stream"` // number of the client's connection
-	ID       string   `json:"id"`
-	Kind     string   `json:"kind"` // topic, gone, ready or resync; or end, for the final /lookup
+	Client  string `json:"client"`
+	Replica string `json:"replica"`
+	At      Moment `json:"at"`
+	// Stream is the number of the client's connection.
+	Stream int    `json:"stream"`
+	ID     string `json:"id"`
+	// Kind is topic, gone, ready or resync. The kind "end" stands for the final /lookup.
+	Kind     string   `json:"kind"`
 	Topic    string   `json:"topic,omitempty"`
 	Index    uint64   `json:"index,omitempty"`
 	Channels []string `json:"channels,omitempty"`
@@ -74,20 +85,24 @@ type Event struct {
 
 // Status is one response from /cluster/status.
 type Status struct {
-	Replica     string   `json:"replica"`
-	ID          string   `json:"id,omitempty"` // changes when the data path is wiped
-	At          Moment   `json:"at"`
-	Life        int      `json:"life"` // number of restarts so far
-	Cluster     string   `json:"cluster"`
-	Role        string   `json:"role"`
-	Term        uint64   `json:"term"`
-	Ready       bool     `json:"ready"`
-	Applied     uint64   `json:"applied"`
-	Index       uint64   `json:"index"` // the registry's index
-	Fingerprint string   `json:"fingerprint"`
-	Divergences int64    `json:"divergences"`
-	Members     []string `json:"members"` // IDs in the Raft configuration
-	Final       bool     `json:"final,omitempty"`
+	Replica string `json:"replica"`
+	// ID changes when the data path is wiped.
+	ID string `json:"id,omitempty"`
+	At Moment `json:"at"`
+	// Life is the number of restarts so far.
+	Life    int    `json:"life"`
+	Cluster string `json:"cluster"`
+	Role    string `json:"role"`
+	Term    uint64 `json:"term"`
+	Ready   bool   `json:"ready"`
+	Applied uint64 `json:"applied"`
+	// Index is the registry's index.
+	Index       uint64 `json:"index"`
+	Fingerprint string `json:"fingerprint"`
+	Divergences int64  `json:"divergences"`
+	// Members holds the IDs in the Raft configuration.
+	Members []string `json:"members"`
+	Final   bool     `json:"final,omitempty"`
 }
 
 // Command is one command sent by a simulated nsqd.
@@ -98,24 +113,28 @@ type Command struct {
 	End     Moment `json:"end"`
 	Text    string `json:"text"`
 	Answer  string `json:"answer,omitempty"`
-	Failure string `json:"failure,omitempty"` // "timeout", or how the connection ended
+	// Failure is "timeout", or describes how the connection was closed.
+	Failure string `json:"failure,omitempty"`
 }
 
 // Invocation is one run of lookupctl.
 type Invocation struct {
-	Replica  string `json:"replica"`
-	Start    Moment `json:"start"`
-	End      Moment `json:"end"`
-	Text     string `json:"text"`
-	Majority bool   `json:"majority"` // the command needs a quorum
+	Replica string `json:"replica"`
+	Start   Moment `json:"start"`
+	End     Moment `json:"end"`
+	Text    string `json:"text"`
+	// Majority is set if the command needs a quorum.
+	Majority bool   `json:"majority"`
 	Failure  string `json:"failure,omitempty"`
 }
 
 // Absence is a period in which a replica's listing lacked a live nsqd.
 type Absence struct {
-	Nsqd    string        `json:"nsqd"`
-	Knows   []string      `json:"knows,omitempty"`  // the replicas that the nsqd connects to
-	Shared  bool          `json:"shared,omitempty"` // another nsqd sometimes uses the same broadcast address
+	Nsqd string `json:"nsqd"`
+	// Knows holds the replicas that the nsqd connects to.
+	Knows []string `json:"knows,omitempty"`
+	// Shared is set if another nsqd sometimes uses the same broadcast address.
+	Shared  bool          `json:"shared,omitempty"`
 	Replica string        `json:"replica"`
 	Listing string        `json:"listing"`
 	Start   Moment        `json:"start"`
@@ -124,18 +143,21 @@ type Absence struct {
 
 // Ghost is an nsqd that was still listed after it had stopped for good.
 type Ghost struct {
-	Nsqd    string        `json:"nsqd"`
-	Replica string        `json:"replica"`
-	Ended   Moment        `json:"ended"`
-	Seen    Moment        `json:"seen"`  // when it was last listed
-	Bound   time.Duration `json:"bound"` // how long it may stay listed after Ended
+	Nsqd    string `json:"nsqd"`
+	Replica string `json:"replica"`
+	Ended   Moment `json:"ended"`
+	// Seen is when the nsqd was last listed.
+	Seen Moment `json:"seen"`
+	// Bound is how long the nsqd may stay listed after Ended.
+	Bound time.Duration `json:"bound"`
 }
 
 // Misdirection is a drained nsqd in a response from /publishers.
 type Misdirection struct {
 	Nsqd    string `json:"nsqd"`
 	Replica string `json:"replica"`
-	Drained Moment `json:"drained"` // when the drain was acknowledged
+	// Drained is when the drain was acknowledged.
+	Drained Moment `json:"drained"`
 	Asked   Moment `json:"asked"`
 }
 
@@ -154,50 +176,66 @@ type Usage struct {
 	At          Moment `json:"at"`
 	Goroutines  int    `json:"goroutines"`
 	Descriptors int    `json:"descriptors"`
-	Memory      int64  `json:"memory"` // bytes, excluding mapped files such as raft.db
-	Disk        int64  `json:"disk"`   // bytes in the data path
-	Log         int64  `json:"log"`    // bytes in raft.db
-	Snapshots   int64  `json:"snapshots"`
+	// Memory is in bytes, and excludes mapped files such as raft.db.
+	Memory int64 `json:"memory"`
+	// Disk is the size of the data path, in bytes.
+	Disk int64 `json:"disk"`
+	// Log is the size of raft.db, in bytes.
+	Log       int64 `json:"log"`
+	Snapshots int64 `json:"snapshots"`
 }
 
 // Fault is the record of a fault, from the first moment at which it may have an effect until its
 // end.
 type Fault struct {
-	Kind     string   `json:"kind"`               // f1 to f22, or the name of a scenario
-	What     string   `json:"what"`               // human-readable description
-	Replicas []string `json:"replicas,omitempty"` // the replicas or nsqds that it affects
-	Joins    bool     `json:"joins,omitempty"`    // an additional replica is a voter during the fault
-	Start    Moment   `json:"start"`
-	Mending  Moment   `json:"mending,omitempty"` // when healing began
-	End      Moment   `json:"end"`               // 0 if it never ended
+	// Kind is f1 to f22, or the name of a scenario.
+	Kind string `json:"kind"`
+	// What is a human-readable description.
+	What string `json:"what"`
+	// Replicas holds the replicas or nsqds that the fault affects.
+	Replicas []string `json:"replicas,omitempty"`
+	// Joins is set if an additional replica is a voter during the fault.
+	Joins bool   `json:"joins,omitempty"`
+	Start Moment `json:"start"`
+	// Mending is when healing began.
+	Mending Moment `json:"mending,omitempty"`
+	// End is 0 if the fault never ended.
+	End Moment `json:"end"`
 }
 
 // Recovery is how long it took until every replica could commit a change after all faults had
 // ended. During a fault, only the unaffected replicas count.
 type Recovery struct {
-	Start  Moment        `json:"start"`
-	Took   time.Duration `json:"took"`
-	Broken string        `json:"broken,omitempty"` // the faults that were still active
+	Start Moment        `json:"start"`
+	Took  time.Duration `json:"took"`
+	// Broken describes the faults that were still active.
+	Broken string `json:"broken,omitempty"`
 	// Votes is set if Took measures the time until all replicas were voters again after one had
 	// lost its data, rather than the time until a commit.
-	Votes bool   `json:"votes,omitempty"`
-	Error string `json:"error,omitempty"` // why it did not recover in time
+	Votes bool `json:"votes,omitempty"`
+	// Error explains why the cluster did not recover in time.
+	Error string `json:"error,omitempty"`
 }
 
 // Log describes a replica's Raft log after the run.
 type Log struct {
-	Replica   string   `json:"replica"`
-	First     uint64   `json:"first"`     // index of the first entry
-	Committed uint64   `json:"committed"` // highest committed index
-	Installed int      `json:"installed"` // snapshots received during the whole run
-	Entries   []uint64 `json:"entries"`   // a hash of each entry, starting at First
+	Replica string `json:"replica"`
+	// First is the index of the first entry.
+	First uint64 `json:"first"`
+	// Committed is the highest committed index.
+	Committed uint64 `json:"committed"`
+	// Installed is the number of snapshots received during the whole run.
+	Installed int `json:"installed"`
+	// Entries holds a hash of each entry, starting at First.
+	Entries []uint64 `json:"entries"`
 }
 
 // Noise is a forbidden log line: a panic, a data race or a secret.
 type Noise struct {
 	Replica string `json:"replica"`
 	Line    string `json:"line"`
-	Secret  bool   `json:"secret,omitempty"` // the line contains a token or a key
+	// Secret is set if the line contains a token or a key.
+	Secret bool `json:"secret,omitempty"`
 }
 
 // Stall is a period in which the runner itself was not scheduled, so the replicas may not have been

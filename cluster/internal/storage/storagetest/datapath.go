@@ -75,7 +75,8 @@ func Append(t testing.TB, dir string, changes ...fsm.Change) {
 		var entries []*raft.Log
 		for i, c := range changes {
 			index := last + 1 + uint64(i)
-			h := fsm.Header{Replica: d.ID, Incarnation: 1, First: index - 2} // the first two entries are Raft's own
+			// Subtract the first two entries, which are Raft's own.
+			h := fsm.Header{Replica: d.ID, Incarnation: 1, First: index - 2}
 			entries = append(entries, &raft.Log{
 				Index: index,
 				Term:  Term,
