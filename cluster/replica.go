@@ -167,5 +167,5 @@ func (r *Replica) Restart() <-chan struct{} { return r.membership.Restart() }
 func (r *Replica) HasLeft() bool { return r.membership.HasLeft() }
 
 // WaitingFor returns why this replica is not in a cluster, or not in the one that it was told to
-// join. It returns "" if all is well. It does not block.
+// join. It returns "" if there is nothing to wait for. It does not block.
 func (r *Replica) WaitingFor() string { return r.membership.WaitingFor() }

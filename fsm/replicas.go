@@ -126,7 +126,8 @@ func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	r.event(Event{Kind: ReplicaOpened, Replica: rep.ID, Incarnation: incarnation})
 }
 
-// orphan makes the sessions orphans, and drops those that a live session of the same producer supersedes.
+// orphan turns the sessions into orphans, and drops any whose nsqd already has a live session that
+// replaces it.
 func (r *Registry) orphan(sessions []*liveSession) {
 	for _, s := range sessions {
 		r.makeOrphan(s, false)

@@ -152,8 +152,8 @@ func (b *builder) session(d *decoder) error {
 	if n := len(b.sessions); n > 0 && b.sessions[n-1].serial >= s.serial {
 		return fmt.Errorf("%w: sessions out of order", errMalformed)
 	}
-	// Reject a session at index 0, because copy-on-write could not distinguish its holders from
-	// those that a State shares.
+	// Reject a session in a snapshot at index 0, because copy-on-write uses the index to tell new
+	// data from data that a State shares.
 	if b.r.index == 0 {
 		return fmt.Errorf("%w: session in a snapshot at index 0", errMalformed)
 	}

@@ -63,7 +63,7 @@ func (r *Registry) addChannel(t *topic, name string) (*topic, int) {
 	return t, i
 }
 
-// dropChannel removes a channel that no session holds.
+// dropChannel removes a channel that no session has registered.
 func (r *Registry) dropChannel(t *topic, i int) {
 	r.counts.Channels--
 	r.remove(r.hash.channel(t.name, t.channels[i].name))
@@ -140,7 +140,7 @@ func (r *Registry) deleteChannel(topicName, name string) error {
 	return nil
 }
 
-// deleteFreeChannel removes a channel that no session holds, and reports the deletion.
+// deleteFreeChannel removes a channel that no session has registered, and reports the deletion.
 func (r *Registry) deleteFreeChannel(t *topic, i int) {
 	r.deleted(t.name, t.channels[i].name)
 	r.dropChannel(t, i)

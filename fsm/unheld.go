@@ -12,17 +12,17 @@ type Name struct {
 // a Restore.
 type stamp uint32
 
-// Vacancy is one uninterrupted period in which no session holds an ephemeral topic or channel. If a
-// session holds and releases the name between two States, the two States report different Vacancy
-// values for it.
+// Vacancy is one uninterrupted period in which no session has an ephemeral topic or channel
+// registered. If a session registers and unregisters the name between two States, the two States
+// report different Vacancy values for it.
 type Vacancy struct {
 	Name
 	since stamp
 }
 
-// Vacancies calls yield for every ephemeral topic and channel that no session holds, sorted by
-// name. Orphans and inactive sessions count as holders. An ephemeral topic that was unregistered is
-// included as long as it has leftover channels. Vacancies reads all topics.
+// Vacancies calls yield, in name order, for every ephemeral topic and channel that no session has
+// registered. Registrations of orphaned and inactive sessions count. An ephemeral topic that was
+// unregistered is included as long as it has leftover channels. Vacancies scans all topics.
 func (s *State) Vacancies(yield func(Vacancy) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() && IsEphemeral(name) && !yield(Vacancy{Name{Topic: name}, t.released}) {

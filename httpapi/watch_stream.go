@@ -27,9 +27,11 @@ type watcher struct {
 	client  string
 	changes *fsm.Watcher
 	// all is set if the stream covers all topics.
-	all       bool
-	gone      map[string]bool // requested topics for which the last event was "gone"
-	sentIndex uint64          // the client has received every change up to this index
+	all bool
+	// gone holds the requested topics for which the last event was "gone".
+	gone map[string]bool
+	// sentIndex is the index up to which the client has received every change.
+	sentIndex uint64
 	// sendAll is set if the next update must send every topic.
 	sendAll bool
 	// resyncs is set if the client must first be told to discard its state.

@@ -27,7 +27,8 @@ func (n *Node) Slow(rate int, most time.Duration) (end func() error, err error) 
 		return end, nil
 	}
 	return end, errors.Join(
-		n.tc("qdisc add dev eth0 root handle 1: htb"), // unclassified traffic is not limited
+		// Unclassified traffic is not limited.
+		n.tc("qdisc add dev eth0 root handle 1: htb"),
 		n.tc("class add dev eth0 parent 1: classid 1:1 htb rate 10gbit"),
 		n.tc(fmt.Sprintf("qdisc add dev eth0 parent 1:1 tbf rate %dbps burst 1600 latency %dms",
 			rate, most.Milliseconds())),

@@ -104,7 +104,8 @@ func find(all *[]Network, address string) *Network {
 }
 
 // placeOf returns the location that an nsqd announces. If it announces none, as with nsqd 1.3.0,
-// placeOf uses the network of its broadcast address, or failing that of its remote address.
+// placeOf uses the network that contains its broadcast address, or else the one that contains its
+// remote address.
 func (v view) placeOf(n *fsm.ProducerInfo) place {
 	if p := (place{n.TopologyZone, n.TopologyRegion}); p != (place{}) {
 		return p

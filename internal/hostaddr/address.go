@@ -103,9 +103,8 @@ func GatherFacts(h host.Host, seeds []string, bind string,
 	return preferIPv4(ipv4, <-ipv6)
 }
 
-// preferIPv4 returns the facts about IPv4 unless those about IPv6 are strictly better. An IPv6-only
-// host often has an IPv4 address that other machines cannot reach, such as that of a container
-// bridge.
+// preferIPv4 returns the IPv4 facts unless IPv6 has strictly better connectivity. An IPv6-only host
+// often has an IPv4 address that other machines cannot reach, for example on a container bridge.
 func preferIPv4(ipv4, ipv6 AddressFacts) AddressFacts {
 	if ipv6.connectivity() > ipv4.connectivity() {
 		return ipv6

@@ -31,9 +31,10 @@ type Info struct {
 
 // Error is returned for a response whose status is not 200.
 type Error struct {
-	Nsqd    string
-	Status  int
-	Message string // such as TOPIC_NOT_FOUND
+	Nsqd   string
+	Status int
+	// Message is nsqd's error code, such as TOPIC_NOT_FOUND.
+	Message string
 }
 
 func (e *Error) Error() string {

@@ -24,8 +24,8 @@ type orphanTick struct {
 	// disconnected its nsqds, so they get a full grace period again to come back.
 	isolated bool
 	// isLeader is true if this replica was the leader, in a single term, throughout the interval.
-	// Orphan groups in log format 0 age only while it is true, because that format cannot
-	// distinguish new orphans from old ones.
+	// In log format 0, orphans age only while isLeader is true, because that format does not record
+	// when a session was orphaned.
 	isLeader bool
 	// returned holds the IDs of the lost replicas that came back. The ages of their orphan groups
 	// in log format 0 are reset to zero.

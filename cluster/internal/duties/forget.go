@@ -70,10 +70,12 @@ func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, cha
 type vacancyAges struct {
 	// elapsed is the sum of all steps.
 	elapsed time.Duration
-	// index is the index of the state from which vacancies were read.
+	// index is the log index of the state that was last scanned for ephemeral names without an
+	// nsqd.
 	index     uint64
 	vacancies []fsm.Vacancy
-	// firstSeen is the value of elapsed when each of the vacancies first appeared.
+	// firstSeen holds, for each ephemeral name without an nsqd, the value of elapsed when that was
+	// first noticed.
 	firstSeen map[fsm.Vacancy]time.Duration
 }
 

@@ -19,8 +19,8 @@ const (
 	// stallCheck is how often the leader looks at its commit index.
 	stallCheck = 250 * time.Millisecond
 	// stallRound is the interval between searches for a successor during a stall. The first round
-	// only takes measurements, and the next two must pick the same successor, so a leader steps
-	// aside after three rounds at the earliest.
+	// only takes measurements, and the next two must pick the same successor, so a leader hands
+	// over leadership after three rounds at the earliest.
 	stallRound = time.Second
 	// stallReported is how long a stall must last before it is reported as a finding.
 	stallReported = 10 * time.Second
@@ -61,8 +61,8 @@ type stall struct {
 	measured  time.Time
 }
 
-// watchCommits makes this leader step aside if its entries do not commit and another voter proves
-// that it would do better. It runs until the context is canceled.
+// watchCommits hands over leadership if this leader's entries do not commit and another voter
+// proves that it would do better. It runs until the context is canceled.
 func (w *progressWatch) watchCommits(ctx context.Context) {
 	defer w.stalled.Store(false)
 	defer w.conditions.Clear(findings.ReplicationStalled, "")

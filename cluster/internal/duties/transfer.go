@@ -138,9 +138,9 @@ func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 }
 
 // standAside tells a voter to start an election immediately. The library's own transfer would wait
-// for Raft's main loop, which may be stuck writing to a slow disk. This is safe because Raft allows
-// an election at any time and voters compare logs. The vote requests depose this leader whatever
-// the outcome.
+// for Raft's main loop, which may be stuck writing to a slow disk. Bypassing it is safe because
+// Raft allows an election at any time and voters compare logs. The vote requests depose this leader
+// whatever the outcome.
 //
 // standAside blocks until this replica is deposed or ctx is canceled, and suspends the leader's
 // reads meanwhile. It resumes the reads afterwards, because the voter may have failed before it

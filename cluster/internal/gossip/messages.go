@@ -40,8 +40,8 @@ const (
 	// label and encryption overhead, and then adds a 5-byte checksum.
 	maxPacket = 1500
 	// maxNodes and maxStream bound a member list sent over TCP, in nodes and in bytes. A node takes
-	// up to 700 bytes. A replica lists its cluster's servers, maxNonServers other nodes, and those
-	// that died in the last minute.
+	// up to 700 bytes. A replica lists its cluster's servers, maxNonServers other nodes, and the
+	// nodes that died in the last minute.
 	maxNodes  = 512
 	maxStream = 512 << 10
 )

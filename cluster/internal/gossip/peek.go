@@ -84,7 +84,7 @@ func emptyPushPull(ring keys.Ring) ([]byte, error) {
 	return append(header, sealed...), nil
 }
 
-// decryptStream reads one encrypted message, and opens it with any key of the ring.
+// decryptStream reads one encrypted message, and decrypts it with any key of the ring.
 func decryptStream(in io.Reader, ring keys.Ring) ([]byte, error) {
 	header := make([]byte, 5)
 	if _, err := io.ReadFull(in, header); err != nil {

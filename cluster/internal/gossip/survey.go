@@ -129,9 +129,9 @@ func (s Survey) MostReached() int {
 	return most
 }
 
-// NeedsKeys reports whether the right cluster to join may be one whose gossip this replica cannot
-// decrypt. That is the case unless a cluster that it has reached is found at more addresses than
-// are undecryptable.
+// NeedsKeys reports whether this replica may need new keys to find the right cluster. It does if
+// some join addresses use gossip that it cannot decrypt, and no reachable cluster has more
+// addresses than that.
 func (s Survey) NeedsKeys() bool {
 	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()

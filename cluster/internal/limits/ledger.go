@@ -13,7 +13,8 @@ const (
 	// only if the change never commits, because the reservation is dropped as soon as the name is
 	// in the registry.
 	grantLifetime = 10 * time.Second
-	// recountInterval bounds how long an expired grant is still counted while the log is idle.
+	// recountInterval bounds how long a follower's expired reservation is still counted while the
+	// log is idle.
 	recountInterval = time.Second
 )
 
@@ -49,7 +50,7 @@ type ledgerSource func() (applied uint64, state *fsm.State)
 type ledger struct {
 	mu           sync.Mutex
 	reservations []*reservation
-	// grants counts the reservations that are grants.
+	// grants counts the reservations that the leader holds for followers.
 	grants int
 
 	// The following fields hold the reserved names that are not in the registry yet. They are
@@ -102,9 +103,9 @@ func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limit
 	return exceeded
 }
 
-// observe drops the grants whose names the last entry has added to the registry. It must be called
-// for every entry, because a grant would keep its slot if the name were deleted again before the
-// ledger had seen it.
+// observe drops the followers' reservations whose names the last entry has added to the registry.
+// It must be called for every entry, because a reservation would keep its slot if the name were
+// deleted again before the ledger had seen it.
 func (l *ledger) observe(source ledgerSource) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 )
 
 // WaitingFor returns why this replica is not in a cluster, or not in the one that it was told to
-// join. It returns "" if all is well. It does not block.
+// join. It returns "" if there is nothing to wait for. It does not block.
 func (m *Membership) WaitingFor() string {
 	if m.data.Cluster() == "" || m.data.Identity().Phase == storage.Forming {
 		return m.waiting.Load().reason

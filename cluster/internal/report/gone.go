@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back,
-// unless they were drained, before or after they stopped. connected lists the current nsqds, and
-// idle lists the topics that none of them has registered. more is true if the history is full, so
-// that the result may be incomplete.
+// goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back. It
+// omits nsqds that an operator has drained. connected lists the current nsqds, and idle lists the
+// topics that none of them has registered. more is true if the history is full, in which case the
+// result may be incomplete.
 func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bool, now time.Time) (
 	gone []findings.GoneNsqd, more bool,
 ) {

@@ -10,7 +10,7 @@ type AdmissionAnswer struct {
 	// none.
 	Leader string `json:"leader"`
 	Name   string `json:"name"`
-	// Refused is the reason why the leader rejects the newcomer, if it does.
+	// Refused is the reason why the leader rejects the joining replica, if it does.
 	Refused string `json:"refused,omitempty"`
 	// Delayed describes what the leader is waiting for before it adds the joining replica, if
 	// anything.

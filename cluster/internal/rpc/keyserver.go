@@ -63,8 +63,8 @@ func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	caller := callerOf(req.Context())
 	newer := false
 	err = s.keys.Update(func(now keys.Keys) (keys.Keys, error) {
-		// Check this replica's cluster ID instead of its stored keys, because a newcomer may still
-		// hold keys from an earlier attempt to join.
+		// Check this replica's cluster ID instead of its stored keys, because a joining replica may
+		// still hold keys from an earlier attempt to join.
 		own := s.self().Cluster
 		from := keySender{
 			Remote:       caller,

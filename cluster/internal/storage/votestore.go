@@ -14,7 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// termsAhead is how far above the current term a new ceiling is set. See VoteStore for the ceiling.
+// termsAhead is how far above the current term the term in LogFile is set. VoteStore explains this
+// upper bound, called the ceiling.
 const termsAhead = 1024
 
 // VoteStore keeps the current term and the last vote in VotesFile. A vote takes one write and one
@@ -32,8 +33,8 @@ const termsAhead = 1024
 // on this data path. A clean shutdown replaces the ceiling with the real term; see Retire.
 type VoteStore struct {
 	data *DataPath
-	// below is the stable store in LogFile, which holds the ceiling and the votes of earlier
-	// releases.
+	// below is the stable store in LogFile, which holds an upper bound on the term (the ceiling)
+	// and the votes of earlier releases.
 	below raft.StableStore
 	// sync is host.SyncData, except in tests.
 	sync func(*os.File) error
@@ -88,7 +89,8 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 	switch v.now = older; {
 	// The last vote, if any, was cast by an earlier release.
 	case err != nil || older.votedIn > b.votedIn:
-	// VotesFile is damaged, so assume that the lost vote was in the last term below the ceiling.
+	// VotesFile is damaged, so assume that the lost vote was in the highest term that the upper
+	// bound in LogFile allows.
 	case damaged != nil:
 		v.now.votedIn = max(older.ceiling, 1) - 1
 		v.now.candidate = ""
@@ -220,8 +222,8 @@ func (v *VoteStore) Prepare() error {
 	return v.write(func(*ballot) {})
 }
 
-// cover raises the term ceiling (see VoteStore) above a term that is about to be written to the log
-// or to a snapshot. The ceiling is usually high enough already.
+// cover raises the upper bound on the term that LogFile stores (the ceiling) above a term that is
+// about to be written to the log or to a snapshot. The bound is usually high enough already.
 func (v *VoteStore) cover(term uint64) error {
 	v.mu.Lock()
 	covered := term < v.now.ceiling
@@ -333,8 +335,9 @@ func (v *VoteStore) save(b ballot) error {
 	return nil
 }
 
-// Retire writes the vote and the real term to LogFile, replacing the ceiling, so that an earlier
-// release can resume in the same term without forcing an election. Raft must not use v afterwards.
+// Retire writes the vote and the real term to LogFile, replacing the upper bound stored there, so
+// that an earlier release can resume in the same term without forcing an election. Raft must not
+// use v afterwards.
 func (v *VoteStore) Retire() error {
 	v.writing.Lock()
 	defer v.writing.Unlock()
@@ -366,8 +369,8 @@ func (v *VoteStore) close() error {
 	return v.file.Close()
 }
 
-// coveredLog raises the ceiling before it stores entries, so that the ceiling stays above every
-// term in the log.
+// coveredLog calls VoteStore.cover before it stores entries, so that the term saved in LogFile
+// stays above the term of every entry in the log.
 type coveredLog struct {
 	raft.LogStore
 	votes *VoteStore

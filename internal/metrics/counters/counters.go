@@ -1,6 +1,6 @@
 // Package counters counts rare events, such as rejected requests, which package metrics exports. It
-// is a separate package so that the packages that count events, some of which lookupctl imports, do
-// not depend on Prometheus.
+// does not import Prometheus, so lookupctl can use packages that count events without linking
+// Prometheus.
 package counters
 
 import (

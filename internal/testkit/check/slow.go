@@ -16,7 +16,8 @@ const slowDisk = "f20"
 // failures with restarts, and clock skew.
 var gentle = []string{slowDisk, "f21", "f22"}
 
-// standstills finds periods without an accepted change in which only gentle faults were active.
+// standstills finds periods in which no change was accepted although the only active faults were
+// ones that must not stop commits (see gentle).
 func standstills(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {
