@@ -32,9 +32,14 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
-			if newer[i], other = m.fetchFrom(ctx, address, addresses); !newer[i] &&
-				gossipListensOnHost(ctx, m.host, address, addresses) {
-				reasons[i] = m.diagnoseLockout(ctx, address, other)
+			var probeErr error
+			if m.tls != nil { // Keys travel only over TLS.
+				newer[i], other = m.fetchFrom(ctx, address, addresses)
+			} else {
+				other, probeErr = m.port.Probe(ctx, "", address)
+			}
+			if !newer[i] && gossipListensOnHost(ctx, m.host, address, addresses) {
+				reasons[i] = m.diagnoseLockout(ctx, address, other, probeErr)
 			}
 		})
 	}
@@ -47,12 +52,8 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 }
 
 // fetchFrom fetches and stores the keys of the replica at a cluster port, and reports whether they are
-// newer. It also returns that replica's Hello, provided that the replica sent its keys or TLS is off.
+// newer. It also returns that replica's Hello, provided that the replica sent its keys.
 func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []string) (newer bool, other peers.Hello) {
-	if m.tls == nil { // Keys travel only over TLS.
-		other, _ = m.port.Probe(ctx, "", port)
-		return false, other
-	}
 	k, other, usable := m.askKeys(ctx, port, addresses, m.seeds.Survey().MostReached())
 	if !usable || !m.acceptKeys(k) {
 		return false, other

@@ -9,12 +9,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/host"
+	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
 // diagnoseLockout returns a message for the operator if a certificate or key prevents this replica
-// from joining another, and "" otherwise. address is the other replica's cluster port, and other is
-// its Hello if it sent one.
-func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello) string {
+// from joining another, and "" otherwise. address is the other replica's cluster port, and other and
+// probeErr are the result of probing it.
+func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello, probeErr error) string {
+	// A refused connection says nothing about TLS. The other replica may have started since, and
+	// would warn about a TLS handshake that it does not expect.
+	if platform.IsRefused(probeErr) {
+		return ""
+	}
 	if other.Name == "" || other.TLS != certs.NoTLS {
 		if o := m.tls.Diagnose(ctx, m.host, address); o.What != "" {
 			return o.String()
@@ -44,8 +50,8 @@ func nameKey(fingerprint string) string {
 func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why string) {
 	m.anyClusterPort(ctx, address, m.peers.All(), func(ctx context.Context, port string) bool {
 		if gossipListensOnHost(ctx, m.host, port, []string{address}) {
-			other, _ := m.port.Probe(ctx, "", port)
-			why = m.diagnoseLockout(ctx, port, other)
+			other, err := m.port.Probe(ctx, "", port)
+			why = m.diagnoseLockout(ctx, port, other, err)
 		}
 		return why != ""
 	})
