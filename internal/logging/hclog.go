@@ -62,9 +62,17 @@ func isRoutine(msg string, args []any) bool {
 	switch msg {
 	case "no known peers, aborting election", "appendEntries rejected, sending older logs":
 		return true
-	case "rejecting pre-vote request since we have a leader":
-		// A restarted replica requests pre-votes until it hears from the leader, which is harmless.
-		// A replica that has really lost its leader logs its own warning.
+	case "rejecting pre-vote request since we have a leader",
+		"rejecting pre-vote request since our last term is greater",
+		"rejecting pre-vote request since our last index is greater",
+		"rejecting vote request since we have a leader",
+		"rejecting vote request since our last term is greater",
+		"rejecting vote request since our last index is greater":
+		// Replicas that start together campaign together, and all but one must lose. A replica that
+		// has really lost its leader logs its own warning.
+		return true
+	case "clearing log suffix", "previous log term mis-match":
+		// A leader that stops may leave uncommitted entries behind, which the next leader overwrites.
 		return true
 	case "heartbeat timeout reached, starting election":
 		// An election is worth a warning only if the replica had a leader and lost it.

@@ -21,6 +21,8 @@ type logLimiter struct {
 	undecrypted *atomic.Uint64
 	// sawUnsigned is set once a line about errUnsigned has been passed on.
 	sawUnsigned atomic.Bool
+	// sawMixedEncryption is set once a line that matches aboutMixedEncryption has been passed on.
+	sawMixedEncryption atomic.Bool
 }
 
 // fromAddress matches the remote host in lines about a connection or packet (logging.go in
@@ -38,6 +40,12 @@ var aboutSending = regexp.MustCompile(
 // aboutKey matches lines about messages with a wrong key or none (net.go in memberlist). memberlist
 // has no metric for those.
 var aboutKey = regexp.MustCompile(`could decrypt the message|Decrypt packet failed|state is (not )?encrypted`)
+
+// aboutMixedEncryption matches lines about a message from a node that encrypts gossip while this one
+// does not, or the reverse. Without a key, memberlist mistakes an encrypted packet for an indirect
+// ping.
+var aboutMixedEncryption = regexp.MustCompile(`state is (not )?encrypted|Failed to decode indirect ping|` +
+	`Decrypt packet failed: ([Uu]nsupported encryption version|[Pp]ayload is too small)`)
 
 // Write implements io.Writer.
 func (l *logLimiter) Write(line []byte) (int, error) {
@@ -60,6 +68,11 @@ func (l *logLimiter) Write(line []byte) (int, error) {
 	// became required. Warn only if it happens again.
 	if bytes.Contains(line, []byte(errUnsigned.Error())) && !l.sawUnsigned.Swap(true) {
 		line = bytes.Replace(line, []byte("[WARN]"), []byte("[INFO]"), 1)
+	}
+	// The replicas of a new cluster with mTLS install their first gossip key a moment apart. Log an
+	// error only if it happens again.
+	if aboutMixedEncryption.Match(line) && !l.sawMixedEncryption.Swap(true) {
+		line = bytes.Replace(line, []byte("[ERR]"), []byte("[INFO]"), 1)
 	}
 	return l.to.Write(line)
 }

@@ -37,6 +37,19 @@ func TestLogLimit(t *testing.T) {
 	}
 }
 
+// Replicas install their first gossip key a moment apart, so only a lasting mismatch is an error.
+func TestFirstUnencryptedMessageIsNoError(t *testing.T) {
+	var out strings.Builder
+	log := logLimiter{to: &out}
+	line := " memberlist: failed to receive: encryption is configured but remote state is not encrypted\n"
+	for range 2 {
+		_, _ = io.WriteString(&log, "[ERR]"+line)
+	}
+	if want := "[INFO]" + line + "[ERR]" + line; out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
+	}
+}
+
 // Every new cluster sees one unsigned announcement, which was sent just before signatures became required.
 func TestFirstUnsignedAnnouncementIsNoWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
