@@ -36,7 +36,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: {{ $value }} nsqds are offline"
-      description: Their queued messages are not being delivered. Run lookupctl doctor to list them.
+      description: Messages queued on these nsqds are not being delivered. Run lookupctl doctor to list the nsqds.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnsqdsgone
   - alert: RaftlookupdInsufficientReplicas
     expr: max by (job) (raftlookupd_voters_alive) < max by (job) (raftlookupd_voters)
@@ -104,7 +104,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} is not ready"
-      description: Its responses may be stale, so load balancers should not send it traffic.
+      description: The replica's responses may be stale, so load balancers should not send it traffic.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnotready
   - alert: RaftlookupdSnapshotLoop
     expr: increase(raftlookupd_snapshot_installs_total[30m]) > 3
@@ -165,7 +165,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: the Raft log is {{ $value | humanize1024 }}B and growing"
-      description: Snapshots should keep it below 64 MiB.
+      description: Snapshots normally keep the log below 64 MiB, so they are probably failing.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdlogstoregrows
   - alert: RaftlookupdLookupErrors
     expr: |

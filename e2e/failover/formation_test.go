@@ -19,14 +19,14 @@ func TestClusterWaitsToForm(t *testing.T) {
 	first := c.Replicas[0]
 	first.Launch(t)
 	harness.Eventually(t, harness.Timeout, func() error {
-		return errors.Join(first.Get("/ping", nil), first.HasLogged("1 of 3 seen"))
+		return errors.Join(first.Get("/ping", nil), first.HasLogged("1 of 3 replicas found"))
 	})
 	check := func() error {
 		return errors.Join(first.Unavailable("/readyz", ""), first.Unavailable("/lookup?topic=t", "NOT_READY"))
 	}
 	harness.Throughout(t, time.Second, check)
 	c.Replicas[1].Launch(t)
-	harness.Eventually(t, harness.Timeout, func() error { return first.HasLogged("2 of 3 seen") })
+	harness.Eventually(t, harness.Timeout, func() error { return first.HasLogged("2 of 3 replicas found") })
 	harness.Throughout(t, time.Second, check)
 	c.Replicas[2].Launch(t)
 	c.WaitConverged(t)

@@ -102,7 +102,7 @@ func rollBackBeforeForming(t *testing.T, tag string) {
 	alone := r.Args
 	r.Args = append(slices.Clone(alone), "-bootstrap-expect", "2")
 	r.Launch(t)
-	harness.Eventually(t, harness.Timeout, func() error { return r.HasLogged("1 of 2 seen") })
+	harness.Eventually(t, harness.Timeout, func() error { return r.HasLogged("1 of 2 replicas found") })
 	r.Stop(t, syscall.SIGTERM)
 	r.Bin = harness.Release(t, tag)
 	r.Args = alone

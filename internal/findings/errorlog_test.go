@@ -75,7 +75,7 @@ func TestClientErrorsAreOnlyANote(t *testing.T) {
 			t.Errorf("a client's errors: %s", got)
 		}
 		if got := repeat("snapshot failed"); got != api.Warning {
-			t.Errorf("a rarer error of the replica: %s", got)
+			t.Errorf("severity is %s, want the rarer server error to outrank client errors", got)
 		}
 	})
 }

@@ -75,7 +75,7 @@ func TestEmptyVolumes(t *testing.T) {
 	f.join("r5", "none").Name = "r3"
 	s := wantFindings(t, f, "problem replica_down r2,r3|waiting will not help|`raftlookupd recover -help`")
 	if do := s.Findings[0].Do; strings.Contains(do, "systemctl") {
-		t.Errorf("it advises a restart: %s", do)
+		t.Errorf("the finding advises a restart: %s", do)
 	}
 }
 

@@ -215,10 +215,11 @@ func (c *copier) finish(err error) {
 	switch {
 	case c.rejected != nil:
 		err = c.rejected
-		advice = "raise the limit and restart the replicas before you stop that nsqlookupd"
+		advice = "raise the limit that was exceeded, and restart the replicas; keep that nsqlookupd running until then"
 	case err != nil && c.essential:
-		advice = "import from an nsqlookupd that still runs with `lookupctl import --from HOST`, or create what is " +
-			"missing; a restart of " + findings.Replica + " clears this finding"
+		advice = "copy the rest from an nsqlookupd that is still running: `lookupctl import --from HOST`; " +
+			"if none is left, create the missing topics and channels yourself; " +
+			"a restart of " + findings.Replica + " clears this finding"
 	default:
 		c.log.Info("finished copying from an nsqlookupd", "from", c.source, "copied", c.summary())
 		return
@@ -232,9 +233,9 @@ func (c *copier) condition(err error, advice string) findings.Condition {
 		Kind:     findings.CopyFailed,
 		Severity: api.Problem,
 		Subject:  c.source.String(),
-		What: fmt.Sprintf("%s could not copy from an nsqlookupd: copied %s from %s: %s",
-			findings.Replica, c.summary(), c.source, api.OneLine(err)),
-		Why: "topics and channels that no nsqd holds are lost when the last nsqlookupd stops",
+		What: fmt.Sprintf("%s could not copy from an nsqlookupd: the copy from %s failed after %s (%s)",
+			findings.Replica, c.source, c.summary(), api.OneLine(err)),
+		Why: "a topic or channel that was not copied is lost when the last nsqlookupd stops, unless an nsqd holds it",
 		Do:  advice,
 	}
 }

@@ -186,10 +186,10 @@ func blackHoleCondition(id, name, address string) findings.Condition {
 		Kind:     findings.ReplicationStalled,
 		Severity: api.Problem,
 		Subject:  id,
-		What: fmt.Sprintf("large packets are being dropped: heartbeats pass between %s and %s, so suspect the MTU",
-			findings.Replica, name),
+		What: fmt.Sprintf("large packets are being dropped: only small packets pass between %s and %s, "+
+			"which suggests an MTU mismatch", findings.Replica, name),
 		Why: fmt.Sprintf("%s cannot receive log entries or forward changes from its nsqds", name),
-		Do: fmt.Sprintf("lower the MTU on both machines to the path MTU, or allow ICMP; "+
-			"on %s: `tracepath %s`", findings.Replica, findings.Quote(host)),
+		Do: fmt.Sprintf("lower the MTU on both machines to the path MTU, or allow ICMP through the firewall; "+
+			"to find the path MTU, run this on %s: `tracepath %s`", findings.Replica, findings.Quote(host)),
 	}
 }

@@ -219,9 +219,12 @@ var steppedAsideCondition = findings.Condition{
 	Severity: api.Warning,
 	Subject:  "stepped aside",
 	What:     findings.Replica + " gave up leadership: its heartbeats arrived, but its log entries did not",
-	Why:      "changes waited until another voter took over",
-	Do:       "check the MTU and the bandwidth of its links; on " + findings.Replica + ": `ip link`",
+	Why:      "changes were delayed until another voter took over",
+	Do:       checkLinksAdvice,
 }
+
+const checkLinksAdvice = "check the MTU and the bandwidth between " + findings.Replica + " and the other replicas; " +
+	"to see the MTU, run this on " + findings.Replica + ": `ip link`"
 
 // stallCondition describes a stall that no other voter can resolve.
 func stallCondition(lasted time.Duration) findings.Condition {
@@ -230,7 +233,8 @@ func stallCondition(lasted time.Duration) findings.Condition {
 		Severity: api.Problem,
 		What: fmt.Sprintf("replication is stalled: the leader %s has committed nothing for %s",
 			findings.Replica, lasted.Round(time.Second)),
-		Why: "heartbeats arrive but log entries do not, and no other voter is better connected",
-		Do:  "check the MTU and the bandwidth between the replicas; on " + findings.Replica + ": `ip link`",
+		Why: "the leader's heartbeats reach the followers, but its log entries do not; " +
+			"no other voter is better connected, so a new leader would not help",
+		Do: checkLinksAdvice,
 	}
 }

@@ -55,14 +55,14 @@ func (s situation) waitsFor() string {
 		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
 			"to join another cluster, run lookupctl leave first"
 	case !s.hasLeader && s.otherKeys:
-		return "a leader; the other replicas in its cluster use different keys: if this one was down during a key " +
-			"rotation, move its data path away and start it again"
+		return "it has no leader, because the other replicas use different keys; if this replica was down during " +
+			"a key rotation, move its data path away and start it again"
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:
 		return fmt.Sprintf(
-			"a leader of its cluster, %.8s…; the replicas that it sees belong to another cluster: if its own is gone, "+
-				"move its data path away and start it again", s.cluster)
+			"it has no leader, and the replicas that it sees belong to another cluster; "+
+				"if its own cluster (%.8s…) is gone, move its data path away and start it again", s.cluster)
 	}
 	return s.joinsOther
 }
@@ -102,7 +102,8 @@ const joinMissing = "; -join is missing, so this replica does not look for the o
 // founders found so far, including this replica. looks is true if this replica has addresses at
 // which to look for more.
 func missingReplicas(with []gossip.Member, expect int, looks bool) string {
-	why := fmt.Sprintf("%d of %d seen (%s), waiting for %d more", len(with), expect, names(with), expect-len(with))
+	why := fmt.Sprintf("%d of %d replicas found (%s), waiting for %d more",
+		len(with), expect, names(with), expect-len(with))
 	if !looks {
 		why += joinMissing
 	}

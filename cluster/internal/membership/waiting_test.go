@@ -20,9 +20,9 @@ func TestReasons(t *testing.T) {
 		not  string
 	}{
 		"too few, though it looks": {missingReplicas([]gossip.Member{r1}, 3, true),
-			"1 of 3 seen (r1), waiting for 2 more", "-join"},
+			"1 of 3 replicas found (r1), waiting for 2 more", "-join"},
 		"too few, and -join missed": {missingReplicas([]gossip.Member{r1}, 3, false),
-			"1 of 3 seen (r1), waiting for 2 more; -join is missing", "?"},
+			"1 of 3 replicas found (r1), waiting for 2 more; -join is missing", "?"},
 		"two names":  {duplicateName([]gossip.Member{r1, r2}), "", "called"},
 		"no replica": {duplicateName(nil), "", "called"},
 		"one name": {duplicateName([]gossip.Member{r1, r2, r2}),
@@ -75,7 +75,7 @@ func TestWaitsFor(t *testing.T) {
 		"removed, and sees another cluster": {situation{removed: true, seesOther: true},
 			"was removed from its cluster"},
 		"no leader, and sees another cluster": {situation{cluster: "c", seesOther: true},
-			"a leader of its cluster, c…"},
+			"its own cluster (c…)"},
 		"no leader, and other keys":          {situation{otherKeys: true}, "move its data path away"},
 		"other keys, as of one that is back": {situation{otherKeys: true, hasLeader: true}, ""},
 		"sees another cluster":               {situation{hasLeader: true, seesOther: true}, ""},

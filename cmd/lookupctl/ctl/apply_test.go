@@ -62,7 +62,7 @@ func TestApply(t *testing.T) {
 	lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune").want(t, 3, pruned,
 		"lookupctl: the registry differs: 2 to create, 2 to delete, 1 still on nsqds; nothing was changed\n")
 	if r := lookupctl(t, a, "apply", "-f", file, "--dry-run", "--prune", "--skip-nsqds"); r.stdout.String() != pruned {
-		t.Errorf("with --skip-nsqds it plans\n%s", r.stdout.String())
+		t.Errorf("wrong plan with --skip-nsqds:\n%s", r.stdout.String())
 	}
 	if calls := a.asked("POST"); len(calls) != 0 {
 		t.Errorf("a dry run posted %q", calls)

@@ -192,7 +192,7 @@ func TestUnavailableErrorsIncludeTheCause(t *testing.T) {
 			// The cause must survive when the error is wrapped because another replica is down.
 			r := lookupctl(t, a, "--addr", a.URL, "--addr", dead(t), "topics")
 			if !strings.Contains(r.stderr.String(), strings.TrimSpace(c.want)+" (no response: http://") {
-				t.Errorf("with another replica that is silent: %s", r.stderr.String())
+				t.Errorf("the cause is missing when a second replica is down: %s", r.stderr.String())
 			}
 		})
 	}

@@ -70,7 +70,7 @@ func TestHistoryFollows(t *testing.T) {
 		t.Errorf("code %d, printed %q and %q", r.code, r.stdout.String(), r.stderr.String())
 	}
 	if asked := f.asked(http.MethodGet); !strings.Contains(asked[len(asked)-2], "index=7") {
-		t.Errorf("after a replica that is behind it asked %q", asked)
+		t.Errorf("requests after a failover to a lagging replica: %q, want index=7", asked)
 	}
 }
 

@@ -100,9 +100,9 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 	})
 }
 
-// read fetches the contents of one server and merges them into the given set. If the only argument
-// is not nil, channels are fetched just for the topics that it contains. The where argument names
-// the server in progress messages.
+// read fetches the contents of one server and merges them into the given set. It fetches the
+// channels of the topics in only, or of all topics if only is nil. Progress messages refer to the
+// server by the name in where.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]

@@ -87,10 +87,10 @@ func TestImport(t *testing.T) {
 	}
 	for _, call := range a.asked("GET") {
 		if strings.Contains(call, "topic=mine") {
-			t.Error("it asks for channels of a topic that is not imported")
+			t.Error("import fetched the channels of a topic that it does not import")
 		}
 		if !strings.Contains(call, "consistency=linearizable") {
-			t.Errorf("%s may list what has been deleted", call)
+			t.Errorf("%s is not a linearizable read", call)
 		}
 	}
 }

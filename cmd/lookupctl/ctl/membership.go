@@ -45,9 +45,9 @@ func (p *program) changeMembership(
 	return before, answer, err
 }
 
-// pollUntil polls the replica's status until the lacks callback, which describes what is still
-// outstanding, returns "" or an error. The timeout error names the awaited state with done, such as
-// "joined".
+// pollUntil polls the replica's status until the lacks callback returns "" or an error. Any other
+// result describes what is still outstanding. The done argument, such as "joined", completes the
+// timeout error "r1 has not joined".
 func (p *program) pollUntil(
 	ctx context.Context,
 	done string,

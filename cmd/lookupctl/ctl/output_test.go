@@ -29,7 +29,7 @@ func TestSanitize(t *testing.T) {
 // Colors are used only on a terminal.
 func TestColors(t *testing.T) {
 	if newProgram(nil, nil, &bytes.Buffer{}, nil).color {
-		t.Error("a buffer gets colours")
+		t.Error("color is enabled for a buffer")
 	}
 	file, err := os.Open(os.DevNull)
 	if err != nil {
@@ -37,7 +37,7 @@ func TestColors(t *testing.T) {
 	}
 	defer func() { _ = file.Close() }()
 	if newProgram(nil, nil, file, nil).color {
-		t.Error(os.DevNull + " gets colours")
+		t.Error("color is enabled for " + os.DevNull)
 	}
 	for env, want := range map[string]bool{
 		"":           true,
@@ -51,7 +51,7 @@ func TestColors(t *testing.T) {
 		}
 	}
 	if wantsColor(false, func(string) string { return "" }) {
-		t.Error("no terminal gets colours")
+		t.Error("color is enabled without a terminal")
 	}
 }
 

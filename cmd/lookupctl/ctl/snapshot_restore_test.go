@@ -107,6 +107,6 @@ func TestRestoreErrors(t *testing.T) {
 	r.do(t, "--addr", a.URL, "snapshot", "restore", path).want(t, 1, "",
 		"lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": checksum mismatch\n")
 	if n := len(a.asked("POST")); n != calls {
-		t.Error("it was sent")
+		t.Error("a damaged snapshot was uploaded")
 	}
 }

@@ -110,7 +110,7 @@ func TestSaveDoesNotMixReplicas(t *testing.T) {
 	a, b := saves(t, cutAfter(whole, 100)), saves(t, ok(whole))
 	r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", dir+"/x.snap")
 	if got := files(t, dir); r.code != 1 || got != "" || len(b.asked("GET")) != 0 {
-		t.Errorf("exit code %d, files %q, %d calls of the second", r.code, got, len(b.asked("GET")))
+		t.Errorf("exit code %d, files %q, %d requests to replica b", r.code, got, len(b.asked("GET")))
 	}
 	a.set("GET /cluster/snapshot", reply(503, `{"message":"NOT_READY"}`))
 	if r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", dir+"/x.snap"); r.code != 0 {

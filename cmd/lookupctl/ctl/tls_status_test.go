@@ -48,7 +48,7 @@ func TestTLSStatus(t *testing.T) {
 		r := lookupctl(t, s, "members")
 		if !strings.Contains(r.stdout.String(), "r1 (for other replicas)") ||
 			!strings.Contains(r.stdout.String(), ": `lookupctl tls renew`") {
-			t.Errorf("%s: no warning 20 days before the end:\n%s", name, r.stdout.String())
+			t.Errorf("%s: no warning 20 days before expiry:\n%s", name, r.stdout.String())
 		}
 	}
 }

@@ -60,7 +60,7 @@ func TestTLS(t *testing.T) {
 	}
 	if r := today().do(t, "tls", "init", "--client", "ci", "--dir", dir); r.code != 0 ||
 		!strings.Contains(r.stdout.String(), "ci.pem") {
-		t.Errorf("a further client: exit code %d, %s", r.code, r.stderr.String())
+		t.Errorf("adding a client: exit code %d, %s", r.code, r.stderr.String())
 	}
 	today().do(t, "tls", "init", "--dir", dir).want(t, 2, "",
 		"lookupctl: tls init requires REPLICA or --client; see 'lookupctl tls init --help'\n")

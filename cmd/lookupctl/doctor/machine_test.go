@@ -200,7 +200,7 @@ func TestAnswersPing(t *testing.T) {
 		}
 	}()
 	if !(machine{}).answersPing(t.Context(), packets.LocalAddr().String(), []byte(ping)) {
-		t.Error("the response was missed")
+		t.Error("answersPing missed the response")
 	}
 }
 

@@ -45,7 +45,7 @@ func TestSnapshotAndRestore(t *testing.T) {
 		}
 	}
 	if _, topics := other.get("/topics"); topics != `{"topics":[]}` {
-		t.Errorf("topics %s after refusals", topics)
+		t.Errorf("rejected restores changed the topics to %s", topics)
 	}
 	if code, body := other.send("/cluster/restore?force=true", file); code != http.StatusOK {
 		t.Errorf("%d %s", code, body)

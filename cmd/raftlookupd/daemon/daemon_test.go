@@ -45,7 +45,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 	r.post("/topic/tombstone?topic=topic&node=nsqd:4151")
 	if r.lists("topic", 4150) {
-		t.Error("listed in spite of its tombstone")
+		t.Error("a tombstoned nsqd is still listed")
 	}
 	r.post("/channel/delete?topic=topic&channel=other")
 	r.post("/topic/delete?topic=second")
@@ -86,7 +86,7 @@ func checkGreeting(t *testing.T, r *running, greeting string) {
 	if fmt.Sprintf("%s:%d", got.BroadcastAddress, got.TCPPort) != a.TCP ||
 		fmt.Sprintf("%s:%d", got.BroadcastAddress, got.HTTPPort) != a.HTTP ||
 		got.Hostname != hostname || got.Version != "1.3.0" {
-		t.Errorf("IDENTIFY was answered %s; the daemon listens on %+v", greeting, a)
+		t.Errorf("IDENTIFY returned %s, but the daemon listens on %+v", greeting, a)
 	}
 }
 
@@ -120,19 +120,19 @@ func TestStatusAndInfo(t *testing.T) {
 func TestTwoDaemons(t *testing.T) {
 	a, b := start(t, testConfig(t, "a")), start(t, testConfig(t, "b"))
 	if a.Addresses() == b.Addresses() {
-		t.Fatalf("both listen on %+v", a.Addresses())
+		t.Fatalf("both daemons listen on %+v", a.Addresses())
 	}
 	one, _ := a.identified(4150)
 	two, _ := b.identified(5150)
 	one.ok("REGISTER topic")
 	two.ok("REGISTER topic")
 	if !a.lists("topic", 4150) || a.lists("topic", 5150) || !b.lists("topic", 5150) || b.lists("topic", 4150) {
-		t.Error("they share a registry")
+		t.Error("the two daemons share a registry")
 	}
 	a.stopped()
 	two.ok("REGISTER more")
 	if !b.lists("more", 5150) {
-		t.Error("the second does not survive the first")
+		t.Error("stopping the first daemon broke the second")
 	}
 }
 
@@ -151,7 +151,7 @@ func TestRestartKeepsRegistrations(t *testing.T) {
 	n.ok("REGISTER other")
 	n.ok("PING")
 	if again.lists("topic", 4150) || !again.lists("other", 4150) {
-		t.Error("the nsqd's new session does not count")
+		t.Error("the nsqd's new session did not replace its old one")
 	}
 }
 

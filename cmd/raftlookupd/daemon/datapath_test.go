@@ -39,21 +39,21 @@ func TestNoDataPath(t *testing.T) {
 		found[0].Where[0] != "r2" {
 		t.Errorf("findings %v", found)
 	}
-	if left := temporaryFolders(t); left != 1 {
-		t.Errorf("%d temporary folders, want 1", left)
+	if left := temporaryDirs(t); left != 1 {
+		t.Errorf("got %d temporary directories, want 1", left)
 	}
 	second.stopped()
-	if left := temporaryFolders(t); left != 0 {
-		t.Errorf("%d temporary folders after the end", left)
+	if left := temporaryDirs(t); left != 0 {
+		t.Errorf("%d temporary directories remain after shutdown", left)
 	}
 	together := without("r3")
 	together.Join = []string{"127.0.0.1:1"}
 	if err := run(t, together); err == nil || !strings.Contains(err.Error(), "in use by another process") {
-		t.Errorf("a replica with others: %v", err)
+		t.Errorf("with -join: got %v, want a data path in use", err)
 	}
 }
 
-func temporaryFolders(t *testing.T) int {
+func temporaryDirs(t *testing.T) int {
 	t.Helper()
 	all, err := filepath.Glob(filepath.Join(os.TempDir(), "raftlookupd-*"))
 	if err != nil {

@@ -137,7 +137,7 @@ func (r *running) stopped() {
 		}
 		r.ended <- nil
 	case <-time.After(soon):
-		r.t.Fatal("Run does not return")
+		r.t.Fatal("Run did not return")
 	}
 }
 

@@ -130,7 +130,7 @@ func TestMonitoringMatchesTheMetrics(t *testing.T) {
 		names, _ := named(t, file)
 		for _, name := range names {
 			if !slices.Contains(known, name) {
-				t.Errorf("%s names %s, which a replica does not have", file, name)
+				t.Errorf("%s mentions %s, which no replica exports", file, name)
 			}
 		}
 		if len(names) < 20 {

@@ -63,7 +63,7 @@ func TestJoinAndLeaveInOneProcess(t *testing.T) {
 			}
 			// The replica must close the connection, so that the nsqd goes elsewhere.
 			if got, _ := io.ReadAll(second.dial()); len(got) > 0 {
-				t.Errorf("an nsqd was answered %q", got)
+				t.Errorf("an nsqd received %q, want a closed connection", got)
 			}
 		}
 		if got := second.Addresses(); got != before {
@@ -71,7 +71,7 @@ func TestJoinAndLeaveInOneProcess(t *testing.T) {
 		}
 		code, body := first.send("/cluster/leave", "")
 		if code != http.StatusConflict || !strings.Contains(body, `"message":"LEAVE_REFUSED","reason":"`) {
-			t.Errorf("the last one leaves: %d %s", code, body)
+			t.Errorf("leave on the last replica: got %d %s, want 409", code, body)
 		}
 		for path, want := range map[string]int{
 			"/cluster/remove?name=nobody":       http.StatusNotFound,

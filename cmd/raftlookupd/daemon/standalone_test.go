@@ -42,7 +42,7 @@ func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	}
 	first := start(t, cfg)
 	if got := patience(); got != signalWait {
-		t.Errorf("waits %s for a running replica", got)
+		t.Errorf("startup waits %s for a running replica", got)
 	}
 	first.stopped()
 
@@ -51,6 +51,6 @@ func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	cfg.DataPath = "./raftlookupd.data/"
 	start(t, cfg)
 	if got := patience(); got != handoverWait {
-		t.Errorf("waits %s for a stopping replica", got)
+		t.Errorf("startup waits %s for a stopping replica", got)
 	}
 }

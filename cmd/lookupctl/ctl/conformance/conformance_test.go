@@ -128,7 +128,7 @@ func TestEveryCheckCanFail(t *testing.T) {
 	}
 	for _, c := range v.Checks {
 		if c.At == "" || c.Want == "" || c.Seen == "" || c.Want == c.Seen {
-			t.Errorf("%s does not say what was seen: %+v", c.ID, c)
+			t.Errorf("the result of %s does not describe the mismatch: %+v", c.ID, c)
 		}
 		if (c.Outcome == Differs) != (c.Difference != "") {
 			t.Errorf("%s is %s, its known difference %q", c.ID, c.Outcome, c.Difference)

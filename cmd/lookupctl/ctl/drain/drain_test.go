@@ -87,7 +87,7 @@ func TestWatch(t *testing.T) {
 	// An nsqd that never had a message is treated the same way.
 	for i := range quietLooks + 1 {
 		if done := w.Add(Left{}); done != (i == quietLooks) {
-			t.Errorf("look %d at an unused nsqd: done %v", i, done)
+			t.Errorf("poll %d of an unused nsqd: done = %v", i, done)
 		}
 	}
 }

@@ -95,6 +95,6 @@ func TestPlan(t *testing.T) {
 	if changes := Plan(declared, declared, func(string, string) []string {
 		return nil
 	}, Options{Prune: true}); len(changes) != 0 {
-		t.Errorf("of what is there: %v", changes)
+		t.Errorf("plan for a matching registry is not empty: %v", changes)
 	}
 }
