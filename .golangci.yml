@@ -112,6 +112,8 @@ linters:
           - {pkg: github.com/raftlookupd/raftlookupd/internal/simnet, desc: &testonly it is only for tests}
           - {pkg: github.com/raftlookupd/raftlookupd/internal/testkit, desc: *testonly}
           - {pkg: github.com/raftlookupd/raftlookupd/simulation, desc: *testonly}
+          - {pkg: github.com/raftlookupd/raftlookupd/httpapi/openapi/openapitest, desc: *testonly}
+          - {pkg: github.com/getkin/kin-openapi, desc: *testonly}
 
     forbidigo:
       analyze-types: true

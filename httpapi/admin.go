@@ -10,29 +10,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-func adminEntries() []entry {
-	return []entry{
-		onPost(Admin, "/cluster/join",
-			"Makes this replica join the cluster at the gossip `address`, unless it holds data of its own.",
-			withQuery((*Server).join)),
-		onPost(Admin, "/cluster/leave",
-			"Removes this replica from its cluster and erases its data. `force` removes dead replicas first.",
-			withQuery((*Server).leave)),
-		onPost(Admin, "/cluster/remove",
-			"Removes the dead replica with the given `name` or `id`. `force` has no effect.",
-			withQuery((*Server).remove)),
-		onPost(Admin, "/cluster/transfer",
-			"Transfers leadership to the replica `name`, or to the voter with the longest log.",
-			withQuery((*Server).transfer)),
-		onGet(Read, "/cluster/keyring",
-			"Lists the fingerprints of the shared keys, and the replicas that lack them.",
-			withQuery((*Server).keyring)),
-		onPost(Admin, "/cluster/keyring",
-			"Rotates all keys, or installs, uses or removes the gossip `key`, depending on `action`.",
-			withQuery((*Server).keyring)),
-	}
-}
-
 var (
 	responseMissingAddress = message(http.StatusBadRequest, "MISSING_ARG_ADDRESS")
 	responseMissingName    = message(http.StatusBadRequest, "MISSING_ARG_NAME")

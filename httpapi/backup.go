@@ -36,19 +36,6 @@ type Backups interface {
 	PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error)
 }
 
-func backupEntries() []entry {
-	return []entry{
-		onGet(Admin, snapshotPath, "Downloads a snapshot of the registry.", withQuery((*Server).snapshot)),
-		onPost(Admin, restorePath,
-			"Restores the topics and channels from the snapshot in the body, and keeps those that nsqds hold. "+
-				"`force` accepts a snapshot of another cluster.",
-			(*Server).restore),
-		onPost(Admin, previewPath,
-			"Reports what /cluster/restore would do with the file in the body, and changes nothing.",
-			(*Server).restore),
-	}
-}
-
 func (s *Server) snapshot(w http.ResponseWriter, r *http.Request, _ query) response {
 	index, write, err := s.cfg.Replica.Backup(r.Context())
 	if err != nil {
@@ -92,18 +79,21 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) response {
 	if !ok {
 		return responseInvalidForce
 	}
-	var done api.RestoreReport
-	word := "RESTORED"
+	var report api.RestoreReport
+	outcome := "RESTORED"
 	if r.URL.Path == previewPath {
-		word = "PREVIEWED"
-		done, err = s.cfg.Replica.PreviewRestore(r.Context(), r.Body, force)
+		outcome = "PREVIEWED"
+		report, err = s.cfg.Replica.PreviewRestore(r.Context(), r.Body, force)
 	} else {
-		done, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), r.Body, force)
+		report, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), r.Body, force)
 	}
-	return s.adminResponse(w, r, "", restoreError(err), struct {
-		Message string `json:"message"`
-		api.RestoreReport
-	}{word, done})
+	return s.adminResponse(w, r, "", restoreError(err), restoreResult{Message: outcome, RestoreReport: report})
+}
+
+// restoreResult is the body of restorePath and previewPath.
+type restoreResult struct {
+	Message string `json:"message"`
+	api.RestoreReport
 }
 
 // restoreError extends an error about the request body to say that nothing was restored.

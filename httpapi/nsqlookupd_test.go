@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -312,16 +313,17 @@ func TestRoutingIsNsqlookupds(t *testing.T) {
 		}
 	}
 	ours := New(Config{Replica: newFakeReplica(t)}).newRouter()
+	added := slices.DeleteFunc(Routes(), func(r Route) bool { return slices.Contains(paths, r.Path) })
 	isOurs := func(path string) bool {
 		path = strings.ToLower(strings.TrimSuffix(httprouter.CleanPath(path), "/"))
-		for _, r := range clusterEntries() {
+		for _, r := range added {
 			if path == r.Path {
 				return true
 			}
 		}
 		return false
 	}
-	for _, r := range clusterEntries() {
+	for _, r := range added {
 		paths = append(paths, r.Path)
 	}
 	methods := []string{"GET", "POST", "PUT", "HEAD", "OPTIONS", "DELETE"}

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"runtime/debug"
-	"slices"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -44,7 +43,6 @@ type Route struct {
 	Method string
 	Path   string
 	Kind   Kind
-	Doc    string // a summary of the route
 }
 
 // handlerFunc returns the response to a request. It uses w only to set deadlines, unless it returns
@@ -69,120 +67,75 @@ func Routes() []Route {
 	return routes
 }
 
-func table() []entry {
-	return slices.Concat(readEntries(), changeEntries(), clusterEntries(), adminEntries(),
-		backupEntries(), watchEntries(), debugEntries())
-}
-
 // channelsPath is where an nsqd fetches the channels of a new topic.
 const channelsPath = "/channels"
 
-// asReads ends the description of each read.
-const asReads = " Takes `consistency`, `max_stale`, `index`, `cluster` and `wait`."
-
-// onGet and onPost return an entry of the table.
-func onGet(kind Kind, path, doc string, h handlerFunc) entry {
-	return entry{Route: Route{http.MethodGet, path, kind, doc}, respond: h}
-}
-
-func onPost(kind Kind, path, doc string, h handlerFunc) entry {
-	return entry{Route: Route{http.MethodPost, path, kind, doc}, respond: h}
-}
-
-func readEntries() []entry {
+// table lists every route. openapi/openapi.yaml describes each of them.
+func table() []entry {
 	return []entry{
-		onGet(Read, "/ping", "OK, as plain text, while the process runs.", (*Server).ping),
-		onGet(Read, "/info",
-			"The nsqlookupd and raftlookupd versions, and this replica's name, id and process id.",
-			(*Server).showInfo),
-		onGet(Read, "/lookup", "The channels and the producers of `topic`; 404 TOPIC_NOT_FOUND if it does not exist. "+
-			"The nsqds of `zone` and `region` come first; `nearest` leaves out the others if so many remain."+asReads,
-			withTopic((*Server).lookup)),
-		onGet(Read, "/topics", "All topics, and with `channels=true` also the channels of each."+asReads,
-			(*Server).topics),
-		onGet(Read, channelsPath, "The channels of `topic`; linearizable if that is possible in half a second."+asReads,
-			withTopic((*Server).channels)),
-		onGet(Read, "/nodes", "All producers, with their topics and whether each is tombstoned."+asReads,
-			(*Server).nodes),
-		onGet(Read, "/publishers",
-			"The nsqds that accept new messages, starting with those that have `topic`."+asReads,
-			withQuery((*Server).publishers)),
+		onGet(Read, "/ping", (*Server).ping),
+		onGet(Read, "/info", (*Server).showInfo),
+		onGet(Read, "/lookup", withTopic((*Server).lookup)),
+		onGet(Read, "/topics", (*Server).topics),
+		onGet(Read, channelsPath, withTopic((*Server).channels)),
+		onGet(Read, "/nodes", (*Server).nodes),
+		onGet(Read, "/publishers", withQuery((*Server).publishers)),
+		onGet(Read, watchPath, (*Server).watch),
+
+		onPost(Write, "/topic/create", withTopic((*Server).createTopic)),
+		onPost(Write, "/topic/delete", withTopic((*Server).deleteTopic)),
+		onPost(Write, "/topic/tombstone", withTopic((*Server).tombstone)),
+		onPost(Write, "/producer/drain", withQuery((*Server).drain)),
+		onPost(Write, "/channel/create", withChannel(fsm.CreateChannel)),
+		onPost(Write, "/channel/delete", withChannel(fsm.DeleteChannel)),
+		onPost(Write, applyPath, (*Server).apply),
+
+		onGet(Read, "/livez", (*Server).live),
+		onGet(Read, "/readyz", (*Server).ready),
+		onGet(Read, "/metrics", (*Server).showMetrics),
+		onGet(Read, "/metrics/topics", (*Server).showTopicMetrics),
+		onGet(Read, "/sd/nsqd", (*Server).discoverNsqds),
+		onGet(Read, "/openapi.json", (*Server).describe),
+		onGet(Read, "/cluster/status", (*Server).status),
+		onGet(Read, "/cluster/history", withQuery((*Server).history)),
+		onGet(Read, "/cluster/fingerprint", withQuery((*Server).fingerprint)),
+		onGet(Read, "/cluster/nsqds", (*Server).nsqds),
+		{Route: Route{http.MethodGet, overviewPath, Read}, respond: (*Server).overview, quiet: true},
+
+		onPost(Admin, "/cluster/join", withQuery((*Server).join)),
+		onPost(Admin, "/cluster/leave", withQuery((*Server).leave)),
+		onPost(Admin, "/cluster/remove", withQuery((*Server).remove)),
+		onPost(Admin, "/cluster/transfer", withQuery((*Server).transfer)),
+		onGet(Read, "/cluster/keyring", withQuery((*Server).keyring)),
+		onPost(Admin, "/cluster/keyring", withQuery((*Server).keyring)),
+		onGet(Admin, snapshotPath, withQuery((*Server).snapshot)),
+		onPost(Admin, restorePath, (*Server).restore),
+		onPost(Admin, previewPath, (*Server).restore),
+
+		// These are exactly the profiles that nsqlookupd serves.
+		onGet(Debug, "/debug", (*Server).debug),
+		profile(http.MethodGet, "/debug/pprof", pprof.Index),
+		profile(http.MethodGet, "/debug/pprof/cmdline", pprof.Cmdline),
+		profile(http.MethodGet, symbolPath, pprof.Symbol),
+		profile(http.MethodPost, symbolPath, pprof.Symbol),
+		profile(http.MethodGet, "/debug/pprof/profile", pprof.Profile),
+		profile(http.MethodGet, "/debug/pprof/heap", pprof.Handler("heap").ServeHTTP),
+		profile(http.MethodGet, "/debug/pprof/goroutine", pprof.Handler("goroutine").ServeHTTP),
+		profile(http.MethodGet, "/debug/pprof/block", pprof.Handler("block").ServeHTTP),
+		profile(http.MethodGet, "/debug/pprof/threadcreate", pprof.Handler("threadcreate").ServeHTTP),
 	}
 }
 
-func changeEntries() []entry {
-	return []entry{
-		onPost(Write, "/topic/create", "Creates `topic`.", withTopic((*Server).createTopic)),
-		onPost(Write, "/topic/delete", "Deletes `topic`, its channels and all registrations of them.",
-			withTopic((*Server).deleteTopic)),
-		onPost(Write, "/topic/tombstone",
-			"Temporarily hides the producer `node` (broadcast_address:http_port) from lookups of `topic`.",
-			withTopic((*Server).tombstone)),
-		onPost(Write, "/producer/drain",
-			"Excludes the nsqd `node` from /publishers and records the `reason`. `undo` ends the drain.",
-			withQuery((*Server).drain)),
-		onPost(Write, "/channel/create", "Creates `channel` of `topic`, and the topic.",
-			withChannel(fsm.CreateChannel)),
-		onPost(Write, "/channel/delete", "Deletes `channel` of `topic`; 404 CHANNEL_NOT_FOUND if it does not exist.",
-			withChannel(fsm.DeleteChannel)),
-		onPost(Write, applyPath,
-			"Creates and deletes topics and channels in bulk. The body holds one JSON object per change.",
-			(*Server).apply),
-	}
+func onGet(kind Kind, path string, h handlerFunc) entry {
+	return entry{Route: Route{http.MethodGet, path, kind}, respond: h}
 }
 
-func clusterEntries() []entry {
-	return []entry{
-		onGet(Read, "/livez", "OK while the process runs.", (*Server).live),
-		onGet(Read, "/readyz",
-			"OK if this replica should receive requests, or 503 with the reason. `verbose` adds details. "+
-				"With `tolerate`, the cluster must also survive the loss of that many voters.", (*Server).ready),
-		onGet(Read, "/cluster/status", "This replica, its registry and the members of the cluster.", (*Server).status),
-		onGet(Read, "/metrics", "Metrics of this replica, as text for Prometheus.", (*Server).showMetrics),
-		onGet(Read, "/metrics/topics", "The number of channels and producers of each topic, as text for Prometheus.",
-			(*Server).showTopicMetrics),
-		onGet(Read, "/sd/nsqd", "All nsqds, for the HTTP service discovery of Prometheus.", (*Server).discoverNsqds),
-		onGet(Read, "/cluster/history",
-			"The most recent changes and who made them. "+
-				"Takes `topic`, `producer`, `kind`, `limit`, `index` and `wait`.",
-			withQuery((*Server).history)),
-		onGet(Read, "/cluster/fingerprint",
-			"The fingerprint of the registry at a recent `index`, by default the last one applied.",
-			withQuery((*Server).fingerprint)),
-		onGet(Read, "/cluster/nsqds", "To which replicas each nsqd is connected.", (*Server).nsqds),
-		{
-			Route: Route{http.MethodGet, overviewPath, Read,
-				"The data for the status page: the cluster status, and a page each of topics and nsqds. " +
-					"Takes `topics`, `idle`, `topics_from`, `nsqds` and `nsqds_from`."},
-			respond: (*Server).overview,
-			quiet:   true,
-		},
-	}
+func onPost(kind Kind, path string, h handlerFunc) entry {
+	return entry{Route: Route{http.MethodPost, path, kind}, respond: h}
 }
 
-// debugEntries returns /debug and exactly the profiles that nsqlookupd serves.
-func debugEntries() []entry {
-	raw := func(method, path, doc string, h http.Handler) entry {
-		return entry{Route: Route{method, path, Debug, doc}, raw: h}
-	}
-	const seconds = " With `seconds` it shows what has changed in that time."
-	return []entry{
-		onGet(Debug, "/debug", "Every registration with the sessions that hold it.", (*Server).debug),
-		raw(http.MethodGet, "/debug/pprof", "An index of profiles.", http.HandlerFunc(pprof.Index)),
-		raw(http.MethodGet, "/debug/pprof/cmdline", "The command line.", http.HandlerFunc(pprof.Cmdline)),
-		raw(http.MethodGet, symbolPath, "The functions at the program counters in the query.",
-			http.HandlerFunc(pprof.Symbol)),
-		raw(http.MethodPost, symbolPath, "The functions at the program counters in the body.",
-			http.HandlerFunc(pprof.Symbol)),
-		raw(http.MethodGet, "/debug/pprof/profile", "A CPU profile of `seconds`, 30 by default.",
-			http.HandlerFunc(pprof.Profile)),
-		raw(http.MethodGet, "/debug/pprof/heap", "A profile of the heap."+seconds, pprof.Handler("heap")),
-		raw(http.MethodGet, "/debug/pprof/goroutine", "The stacks of all goroutines."+seconds,
-			pprof.Handler("goroutine")),
-		raw(http.MethodGet, "/debug/pprof/block", "Where goroutines block."+seconds, pprof.Handler("block")),
-		raw(http.MethodGet, "/debug/pprof/threadcreate", "What has created threads."+seconds,
-			pprof.Handler("threadcreate")),
-	}
+func profile(method, path string, h http.HandlerFunc) entry {
+	return entry{Route: Route{method, path, Debug}, raw: h}
 }
 
 // monitored lists the routes that respond to HEAD and OPTIONS with the same status as to GET,

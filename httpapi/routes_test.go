@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestEveryRouteIsDescribed(t *testing.T) {
+func TestRouteTable(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, e := range table() {
 		name := e.Method + " " + e.Path
@@ -18,9 +18,6 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 		seen[name] = true
 		if strings.HasPrefix(e.Kind.String(), "Kind(") {
 			t.Errorf("%s has no kind", name)
-		}
-		if len(e.Doc) < 2 || !strings.HasSuffix(e.Doc, ".") {
-			t.Errorf("%s has no documentation: %q", name, e.Doc)
 		}
 		if (e.respond == nil) == (e.raw == nil) {
 			t.Errorf("%s needs one handler", name)
@@ -37,36 +34,6 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 			if !seen[method+" "+path] {
 				t.Errorf("nsqlookupd's %s %s is missing", method, path)
 			}
-		}
-	}
-}
-
-func TestKindsOfRoutes(t *testing.T) {
-	want := map[Kind][]string{
-		Read: {"GET /ping", "GET /info", "GET /lookup", "GET /topics", "GET /channels", "GET /nodes", "GET /publishers",
-			"GET /watch", "GET /livez", "GET /readyz", "GET /cluster/status", "GET /cluster/fingerprint",
-			"GET /cluster/keyring", "GET /cluster/nsqds", "GET /cluster/history",
-			"GET /metrics", "GET /metrics/topics", "GET /sd/nsqd", "GET /cluster/overview"},
-		Write: {"POST /topic/create", "POST /topic/delete", "POST /topic/tombstone", "POST /producer/drain",
-			"POST /channel/create", "POST /channel/delete", "POST /topics/apply"},
-		Admin: {"POST /cluster/keyring", "POST /cluster/join", "POST /cluster/leave",
-			"POST /cluster/remove", "POST /cluster/transfer",
-			"GET /cluster/snapshot", "POST /cluster/restore",
-			"POST /cluster/restore/preview"},
-	}
-	kinds := make(map[string]Kind)
-	for kind, routes := range want {
-		for _, r := range routes {
-			kinds[r] = kind
-		}
-	}
-	for _, r := range Routes() {
-		kind, ok := kinds[r.Method+" "+r.Path]
-		if !ok && strings.HasPrefix(r.Path, "/debug") {
-			kind = Debug
-		}
-		if r.Kind != kind {
-			t.Errorf("%s %s %s, want %s", r.Method, r.Path, r.Kind, kind)
 		}
 	}
 }

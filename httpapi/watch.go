@@ -59,12 +59,6 @@ var (
 		fmt.Sprintf("the stream exceeds the limit of %d topics; watch all topics, or use several streams", maxWatched))
 )
 
-func watchEntries() []entry {
-	return []entry{onGet(Read, watchPath,
-		"Streams the state and the changes of each `topic`, or of all topics, as server-sent events.",
-		(*Server).watch)}
-}
-
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) response {
 	q, problem := s.parseWatchQuery(r)
 	if problem != nil {

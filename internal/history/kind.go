@@ -8,7 +8,7 @@ import (
 // Kind identifies what happened. The numbers are stored in snapshots and must never be reused.
 type Kind uint8
 
-// These are the record kinds. docs/reference/http.md explains each of them.
+// These are the record kinds. httpapi/openapi/openapi.yaml explains each of them.
 const (
 	TopicCreated Kind = 1 + iota
 	TopicDeleted

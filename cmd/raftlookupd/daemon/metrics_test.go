@@ -123,7 +123,7 @@ func named(t *testing.T, path string) (names []string, text string) {
 func TestMonitoringMatchesTheMetrics(t *testing.T) {
 	r := start(t, withCertificate(t, testConfig(t, "r1")))
 	_, body := r.get("/metrics")
-	known := found(`^# TYPE (\S+)`, body)
+	known := submatches(`^# TYPE (\S+)`, body)
 	known = append(known, "raftlookupd_replica_lag_entries") // A cluster of one does not export it.
 	for _, file := range []string{"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json",
 		"docs/monitoring.md"} {
@@ -146,5 +146,18 @@ func TestMonitoringMatchesTheMetrics(t *testing.T) {
 	}
 	_, rules := named(t, "deploy/monitoring/rules.yaml")
 	_, described := named(t, "docs/emergencies.md")
-	same(t, "alert", found(`^### (Raftlookupd\w+)`, described), found(`alert: (\w+)`, rules))
+	explained, alerts := submatches(`^### (Raftlookupd\w+)`, described), submatches(`alert: (\w+)`, rules)
+	if len(alerts) == 0 || !slices.Equal(explained, alerts) {
+		t.Errorf("emergencies.md explains the alerts %q, but rules.yaml defines %q", explained, alerts)
+	}
+}
+
+// submatches returns the first group of each match, sorted and without duplicates.
+func submatches(pattern, text string) []string {
+	var all []string
+	for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(text, -1) {
+		all = append(all, match[1])
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }

@@ -3,18 +3,18 @@
 //
 //	raftlookupd.tmpl + internal/config    ->  docs/reference/flags.md,     docs/man/raftlookupd.8
 //	lookupctl.tmpl   + cmd/lookupctl/ctl  ->  docs/reference/lookupctl.md, docs/man/lookupctl.1
+//	httpapi/openapi/openapi.yaml          ->  docs/reference/http.md, by package httpdoc
 //
 // The templates produce Markdown, which go-md2man converts to man pages. cobra/doc is not used,
 // because it writes one file per command and repeats the global flags in each. The man pages have no
 // date, so they change only when their content does.
 //
-// docs/reference/http.md and docs/reference/json.md are written by hand. Tests in this package and in
-// cmd/raftlookupd/daemon check their routes, parameters, fields, error codes and limits against the
-// code.
+// docs/reference/json.md is written by hand, and a test checks its commands and fields against the
+// code. For the types that lookupctl shares with the HTTP API, it links to http.md.
 //
 // docs/reference/surface.txt lists the public interface. It is derived from those pages, the
-// settings, the commands and package discovery. Regenerating it only adds lines, and a test fails if
-// the code stops providing one. A line can only be removed by hand.
+// OpenAPI description, the settings, the commands and package discovery. Regenerating it only adds
+// lines, and a test fails if the code stops providing one. A line can only be removed by hand.
 //
 // Other tests apply to every document. They check that flags, variables, commands, links and anchors
 // exist, that each page is within two links of README.md, and that no page duplicates another. Help

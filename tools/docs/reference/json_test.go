@@ -10,12 +10,15 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 var jsonRow = regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
 
 // docs/reference/json.md is written by hand. It must have a row for each command, and for each
-// field of each type that a command prints.
+// field of each type that a command prints, except for the types of the HTTP API.
 func TestJSONPageHasCommandsAndFields(t *testing.T) {
 	raw, err := os.ReadFile(filepath.Join(root, "docs/reference/json.md"))
 	if err != nil {
@@ -41,6 +44,12 @@ func TestJSONPageHasCommandsAndFields(t *testing.T) {
 			is = is.Elem()
 		}
 		if is.Kind() != reflect.Struct || is.PkgPath() == "time" || seen[is.Name()] {
+			return
+		}
+		if is.PkgPath() == reflect.TypeFor[api.Status]().PkgPath() || is == reflect.TypeFor[history.Record]() {
+			if !strings.Contains(page, "["+is.Name()+"](http.md#") {
+				t.Errorf("json.md does not link to the description of %s in http.md", is.Name())
+			}
 			return
 		}
 		seen[is.Name()] = true

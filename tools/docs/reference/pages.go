@@ -17,6 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/version"
+	"github.com/raftlookupd/raftlookupd/tools/docs/httpdoc"
 )
 
 var (
@@ -53,6 +54,13 @@ func Pages(root string) (map[string]string, error) {
 		if isMan {
 			pages[p.path] = manual(page.Bytes())
 		}
+	}
+	description, err := httpdoc.Load(root)
+	if err != nil {
+		return nil, err
+	}
+	if pages["docs/reference/http.md"], err = description.Page(); err != nil {
+		return nil, err
 	}
 	list, err := surfacePage(root, pages)
 	pages[surfacePath] = list

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -23,6 +22,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/history"
+	"github.com/raftlookupd/raftlookupd/tools/docs/httpdoc"
 )
 
 // surfacePath is the list of everything that programs, scripts and files can rely on, one item per
@@ -52,13 +52,20 @@ func surface(root string, pages map[string]string) ([]string, error) {
 		lines = append(lines, listed(pages[p.path], p.program)...)
 	}
 	for path, read := range map[string]func(page string) []string{
-		"docs/reference/http.md": routes, "docs/reference/json.md": documents, "docs/monitoring.md": metrics} {
+		"docs/reference/json.md": documents,
+		"docs/monitoring.md":     metrics,
+	} {
 		page, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
 			return nil, err
 		}
 		lines = append(lines, read(string(page))...)
 	}
+	description, err := httpdoc.Load(root)
+	if err != nil {
+		return nil, err
+	}
+	lines = append(lines, description.Surface()...)
 	exported, err := exportedNames(filepath.Join(root, "discovery"))
 	lines = append(lines, exported...)
 	slices.Sort(lines)
@@ -146,7 +153,6 @@ func listed(page, program string) []string {
 // tableRow is a row of a table in a page.
 type tableRow struct {
 	// section is the nearest heading above the table.
-	section string
 	// first is the title of the first column.
 	first string
 	cells []string
@@ -158,9 +164,6 @@ func tables(page string) []tableRow {
 	var is tableRow
 	for line := range strings.Lines(page) {
 		line = strings.TrimSpace(line)
-		if heading := strings.TrimLeft(line, "#"); heading != line {
-			is.section = strings.TrimSpace(heading)
-		}
 		if !strings.HasPrefix(line, "|") {
 			is.first = ""
 			continue
@@ -173,81 +176,10 @@ func tables(page string) []tableRow {
 		case is.first == "":
 			is.first = cells[0]
 		case cells[0] != "---":
-			rows = append(rows, tableRow{is.section, is.first, cells})
+			rows = append(rows, tableRow{is.first, cells})
 		}
 	}
 	return rows
-}
-
-var example = regexp.MustCompile(`(?m)^    (\{.*\})`)
-
-// routes extracts the routes, parameters, events, fields, headers and error codes from the HTTP
-// reference.
-func routes(page string) []string {
-	var lines []string
-	for _, r := range tables(page) {
-		name := r.cells[0]
-		switch r.first {
-		case "route":
-			if route, _, linked := strings.Cut(strings.TrimPrefix(name, "["), "]"); linked {
-				lines = append(lines, route, route+" needs the permission "+r.cells[1])
-			}
-		case "parameter":
-			lines = append(lines, r.section+" parameter "+name)
-			if r.cells[1] == "optional" {
-				lines = append(lines, r.section+" parameter "+name+" is optional")
-			}
-		case "event", "header":
-			lines = append(lines, r.section+" "+r.first+" "+name)
-		case "field":
-			if len(r.cells) == 3 {
-				lines = append(lines, r.section+" field "+name+": "+r.cells[1])
-			}
-		case "code":
-			lines = append(lines, "HTTP "+name+" "+r.cells[1])
-		}
-	}
-	for _, section := range strings.Split(page, "\n### ")[1:] {
-		route, _, _ := strings.Cut(section, "\n")
-		for _, found := range example.FindAllStringSubmatch(section, -1) {
-			var answer any
-			if json.Unmarshal([]byte(found[1]), &answer) == nil {
-				lines = append(lines, fieldsIn(answer, route+" field ")...)
-			}
-		}
-	}
-	return lines
-}
-
-// fieldsIn returns the fields in a JSON value, with their types.
-func fieldsIn(value any, path string) []string {
-	var lines []string
-	switch v := value.(type) {
-	case map[string]any:
-		for _, name := range slices.Sorted(maps.Keys(v)) {
-			shown := name
-			if strings.Contains(name, ":") { // The keys in /debug contain topic names.
-				shown = "*"
-			}
-			lines = append(lines, fieldsIn(v[name], path+"."+shown)...)
-		}
-		return lines
-	case []any:
-		lines = append(lines, path+": list")
-		for _, item := range v {
-			lines = append(lines, fieldsIn(item, path+"[]")...)
-		}
-	case string:
-		lines = append(lines, path+": text")
-	case float64:
-		lines = append(lines, path+": number")
-	case bool:
-		lines = append(lines, path+": true or false")
-	}
-	for i := range lines {
-		lines[i] = strings.Replace(lines[i], " .", " ", 1)
-	}
-	return lines
 }
 
 // documents lists the fields that each lookupctl command prints with -o json.
@@ -261,8 +193,8 @@ func documents(page string) []string {
 		if r.first != "command" {
 			continue
 		}
-		_, name, _ := strings.Cut(r.cells[1], "#")
-		is := types[strings.TrimSuffix(name, ")")]
+		name, _, _ := strings.Cut(strings.TrimPrefix(r.cells[1], "["), "]")
+		is := types[strings.ToLower(name)]
 		for _, command := range strings.Split(r.cells[0], ", ") {
 			lines = append(lines, fieldsOf(is, command+" -o json ")...)
 		}

@@ -52,7 +52,10 @@ GET /lookup parameter zone is optional
 GET /lookup field producers[].tcp_port: number
 GET /cluster/status field members[].lag: number
 GET /watch event resync
-Reads of the registry header X-Raftlookup-Index
+GET /watch event topic field producers[].hostname: text
+GET /cluster/status field role may be leader
+POST /topics/apply body field action: text
+GET /lookup header X-Raftlookup-Index
 HTTP 404 TOPIC_NOT_FOUND
 metric raftlookupd_reads_total label level
 package discovery: type Config struct

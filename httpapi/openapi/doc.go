@@ -1,0 +1,25 @@
+// Package openapi holds the OpenAPI 3.0 description of the HTTP API.
+//
+// openapi.yaml is written by hand, and is the only source of the API's documentation: replicas serve
+// it at /openapi.json, and `make docs` generates docs/reference/http.md from it. Tests in httpapi
+// compare it with the routes, parameters, error codes and response types in the code, and
+// simulation/contract validates the responses of running clusters against it.
+//
+// The file follows these conventions:
+//
+//   - The description of an error response is the list of its error codes.
+//   - Links are relative to docs/reference/http.md. JSON makes them absolute.
+//   - An object whose fields have no descriptions gets no table in the reference, so an example or
+//     another description must show its fields.
+//   - Objects allow unknown fields, so that generated clients keep working with later releases.
+//     The tests reject unknown fields anyway.
+//
+// It uses these extensions:
+//
+//	x-error-codes          the status and the meaning of every error code
+//	x-permission           the permission that an operation requires in the auth file
+//	x-events               the schema of each server-sent event in a response
+//	x-displayName          the heading of a tag
+//	x-summaries-only       the reference lists this tag's operations in a table, without sections
+//	x-omit-from-reference  the reference and surface.txt do not list this schema's fields
+package openapi
