@@ -132,16 +132,12 @@ func (ms *Members) notify() {
 // All returns one member per ID, sorted by name and ID. Among several incarnations it picks the
 // newest live one, or the newest if all are dead.
 func (ms *Members) All() []Member {
-	ms.mu.Lock()
 	byID := make(map[string]Member)
-	ms.forgetDeparted()
-	for _, m := range append(slices.Collect(maps.Values(ms.nodes)), ms.sightings...) {
-		old, known := byID[m.ID]
-		if !known || (m.Alive && !old.Alive) || (m.Alive == old.Alive && m.Incarnation > old.Incarnation) {
+	ms.each(func(m Member) {
+		if old, known := byID[m.ID]; !known || m.supersedes(old) {
 			byID[m.ID] = m
 		}
-	}
-	ms.mu.Unlock()
+	})
 	all := make([]Member, 0, len(byID))
 	for _, m := range byID {
 		all = append(all, m)
@@ -161,11 +157,29 @@ func (ms *Members) forgetDeparted() {
 }
 
 // Get returns the member that All would return for an ID, and reports whether there is one.
-func (ms *Members) Get(id string) (Member, bool) {
-	for _, m := range ms.All() {
-		if m.ID == id {
-			return m, true
+func (ms *Members) Get(id string) (found Member, ok bool) {
+	ms.each(func(m Member) {
+		if m.ID == id && (!ok || m.supersedes(found)) {
+			found, ok = m, true
 		}
+	})
+	return found, ok
+}
+
+// each calls f for every listed node and sighting, with ms.mu held.
+func (ms *Members) each(f func(Member)) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.forgetDeparted()
+	for _, m := range ms.nodes {
+		f(m)
 	}
-	return Member{}, false
+	for _, m := range ms.sightings {
+		f(m)
+	}
+}
+
+// supersedes reports whether m describes its replica better than other does.
+func (m Member) supersedes(other Member) bool {
+	return (m.Alive && !other.Alive) || (m.Alive == other.Alive && m.Incarnation > other.Incarnation)
 }
