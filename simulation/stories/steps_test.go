@@ -151,6 +151,9 @@ var steps = []step{
 	newStep("tell REPLICA to join REPLICA", func(s *story, a []string) error {
 		return s.replica(a[0]).Post("/cluster/join?address=" + s.replica(a[1]).GossipAddress())
 	}),
+	newStep("rotate the keys at REPLICA", func(s *story, a []string) error {
+		return s.replica(a[0]).Post("/cluster/keyring?action=rotate")
+	}),
 	newStep("remove REPLICA", func(s *story, a []string) error {
 		return s.postToLeader("/cluster/remove?name=" + a[0])
 	}),

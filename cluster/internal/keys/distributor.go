@@ -16,6 +16,10 @@ import (
 // checkInterval is how often a Distributor checks whether a server lacks the current keys.
 const checkInterval = 200 * time.Millisecond
 
+// maxLostSteps bounds how far a joining replica can advance the step number, so that it cannot
+// exhaust the numbers.
+const maxLostSteps = 16
+
 // Distributor creates a cluster's keys, sends them to every server, and rotates them. Every replica
 // has one, but only the leader runs it.
 type Distributor struct {
@@ -149,6 +153,14 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	// A previous leader sent newer keys to this server but not to all servers. Adopt those keys.
 	case slices.Contains(d.cluster.OtherServers(), id):
 		err = d.replace(now, has)
+	// A former leader began a step that reached nobody else, and was then removed. A replica outside
+	// the cluster must not choose the keys, so the current ones are given a later step instead.
+	case has.Step-now.Step <= maxLostSteps:
+		later := now
+		later.Step = has.Step + 1
+		if err = d.replace(now, later); err == nil {
+			has, err = d.replicas.GiveKeys(ctx, id, later)
+		}
 	default:
 		err = errors.New("it has newer keys than the leader: restart it with an empty data path")
 	}
