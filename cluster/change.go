@@ -32,6 +32,9 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return api.ErrDiskFull
 	}
 	if needed, inForce := c.Kind.Format(), r.registry.Head().Format(); needed > inForce {
+		if r.journal.Applied.Load() == 0 { // The format in force is not known yet.
+			return api.ErrNoLeader
+		}
 		return api.Errorf(api.ErrRefused,
 			"this needs log format %d, but the cluster uses format %d: upgrade every replica first; "+
 				"'lookupctl members' shows their versions", needed, inForce)

@@ -30,6 +30,9 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	if err := d.check(); err != nil {
 		return err
 	}
+	if m.space.Full() != nil { // The replica could not record that it has left.
+		return api.ErrDiskFull
+	}
 	if m.knownToBeOut() {
 		return m.RestartBlank(nil)
 	}

@@ -1,0 +1,47 @@
+package simulation_test
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// A replica with a full disk could not record that it has left, so it stays a member.
+func TestLeaveIsRejectedOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		leader := c.AwaitLeader()
+		full := c.Without(leader)[0]
+		full.Disk.Fail(syscall.ENOSPC)
+		w.Must(leader.Post("/topic/create?topic=orders"))
+		w.Await("the disk is known to be full", func() error {
+			if full.Ready() == nil {
+				return errors.New("the replica is ready")
+			}
+			return nil
+		})
+		err := full.Post("/cluster/leave")
+		if rejection, ok := errors.AsType[*api.Error](err); !ok || rejection.Message != api.ErrDiskFull.Message {
+			w.Errorf("got %v, want DISK_FULL", err)
+		}
+		full.Disk.Repair()
+		w.Await("the cluster recovers", c.Healthy)
+	})
+}
+
+// A replica without a log does not know the cluster's format, so it must not ask for an upgrade.
+func TestDrainWithoutAClusterIsUnavailable(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		r := w.AddReplica("r1", "-join=r2")
+		w.Must(r.Start())
+		err := r.Post("/producer/drain?node=n1:4151")
+		if rejection, ok := errors.AsType[*api.Error](err); !ok || rejection.Message != api.ErrNoLeader.Message {
+			w.Errorf("got %v, want NO_LEADER", err)
+		}
+	})
+}
