@@ -54,6 +54,8 @@ type Config struct {
 	// Paused reports whether this process was suspended at any point since the given time. If
 	// Paused is nil, the process is assumed never to have been suspended.
 	Paused func(since time.Time) bool
+	// Instruments is set only in simulations.
+	Instruments Instruments
 }
 
 // Limits bounds what clients can add to the registry, and controls how many changes may be

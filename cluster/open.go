@@ -44,6 +44,9 @@ func Open(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, life.abort(err)
 	}
+	if opened := cfg.Instruments.Opened; opened != nil {
+		opened(r)
+	}
 	r.serve()
 	r.startTasks()
 	r.log.Info("replica started",
@@ -217,9 +220,13 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 
 	measures := measure.New()
 	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout)
+	stateMachine := newRaftFSM(registry, applied, dispatcher)
+	if applying := cfg.Instruments.Applying; applying != nil {
+		stateMachine.observe = func(entry *raft.Log) { applying(data.Identity().Cluster, entry) }
+	}
 	node, err := startRaft(raftParts{
 		config:    raftConfig(cfg, data.ID, raftLog),
-		fsm:       newRaftFSM(registry, applied, dispatcher),
+		fsm:       stateMachine,
 		log:       transport.Retaining(logStore),
 		stable:    stableStore,
 		transport: transport,

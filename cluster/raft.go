@@ -33,6 +33,7 @@ func raftConfig(cfg Config, id string, logger hclog.Logger) *raft.Config {
 	c.SnapshotInterval = snapshotInterval
 	c.SnapshotThreshold = snapshotThreshold
 	c.TrailingLogs = trailingLogs
+	cfg.Instruments.shorten(c)
 	c.NoLegacyTelemetry = true
 	c.Logger = logger
 	return c
@@ -91,6 +92,9 @@ func (r *Replica) noteLeaders(ctx context.Context) error {
 		term := r.leadership.Term()
 		if term.HasLeader() {
 			r.measures.LeaderChanges.Inc()
+			if elected := r.cfg.Instruments.Elected; elected != nil {
+				elected(r.data.Identity().Cluster, term.Number, term.Leader)
+			}
 		}
 		r.peers.ResetHeartbeats()
 		select {

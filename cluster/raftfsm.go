@@ -20,6 +20,8 @@ type raftFSM struct {
 	// progress is the index of the last entry that was applied or that changed the configuration.
 	progress *await.Progress
 
+	// observe, which may be nil, is called before each entry is applied.
+	observe func(*raft.Log)
 	// applied is called for each entry, once readers can see its effects.
 	applied func(*fsm.Outcome)
 	// restored is called after a snapshot has replaced the registry.
@@ -61,6 +63,9 @@ func (m *raftFSM) ApplyBatch(entries []*raft.Log) []any {
 	for i, entry := range entries {
 		if m.stopped {
 			break
+		}
+		if m.observe != nil {
+			m.observe(entry)
 		}
 		if entry.Type == raft.LogConfiguration {
 			m.advance(entry.Index)

@@ -23,6 +23,19 @@ func (r *Replica) Ready() (ok bool, reason string) {
 // readiness is like Ready, but also returns the kind of finding that explains why the replica is
 // not ready.
 func (r *Replica) readiness() (ok bool, fault, reason string) {
+	f := r.readinessFacts()
+	ok, fault, reason = f.isReady()
+	switch {
+	case !ok && f.caughtUp:
+		now := time.Now()
+		r.endings.lastUnready.Store(&now)
+	case ok && f.overlay:
+		reason = "is serving changes that no quorum has committed"
+	}
+	return ok, fault, reason
+}
+
+func (r *Replica) readinessFacts() readiness {
 	f := readiness{
 		caughtUp:  r.journal.Applied.Load() > 0,
 		left:      r.self.left.Load() && r.data.Cluster() == "",
@@ -39,15 +52,7 @@ func (r *Replica) readiness() (ok bool, fault, reason string) {
 	if _, err := r.access.Closed(); err != nil && !r.router.isConnected() {
 		f.closed = err
 	}
-	ok, fault, reason = f.isReady()
-	switch {
-	case !ok && f.caughtUp:
-		now := time.Now()
-		r.endings.lastUnready.Store(&now)
-	case ok && f.overlay:
-		reason = "is serving changes that no quorum has committed"
-	}
-	return ok, fault, reason
+	return f
 }
 
 // readiness holds the facts that decide whether a replica should get traffic.

@@ -36,6 +36,9 @@ const stopLimit = 22 * time.Second
 
 // Daemon is one raftlookupd process: a replica and its servers.
 type Daemon struct {
+	// Instruments may be set before Run, by a simulation.
+	Instruments cluster.Instruments
+
 	cfg       config.Config
 	host      host.Host
 	log       *slog.Logger

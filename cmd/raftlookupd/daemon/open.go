@@ -133,6 +133,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Errors:          &d.errorLog,
 		ReadsNeedLeader: level != consistency.Local,
 		Paused:          d.pauses.Since,
+		Instruments:     d.Instruments,
 	}
 }
 

@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// Instruments lets a simulation check invariants across replicas that no client can observe. The
+// zero value does nothing. The functions may be called concurrently, and must not block.
+type Instruments struct {
+	// Opened receives the replica before it serves its first request.
+	Opened func(*Replica)
+	// Elected is called when the replica learns who leads in a term.
+	Elected func(cluster string, term uint64, leader string)
+	// Applying is called for each entry that Raft passes to the registry as committed.
+	Applying func(cluster string, entry *raft.Log)
+	// TrailingLogs, unless it is 0, shortens the log to about this many entries, so that snapshots
+	// are taken and sent within seconds.
+	TrailingLogs uint64
+}
+
+// shorten applies TrailingLogs to Raft's configuration.
+func (i Instruments) shorten(c *raft.Config) {
+	if i.TrailingLogs > 0 {
+		c.SnapshotInterval = time.Second
+		c.SnapshotThreshold = 2 * i.TrailingLogs
+		c.TrailingLogs = i.TrailingLogs
+	}
+}
+
+// Inspection is the internal state of a replica, without any of the judgments in its status.
+type Inspection struct {
+	ID string
+	// Cluster is "" while the replica is blank.
+	Cluster string
+	Term    uint64
+	Leads   bool
+	Ready   bool
+	// Left is true while the replica is leaving or has left its cluster.
+	Left bool
+	// LastIndex and LastTerm describe the end of the log or of the newest snapshot.
+	LastIndex uint64
+	LastTerm  uint64
+	// Servers is the latest configuration. It maps the ID of each server to whether it votes.
+	Servers  map[string]bool
+	Registry *fsm.State
+	// Pending counts the replica's own changes that have not been applied.
+	Pending     int
+	Divergences int64
+}
+
+// Inspect returns the replica's internal state. It does not block, has no side effects, and may be
+// called after Close.
+func (r *Replica) Inspect() Inspection {
+	stats := r.raft.Stats()
+	logTerm, _ := strconv.ParseUint(stats["last_log_term"], 10, 64)
+	snapshotTerm, _ := strconv.ParseUint(stats["last_snapshot_term"], 10, 64)
+	servers := make(map[string]bool)
+	for id, server := range r.servers.All() {
+		servers[id] = server.Suffrage == raft.Voter
+	}
+	ready, _, _ := r.readinessFacts().isReady()
+	return Inspection{
+		ID:          r.data.ID,
+		Cluster:     r.data.Cluster(),
+		Term:        r.raft.CurrentTerm(),
+		Leads:       r.raft.State() == raft.Leader,
+		Ready:       ready,
+		Left:        r.self.left.Load(),
+		LastIndex:   r.raft.LastIndex(),
+		LastTerm:    max(logTerm, snapshotTerm),
+		Servers:     servers,
+		Registry:    r.registry.State(),
+		Pending:     r.journal.Length(),
+		Divergences: r.dispatcher.divergences.Load(),
+	}
+}
