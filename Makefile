@@ -9,7 +9,7 @@ export GOWORK      := off
 COMPOSE := $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
 SCRIPTS := $(filter-out build e2e install,$(basename $(notdir $(wildcard scripts/*.sh))))
 
-.PHONY: build run cluster image up down test lint e2e torture bench docs install dist clean help $(SCRIPTS)
+.PHONY: build run cluster image up down test lint e2e simulate torture bench docs install dist clean help $(SCRIPTS)
 
 build: ## build static binaries into bin/
 	@scripts/build.sh
@@ -55,6 +55,10 @@ lint: $(GOLANGCI) ## lint and type-check all modules, and check the links and ge
 
 e2e: ## test the real binaries with real NSQ programs; some tests need root and `make test-tools`
 	@scripts/e2e.sh
+
+simulate: ## search for faults in simulated clusters (SEED=1 SEEDS=100 WORKERS=2)
+	go build -o bin/simulate ./simulation/cmd/simulate
+	bin/simulate $(if $(SEED),-seed $(SEED)) $(if $(SEEDS),-seeds $(SEEDS)) $(if $(WORKERS),-workers $(WORKERS)) $(SIMFLAGS)
 
 torture: ## inject faults into a real cluster for five minutes; needs root (TORTUREFLAGS='-seed 3')
 	go run -C e2e ./cmd/torture -minutes 5 $(TORTUREFLAGS)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/simnet"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
 // requestTimeout bounds an HTTP request. It is longer than any operation on the cluster may take.
@@ -71,14 +72,45 @@ func (r Response) Leader() string { return r.Header.Get("X-Raftlookup-Leader") }
 func (c *Client) Do(ctx context.Context, method, target string, body io.Reader) (Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	var result Response
+	err := c.roundTrip(ctx, method, target, body, http.Header{}, func(response *http.Response) (err error) {
+		result = Response{Code: response.StatusCode, Header: response.Header}
+		result.Body, err = io.ReadAll(response.Body)
+		return err
+	})
+	return result, err
+}
+
+// Watch calls handle for each event of /watch, until the stream ends or ctx is canceled. It resumes after
+// the event with the ID last, unless that is "".
+func (c *Client) Watch(ctx context.Context, last string, handle func(history.Event)) {
+	header := http.Header{}
+	if last != "" {
+		header.Set("Last-Event-ID", last)
+	}
+	_ = c.roundTrip(ctx, http.MethodGet, "/watch", nil, header, func(response *http.Response) error {
+		history.ReadEvents(response.Body, handle)
+		return nil
+	})
+}
+
+// roundTrip sends a request on a new connection, and passes the response to read.
+func (c *Client) roundTrip(
+	ctx context.Context,
+	method, target string,
+	body io.Reader,
+	header http.Header,
+	read func(*http.Response) error,
+) error {
 	scheme := "http://"
 	if c.TLS != nil {
 		scheme = "https://"
 	}
 	request, err := http.NewRequestWithContext(ctx, method, scheme+c.replica.HTTPAddress()+target, body)
 	if err != nil {
-		return Response{}, err
+		return err
 	}
+	request.Header = header
 	if c.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.Token)
 	}
@@ -86,10 +118,9 @@ func (c *Client) Do(ctx context.Context, method, target string, body io.Reader) 
 	defer transport.CloseIdleConnections() // This also abandons a dial that is still in progress.
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return Response{}, err
+		return err
 	}
-	content, err := io.ReadAll(response.Body)
-	return Response{response.StatusCode, response.Header, content}, errors.Join(err, response.Body.Close())
+	return errors.Join(read(response), response.Body.Close())
 }
 
 // Get sends a GET request. It returns an error unless the status is 200.

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
@@ -23,6 +25,9 @@ type Disk struct {
 	err   error
 	// repaired is non-nil while the disk hangs, and is closed when it recovers.
 	repaired chan struct{}
+	// hangIn counts down the syncs until the disk hangs, and tripped is closed then.
+	hangIn  int
+	tripped chan struct{}
 }
 
 // Slow makes every sync take the given time.
@@ -43,6 +48,17 @@ func (d *Disk) Hang() {
 	}
 }
 
+// HangAt makes the disk hang at the nth sync from now, and returns a channel that is closed then.
+// Killing the process at that point crashes it between a write and its sync.
+func (d *Disk) HangAt(n int) <-chan struct{} {
+	d.replica.world.Logf("the disk of %s will hang at sync %d from now", d.replica, n)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.hangIn = n
+	d.tripped = make(chan struct{})
+	return d.tripped
+}
+
 // Fail makes every sync return err, for example syscall.ENOSPC or syscall.EIO.
 func (d *Disk) Fail(err error) {
 	d.replica.world.Logf("each sync of %s fails: %v", d.replica, err)
@@ -58,6 +74,7 @@ func (d *Disk) Repair() {
 	defer d.mu.Unlock()
 	d.delay = 0
 	d.err = nil
+	d.hangIn = 0
 	if d.repaired != nil {
 		close(d.repaired)
 		d.repaired = nil
@@ -66,7 +83,16 @@ func (d *Disk) Repair() {
 
 // sync is the host.Host.SyncHook of a process.
 func (d *Disk) sync(p *process, path string) error {
+	if p.alive.Err() != nil {
+		return errDead
+	}
 	d.mu.Lock()
+	if d.hangIn > 0 {
+		if d.hangIn--; d.hangIn == 0 {
+			d.repaired = cmp.Or(d.repaired, make(chan struct{}))
+			close(d.tripped)
+		}
+	}
 	delay, err, repaired := d.delay, d.err, d.repaired
 	d.mu.Unlock()
 	if repaired != nil {
@@ -123,6 +149,9 @@ func (r *Replica) Wipe() {
 	}
 	r.world.Logf("delete the data of %s", r)
 	r.world.Must(os.RemoveAll(r.DataPath()))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.remains = cluster.Inspection{}
 }
 
 // TempDir returns a new directory that is deleted after the simulation, for certificates, backups and the like.

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -16,12 +17,18 @@ type record struct {
 	mu       sync.Mutex
 	log      strings.Builder
 	failures []string
+	// copyTo, unless it is nil, also receives each line.
+	copyTo io.Writer
 }
 
 func (r *record) add(at time.Duration, source, line string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	fmt.Fprintf(&r.log, "%9.4fs %-6s %s\n", at.Seconds(), source, strings.TrimSuffix(line, "\n"))
+	line = fmt.Sprintf("%9.4fs %-6s %s\n", at.Seconds(), source, strings.TrimSuffix(line, "\n"))
+	r.log.WriteString(line)
+	if r.copyTo != nil {
+		_, _ = io.WriteString(r.copyTo, line)
+	}
 }
 
 func (r *record) fail(failure string) {

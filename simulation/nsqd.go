@@ -35,6 +35,7 @@ type Nsqd struct {
 	// registered holds "topic" for each topic and "topic channel" for each channel.
 	registered map[string]bool
 	queue      []string
+	lookupds   []string
 }
 
 // StartNsqd starts an nsqd on a machine. Its broadcast address is the machine's hostname, and lookupds are TCP
@@ -48,6 +49,7 @@ func (w *World) StartNsqd(m *simnet.Machine, lookupds ...string) *Nsqd {
 		stopped:    make(chan struct{}),
 		wake:       make(chan struct{}, 1),
 		registered: make(map[string]bool),
+		lookupds:   lookupds,
 	}
 	listener, err := n.process.Listen("tcp", fmt.Sprint(":", nsqdHTTPPort))
 	w.Must(err)
@@ -58,7 +60,7 @@ func (w *World) StartNsqd(m *simnet.Machine, lookupds ...string) *Nsqd {
 	w.Go(func(context.Context) {
 		defer close(n.stopped)
 		defer func() { _ = server.Close() }()
-		n.run(ctx, lookupds)
+		n.run(ctx)
 	})
 	return n
 }
@@ -109,6 +111,14 @@ func (n *Nsqd) Delete(topic, channel string) {
 	}
 }
 
+// SetLookupds replaces the nsqd's lookupds, as a PUT to /config/nsqlookupd_tcp_addresses does.
+func (n *Nsqd) SetLookupds(addresses ...string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.lookupds = addresses
+	n.enqueue("PING")
+}
+
 // Registrations returns "topic" for each topic and "topic channel" for each channel, sorted.
 func (n *Nsqd) Registrations() []string {
 	n.mu.Lock()
@@ -126,36 +136,40 @@ func (n *Nsqd) enqueue(command string) {
 }
 
 // run is nsqd's lookup loop.
-func (n *Nsqd) run(ctx context.Context, lookupds []string) {
-	sessions := make([]*Session, len(lookupds))
-	defer func() {
-		for _, s := range sessions {
-			if s != nil {
+func (n *Nsqd) run(ctx context.Context) {
+	// sessions holds the open connections by address.
+	sessions := make(map[string]*Session)
+	keepOnly := func(addresses []string) {
+		for address, s := range sessions {
+			if s != nil && !slices.Contains(addresses, address) {
 				s.Close()
+				delete(sessions, address)
 			}
 		}
-	}()
-	for i, address := range lookupds {
-		sessions[i] = n.send(ctx, nil, address)
 	}
+	defer keepOnly(nil)
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
-	for {
-		commands := []string{"PING"}
+	for commands := []string{"PING"}; ; {
+		n.mu.Lock()
+		lookupds := n.lookupds
+		n.mu.Unlock()
+		keepOnly(lookupds)
+		for _, command := range commands {
+			for _, address := range lookupds {
+				sessions[address] = n.send(ctx, sessions[address], address, command)
+			}
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+			commands = []string{"PING"}
 		case <-n.wake:
 			n.mu.Lock()
 			commands = n.queue
 			n.queue = nil
 			n.mu.Unlock()
-		}
-		for _, command := range commands {
-			for i, address := range lookupds {
-				sessions[i] = n.send(ctx, sessions[i], address, command)
-			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/simnet"
@@ -30,6 +31,8 @@ type Replica struct {
 	Disk    *Disk
 	// Flags is the command line, without -data-path. A change takes effect at the next Start.
 	Flags []string
+	// Instruments is passed to each daemon, except for Opened. It receives no calls from a dead process.
+	Instruments cluster.Instruments
 
 	world *World
 
@@ -40,6 +43,10 @@ type Replica struct {
 	config config.Config
 	// processes holds every start of the daemon. Only the last one may be alive.
 	processes []*process
+	// opened is the replica that the running daemon has opened, or nil.
+	opened *cluster.Replica
+	// remains is the state that the last daemon has left in the data path.
+	remains cluster.Inspection
 }
 
 // process is one start of a daemon.
@@ -162,6 +169,7 @@ func (r *Replica) Start(extra ...string) error {
 	h := p.sockets.Host()
 	h.SyncHook = func(path string) error { return r.Disk.sync(p, path) }
 	p.daemon = daemon.NewOn(h, cfg, p.output.logger(level))
+	p.daemon.Instruments = r.instruments(p)
 	p.daemon.WatchConfig(args, nil)
 	r.mu.Lock()
 	r.processes = append(r.processes, p)
@@ -238,6 +246,7 @@ func (r *Replica) end(p *process, err error, disconnect func()) {
 		r.world.Logf("%s has exited: %v", r, err)
 	}
 	p.output.muted.Store(true)
+	r.keepRemains()
 	disconnect()
 	p.err = err
 	p.terminate()
@@ -266,8 +275,10 @@ func (r *Replica) Recover(confirm bool) (string, error) {
 }
 
 // Move gives the machine a new IP address and updates DNS, as happens to a rescheduled pod.
-func (r *Replica) Move() {
-	address := r.world.NewAddress()
+func (r *Replica) Move() { r.MoveTo(r.world.NewAddress()) }
+
+// MoveTo is like Move with an address of the caller's choice, which its previous owner loses.
+func (r *Replica) MoveTo(address string) {
 	r.world.Logf("move %s to %s", r, address)
 	r.Machine.SetAddrs(address)
 	r.world.Net.SetName(r.Name(), address)

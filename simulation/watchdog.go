@@ -123,6 +123,7 @@ func headerOf(stack string) string {
 	return header
 }
 
-var busyState = regexp.MustCompile(`\[(running|runnable|syscall|preempted|GC )`)
+// busyState includes the waits inside the runtime, such as for its turn to stop the world.
+var busyState = regexp.MustCompile(`\[(running|runnable|syscall|preempted|GC |semacquire|stopping the world)`)
 
 func isBusy(stack string) bool { return busyState.MatchString(headerOf(stack)) }

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
@@ -96,6 +97,13 @@ func (w *World) Elapsed() time.Duration { return time.Since(w.began) }
 // Logf adds a line to the log.
 func (w *World) Logf(format string, args ...any) {
 	w.log.add(w.Elapsed(), "---", fmt.Sprintf(format, args...))
+}
+
+// CopyLogTo writes every further line of the log to out as well, so that it survives a panic.
+func (w *World) CopyLogTo(out io.Writer) {
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	w.log.copyTo = out
 }
 
 // Errorf records a failure and lets the simulation continue.

@@ -1,0 +1,56 @@
+package simulation
+
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster"
+)
+
+// Inspect returns the replica's internal state without sending a request. Unless a daemon has the
+// data path open, that is the state in which the last one ended, or the zero value after Wipe.
+func (r *Replica) Inspect() (state cluster.Inspection, open bool) {
+	r.mu.Lock()
+	opened, remains := r.opened, r.remains
+	r.mu.Unlock()
+	if opened == nil {
+		return remains, false
+	}
+	return opened.Inspect(), true
+}
+
+// keepRemains records the state in which a daemon has ended.
+func (r *Replica) keepRemains() {
+	state, _ := r.Inspect()
+	state.Leads = false
+	state.Ready = false
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.opened = nil
+	r.remains = state
+}
+
+// instruments returns the Instruments of a process. The goroutines of a dead process keep running
+// for a while, so its calls are dropped.
+func (r *Replica) instruments(p *process) cluster.Instruments {
+	given := r.Instruments
+	return cluster.Instruments{
+		TrailingLogs: given.TrailingLogs,
+		Opened: func(opened *cluster.Replica) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if !p.output.muted.Load() {
+				r.opened = opened
+			}
+		},
+		Elected: func(cluster string, term uint64, leader string) {
+			if given.Elected != nil && !p.output.muted.Load() {
+				given.Elected(cluster, term, leader)
+			}
+		},
+		Applying: func(cluster string, entry *raft.Log) {
+			if given.Applying != nil && !p.output.muted.Load() {
+				given.Applying(cluster, entry)
+			}
+		},
+	}
+}

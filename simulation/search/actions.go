@@ -1,0 +1,150 @@
+package search
+
+import "slices"
+
+// action is a kind of step.
+type action struct {
+	name     string
+	variants []string
+	// lasts is true if the action uses Step.Lasts, and several if it uses Step.Count.
+	lasts   bool
+	several bool
+	// weight is how likely a plan is to enable the action, in percent.
+	weight int
+	do     func(*task)
+}
+
+const (
+	reuseAddress = "reuse address"
+	// settle waits for all earlier steps, and runs the checks that end every plan.
+	settle = "settle"
+)
+
+var actions = []action{
+	// The network.
+	{
+		name:     "partition",
+		variants: []string{"both ways", "both ways", "inbound", "outbound", "one link", "one link, one way"},
+		lasts:    true,
+		several:  true,
+		weight:   40,
+		do:       (*task).partition,
+	},
+	{name: "lose packets", variants: []string{"5", "20", "50"}, lasts: true, weight: 12, do: (*task).losePackets},
+	{
+		name:     "delay packets",
+		variants: []string{"40ms", "150ms", "300ms", "1s"},
+		lasts:    true,
+		several:  true,
+		weight:   15,
+		do:       (*task).delayPackets,
+	},
+	{name: "limit bandwidth", variants: []string{"4000", "64000"}, lasts: true, weight: 8, do: (*task).limitBandwidth},
+	{name: "catch up slowly", weight: 4, do: (*task).catchUpSlowly},
+	{
+		name:     "MTU black hole",
+		variants: []string{"both ways", "inbound", "outbound", "one link"},
+		lasts:    true,
+		weight:   12,
+		do:       (*task).blackHole,
+	},
+	{
+		name:     "firewall",
+		variants: []string{"UDP", "gossip port", "cluster port", "new connections"},
+		lasts:    true,
+		weight:   10,
+		do:       (*task).firewall,
+	},
+	{name: "reset connections", several: true, weight: 10, do: (*task).resetConnections},
+	{
+		name:     "DNS outage",
+		variants: []string{"failing", "silent"},
+		lasts:    true,
+		several:  true,
+		weight:   10,
+		do:       (*task).breakDNS,
+	},
+
+	// Disks and processes.
+	{
+		name:     "slow disk",
+		variants: []string{"30ms", "250ms", "1.2s"},
+		lasts:    true,
+		several:  true,
+		weight:   15,
+		do:       (*task).breakDisk,
+	},
+	{name: "broken disk", variants: []string{"hung", "EIO", "ENOSPC"}, lasts: true, weight: 15, do: (*task).breakDisk},
+	{
+		name:     "crash",
+		variants: []string{"kill", "power cut", "SIGTERM", "during a sync", "new address"},
+		lasts:    true,
+		several:  true,
+		weight:   50,
+		do:       (*task).crash,
+	},
+	{name: "crash loop", weight: 4, do: (*task).crashLoop},
+	{name: "occupy a port", variants: []string{"4160", "4161", "4162", "4163"}, weight: 5, do: (*task).occupyPort},
+	{
+		name:     "lose volume",
+		variants: []string{"same address", "the others move first"},
+		lasts:    true,
+		weight:   15,
+		do:       (*task).loseVolume,
+	},
+	{name: "restore old volume", lasts: true, weight: 6, do: (*task).restoreVolume},
+	{
+		name:     "flip a bit",
+		variants: []string{"raft.db", "votes", "peers.json", "replica.json", "lives.json", "keys.json", "snapshots"},
+		weight:   12,
+		do:       (*task).flipBit,
+	},
+	{name: reuseAddress, lasts: true, do: (*task).reuseAddress},
+
+	// The operator's procedures.
+	{name: "grow", variants: []string{"voters", "voters", "readers"}, several: true, weight: 20, do: (*task).grow},
+	{
+		name:     "replace",
+		variants: []string{"start first", "stop first", "same name", "same address", "same name and address"},
+		several:  true,
+		weight:   25,
+		do:       (*task).replace,
+	},
+	{name: "decommission", weight: 10, do: (*task).decommission},
+	{name: "rolling restart", variants: []string{"same addresses", "new addresses"}, weight: 10, do: (*task).roll},
+	{name: "enable TLS", weight: 5, do: (*task).enableTLS},
+	{name: "back up and restore", lasts: true, weight: 7, do: (*task).backUpAndRestore},
+	{
+		name:     "disaster",
+		variants: []string{"volumes", "machines", "recover twice"},
+		weight:   7,
+		do:       (*task).disaster,
+	},
+
+	// Single commands, which name any replica and so are often mistaken.
+	{
+		name:     "leave",
+		variants: []string{"and stop", "and rejoin", "by force", "repeated"},
+		several:  true,
+		weight:   20,
+		do:       (*task).leave,
+	},
+	{name: "remove", variants: []string{"once", "repeated"}, several: true, weight: 15, do: (*task).remove},
+	{name: "transfer", variants: []string{"to it", "to any"}, several: true, weight: 15, do: (*task).transfer},
+	{name: "rotate keys", variants: []string{"once", "repeated"}, weight: 12, do: (*task).rotateKeys},
+	{name: "join", variants: []string{"its own cluster", "the other cluster"}, weight: 5, do: (*task).join},
+
+	// Clients.
+	{name: "create 300 channels", weight: 15, do: (*task).createMany},
+	{name: "stop an nsqd", variants: []string{"SIGTERM", "for good"}, lasts: true, weight: 10, do: (*task).stopNsqd},
+
+	{name: settle, weight: 10},
+}
+
+func actionNamed(name string) (action, bool) {
+	i := slices.IndexFunc(actions, func(a action) bool { return a.name == name })
+	if i < 0 {
+		return action{}, false
+	}
+	return actions[i], true
+}

@@ -1,0 +1,154 @@
+package search
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// change sends a command that may change the membership, and checks that a rejection changes nothing.
+func (t *task) change(at *node, target string) error {
+	t.observe()
+	id, before, alone := at.state.ID, t.ledger.committed(t.id), t.commands == 0
+	frozen, accepted := t.membershipIsFrozen(), t.accepted
+	f, began := t.disturb(), time.Now()
+	defer f.end()
+	t.commands++
+	_, err := at.command(target)
+	t.commands--
+	if !isRejection(err) {
+		t.accepted++
+		t.lastAccepted = time.Now()
+		return err
+	}
+	t.observe()
+	// Other commands that were in progress or not rejected may have changed the membership.
+	if !alone || t.commands > 0 || t.accepted != accepted || began.Sub(t.lastAccepted) < aftermath {
+		return err
+	}
+	after := t.ledger.committed(t.id)
+	if frozen && t.membershipIsFrozen() && !maps.Equal(before.servers, after.servers) {
+		t.abort("rejections change nothing", "%s was rejected, but the servers changed from %v to %v",
+			target, before.servers, after.servers)
+	}
+	if at.upFor(began) && at.state.ID == id && at.state.Left && at.isMember() {
+		t.abort("rejections change nothing", "%s was rejected, but %s is leaving", target, at)
+	}
+	return err
+}
+
+// membershipIsFrozen reports whether no rule lets the leader change the membership by itself: every
+// node has its final role, and dead voters stay.
+func (g *group) membershipIsFrozen() bool {
+	servers := g.ledger.committed(g.id).servers
+	for _, n := range g.nodes {
+		if votes, in := servers[n.state.ID]; !in || votes == n.reader {
+			return false
+		}
+	}
+	voters := countVoters(servers)
+	return g.removesSlowly() || (voters%2 == 1 && voters-2 < max(3, g.setup.Voters))
+}
+
+// leave tells all targets to leave at the same time.
+func (t *task) leave() {
+	defer t.operate()()
+	t.together(t.targets(), func(n *node) {
+		target := "/cluster/leave"
+		if t.Variant == "by force" {
+			target += "?force=true"
+		}
+		if t.Variant == "repeated" {
+			t.spawn(func() { _ = t.change(n, target) })
+		}
+		id, cluster := n.state.ID, n.state.Cluster
+		n.mayLeave = true
+		if err := t.change(n, target); err != nil {
+			if !isRejection(err) {
+				t.sleep(aftermath) // The leader may still carry the request out.
+			}
+			return
+		}
+		t.checkRemoved(cluster, n.Name()+" has left", id)
+		_ = t.await(5*time.Second, func() error {
+			if n.observe(); n.state.ID == id {
+				return fmt.Errorf("%s has not restarted", n)
+			}
+			return nil
+		})
+		switch {
+		case t.Variant == "and rejoin":
+			_ = t.change(n, "/cluster/join?address="+t.anyNode().GossipAddress())
+		case len(t.voters()) > 1 && n.claim():
+			n.retire("SIGTERM")
+		}
+	})
+}
+
+// checkRemoved fails if a replica whose removal was acknowledged is still in the configuration.
+func (g *group) checkRemoved(cluster, what, id string) {
+	if _, in := g.ledger.committed(cluster).servers[id]; in {
+		g.abort("removals are committed", "%s, but %.8s is still a server", what, id)
+	}
+}
+
+// remove names all targets at the same time, whether they are dead or not.
+func (t *task) remove() {
+	t.together(t.targets(), func(n *node) {
+		for range t.repeats() {
+			began, id, cluster := time.Now(), n.state.ID, t.id
+			since, down := began.Add(-aftermath), !n.Running()
+			_, member := t.ledger.committed(cluster).servers[id]
+			starts := n.starts
+			err := t.change(t.anyNode(), "/cluster/remove?force=true&id="+id)
+			cutOff := slices.ContainsFunc(t.nodes, func(other *node) bool { return t.impaired(n, other, since) })
+			switch {
+			case err != nil || !member:
+			case n.upFor(since) && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since):
+				t.abort("only dead replicas are removed", "%s was removed although it is alive", n)
+			case down && n.starts == starts: // A running replica would be added again.
+				t.checkRemoved(cluster, n.Name()+" was removed", id)
+			}
+		}
+	})
+}
+
+func (t *task) repeats() int {
+	if t.Variant == "repeated" {
+		return 2
+	}
+	return 1
+}
+
+// transfer requests a transfer to each target at the same time.
+func (t *task) transfer() {
+	t.together(t.targets(), func(n *node) {
+		target := "/cluster/transfer"
+		if t.Variant == "to it" {
+			target += "?name=" + n.Name()
+		}
+		_ = t.change(t.anyNode(), target)
+	})
+}
+
+func (t *task) rotateKeys() {
+	for range t.repeats() {
+		t.rotated = true
+		_ = t.change(t.target(), "/cluster/keyring?action=rotate")
+	}
+}
+
+// join tells a member of a cluster with several replicas to join one, which must change nothing.
+func (t *task) join() {
+	defer t.operate()()
+	n, cluster := t.target(), t.group
+	if t.Variant == "the other cluster" {
+		cluster = t.groups[(t.Step.Cluster+1)%len(t.groups)]
+	}
+	if n.isMember() && len(n.state.Servers) > 1 && cluster.installed() && n.claim() {
+		_ = t.change(n, "/cluster/join?address="+pick(t.rand, cluster.nodes...).GossipAddress())
+		n.checkExit()
+		n.release()
+	}
+}

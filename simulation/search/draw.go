@@ -1,0 +1,112 @@
+package search
+
+import (
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+// Draw returns the plan of a seed. Each plan enables only a few kinds of step, because a few kinds
+// at a time reach deeper states than all of them together. Small worlds are the most frequent,
+// because they cost the least.
+func Draw(seed uint64) Plan {
+	r := rand.New(rand.NewPCG(seed, 2))
+	p := Plan{
+		Seed:     seed,
+		Clusters: []Cluster{drawCluster(r, drawVoters(r))},
+		Latency:  pick(r, 0, time.Millisecond, 10*time.Millisecond),
+		SyncTime: pick(r, 0, time.Millisecond, 8*time.Millisecond),
+		Cold:     chance(r, 30),
+		Linger:   chance(r, 10),
+	}
+	var enabled []action
+	if chance(r, 12) {
+		second := drawCluster(r, pick(r, 1, 3, 3))
+		second.Late = chance(r, 50)
+		if chance(r, 70) {
+			second.Security = p.Clusters[0].Security
+		}
+		p.Clusters = append(p.Clusters, second)
+		reuse, _ := actionNamed(reuseAddress)
+		enabled = append(enabled, reuse, reuse)
+	}
+	for len(enabled) < 2 {
+		for _, a := range actions {
+			if chance(r, a.weight) {
+				enabled = append(enabled, a)
+			}
+		}
+	}
+	pace := pick(r, 500*time.Millisecond, 3*time.Second, 8*time.Second)
+	longest := pick(r, 3*time.Second, 20*time.Second, 20*time.Second, 50*time.Second)
+	for range 3 + r.IntN(12) {
+		a := pick(r, enabled...)
+		step := Step{
+			After:  spread(r, pace),
+			Action: a.name,
+			Target: pick(r, 0, 0, 0, 1, 1, 2, 2, 3, 4),
+			Count:  1,
+			Seed:   r.Uint64() >> 32,
+		}
+		if len(p.Clusters) > 1 && chance(r, 25) {
+			step.Cluster = 1
+		}
+		if len(a.variants) > 0 {
+			step.Variant = pick(r, a.variants...)
+		}
+		if a.several {
+			step.Count = pick(r, 1, 1, 1, 1, 2, 2, 3, 3)
+		}
+		if a.lasts {
+			step.Lasts = spread(r, longest)
+		}
+		p.Steps = append(p.Steps, step)
+	}
+	return p
+}
+
+func drawVoters(r *rand.Rand) int {
+	if chance(r, 60) {
+		return 3
+	}
+	return pick(r, 1, 1, 2, 2, 4, 4, 4, 5, 5, 5, 5, 5, 5, 6, 7)
+}
+
+func drawCluster(r *rand.Rand, voters int) Cluster {
+	c := Cluster{
+		Voters:       voters,
+		Readers:      min(pick(r, 0, 0, 0, 0, 1, 1, 2), 7-voters),
+		Join:         pick(r, JoinNames, JoinNames, JoinIPs, JoinService),
+		Security:     pick(r, Plain, Plain, Plain, Plain, GossipKey, RequireTLS),
+		TrailingLogs: pick[uint64](r, 0, 2, 16),
+		Stagger:      pick(r, time.Millisecond, 300*time.Millisecond, 3*time.Second),
+		Watch:        chance(r, 40),
+	}
+	if chance(r, 25) {
+		c.Flags = append(c.Flags, "-without-quorum=overlay")
+	}
+	if chance(r, 12) {
+		c.Flags = append(c.Flags, slowRemoval)
+	}
+	for range r.IntN(3) {
+		c.Nsqds = append(c.Nsqds, pick(r, OneAddress, AllAddresses, Balancer))
+	}
+	return c
+}
+
+// slowRemoval keeps the leader from removing dead voters by itself within a run.
+const slowRemoval = "-dead-after=30m"
+
+func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+func chance(r *rand.Rand, percent int) bool { return r.IntN(100) < percent }
+
+// spread returns a duration of up to limit. Half of the results are uniform, and the others are
+// spread over all orders of magnitude from a millisecond on, because races hide in short intervals.
+func spread(r *rand.Rand, limit time.Duration) time.Duration {
+	milliseconds := float64(limit.Milliseconds())
+	if chance(r, 50) {
+		return time.Duration(1+r.Float64()*milliseconds) * time.Millisecond
+	}
+	return time.Duration(math.Pow(milliseconds, r.Float64())) * time.Millisecond
+}

@@ -1,0 +1,123 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+// fault is the record of an injected fault. The checks use these records to decide which promises
+// apply.
+type fault struct {
+	group *group
+	// links holds the directed links that the fault changes.
+	links map[[2]*node]simnet.Link
+	// disks and resolvers hold the nodes whose disks or DNS queries it affects.
+	disks     []*node
+	resolvers []*node
+	began     time.Time
+	// ended is zero while the fault is active.
+	ended time.Time
+}
+
+// inject records a fault and applies its links.
+func (g *group) inject(f *fault) *fault {
+	f.group = g
+	f.began = time.Now()
+	g.faults = append(g.faults, f)
+	g.applyLinks()
+	return f
+}
+
+// disturb records a fault that has no effect of its own, for a step that stops daemons.
+func (g *group) disturb() *fault { return g.inject(&fault{}) }
+
+func (f *fault) end() {
+	f.ended = time.Now()
+	if len(f.links) > 0 {
+		f.group.Logf("the network fault from %s ago ends", time.Since(f.began))
+		f.group.applyLinks()
+	}
+}
+
+// applyLinks sets every link to the combination of the active faults.
+func (r *run) applyLinks() {
+	links := make(map[[2]*node]simnet.Link)
+	for _, f := range r.faults {
+		if f.ended.IsZero() {
+			for ends, l := range f.links {
+				links[ends] = combine(links[ends], l)
+			}
+		}
+	}
+	r.Net.Heal()
+	for ends, l := range links {
+		l.Delay += r.plan.Latency
+		r.Net.SetOneWay(ends[0].Machine, ends[1].Machine, l)
+	}
+}
+
+func combine(a, b simnet.Link) simnet.Link {
+	return simnet.Link{
+		Delay:        max(a.Delay, b.Delay),
+		Jitter:       max(a.Jitter, b.Jitter),
+		Loss:         max(a.Loss, b.Loss),
+		Bandwidth:    cmp.Or(a.Bandwidth, b.Bandwidth),
+		MTU:          cmp.Or(a.MTU, b.MTU),
+		Down:         a.Down || b.Down,
+		NoUDP:        a.NoUDP || b.NoUDP,
+		BlockedPorts: slices.Concat(a.BlockedPorts, b.BlockedPorts),
+		RefusedPorts: slices.Concat(a.RefusedPorts, b.RefusedPorts),
+	}
+}
+
+// anyFault reports whether a matching fault was active in the group at any point since the given time.
+func (g *group) anyFault(since time.Time, matches func(*fault) bool) bool {
+	return slices.ContainsFunc(g.faults, func(f *fault) bool {
+		return f.group == g && (f.ended.IsZero() || !f.ended.Before(since)) && matches(f)
+	})
+}
+
+// aftermath is how long the effects of a fault may outlast it, through TCP's backoff and gossip.
+const aftermath = 15 * time.Second
+
+// undisturbed reports whether no fault but own has affected the group since the given time.
+func (g *group) undisturbed(since time.Time, own *fault) bool {
+	since = since.Add(-aftermath)
+	return !g.doomed && g.lastAccident.Before(since) && !g.anyFault(since, func(f *fault) bool { return f != own })
+}
+
+// changedSince reports whether a fault has begun or ended since the given time.
+func (g *group) changedSince(since time.Time) bool {
+	return g.anyFault(since, func(f *fault) bool { return f.began.After(since) || f.ended.After(since) })
+}
+
+func (g *group) hadDiskFault(n *node, since time.Time) bool {
+	return g.anyFault(since, func(f *fault) bool { return slices.Contains(f.disks, n) })
+}
+
+// impaired reports whether a fault may have hindered Raft's traffic between two nodes. A DNS outage
+// counts only if cached addresses may be missing or wrong.
+func (g *group) impaired(a, b *node, since time.Time) bool {
+	return g.anyFault(since, func(f *fault) bool {
+		_, forward := f.links[[2]*node{a, b}]
+		_, backward := f.links[[2]*node{b, a}]
+		needsDNS := g.moved || a.upSince.After(f.began.Add(-aftermath)) || b.upSince.After(f.began.Add(-aftermath))
+		return forward || backward || (needsDNS && (slices.Contains(f.resolvers, a) || slices.Contains(f.resolvers, b)))
+	})
+}
+
+// blocked reports whether a fault may have hidden one node from another. A delay of up to 300 ms must
+// not.
+func (g *group) blocked(from, to *node, since time.Time) bool {
+	return g.anyFault(since, func(f *fault) bool {
+		for _, ends := range [][2]*node{{from, to}, {to, from}} {
+			if l, affected := f.links[ends]; affected && (l.Delay == 0 || l.Delay > 300*time.Millisecond) {
+				return true
+			}
+		}
+		return slices.Contains(f.resolvers, from)
+	})
+}

@@ -1,0 +1,238 @@
+package search
+
+import (
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
+)
+
+// maxNodes bounds the growth of a group.
+const maxNodes = 8
+
+// group is the machines that the operator means to be one cluster, and their clients.
+type group struct {
+	*run
+	name string
+	// setup is what the operator gives to new machines. Voters is the value of -bootstrap-expect.
+	setup   Cluster
+	founded time.Time
+	// nodes holds the machines that have not been retired, and named counts all hostnames so far.
+	nodes []*node
+	named int
+	// operator is held during a procedure, because the operator follows only one at a time.
+	operator await.Mutex
+	// commands counts the commands in progress. accepted counts the completed ones that were not
+	// rejected, and lastAccepted is when the last of those completed.
+	commands     int
+	accepted     int
+	lastAccepted time.Time
+
+	// id is the ID of the group's cluster, or "" until it has formed. It changes after a disaster.
+	id string
+	// doomed is true while accidents have left the cluster unable to ever elect a leader again.
+	doomed bool
+	// lastAccident is when a replica's data was last destroyed without the cluster's consent.
+	lastAccident time.Time
+	// moved is true once a replica has changed its address, and rotated once the keys may have changed.
+	moved   bool
+	rotated bool
+
+	// lastCommit is when a write was last acknowledged.
+	lastCommit time.Time
+	workload   *workload
+	nsqds      []*nsqd
+	// listedAt is the newest index at which the nsqds were checked.
+	listedAt uint64
+}
+
+func newGroup(r *run, name string, setup Cluster) *group {
+	return &group{run: r, name: name, setup: setup}
+}
+
+func (g *group) installed() bool { return !g.founded.IsZero() }
+
+// found installs the cluster and its clients. The first machine gets firstAddress, unless that is "".
+func (g *group) found(firstAddress string) {
+	g.founded = time.Now()
+	g.lastCommit = time.Now()
+	for i := range g.setup.Voters + g.setup.Readers {
+		g.install("", firstAddress, i >= g.setup.Voters)
+		firstAddress = ""
+	}
+	var delay time.Duration
+	for _, i := range g.Rand.Perm(len(g.nodes)) {
+		n, after := g.nodes[i], delay
+		n.configure(true)
+		g.spawn(func() {
+			g.sleep(after)
+			n.release()
+		})
+		delay += time.Duration(g.Rand.Int64N(int64(g.setup.Stagger) + 1))
+	}
+	for _, mode := range g.setup.Nsqds {
+		g.addNsqd(mode)
+	}
+	g.startWorkload()
+	g.spawn(g.probeProgress)
+}
+
+// install adds a machine, which stays claimed and stopped until the caller releases it. An empty name
+// or address selects a new one.
+func (g *group) install(name, address string, reader bool) *node {
+	if name == "" {
+		g.named++
+		name = fmt.Sprint(g.name, g.named)
+	}
+	if address == "" {
+		address = g.NewAddress()
+	}
+	n := &node{Replica: g.Install(g.Net.Add(name, address)), group: g, reader: reader, claimed: true}
+	n.Instruments = g.ledger.instruments(name)
+	n.Instruments.TrailingLogs = g.setup.TrailingLogs
+	n.repairDisk()
+	g.nodes = append(g.nodes, n)
+	g.publish()
+	return n
+}
+
+// publish updates DNS and the nsqds after a machine was added, moved or retired.
+func (g *group) publish() {
+	var addresses []string
+	for _, n := range g.nodes {
+		if n.Machine.Addr().IsValid() {
+			addresses = append(addresses, n.Machine.Addr().String())
+		}
+	}
+	g.Net.SetName(g.serviceName(), addresses...)
+	for _, d := range g.nsqds {
+		d.configure()
+	}
+}
+
+func (g *group) serviceName() string { return g.name + "-replicas" }
+
+// joinAddresses returns the value of -join for a machine that is configured now.
+func (g *group) joinAddresses() []string {
+	if g.setup.Join == JoinService {
+		return []string{g.serviceName()}
+	}
+	var addresses []string
+	for _, n := range g.nodes {
+		switch {
+		case g.setup.Join == JoinNames:
+			addresses = append(addresses, n.Name())
+		case n.Machine.Addr().IsValid():
+			addresses = append(addresses, n.Machine.Addr().String())
+		}
+	}
+	return addresses
+}
+
+func (g *group) removesSlowly() bool { return slices.Contains(g.setup.Flags, slowRemoval) }
+
+// where returns the nodes that satisfy a condition.
+func (g *group) where(wanted func(*node) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool { return !wanted(n) })
+}
+
+func (g *group) except(excluded ...*node) []*node {
+	return g.where(func(n *node) bool { return !slices.Contains(excluded, n) })
+}
+
+// voters returns the nodes that are meant to vote.
+func (g *group) voters() []*node { return g.where(func(n *node) bool { return !n.reader }) }
+
+// members returns the running nodes that belong to the group's cluster.
+func (g *group) members() []*node {
+	return g.where(func(n *node) bool { return n.open && n.isMember() })
+}
+
+// leader returns the member that leads in the highest term, or nil.
+func (g *group) leader() (leader *node) {
+	for _, n := range g.members() {
+		if n.state.Leads && (leader == nil || n.state.Term > leader.state.Term) {
+			leader = n
+		}
+	}
+	return leader
+}
+
+// targets resolves Step.Target and Step.Count. It returns at least one node.
+func (t *task) targets() []*node {
+	t.observe()
+	first := t.leader()
+	if first == nil {
+		first = t.nodes[0]
+	}
+	order := append([]*node{first}, t.except(first)...)
+	start := 0
+	if t.Target > 0 && len(order) > 1 {
+		start = 1 + (t.Target-1)%(len(order)-1)
+	}
+	return slices.Concat(order[start:], order[:start])[:min(max(t.Count, 1), len(order))]
+}
+
+func (t *task) target() *node { return t.targets()[0] }
+
+// anyNode returns the node to which the operator sends a command. It prefers a running member.
+func (t *task) anyNode() *node {
+	if members := t.members(); len(members) > 0 {
+		return pick(t.rand, members...)
+	}
+	return pick(t.rand, t.nodes...)
+}
+
+// secrets holds the files of a run. Both clusters use the same ones, so that only the product keeps
+// them apart.
+type secrets struct {
+	tls     certs.Files
+	keyFile string
+}
+
+// securityFlags returns the flags for a security setting, and creates their files if necessary.
+func (r *run) securityFlags(s Security) []string {
+	switch s {
+	case Plain:
+		return nil
+	case GossipKey:
+		if r.secrets.keyFile == "" {
+			r.secrets.keyFile = filepath.Join(r.TempDir(), "gossip.key")
+			key := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("simulate", 4)))
+			r.Must(os.WriteFile(r.secrets.keyFile, []byte(key), 0o600))
+		}
+		return []string{"-gossip-key-file=" + r.secrets.keyFile}
+	}
+	files := &r.secrets.tls
+	if files.CA == "" {
+		dir, ca := r.TempDir(), certstest.New(r.T, "ca")
+		files.CA = filepath.Join(dir, "ca.pem")
+		files.Cert = filepath.Join(dir, "cert.pem")
+		files.Key = filepath.Join(dir, "key.pem")
+		certstest.Write(r.T, *files, ca.Issue(r.T, time.Now(), certs.RoleOf(certstest.Cluster)), ca.Cert)
+	}
+	mode := "require"
+	if s == PreferTLS {
+		mode = "prefer"
+	}
+	return []string{
+		"-cluster-tls=" + mode,
+		"-cluster-tls-name=" + certstest.Cluster,
+		"-cluster-tls-ca=" + files.CA,
+		"-cluster-tls-cert=" + files.Cert,
+		"-cluster-tls-key=" + files.Key,
+	}
+}
+
+// addClientMachine adds a machine that no fault affects.
+func (g *group) addClientMachine(role string) *simnet.Machine {
+	return g.AddMachine(g.name + "-" + role)
+}

@@ -1,0 +1,108 @@
+package search
+
+import (
+	"bytes"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// ledger checks Raft's invariants across all replicas and all their restarts. It is safe for
+// concurrent use, because the daemons call it.
+type ledger struct {
+	fail func(check, format string, args ...any)
+
+	mu           sync.Mutex
+	leaders      map[position]string
+	entries      map[position]raft.Log
+	fingerprints map[position]fsm.Fingerprint
+	// configurations holds the newest committed configuration of each cluster.
+	configurations map[string]configuration
+}
+
+// position is a term or a log index in one cluster.
+type position struct {
+	cluster string
+	number  uint64
+}
+
+type configuration struct {
+	index uint64
+	// servers maps the ID of each server to whether it votes.
+	servers map[string]bool
+}
+
+func newLedger(fail func(check, format string, args ...any)) *ledger {
+	return &ledger{
+		fail:           fail,
+		leaders:        make(map[position]string),
+		entries:        make(map[position]raft.Log),
+		fingerprints:   make(map[position]fsm.Fingerprint),
+		configurations: make(map[string]configuration),
+	}
+}
+
+// instruments returns the callbacks of the replica with the given name.
+func (l *ledger) instruments(name string) cluster.Instruments {
+	return cluster.Instruments{
+		Elected:  func(cluster string, term uint64, leader string) { l.elected(name, position{cluster, term}, leader) },
+		Applying: func(cluster string, entry *raft.Log) { l.applying(name, cluster, entry) },
+	}
+}
+
+func (l *ledger) elected(witness string, term position, leader string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if other, known := l.leaders[term]; known && other != leader {
+		l.fail("one leader per term", "%s follows %.8s in term %d, in which %.8s leads",
+			witness, leader, term.number, other)
+	}
+	l.leaders[term] = leader
+}
+
+func (l *ledger) applying(replica, cluster string, entry *raft.Log) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at := position{cluster, entry.Index}
+	if first, known := l.entries[at]; known {
+		if first.Term != entry.Term || !bytes.Equal(first.Data, entry.Data) {
+			l.fail("one entry per index", "%s applies an entry of term %d at index %d, but a different one of term %d "+
+				"was applied there", replica, entry.Term, entry.Index, first.Term)
+		}
+		return
+	}
+	l.entries[at] = raft.Log{Term: entry.Term, Data: bytes.Clone(entry.Data)}
+	if entry.Type == raft.LogConfiguration && entry.Index > l.configurations[cluster].index {
+		servers := make(map[string]bool)
+		for _, s := range raft.DecodeConfiguration(entry.Data).Servers {
+			servers[string(s.ID)] = s.Suffrage == raft.Voter
+		}
+		l.configurations[cluster] = configuration{index: entry.Index, servers: servers}
+	}
+}
+
+// committed returns the newest configuration that any replica of a cluster has applied. It has no
+// servers if none was applied yet, as after a recovery.
+func (l *ledger) committed(cluster string) configuration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.configurations[cluster]
+}
+
+// compare checks a replica's registry against all others that were seen at the same index.
+func (l *ledger) compare(replica string, state cluster.Inspection) {
+	if state.Cluster == "" {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at, got := position{state.Cluster, state.Registry.Index()}, state.Registry.Fingerprint()
+	if want, known := l.fingerprints[at]; (known && got != want) || state.Divergences > 0 {
+		l.fail("same fingerprint", "at index %d, %s has the fingerprint %s and %d divergences, and another has %s",
+			at.number, replica, got, state.Divergences, want)
+	}
+	l.fingerprints[at] = got
+}

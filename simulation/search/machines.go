@@ -1,0 +1,275 @@
+package search
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// freeDisks returns the nodes whose disks have no active fault.
+func (t *task) freeDisks(nodes ...*node) []*node {
+	return slices.DeleteFunc(nodes, func(n *node) bool { return t.hadDiskFault(n, time.Now()) })
+}
+
+func (t *task) breakDisk() {
+	f := t.inject(&fault{disks: t.freeDisks(t.targets()...)})
+	for _, n := range f.disks {
+		switch t.Variant {
+		case "hung":
+			n.Disk.Hang()
+		case "EIO":
+			n.Disk.Fail(syscall.EIO)
+		case "ENOSPC":
+			n.Disk.Fail(syscall.ENOSPC)
+		default:
+			n.Disk.Slow(t.duration())
+		}
+	}
+	t.hold(f)
+	for _, n := range f.disks {
+		n.repairDisk()
+	}
+}
+
+func (t *task) crash() {
+	defer t.disturb().end()
+	t.together(t.targets(), func(n *node) {
+		if !n.claim() {
+			return
+		}
+		switch t.Variant {
+		case "during a sync":
+			t.crashDuringSync(n)
+		case "new address":
+			n.halt(t.anyHalt())
+			n.moveTo(t.NewAddress())
+		default:
+			n.halt(t.Variant)
+		}
+		t.sleep(t.Lasts)
+		n.release()
+	})
+}
+
+// crashDuringSync kills a daemon between a write and its sync. Half of the time that is during a start.
+func (t *task) crashDuringSync(n *node) {
+	f := t.inject(&fault{disks: t.freeDisks(n)})
+	defer f.end()
+	if len(f.disks) == 0 {
+		return
+	}
+	if chance(t.rand, 50) {
+		n.halt("kill")
+	}
+	hung := n.Disk.HangAt(1 + t.rand.IntN(12))
+	if !n.Running() {
+		n.start()
+	}
+	t.block(func() {
+		select {
+		case <-hung:
+		case <-time.After(5 * time.Second):
+		}
+	})
+	n.halt(pick(t.rand, "kill", "power cut"))
+	n.repairDisk()
+}
+
+// crashLoop kills a replica again and again, as an OOM killer does. The other replicas must report it.
+func (t *task) crashLoop() {
+	n, began := t.target(), time.Now()
+	healthy := t.converged() == nil
+	if !n.claim() {
+		return
+	}
+	f := t.disturb()
+	defer f.end()
+	defer func() { n.claimed = false }()
+	for range 7 {
+		n.halt("kill")
+		n.start()
+		t.sleep(2500 * time.Millisecond)
+		n.checkExit()
+	}
+	t.observe()
+	for _, witness := range t.members() {
+		status, err := witness.status()
+		reported := slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Kind == findings.Restarting })
+		// A replica that loses its vote with each crash is no longer a member to report on.
+		stays := t.removesSlowly() || len(t.voters())%2 == 1
+		if err == nil && !reported && witness != n && healthy && stays && t.undisturbed(began, f) {
+			t.abort("restart loops are reported", "%s does not report that %s keeps restarting", witness, n)
+		}
+	}
+}
+
+// occupyPort starts a daemon while another program has one of its ports. It must exit with the cause.
+func (t *task) occupyPort() {
+	n := t.target()
+	if len(n.join) == 0 || !n.claim() { // A replica without peers does not need all its ports.
+		return
+	}
+	defer t.disturb().end()
+	began := time.Now()
+	n.halt("kill")
+	n.Machine.PowerOn()
+	squatter := n.Machine.NewProcess()
+	_, err := squatter.Listen("tcp", ":"+t.Variant)
+	t.Must(err)
+	n.start()
+	err = t.await(30*time.Second, func() error {
+		if n.Running() {
+			return fmt.Errorf("%s is still running although port %s is taken", n, t.Variant)
+		}
+		return nil
+	})
+	if !t.hadDiskFault(n, began) {
+		t.must("failed starts exit", err)
+	}
+	if errors.Is(n.Err(), syscall.EADDRINUSE) || strings.Contains(fmt.Sprint(n.Err()), "in use") {
+		n.exited = time.Now()
+	}
+	n.checkExit()
+	n.halt("kill")
+	squatter.Kill()
+	n.release()
+}
+
+// loseVolume restarts a replica with an empty data path and its old command line.
+func (t *task) loseVolume() {
+	n := t.target()
+	defer t.disturb().end()
+	if t.Variant == "the others move first" {
+		t.restartAll(t.except(n), true)
+	}
+	if !n.claim() {
+		return
+	}
+	n.halt(t.anyHalt())
+	t.lastAccident = time.Now()
+	n.wipe()
+	t.sleep(t.Lasts)
+	n.release()
+}
+
+// restoreVolume restarts a replica on an old copy of its data path. Only replicas that have seen a
+// later start can recognize a copy, so the step makes sure that all have.
+func (t *task) restoreVolume() {
+	defer t.operate()()
+	n := t.target()
+	if len(t.voters()) < 3 || t.converged() != nil || !n.claim() {
+		return
+	}
+	defer t.disturb().end()
+	n.halt("kill")
+	image, id := n.CopyData(), n.state.ID
+	n.release()
+	t.sleep(t.Lasts)
+	// Each replica must have been called by the new process, which it does within two status periods.
+	since := time.Now()
+	t.sleep(5 * time.Second)
+	seen := !slices.ContainsFunc(t.nodes, func(other *node) bool {
+		return !other.upFor(since) || t.impaired(n, other, since) || t.hadDiskFault(other, since)
+	})
+	if !seen || t.converged() != nil || n.state.ID != id || !n.claim() {
+		return
+	}
+	n.halt("kill")
+	t.lastAccident = time.Now()
+	n.RestoreData(image)
+	n.stale = true
+	n.release()
+	// Holding the operator back keeps replicas that have not seen the later start out of the cluster.
+	_ = t.await(time.Minute, func() error {
+		if n.stale && !n.retired {
+			return errors.New("the copy has not been rejected")
+		}
+		return nil
+	})
+}
+
+// flipBit damages a file of a stopped replica.
+func (t *task) flipBit() {
+	n := t.target()
+	if !n.claim() {
+		return
+	}
+	defer t.disturb().end()
+	n.halt(t.anyHalt())
+	var paths []string
+	_ = filepath.WalkDir(filepath.Join(n.DataPath(), t.Variant), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			paths = append(paths, path)
+		}
+		return nil
+	})
+	if len(paths) > 0 {
+		n.damaged = t.flipBitIn(pick(t.rand, paths...)) || n.damaged
+	}
+	n.release()
+}
+
+// flipBitIn flips a bit near data that is in use, and reports whether the file has any.
+func (t *task) flipBitIn(path string) bool {
+	const pageSize, pageHeader = 4096, 32
+	content, err := os.ReadFile(path)
+	t.Must(err)
+	var used []int
+	for offset, b := range content {
+		if b != 0 {
+			used = append(used, offset)
+		}
+	}
+	if len(used) == 0 {
+		return false
+	}
+	offset, bit := pick(t.rand, used...), t.rand.IntN(8)
+	if len(content) > pageSize && chance(t.rand, 50) {
+		offset = min(offset/pageSize*pageSize+t.rand.IntN(pageHeader), len(content)-1)
+	}
+	t.Logf("flip bit %d at offset %d of %s", bit, offset, path)
+	content[offset] ^= 1 << bit
+	t.Must(os.WriteFile(path, content, 0o600))
+	return true
+}
+
+// reuseAddress gives the IP address of an absent replica to a machine of the other cluster, which may
+// be founded on it. The absent replica comes back with a new address.
+func (t *task) reuseAddress() {
+	other := t.groups[(t.Step.Cluster+1)%len(t.groups)]
+	absent := t.target()
+	// An empty replica rightly joins whichever cluster it finds at its -join addresses.
+	if other == t.group || len(t.members()) < len(t.nodes) || !absent.claim() {
+		return
+	}
+	defer t.disturb().end()
+	absent.halt(t.anyHalt())
+	address := absent.Machine.Addr().String()
+	absent.Machine.PowerOff()
+	absent.moveTo(t.NewAddress())
+	for _, n := range t.nodes {
+		if slices.Contains(n.join, address) {
+			n.join = t.joinAddresses()
+		}
+	}
+	if !other.installed() {
+		other.found(address)
+	} else if heir := pick(t.rand, other.nodes...); heir.claim() {
+		f := other.disturb()
+		heir.halt(t.anyHalt())
+		heir.moveTo(address)
+		heir.release()
+		f.end()
+	}
+	t.sleep(t.Lasts)
+	absent.release()
+}

@@ -1,0 +1,187 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	monitorInterval = 500 * time.Millisecond
+	// restartDelay is how long the service manager waits before it restarts a daemon.
+	restartDelay = 2 * time.Second
+	// accidentWindow is how long after an accident a leader may still act on a probe from before it.
+	accidentWindow = 15 * time.Second
+	// diskWindow is how long after a disk fault a daemon may still be shutting down because of it.
+	diskWindow = 30 * time.Second
+	// hiddenWindow is how long a cluster must have been reachable for new replicas to be sure to see it.
+	hiddenWindow = 10 * time.Second
+)
+
+// monitor plays the service manager, and checks what must hold at all times.
+func (r *run) monitor() {
+	for {
+		for _, g := range r.groups {
+			g.observe()
+			for _, n := range g.nodes {
+				n.supervise()
+			}
+			g.checkQuorumSurvives()
+			g.watchNsqds()
+		}
+		r.sleep(monitorInterval)
+	}
+}
+
+// observe refreshes the ground truth.
+func (g *group) observe() {
+	for _, n := range g.nodes {
+		n.observe()
+	}
+	for _, n := range g.nodes {
+		g.checkIdentity(n)
+	}
+}
+
+func (n *node) observe() {
+	state, open := n.Inspect()
+	if open && (!n.open || state.ID != n.state.ID) {
+		n.upSince = time.Now()
+	}
+	n.state = state
+	n.open = open
+	if open {
+		n.group.ledger.compare(n.Name(), state)
+	}
+}
+
+// checkIdentity fails if a node has joined another group's cluster, or founded a second one.
+func (g *group) checkIdentity(n *node) {
+	id := n.state.Cluster
+	owner, known := g.owners[id]
+	switch {
+	case id == "" || owner == g:
+		return
+	case known:
+		g.abort("clusters stay separate", "%s has joined cluster %s", n, owner.name)
+	}
+	if g.id != "" && !n.recovered {
+		since := time.Now().Add(-hiddenWindow)
+		for _, old := range g.members() {
+			if n.joins(old) && old.upFor(since) && !g.blocked(n, old, since) {
+				g.abort("no split brain", "%s is in a new cluster, although its -join leads to %s", n, old)
+			}
+		}
+		if !g.doomed && g.canElect(survives, connected) {
+			g.waive("enough empty replicas were started while their cluster was unreachable")
+		}
+	}
+	n.recovered = false
+	g.adopt(id)
+}
+
+// adopt makes the cluster with the given ID the group's cluster.
+func (g *group) adopt(id string) {
+	g.Logf("cluster %s has the ID %.8s", g.name, id)
+	if g.id != "" {
+		g.workload.abandon()
+	}
+	g.owners[id] = g
+	g.id = id
+	g.doomed = false
+	g.listedAt = 0
+	g.lastCommit = time.Now()
+	for _, d := range g.nsqds {
+		d.held = time.Time{}
+	}
+}
+
+// supervise restarts a daemon that has exited.
+func (n *node) supervise() {
+	if n.claimed || n.Running() {
+		return
+	}
+	n.checkExit()
+	if time.Since(n.exited) >= restartDelay {
+		n.start()
+	}
+}
+
+// checkExit fails if the daemon has exited for a reason that was not injected at this replica. If the
+// daemon has rejected a damaged data path, the operator moves that away as the error says.
+func (n *node) checkExit() {
+	g := n.group
+	if n.Running() || !n.exited.IsZero() {
+		return
+	}
+	n.exited = time.Now()
+	if !n.crashed() {
+		return
+	}
+	reason := n.Err().Error()
+	advisesReset := strings.Contains(reason, "move the data path away") || strings.Contains(reason, "move this one away")
+	switch {
+	case (n.damaged || n.stale) && advisesReset:
+		g.lastAccident = time.Now()
+		n.wipe()
+	case advisesReset || !g.hadDiskFault(n, time.Now().Add(-diskWindow)):
+		g.abort("no replica exits", "%s has exited: %s", n, reason)
+	}
+}
+
+// checkQuorumSurvives fails if anything but an accident has left the cluster unable to ever elect a
+// leader.
+func (g *group) checkQuorumSurvives() {
+	if g.id == "" || g.doomed || g.canElect(survives, connected) {
+		return
+	}
+	if time.Since(g.lastAccident) > accidentWindow {
+		g.abort("routine operations keep quorum", "cluster %s can never elect a leader again", g.name)
+	}
+	g.Logf("accidents have destroyed the majority of cluster %s", g.name)
+	g.doomed = true
+	g.workload.abandon()
+}
+
+func survives(n *node) bool { return !n.stale && !n.isObsolete() }
+
+func connected(_, _ *node) bool { return true }
+
+// canElect reports whether Raft's rules allow the usable nodes to elect a leader, with votes from
+// nodes that are all linked to each other.
+func (g *group) canElect(usable func(*node) bool, linked func(a, b *node) bool) bool {
+	return g.findQuorum(usable, linked) != nil
+}
+
+// findQuorum returns the nodes that make canElect true, or nil.
+func (g *group) findQuorum(usable func(*node) bool, linked func(a, b *node) bool) []*node {
+	nodes := g.where(usable)
+	for _, candidate := range nodes {
+		c := candidate.state
+		if !candidate.isMember() || !c.Servers[c.ID] {
+			continue
+		}
+		quorum := []*node{candidate}
+		for _, n := range nodes {
+			ahead := cmp.Or(cmp.Compare(n.state.LastTerm, c.LastTerm), cmp.Compare(n.state.LastIndex, c.LastIndex)) > 0
+			cut := slices.ContainsFunc(quorum, func(other *node) bool { return !linked(n, other) })
+			if n != candidate && c.Servers[n.state.ID] && !ahead && !cut {
+				quorum = append(quorum, n)
+			}
+		}
+		if len(quorum) > countVoters(c.Servers)/2 {
+			return quorum
+		}
+	}
+	return nil
+}
+
+func countVoters(servers map[string]bool) (voters int) {
+	for _, votes := range servers {
+		if votes {
+			voters++
+		}
+	}
+	return voters
+}

@@ -1,0 +1,158 @@
+package search
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+const (
+	clusterPort = 4162
+	gossipPort  = 4163
+)
+
+// slowResponse delays each round trip by 300 ms.
+var slowResponse = simnet.Link{Delay: 150 * time.Millisecond}
+
+// impair puts the links between side and the group's other nodes into the state l. which may select
+// one direction or one link.
+func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
+	others := t.except(side...)
+	if strings.HasPrefix(which, "one link") && len(others) > 0 {
+		side, others = side[:1], []*node{pick(t.rand, others...)}
+	}
+	f := &fault{links: make(map[[2]*node]simnet.Link)}
+	for _, inside := range side {
+		for _, outside := range others {
+			if which != "inbound" {
+				f.links[[2]*node{inside, outside}] = l
+			}
+			if which != "outbound" && which != "one link, one way" {
+				f.links[[2]*node{outside, inside}] = l
+			}
+		}
+	}
+	t.Logf("%s (%s) between %v and %v", t.Action, t.Variant, side, others)
+	return t.inject(f)
+}
+
+// hold ends a fault after Step.Lasts.
+func (t *task) hold(f *fault) {
+	t.sleep(t.Lasts)
+	f.end()
+}
+
+func (t *task) number() int {
+	n, err := strconv.Atoi(t.Variant)
+	t.must("plan", err)
+	return n
+}
+
+func (t *task) duration() time.Duration {
+	d, err := time.ParseDuration(t.Variant)
+	t.must("plan", err)
+	return d
+}
+
+func (t *task) partition() { t.hold(t.impair(t.targets(), t.Variant, simnet.Link{Down: true})) }
+
+func (t *task) losePackets() {
+	t.hold(t.impair(t.targets(), "", simnet.Link{Loss: float64(t.number()) / 100}))
+}
+
+func (t *task) delayPackets() {
+	t.hold(t.impair(t.targets(), "", simnet.Link{Delay: t.duration(), Jitter: t.duration() / 4}))
+}
+
+func (t *task) limitBandwidth() {
+	t.hold(t.impair(t.targets(), "", simnet.Link{Bandwidth: t.number()}))
+}
+
+// blackHole drops full-size packets, and then causes entries that need them.
+func (t *task) blackHole() {
+	f := t.impair(t.targets(), t.Variant, simnet.Link{MTU: 1400})
+	t.spawn(func() { _ = t.createChannels(t.target(), 40) })
+	t.hold(f)
+}
+
+func (t *task) firewall() {
+	t.hold(t.impair(t.targets(), "", map[string]simnet.Link{
+		"UDP":             {NoUDP: true},
+		"gossip port":     {BlockedPorts: []uint16{gossipPort}},
+		"cluster port":    {BlockedPorts: []uint16{clusterPort}},
+		"new connections": {RefusedPorts: []uint16{clusterPort}},
+	}[t.Variant]))
+}
+
+func (t *task) resetConnections() {
+	defer t.disturb().end()
+	for _, n := range t.targets() {
+		t.Logf("reset the connections of %s", n)
+		for _, other := range t.except(n) {
+			t.Net.ResetConnections(n.Machine, other.Machine)
+		}
+		for _, d := range t.nsqds {
+			t.Net.ResetConnections(n.Machine, d.machine)
+		}
+	}
+}
+
+func (t *task) breakDNS() {
+	state := simnet.DNSFailing
+	if t.Variant == "silent" {
+		state = simnet.DNSSilent
+	}
+	f := t.inject(&fault{resolvers: t.targets()})
+	t.Logf("DNS is %s on %v", t.Variant, f.resolvers)
+	for _, n := range f.resolvers {
+		n.Machine.SetDNS(state)
+	}
+	t.hold(f)
+	t.Logf("DNS works on %v", f.resolvers)
+	for _, n := range f.resolvers {
+		n.Machine.SetDNS(simnet.DNSWorking)
+	}
+}
+
+// catchUpSlowly leaves a replica several seconds' worth of data behind on a narrow link. Any link that
+// is faster than the write rate must converge.
+func (t *task) catchUpSlowly() {
+	const (
+		channels  = 900 // about 130 kB of log
+		bandwidth = 40_000
+		limit     = 30 * time.Second
+	)
+	behind, began := t.target(), time.Now()
+	if t.converged() != nil || len(t.voters()) < 3 || !behind.claim() {
+		return
+	}
+	f := t.impair([]*node{behind}, "", simnet.Link{Bandwidth: bandwidth})
+	defer f.end()
+	behind.halt("kill")
+	err := t.await(10*time.Second, func() error { return t.createChannels(t.anyNode(), channels) })
+	behind.release()
+	if err != nil {
+		return
+	}
+	if err := t.await(limit, behind.isReady); err != nil && t.undisturbed(began, f) {
+		t.abort("narrow links converge", "%v", err)
+	}
+}
+
+func (t *task) createMany() { _ = t.createChannels(t.target(), 300) }
+
+// createChannels creates channels with long names in one request, which makes large log entries.
+func (t *task) createChannels(at *node, count int) error {
+	var body strings.Builder
+	topic := fmt.Sprintf("bulk-%059d", t.Seed)
+	for i := range count {
+		fmt.Fprintf(&body, `{"action":"create","topic":%q,"channel":"%064d"}`, topic, i)
+	}
+	_, err := at.request(http.MethodPost, "/topics/apply", strings.NewReader(body.String()))
+	t.Logf("create %d channels at %s: %v", count, at, err)
+	return err
+}

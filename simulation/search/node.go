@@ -1,0 +1,243 @@
+package search
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// node is a machine of a group. A service manager keeps its daemon running unless it is claimed.
+type node struct {
+	*simulation.Replica
+	group  *group
+	reader bool
+	// join is the value of -join, and expect that of -bootstrap-expect.
+	join   []string
+	expect int
+	// claimed is true while a step controls the daemon.
+	claimed bool
+	retired bool
+	starts  int
+	// mayLeave is true once the replica has been told to leave.
+	mayLeave bool
+	// recovered is true from a recovery until the resulting cluster is first seen.
+	recovered bool
+
+	// state and open are the result of Replica.Inspect when the group was last observed.
+	state cluster.Inspection
+	open  bool
+	// upSince is when the daemon was first seen open with its current ID, after its last start.
+	upSince time.Time
+	// exited is when the daemon was first seen to have exited by itself, or zero.
+	exited time.Time
+	// damaged is true if a file in the data path has a flipped bit, and stale if the data path is an
+	// old copy.
+	damaged bool
+	stale   bool
+}
+
+// configure gives the node the current addresses of its group. A founder may form a new cluster.
+func (n *node) configure(founder bool) {
+	g := n.group
+	n.join = g.joinAddresses()
+	n.expect = 0
+	// Deployments give all machines the same flags. That is only safe from three voters on.
+	if !n.reader && (founder || g.setup.Voters >= 3) {
+		n.expect = g.setup.Voters
+	}
+	if n.expect == 1 {
+		n.join = nil
+	}
+}
+
+func (n *node) start() {
+	g := n.group
+	n.Flags = slices.Concat(g.setup.Flags, g.securityFlags(g.setup.Security))
+	n.Flags = append(n.Flags, fmt.Sprint("-bootstrap-expect=", n.expect))
+	if len(n.join) > 0 {
+		n.Flags = append(n.Flags, "-join="+strings.Join(n.join, ","))
+	}
+	if n.reader {
+		n.Flags = append(n.Flags, "-reader")
+	}
+	n.starts++
+	n.open = false
+	n.exited = time.Time{}
+	g.Must(n.Start())
+}
+
+// claim takes the daemon from the service manager. It fails if another step has it.
+func (n *node) claim() bool {
+	if n.claimed || n.retired {
+		return false
+	}
+	n.checkExit()
+	n.claimed = true
+	return true
+}
+
+// awaitClaim is like claim, but waits for the other step. It fails if the node is retired meanwhile.
+func (n *node) awaitClaim() bool {
+	for n.claimed && !n.retired {
+		n.group.sleep(200 * time.Millisecond)
+	}
+	return n.claim()
+}
+
+// release hands the daemon back to the service manager, which starts it.
+func (n *node) release() {
+	n.claimed = false
+	if !n.retired && !n.Running() {
+		n.start()
+	}
+}
+
+// stop sends SIGTERM and waits for the daemon to exit.
+func (n *node) stop() {
+	if n.Running() {
+		n.group.block(func() { _ = n.Stop() })
+		n.checkExit()
+	}
+}
+
+// halt ends the daemon in one of the ways that crashes and shutdowns do.
+func (n *node) halt(how string) {
+	switch how {
+	case "SIGTERM":
+		n.stop()
+	case "kill":
+		n.Kill()
+	default:
+		n.PowerCut()
+	}
+	n.observe()
+}
+
+func (t *task) anyHalt() string { return pick(t.rand, "SIGTERM", "kill", "power cut") }
+
+// wipe deletes the data of a stopped node.
+func (n *node) wipe() {
+	n.Wipe()
+	n.damaged = false
+	n.stale = false
+	n.observe()
+	if n.join == nil && len(n.group.nodes) > 1 {
+		n.configure(false) // Without -join, the first machine of a cluster would found another one.
+	}
+}
+
+// reset follows the advice to restart a replica with an empty data path.
+func (n *node) reset() {
+	if n.claim() {
+		n.stop()
+		n.wipe()
+		n.configure(false)
+		n.release()
+	}
+}
+
+// retire takes a claimed machine away for good.
+func (n *node) retire(how string) {
+	g := n.group
+	n.halt(how)
+	g.Logf("retire %s", n)
+	n.Machine.PowerOff()
+	n.retired = true
+	g.nodes = g.except(n)
+	g.Net.SetName(n.Name())
+	g.publish()
+}
+
+func (n *node) moveTo(address string) {
+	n.MoveTo(address)
+	n.group.moved = true
+	n.group.publish()
+}
+
+func (n *node) repairDisk() {
+	n.Disk.Repair()
+	if normal := n.group.plan.SyncTime; normal > 0 {
+		n.Disk.Slow(normal)
+	}
+}
+
+func (n *node) isMember() bool { return n.state.Cluster != "" && n.state.Cluster == n.group.id }
+
+// isObsolete reports whether the node is in a cluster that the operator has given up.
+func (n *node) isObsolete() bool { return n.state.Cluster != "" && !n.isMember() }
+
+// joins reports whether the node's -join addresses lead to the other node now.
+func (n *node) joins(other *node) bool {
+	return slices.ContainsFunc(n.join, func(address string) bool {
+		return address == n.group.serviceName() || address == other.Name() || address == other.Machine.Addr().String()
+	})
+}
+
+// upFor reports whether the daemon has been running since the given time.
+func (n *node) upFor(since time.Time) bool { return n.open && n.Running() && !n.upSince.After(since) }
+
+func (n *node) describe() string {
+	s := n.state
+	var servers []string
+	for id, votes := range s.Servers {
+		servers = append(servers, fmt.Sprintf("%.8s:%v", id, votes))
+	}
+	slices.Sort(servers)
+	return fmt.Sprintf("%s id=%.8s cluster=%.8s open=%v ready=%v leads=%v left=%v term=%d log=%d/%d pending=%d votes=%v",
+		n, s.ID, s.Cluster, n.open, s.Ready, s.Leads, s.Left, s.Term, s.LastTerm, s.LastIndex, s.Pending, servers)
+}
+
+// requestTimeout is longer than a replica takes to fail a request.
+const requestTimeout = 15 * time.Second
+
+// request sends an HTTP request from the operator's machine. A status other than 200 becomes an
+// *api.Error.
+func (n *node) request(method, target string, body io.Reader) (response simulation.Response, err error) {
+	n.group.block(func() {
+		ctx, cancel := context.WithTimeout(n.group.ctx, requestTimeout)
+		defer cancel()
+		if response, err = n.Do(ctx, method, target, body); err == nil {
+			err = response.Err()
+		}
+	})
+	return response, err
+}
+
+// command sends a POST request and logs the result.
+func (n *node) command(target string) (simulation.Response, error) {
+	n.group.Logf("POST %s at %s", target, n)
+	response, err := n.request(http.MethodPost, target, nil)
+	if response.Code == 0 {
+		n.group.Logf("%s at %s: %v", target, n, err)
+	} else {
+		n.group.Logf("%s at %s: %d %s", target, n, response.Code, response.Body)
+	}
+	return response, err
+}
+
+func (n *node) status() (status api.Status, err error) {
+	response, err := n.request(http.MethodGet, "/cluster/status", nil)
+	if err == nil {
+		err = json.Unmarshal(response.Body, &status)
+	}
+	return status, err
+}
+
+// isRejection reports whether a replica has responded that it changed nothing.
+func isRejection(err error) bool {
+	_, permanent := api.AsPermanent(err)
+	return permanent
+}
+
+// crashed reports whether the daemon has exited with an error of its own.
+func (n *node) crashed() bool { return n.Err() != nil && !errors.Is(n.Err(), simulation.ErrKilled) }

@@ -1,0 +1,176 @@
+package search
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+const (
+	// staysListed is how long an nsqd must stay listed after it has lost its last session. It is the
+	// default -replica-grace, less the error of the monitor's samples.
+	staysListed = 55 * time.Second
+	// steadyTopic is registered by every nsqd for as long as it runs.
+	steadyTopic = "steady"
+	nsqdPort    = 4150
+)
+
+// nsqd is a machine that runs an nsqd.
+type nsqd struct {
+	group   *group
+	mode    NsqdMode
+	machine *simnet.Machine
+	// process is nil while the nsqd is stopped.
+	process *simulation.Nsqd
+	// home is the only replica that the nsqd connects to, if its mode is OneAddress.
+	home *node
+	// held is when a session of the running process last held steadyTopic, or zero.
+	held time.Time
+	// started is when the process started.
+	started time.Time
+}
+
+func (g *group) addNsqd(mode NsqdMode) {
+	d := &nsqd{group: g, mode: mode, machine: g.addClientMachine(fmt.Sprint("nsqd", len(g.nsqds)+1))}
+	g.nsqds = append(g.nsqds, d)
+	d.start()
+}
+
+func (d *nsqd) start() {
+	d.started = time.Now()
+	d.process = d.group.StartNsqd(d.machine)
+	d.process.Create(steadyTopic, "archive")
+	d.configure()
+}
+
+// configure gives the nsqd the addresses of the current machines.
+func (d *nsqd) configure() {
+	g := d.group
+	if d.process == nil || len(g.nodes) == 0 {
+		return
+	}
+	var addresses []string
+	switch d.mode {
+	case OneAddress:
+		if d.home == nil || d.home.retired {
+			d.home = pick(g.Rand, g.nodes...)
+		}
+		addresses = append(addresses, d.home.TCPAddress())
+	case AllAddresses:
+		for _, n := range g.nodes {
+			addresses = append(addresses, n.TCPAddress())
+		}
+	case Balancer:
+		addresses = append(addresses, g.balancerName()+":4160")
+	}
+	d.process.SetLookupds(addresses...)
+}
+
+func (g *group) balancerName() string { return g.name + "-balancer" }
+
+// churn creates or deletes one of a few topics and channels.
+func (d *nsqd) churn() {
+	r := d.group.Rand
+	topic, channel := fmt.Sprint(d.machine.Name(), "-", r.IntN(3)), pick(r, "", "c0", "c1")
+	switch {
+	case d.process == nil:
+	case chance(r, 60):
+		d.process.Create(topic, channel)
+	default:
+		d.process.Delete(topic, channel)
+	}
+}
+
+func (t *task) stopNsqd() {
+	if len(t.nsqds) == 0 {
+		return
+	}
+	d := pick(t.rand, t.nsqds...)
+	process := d.process
+	if process == nil {
+		return
+	}
+	d.process = nil
+	d.held = time.Time{}
+	t.block(process.Stop)
+	if t.Variant != "for good" {
+		t.sleep(t.Lasts)
+		d.start()
+	}
+}
+
+func (d *nsqd) detail(registry *fsm.State) fsm.ProducerDetail {
+	detail, _ := registry.ProducerDetail(fsm.ProducerKey{Address: d.machine.Name(), Port: nsqdPort})
+	return detail
+}
+
+// watchNsqds points the balancer at the ready replicas, and checks that no running nsqd is unlisted
+// before its grace period is over.
+func (g *group) watchNsqds() {
+	var ready []string
+	for _, i := range g.Rand.Perm(len(g.nodes)) {
+		if n := g.nodes[i]; n.state.Ready {
+			ready = append(ready, n.Machine.Addr().String())
+		}
+	}
+	g.Net.SetName(g.balancerName(), ready...)
+
+	leader := g.leader()
+	if leader == nil || !leader.state.Ready || leader.state.Registry.Index() < g.listedAt {
+		return
+	}
+	g.listedAt = leader.state.Registry.Index()
+	for _, d := range g.nsqds {
+		detail := d.detail(leader.state.Registry)
+		listed := slices.ContainsFunc(detail.Topics, func(r fsm.Registration) bool {
+			return r.Topic == steadyTopic && r.Listed
+		})
+		attached := slices.ContainsFunc(detail.Sessions, func(s fsm.SessionRow) bool { return !s.Orphan })
+		// A session may belong to the previous process, or be an orphan that cannot be committed yet.
+		current := time.Since(g.lastCommit) < probeAfter && (d.started.Equal(g.founded) || time.Since(d.started) > gracePeriod)
+		switch {
+		case d.process == nil:
+		case listed && attached && current:
+			d.held = g.lastCommit
+		case !listed && time.Since(d.held) < staysListed:
+			g.abort("nsqds stay listed", "%s does not list %s, which had a session %s ago",
+				leader, d.machine.Name(), time.Since(d.held))
+		}
+	}
+}
+
+// nsqdsListed returns nil if every replica lists what each running nsqd has registered. Only an orphaned
+// session may hold more.
+func (g *group) nsqdsListed() error {
+	g.observe()
+	for _, d := range g.nsqds {
+		if d.process == nil {
+			continue
+		}
+		want := d.process.Registrations()
+		for _, n := range g.members() {
+			detail := d.detail(n.state.Registry)
+			var got []string
+			for _, r := range detail.Topics {
+				if r.Listed {
+					got = append(got, r.Topic)
+				}
+				for _, channel := range r.Channels {
+					got = append(got, r.Topic+" "+channel)
+				}
+			}
+			if slices.ContainsFunc(detail.Sessions, func(s fsm.SessionRow) bool { return s.Orphan }) {
+				got = slices.DeleteFunc(got, func(name string) bool { return !slices.Contains(want, name) })
+			}
+			if slices.Sort(got); !slices.Equal(got, want) {
+				d.configure() // An nsqd reconnects only when it has something to send.
+				return fmt.Errorf("%s lists %q for %s, want %q", n, got, d.machine.Name(), want)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package search
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Plan is a world and a timeline. It is plain data, so it can be printed, saved and edited.
+type Plan struct {
+	// Seed drives the choices that the plan leaves open, such as the clients' requests.
+	Seed     uint64
+	Clusters []Cluster
+	// Latency is the normal delay of a packet, and SyncTime the normal duration of a sync.
+	Latency  time.Duration
+	SyncTime time.Duration
+	// Cold begins the steps with the first daemon, instead of after the clusters have formed.
+	Cold bool
+	// Linger waits out the grace period at the end, to check that nothing is left behind.
+	Linger bool
+	Steps  []Step
+}
+
+// Cluster describes a cluster as the operator first installs it.
+type Cluster struct {
+	Voters   int
+	Readers  int
+	Join     JoinMode
+	Security Security
+	// Flags is added to the command line of every replica.
+	Flags []string
+	// TrailingLogs is passed to cluster.Instruments.
+	TrailingLogs uint64
+	// Stagger is the longest pause between the first starts of two replicas.
+	Stagger time.Duration
+	// Late leaves the cluster uninstalled until a "reuse address" step needs it.
+	Late  bool
+	Nsqds []NsqdMode
+	// Watch adds a consumer of /watch to the consumers that poll.
+	Watch bool
+}
+
+// JoinMode is what the operator lists in -join.
+type JoinMode string
+
+// The join modes.
+const (
+	JoinNames   JoinMode = "hostnames"
+	JoinIPs     JoinMode = "IP addresses"
+	JoinService JoinMode = "one DNS name"
+)
+
+// Security is how the replicas protect their connections.
+type Security string
+
+// The security settings.
+const (
+	Plain      Security = "no TLS"
+	GossipKey  Security = "a gossip key"
+	PreferTLS  Security = "optional TLS"
+	RequireTLS Security = "TLS"
+)
+
+// NsqdMode is how an nsqd finds its lookupds.
+type NsqdMode string
+
+// The nsqd modes. A balancer is a DNS name that resolves to the ready replicas.
+const (
+	OneAddress   NsqdMode = "one address"
+	AllAddresses NsqdMode = "all addresses"
+	Balancer     NsqdMode = "a balancer"
+)
+
+// Step is a fault or an operator's action. Steps overlap: each runs on its own goroutine. Any step
+// can be deleted from a plan, and one that does not apply to the cluster's state does nothing.
+type Step struct {
+	// After is the time since the previous step began.
+	After   time.Duration
+	Action  string
+	Variant string
+	// Cluster is an index into Plan.Clusters.
+	Cluster int
+	// Target selects the first replica that the step affects: 0 is the leader, and any other number
+	// counts through the followers.
+	Target int
+	// Count is how many replicas the step affects.
+	Count int
+	// Lasts is how long a fault lasts.
+	Lasts time.Duration
+	// Seed drives the step's remaining choices.
+	Seed uint64
+}
+
+// String describes the step without its time.
+func (s Step) String() string {
+	text := s.Action
+	if s.Variant != "" {
+		text += " (" + s.Variant + ")"
+	}
+	target := "the leader"
+	if s.Target > 0 {
+		target = fmt.Sprint("follower ", s.Target)
+	}
+	text += fmt.Sprintf(": %s of %s", target, clusterName(s.Cluster))
+	if s.Count > 1 {
+		text += fmt.Sprintf(" and %d more", s.Count-1)
+	}
+	if s.Lasts > 0 {
+		text += fmt.Sprint(", for ", s.Lasts)
+	}
+	return text
+}
+
+// String returns the plan as a timeline.
+func (p Plan) String() string {
+	var text strings.Builder
+	for i, c := range p.Clusters {
+		fmt.Fprintf(&text, "cluster %s: %+v\n", clusterName(i), c)
+	}
+	begin := "once the clusters have formed"
+	if p.Cold {
+		begin = "with the first daemon"
+	}
+	fmt.Fprintf(&text, "Packets take %s and syncs %s. The timeline begins %s.\n", p.Latency, p.SyncTime, begin)
+	var at time.Duration
+	for _, step := range p.Steps {
+		at += step.After
+		fmt.Fprintf(&text, "%8.3fs  %s\n", at.Seconds(), step)
+	}
+	return text.String()
+}
+
+func clusterName(index int) string { return string(rune('a' + index)) }

@@ -1,0 +1,216 @@
+package search
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
+)
+
+// patience is how long the operator waits for the cluster before abandoning a procedure.
+const patience = 40 * time.Second
+
+// operate waits until the operator is free. The caller must call done.
+func (g *group) operate() (done func()) {
+	g.block(func() { _ = g.operator.LockContext(g.ctx) })
+	return g.operator.Unlock
+}
+
+func (n *node) isReady() error {
+	if n.observe(); !n.state.Ready {
+		return fmt.Errorf("%s is not ready", n)
+	}
+	return nil
+}
+
+// tolerates returns nil if the node signals that the next machine may go.
+func (n *node) tolerates() error {
+	if err := n.isReady(); err != nil {
+		return err
+	}
+	if _, err := n.request(http.MethodGet, "/readyz?tolerate=1", nil); err != nil {
+		return fmt.Errorf("/readyz?tolerate=1 at %s: %w", n, err)
+	}
+	return nil
+}
+
+// formed reports whether the operator has a cluster to work on. It waits for one that is still forming.
+func (g *group) formed() bool {
+	err := g.await(patience, func() error {
+		if g.observe(); g.leader() == nil && !g.doomed {
+			return errors.New("there is no leader")
+		}
+		return nil
+	})
+	return err == nil && !g.doomed
+}
+
+func (t *task) grow() {
+	defer t.operate()()
+	if !t.formed() {
+		return
+	}
+	defer t.disturb().end()
+	var added []*node
+	for range min(t.Count, maxNodes-len(t.nodes)) {
+		added = append(added, t.install("", "", t.Variant == "readers"))
+	}
+	// New machines are often in another zone, and so see each other before they see the cluster.
+	if len(added) > 1 && chance(t.rand, 50) {
+		defer t.impair(added, "", slowResponse).end()
+		defer t.sleep(5 * time.Second)
+	}
+	for _, n := range added {
+		n.configure(false)
+		n.release()
+	}
+}
+
+// replace replaces machines one at a time, as docs/replacing.md describes.
+func (t *task) replace() {
+	defer t.operate()()
+	if !t.formed() || len(t.voters()) < 3 {
+		return
+	}
+	if t.await(patience, func() error { return t.anyNode().tolerates() }) != nil {
+		return
+	}
+	f, began := t.disturb(), time.Now()
+	defer f.end()
+	healthy := t.converged() == nil
+	for _, old := range t.targets() {
+		err := t.replaceOne(old)
+		// With -dead-after, dead voters rightly stay and hold the signal back.
+		if err != nil && healthy && t.undisturbed(began, f) && !t.removesSlowly() {
+			t.abort("replacements complete", "%v", err)
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+func (t *task) replaceOne(old *node) error {
+	var next *node
+	add := func(name, address string) {
+		next = t.install(name, address, old.reader)
+		next.configure(false)
+		next.release()
+	}
+	if t.Variant == "start first" {
+		add("", "")
+		if err := t.await(patience, next.isReady); err != nil {
+			return err
+		}
+	}
+	if !old.awaitClaim() {
+		return nil
+	}
+	if err := t.await(patience, func() error { return t.anyNode().tolerates() }); err != nil {
+		old.release()
+		return err
+	}
+	name, address := old.Name(), old.Machine.Addr().String()
+	old.retire(t.anyHalt())
+	switch t.Variant {
+	case "stop first":
+		add("", "")
+	case "same name":
+		add(name, "")
+	case "same address":
+		add("", address)
+	case "same name and address":
+		add(name, address)
+	}
+	return t.await(patience, next.isReady)
+}
+
+// decommission retires a machine without telling its cluster. The operator removes it later.
+func (t *task) decommission() {
+	defer t.operate()()
+	n := t.target()
+	if len(t.voters()) < 3 || !n.claim() {
+		return
+	}
+	if t.anyNode().tolerates() != nil {
+		n.release()
+		return
+	}
+	defer t.disturb().end()
+	n.retire(t.anyHalt())
+}
+
+func (t *task) roll() {
+	defer t.operate()()
+	defer t.disturb().end()
+	t.restartAll(t.nodes, t.Variant == "new addresses")
+}
+
+// restartAll restarts each node, and waits a while for it to become ready before the next.
+func (t *task) restartAll(nodes []*node, move bool) {
+	for _, n := range slices.Clone(nodes) {
+		if !n.awaitClaim() {
+			continue
+		}
+		n.stop()
+		if move {
+			n.moveTo(t.NewAddress())
+		}
+		n.release()
+		_ = t.await(10*time.Second, n.isReady)
+	}
+}
+
+// enableTLS secures a running cluster with two rolling restarts, as docs/tls.md describes.
+func (t *task) enableTLS() {
+	defer t.operate()()
+	if t.setup.Security != Plain || !t.formed() {
+		return
+	}
+	defer t.disturb().end()
+	for _, stage := range []Security{PreferTLS, RequireTLS} {
+		t.setup.Security = stage
+		t.restartAll(t.nodes, false)
+	}
+}
+
+// backUpAndRestore checks that a restore undoes the deletion of one topic and the creation of another.
+func (t *task) backUpAndRestore() {
+	defer t.operate()()
+	kept, added := fmt.Sprint("kept-", t.Seed), fmt.Sprint("added-", t.Seed)
+	at, id := t.target(), t.id
+	if _, err := at.command("/topic/create?topic=" + kept); err != nil {
+		return
+	}
+	backup, err := at.request(http.MethodGet, "/cluster/snapshot", nil)
+	if err != nil {
+		return
+	}
+	t.sleep(t.Lasts)
+	for _, change := range []string{"/topic/delete?topic=" + kept, "/topic/create?topic=" + added} {
+		if _, err := t.anyNode().command(change); err != nil {
+			return
+		}
+	}
+	t.workload.abandon() // The restore undoes the clients' changes too.
+	at = t.anyNode()
+	_, err = at.request(http.MethodPost, "/cluster/restore", bytes.NewReader(backup.Body))
+	t.Logf("restore the backup at %s: %v", at, err)
+	if err != nil {
+		return
+	}
+	for topic, want := range map[string]bool{kept: true, added: false} {
+		o := history.Operation{Action: history.Lookup, Topic: topic, Level: "linearizable"}
+		t.perform(t.ctx, t.anyNode(), &o)
+		if o.Answer != nil && o.Answer.Exists != want && t.id == id {
+			t.abort("restores are complete", "after a restore, %s exists: %v", topic, o.Answer.Exists)
+		}
+	}
+	if !t.doomed {
+		t.startWorkload()
+	}
+}

@@ -1,0 +1,252 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/check"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// Outcome is the result of a plan.
+type Outcome struct {
+	// Check names the check that failed first, and Failure explains how. Both are empty if the plan
+	// passed.
+	Check   string
+	Failure string
+	// Waived explains why the run ended early without a verdict, if it did.
+	Waived string
+	// ClusterTime is the sum of the virtual time for which each cluster ran.
+	ClusterTime time.Duration
+}
+
+// Run executes a plan, and writes the log of all replicas and steps to log. The plan does not fix the
+// goroutine schedule, so a failure may take several runs to recur.
+func Run(t *testing.T, plan Plan, log io.Writer) Outcome {
+	r := &run{plan: plan, owners: make(map[string]*group)}
+	result := simulation.Try(t, plan.Seed, func(w *simulation.World) {
+		w.CopyLogTo(log)
+		r.execute(w)
+	})
+	if len(result.Failures) > 0 {
+		r.decide(Outcome{Check: "simulation", Failure: result.Failures[0]})
+		return r.outcome // The bubble may still be running, so its records must not be read.
+	}
+	// This runs outside the bubble, because the time limit of the linearizability check is real.
+	for _, records := range r.histories {
+		if found := check.All(records); len(found) > 0 {
+			r.decide(Outcome{Check: "history " + found[0].Invariant, Failure: found[0].String()})
+			for _, o := range records.Operations {
+				_, _ = fmt.Fprintf(log, "%+v %+v\n", o, o.Answer)
+			}
+		}
+	}
+	r.outcome.ClusterTime = r.clusterTime
+	return r.outcome
+}
+
+// run is the state of a plan that is being executed.
+//
+// Its goroutines take turns: each holds the lock turn, and gives it up only inside block. All state
+// in this package is guarded that way, except where a type has its own mutex.
+type run struct {
+	*simulation.World
+	plan Plan
+
+	turn await.Mutex
+	// ctx is canceled at the first verdict. Each goroutine then exits when it next blocks.
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	groups []*group
+	// owners maps each cluster ID that has been seen to its group.
+	owners  map[string]*group
+	faults  []*fault
+	ledger  *ledger
+	secrets secrets
+	// steps counts the steps that are in progress, and lastStep is when the newest began.
+	steps       int
+	lastStep    time.Time
+	histories   []*history.Run
+	clusterTime time.Duration
+
+	decided sync.Once
+	outcome Outcome
+}
+
+func (r *run) execute(w *simulation.World) {
+	r.World = w
+	r.ctx, r.cancel = context.WithCancel(w.Context())
+	defer r.cancel()
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	r.ledger = newLedger(r.fail)
+	w.Net.SetNormal(simnet.Link{Delay: r.plan.Latency, Jitter: r.plan.Latency})
+	for i, c := range r.plan.Clusters {
+		g := newGroup(r, clusterName(i), c)
+		r.groups = append(r.groups, g)
+		if !c.Late {
+			g.found("")
+		}
+	}
+	r.spawn(r.monitor)
+	if !r.plan.Cold {
+		r.must("formation", r.await(time.Minute, func() error { return r.eachGroup((*group).converged) }))
+	}
+	for _, step := range r.plan.Steps {
+		r.sleep(step.After)
+		r.begin(step)
+	}
+	r.settle(r.plan.Linger)
+	for _, g := range r.groups {
+		if g.installed() {
+			r.clusterTime += time.Since(g.founded)
+		}
+	}
+}
+
+// task is a step that is being executed.
+type task struct {
+	*group
+	Step
+	rand *rand.Rand
+}
+
+func (r *run) begin(step Step) {
+	r.Logf("STEP %s", step)
+	a, known := actionNamed(step.Action)
+	g := r.groups[step.Cluster%len(r.groups)]
+	switch {
+	case !known:
+		r.abort("plan", "unknown action %q", step.Action)
+	case a.name == settle:
+		r.settle(false)
+	case g.installed():
+		r.steps++
+		r.lastStep = time.Now()
+		r.spawn(func() {
+			defer func() { r.steps-- }()
+			a.do(&task{group: g, Step: step, rand: rand.New(rand.NewPCG(step.Seed, 3))})
+		})
+	}
+}
+
+// eachGroup returns the first error that f returns for an installed group.
+func (r *run) eachGroup(f func(*group) error) error {
+	for _, g := range r.groups {
+		if !g.installed() {
+			continue
+		}
+		if err := f(g); err != nil {
+			return fmt.Errorf("cluster %s: %w", g.name, err)
+		}
+	}
+	return nil
+}
+
+// spawn runs f on a new goroutine that takes turns with the others.
+func (r *run) spawn(f func()) {
+	r.Go(func(context.Context) {
+		r.turn.Lock()
+		defer r.turn.Unlock()
+		if r.ctx.Err() == nil {
+			f()
+		}
+	})
+}
+
+// block lets the other goroutines run while f waits. It exits the goroutine if the run is over.
+func (r *run) block(f func()) {
+	r.turn.Unlock()
+	func() {
+		defer r.turn.Lock()
+		f()
+	}()
+	if r.ctx.Err() != nil {
+		runtime.Goexit()
+	}
+}
+
+// together calls f concurrently for each node, and waits for all calls.
+func (r *run) together(nodes []*node, f func(*node)) {
+	done := make(chan struct{}, len(nodes))
+	for _, n := range slices.Clone(nodes) {
+		r.spawn(func() {
+			f(n)
+			done <- struct{}{}
+		})
+	}
+	for range nodes {
+		r.block(func() {
+			select {
+			case <-done:
+			case <-r.ctx.Done():
+			}
+		})
+	}
+}
+
+func (r *run) sleep(d time.Duration) { r.block(func() { await.Sleep(r.ctx, d) }) }
+
+// await polls a condition until it returns nil or the limit has passed, and returns its last result.
+func (r *run) await(limit time.Duration, condition func() error) error {
+	for start := time.Now(); ; {
+		err := condition()
+		elapsed := time.Since(start)
+		if err == nil {
+			return nil
+		}
+		if elapsed >= limit {
+			return fmt.Errorf("after %s: %w", limit, err)
+		}
+		r.sleep(min(max(elapsed/8, 100*time.Millisecond), 2*time.Second))
+	}
+}
+
+func (r *run) decide(o Outcome) { r.decided.Do(func() { r.outcome = o }) }
+
+// fail ends the run with a failed check. It may be called from any goroutine in the bubble.
+func (r *run) fail(check, format string, args ...any) {
+	if r.ctx.Err() != nil {
+		return
+	}
+	what := fmt.Sprintf(format, args...)
+	r.Logf("FAILED %s: %s", check, what)
+	r.decide(Outcome{Check: check, Failure: fmt.Sprintf("at %.3fs: %s", r.Elapsed().Seconds(), what)})
+	r.cancel()
+}
+
+// abort is like fail, but also logs the ground truth and exits the goroutine.
+func (r *run) abort(check, format string, args ...any) {
+	for _, g := range r.groups {
+		for _, n := range g.nodes {
+			r.Logf("STATE %s", n.describe())
+		}
+	}
+	r.fail(check, format, args...)
+	runtime.Goexit()
+}
+
+func (r *run) must(check string, err error) {
+	if err != nil {
+		r.abort(check, "%v", err)
+	}
+}
+
+// waive ends the run because the plan has done something that the documentation forbids.
+func (r *run) waive(why string) {
+	r.Logf("WAIVED: %s", why)
+	r.decide(Outcome{Waived: why})
+	r.cancel()
+	runtime.Goexit()
+}

@@ -1,0 +1,108 @@
+package search
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestMain(m *testing.M) {
+	// A simulation has a small heap and allocates quickly, so the default would collect garbage all the time.
+	debug.SetGCPercent(400)
+	m.Run()
+}
+
+// TestSeeds runs a few plans. `make simulate` runs many.
+func TestSeeds(t *testing.T) {
+	for seed := uint64(1); seed <= 4; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			var log strings.Builder
+			plan := Draw(seed)
+			if outcome := Run(t, plan, &log); outcome.Check != "" {
+				t.Errorf("%s\n%s\n%s: %s", &log, plan, outcome.Check, outcome.Failure)
+			}
+		})
+	}
+}
+
+func TestRunReportsAFailedCheck(t *testing.T) {
+	t.Parallel()
+	// With a round trip of several seconds, no cluster can form.
+	plan := Plan{Clusters: []Cluster{{Voters: 2, Join: JoinNames, Security: Plain}}, Latency: 5 * time.Second}
+	var log strings.Builder
+	if outcome := Run(t, plan, &log); outcome.Check != "formation" || !strings.Contains(log.String(), "FAILED") {
+		t.Errorf("got %+v, with the log:\n%s", outcome, &log)
+	}
+}
+
+func TestPlansAreRepeatableAndUseEveryAction(t *testing.T) {
+	drawn := make(map[[2]string]bool)
+	for seed := range uint64(1000) {
+		var saved Plan
+		encoded, err := json.Marshal(Draw(seed))
+		if err == nil {
+			err = json.Unmarshal(encoded, &saved)
+		}
+		if err != nil || !reflect.DeepEqual(saved, Draw(seed)) {
+			t.Fatalf("seed %d: got\n%s(error %v), want\n%s", seed, saved, err, Draw(seed))
+		}
+		for _, step := range saved.Steps {
+			drawn[[2]string{step.Action, ""}] = true
+			drawn[[2]string{step.Action, step.Variant}] = true
+		}
+	}
+	for _, a := range actions {
+		for _, variant := range append([]string{""}, a.variants...) {
+			if !drawn[[2]string{a.name, variant}] {
+				t.Errorf("no plan contains %s (%s)", a.name, variant)
+			}
+		}
+	}
+}
+
+func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
+	plan := Plan{Clusters: []Cluster{{Voters: 5, Readers: 1, Join: JoinIPs, Security: RequireTLS}}}
+	for i := range 11 {
+		plan.Steps = append(plan.Steps, Step{After: time.Second, Action: fmt.Sprint(i), Count: 3})
+	}
+	has := func(p Plan, action string) bool {
+		return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Action == action })
+	}
+	got := Shrink(plan, func(p Plan) bool { return has(p, "2") && has(p, "7") && p.Clusters[0].Security == RequireTLS })
+	want := Plan{
+		Clusters: []Cluster{{Voters: 3, Join: JoinNames, Security: RequireTLS}},
+		Steps:    []Step{{After: 3 * time.Second, Action: "2", Count: 1}, {After: 5 * time.Second, Action: "7", Count: 1}},
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestLedger(t *testing.T) {
+	var failed []string
+	l := newLedger(func(check, _ string, _ ...any) { failed = append(failed, check) })
+	a, b := l.instruments("a"), l.instruments("b")
+	a.Elected("one", 2, "a")
+	b.Elected("one", 2, "a")
+	b.Elected("two", 2, "b")
+	a.Applying("one", &raft.Log{Index: 5, Term: 2, Data: []byte("x")})
+	b.Applying("one", &raft.Log{Index: 5, Term: 2, Data: []byte("x")})
+	b.Applying("two", &raft.Log{Index: 5, Term: 3})
+	if len(failed) > 0 {
+		t.Fatalf("a correct history fails %q", failed)
+	}
+	b.Elected("one", 2, "b")
+	b.Applying("one", &raft.Log{Index: 5, Term: 3, Data: []byte("x")})
+	b.Applying("one", &raft.Log{Index: 5, Term: 2, Data: []byte("y")})
+	if want := []string{"one leader per term", "one entry per index", "one entry per index"}; !slices.Equal(failed, want) {
+		t.Errorf("got the failures %q, want %q", failed, want)
+	}
+}

@@ -1,0 +1,244 @@
+package search
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+const (
+	// stepsWithin bounds how long all steps together may take.
+	stepsWithin = 30 * time.Minute
+	// convergeWithin is how long a cluster may take to heal after the operator last had to act.
+	convergeWithin = time.Minute
+	// greenWithin is how long findings may outlast their cause. A restart loop or a repeated error is
+	// reported until it is overdue, which may take minutes.
+	greenWithin = 6 * time.Minute
+	// adviceInterval is how often the operator looks at the findings.
+	adviceInterval = 5 * time.Second
+	// gracePeriod is the default -replica-grace, plus time for the expiry to commit.
+	gracePeriod = 75 * time.Second
+)
+
+// settle waits for all steps to end, and checks that every cluster heals, turns green and has lost
+// nothing. With linger, it also waits for everything to expire that must.
+func (r *run) settle(linger bool) {
+	r.must("steps end", r.await(stepsWithin, func() error {
+		if r.steps > 0 {
+			return fmt.Errorf("%d steps are still in progress", r.steps)
+		}
+		return nil
+	}))
+	r.Logf("all steps have ended")
+	r.must("healing", r.eachGroup((*group).heal))
+	r.must("clients catch up", r.eachGroup(func(g *group) error { return g.workload.finish() }))
+	r.must("nsqds are listed", r.await(convergeWithin, func() error { return r.eachGroup((*group).nsqdsListed) }))
+	r.must("findings clear", r.await(greenWithin, func() error { return r.eachGroup((*group).green) }))
+	if linger {
+		r.must("nothing is left behind", r.await(gracePeriod, func() error { return r.eachGroup((*group).tidy) }))
+	}
+	for _, g := range r.groups {
+		if g.installed() {
+			g.startWorkload()
+		}
+	}
+}
+
+// heal waits for the group to converge. Where only the operator can help, it follows the findings.
+func (g *group) heal() error {
+	const maxActions = 3 * maxNodes
+	g.workload.pause()
+	acted := time.Now()
+	for actions := 0; ; {
+		err := g.await(adviceInterval, g.converged)
+		switch {
+		case err == nil:
+			return nil
+		case time.Since(acted) > convergeWithin || actions > maxActions:
+			g.logFindings()
+			return fmt.Errorf("%s after the last action: %w", time.Since(acted), errors.Unwrap(err))
+		case g.followAdvice():
+			acted = time.Now()
+			actions++
+		}
+	}
+}
+
+// converged returns nil if the ground truth is that of a healthy cluster of exactly the group's nodes.
+func (g *group) converged() error {
+	g.observe()
+	leader := g.leader()
+	if leader == nil {
+		return errors.New("there is no leader")
+	}
+	for _, n := range g.nodes {
+		votes, in := leader.state.Servers[n.state.ID]
+		switch {
+		case !n.open || !n.isMember() || !in || n.stale:
+			return fmt.Errorf("%s is not a running member", n)
+		case !n.state.Ready || votes == n.reader:
+			return fmt.Errorf("%s is not ready, or has the wrong role", n)
+		case n.state.Term != leader.state.Term || len(n.state.Servers) != len(g.nodes):
+			return fmt.Errorf("%s is in term %d with %d servers", n, n.state.Term, len(n.state.Servers))
+		}
+	}
+	return nil
+}
+
+// followAdvice carries out the first piece of advice that the ground truth calls for, and reports
+// whether there was any. It ignores all other advice, because there the cluster must heal by itself.
+func (g *group) followAdvice() bool {
+	if g.doomed && !slices.ContainsFunc(g.nodes, func(n *node) bool { return n.isMember() && n.state.LastIndex > 0 }) {
+		g.recoverFromSurvivor() // No replica is left that knows the cluster.
+		return true
+	}
+	for _, at := range slices.Clone(g.nodes) {
+		status, err := at.status()
+		if err != nil {
+			continue
+		}
+		for _, f := range findings.WithoutNotes(status.Findings) {
+			if act := g.actionFor(at, f); act != nil {
+				g.Logf("follow the advice of %s: %s: %s", at, f.What, f.Do)
+				defer g.disturb().end()
+				act()
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// actionFor returns the action that a finding at a node offers, or nil if it offers none that is needed.
+func (g *group) actionFor(at *node, f api.Finding) func() {
+	g.observe()
+	offers := func(command string) bool { return strings.Contains(f.What+f.Do, command) }
+	if g.doomed {
+		if offers("`raftlookupd recover") {
+			return g.recoverFromSurvivor
+		}
+		return nil
+	}
+	for _, name := range f.Where {
+		if offers("`lookupctl remove "+name+"`") && at.state.Ready && g.needsRemoval(name) {
+			return func() { _, _ = at.command("/cluster/remove?name=" + name) }
+		}
+	}
+	for _, n := range g.nodes {
+		concerned := slices.Contains(f.Where, n.Name()) || (len(f.Where) == 0 && n == at)
+		switch {
+		case !concerned:
+		case n.needsReset() && (offers("; mv ") || offers("move its data path away")):
+			return n.reset
+		case n.needsAddress() && offers("`lookupctl join ADDRESS`") && g.leader() != nil:
+			return func() { _, _ = n.command("/cluster/join?address=" + g.leader().GossipAddress()) }
+		}
+	}
+	return nil
+}
+
+// needsRemoval reports whether the name is that of a retired machine that the leader need not remove by
+// itself.
+func (g *group) needsRemoval(name string) bool {
+	leader := g.leader()
+	if leader == nil || slices.ContainsFunc(g.nodes, func(n *node) bool { return n.Name() == name }) {
+		return false
+	}
+	servers := leader.state.Servers
+	readers := len(g.nodes) - len(g.voters())
+	return g.removesSlowly() || countVoters(servers)%2 == 1 || len(servers)-countVoters(servers) > readers
+}
+
+// needsReset reports whether a node cannot rejoin with its data: it was left behind by a recovery, or it
+// may have missed a key rotation and has no TLS to fetch the new keys with.
+func (n *node) needsReset() bool {
+	g := n.group
+	_, in := g.ledger.committed(g.id).servers[n.state.ID]
+	return n.isObsolete() || (g.rotated && !in && g.setup.Security != RequireTLS)
+}
+
+// needsAddress reports whether a blank node cannot find its cluster by itself: it was told to leave, or
+// none of its -join addresses leads to a member.
+func (n *node) needsAddress() bool {
+	return n.state.Cluster == "" && (n.mayLeave || !slices.ContainsFunc(n.group.members(), n.joins))
+}
+
+func (g *group) logFindings() {
+	for _, n := range g.nodes {
+		status, err := n.status()
+		g.Logf("STATUS %s: %v %s; waiting for: %s", n, err, status.Summary.Title, status.WaitingFor)
+		for _, f := range status.Findings {
+			g.Logf("FINDING at %s: %s %s %v: %s: %s", n, f.Severity, f.Kind, f.Where, f.What, f.Do)
+		}
+	}
+}
+
+// green returns nil if every replica reports exactly the group's members, and no finding that is untrue.
+func (g *group) green() error {
+	if err := g.converged(); err != nil {
+		return err
+	}
+	for _, n := range g.nodes {
+		status, err := n.status()
+		if err != nil {
+			return err
+		}
+		for _, f := range findings.WithoutNotes(status.Findings) {
+			if !g.isTrue(f) {
+				return fmt.Errorf("%s reports %s: %s", n, f.Kind, f.What)
+			}
+		}
+		for _, m := range status.Members {
+			ours := slices.ContainsFunc(g.nodes, func(n *node) bool { return n.state.ID == m.ID })
+			// A running daemon may still have an address in -join that the other cluster has inherited.
+			if !ours && (m.Health != api.HealthOtherCluster || g.setup.Join != JoinIPs) {
+				return fmt.Errorf("%s lists %s (%.8s) as %q", n, m.Name, m.ID, m.Health)
+			}
+		}
+		if want := len(g.voters()); status.Voting.Able != want || status.Voting.MayFail != (want-1)/2 {
+			return fmt.Errorf("%s reports %+v for %d healthy voters", n, status.Voting, want)
+		}
+	}
+	return nil
+}
+
+// isTrue reports whether a finding is true of a group that has converged.
+func (g *group) isTrue(f api.Finding) bool {
+	switch f.Kind {
+	case findings.Voters:
+		return len(g.voters())%2 == 0
+	case findings.NsqdGone:
+		return slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process == nil })
+	case findings.NotEnrolled:
+		return !slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode == AllAddresses })
+	case findings.ChannelUnheld:
+		return len(g.nsqds) > 0 // They delete channels that the registry keeps.
+	case findings.RestartBlocked:
+		return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.damaged && slices.Contains(f.Where, n.Name()) })
+	}
+	return false
+}
+
+// tidy returns nil if no orphan, stopped nsqd, pending change or temporary file remains.
+func (g *group) tidy() error {
+	g.observe()
+	running := len(slices.DeleteFunc(slices.Clone(g.nsqds), func(d *nsqd) bool { return d.process == nil }))
+	for _, n := range g.nodes {
+		counts := n.state.Registry.Counts()
+		if counts.Orphans > 0 || counts.Producers != running || n.state.Pending > 0 {
+			return fmt.Errorf("%s has %+v and %d pending changes, with %d nsqds running", n, counts, n.state.Pending, running)
+		}
+		for _, pattern := range []string{"*.tmp", "snapshots/*.tmp"} {
+			if files, _ := filepath.Glob(filepath.Join(n.DataPath(), pattern)); len(files) > 0 {
+				return fmt.Errorf("%s has the temporary files %v", n, files)
+			}
+		}
+	}
+	return g.nsqdsListed()
+}

@@ -1,0 +1,208 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
+)
+
+const (
+	clients = 3
+	// operationsPerTopic bounds the cost of checking a topic's operations for linearizability.
+	operationsPerTopic = 20
+	// The clients are busiest just after a step has begun, when races are most likely.
+	busyTime  = 1500 * time.Millisecond
+	busyPause = 250 * time.Millisecond
+	idlePause = 3 * time.Second
+	// operationTimeout is longer than a replica takes to fail a change or a read.
+	operationTimeout = 6 * time.Second
+)
+
+// workload is the clients of a group, and their records. The records describe one unbroken history, so a
+// recovery or a restore ends a workload.
+type workload struct {
+	group *group
+	// prefix begins the names of the workload's topics.
+	prefix  string
+	records *history.Run
+	ctx     context.Context
+	// abandon ends the workload without its final reads. Its records are still checked.
+	abandon context.CancelFunc
+	paused  bool
+	// begun counts the operations so far, and active the clients that still run.
+	begun  int
+	active int
+	// watched holds the topics that the watcher has received.
+	watched map[string]bool
+}
+
+// startWorkload replaces the group's workload.
+func (g *group) startWorkload() {
+	if g.workload != nil {
+		g.workload.abandon()
+	}
+	w := &workload{
+		group:   g,
+		prefix:  fmt.Sprintf("t%d-", len(g.histories)),
+		records: new(history.Run),
+		active:  clients,
+		watched: make(map[string]bool),
+	}
+	w.ctx, w.abandon = context.WithCancel(g.ctx)
+	g.workload = w
+	g.histories = append(g.histories, w.records)
+	for i := range clients {
+		g.spawn(func() { w.poll(fmt.Sprint("client-", i+1)) })
+	}
+	if g.setup.Watch {
+		g.spawn(w.watch)
+	}
+}
+
+func (w *workload) pause() { w.paused = true }
+
+func (w *workload) topic(n int) string { return fmt.Sprint(w.prefix, n) }
+
+// poll changes and reads topics at random replicas, and keeps the nsqds busy.
+func (w *workload) poll(client string) {
+	g := w.group
+	defer func() { w.active-- }()
+	known := make(map[string]uint64)
+	for {
+		pause := idlePause
+		if time.Since(g.lastStep) < busyTime {
+			pause = busyPause
+		}
+		g.sleep(time.Duration(g.Rand.Int64N(int64(pause))))
+		if w.paused || w.ctx.Err() != nil {
+			return
+		}
+		if len(g.nsqds) > 0 && chance(g.Rand, 30) {
+			pick(g.Rand, g.nsqds...).churn()
+		}
+		// An obsolete replica serves another history.
+		candidates := g.where(func(n *node) bool { return n.Running() && !n.isObsolete() })
+		if len(candidates) == 0 {
+			continue
+		}
+		topic := w.topic(w.begun / operationsPerTopic)
+		w.begun++
+		o := history.Draw(g.Rand, known[topic])
+		o.Client = client
+		o.Topic = topic
+		g.perform(w.ctx, pick(g.Rand, candidates...), &o)
+		w.records.Operations = append(w.records.Operations, o)
+		if o.Answer != nil && o.Answer.Exists {
+			known[topic] = max(known[topic], o.Answer.Index)
+		}
+	}
+}
+
+// perform sends an operation to a node and fills in the response.
+func (g *group) perform(ctx context.Context, at *node, o *history.Operation) {
+	method, target := o.Request()
+	o.Replica = at.Name()
+	g.block(func() {
+		ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+		defer cancel()
+		o.Start = g.Elapsed()
+		response, err := at.Do(ctx, method, target, nil)
+		o.End = g.Elapsed()
+		if err != nil {
+			o.Message = err.Error()
+			return
+		}
+		o.SetResponse(response.Code, response.Header, response.Body)
+	})
+	if o.Action.Changes() && o.Status == http.StatusOK && at.isMember() {
+		g.lastCommit = time.Now()
+	}
+}
+
+// watch follows /watch, and resumes at a random replica every few seconds.
+func (w *workload) watch() {
+	const streamLife = 8 * time.Second
+	g := w.group
+	var last string
+	for stream := 1; w.ctx.Err() == nil; stream++ {
+		g.sleep(500 * time.Millisecond)
+		members := g.members()
+		if len(members) == 0 {
+			continue
+		}
+		at := pick(g.Rand, members...)
+		g.block(func() {
+			ctx, cancel := context.WithTimeout(w.ctx, streamLife)
+			defer cancel()
+			at.Watch(ctx, last, func(e history.Event) {
+				g.turn.Lock()
+				defer g.turn.Unlock()
+				last = e.ID
+				if e.Topic == "" || strings.HasPrefix(e.Topic, w.prefix) {
+					e.Client = "watcher"
+					e.Replica = at.Name()
+					e.Stream = stream
+					e.At = g.Elapsed()
+					w.records.Events = append(w.records.Events, e)
+					w.watched[e.Topic] = true
+				}
+			})
+		})
+	}
+}
+
+// finish ends a paused workload with a linearizable read of each topic, which shows whether anything
+// was lost. Every replica must accept a write first, which also flushes the changes in its journal.
+func (w *workload) finish() error {
+	g := w.group
+	defer w.abandon()
+	var marker string
+	err := g.await(convergeWithin, func() error {
+		if w.active > 0 {
+			return errors.New("a client is still waiting for a response")
+		}
+		for _, n := range g.nodes {
+			marker = w.prefix + "end-" + n.Name()
+			if _, err := n.request(http.MethodPost, "/topic/create?topic="+marker, nil); err != nil {
+				return fmt.Errorf("write at %s: %w", n, err)
+			}
+		}
+		return nil
+	})
+	if err != nil || w.ctx.Err() != nil {
+		return err
+	}
+	err = g.await(convergeWithin, func() error {
+		if g.setup.Watch && !w.watched[marker] {
+			return fmt.Errorf("the watcher has not received %s", marker)
+		}
+		return nil
+	})
+	for i := 0; err == nil && i*operationsPerTopic < w.begun; i++ {
+		err = g.await(convergeWithin, func() error { return w.readFinally(w.topic(i)) })
+	}
+	return err
+}
+
+func (w *workload) readFinally(topic string) error {
+	g := w.group
+	o := history.Operation{Client: "final", Action: history.Lookup, Topic: topic, Level: "linearizable", Final: true}
+	g.perform(w.ctx, pick(g.Rand, g.nodes...), &o)
+	if o.Answer == nil {
+		return fmt.Errorf("read %s at %s: %d %s", topic, o.Replica, o.Status, o.Message)
+	}
+	w.records.Operations = append(w.records.Operations, o)
+	if g.setup.Watch {
+		end := history.Event{Client: "watcher", Kind: "end", At: o.End, Topic: topic, Channels: o.Answer.Channels}
+		if o.Answer.Exists {
+			end.Index = o.Answer.Index
+		}
+		w.records.Events = append(w.records.Events, end)
+	}
+	return nil
+}
