@@ -38,5 +38,5 @@ done
 scheme=http
 if [[ $* == *-tls-required* ]]; then scheme=https; fi
 echo "Three replicas are running, with their logs in $data/r*.log. Press Ctrl-C to stop them."
-echo "Status page: $scheme://127.0.0.1:4161/"
+echo "Console: $scheme://127.0.0.1:4161/"
 wait

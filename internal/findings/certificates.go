@@ -100,7 +100,7 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 func renewalFinding(certs []certificate, predicate string) api.Finding {
 	var details, owners []string
 	for _, cert := range certs {
-		details = append(details, fmt.Sprintf("%s (%s)", cert.owner.Name, cert.use))
+		details = append(details, fmt.Sprintf("%s's certificate %s", cert.owner.Name, cert.use))
 		if !slices.Contains(owners, cert.owner.Name) {
 			owners = append(owners, cert.owner.Name)
 		}

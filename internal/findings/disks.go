@@ -103,7 +103,7 @@ func (c *checker) checkTempDataPath() {
 			What: Replica + " stores its data in a temporary directory: " +
 				"-data-path is not set, and no default location is writable",
 			Why: "a restart loses the tombstones, and the topics and channels that were created over HTTP; " +
-				"only what nsqds register again comes back",
+				"only the topics and channels of running nsqds come back",
 			Do: "restart " + m.Name + " with a permanent, writable directory: `-data-path /var/lib/raftlookupd`",
 		})
 	}

@@ -311,7 +311,8 @@ var causes = map[string]struct {
 		f.rejectBoth(Certificate, 0, 2)
 		f.lose(1, "gone")
 		f.lose(2, "does not answer")
-	}, []string{"problem|certificate|r1|r1 (for other replicas)|r1 cannot commit changes|may still have a quorum"},
+	}, []string{"problem|certificate|r1|r1's certificate for other replicas|" +
+		"r1 cannot commit changes|may still have a quorum"},
 		"certificate has expired"},
 	"one of two refusals is known": {func(f *Facts) {
 		f.lose(2, "does not answer")
@@ -321,12 +322,14 @@ var causes = map[string]struct {
 		f.Status.Members[2].ClusterTLS.Until = now.Add(-time.Hour)
 		f.lose(2, "does not answer")
 		f.report(0, func(r *Report) { r.Refused = map[string]string{"3": Certificate} })
-	}, []string{"problem|certificate|r3|1 TLS certificate has expired: r3 (for other replicas)|`lookupctl tls renew`"},
+	}, []string{"problem|certificate|r3|1 TLS certificate has expired: r3's certificate for other replicas|" +
+		"`lookupctl tls renew`"},
 		"certificate has expired"},
 	"certificates expire soon": {func(f *Facts) {
 		f.Status.Members[1].ClusterTLS.Until = now.Add(10 * 24 * time.Hour)
 		f.report(2, func(r *Report) { r.HTTPUntil = now.Add(11 * 24 * time.Hour) })
-	}, []string{"warning|certificate|r2, r3|the first in 10 days: r2 (for other replicas) and r3 (for clients)"},
+	}, []string{"warning|certificate|r2, r3|the first in 10 days: r2's certificate for other replicas " +
+		"and r3's certificate for clients"},
 		"Operational"},
 	"another CA": {func(f *Facts) {
 		f.rejectBoth(Certificate, 0, 2)

@@ -8,7 +8,7 @@ import (
 )
 
 // recoverAdvice explains how to proceed when a majority of the voters has lost its data.
-const recoverAdvice = "restarting or waiting will not help; restore the original data paths or volumes; " +
+const recoverAdvice = "restarting or waiting will not help; restore the lost data paths or volumes if you can; " +
 	"if the data is lost for good, rebuild the cluster from one surviving replica: `raftlookupd recover -help`; " +
 	"on Kubernetes, follow the recovery steps in docs/kubernetes.md"
 

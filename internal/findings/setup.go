@@ -87,7 +87,8 @@ func (c *checker) checkVersions() {
 		What:     "the replicas run different versions: " + strings.Join(details, "; "),
 		Why:      "new features stay disabled until every replica is upgraded",
 		Do: fmt.Sprintf("install %s on %s%s; "+
-			"to check that a replica is safe to restart, run this on %s: `lookupctl can-restart %s`",
+			"to check that a replica is safe to restart, "+
+			"run this on an upgraded replica such as %s: `lookupctl can-restart %s`",
 			newest, joinNames(outdated), plural(len(outdated), "", ", one replica at a time"),
 			replicasOf[newest][0], Quote(outdated[0])),
 	})

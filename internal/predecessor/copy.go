@@ -205,8 +205,9 @@ func (c *copier) reportStall() {
 		c.conditions.Clear(findings.CopyFailed, c.source.String())
 		return
 	}
-	c.conditions.Set(c.condition(failure, fmt.Sprintf("keep that nsqlookupd running and fix the cause, and the "+
-		"copy continues by itself; to copy by hand: `lookupctl import --from %s`", c.source)))
+	c.conditions.Set(c.condition(failure, fmt.Sprintf("keep that nsqlookupd running; "+
+		"the copy resumes by itself once you fix the cause; to copy by hand, run: `lookupctl import --from %s`",
+		c.source)))
 }
 
 // finish reports the result of the copy. err is the reason why reading ended early.
@@ -233,8 +234,9 @@ func (c *copier) condition(err error, advice string) findings.Condition {
 		Kind:     findings.CopyFailed,
 		Severity: api.Problem,
 		Subject:  c.source.String(),
-		What: fmt.Sprintf("%s could not copy from an nsqlookupd: the copy from %s failed after %s (%s)",
-			findings.Replica, c.source, c.summary(), api.OneLine(err)),
+		What: fmt.Sprintf("%s could not copy from an nsqlookupd: "+
+			"the copy from %s failed (%s), and %s were copied",
+			findings.Replica, c.source, api.OneLine(err), c.summary()),
 		Why: "a topic or channel that was not copied is lost when the last nsqlookupd stops, unless an nsqd holds it",
 		Do:  advice,
 	}

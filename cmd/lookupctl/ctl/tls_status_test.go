@@ -46,7 +46,7 @@ func TestTLSStatus(t *testing.T) {
 			t.Errorf("%s: exit code %d, %s\n%s", name, r.code, r.stderr.String(), r.stdout.String())
 		}
 		r := lookupctl(t, s, "members")
-		if !strings.Contains(r.stdout.String(), "r1 (for other replicas)") ||
+		if !strings.Contains(r.stdout.String(), "r1's certificate for other replicas") ||
 			!strings.Contains(r.stdout.String(), ": `lookupctl tls renew`") {
 			t.Errorf("%s: no warning 20 days before expiry:\n%s", name, r.stdout.String())
 		}

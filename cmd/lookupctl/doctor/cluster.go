@@ -119,7 +119,7 @@ func (c *Cluster) checkAnswer(m api.Member, a Answer) []Finding {
 		found = checkClock(m.Name, a.Ahead)
 	}
 	if !c.hasFinding(m, findings.Certificate) {
-		found = append(found, checkExpiry(c.Now, a.From, a.Until, m.Name+" ("+findings.ForClients+")")...)
+		found = append(found, checkExpiry(c.Now, a.From, a.Until, m.Name+"'s certificate "+findings.ForClients)...)
 	}
 	return found
 }

@@ -54,7 +54,7 @@ var clusters = map[string]struct {
 		c.Answer = func(_ context.Context, m api.Member) Answer {
 			return map[string]Answer{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]
 		}
-	}, []string{"problem a TLS certificate has expired: r2 (for clients)",
+	}, []string{"problem a TLS certificate has expired: r2's certificate for clients",
 		"warning a replica's clock differs from this machine's: r1 is 1h0m0s behind"}},
 	"names": {func(c *Cluster) {
 		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3"), nsqd("10.0.0.7", "r1", "r2", "r3")}
