@@ -1,0 +1,158 @@
+package clustertest
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+// announceTime is long enough for replicas to record each other's starts and addresses.
+const announceTime = 3 * time.Second
+
+func join(r replica, address string) error { return r.Post("/cluster/join?address=" + address) }
+
+// listen opens a port for another program on a machine.
+func (w *world) listen(m *simnet.Machine, port int) net.Listener {
+	l, err := m.Host().Listen("tcp", fmt.Sprint(":", port))
+	w.Must(err)
+	w.T.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// A standalone replica whose cluster port is taken reports a finding, and refuses to join a cluster.
+func TestReplicaWithoutClusterPortsServesAlone(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.AddReplica("r1")
+		w.listen(r.Machine, clusterPort)
+		w.start(r)
+		if found := w.status(r).Findings; !slices.ContainsFunc(found, func(f api.Finding) bool {
+			return f.Kind == findings.ClosedPorts
+		}) {
+			w.Errorf("findings %v", found)
+		}
+		w.checkError(join(r, "10.9.9.9:4163"), ":4162", "in use")
+	})
+}
+
+func TestReplicaWithPeersNeedsItsClusterPorts(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne()
+		peer := w.startJoining("r2")
+		w.awaitVoter(peer, r)
+		time.Sleep(announceTime)
+		w.Must(r.Stop())
+		w.listen(r.Machine, clusterPort)
+		w.Must(r.Start())
+		w.awaitExit(r, "this replica has peers ("+w.status(peer).Addresses.Gossip+")")
+	})
+}
+
+// blockDiscovery makes all gossip and the replicas' DNS queries fail from now on.
+func (w *world) blockDiscovery() {
+	w.Net.SetNormal(simnet.Link{BlockedPorts: []uint16{gossipPort}})
+	for _, r := range w.Replicas() {
+		r.Machine.SetDNS(simnet.DNSFailing)
+	}
+}
+
+// move restarts a replica at a new IP address.
+func (w *world) move(r replica) {
+	w.Must(r.Stop())
+	r.Move()
+	address := r.Machine.Addr().String()
+	w.Must(r.Start("-cluster-advertise-address="+address, "-gossip-advertise-address="+address))
+	w.awaitReady(r)
+}
+
+// The replicas restart at new addresses one after another. They find each other because each
+// announces its start to the others, which store its address.
+func TestAllReplicasMoveWithoutGossip(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		time.Sleep(announceTime)
+		w.blockDiscovery()
+		for round := range 2 {
+			for _, r := range c {
+				w.move(r)
+				w.create(r, fmt.Sprint("moved-", r, "-", round))
+			}
+		}
+		w.agree(c)
+		for _, m := range w.status(c.AwaitLeader()).Members {
+			if m.Name == "" || m.Version == "" || m.Addresses.Cluster == "" || m.Addresses.Gossip == "" {
+				w.Errorf("the status lacks details of a member that gossip does not see: %+v", m)
+			}
+		}
+	})
+}
+
+// One replica is cut off while another restarts at a new address, and then the third stops. The
+// first two commit changes, although gossip has told neither about the other.
+func TestQuorumFormsWithoutGossip(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		time.Sleep(announceTime)
+		w.blockDiscovery()
+		w.Partition(c[0])
+		w.move(c[2])
+		w.Heal()
+		w.Must(c[1].Stop())
+		w.create(c.AwaitLeader(), "afterwards")
+		w.agree(c)
+		w.checkTopics(c[0], "afterwards")
+	})
+}
+
+// responding returns the address of a server that sends each client the same response and disconnects.
+func (w *world) responding(name, response string) string {
+	l := w.listen(w.AddMachine(name), 5000)
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			_, _ = c.Read(make([]byte, 4096))
+			_, _ = fmt.Fprint(c, response)
+			_ = c.Close()
+		}
+	}()
+	return name + ":5000"
+}
+
+// A replica that is told to join a wrong port reports what listens there, and which port to use instead.
+func TestJoinAtAWrongPort(t *testing.T) {
+	simulate(t, func(w *world) {
+		at := w.status(w.startOne()).Addresses
+		web := &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: time.Minute}
+		defer web.Close()
+		go web.Serve(w.listen(w.AddMachine("web"), 80))
+		nsqd := w.responding("nsqd", "\x00\x00\x00\x12\x00\x00\x00\x01E_BAD_PROTOCOL")
+		lookupd := w.responding("lookupd", "\x00\x00\x00\x02OK")
+		isClusterPort := "the cluster port of a replica, not a gossip port: join " + at.Gossip
+
+		newcomer := w.AddReplica("r2", "-join=r1:1")
+		w.Must(newcomer.Start())
+		for address, want := range map[string]string{
+			at.HTTP:    "an HTTP port, not a gossip port: join " + at.Gossip,
+			"web:80":   "an HTTP port, not a gossip port: gossip is on port 4163",
+			at.Cluster: isClusterPort,
+			nsqd:       "the TCP port of an nsqd, not a gossip port: gossip is on port 4163",
+			lookupd:    "the TCP port of a lookupd, not a gossip port: gossip is on port 4163",
+			"r1:1":     "no replica responds at gossip address",
+		} {
+			w.checkError(join(newcomer, address), want)
+		}
+		for address, want := range map[string]string{
+			at.Cluster:     isClusterPort,
+			"unknown:4163": "unknown has no IP address",
+		} {
+			w.Must(newcomer.Stop())
+			w.Must(newcomer.Start("-join=" + address))
+			w.awaitWaitingFor(newcomer, want)
+		}
+	})
+}

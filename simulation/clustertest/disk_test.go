@@ -1,0 +1,203 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+)
+
+// A replica with a full disk accepts no changes, does not disturb the others, and catches up when
+// there is space.
+func TestFullDiskAtOneOfThreeReplicas(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		for n, role := range []string{"leader", "follower"} {
+			sick := choose(c, role)
+			s := w.connect(sick, n)
+			w.awaitApplied(sick)
+			sick.Disk.Fail(syscall.ENOSPC)
+			for _, r := range c.Without(sick) {
+				w.create(r, "during-"+role)
+			}
+			w.awaitStatus(sick, "the disk is full", func(s api.Status) bool {
+				return !s.Ready && strings.Contains(s.Reason, "disk is full")
+			})
+			w.checkError(s.Command("REGISTER rejected"), "E_UNAVAILABLE")
+			w.checkError(sick.Post(changePath("create", "rejected")), "DISK_FULL")
+			w.checkRejectsNsqds(sick)
+			for _, r := range c.Without(sick) {
+				w.create(r, "without-"+role)
+			}
+			sick.Disk.Repair()
+			w.awaitReady(c...)
+			w.agree(c)
+		}
+		w.checkTopics(c[0], "during-follower", "during-leader", "without-follower", "without-leader")
+	})
+}
+
+// keepCreating creates topics at every replica. stop returns those that were acknowledged.
+func (w *world) keepCreating(c cluster) (stop func() []string) {
+	ctx, cancel := context.WithCancel(w.Context())
+	acknowledged := make([][]string, len(c))
+	var clients sync.WaitGroup
+	for i, r := range c {
+		clients.Go(func() {
+			for await.Sleep(ctx, 200*time.Millisecond) {
+				topic := fmt.Sprint(r, "-", w.Elapsed().Milliseconds())
+				err := r.Post(changePath("create", topic))
+				if err == nil {
+					acknowledged[i] = append(acknowledged[i], topic)
+				} else if response, ok := errors.AsType[*api.Error](err); ok && response.Code != 503 {
+					w.Errorf("%v", err)
+				}
+			}
+		})
+	}
+	return func() []string {
+		cancel()
+		clients.Wait()
+		return slices.Concat(acknowledged...)
+	}
+}
+
+// breakDisk makes the replica's writes hang, fail, or first hang and then fail. Hung writes complete
+// once the replica has begun to stop. breakDisk checks how the daemon exits.
+func (w *world) breakDisk(r replica, hangs, fails bool) {
+	advice := []string{"log store", "input/output error", "free up space or replace the disk, then restart"}
+	if fails {
+		r.Disk.Fail(syscall.EIO)
+	}
+	if hangs {
+		advice = []string{"log store", "the disk hangs", "shutting down so that another replica can lead"}
+		r.Disk.Hang()
+		stops := countLines(r, "msg=stopping")
+		w.Await(r.Name()+" begins to stop", func() error {
+			if countLines(r, "msg=stopping") == stops {
+				return errors.New("it has not")
+			}
+			return nil
+		})
+		r.Disk.Repair()
+	}
+	w.awaitExit(r, advice...)
+	const unclean = "did not shut down cleanly"
+	if countLines(r, unclean) > countLines(r, unclean, "input/output error") {
+		w.Errorf("%s has failed to close for another reason than its disk", r)
+	}
+}
+
+// A replica whose disk fails or hangs exits with advice, while the others keep working. After its
+// restart, no replica lacks an acknowledged change.
+func TestReplicaWithAFailedDiskShutsDown(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		for _, hangs := range []bool{false, true} {
+			for _, role := range []string{"leader", "follower"} {
+				sick := choose(c, role)
+				w.connect(sick, 1, "REGISTER acknowledged channel")
+				stop := w.keepCreating(c)
+				time.Sleep(time.Second)
+				w.breakDisk(sick, hangs, !hangs || role == "follower")
+				w.commitAtEach(c)
+				acknowledged := stop()
+				sick.Disk.Repair()
+				w.start(sick)
+				w.agree(c)
+				topics, err := sick.Topics()
+				w.Must(err)
+				for _, topic := range acknowledged {
+					if !slices.Contains(topics, topic) {
+						w.Errorf("%s was acknowledged and is missing", topic)
+					}
+				}
+				w.checkListed(sick, "acknowledged", 1, true)
+			}
+		}
+	})
+}
+
+// This covers hashicorp/raft issue 612, where replication stalls after one rejected AppendEntries.
+func TestReplicationResumesAfterAFollowerFails(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		leader, sick := c.AwaitLeader(), follower(c)
+		s := w.connect(leader, 1)
+		for round := range 5 {
+			sick.Disk.Fail(syscall.EIO)
+			for n := range 50 {
+				w.send(s, fmt.Sprintf("REGISTER topic-%d-%d", round, n))
+			}
+			w.awaitApplied(leader)
+			sick.Disk.Repair()
+		}
+		w.Await("the cluster is healthy", c.Healthy)
+	})
+}
+
+func TestTransientLogFailureOnlyDelaysChanges(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne()
+		s := w.connect(r, 1)
+		w.awaitApplied(r)
+		r.Disk.Fail(syscall.EIO)
+		w.send(s, "REGISTER topic")
+		created := inBackground(func() error { return r.Post(changePath("create", "other")) })
+		w.awaitStatus(r, "the failed write deposes it", func(s api.Status) bool { return s.Role != api.RoleLeader })
+		r.Disk.Repair()
+		w.Must(created())
+		w.checkListed(r, "topic", 1, true)
+		w.checkTopics(r, "other", "topic")
+		w.checkSessions(r, 1, 0)
+	})
+}
+
+// If the leader's disk hangs, the others elect a new leader long before the watchdog would shut the
+// old one down. The old leader becomes a follower once its disk works again.
+func TestLeaderWithAHungDiskStopsItsHeartbeats(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		sick := c.AwaitLeader()
+		other := c.Without(sick)[0]
+		sick.Disk.Hang()
+		w.create(other, "meanwhile")
+		if w.status(other).Leader == sick.Name() {
+			w.Errorf("the replica with the hung disk still leads")
+		}
+		if topics, err := topicsAt(sick, "leader"); err == nil && !slices.Contains(topics, "meanwhile") {
+			w.Errorf("it responds as the leader after another was elected")
+		}
+		sick.Disk.Repair()
+		w.create(sick, "later")
+		w.Await("the cluster is healthy", c.Healthy)
+	})
+}
+
+// A leader keeps its lease while both followers write entries for longer than -raft-timeout.
+func TestHeartbeatsDuringSlowWrites(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		leader := c.AwaitLeader()
+		w.checkNoElection(leader, func() {
+			const writeTime = 2500 * time.Millisecond // A follower responds to heartbeats for 3 s of a write.
+			for _, r := range c.Without(leader) {
+				r.Disk.Hang()
+				time.AfterFunc(writeTime, r.Disk.Repair)
+			}
+			start := time.Now()
+			w.Must(leader.Post(changePath("create", "slow")))
+			if took := time.Since(start); took < writeTime {
+				w.Errorf("the change took %s, so it did not wait for a follower's disk", took)
+			}
+		})
+	})
+}

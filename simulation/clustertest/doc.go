@@ -1,0 +1,3 @@
+// Package clustertest tests replication, membership and storage through what clients and operators can
+// observe: the TCP protocol, the HTTP API, logs, exit errors and files. It contains only tests.
+package clustertest

@@ -1,0 +1,99 @@
+package clustertest
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+)
+
+// checkNoElection checks that the same replica leads the same term before and after f.
+func (w *world) checkNoElection(leader replica, f func()) {
+	term := w.status(leader).Term
+	f()
+	if s := w.status(leader); s.Term != term || s.Role != api.RoleLeader {
+		w.Errorf("%s led term %d, and now has the role %s in term %d", leader, term, s.Role, s.Term)
+	}
+}
+
+// The leader is replaced even though it still reaches all other replicas over the connections that
+// are open.
+func TestLeaderThatRefusesConnectionsIsReplaced(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		w.commitAtEach(c)
+		closed := c.AwaitLeader()
+		for _, r := range c.Without(closed) {
+			w.Net.SetOneWay(r.Machine, closed.Machine, simnet.Link{RefusedPorts: []uint16{clusterPort}})
+		}
+		for _, r := range c.Without(closed) {
+			w.awaitStatus(r, "another replica leads", func(s api.Status) bool {
+				return s.Leader != "" && s.Leader != closed.Name()
+			})
+			w.create(r, "meanwhile")
+		}
+		w.Heal()
+		w.commitAtEach(c)
+	})
+}
+
+// A dead voter does not move leadership, because no other voter can reach it either.
+func TestDeadVoterDoesNotMoveLeadership(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		w.checkNoElection(c.AwaitLeader(), func() {
+			w.Must(follower(c).Stop())
+			time.Sleep(15 * time.Second)
+		})
+	})
+}
+
+// When the leader's port closes, the others hold an election without waiting for a heartbeat timeout.
+func TestFollowersNoticeADeadLeaderProcess(t *testing.T) {
+	simulate(t, func(w *world) {
+		const timeout = 5 * time.Second
+		c := w.startCluster(3, "-raft-timeout="+timeout.String())
+		c.AwaitLeader().Kill()
+		start := time.Now()
+		w.create(c.AwaitLeader(), "after")
+		if took := time.Since(start); took > timeout/2 {
+			w.Errorf("the election took %s", took)
+		}
+	})
+}
+
+func TestClosedConnectionAloneCausesNoElection(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		w.checkNoElection(c.AwaitLeader(), func() {
+			for _, r := range c {
+				w.resetConnections(r)
+				time.Sleep(time.Second)
+				w.create(r, "topic")
+			}
+		})
+	})
+}
+
+// The replicas form a cluster, and each measures its round-trip times.
+func TestClusterWithHighLatency(t *testing.T) {
+	simulate(t, func(w *world) {
+		const oneWay = 150 * time.Millisecond
+		c := w.AddCluster("r", 3, "-raft-timeout=1s")
+		for i, r := range c {
+			w.Net.SetLink(r.Machine, c[(i+1)%len(c)].Machine, simnet.Link{Delay: oneWay})
+		}
+		w.form(c)
+		w.connect(c[0], 1, "REGISTER topic")
+		w.agree(c)
+		for _, r := range c {
+			w.awaitStatus(r, "the round trips are known", func(s api.Status) bool {
+				return !slices.ContainsFunc(s.Members, func(m api.Member) bool {
+					return m.ID != s.ID && m.RoundTripMS < 2*oneWay.Milliseconds()
+				})
+			})
+		}
+	})
+}
