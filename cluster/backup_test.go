@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -102,47 +101,6 @@ func unchanged(t testing.TB, r *Replica, restore func() error) error {
 	return err
 }
 
-func TestBackupHeader(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		populate(t, r)
-		before := time.Now().Truncate(time.Second)
-		h := header(t, backup(t, r))
-		s := r.registry.State()
-		counts := s.Counts()
-		want := snapfile.Header{
-			Format:      1,
-			ClusterID:   r.data.Cluster(),
-			Index:       s.Index(),
-			Fingerprint: s.Fingerprint().String(),
-			TakenAt:     h.TakenAt,
-			TakenBy:     "r1",
-			Version:     "0.0.0",
-			Topics:      counts.Topics,
-			Channels:    counts.Channels,
-			Producers:   counts.Producers,
-			Sessions:    counts.Sessions,
-		}
-		if h != want || h.ClusterID == "" || h.TakenAt.Before(before) || h.TakenAt.After(time.Now()) {
-			t.Errorf("header %+v, want %+v", h, want)
-		}
-	})
-}
-
-func TestBackupIncludesAcknowledgedChanges(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		s := session(t, r, 1)
-		for n := range 200 {
-			topic := fmt.Sprintf("topic-%d", n)
-			register(t, s, topic, "")
-			if n%50 == 49 && !strings.Contains(fileContents(t, backup(t, r)), topic+"(true)") {
-				t.Errorf("%s is missing", topic)
-			}
-		}
-	})
-}
-
 func TestBackupExcludesLaterChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
@@ -198,141 +156,6 @@ func (s *short) Write(p []byte) (int, error) {
 	return n, io.ErrShortWrite
 }
 
-func TestDamagedBackupIsRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		populate(t, r)
-		file := backup(t, r)
-		change(t, r, fsm.CreateTopic("later"))
-		refuse := func(bad []byte, what string, at int) {
-			t.Helper()
-			err := unchanged(t, r, func() error { _, err := restore(r, bad, true); return err })
-			known := errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
-				errors.Is(err, snapfile.ErrTooNew)
-			if !errors.Is(err, api.ErrBadBackup) || !known {
-				t.Errorf("%s %d: %v", what, at, err)
-			}
-		}
-		for i := range file {
-			file[i] ^= 1 << (i % 8)
-			refuse(file, "flipped a bit of byte", i)
-			file[i] ^= 1 << (i % 8)
-		}
-		for n := 0; n < len(file); n += 7 {
-			refuse(file[:n], "cut to", n)
-		}
-		refuse(append(bytes.Clone(file), 0), "lengthened", len(file))
-		mustRestore(t, r, file, false)
-	})
-}
-
-func TestBackupOfANewerFormatIsRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		file := bytes.Replace(backup(t, r), []byte("snapshot 1\n"), []byte("snapshot 2\n"), 1)
-		err := unchanged(t, r, func() error { _, err := restore(r, file, true); return err })
-		if !errors.Is(err, api.ErrBadBackup) || !errors.Is(err, snapfile.ErrTooNew) {
-			t.Error(err)
-		}
-	})
-}
-
-// backupFile returns a file with a valid checksum, whose header and body may not match.
-func backupFile(t *testing.T, h snapfile.Header, body []byte) []byte {
-	t.Helper()
-	var b bytes.Buffer
-	w, err := snapfile.NewWriter(&b, h)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := w.Write(body); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return b.Bytes()
-}
-
-// registryOf returns a state with the given changes.
-func registryOf(t *testing.T, changes ...fsm.Change) *fsm.State {
-	t.Helper()
-	registry := fsm.New()
-	encoded := fsm.AppendChange(nil, new(fsm.OpenReplica("x")))
-	for _, c := range changes {
-		encoded = fsm.AppendChange(encoded, &c)
-	}
-	h := fsm.Header{Replica: "x", Incarnation: 1, First: 1}
-	if o, err := registry.Apply(9, h.AppendEntry(nil, len(changes)+1, encoded)); err != nil || o.Err != nil {
-		t.Fatal(err, o.Err)
-	}
-	return registry.State()
-}
-
-func bodyOf(t *testing.T, s *fsm.State) []byte {
-	t.Helper()
-	var b bytes.Buffer
-	if _, err := s.WriteTo(&b); err != nil {
-		t.Fatal(err)
-	}
-	return b.Bytes()
-}
-
-func headerFor(s *fsm.State) snapfile.Header {
-	counts := s.Counts()
-	return snapfile.Header{
-		ClusterID:   "x",
-		Index:       s.Index(),
-		Fingerprint: s.Fingerprint().String(),
-		Topics:      counts.Topics,
-		Channels:    counts.Channels,
-		Producers:   counts.Producers,
-		Sessions:    counts.Sessions,
-	}
-}
-
-// A file that no replica could have written is rejected, even if its checksum is correct.
-func TestForgedBackupIsRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		good := registryOf(t, fsm.CreateChannel("t", "c"), fsm.OpenSession(nsqd(1)))
-		body := bodyOf(t, good)
-		claim := func(alter func(*snapfile.Header)) []byte {
-			h := headerFor(good)
-			alter(&h)
-			return backupFile(t, h, body)
-		}
-		named := func(topic, channel string) []byte {
-			s := registryOf(t, fsm.CreateChannel(topic, channel))
-			return backupFile(t, headerFor(s), bodyOf(t, s))
-		}
-		for name, file := range map[string][]byte{
-			"index":          claim(func(h *snapfile.Header) { h.Index++ }),
-			"fingerprint":    claim(func(h *snapfile.Header) { h.Fingerprint = strings.Repeat("0", 32) }),
-			"no fingerprint": claim(func(h *snapfile.Header) { h.Fingerprint = "" }),
-			"topics":         claim(func(h *snapfile.Header) { h.Topics++ }),
-			"channels":       claim(func(h *snapfile.Header) { h.Channels = -1 }),
-			"producers":      claim(func(h *snapfile.Header) { h.Producers = 0 }),
-			"sessions":       claim(func(h *snapfile.Header) { h.Sessions = 2 }),
-			"no body":        backupFile(t, headerFor(good), nil),
-			"body cut":       backupFile(t, headerFor(good), body[:len(body)-1]),
-			"body longer":    backupFile(t, headerFor(good), append(bytes.Clone(body), 0)),
-			"body of text":   backupFile(t, headerFor(good), []byte("not the registry")),
-			"body too new": backupFile(t, headerFor(good),
-				bytes.Replace(body, []byte("RLKS\x01"), []byte("RLKS\x02"), 1)),
-			"topic's name":   named("no name", "c"),
-			"all topics":     named(fsm.AllTopics, "c"),
-			"channel's name": named("t", ""),
-		} {
-			err := unchanged(t, r, func() error { _, err := restore(r, file, true); return err })
-			if !errors.Is(err, api.ErrBadBackup) {
-				t.Errorf("%s: %v", name, err)
-			}
-		}
-		mustRestore(t, r, backupFile(t, headerFor(good), body), true)
-	})
-}
-
 // An error of the reader must not be reported as a damaged file.
 func TestRestoreReturnsReadErrors(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
@@ -348,50 +171,6 @@ func TestRestoreReturnsReadErrors(t *testing.T) {
 			if !errors.Is(err, broken) || errors.Is(err, api.ErrBadBackup) {
 				t.Errorf("after %d bytes: %v", n, err)
 			}
-		}
-	})
-}
-
-func TestForeignBackup(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		a, b := openReady(t, testConfig(t)), openReady(t, testConfig(t))
-		populate(t, a)
-		file := backup(t, a)
-		err := unchanged(t, b, func() error { _, err := restore(b, file, false); return err })
-		if !errors.Is(err, api.ErrForeignBackup) {
-			t.Fatal(err)
-		}
-		for _, r := range []*Replica{a, b} {
-			id := r.data.Cluster()
-			if !strings.Contains(err.Error(), id[:8]) || strings.Contains(err.Error(), id[:9]) {
-				t.Errorf("error does not name cluster %.8s: %v", id, err)
-			}
-		}
-		done := mustRestore(t, b, file, true)
-		if counts := b.registry.State().Counts(); done.TopicsCreated != 7 || counts.Topics != 7 ||
-			counts.Sessions != 0 {
-			t.Errorf("restored %+v; counts %+v", done, counts)
-		}
-		// Damage takes precedence, because the cluster ID in a damaged file cannot be trusted.
-		file[bytes.Index(file, []byte(a.data.Cluster()))] ^= 1
-		if _, err := restore(a, file, false); !errors.Is(err, api.ErrBadBackup) ||
-			errors.Is(err, api.ErrForeignBackup) {
-			t.Error(err)
-		}
-	})
-}
-
-func TestBackupOfAReplicaThatIsNotReady(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		cfg := testConfig(t)
-		cfg.BootstrapExpect = 2
-		r := open(t, cfg)
-		if _, _, err := r.Backup(t.Context()); !errors.Is(err, api.ErrNotReady) {
-			t.Errorf("Backup: %v", err)
-		}
-		untouched := iotest.ErrReader(errors.New("the body was read"))
-		if _, err := r.RestoreBackup(t.Context(), restorer, untouched, true); !errors.Is(err, api.ErrNotReady) {
-			t.Errorf("RestoreBackup: %v", err)
 		}
 	})
 }

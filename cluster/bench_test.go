@@ -227,7 +227,8 @@ func committed(b *testing.B, r *Replica, topic string) {
 	}
 }
 
-// BenchmarkFailover measures the time from the loss of the leader to the next committed change at another replica.
+// BenchmarkFailover measures the time from the closing of the leader's connections, as when its process
+// dies, to the next committed change at another replica.
 func BenchmarkFailover(b *testing.B) {
 	c := newTestCluster(b, 3, nil)
 	var took []time.Duration
@@ -236,14 +237,16 @@ func BenchmarkFailover(b *testing.B) {
 		other := c.follower()
 		c.checkSameState()
 		start := time.Now()
-		c.cutOff(old)
+		old.port.Close()
 		for other.leadership.Term().Leader == old.ID() || other.leadership.Term().Leader == "" {
 			time.Sleep(time.Millisecond)
 		}
 		committed(b, other, fmt.Sprintf("topic-%d", n))
 		took = append(took, time.Since(start))
-		c.heal()
-		c.leader()
+		i := c.index(old)
+		c.stop(i)
+		c.start(i)
+		c.ready()
 		c.checkSameState()
 	}
 	reportOf(b, took)

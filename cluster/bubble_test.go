@@ -1,14 +1,10 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"os"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +14,7 @@ import (
 )
 
 const (
-	clusterPortNumber = "4162"
+	clusterPortNumber = 4162
 	gossipPortNumber  = 4163
 	// drainTime lets the goroutines finish that outlive a replica, such as memberlist's probes.
 	drainTime = time.Minute
@@ -27,7 +23,8 @@ const (
 // world is the simulated network of one test.
 type world struct {
 	*simnet.Network
-	machines atomic.Int32
+	// machines is keyed by IP address.
+	machines map[string]*simnet.Machine
 }
 
 // worlds maps each test that runs in inBubble to its *world.
@@ -39,7 +36,7 @@ var worlds sync.Map
 func inBubble(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		worlds.Store(t, &world{Network: simnet.New(1)})
+		worlds.Store(t, &world{Network: simnet.New(1), machines: make(map[string]*simnet.Machine)})
 		t.Cleanup(func() {
 			time.Sleep(drainTime)
 			worlds.Delete(t)
@@ -67,18 +64,14 @@ func worldOf(t testing.TB) *world {
 func newHost(t testing.TB) (h host.Host, ip string) {
 	t.Helper()
 	if _, ok := t.(*testing.B); ok {
-		return host.Host{Network: realNetwork{}}, "127.0.0.1"
+		return host.Host{}, "127.0.0.1"
 	}
 	w := worldOf(t)
-	n := w.machines.Add(1)
+	n := len(w.machines) + 1
 	ip = fmt.Sprintf("10.1.%d.%d", n/250, n%250+1)
-	return w.Add(fmt.Sprint("host", n), ip).Host(), ip
+	w.machines[ip] = w.Add(fmt.Sprint("host", n), ip)
+	return w.machines[ip].Host(), ip
 }
-
-// realNetwork is the operating system's network in a form that can be wrapped.
-type realNetwork struct{ host.Host }
-
-func (realNetwork) Hostname() (string, error) { return os.Hostname() }
 
 // listen opens a TCP port on a new machine.
 func listen(t testing.TB) net.Listener {
@@ -107,104 +100,4 @@ type dialingNetwork struct {
 
 func (n dialingNetwork) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return n.dial(ctx, network, address)
-}
-
-var errCut = errors.New("the network is cut")
-
-// link is the direction from the replica with one index in a testCluster to another.
-type link struct{ from, to int }
-
-// firewall filters the connections between the cluster ports of a testCluster. It leaves gossip alone. Unlike a link of
-// package simnet, it distinguishes who has opened a connection, and it also works on the real network of a benchmark.
-type firewall struct {
-	mu      sync.Mutex
-	indexOf map[string]int // by the address of the cluster port
-	blocked map[link]bool
-	conns   map[link][]net.Conn
-	drops   func(l link, written []byte) bool
-}
-
-func newFirewall() *firewall {
-	return &firewall{indexOf: map[string]int{}, blocked: map[link]bool{}, conns: map[link][]net.Conn{}}
-}
-
-// protect puts the i-th replica behind the firewall. cfg must have its listener.
-func (f *firewall) protect(i int, cfg *Config) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.indexOf[cfg.Listener.Addr().String()] = i
-	below := cfg.Host.Network
-	_, isReal := below.(realNetwork)
-	cfg.Host.Network = dialingNetwork{below, func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := below.DialContext(ctx, network, address)
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		to, known := f.indexOf[address]
-		if err != nil || !known {
-			return conn, err
-		}
-		l := link{i, to}
-		if f.blocked[l] {
-			_ = conn.Close()
-			return nil, errCut
-		}
-		f.conns[l] = append(f.conns[l], conn)
-		if isReal {
-			return conn, nil
-		}
-		return filteredConn{conn.(host.TCPConn), f, l}, nil
-	}}
-}
-
-// block closes the connections that were opened over a link, and makes further dials fail.
-func (f *firewall) block(l link) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.blocked[l] = true
-	for _, conn := range f.conns[l] {
-		_ = conn.Close()
-	}
-	delete(f.conns, l)
-}
-
-// dropAppends makes the AppendEntries requests fail for which drops returns true. It does not work with TLS.
-func (f *firewall) dropAppends(drops func(l link, heartbeat bool) bool) {
-	f.drop(func(l link, p []byte) bool {
-		return bytes.Contains(p, []byte("PrevLogEntry")) && drops(l, bytes.Contains(p, []byte("PrevLogEntry\x00")))
-	})
-}
-
-// dropCalls makes all RPCs fail. It does not work with TLS.
-func (f *firewall) dropCalls() {
-	f.drop(func(_ link, p []byte) bool { return bytes.Contains(p, []byte(" HTTP/1.1\r\n")) })
-}
-
-func (f *firewall) drop(drops func(l link, written []byte) bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.drops = drops
-}
-
-func (f *firewall) heal() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	clear(f.blocked)
-	f.drops = nil
-}
-
-// filteredConn implements dropAppends. It recognizes a request by a field name in its MessagePack encoding.
-type filteredConn struct {
-	host.TCPConn
-	firewall *firewall
-	link     link
-}
-
-func (c filteredConn) Write(p []byte) (int, error) {
-	c.firewall.mu.Lock()
-	drops := c.firewall.drops
-	c.firewall.mu.Unlock()
-	if drops != nil && drops(c.link, p) {
-		return 0, errCut
-	}
-	return c.TCPConn.Write(p)
 }

@@ -75,7 +75,7 @@ func TestNewLeaderResetsHeartbeatsAndForwarding(t *testing.T) {
 		}
 		change(t, follower, fsm.CreateTopic("over a connection"))
 		old := follower.router.forwarder
-		follower.peers.Heartbeat(leading.ID(), errCut)
+		follower.peers.Heartbeat(leading.ID(), errDropped)
 		if _, err := leading.leader.Transfer(t.Context(), next.Name()); err != nil {
 			t.Fatal(err)
 		}
@@ -142,6 +142,22 @@ func TestDivergence(t *testing.T) {
 		r.dispatcher.restored() // Pretend that a snapshot was installed.
 		if ok, reason := r.Ready(); !ok {
 			t.Errorf("with the leader's registry: %s", reason)
+		}
+	})
+}
+
+// A replica that catches up on a restore through a Raft snapshot never applies the resync entry,
+// but must still register its nsqds again.
+func TestNsqdsComeBackAfterARestoreWithinASnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		register(t, session(t, r, 1), "orders", "billing")
+		change(t, r, fsm.DeleteTopic("orders"))
+		change(t, r, fsm.CreateTopic("orders"))
+		r.dispatcher.catchUp(r.registry.State())
+		awaitApplied(t, r)
+		if !lists(r.registry.State(), "orders", 1) {
+			t.Error("the nsqd is not listed")
 		}
 	})
 }

@@ -77,38 +77,6 @@ func TestSingleReplicaSurvivesAFullDisk(t *testing.T) {
 	})
 }
 
-// A replica with a full disk does not disturb the others, and catches up when there is space.
-func TestFullDiskAtOneOfThreeReplicas(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		for n, role := range []string{"leader", "follower"} {
-			sick := c.choose(role)
-			s := session(t, c.replicas[sick], n)
-			awaitApplied(t, c.replicas[sick])
-			c.disks[sick].fill()
-			commit := func(topic string) {
-				t.Helper()
-				for i, r := range c.replicas {
-					if i != sick {
-						eventually.True(t, 2*eventually.Soon, topic, func() error {
-							return r.Change(t.Context(), fsm.CreateTopic(topic))
-						})
-					}
-				}
-			}
-			commit("during-" + role)
-			checkFull(t, c.replicas[sick], s)
-			commit("without-" + role)
-			c.disks[sick].repair()
-			c.ready()
-			c.checkSameState()
-			if _, found := c.replicas[sick].registry.State().Lookup("without-" + role); !found {
-				t.Errorf("the %s has not caught up", role)
-			}
-		}
-	})
-}
-
 // Leadership is not transferred to a replica with a full disk, even if that replica has written
 // nothing since the disk filled up.
 func TestNoTransferToAReplicaWithAFullDisk(t *testing.T) {

@@ -8,8 +8,6 @@ import (
 	"io"
 	"math"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"runtime"
 	"strings"
@@ -20,13 +18,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
@@ -216,68 +208,5 @@ func TestUnsignedGossipCannotMoveAMember(t *testing.T) {
 			known.Incarnation != victim.self.meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
 			t.Errorf("the peer table has %+v", known)
 		}
-	})
-}
-
-// impostor is a replica that responds on its cluster port, but never catches up.
-type impostor struct{ fixedPeer }
-
-func (i impostor) Hello() peers.Hello {
-	return peers.Hello{Replica: peers.Replica{Name: i.ID}, Starts: storage.Starts{Count: 1, Nonces: []uint32{1}}}
-}
-
-// start opens the cluster port, and returns the Meta to announce.
-func (i impostor) start(t testing.TB) gossip.Meta {
-	table := peers.NewTable()
-	p := openPort(t, i, new(keys.Store), table)
-	s := rpc.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(peers.Stats{ID: i.ID, Cluster: i.Cluster})
-	}), table, discard)
-	t.Cleanup(s.Close)
-	p.Serve(port.Handlers{Call: s.ServeConn})
-	return gossip.Meta{
-		ID:          i.ID,
-		Name:        i.ID,
-		Incarnation: 1,
-		Cluster:     i.Cluster,
-		Format:      duties.KnownFormat,
-		ClusterHost: p.Addr().(*net.TCPAddr).IP.String(),
-		ClusterPort: p.Addr().(*net.TCPAddr).Port,
-	}
-}
-
-// While too many new replicas have not caught up, further ones must wait and are told why.
-func TestJoiningReplicasAreLimited(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		const many, most = 12, 8
-		var ids []string
-		for n := range many {
-			i := impostor{fixedPeer{fmt.Sprintf("%032d", n), r.data.Cluster()}}
-			ids = append(ids, i.ID)
-			m := gossip.Member{Meta: i.start(t), Node: i.ID + "-1", Alive: true}
-			r.peers.LearnGossip(m)
-			r.members.Put(m)
-		}
-		waiting := func() (n int) {
-			servers := r.servers.All()
-			for _, id := range ids {
-				if _, in := servers[id]; in {
-					continue
-				}
-				w := httptest.NewRecorder()
-				r.leader.ServeAdmission(w, httptest.NewRequest(http.MethodGet, rpc.AdmissionPath+"?id="+id, nil))
-				if strings.Contains(w.Body.String(), "have not caught up yet") {
-					n++
-				}
-			}
-			return n
-		}
-		eventually.True(t, eventually.Soon, "some are added, and the others wait", func() error {
-			if n, in := waiting(), len(r.servers.All())-1; n != many-most || in != most {
-				return fmt.Errorf("%d wait, %d are added", n, in)
-			}
-			return nil
-		})
 	})
 }

@@ -64,7 +64,7 @@ func listenForReplicas(t testing.TB, cfg Config) net.Listener {
 	if _, ok := t.(*testing.B); ok {
 		return listen(t)
 	}
-	return listenOn(t, cfg.Host, net.JoinHostPort(cfg.Gossip.Advertise, clusterPortNumber))
+	return listenOn(t, cfg.Host, fmt.Sprint(cfg.Gossip.Advertise, ":", clusterPortNumber))
 }
 
 // openListening calls Open, after opening the cluster port unless cfg has one.
@@ -115,11 +115,6 @@ func awaitKeys(t testing.TB, r *Replica) {
 		}
 		return nil
 	})
-}
-
-// impersonate returns a cluster port with the given identity and the keys of r's cluster.
-func impersonate(t testing.TB, r *Replica, as port.Local) *port.Port {
-	return openPort(t, as, r.keys, peers.NewTable())
 }
 
 // openPort returns a cluster port that is not part of any replica. It is closed when the test ends.
@@ -400,11 +395,6 @@ func refused(t *testing.T, err, kind error, words ...string) {
 			t.Errorf("reason %q, want %q in it", refusal.Reason, w)
 		}
 	}
-}
-
-func joinError(r *Replica, address string) error {
-	_, err := r.membership.Join(context.Background(), address)
-	return err
 }
 
 type fixedPeer port.Peer

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,72 +16,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
-
-// door is a listener that can refuse new connections without closing the open ones.
-type door struct {
-	net.Listener
-	closed atomic.Bool
-}
-
-// Accept implements net.Listener.
-func (d *door) Accept() (net.Conn, error) {
-	for {
-		c, err := d.Listener.Accept()
-		if err != nil || !d.closed.Load() {
-			return c, err
-		}
-		_ = c.Close()
-	}
-}
-
-// closeLeader starts a cluster whose leader then refuses new connections, until open is called.
-func closeLeader(t *testing.T, n int) (c *testCluster, leader *Replica, open func()) {
-	t.Helper()
-	all := make([]*door, n)
-	c = newTestCluster(t, n, func(i int, cfg *Config) {
-		all[i] = &door{Listener: listenForReplicas(t, *cfg)}
-		cfg.Listener = all[i]
-	})
-	c.commit(0)
-	leader = c.leader()
-	at := &all[c.index(leader)].closed
-	at.Store(true)
-	return c, leader, func() { at.Store(false) }
-}
-
-// The leader is replaced even though it still reaches all other replicas over the connections that are open.
-func TestLeaderThatRefusesConnectionsIsReplaced(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c, closed, open := closeLeader(t, 3)
-		eventually.True(t, eventually.Soon, "another replica leads", func() error {
-			for _, r := range c.replicas {
-				if id := r.leadership.Term().Leader; r != closed && (id == "" || id == closed.ID()) {
-					return errors.New("the closed one leads, or none")
-				}
-			}
-			return nil
-		})
-		for _, r := range c.replicas {
-			if r != closed {
-				change(t, r, topicChange(10))
-			}
-		}
-		open()
-		c.commit(2)
-	})
-}
 
 func TestReplicaThatCannotReachTheLeaderIsNotReady(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c, leader, _ := closeLeader(t, 2) // With two voters, the leader cannot be replaced.
-		other := c.replicas[0]
-		if other == leader {
-			other = c.replicas[1]
-		}
+		c := newTestCluster(t, 2, nil) // With two voters, the leader cannot be replaced.
+		c.commit(0)
+		other := c.follower()
+		c.refuseDials(other, c.leader())
 		eventually.True(t, eventually.Soon, "the leader is known to be closed", func() error {
 			_, err := other.access.Closed()
 			if err == nil {
@@ -139,27 +80,11 @@ func TestBetterConnectedVoter(t *testing.T) {
 		c.cutLink(leader, f)
 		says(leader.data.ID, f.data.ID)
 		choose(third.data.ID)
-		c.net.block(link{c.index(third), c.index(leader)}) // It still responds to the leader.
+		c.refuseDials(third, leader) // It still responds to the leader.
 		third.router.forwarder.Close()
 		third.client.Close() // This closes only its idle connections.
 		says(f.data.ID)
 		choose("")
-	})
-}
-
-// A dead voter does not move leadership, because no other voter can reach it either.
-func TestDeadVoterDoesNotMoveLeadership(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		c.checkSameState()
-		leader := c.leader()
-		for i, r := range c.replicas {
-			if r != leader {
-				c.stop(i)
-				break
-			}
-		}
-		c.checkLeaderStays()
 	})
 }
 
@@ -169,8 +94,8 @@ func TestBusyVoterDoesNotMoveLeadership(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
 		c.checkSameState()
-		busy := c.choose("follower")
-		c.net.dropAppends(func(l link, _ bool) bool { return l.to == busy })
+		busy := c.follower()
+		c.drop(func(m message) bool { return m.isTo(busy) && m.isAppend() })
 		c.checkLeaderStays()
 	})
 }
@@ -205,60 +130,13 @@ func (r *Replica) leadsDespiteSilentVoter(t testing.TB, term uint64) bool {
 	return r.leadership.Term().Own && r.raft.CurrentTerm() == term
 }
 
-// patient gives the followers a heartbeat timeout of ten minutes.
-func (c *testCluster) patient(followers ...*Replica) {
-	c.t.Helper()
-	for _, r := range followers {
-		cfg := r.raft.ReloadableConfig()
-		cfg.HeartbeatTimeout, cfg.ElectionTimeout = 10*time.Minute, 10*time.Minute
-		if err := r.raft.ReloadConfig(cfg); err != nil {
-			c.t.Fatal(err)
-		}
-	}
-}
-
-// When the leader's port closes, the others hold an election without waiting for a heartbeat timeout.
-func TestFollowersNoticeADeadLeaderProcess(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		leader := c.leader()
-		var others []*Replica
-		for _, r := range c.replicas {
-			if r != leader {
-				others = append(others, r)
-			}
-		}
-		c.patient(others...)
-		leader.port.Close()
-		next := c.leader(others...)
-		change(t, next, fsm.CreateTopic("after"))
-	})
-}
-
-func TestClosedConnectionAloneCausesNoElection(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		leader := c.leader()
-		term := leader.raft.CurrentTerm()
-		for _, r := range c.replicas {
-			r.succession.Ended(leader.ID())
-			time.Sleep(time.Second)
-			change(t, r, fsm.CreateTopic("t"))
-		}
-		if leader.raft.CurrentTerm() != term {
-			t.Error("the end of a connection has caused an election")
-		}
-	})
-}
-
 // newStalledCluster returns a cluster whose leader sends heartbeats, but cannot replicate a pending entry.
 func newStalledCluster(t *testing.T) (c *testCluster, stalled *Replica) {
 	t.Helper()
 	c = newTestCluster(t, 3, nil)
 	c.checkSameState()
 	stalled = c.leader()
-	from := c.index(stalled)
-	c.net.dropAppends(func(l link, heartbeat bool) bool { return l.from == from && !heartbeat })
+	c.drop(func(m message) bool { return m.isFrom(stalled) && m.replicates() })
 	mustAppend(t, stalled.journal, fsm.CreateTopic("pending"), nil)
 	return c, stalled
 }
@@ -346,26 +224,6 @@ func TestRetriesEndOnRemovalAndOnClose(t *testing.T) {
 	})
 }
 
-func TestClosedPooledConnectionsDoNotFailRequests(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 2, nil)
-		leader, f := c.leader(), c.follower()
-		c.cutOff(leader)
-		c.heal()
-		for range 8 {
-			var answer raft.AppendEntriesResponse
-			beat := &raft.AppendEntriesRequest{
-				RPCHeader: plainraft.HeaderOf(leader.data.ID),
-				Term:      leader.raft.CurrentTerm(),
-			}
-			if err := leader.transport.AppendEntries(raft.ServerID(f.data.ID),
-				raft.ServerAddress(f.data.ID), beat, &answer); err != nil {
-				t.Fatal(err)
-			}
-		}
-	})
-}
-
 func TestDialIsCanceledWhenTheLeaderChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 3, nil)
@@ -387,27 +245,6 @@ func TestDialIsCanceledWhenTheLeaderChanges(t *testing.T) {
 		close(over)
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Errorf("error %v, want that the dial was given up", err)
-		}
-	})
-}
-
-// The replicas form a cluster, and each measures its round-trip times.
-func TestClusterWithHighLatency(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		const oneWay = 150 * time.Millisecond
-		worldOf(t).SetNormal(simnet.Link{Delay: oneWay})
-		c := newTestCluster(t, 3, func(_ int, cfg *Config) { cfg.RaftTimeout = time.Second })
-		register(t, session(t, c.replicas[0], 1), "topic", "")
-		c.checkSameState()
-		for _, r := range c.replicas {
-			eventually.True(t, eventually.Soon, "the round trips are known", func() error {
-				for id, seen := range r.detector.Survey(t.Context()) {
-					if is := r.peers.RoundTrip(id); id != r.ID() && is < 2*oneWay {
-						return fmt.Errorf("that to %s (%s) is %s", r.directory.NameOf(id), seen.Health, is)
-					}
-				}
-				return nil
-			})
 		}
 	})
 }

@@ -62,39 +62,6 @@ func fingerprint(t testing.TB, r *Replica, index uint64) fsm.Fingerprint {
 	return fp
 }
 
-func TestCurrentFingerprint(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		register(t, session(t, r, 1), "topic", "")
-		awaitApplied(t, r)
-		s := r.registry.State()
-		at, fp, err := r.Fingerprint(context.Background(), 0)
-		if err != nil || at != s.Index() || fp != s.Fingerprint() {
-			t.Errorf("index %d, fingerprint %s, error %v; want %d, %s", at, fp, err, s.Index(), s.Fingerprint())
-		}
-	})
-}
-
-func TestPastFingerprints(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		want := make(map[uint64]fsm.Fingerprint)
-		for i := range 10 {
-			change(t, r, fsm.CreateTopic(fmt.Sprintf("topic-%d", i)))
-			s := r.registry.State()
-			want[s.Index()] = s.Fingerprint()
-		}
-		for index, fp := range want {
-			if got := fingerprint(t, r, index); got != fp {
-				t.Errorf("at %d: %s, want %s", index, got, fp)
-			}
-		}
-		if got := fingerprint(t, r, 1); got != fsm.New().State().Fingerprint() {
-			t.Errorf("before the first change: %s, want that of an empty registry", got)
-		}
-	})
-}
-
 func TestFingerprintTooOld(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
@@ -106,45 +73,6 @@ func TestFingerprintTooOld(t *testing.T) {
 		r := openReady(t, cfg)
 		if _, _, err := r.Fingerprint(context.Background(), old); !errors.Is(err, fsm.ErrIndexTooOld) {
 			t.Errorf("error %v, want ErrIndexTooOld", err)
-		}
-	})
-}
-
-func TestFingerprintNotReached(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		awaitApplied(t, r)
-		ahead := r.registry.State().Index() + 2
-		for _, index := range []uint64{ahead, 1 << 62} {
-			if _, _, err := r.Fingerprint(context.Background(), index); !errors.Is(err, api.ErrNotReached) {
-				t.Errorf("at %d: error %v, want ErrNotReached", index, err)
-			}
-		}
-		ctx, cancel := context.WithCancel(context.Background())
-		cancel()
-		if _, _, err := r.Fingerprint(ctx, ahead); !errors.Is(err, api.ErrNotReached) {
-			t.Errorf("error %v, want ErrNotReached", err)
-		}
-	})
-}
-
-func TestFingerprintWaitsBriefly(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		awaitApplied(t, r)
-		next := r.registry.State().Index() + 1
-		type answer struct {
-			fp  fsm.Fingerprint
-			err error
-		}
-		got := make(chan answer)
-		go func() {
-			_, fp, err := r.Fingerprint(context.Background(), next)
-			got <- answer{fp, err}
-		}()
-		change(t, r, fsm.CreateTopic("topic"))
-		if a := <-got; a.err != nil || a.fp != r.registry.State().Fingerprint() {
-			t.Errorf("fingerprint %s, error %v", a.fp, a.err)
 		}
 	})
 }

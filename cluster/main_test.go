@@ -3,6 +3,7 @@ package cluster
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -10,8 +11,10 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	// Syncs to a real disk would dominate the run time of the tests. Benchmarks are meant to include them.
+	// Syncs to a real disk would dominate the run time of the tests. So would the
+	// default pace of garbage collection, because the heap is small. Benchmarks are meant to include both.
 	if flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(400)
 		if dir, err := os.MkdirTemp("/dev/shm", "raftlookupd-"); err == nil {
 			_ = os.Remove(dir)
 			_ = os.Setenv("TMPDIR", "/dev/shm")

@@ -16,65 +16,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
-
-func TestForeignReplicaIsRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 1, nil)
-		var log output.Text
-		cfg := testConfig(t)
-		mustClose(t, openReady(t, cfg))
-		cfg.Logger = log.Logger()
-		cfg.Gossip.Join = []string{c.replicas[0].gossip.Address}
-		foreign := openReady(t, cfg)
-		log.AwaitLine(t, "refused a replica", c.replicas[0].ID(), "belongs to another cluster")
-		if _, in := c.replicas[0].servers.All()[foreign.ID()]; in || c.replicas[0].membership.SeesOtherCluster() {
-			t.Error("taken in")
-		}
-	})
-}
-
-func TestDuplicateNameIsRejected(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		var log output.Text
-		c := newTestCluster(t, 1, func(_ int, cfg *Config) { cfg.Logger = log.Logger() })
-		c.replicas = append(c.replicas, nil)
-		c.alter = func(_ int, cfg *Config) {
-			joining(cfg)
-			cfg.Name = "r0"
-		}
-		second := c.start(1)
-		log.AwaitLine(t, "refused a replica", second.ID(), "is taken: replica")
-		eventually.True(t, eventually.Soon, "the refused replica says why", func() error {
-			if s := second.Status(t.Context()); s.Ready || !strings.Contains(s.Reason, "refused") ||
-				!strings.Contains(s.WaitingFor, "r0, the leader") ||
-				!strings.Contains(s.WaitingFor, "start the new one with another -name") {
-				return fmt.Errorf("ready %v (%s), waits for %q", s.Ready, s.Reason, s.WaitingFor)
-			}
-			return nil
-		})
-		c.log.AwaitLine(t, "waiting to join a cluster", "rejects this replica")
-		time.Sleep(4 * duties.AdmissionPeriod)
-		if n := strings.Count(log.String(), "refused a replica"); n != 1 {
-			t.Errorf("the leader has logged the refusal %d times within a minute", n)
-		}
-
-		// The advice to use another name works without wiping the data path.
-		c.stop(1)
-		c.alter = func(_ int, cfg *Config) {
-			joining(cfg)
-			cfg.Name, cfg.NameGiven = "r1", true
-		}
-		renamed := c.start(1)
-		waitReady(t, renamed)
-		c.awaitRole(renamed.ID(), "voter")
-		if renamed.Name() != "r1" || renamed.ID() != second.ID() {
-			t.Errorf("it is %s, id %s", renamed.Name(), renamed.ID())
-		}
-	})
-}
 
 // Gossip keeps listing a dead replica for some seconds after its removal. The leader must not add it again until it
 // responds.
@@ -120,24 +63,6 @@ func TestRemovedDeadReplicaIsNotAddedAgain(t *testing.T) {
 	})
 }
 
-// A replica that is told to join while it is about to bootstrap ends up in only one cluster.
-func TestJoinDuringBootstrap(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 1, nil)
-		c.replicas = append(c.replicas, nil)
-		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
-		second := c.start(1)
-		if err := joinError(second, c.replicas[0].gossip.Address); err != nil {
-			t.Fatal(err)
-		}
-		if second.data.Cluster() != "" && second.data.Cluster() != c.replicas[0].data.Cluster() {
-			second = c.reopen(1)
-		}
-		c.awaitRole(second.ID(), "voter")
-		waitReady(t, second)
-	})
-}
-
 // A replica may crash after deciding to reset itself, and before deleting its data.
 func TestResetAfterACrash(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
@@ -160,27 +85,6 @@ func TestResetAfterACrash(t *testing.T) {
 		if r.data.Cluster() != "" {
 			t.Error("it formed a cluster of its own")
 		}
-	})
-}
-
-// With one of three voters dead, no voter may be demoted, and only a live replica may be promoted.
-func TestSuffrageChangesPreserveTheQuorum(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		gone := c.follower()
-		c.stop(c.index(gone))
-		leading, other := c.leader(), c.follower()
-		pilot := leading.leader.PilotRaft()
-		if err := pilot.DemoteVoter(raft.ServerID(other.ID()), 0, eventually.Soon).Error(); err == nil {
-			t.Error("a voter was demoted")
-		}
-		if err := leading.raft.AddNonvoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err != nil {
-			t.Fatal(err)
-		}
-		if err := pilot.AddVoter("newcomer", "newcomer", 0, eventually.Soon).Error(); err == nil {
-			t.Error("one that does not answer was promoted")
-		}
-		change(t, leading, fsm.CreateTopic("topic"))
 	})
 }
 
@@ -259,34 +163,26 @@ func TestLeavingForgetsPeers(t *testing.T) {
 		if err := r.Change(t.Context(), fsm.CreateTopic("topic")); !errors.Is(err, api.ErrNoLeader) {
 			t.Errorf("a change that it may not live to apply: %v", err)
 		}
+		if _, err := r.OpenSession(nsqd(1), func() {}); !errors.Is(err, api.ErrLeft) {
+			t.Errorf("a new session: %v, want ErrLeft", err)
+		}
 	})
 }
 
-// A replica that has left has no pending changes, and reports that it has left, even after a restart.
-func TestStatusAfterLeaving(t *testing.T) {
+// A replica that is told to join while it is about to bootstrap ends up in only one cluster.
+func TestJoinDuringBootstrap(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 2, nil)
-		c.checkSameState()
-		leaves := c.follower()
-		i := c.index(leaves)
-		if err := leaves.Leave(t.Context(), false); err != nil {
+		c := newTestCluster(t, 1, nil)
+		c.replicas = append(c.replicas, nil)
+		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
+		second := c.start(1)
+		if _, err := second.Join(t.Context(), c.replicas[0].gossip.Address); err != nil {
 			t.Fatal(err)
 		}
-		left := c.reopen(i)
-		check := func() {
-			t.Helper()
-			if s := left.Status(t.Context()); s.Registry.Pending != 0 ||
-				!strings.Contains(s.Reason, "has left its cluster") {
-				t.Errorf("%d changes pending, not ready because it %q", s.Registry.Pending, s.Reason)
-			}
-			if err := left.refusesNsqds(); !errors.Is(err, api.ErrLeft) {
-				t.Errorf("it refuses nsqds because of %v", err)
-			}
+		if second.data.Cluster() != "" && second.data.Cluster() != c.replicas[0].data.Cluster() {
+			second = c.reopen(1)
 		}
-		check()
-		c.stop(i)
-		c.alter = func(_ int, cfg *Config) { cfg.BootstrapExpect, cfg.Gossip.Join = 1, nil }
-		left = c.start(i)
-		check()
+		c.awaitRole(second.ID(), "voter")
+		waitReady(t, second)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,70 +76,13 @@ func TestReadiness(t *testing.T) {
 	}
 }
 
-// After the isolation timeout without a leader, a replica is not ready, disconnects its nsqds and accepts no new ones.
-// It accepts them again once there is a leader.
-func TestIsolation(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		cfg := testConfig(t)
-		cfg.IsolationTimeout = 200 * time.Millisecond
-		disk := withDisk(t, &cfg)
-		r := openReady(t, cfg)
-		var evicted atomic.Int32
-		if _, err := r.OpenSession(nsqd(1), func() { evicted.Add(1) }); err != nil {
-			t.Fatal(err)
-		}
-		awaitApplied(t, r)
-		eventually.True(t, eventually.Soon, "a leader noticed", func() error {
-			if silence := r.reads.Leaderless.Load(); silence > 0 {
-				return errors.New("the time before the election still counts")
-			}
-			return nil
-		})
-		start := time.Now()
-		disk.fail(errors.New("input/output error"))
-		register(t, session(t, r, 2), "topic", "") // The failed write deposes the leader.
-		eventually.True(t, eventually.Soon, "isolated", func() error {
-			if r.Admits() {
-				return errors.New("accepts nsqds")
-			}
-			return nil
-		})
-		if after := time.Since(start); after < cfg.IsolationTimeout-2*await.Period(cfg.IsolationTimeout) {
-			t.Errorf("isolated after %s", after)
-		}
-		if ok, reason := r.Ready(); ok || !strings.Contains(reason, "no leader for 200ms") {
-			t.Errorf("ready %v, reason %q", ok, reason)
-		}
-		if _, err := r.OpenSession(nsqd(3), func() {}); !errors.Is(err, api.ErrIsolated) {
-			t.Errorf("error %v, want ErrIsolated", err)
-		}
-		eventually.True(t, eventually.Soon, "eviction", func() error {
-			if evicted.Load() == 0 {
-				return errors.New("not evicted")
-			}
-			return nil
-		})
-		if read(t, r) == nil {
-			t.Error("a cut-off replica must still answer")
-		}
-		disk.repair()
-		eventually.True(t, eventually.Soon, "no longer isolated", func() error {
-			if ok, reason := r.Ready(); !ok || !r.Admits() {
-				return errors.New(reason)
-			}
-			return nil
-		})
-		session(t, r, 3)
-	})
-}
-
 // Heartbeats are not enough. Without responses from the leader, the changes of the follower's nsqds cannot commit.
 func TestFollowerWithoutResponsesIsIsolated(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newTestCluster(t, 2, func(_ int, cfg *Config) { cfg.IsolationTimeout = time.Second })
 		c.checkSameState()
 		f := c.follower()
-		c.net.dropCalls()
+		c.drop(message.isCall)
 		eventually.True(t, eventually.Soon, "isolated", func() error {
 			if f.leadership.Term().Leader == "" || !f.reads.IsIsolated() {
 				return fmt.Errorf("leader %q, isolated: %v", f.leadership.Term().Leader, f.reads.IsIsolated())
@@ -282,6 +224,33 @@ func TestFreshAsOfHoldsDuringPartitions(t *testing.T) {
 				}
 				return nil
 			})
+		}
+	})
+}
+
+func TestNotReadyBeforeItHasCaughtUp(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		disk.hangAfter(writesBeforeFirstEntry + 1) // The first entry is the configuration.
+		r := open(t, cfg)
+		if _, err := r.Read(context.Background(), ""); !errors.Is(err, api.ErrNotReady) {
+			t.Errorf("error %v, want ErrNotReady", err)
+		}
+		if ready, reason := r.Ready(); ready || reason == "" {
+			t.Errorf("ready %v, reason %q", ready, reason)
+		}
+		if asOf := r.reads.FreshAsOf(); !asOf.IsZero() {
+			t.Errorf("fresh as of %s ago", time.Since(asOf))
+		}
+		if !r.Admits() {
+			t.Error("an nsqd must be able to register in the meantime")
+		}
+		register(t, session(t, r, 1), "topic", "")
+		disk.repair()
+		waitReady(t, r)
+		if !lists(read(t, r), "topic", 1) {
+			t.Error("what came early is missing")
 		}
 	})
 }

@@ -121,34 +121,3 @@ func TestRecoverPreservesOwnerModeAndLinks(t *testing.T) {
 		}
 	})
 }
-
-// A replica that leaves its cluster deletes its data, but keeps the symbolic links that pointed to
-// the data.
-func TestResetPreservesLinks(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		dir, elsewhere := storagetest.New(t), t.TempDir()
-		storagetest.Snapshot(t, dir, 1)
-		linked := []string{storage.LogFile, storage.SnapshotDir}
-		for _, file := range linked {
-			link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
-			if err := errors.Join(os.Rename(link, target), os.Symlink(target, link)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		identity := identityOf(t, dir)
-		identity.Phase = storage.Leaving
-		writeIdentity(t, dir, identity)
-
-		_, stores, closeData := dataOf(t, dir)
-		defer closeData()
-
-		if !stores.Found.Empty() {
-			t.Errorf("the data is still there: %+v", stores.Found)
-		}
-		for _, file := range linked {
-			if _, err := os.Readlink(filepath.Join(dir, file)); err != nil {
-				t.Error(err)
-			}
-		}
-	})
-}

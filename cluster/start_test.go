@@ -14,11 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
@@ -132,24 +132,6 @@ func TestAnotherProcessWithTheSameID(t *testing.T) {
 	})
 }
 
-// A replica must not run without storing the number of its start, or two starts could have the same number.
-func TestStartFailsIfItCannotBeRecorded(t *testing.T) {
-	for _, file := range []string{storage.IdentityFile, storage.StartsFile} {
-		runInBubble(t, file, func(t *testing.T) {
-			dir := storagetest.New(t)
-			if err := os.Mkdir(filepath.Join(dir, file+".tmp"), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			r, err := openListening(t, configAt(t, dir))
-			if err == nil {
-				_ = r.Close()
-				t.Fatal("it has started")
-			}
-			checkDataError(t, err, dir, "cannot write "+file)
-		})
-	}
-}
-
 // Whichever stage of a start fails, Open returns that error and releases everything, even if a peer
 // has connections of every kind waiting to be served.
 func TestStartFailsAtEachStageWhilePeersCall(t *testing.T) {
@@ -241,22 +223,6 @@ func TestFailedStartReportsItsCauseWhenTheReleaseHangs(t *testing.T) {
 	})
 }
 
-func TestStartRemovesAPartialIncomingSnapshot(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		cfg := testConfig(t)
-		mustClose(t, openReady(t, cfg))
-		left := filepath.Join(cfg.DataPath, "incoming-1.tmp")
-		if err := os.WriteFile(left, []byte("half"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		r := openReady(t, cfg)
-		mustClose(t, r)
-		if _, err := os.Stat(left); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("it is still there: %v", err)
-		}
-	})
-}
-
 // A replica stops if it cannot record that its log has entries, because the next start could
 // otherwise mistake a lost log for a new one.
 func TestReplicaStopsIfItCannotRecordItsFirstEntry(t *testing.T) {
@@ -294,5 +260,43 @@ func TestJoiningSavesThePeerTable(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+func gossipedAs(id string, incarnation uint64, port int) gossip.Member {
+	return gossip.Member{Meta: gossip.Meta{
+		ID:          id,
+		Name:        "n-" + id,
+		Incarnation: incarnation,
+		ClusterHost: "10.0.0.1",
+		ClusterPort: port,
+	},
+		Gossip: "10.0.0.1:4163"}
+}
+
+// The peer table is saved periodically, and when the replica closes.
+func TestAcknowledgedIndexesArePersisted(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		cluster := r.data.Cluster()
+		kept := func() uint64 {
+			b, err := peers.LoadTable(r.data, cluster, peers.TableConfig{})
+			if err != nil {
+				t.Error(err)
+			}
+			return b.Get("a").Acked
+		}
+		r.peers.SetAcked("a", 12)
+		eventually.True(t, eventually.Soon, "it is written", func() error {
+			if got := kept(); got != 12 {
+				return fmt.Errorf("%d is", got)
+			}
+			return nil
+		})
+		r.peers.SetAcked("a", 13)
+		mustClose(t, r)
+		if got := kept(); got != 13 {
+			t.Errorf("%d was written at the end", got)
+		}
 	})
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
-	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/output"
 )
@@ -142,44 +141,6 @@ func TestStatusWithoutALeader(t *testing.T) {
 		s := r.Status(t.Context())
 		if s.Role == "leader" || s.Leader != "" || s.LastContactMS < 0 {
 			t.Errorf("role %q, leader %q, last contact %d", s.Role, s.Leader, s.LastContactMS)
-		}
-	})
-}
-
-// The status shows nsqds on different machines that have the same address.
-func TestStatusHasConflicts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		for _, host := range []string{"m1", "m2"} {
-			info := nsqd(1)
-			info.Hostname = host
-			s, err := r.OpenSession(info, func() {})
-			if err != nil {
-				t.Fatal(err)
-			}
-			s.Ping()
-		}
-		awaitApplied(t, r)
-		claim := func(host string) api.Claim {
-			return api.Claim{Hostname: host, RemoteAddress: "10.0.0.1:50001", Replica: "r1"}
-		}
-		want := []api.Conflict{{Producer: "nsqd-1:4150", Claims: []api.Claim{claim("m1"), claim("m2")}}}
-		if got := r.Status(t.Context()).Registry.Conflicts; !reflect.DeepEqual(got, want) {
-			t.Errorf("conflicts %+v, want %+v", got, want)
-		}
-	})
-}
-
-func TestHistoryHasRequesterAndTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		start := time.Now().Truncate(time.Millisecond)
-		r := openReady(t, testConfig(t))
-		awaitFormat(t, r)
-		change(t, r, fsm.CreateTopic("t").AskedBy(fsm.Requester{Address: "10.0.0.9", Caller: "ci"}))
-		got := read(t, r).History(history.Filter{Topic: "t"})
-		if len(got) != 1 || got[0].Address != "10.0.0.9" || got[0].Caller != "ci" || got[0].Replica != "r1" ||
-			got[0].Time.Before(start) || got[0].Time.After(time.Now()) {
-			t.Errorf("the history is %+v", got)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,9 +17,9 @@ import (
 type testCluster struct {
 	t        testing.TB
 	dir      string
-	replicas []*Replica       // nil while stopped
-	disks    map[int]*logDisk // of the most recent start
-	net      *firewall
+	replicas []*Replica                         // nil while stopped
+	disks    map[int]*logDisk                   // of the most recent start
+	drops    atomic.Pointer[func(message) bool] // see drop
 	alter    func(i int, cfg *Config)
 	log      *output.Text // of every replica; shown when the test fails
 }
@@ -41,7 +42,6 @@ func newUnformedCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *te
 		dir:      t.TempDir(),
 		replicas: make([]*Replica, n),
 		alter:    alter,
-		net:      newFirewall(),
 		disks:    make(map[int]*logDisk),
 		log:      &output.Text{},
 	}
@@ -82,7 +82,7 @@ func (c *testCluster) start(i int) *Replica {
 	if cfg.Listener == nil {
 		cfg.Listener = listenForReplicas(c.t, cfg)
 	}
-	c.net.protect(i, &cfg)
+	c.tap(&cfg)
 	c.replicas[i] = open(c.t, cfg)
 	return c.replicas[i]
 }
@@ -157,32 +157,8 @@ func (c *testCluster) others(i int) []*Replica {
 	return slices.Delete(slices.Clone(c.replicas), i, i+1)
 }
 
-// cutOff cuts the cluster port's connections between r and all other replicas until heal is called, even if they
-// restart. Gossip is not affected.
-func (c *testCluster) cutOff(r *Replica) {
-	for _, other := range c.running() {
-		if other != r {
-			c.cutLink(r, other)
-		}
-	}
-}
-
-// cutLink is like cutOff for one pair of replicas.
-func (c *testCluster) cutLink(a, b *Replica) {
-	c.net.block(link{c.index(a), c.index(b)})
-	c.net.block(link{c.index(b), c.index(a)})
-}
-
-// starve makes r receive heartbeats, but no entries, until heal is called.
-func (c *testCluster) starve(r *Replica) {
-	i := c.index(r)
-	c.net.dropAppends(func(l link, heartbeat bool) bool { return l.to == i && !heartbeat })
-}
-
 // keepDeadVoters stops the leader from removing a dead voter as soon as the cluster can spare it.
 func keepDeadVoters(_ int, cfg *Config) { cfg.DeadAfter = time.Hour }
-
-func (c *testCluster) heal() { c.net.heal() }
 
 // checkSameState waits until all running replicas have applied the same entries, and compares all their answers.
 func (c *testCluster) checkSameState() {

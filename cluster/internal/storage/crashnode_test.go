@@ -1,4 +1,4 @@
-package cluster
+package storage_test
 
 import (
 	"bytes"
@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -17,7 +19,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 )
@@ -163,9 +164,9 @@ func branchOf(t testing.TB, length uint64, termOf func(index uint64) uint64) *br
 		case 1:
 			entry.Type, entry.Data = raft.LogConfiguration, raft.EncodeConfiguration(crashServers)
 		case 2:
-			entry.Data = journalEntry(1, 1, fsm.OpenReplica("r9"))
+			entry.Data = journalEntry(1, fsm.OpenReplica("r9"))
 		default:
-			entry.Data = journalEntry(1, i-1, fsm.CreateTopic(fmt.Sprintf("topic-%d-of-%d", i, entry.Term)))
+			entry.Data = journalEntry(i-1, fsm.CreateTopic(fmt.Sprintf("topic-%d-of-%d", i, entry.Term)))
 		}
 		if entry.Type == raft.LogCommand {
 			if _, err := registry.Apply(i, entry.Data); err != nil {
@@ -291,18 +292,7 @@ func startCrashNodeOn(t testing.TB, dir string, with crashOptions) *crashNode {
 	if !with.released {
 		s.RaftLog = o.Log
 	}
-	o.Machine = &raftFSM{
-		registry: n.registry,
-		progress: new(await.Progress),
-		applied:  func(*fsm.Outcome) {},
-		restored: restored,
-		failed:   func(err error) { t.Error(err) },
-		started: func() {
-			if err := d.Update(func(me *storage.Identity) { me.Phase = storage.Member }); err != nil {
-				t.Error(err)
-			}
-		},
-	}
+	o.Machine = &machine{crashNode: n, restored: restored}
 	n.Node = network.Start(o)
 	return n
 }
@@ -407,4 +397,90 @@ func (n *crashNode) lead(h *branch, term, begins uint64) error {
 		next = max(min(next-1, answer.LastLog+1), 1)
 	}
 	return errors.New("it is stuck")
+}
+
+// machine applies the log of a crashNode to its registry, and makes the same writes to the data path
+// as a replica's state machine.
+type machine struct {
+	*crashNode
+	restored func()
+	started  sync.Once
+}
+
+func (m *machine) recordStart() {
+	if err := m.data.Update(func(me *storage.Identity) { me.Phase = storage.Member }); err != nil {
+		m.t.Error(err)
+	}
+}
+
+// Apply implements raft.FSM.
+func (m *machine) Apply(entry *raft.Log) any {
+	m.started.Do(m.recordStart)
+	if _, err := m.registry.Apply(entry.Index, entry.Data); err != nil {
+		m.t.Error(err)
+	}
+	return nil
+}
+
+// Snapshot implements raft.FSM.
+func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+	return registrySnapshot{m.registry.State()}, nil
+}
+
+// Restore implements raft.FSM.
+func (m *machine) Restore(source io.ReadCloser) error {
+	if err := m.registry.Restore(source); err != nil {
+		return err
+	}
+	m.started.Do(m.recordStart)
+	m.restored()
+	return nil
+}
+
+// registrySnapshot implements raft.FSMSnapshot.
+type registrySnapshot struct{ *fsm.State }
+
+func (s registrySnapshot) Persist(sink raft.SnapshotSink) error {
+	if _, err := s.WriteTo(sink); err != nil {
+		return errors.Join(err, sink.Cancel())
+	}
+	return sink.Close()
+}
+
+func (registrySnapshot) Release() {}
+
+// journalEntry returns a log entry with one change, which has the given number in its journal.
+func journalEntry(number uint64, c fsm.Change) []byte {
+	return fsm.Header{Replica: "id", Incarnation: 1, First: number}.AppendEntry(nil, 1, fsm.AppendChange(nil, &c))
+}
+
+// trailingLogs is the number of entries that a replica keeps after a snapshot covers them.
+const trailingLogs = 20480
+
+var discard = slog.New(slog.DiscardHandler)
+
+// storesOf opens a data path and its stores, as a start does. The returned function closes both.
+func storesOf(t testing.TB, dir string) (s *storage.Stores, closeStores func()) {
+	t.Helper()
+	d, err := storage.OpenDataPath(dir, "", false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err = storage.OpenStores(d, hclog.NewNullLogger())
+	if err != nil {
+		d.Close()
+		t.Fatal(err)
+	}
+	return s, func() {
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+		d.Close()
+	}
+}
+
+// runInBubble runs a subtest in virtual time.
+func runInBubble(t *testing.T, name string, test func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }

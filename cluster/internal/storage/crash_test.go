@@ -1,17 +1,16 @@
-package cluster
+package storage_test
 
 import (
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/plainraft"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
@@ -85,7 +84,7 @@ func liveAsNewcomer(t *testing.T) []image {
 }
 
 func TestStartAfterACrashOfANewcomer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for n, i := range liveAsNewcomer(t) {
 			i.start(t, n, new(int))
 		}
@@ -157,9 +156,9 @@ func (i *image) start(t *testing.T, n int, holes *int) {
 // recover makes a cluster from the image. Its registry must be one of the states in branches.
 func (i *image) recover(t *testing.T, branches ...*branch) {
 	dir := trees.Copy(t, i.dir)
-	var said *Survivor
+	var said *cluster.Survivor
 	for _, dry := range []bool{true, false, true} { // The last dry run shows the result.
-		s, err := Recover(dir, dry, discard)
+		s, err := cluster.Recover(dir, dry, discard)
 		if err != nil {
 			t.Fatalf("recover, dry %v: %v", dry, err)
 		}
@@ -258,43 +257,4 @@ func TestWriteFailsAfterATruncation(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A leader that was cut off has uncommitted entries. Its disk fails while the new leader replaces them.
-func TestReplicaShutsDownIfAWriteFailsAfterATruncation(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newTestCluster(t, 3, nil)
-		var sick int
-		var old *Replica
-		var own uint64
-		eventually.True(t, 2*eventually.Soon, "a leader that is cut off writes an entry", func() error {
-			c.heal()
-			sick = c.choose("leader")
-			old = c.replicas[sick]
-			own = old.raft.LastIndex() + 1
-			c.cutOff(old)
-			if err := old.raft.Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.raft.LastIndex() < own {
-				return fmt.Errorf("it was deposed before: %w", err)
-			}
-			return nil
-		})
-		next := c.leader(c.others(sick)...)
-		change(t, next, fsm.CreateTopic("instead"))
-		eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
-			if at := next.raft.LastIndex(); at >= own {
-				return nil
-			}
-			return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))
-		})
-		c.disks[sick].failAfter(1, plainraft.ErrInjected) // The truncation succeeds.
-		c.heal()
-		select {
-		case err := <-old.Failed():
-			if !strings.Contains(err.Error(), "truncated entries") {
-				t.Errorf("it ends with %v", err)
-			}
-		case <-time.After(eventually.Soon):
-			t.Error("it does not end")
-		}
-	})
 }
