@@ -61,15 +61,15 @@ func withPort(host, port string) string {
 }
 
 // canAnnounce reports whether gossip can advertise host. If host is a DNS name, it also returns the
-// IP address to advertise. The parameter given is true if the operator configured host specifically
-// for gossip.
-func canAnnounce(host string, given bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
-	if host == "" || hostaddr.IsLiteral(host) || given && hostaddr.IsLoopback(host) {
+// IP address to advertise. explicit is true if the operator configured host specifically for
+// gossip.
+func canAnnounce(host string, explicit bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
+	if host == "" || hostaddr.IsLiteral(host) || explicit && hostaddr.IsLoopback(host) {
 		return "", host != ""
 	}
 	ips := lookUp(context.Background(), host)
 	if i := slices.IndexFunc(ips, hostaddr.Reachable); i >= 0 {
 		return ips[i].String(), true
 	}
-	return "", given && len(ips) == 0 // Let gossip.Start report that the name does not resolve.
+	return "", explicit && len(ips) == 0 // Let gossip.Start report that the name does not resolve.
 }

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// announceTimeout bounds the announcement to one replica. It is longer than a probe, because
-	// the receiver may first probe whether an earlier process of this replica is still running.
+	// announceTimeout bounds the announcement to one replica. It is longer than a probe takes,
+	// because the receiver may first probe whether an earlier process of this replica is still
+	// running.
 	announceTimeout = 700 * time.Millisecond
 	// announceRetry is how often a failed announcement is retried.
 	announceRetry = 2 * time.Second
@@ -32,8 +33,8 @@ type announcer struct {
 	members *gossip.Members
 }
 
-// announce announces this start to all known replicas, and blocks for announceTimeout at most. It
-// ignores replicas that do not respond. If one rejects the data path, the port calls
+// announce sends the handshake to all known replicas, and blocks for announceTimeout at most. It
+// ignores replicas that do not respond. If a replica rejects this data path, the cluster port calls
 // identity.DataRefused.
 func (a *announcer) announce() {
 	var wg sync.WaitGroup

@@ -32,7 +32,8 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return api.ErrDiskFull
 	}
 	if needed, inForce := c.Kind.Format(), r.registry.Head().Format(); needed > inForce {
-		if r.journal.Applied.Load() == 0 { // The format in force is not known yet.
+		// The cluster's log format is not known yet.
+		if r.journal.Applied.Load() == 0 {
 			return api.ErrNoLeader
 		}
 		return api.Errorf(api.ErrRefused,

@@ -38,16 +38,16 @@ func (c *compactor) run(ctx context.Context) error {
 	}
 }
 
-// lazySnapshot is a raft.Future that does not request the snapshot until Error is called. The
-// request blocks until Raft has finished the previous snapshot, and deferring it lets await.Future
-// time out that wait too.
+// lazySnapshot is a raft.Future that does not request the snapshot until Error is called.
+// Requesting a snapshot blocks until Raft has finished the previous one. Because the request is
+// made inside Error, the timeout of await.Future covers that wait too.
 type lazySnapshot func() raft.SnapshotFuture
 
 // Error implements raft.Future.
 func (s lazySnapshot) Error() error { return s().Error() }
 
-// compact takes a snapshot if one is due, and deletes all but the last few of the entries that the
-// newest snapshot covers.
+// compact takes a snapshot if one is due. It then deletes the log entries that the newest snapshot
+// covers, except for the last few.
 func (c *compactor) compact(ctx context.Context) error {
 	log, snapshots := c.stores.Counted, c.stores.Snapshots
 	if due, _ := log.Excess(snapshots.Newest().Index); due {

@@ -35,8 +35,8 @@ type Config struct {
 	BootstrapExpect int
 	// Reader makes the replica hold a copy of the registry without voting.
 	Reader bool
-	// Left must be set to what Replica.HasLeft returned before this replica was closed and
-	// reopened. If it is true, the replica does not look for a cluster until Join is called.
+	// Left carries the result of Replica.HasLeft across a restart within the same process. If it is
+	// true, the replica does not look for a cluster until Join is called.
 	Left bool
 
 	Limits Limits
@@ -49,7 +49,7 @@ type Config struct {
 	// Errors watches Logger for errors that repeat, which also become findings. It may be nil.
 	Errors *findings.ErrorLog
 	// ReadsNeedLeader is true if the default consistency level of lookups is above local, so that
-	// they fail without a leader. It is used for status reporting.
+	// lookups fail without a leader. It is used for status reporting.
 	ReadsNeedLeader bool
 	// Paused reports whether this process was suspended at any point since the given time. If
 	// Paused is nil, the process is assumed never to have been suspended.

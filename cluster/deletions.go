@@ -34,8 +34,8 @@ type deletion struct {
 	at time.Time
 }
 
-// observe records an entry's deletions, unless the entry came from this replica. own is this
-// replica's ID.
+// observe records the deletions in an applied entry, unless the entry came from this replica. The
+// own argument is this replica's ID.
 func (d *deletions) observe(o *fsm.Outcome, own string, now time.Time) {
 	if len(o.Deleted) == 0 || o.Replica == own {
 		return

@@ -33,7 +33,8 @@ type dispatcher struct {
 	divergences atomic.Int64
 
 	deletions deletions
-	// diverges is true from a fingerprint mismatch until a snapshot replaces the registry.
+	// diverges is set when the registry's fingerprint differs from the leader's. It is cleared when
+	// a snapshot replaces the registry.
 	diverges atomic.Bool
 }
 
@@ -84,7 +85,8 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 // started durably records that the log has entries, so that a later start can recognize an empty
 // log as damage.
 func (d *dispatcher) started() {
-	// For a replica that bootstraps a cluster, Membership records this itself.
+	// Only a replica that a leader has added needs this. If the replica bootstrapped its cluster,
+	// Membership records the phase instead.
 	if d.data.Identity().Phase != storage.Admitted {
 		return
 	}

@@ -14,13 +14,13 @@
 //     first, the nsqd loses its connection and registers again.
 //   - Each change is applied exactly once and in order, however often it is sent.
 //   - A local read waits only for changes made by this replica's own clients, and for 250 ms at most.
-//     A replica counts as up to date only once it has applied the entries that were committed. Receiving
+//   - A replica counts as up to date only once it has applied the entries that were committed. Receiving
 //     heartbeats is not enough.
-//     A session ends immediately only if the nsqd's disconnect cannot have been a replica's fault.
+//   - A session ends immediately only if the nsqd's disconnect cannot have been a replica's fault.
 //     Otherwise the session becomes an orphan, and stays listed for the grace period.
 //   - A replica on an outdated copy of its data path neither votes nor acknowledges entries, provided that
 //     a reachable replica knows the newer history.
 //   - Nothing is written to a data path that is damaged or belongs to another replica.
-//     Inactivity timeouts for nsqds and replicas use the monotonic clock, and do not advance while this
+//   - Inactivity timeouts for nsqds and replicas use the monotonic clock, and do not advance while this
 //     process is suspended.
 package cluster

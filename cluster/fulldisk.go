@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// fullDiskRetry is the initial interval between test writes to a full disk. It doubles, up to
-	// fullDiskMaxRetry, whenever the disk fills up again within that interval.
+	// fullDiskRetry is the initial interval between test writes to a full disk. If the disk fills
+	// up again within one interval of having space, the interval doubles, up to fullDiskMaxRetry.
 	fullDiskRetry    = time.Second
 	fullDiskMaxRetry = 30 * time.Second
 	// freeSpaceInterval is how often to check the free space, so that an idle replica notices a
@@ -60,7 +60,7 @@ func (w *fullDiskWatch) run(ctx context.Context) error {
 // write fails. Low free space alone is not conclusive, because the log may be able to reuse free
 // pages within its file.
 //
-// It does nothing before this replica has a cluster, so that a full disk does not prevent the
+// It does nothing until this replica has a cluster, so that a full disk does not prevent the
 // bootstrap.
 func (w *fullDiskWatch) checkFreeSpace() {
 	if w.data.Cluster() == "" {

@@ -50,8 +50,9 @@ func seeds(cfg Config, data *storage.DataPath) []string {
 // GossipPort returns the port on which gossip listens.
 func (r *Replica) GossipPort() int { return r.gossip.Port }
 
-// joinIfMissing makes gossip retry its join addresses if a replica is connected to this one but
-// gossip does not list it as a live member of this cluster.
+// joinIfMissing is called for a replica that has connected to this one. If gossip does not list
+// that replica as a live member of this cluster, joinIfMissing makes gossip retry its join
+// addresses.
 func (r *Replica) joinIfMissing(id string) {
 	m, known := r.members.Get(id)
 	if !known || !m.Alive || (m.Cluster != "" && m.Cluster != r.data.Cluster()) {

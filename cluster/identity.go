@@ -90,9 +90,9 @@ func (i *identity) Hello() peers.Hello {
 	return h
 }
 
-// gossipAddress returns the address under which gossip lists this start of the replica, or "" if
-// gossip is not running yet. A member with the same ID may be an earlier process of this replica,
-// or one that runs on a copy of its data path.
+// gossipAddress returns this process's gossip address, or "" if gossip is not running yet. Matching
+// the ID is not enough: a member with the same ID may be an earlier process of this replica, or one
+// that runs on a copy of its data path.
 func (i *identity) gossipAddress(me gossip.Meta) string {
 	if m, _ := i.members.Get(me.ID); m.Start == me.Start && m.Nonce == me.Nonce {
 		return m.Gossip

@@ -22,7 +22,7 @@ const (
 
 // lifecycle tracks the resources and goroutines of a replica, and its first fatal error.
 type lifecycle struct {
-	// acquired holds the functions that release calls.
+	// acquired holds the cleanup functions that the release method calls.
 	acquired []func() error
 	// started is true once Open can no longer fail.
 	started bool

@@ -52,8 +52,8 @@ func (n *commitNotifier) run(ctx context.Context) error {
 	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
 		applied = n.applied.Load()
 		if term := n.leadership.Term(); !term.Own {
-			// A follower can record that the leader has every committed entry, because Raft elects
-			// only a leader that does.
+			// Record that the leader has every applied entry. A follower can infer this because
+			// Raft elects only a leader that has all committed entries.
 			if term.HasLeader() {
 				n.peers.SetAcked(term.Leader, applied)
 			}
@@ -122,8 +122,8 @@ func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) e
 }
 
 // send sends a follower the index of the last applied entry. It returns true if the follower has
-// that entry, or if this replica is not the leader. It checks the term before and after reading the
-// entry, because only that term's leader may send the message.
+// that entry, or if this replica is not the leader. Only the leader of the term in the message may
+// send it, so send checks that the term has not changed while it read the entry.
 func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
 	term := n.leadership.Term()
 	index := n.applied.Load()

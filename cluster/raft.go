@@ -80,7 +80,7 @@ func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (nod
 // format returns the cluster's current log entry format, according to the entries that this replica
 // has applied.
 func (r *Replica) format() journal.FormatAt {
-	// Read the time before the format, so that the format is at least as recent.
+	// Read the time first, so that the format cannot be older than the time reported with it.
 	at := r.reads.FreshAsOf()
 	return journal.FormatAt{Format: r.registry.Head().Format(), At: at}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// Read returns this replica's newest committed state. It first waits up to 250 ms until the changes
-// to topic that this replica has acknowledged to its clients are applied. An empty topic stands for
-// all topics. Read returns api.ErrNotReady if this replica has not caught up since it started.
+// Read returns this replica's newest committed state. If this replica has acknowledged changes to
+// the topic that are not applied yet, Read first waits up to 250 ms for them. An empty topic stands
+// for all topics. Read returns api.ErrNotReady if this replica has not caught up since it started.
 func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	return r.reads.Read(ctx, topic)
 }
@@ -25,8 +25,8 @@ func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 // the given consistency level must see. It blocks for a second at most, and returns api.ErrNoLeader
 // or api.ErrNotConfirmed if it cannot get a read index in time.
 //
-// With Limits.Overlay, a local read also includes the changes that this replica has acknowledged
-// but no quorum has committed in time.
+// With Limits.Overlay, a local read also includes acknowledged changes that a quorum has failed to
+// commit in time.
 func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
 	if r.overlay == nil || level != consistency.Local {
 		return r.reads.ReadFresh(ctx, level, topic)
@@ -46,9 +46,9 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 	return s, nil
 }
 
-// FreshAsOf returns the latest time t such that this replica has applied every entry committed
-// before t. A state read after the call is at least that fresh. It returns the zero time if this
-// replica has not caught up since it started. It does not block.
+// FreshAsOf returns the time up to which this replica is known to be current: it has applied every
+// entry committed before that time. A state read after the call is at least that fresh. It returns
+// the zero time if this replica has not caught up since it started. It does not block.
 func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
 
 // indexWait is how long Fingerprint waits for an index.

@@ -57,8 +57,8 @@ func (r *Replica) readinessFacts() readiness {
 
 // readiness holds the facts that decide whether a replica should get traffic.
 type readiness struct {
-	// caughtUp is true once the first change of this run has been applied, which shows that the
-	// replica has caught up with the log.
+	// caughtUp is true once the replica's first change since it started has been applied, which
+	// shows that the replica has caught up with the log.
 	caughtUp bool
 	// left is true if the replica has left its cluster and discarded its data.
 	left bool
@@ -74,7 +74,8 @@ type readiness struct {
 	diverges bool
 	// stopped is true if Raft has shut down.
 	stopped bool
-	// closed is the reason why changes cannot reach the leader, or nil.
+	// closed is the error from new connections to the leader, or nil if they succeed. Changes
+	// cannot reach the leader while it is set.
 	closed error
 	// overlay is true while reads include uncommitted changes.
 	overlay bool

@@ -37,9 +37,10 @@ type Server struct {
 	Votes bool
 }
 
-// Recover turns the replica of a data path into the only member of a new cluster with the same
-// registry, and returns what the data path contains. It is the last resort for a cluster that has
-// permanently lost its quorum. If dry is set, it writes nothing. The replica must not be running.
+// Recover rewrites a data path so that its replica becomes the only member of a new cluster, with
+// the same registry. It returns what the data path contains. It is the last resort for a cluster
+// that has permanently lost its quorum. In a dry run it writes nothing. The replica must not be
+// running.
 //
 // Every entry in the log is treated as committed, and entries that this replica never received are
 // lost. The new cluster gets a new ID, so that the other replicas of the old cluster cannot rejoin

@@ -26,8 +26,8 @@ const (
 )
 
 // RestoreBackup replaces the registry's topics and channels with the ones in a file that Backup wrote.
-// Its changes go through the log like any others, and the history attributes them to the requester
-// passed as by.
+// Its changes go through the log like any others, and the history attributes them to the given
+// requester.
 //
 // Topics and channels that nsqds have registered are kept even if the file lacks them. The file's
 // sessions, producers, tombstones and ephemeral names are ignored. Instead, every replica registers
@@ -245,7 +245,7 @@ func contentsOf(s *fsm.State) []topicContents {
 	return all
 }
 
-// changesTo returns the changes that turn the present contents into the wanted contents. Both must
+// changesTo returns the changes that turn the first list of topics into the second. Both lists must
 // be sorted by name.
 func changesTo(present, wanted []topicContents) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
@@ -299,8 +299,8 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 	return true
 }
 
-// yieldSurplus yields the changes that remove a topic's unwanted channels, and the topic itself
-// unless isWanted. It returns false as soon as yield does.
+// yieldSurplus yields the changes that remove a topic's unwanted channels, and also the topic
+// itself if isWanted is false. It returns false as soon as yield does.
 //
 // The channels are removed individually, because the topic stays if a session has registered it.
 func yieldSurplus(present, wanted topicContents, isWanted bool, yield func(fsm.Change) bool) bool {

@@ -67,8 +67,8 @@ func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 }
 
 // closeAfter closes a connection when its term ends, so that its pending batches fail and are sent
-// again. It does not wait for a new leader, because the connection might otherwise hang until TCP
-// retransmits.
+// again. It does so even before a new leader is known, because the connection might otherwise hang
+// until TCP retransmits.
 func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 	select {
 	case <-term.Over:

@@ -15,7 +15,7 @@ import (
 // start identifies one run of a replica.
 type start struct {
 	at time.Time
-	// took is how long the writes of beginStart took. It is the first estimate of the disk's speed.
+	// took is how long beginStart's disk writes took. It is the first estimate of the disk's speed.
 	took        time.Duration
 	incarnation uint64
 	// starts is the history of starts, up to and including this one.

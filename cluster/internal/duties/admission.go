@@ -121,13 +121,15 @@ func (l *Leader) isLeaving(m gossip.Member) bool {
 	return ok
 }
 
-// stillLeaves reports whether gossip still lists a removed member with the same incarnation that it
-// had when it left. removed is that incarnation. A different incarnation means that the replica has
-// restarted and may be added again.
-func stillLeaves(m gossip.Member, removed uint64) bool { return !m.Left && m.Incarnation == removed }
+// stillLeaves reports whether gossip still lists a removed member with the incarnation that it had
+// when it left. A different incarnation means that the replica has restarted and may be added
+// again.
+func stillLeaves(m gossip.Member, incarnation uint64) bool {
+	return !m.Left && m.Incarnation == incarnation
+}
 
-// refusal returns the reason why a member is rejected outright instead of just having to wait, or
-// "" if there is none.
+// refusal returns why a member is rejected outright, or "" if it is not. A member that merely has
+// to wait is not rejected.
 func (l *Leader) refusal(m gossip.Member) string {
 	if m.Cluster != "" && m.Cluster != l.data.Cluster() {
 		return l.foreign(m)
@@ -145,8 +147,8 @@ func (l *Leader) refusal(m gossip.Member) string {
 }
 
 // afterProbe decides whether to add a member now. answered is true if the member responded to the
-// leader's probe under its own ID. That is the only acceptable sign of life, because gossip keeps
-// reporting a replica for a while after it was killed and removed.
+// leader's probe under its own ID. Only that response counts as a sign of life, because gossip
+// keeps reporting a replica for a while after it was killed and removed.
 func afterProbe(answered bool, state peers.State) (add bool, waits Admission) {
 	switch {
 	case answered:

@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// checkpointInterval is the number of log entries between checkpoints. The registry keeps its
-// fingerprints for more entries than this, so every replica still has its own fingerprint to
+// checkpointInterval is the number of log entries between checkpoints. The registry's history of
+// fingerprints is longer than this interval, so every replica still has its own fingerprint to
 // compare with a checkpoint.
 const checkpointInterval = 1024
 
@@ -37,7 +37,7 @@ type checkpointClock struct {
 	last uint64
 	// newest is the registry's index at the last call of due.
 	newest uint64
-	// idle is how long newest has been unchanged.
+	// idle is how long the registry's index has been unchanged.
 	idle time.Duration
 }
 

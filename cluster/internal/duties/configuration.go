@@ -15,11 +15,12 @@ import (
 // configTimeout bounds the commit of a configuration change. It allows for slow disks.
 const configTimeout = requestTimeout
 
-// reconfigure changes Raft's configuration unless check, which may be nil, returns an error.
+// reconfigure changes Raft's configuration. It first calls the check function, if there is one, and
+// changes nothing if that returns an error.
 //
-// Changes are serialized, so that whatever check saw still holds when the change is made. The
-// library can make a change conditional on a configuration index, but it does not expose the
-// current one.
+// Changes are serialized, so the conditions that the check function verified still hold when the
+// change is made. The library can make a change conditional on a configuration index, but it does
+// not expose the current one.
 func (l *Leader) reconfigure(check func() error, change func() raft.IndexFuture) error {
 	l.reconfiguring.Lock()
 	defer l.reconfiguring.Unlock()

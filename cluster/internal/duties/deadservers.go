@@ -15,8 +15,8 @@ const (
 	// cleanupPeriod is how often to check for dead servers when Config.DeadAfter is 0.
 	cleanupPeriod = 500 * time.Millisecond
 	// shrinkAfter is how long two dead voters stay in an oversized cluster before they are removed;
-	// see deadVoterLimit. It is longer than a restart takes, because the smaller cluster tolerates
-	// fewer failures until both have rejoined.
+	// see deadVoterLimit. It is longer than a restart takes, because removing voters that are only
+	// restarting would reduce fault tolerance until both have rejoined.
 	shrinkAfter = 30 * time.Second
 	// nonvoterDeadAfter is how long a dead non-voter (a reader, or a replica that died before its
 	// promotion) stays a member. A dead non-voter does not affect the quorum, but it blocks key
@@ -30,9 +30,9 @@ const (
 // tracks these ages, so that a leader change does not reset them.
 type deadAges map[string]time.Duration
 
-// advance returns the ages of the currently dead servers after step has elapsed. Ages grow only if
-// a leader was known throughout the step, because a partitioned replica sees all the others as
-// dead.
+// advance returns the new ages of the servers that are dead now. step is the time since the
+// previous call. Ages grow only if a leader was known for that whole time, because a partitioned
+// replica sees all the others as dead.
 func (a deadAges) advance(step time.Duration, hasLeader bool, dead []string) deadAges {
 	next := make(deadAges, len(dead))
 	for _, id := range dead {
@@ -60,16 +60,17 @@ func (a deadAges) oldest(limit time.Duration) string {
 // deadServerCleanup decides which dead server to remove. The zero value is ready for use.
 type deadServerCleanup struct {
 	ages deadAges
-	// hadLeader and wasLeader record whether, at the previous step, a leader was known and this
-	// replica was that leader.
+	// hadLeader is true if a leader was known at the previous step, and wasLeader is true if that
+	// leader was this replica.
 	hadLeader, wasLeader bool
 }
 
-// step advances the ages by step, and returns the ID of a server that has been dead for at least
-// limit, or "". dead lists the servers that are dead now. The first step after an election returns
-// "", because the new leader may not have applied the whole log yet.
-func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader bool, dead []string) (oldest string) {
-	c.ages = c.ages.advance(step, c.hadLeader && hasLeader, dead)
+// step advances the ages by the elapsed time, and returns the ID of a server whose age has reached
+// the limit, or "". The dead argument lists the servers that are dead now. The first call after an
+// election returns "", because the new leader may not have applied the whole log yet.
+func (c *deadServerCleanup) step(elapsed, limit time.Duration, hasLeader, isLeader bool, dead []string) string {
+	c.ages = c.ages.advance(elapsed, c.hadLeader && hasLeader, dead)
+	var oldest string
 	if c.wasLeader && isLeader {
 		oldest = c.ages.oldest(limit)
 	}
@@ -81,10 +82,11 @@ func (c *deadServerCleanup) step(step, limit time.Duration, hasLeader, isLeader 
 // deadVoterLimit returns how long a voter must have been dead before it is removed, or false if
 // dead voters must stay.
 //
-// An even number of voters tolerates as many failures as the odd number below it, so removing one
-// costs nothing. Removing one of an odd number would reduce fault tolerance, so the dead voter
-// stays until a replacement arrives. The exception is an oversized cluster with two dead voters,
-// which happens when several machines are replaced together. Both dead voters are then removed.
+// If the number of voters is even, removing one costs nothing: four voters tolerate no more
+// failures than three. If the number is odd, removing one would reduce fault tolerance, so the dead
+// voter stays until a replacement arrives. The exception is an oversized cluster with two dead
+// voters, which happens when several machines are replaced together. Both dead voters are then
+// removed.
 func (c settings) deadVoterLimit(voters, dead int) (limit time.Duration, removable bool) {
 	switch {
 	case voters%2 == 0:
@@ -119,14 +121,15 @@ func (l *Leader) CleanUpDeadServers(ctx context.Context) error {
 	return nil
 }
 
-// deadVoters returns the sorted ids of the dead voters. It probes those that are not known to be alive.
+// deadVoters returns the sorted IDs of the dead voters. It probes each voter that is not known to be
+// alive.
 func (l *Leader) deadVoters(ctx context.Context) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.servers.Voters())), func(id string) bool {
 		return l.detector.LivenessOf(id).State == peers.Alive || l.detector.CheckDead(ctx, id) != nil
 	})
 }
 
-// deadNonvoters returns the ids of the non-voters that are known to be dead.
+// deadNonvoters returns the IDs of the non-voters that are known to be dead.
 func (l *Leader) deadNonvoters() []string {
 	voters := l.servers.Voters()
 	return slices.DeleteFunc(l.servers.OtherServers(), func(id string) bool {
@@ -173,7 +176,8 @@ var errNoReplacement = errors.New("no other voter has replaced it")
 // a rolling replacement can stop the next machine as soon as the promotion is done. Setting
 // Config.DeadAfter disables this.
 //
-// answering holds the voters that have just responded. The caller holds l.reconfiguring.
+// The answering argument holds the voters that have just responded. The caller holds
+// l.reconfiguring.
 func (l *Leader) makeRoomFor(ctx context.Context, id string, answering map[string]bool) error {
 	if l.cfg.DeadAfter > 0 {
 		return nil

@@ -24,7 +24,7 @@
 //     period, which gives the nsqd time to register at another replica.
 //   - A checkpoint is a log entry that contains the fingerprint (a hash) of the leader's registry.
 //   - The format of log entries determines which kinds of changes they may contain.
-//     A reader is a replica that is configured as a permanent non-voter.
+//   - A reader is a replica that is configured as a permanent non-voter.
 //
 // Most decisions are pure functions with table tests. The loops around them gather the inputs and act
 // on the result.

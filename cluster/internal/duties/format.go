@@ -52,8 +52,9 @@ func (l *Leader) serverFormat(id string) serverFormat {
 	return serverFormat{known.Format, formatIsCurrent(known, m) && l.detector.LivenessOf(id).State == peers.Alive}
 }
 
-// formatIsCurrent reports whether the format in a replica's record can still be trusted. It cannot
-// if gossip reports a later incarnation, which may run a different version.
+// formatIsCurrent reports whether the format in a replica's record can still be trusted. The record
+// is stale if gossip reports a later incarnation, because the replica may have restarted with a
+// different version.
 func formatIsCurrent(known peers.Record, m gossip.Member) bool {
 	return !m.Alive || m.Incarnation <= known.Incarnation
 }
@@ -89,8 +90,8 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 	l.log.Info("raised the log format, which every replica now supports", "format", format)
 }
 
-// tooOld returns why a replica that supports formats up to the given one may not join, or "" if it
-// may.
+// tooOld returns why a replica is too old to join, or "" if it may join. format is the newest log
+// entry format that the replica supports, and inForce is the format that the cluster uses.
 func tooOld(format, inForce uint64, version string) string {
 	switch {
 	case format == 0: // Release 0.1.0 reports no format.

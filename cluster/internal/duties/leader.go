@@ -32,7 +32,7 @@ type Dialer interface {
 // Isolation reports whether this replica has been without a leader for the isolation timeout.
 type Isolation interface{ IsIsolated() bool }
 
-// Membership detects that this replica formed a cluster of its own although it was told to join
+// Membership can detect that this replica formed a cluster of its own although it was told to join
 // another. JoinsOtherCluster returns a message for the operator in that case, and "" otherwise.
 type Membership interface{ JoinsOtherCluster() string }
 
@@ -118,7 +118,8 @@ type Leader struct {
 	admissions atomic.Pointer[admissions]
 	// reconfiguring is held during each change of Raft's configuration.
 	reconfiguring await.Mutex
-	// Leaving maps the ID of each replica that was removed at its own request to its incarnation.
+	// Leaving tracks the replicas that were removed at their own request. It maps each replica's ID
+	// to its incarnation.
 	Leaving sync.Map
 }
 

@@ -22,9 +22,9 @@ const (
 	// probeInterval is how often a link that seems healthy is probed, so that a fault is found before a
 	// large change needs the link.
 	probeInterval = time.Minute
-	// probeRetry is the interval between probes of a link on which replication times out although
-	// the probes succeed. Such a link may have little bandwidth, and more frequent probes would
-	// compete with log entries.
+	// probeRetry is the interval between probes of a link that passes its probes but times out on
+	// replication. Such a link may have little bandwidth, and more frequent probes would compete
+	// with log entries.
 	probeRetry = 5 * time.Second
 	// probeTimeout is how long a probe may take. It grows with -raft-timeout.
 	probeTimeout = 2 * time.Second

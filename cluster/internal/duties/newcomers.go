@@ -12,7 +12,7 @@ const (
 	// maxNewcomers is how many newly added replicas may be catching up with the log at the same
 	// time.
 	maxNewcomers = 8
-	// maxAdded is how many new replicas the leader adds within newcomerTime.
+	// maxAdded is the maximum number of new replicas that the leader adds within newcomerTime.
 	maxAdded = 30
 	// newcomerTime is how long a new replica counts against maxNewcomers if it never catches up.
 	newcomerTime = time.Minute
@@ -22,7 +22,8 @@ const (
 // new replica and keeps retrying if it is down. It is safe for concurrent use.
 type newcomers struct {
 	mu sync.Mutex
-	// behind maps the ID of each new replica that has not caught up to the time when it was added.
+	// behind tracks the new replicas that have not caught up. It maps each replica's ID to the time
+	// when it was added.
 	behind map[string]time.Time
 	// added holds the times of recent additions.
 	added []time.Time

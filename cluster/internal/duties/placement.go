@@ -28,19 +28,19 @@ const (
 
 // bestConnected returns the voter that can reach the most voters, provided that it reaches more
 // than the leader does. The longest log breaks ties. A candidate must be within healthyLag entries
-// of last, the leader's last index. reached lists the voters that the leader can reach, and answers
-// holds their responses.
+// of lastIndex, the end of the leader's log. The reached argument lists the voters that the leader
+// can reach, and answers holds their responses.
 func bestConnected(
 	leader string,
 	reached, voters []string,
 	answers map[string]reachAnswer,
-	last uint64,
+	lastIndex uint64,
 ) (best string, ok bool) {
 	most := countReached(leader, reached, voters)
 	var longest uint64
 	for _, id := range slices.Sorted(slices.Values(voters)) {
 		a, answered := answers[id]
-		if id == leader || !answered || !slices.Contains(reached, id) || a.LastIndex+healthyLag < last {
+		if id == leader || !answered || !slices.Contains(reached, id) || a.LastIndex+healthyLag < lastIndex {
 			continue
 		}
 		if n := countReached(id, a.Reached, voters); n > most || n == most && ok && a.LastIndex > longest {
@@ -68,19 +68,19 @@ type transferLimiter struct {
 
 	// term is the term in which this replica leads, or 0.
 	term uint64
-	// since is when term began.
+	// since is when the current term began.
 	since time.Time
-	// choice is the successor passed to the previous step, or "".
+	// choice is the successor that was passed to the previous call of step, or "".
 	choice string
 	// moved is the time of the last transfer, or zero.
 	moved time.Time
-	// pause is how long after moved the next transfer is allowed.
+	// pause is the minimum time between the last transfer and the next.
 	pause time.Duration
 }
 
-// step reports whether to transfer leadership to choice now, which requires the same choice twice
-// in a row. term is the term in which this replica leads, or 0. choice is the ID of a voter that
-// would make a better leader, or "".
+// step reports whether to transfer leadership now. choice is the ID of a voter that would make a
+// better leader, or "". A transfer requires the same choice in two consecutive calls. term is the
+// term in which this replica leads, or 0.
 func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	if term != t.term {
 		t.term = term
@@ -112,14 +112,14 @@ type placementClock struct {
 }
 
 // due reports whether to search now. slow is true if this replica's disk is slow, and found is true
-// if the last search found a candidate. silent is the time after which a voter counts as
+// if the last search found a candidate. silenceLimit is how long it takes until a voter counts as
 // unreachable.
 //
 // When the disk becomes slow, the leader searches immediately. If that finds a candidate, it
 // searches again right away to confirm the choice.
-func (c *placementClock) due(now time.Time, silent time.Duration, slow, found bool) bool {
+func (c *placementClock) due(now time.Time, silenceLimit time.Duration, slow, found bool) bool {
 	soon := slow && (!c.wasSlow || found)
-	if !soon && now.Sub(c.looked) < silent/3 {
+	if !soon && now.Sub(c.looked) < silenceLimit/3 {
 		return false
 	}
 	c.looked = now
@@ -178,14 +178,14 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 // A voter whose link to the leader drops large packets counts as unreachable. In that case the
 // candidates must prove their own links with large probes too.
 //
-// BetterPlaced queries the other voters only if one of them has been unreachable for the duration
-// silent, or if commits are slow. A voter that responds to an RPC counts as reachable even if it
-// misses heartbeats, because it may be installing a snapshot.
-func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silent time.Duration) (id, why string) {
+// BetterPlaced queries the other voters only if one of them has been unreachable for silenceLimit,
+// or if commits are slow. A voter that responds to an RPC counts as reachable even if it misses
+// heartbeats, because it may be installing a snapshot.
+func (l *Leader) BetterPlaced(ctx context.Context, term uint64, silenceLimit time.Duration) (id, why string) {
 	others := l.servers.OtherVoters()
 	var reached, unheard []string
 	for i, last := range l.transport.LastContacts(term, others) {
-		if time.Since(last) < silent {
+		if time.Since(last) < silenceLimit {
 			reached = append(reached, others[i])
 		} else {
 			unheard = append(unheard, others[i])

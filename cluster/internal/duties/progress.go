@@ -39,7 +39,7 @@ type progressWatch struct {
 	stalled atomic.Bool
 
 	mu sync.Mutex
-	// links holds the state of the link to each other server, by id. It is empty unless this replica leads.
+	// links holds the state of the link to each other server, by ID. It is empty unless this replica leads.
 	links map[string]*linkState
 }
 

@@ -15,8 +15,9 @@ const minSpeedup = 3
 const never time.Duration = math.MaxInt64
 
 // commits estimates how long a commit would take if the replica that sent this reachAnswer were the
-// leader. followers lists the other voters, and answers supplies their disk latencies. If the
-// replica reaches too few followers for a quorum, commits returns the constant named never.
+// leader. The followers argument lists the other voters, and answers supplies their disk latencies.
+// If the replica reaches too few followers for a quorum, the result is the maximum duration (the
+// constant never).
 //
 // The leader writes an entry before it sends it, and the entry is committed once enough followers
 // have written it too.
@@ -39,11 +40,16 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 }
 
 // quickest returns the voter that should replace a slow leader. The voter must be able to commit
-// minSpeedup times faster even without the current leader's acknowledgments, because the current
-// leader's disk may hang, and its longer log may keep it from voting. The voter must also be within
-// healthyLag entries of last, the leader's last index. mine describes the leader, and others lists
-// all other voters.
-func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer, last uint64) (best string, ok bool) {
+// minSpeedup times faster. The estimate leaves out the current leader's acknowledgments, because
+// its disk may hang, and its longer log may keep it from voting. The voter must also be within
+// healthyLag entries of lastIndex, the end of the leader's log. The mine argument describes the
+// leader, and others lists all other voters.
+func quickest(
+	mine reachAnswer,
+	others []string,
+	answers map[string]reachAnswer,
+	lastIndex uint64,
+) (best string, ok bool) {
 	now := mine.commits(others, answers)
 	least := now / minSpeedup
 	if now < storage.SlowWrite {
@@ -51,7 +57,7 @@ func quickest(mine reachAnswer, others []string, answers map[string]reachAnswer,
 	}
 	for _, id := range slices.Sorted(slices.Values(others)) {
 		a, answered := answers[id]
-		if !answered || a.TripsMS == nil || a.LastIndex+healthyLag < last {
+		if !answered || a.TripsMS == nil || a.LastIndex+healthyLag < lastIndex {
 			continue
 		}
 		// The empty ID stands for the leader, which is assumed not to respond.

@@ -26,8 +26,8 @@ const (
 	reachTimeout = 300 * time.Millisecond
 )
 
-// reachAnswer lists which of the voters in a leader's request a replica can reach. It must fit in one
-// small packet, because it may have to cross a link that drops large packets.
+// reachAnswer is a replica's response when the leader asks which voters it can reach. It must fit in
+// one small packet, because it may have to cross a link that drops large packets.
 type reachAnswer struct {
 	Reached   []string `json:"reached"`    // Reached holds replica IDs.
 	LastIndex uint64   `json:"last_index"` // LastIndex is the end of the replica's log.
@@ -69,8 +69,8 @@ func (l *Leader) ownReach(reached []string) reachAnswer {
 }
 
 // askReach concurrently asks the replicas with the given IDs which of the voters they can reach. It
-// returns the responses that it received, by replica ID. If probe is positive, a voter counts as
-// reached only if a probe of that many bytes gets through to it.
+// returns the responses that it received, by replica ID. If the probe argument is positive, a voter
+// counts as reached only if a probe of that many bytes gets through to it.
 func askReach(ctx context.Context, client *rpc.Client, ids, voters []string, probe int) map[string]reachAnswer {
 	query := url.Values{"ids": {strings.Join(voters, ",")}}
 	if probe > 0 {

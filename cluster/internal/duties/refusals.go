@@ -28,7 +28,7 @@ type Admission struct {
 type admissions map[string]Admission
 
 // reconcileAll calls ReconcileMember for every gossip member, and publishes the results for
-// ServeAdmission. lines rate-limits the log messages about each member.
+// ServeAdmission. The lines argument rate-limits the log messages about each member.
 func (l *Leader) reconcileAll(ctx context.Context, lines *logging.Repeats) {
 	waiting := make(admissions)
 	l.settleNewcomers(ctx)

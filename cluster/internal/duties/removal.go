@@ -16,9 +16,9 @@ import (
 // empty. It blocks until the leader responds, for requestTimeout at most. If the error is permanent
 // (api.AsPermanent), nothing was changed.
 //
-// Remove never needs to remove a second replica: if the responsive voters are a quorum with the
-// dead one, they are also a quorum without it. Removing a replica that is no longer a member
-// succeeds, because the leader may have removed it automatically just before.
+// Remove never needs to remove a second replica, because removing a dead voter cannot cost the
+// cluster its quorum. Removing a replica that is no longer a member succeeds, because the leader
+// may have removed it automatically just before.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
 		_, member := l.servers.All()[id]
@@ -32,7 +32,7 @@ func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, e
 	return l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: id, Name: name})
 }
 
-// formerMember returns the id of a removed replica with the given name, or "". The registry keeps a
+// formerMember returns the ID of a removed replica with the given name, or "". The registry keeps a
 // record of every replica that has ever started in this cluster.
 func (l *Leader) formerMember(name string) string {
 	for _, r := range l.registry.Head().Replicas() {
@@ -44,16 +44,16 @@ func (l *Leader) formerMember(name string) string {
 }
 
 // checkTarget returns a permanent error if the ID is not in Raft's configuration, or if a name was
-// given that does not match the ID. in reports whether the configuration contains the ID, and
-// actual is the name of that replica.
-func checkTarget(name, id string, in bool, actual string) error {
+// given that does not match the ID. isMember reports whether the configuration contains the ID, and
+// actualName is the name of that replica.
+func checkTarget(name, id string, isMember bool, actualName string) error {
 	switch {
-	case !in:
+	case !isMember:
 		return api.Errorf(api.ErrNoSuchReplica,
 			"no replica in this cluster has the id %s: run lookupctl members to list them", id)
-	case name != "" && name != actual:
+	case name != "" && name != actualName:
 		return api.Errorf(api.ErrNoSuchReplica,
-			"the replica with the id %s is called %s, not %s: run lookupctl members to list them", id, actual, name)
+			"the replica with the id %s is called %s, not %s: run lookupctl members to list them", id, actualName, name)
 	}
 	return nil
 }
@@ -107,8 +107,8 @@ func (l *Leader) CheckLeave(ctx context.Context, force bool) error {
 	return err
 }
 
-// planRemoval returns the dead voters that must be removed before the replica that r names, or an
-// error if that replica must stay.
+// planRemoval checks a remove request, and returns an error if the target replica must stay.
+// Otherwise it returns the dead voters, if any, that must be removed first.
 func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, err error) {
 	if _, in := l.servers.All()[r.ID]; !in {
 		return nil, nil
@@ -142,8 +142,8 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 // the remaining voters have a quorum.
 type removal struct {
 	name string
-	// keeps is the reason why the replica does not count as dead, and so must stay. It is empty if
-	// the replica is dead or is leaving voluntarily.
+	// keeps is the reason to keep the replica: it explains why the replica does not count as dead.
+	// It is empty if the replica is dead or is leaving voluntarily.
 	keeps string
 	votes bool
 	// voters is the number of voters in the cluster.

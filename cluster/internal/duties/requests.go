@@ -91,8 +91,7 @@ func replyOf(id string, err error) reply {
 	return reply{Kind: kindFailed, Reason: err.Error()}
 }
 
-// result is the inverse of replyOf, except that every error that is not permanent becomes
-// errNotDone.
+// result is the inverse of replyOf, except that every retryable error becomes errNotDone.
 func (r reply) result() (id string, err error) {
 	switch r.Kind {
 	case "":

@@ -36,7 +36,8 @@ func (l *Leader) resign(ctx context.Context, id string) error {
 	})
 }
 
-// isSurplusVoter reports whether id votes, and the cluster tolerates as many failures without it.
+// isSurplusVoter reports whether the given replica is a voter whose removal would not reduce the
+// number of failures that the cluster tolerates.
 func (l *Leader) isSurplusVoter(id string) bool {
 	voters := l.servers.Voters()
 	return l.cfg.DeadAfter == 0 && voters[id] && len(voters)%2 == 0 && len(voters) > minVoters

@@ -37,8 +37,8 @@ type stallClock struct {
 	lasted    time.Duration
 }
 
-// advance returns how long the stall has lasted. committed and last are the leader's commit index
-// and last index, and step is the time since the previous call.
+// advance returns how long the stall has lasted. The committed and last arguments are the leader's
+// commit index and last log index, and step is the time since the previous call.
 func (c *stallClock) advance(committed, last uint64, step time.Duration) time.Duration {
 	if c.pending && committed == c.committed {
 		c.lasted += step
@@ -127,9 +127,9 @@ func (w *progressWatch) measureRate(s *stall) int {
 // findSuccessor returns the voter that should replace this stalled leader, or "". It also reports
 // whether a voter's disk is full.
 //
-// To qualify, a voter must be able to send, within reachTimeout, as many bytes as this leader
-// delivers in a whole second. Leadership therefore does not move when all links are equally slow or
-// broken, or when all replicas are overloaded.
+// To qualify, a voter must be much faster than this leader: it must send within reachTimeout as
+// many bytes as this leader delivers in a whole second. Leadership therefore does not move when all
+// links are equally slow or broken, or when all replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
 		return "", false
@@ -152,10 +152,11 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 
 // ableToLead returns the voters that could win an election and then commit an entry within the
 // given time limit. They must manage without the current leader, which would not vote for them
-// because its log is longer. others holds all voters except the leader.
+// because its log is longer. The others argument holds all voters except the leader.
 //
-// The result is sorted by log length, shortest first. A voter that kept up with the leader while
-// the majority did not is probably on the leader's side of the network fault.
+// The result is sorted so that the shortest log comes first. A long log is a bad sign here: a voter
+// that kept up with the leader while the majority did not is probably on the leader's side of the
+// network fault.
 func ableToLead(others []string, answers map[string]reachAnswer, limit time.Duration) []string {
 	var able []string
 	for _, id := range slices.Sorted(slices.Values(others)) {
@@ -179,17 +180,17 @@ func ableToLead(others []string, answers map[string]reachAnswer, limit time.Dura
 	return able
 }
 
-// successorOnRequest returns the voter to which a stalled leader can hand over when an operator
-// requests a transfer. That is the voter with the ID wanted, or the best candidate if wanted is "".
-// ok is false if this leader is not stalled, or if that voter could not win an election.
-func (w *progressWatch) successorOnRequest(ctx context.Context, wanted string) (id string, ok bool) {
+// successorOnRequest picks the successor when an operator asks a stalled leader to transfer
+// leadership. It returns targetID, or the best candidate if targetID is empty. ok is false if this
+// leader is not stalled, or if that voter could not win an election.
+func (w *progressWatch) successorOnRequest(ctx context.Context, targetID string) (id string, ok bool) {
 	others := w.servers.OtherVoters()
 	failing := func(id string) bool { return w.transport.LastError(id) != nil }
 	if !w.stalled.Load() || !slices.ContainsFunc(others, failing) {
 		return "", false
 	}
 	for _, id := range ableToLead(others, askReach(ctx, w.client, others, others, rpc.MinProbe), never) {
-		if wanted == "" || wanted == id {
+		if targetID == "" || targetID == id {
 			return id, true
 		}
 	}

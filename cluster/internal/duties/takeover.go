@@ -15,15 +15,15 @@ import (
 // mistake.
 const takeoverAfter = 3 * time.Second
 
-// decideTakeover decides whether a new replica may take the name of an existing server. The result
-// given is true if it may, and refused is true if it needs another name. If both are false, the new
-// replica must wait, because the server may come back.
-func decideTakeover(holder peers.Liveness, now time.Time) (given, refused bool) {
+// decideTakeover decides whether a new replica may take the name of an existing server. allowed is
+// true if it may, and refused is true if it needs another name. If both are false, the new replica
+// must wait, because the server may come back.
+func decideTakeover(holder peers.Liveness, now time.Time) (allowed, refused bool) {
 	return holder.State == peers.Dead && now.Sub(holder.Since) >= takeoverAfter, holder.State == peers.Alive
 }
 
-// deadNamesakes returns the dead servers that have the name of a new replica. If a server of that name
-// may still be alive, it returns why the new replica has to wait instead.
+// deadNamesakes returns the dead servers that have the same name as a new replica. If a server with
+// that name may still be alive, it instead returns why the new replica has to wait.
 func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]string, Admission) {
 	var dead []string
 	for id := range l.servers.All() {
@@ -43,7 +43,7 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 	return dead, Admission{}
 }
 
-// nameTaken returns the message for a new replica that has the name of a live one.
+// nameTaken returns the message for a new replica whose name is in use by a live replica.
 func nameTaken(name, holder string, at api.Addresses) string {
 	return fmt.Sprintf(
 		"the name %s is taken: replica %.8s… is alive at %s; start the new one with another -name",

@@ -12,9 +12,9 @@ import (
 // duty is a task of the leader. It must return when its context is canceled at the end of the term.
 type duty func(context.Context)
 
-// lead runs the duties in every term in which this replica leads, once establish has returned true.
-// All duties of one term return before those of the next term start. lead runs until ctx is
-// canceled.
+// lead runs the duties in every term in which this replica leads. They start after the establish
+// function has returned true. All duties of one term return before the duties of the next term
+// start. lead runs until ctx is canceled.
 func lead(
 	ctx context.Context,
 	of *servers.Leadership,

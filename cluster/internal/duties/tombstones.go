@@ -69,7 +69,7 @@ func (t *tombstones) Seen(id uint64) time.Time {
 }
 
 // due returns the commands that clear expired tombstones, at most as many as fit into one log
-// entry. next is when to call due again, or the zero time if no tombstones remain.
+// entry. The second result is when to call it again, or the zero time if no tombstones remain.
 func (t *tombstones) due(now time.Time, lifetime time.Duration) (changes []fsm.Change, next time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

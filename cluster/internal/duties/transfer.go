@@ -77,13 +77,13 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 }
 
 // cannotLead returns why a voter cannot become the leader, or "" if it can. answered is true if the
-// voter sent its stats, and last is the current leader's last index.
-func cannotLead(s peers.Stats, answered bool, last uint64) string {
+// voter sent its stats, and lastIndex is the end of the current leader's log.
+func cannotLead(s peers.Stats, answered bool, lastIndex uint64) string {
 	switch {
 	case !answered:
 		return "is not responding, so it cannot lead"
-	case s.LastIndex+healthyLag < last:
-		return fmt.Sprintf("is %d entries behind: wait until it has caught up", last-s.LastIndex)
+	case s.LastIndex+healthyLag < lastIndex:
+		return fmt.Sprintf("is %d entries behind: wait until it has caught up", lastIndex-s.LastIndex)
 	}
 	return ""
 }
@@ -95,10 +95,10 @@ var errHeld = errors.New("it is not accepting log entries at the moment")
 // TransferTo transfers leadership from this replica to the voter with the given ID, and blocks
 // until the transfer has succeeded or failed.
 //
-// It returns errHeld while replication to that voter is backing off, and for a while after a failed
-// transfer to it. hashicorp/raft hands a transfer to the goroutine that replicates to the voter,
-// and waits for that goroutine (leadershipTransfer in raft.go). A second transfer would wait for as
-// long as the backoff lasts, and nothing could be committed meanwhile.
+// It returns errHeld while replication to that voter is backing off, and also for a short time
+// after a failed transfer to it. hashicorp/raft hands a transfer to the goroutine that replicates
+// to the voter, and waits for that goroutine (leadershipTransfer in raft.go). A second transfer
+// would wait for as long as the backoff lasts, and nothing could be committed meanwhile.
 func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	if l.transport.Busy(id) || l.transfers.failedRecently(id) {
 		return fmt.Errorf("transfer leadership to %s: %w", l.directory.NameOf(id), errHeld)

@@ -29,15 +29,16 @@ type transferWatch struct {
 	mu sync.Mutex
 	// refused is how long Raft has been rejecting every entry because of a transfer.
 	refused time.Duration
-	// last is the time of the latest such rejection. Any other result resets it to zero.
+	// last is when Raft last rejected an entry because of a transfer. It is reset to zero when a
+	// proposal has any other result.
 	last time.Time
 	// failedTo is the target of the last failed transfer.
 	failedTo string
 	failedAt time.Time
 }
 
-// refusalStep caps how much of the time between two rejections is added to transferWatch.refused,
-// because a longer gap means that the process was suspended.
+// refusalStep is the most that one gap between two rejections can add to transferWatch.refused. A
+// longer gap means that the process was suspended.
 const refusalStep = time.Second
 
 // noteFailure records that a transfer to the replica with the given ID has failed.

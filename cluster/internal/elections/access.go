@@ -110,8 +110,8 @@ func (a *Access) Closed() (leader string, err error) {
 	return f.leader, f.err
 }
 
-// replace starts an election if a majority of the voters are reachable and report that they cannot
-// connect to the leader, and if nextLeader picks this replica.
+// replace starts an election if two conditions hold. A majority of the voters must be reachable and
+// report that they cannot connect to the leader, and nextLeader must pick this replica.
 func (a *Access) replace(ctx context.Context, leader string) {
 	me, voters := a.id, a.servers.Voters()
 	if !voters[me] {
@@ -128,8 +128,8 @@ func (a *Access) replace(ctx context.Context, leader string) {
 	a.campaign("a majority of voters cannot connect to the leader", leader)
 }
 
-// accessAnswer is a voter's report on whether it can connect to a leader. Here, Ended means that it
-// cannot.
+// accessAnswer is a voter's report on whether it can connect to a leader. The embedded Ended field
+// is true if it cannot.
 type accessAnswer struct {
 	answer
 	// Follows is true if the voter still receives that leader's heartbeats.

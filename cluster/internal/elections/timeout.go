@@ -40,8 +40,8 @@ type Timeout struct {
 	tries int
 }
 
-// NewTimeout returns the Timeout for the replica with the ID own. r returns that replica's Raft, or
-// nil while Raft is starting. configured is the value of -raft-timeout.
+// NewTimeout returns a Timeout. The own argument is this replica's ID. r returns this replica's
+// Raft, or nil while Raft is starting. configured is the value of -raft-timeout.
 func NewTimeout(own string, r func() *raft.Raft, configured time.Duration, log *slog.Logger) *Timeout {
 	return &Timeout{own: own, log: log, raft: r, configured: configured}
 }
@@ -58,8 +58,8 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 	t.set(electionTimeout(t.configured, took, t.tries))
 }
 
-// electionTimeout returns the timeout after the given number of consecutive elections, on a disk
-// with the given latency. write is the time that it takes to store a vote.
+// electionTimeout returns the timeout to use after the given number of consecutive elections. The
+// write argument is the time that it takes to store a vote.
 func electionTimeout(configured, write time.Duration, tries int) time.Duration {
 	timeout := max(configured, writesPerTimeout*write)
 	for ; tries > 0 && timeout < maxTimeout; tries-- {

@@ -37,8 +37,8 @@ func (g *Gossip) NotifyAlive(n *memberlist.Node) error {
 	return g.members.checkRoom(n.Name, g.asListed(m).ID)
 }
 
-// checkNode decodes a node's announcement, and returns an error if no replica would make it. It
-// need not check the port, because memberlist has already replaced port 0 with its own.
+// checkNode decodes a node's announcement, and returns an error if it cannot have come from a
+// replica. It need not check the port, because memberlist has already replaced port 0 with its own.
 func checkNode(n *memberlist.Node) (Meta, netip.AddrPort, error) {
 	ip, ok := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
@@ -63,9 +63,9 @@ const (
 	// maxLives bounds the number of live gossip nodes with the same server ID. Each start creates a
 	// new node, so a restarting server has two for a few seconds.
 	maxLives = 4
-	// maxRecent bounds the nodes that are alive or died within recentWindow. The limit applies to
-	// each server separately, and to all non-servers together. memberlist keeps dead nodes for
-	// about recentWindow, and sends them to other replicas.
+	// maxRecent bounds the number of nodes that are alive or died within recentWindow. Each server
+	// has its own allowance of this size, and all non-servers share one more. memberlist keeps dead
+	// nodes for about recentWindow, and sends them to other replicas.
 	maxRecent    = 64
 	recentWindow = time.Minute
 )

@@ -8,8 +8,8 @@
 // IP addresses are reused across clusters, so a replica never joins an address blindly. It first reads
 // the member list there without merging it, which this package calls a peek. A member joins only its own
 // cluster. A replica that has no cluster yet (a "blank" one) joins only what it finds at its own join
-// addresses, and Survey reports what that is. Nodes of any other cluster are rejected however they
-// arrive, and if they are already listed, nothing more is sent to them.
+// addresses, and Survey reports what that is. Nodes of any other cluster are always rejected. If such a
+// node is already listed, nothing more is sent to it.
 //
 // Any program can send to the gossip port. A guard in front of memberlist therefore passes on only
 // messages that a replica could have sent, in bounded numbers and sizes, and only nodes with plausible,

@@ -73,16 +73,17 @@ type Gossip struct {
 	mu sync.Mutex
 	// seeds are the addresses from -join.
 	seeds []string
-	// given are the addresses from `lookupctl join`.
+	// given holds the addresses from `lookupctl join`.
 	given []string
-	// remembered are the addresses of the cluster's members before this start.
+	// remembered holds the addresses that the cluster's members had before this replica started.
 	remembered []string
 
 	// contacts is the result of the last survey of the join addresses, and surveyed is when that
 	// survey began.
 	contacts []Contact
 	surveyed time.Time
-	// outdated is when a known replica last joined a cluster, which invalidates earlier surveys.
+	// outdated is the last time that a known replica joined a cluster. Surveys that began earlier
+	// are out of date.
 	outdated time.Time
 }
 
@@ -94,8 +95,8 @@ type Config struct {
 	// Advertise is the host or host:port at which other replicas reach this one. If it is empty,
 	// package cluster fills it in.
 	Advertise string
-	// Given is set if the operator configured Advertise. It is then used even if it names a
-	// loopback address.
+	// Given is true if the operator configured Advertise explicitly. In that case Advertise is used
+	// even if it names a loopback address.
 	Given bool
 	// Join lists the host[:port] addresses of other replicas.
 	Join []string

@@ -53,7 +53,7 @@ func install(to *memberlist.Keyring, r keys.Ring) error {
 		return nil
 	}
 	// RemoveKey modifies a slice that a concurrent decryption may be reading, unless it removes the
-	// last key. So remove keys from the end, and then add the wanted ones back.
+	// last key. So remove keys from the end, and then add back the keys that are still needed.
 	for _, key := range slices.Backward(have[first:]) {
 		if err := to.RemoveKey(key); err != nil {
 			return err

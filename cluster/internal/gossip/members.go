@@ -59,8 +59,8 @@ func (ms *Members) setServers(servers func() map[string]bool) {
 	ms.servers = servers
 }
 
-// Put adds or replaces a member. It also removes members that have been dead for deadKept, and the
-// replica's own older incarnations that have been dead for recentWindow.
+// Put adds or replaces a member. It also removes the members that have been dead for deadKept.
+// Older incarnations of the same replica are removed sooner, after recentWindow.
 func (ms *Members) Put(m Member) {
 	ms.mu.Lock()
 	ms.nodes[m.Node] = m
@@ -77,9 +77,9 @@ func (ms *Members) Put(m Member) {
 	ms.notify()
 }
 
-// setSightings replaces the list of replicas of other clusters that were found at this replica's
-// join addresses. Those replicas do not gossip with this one, and are listed only so that the
-// status can report the misconfiguration.
+// setSightings replaces the list of sightings. A sighting is a replica of another cluster that was
+// found at one of this replica's join addresses. Such replicas do not gossip with this one, and are
+// listed only so that the status can report the misconfiguration.
 func (ms *Members) setSightings(sightings []Member) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()

@@ -56,7 +56,8 @@ type (
 	}
 	// claim is the part that alive, suspect and dead messages have in common.
 	claim struct{ Incarnation uint32 }
-	// stateHeader starts a push/pull message. It is followed by Nodes values of nodeState.
+	// stateHeader starts a push/pull message. Its Nodes field is the number of nodeState values
+	// that follow.
 	stateHeader struct {
 		Nodes        int
 		UserStateLen int
@@ -73,14 +74,14 @@ type (
 	}
 )
 
-// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time.
-// The limit is the Unix time in seconds. A node refutes a false claim about itself with a higher
-// incarnation, so a claim with the largest uint32 could never be refuted. Because this limit keeps
-// growing, any accepted claim can be refuted a second later.
+// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time,
+// which is the Unix time in seconds. A node refutes a false claim about itself by announcing a
+// higher incarnation. Without a limit, a claim with the largest uint32 could never be refuted.
+// Because this limit keeps growing, any accepted claim can be refuted a second later.
 func newestIncarnation(now time.Time) uint32 {
-	// least is the limit on a machine whose clock has not been set.
-	const least = 1 << 20
-	return uint32(min(max(now.Unix(), least), math.MaxUint32-1)) //nolint:forbidigo // It only has to grow.
+	// minLimit is the limit on a machine whose clock has not been set.
+	const minLimit = 1 << 20
+	return uint32(min(max(now.Unix(), minLimit), math.MaxUint32-1)) //nolint:forbidigo // It only has to grow.
 }
 
 // errForeign means that a connection comes from a program other than a replica.
@@ -241,7 +242,7 @@ func checkVersions(v [6]uint8) error {
 	return nil
 }
 
-// bounded is a reader that fails after left bytes.
+// bounded is a reader that fails once it has returned a fixed number of bytes.
 type bounded struct {
 	io.Reader
 	left int64

@@ -29,8 +29,8 @@ const (
 
 // joinState is what KeepJoining carries from one attempt to the next.
 type joinState struct {
-	// found is set if another replica responded, or if there is no address to try but this
-	// replica's own.
+	// found is set if another replica responded, or if the only address to try is this replica's
+	// own.
 	found bool
 	// missing is set if a Raft server is missing from gossip.
 	missing bool
@@ -39,8 +39,8 @@ type joinState struct {
 	// tries counts the consecutive failed attempts.
 	tries int
 
-	// locked is the last explanation that was logged for a missing or wrong key or certificate. See
-	// fetchKeys.
+	// locked is the most recently logged explanation of which key or certificate is missing or
+	// wrong. See fetchKeys.
 	locked string
 }
 
@@ -77,8 +77,9 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		contacts := g.joinRound(ctx)
 		state.found = g.hasFound(contacts)
 		state.missing = len(g.unseen()) > 0
-		// Finding other replicas without a cluster is not enough if this replica cannot decrypt the
-		// gossip of the cluster that it should join.
+		// A replica without a cluster can be locked out even though it has found other such
+		// replicas, because it may be unable to decrypt the gossip of the cluster that it should
+		// join.
 		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
 		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
 			continue
@@ -228,9 +229,9 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 }
 
 // refreshKeys looks for newer keys at the addresses whose gossip this replica cannot decrypt, and
-// reports whether it found any. Replicas that were removed before a key rotation can still gossip
-// with each other, so they would not otherwise notice that their keys are outdated. A failure is
-// not reported, because such an address may belong to another cluster.
+// reports whether it found any. It exists for replicas that were removed before a key rotation.
+// They can still gossip with each other, so they would not otherwise notice that their keys are
+// outdated. A failure is not reported, because such an address may belong to another cluster.
 func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
 	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
 		newer, _ = fetch(ctx, addressesOf(encrypted))

@@ -50,8 +50,8 @@ func (g *Gossip) joinRound(ctx context.Context) []Contact {
 }
 
 // joinAsBlank is joinRound for a replica that has no cluster. It surveys the join addresses, and
-// joins the clusters that it finds there, or, if it finds none, the other replicas that have no
-// cluster.
+// joins the clusters that it finds there. If it finds none, it joins the other replicas that have
+// no cluster.
 func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
 	began := time.Now()
 	contacts := g.peekAll(ctx, g.Addresses(), func(Contact) {})
@@ -94,8 +94,8 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	})
 
 	// Finding another cluster at a remembered address is normal, because addresses are reused.
-	// Report it only at a -join address, or if its replica has the ID of one of this cluster's
-	// servers, as happens after `raftlookupd recover`.
+	// Report another cluster only if it is at a -join address, or if the responding replica has the
+	// ID of one of this cluster's servers. The latter happens after `raftlookupd recover`.
 	var sightings []Member
 	for _, c := range contacts {
 		for _, m := range c.responder() {

@@ -63,9 +63,9 @@ func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte)
 	return nil
 }
 
-// asListed returns m as Members should list it. If m claims that one of this cluster's servers now
-// belongs to another cluster, the claim is unsigned and must not overwrite what is known about that
-// server. asListed therefore gives it a separate ID.
+// asListed returns m as Members should list it. m may claim that one of this cluster's servers now
+// belongs to another cluster. Such a claim is unsigned and must not overwrite what is known about
+// that server, so asListed gives it a separate ID.
 func (g *Gossip) asListed(m Meta) Meta {
 	if g.callbacks.Keys == nil || g.callbacks.Servers == nil || m.Cluster == "" {
 		return m

@@ -67,8 +67,8 @@ func (c Contact) responds() bool { return c.State == Answered || c.State == Self
 // encrypted reports whether the replica there uses a gossip key that this one lacks.
 func (c Contact) encrypted() bool { return errors.Is(c.Err, errEncrypted) }
 
-// responder returns the member that is at the address itself. It returns all members if none announces
-// that address, as behind a NAT or a load balancer.
+// responder returns the member that advertises the contacted address. If no member does, as behind a
+// NAT or a load balancer, it returns all members.
 func (c Contact) responder() []Member {
 	var found []Member
 	for _, m := range c.members {
@@ -129,9 +129,9 @@ func (s Survey) MostReached() int {
 	return most
 }
 
-// NeedsKeys reports whether this replica may need new keys to find the right cluster. It does if
-// some join addresses use gossip that it cannot decrypt, and no reachable cluster has more
-// addresses than that.
+// NeedsKeys reports whether this replica may need new keys to find the right cluster. That is the
+// case if it cannot decrypt the gossip at some join addresses, and those addresses are at least as
+// many as lead to any one reachable cluster.
 func (s Survey) NeedsKeys() bool {
 	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()

@@ -2,8 +2,8 @@ package journal
 
 import "time"
 
-// batchDelay is the minimum interval between partial batches that no client or read is waiting for.
-// Even the smallest batch costs the cluster about 2 ms of CPU time.
+// batchDelay is the minimum interval between partial batches, unless a client or a read is waiting
+// for one. Even the smallest batch costs the cluster about 2 ms of CPU time.
 const batchDelay = 5 * time.Millisecond
 
 // MaxCommitWait bounds each wait for a commit.
@@ -13,7 +13,7 @@ const MaxCommitWait = 10 * time.Second
 type batching struct {
 	// last is when the last batch was sent.
 	last time.Time
-	// urgent is the highest number that a client or a read is waiting for.
+	// urgent is the highest change number that a client or a read is waiting for.
 	urgent uint64
 	// announce forces the next batch to be sent even if it is empty.
 	announce bool
@@ -21,21 +21,21 @@ type batching struct {
 	commits time.Duration
 }
 
-// NoteCommit records a commit latency for CommitWait. took may also be an initial estimate, or how
-// long the Sender waited for a commit before it gave up.
+// NoteCommit records a commit latency for CommitWait. Besides measured latencies, it accepts an
+// initial estimate, or the time that the Sender waited for a commit before it gave up.
 func (j *Journal) NoteCommit(took time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.batching.commits = max(min(took, MaxCommitWait), j.batching.commits*7/8)
 }
 
-// CommitWait returns how long to wait for a commit, which is never less than least. On slow disks
-// it allows three times the recent commit latency, because a change may queue behind two other
+// CommitWait returns how long to wait for a commit, which is at least minWait. On slow disks it
+// allows three times the recent commit latency, because a change may queue behind two other
 // batches.
-func (j *Journal) CommitWait(least time.Duration) time.Duration {
+func (j *Journal) CommitWait(minWait time.Duration) time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return max(least, min(3*j.batching.commits, MaxCommitWait))
+	return max(minWait, min(3*j.batching.commits, MaxCommitWait))
 }
 
 // Hurry marks the change with this number as urgent because a client or a read is waiting for it.

@@ -14,7 +14,8 @@ type EndFacts struct {
 	Leader bool
 	// Contact is the time since the last contact with the leader.
 	Contact time.Duration
-	// Recent is the longest Contact at which a follower counts as healthy. See RecentContact.
+	// Recent is the limit for Contact. Beyond it, a follower counts as unhealthy. See
+	// RecentContact.
 	Recent time.Duration
 	// Isolated is set if this replica cannot reach a quorum.
 	Isolated bool

@@ -14,9 +14,9 @@ const CloseAge = time.Second
 // cluster may have declared this replica lost and orphaned its sessions, which must then stay
 // listed until their nsqds reconnect.
 type LateClose struct {
-	// After is the maximum time that a CloseSession may wait in the journal.
+	// After is how long a CloseSession may wait in the journal before it becomes a Detach.
 	After time.Duration
-	// Paused reports whether the process was paused after since.
+	// Paused reports whether the process was paused at any point since the given time.
 	Paused func(since time.Time) bool
 }
 
@@ -46,7 +46,7 @@ func (e *sessionEnds) queued(number uint64, kind fsm.Kind) {
 	}
 }
 
-// applied forgets the changes up to last.
+// applied forgets the changes up to and including the given number.
 func (e *sessionEnds) applied(last uint64) {
 	if len(e.detaches) > 0 {
 		maps.DeleteFunc(e.detaches, func(number uint64, _ time.Time) bool { return number <= last })
@@ -63,9 +63,9 @@ type FormatAt struct {
 	At     time.Time
 }
 
-// outdated reports whether queue[n] is a Detach that must be held back. That is the case if the
-// known format does not support Detach and was last confirmed before the Detach was queued, because
-// the cluster may have upgraded the format since.
+// outdated reports whether queue[n] is a Detach that must be held back until the log format is
+// confirmed again. That is the case if the known format does not support Detach, and that knowledge
+// is older than the Detach. The cluster may have upgraded the format in the meantime.
 func (j *Journal) outdated(n int, known FormatAt) bool {
 	if known.Format >= fsm.KindDetach.Format() || fsm.Kind(j.queue[n].change[0]) != fsm.KindDetach {
 		return false

@@ -57,9 +57,10 @@ type sentBatch struct {
 	wait func(context.Context) error
 }
 
-// NewSender returns a Sender from j to a Proposer. format returns the current entry format. fenced
-// is called when the registry knows a newer incarnation of this replica. It must either start a new
-// incarnation or return an error, which stops the replica.
+// NewSender returns a Sender that passes the changes in j to a Proposer. The format function
+// returns the current entry format. The fenced function is called when the registry knows a newer
+// incarnation of this replica. It must either start a new incarnation or return an error, which
+// stops the replica.
 func NewSender(j *Journal, to Proposer, format func() FormatAt, fenced func(*fsm.IncarnationError) error) *Sender {
 	return &Sender{
 		journal:  j,
@@ -120,7 +121,7 @@ func (s *Sender) drain(ctx context.Context) bool {
 }
 
 // Collect waits for the outcome of each batch in order. It returns nil when ctx is canceled, or the
-// error from fenced.
+// error from the fenced callback.
 func (s *Sender) Collect(ctx context.Context) error {
 	for {
 		select {

@@ -40,10 +40,10 @@ type Config struct {
 	// every change can be acknowledged immediately. It must not block.
 	ReadsPending func() bool
 
-	// Admit, if set, returns an error if a REGISTER must not be queued. registrations is how many
-	// topics and channels the session would have afterwards, or 0 if the REGISTER adds none. The
-	// session calls queued with the change's number, or with 0 if it could not queue the change.
-	// Admit may block briefly.
+	// Admit, if set, returns an error if a REGISTER must not be queued. The registrations argument
+	// is how many topics and channels the session would have afterwards, or 0 if the REGISTER adds
+	// none. The session then calls the returned function with the change's number, or with 0 if it
+	// could not queue the change. Admit may block briefly.
 	Admit func(c fsm.Change, registrations int) (queued func(number uint64), err error)
 }
 

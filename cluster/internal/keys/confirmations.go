@@ -5,8 +5,8 @@ import "sync"
 // confirmations records which keys the other servers have confirmed to the current leader.
 type confirmations struct {
 	mu sync.Mutex
-	// confirmed and failed are keyed by replica ID. failed holds the error of the last attempt to
-	// send the keys, if it failed.
+	// Both maps are keyed by replica ID. confirmed holds the keys that each replica last confirmed.
+	// failed holds the error if the last attempt to send the keys failed.
 	confirmed map[string]Keys
 	failed    map[string]error
 }

@@ -16,8 +16,8 @@ import (
 // checkInterval is how often a Distributor checks whether a server lacks the current keys.
 const checkInterval = 200 * time.Millisecond
 
-// maxLostSteps bounds how far a joining replica can advance the step number, so that it cannot
-// exhaust the numbers.
+// maxLostSteps bounds how far a joining replica can advance Keys.Step, so that a bad value cannot
+// overflow the counter.
 const maxLostSteps = 16
 
 // Distributor creates a cluster's keys, sends them to every server, and rotates them. Every replica
@@ -79,7 +79,7 @@ func (d *Distributor) Distribute(ctx context.Context) {
 }
 
 // round sends the current keys to the servers that lack them, and advances the keys if all servers
-// have them. again is true if the keys advanced, in which case another round should follow
+// have them. The result is true if the keys advanced, in which case another round should follow
 // immediately.
 func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (again bool, err error) {
 	cluster := d.cluster.ClusterID()
@@ -154,7 +154,8 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	case slices.Contains(d.cluster.OtherServers(), id):
 		err = d.replace(now, has)
 	// A former leader began a step that reached nobody else, and was then removed. A replica outside
-	// the cluster must not choose the keys, so the current ones are given a later step instead.
+	// the cluster must not choose the keys, so keep the current keys and give them a higher step
+	// number.
 	case has.Step-now.Step <= maxLostSteps:
 		later := now
 		later.Step = has.Step + 1
@@ -168,7 +169,8 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	return err
 }
 
-// replace stores the keys in to, provided that the stored keys still equal from.
+// replace is a compare-and-swap on the stored keys. It stores the second argument unless the
+// cluster's keys have changed from the first.
 func (d *Distributor) replace(from, to Keys) error {
 	return d.store.Update(func(now Keys) (Keys, error) {
 		if now.Cluster == from.Cluster && !now.Equal(from) {

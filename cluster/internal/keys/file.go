@@ -15,8 +15,8 @@ import (
 var ErrFile = errors.New("-gossip-key-file")
 
 // ReadFile loads the operator's gossip keys from path, and reports whether they have changed. An
-// empty path means no keys. They apply until the cluster has gossip keys of its own, and ReadFile
-// logs an error if the cluster has since replaced them.
+// empty path means no keys. These keys apply until the cluster has gossip keys of its own. ReadFile
+// logs an error if the cluster has already replaced them.
 func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error) {
 	given, err := readFile(path)
 	if err != nil {

@@ -19,7 +19,7 @@ type Keys struct {
 func First(cluster string) Keys { return Keys{Cluster: cluster, Step: 1, Members: Ring{}.With(New())} }
 
 // Next returns the keys of the next rotation step, to be used once every server has confirmed k.
-// more is false if there is no further step.
+// The second result is false if there is no further step.
 func (k Keys) Next() (next Keys, more bool) {
 	next = k
 	next.Required = true
@@ -28,8 +28,8 @@ func (k Keys) Next() (next Keys, more bool) {
 	return k.Changed(next)
 }
 
-// Changed returns next with the step number that follows k's. If next has the same content as k,
-// Changed returns k and false.
+// Changed returns the given keys as the step after k, by setting their step number. If their
+// content is the same as k's, it returns k and false.
 func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	next.Step = k.Step
 	if next.Equal(k) {

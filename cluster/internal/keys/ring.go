@@ -42,7 +42,8 @@ func (k Key) LogValue() slog.Value { return slog.StringValue(k.Fingerprint()) }
 // sign or encrypt with. Methods that change a Ring return a copy.
 type Ring struct {
 	Keys []Key `json:"keys,omitempty"`
-	// Sole is set during a rotation, to the fingerprint of the key that will replace all others.
+	// Sole is the fingerprint of the key that will replace all others. It is set only during a
+	// rotation.
 	Sole string `json:"sole,omitempty"`
 }
 
@@ -89,8 +90,9 @@ func (r Ring) Without(i int) Ring {
 	return r
 }
 
-// next returns the next step of a rotation. The key that Sole identifies first becomes the primary
-// key, and then the only key. Outside a rotation the ring is unchanged.
+// next returns the next step of a rotation. In the first step, the key named by the Sole field
+// becomes the primary key. In the second, it becomes the only key. Outside a rotation the ring is
+// unchanged.
 func (r Ring) next() Ring {
 	switch i := r.Find(r.Sole); {
 	case i > 0:

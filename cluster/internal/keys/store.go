@@ -23,8 +23,8 @@ type Store struct {
 	subscribers []func()
 }
 
-// Open loads the keys from a data path. A new replica has none yet, and neither has one that was
-// just upgraded from a release without keys.
+// Open loads the keys from a data path. There are none yet if the replica is new, or was just
+// upgraded from a release without keys.
 func Open(data *storage.DataPath) (*Store, error) {
 	s := &Store{data: data}
 	var k Keys
@@ -82,9 +82,9 @@ func (s *Store) now() Keys {
 	return Keys{}
 }
 
-// Update replaces the keys with the result of change, and blocks until they are durable. After an
-// error the keys are unchanged. Calls to change are serialized. Each receives the stored keys,
-// which may belong to any cluster.
+// Update replaces the keys with the result of the change function, and blocks until they are
+// durable. After an error the keys are unchanged. Calls to the function are serialized. Each call
+// receives the stored keys, which may belong to any cluster.
 func (s *Store) Update(change func(Keys) (Keys, error)) error {
 	changed, err := s.update(change)
 	if changed {

@@ -13,8 +13,8 @@ const (
 	// only if the change never commits, because the reservation is dropped as soon as the name is
 	// in the registry.
 	grantLifetime = 10 * time.Second
-	// recountInterval bounds how long a follower's expired reservation is still counted while the
-	// log is idle.
+	// recountInterval bounds how long a reservation for a follower is still counted after it has
+	// expired. It matters only while the log is idle.
 	recountInterval = time.Second
 )
 
@@ -40,8 +40,8 @@ type reservation struct {
 	expires time.Time
 }
 
-// ledgerSource returns the number of the last applied change of the local journal, and a state that
-// includes at least that change.
+// ledgerSource returns the number of the last local change that has been applied, and a registry
+// state that includes that change.
 type ledgerSource func() (applied uint64, state *fsm.State)
 
 // ledger counts the topics and channels that are in the registry or on their way into it, so that
@@ -103,9 +103,9 @@ func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limit
 	return exceeded
 }
 
-// observe drops the followers' reservations whose names the last entry has added to the registry.
-// It must be called for every entry, because a reservation would keep its slot if the name were
-// deleted again before the ledger had seen it.
+// observe releases each reservation held for a follower once its name appears in the registry. It
+// must be called after every entry. Otherwise a name could be created and deleted again unnoticed,
+// and its reservation would keep occupying a slot.
 func (l *ledger) observe(source ledgerSource) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -137,8 +137,9 @@ func (r Replica) ofMembers() []metrics.Reading {
 	}
 }
 
-// showFindings emits a sample for each finding and each replica that it concerns. For this replica,
-// whose name is own, it also emits 0 for every other kind of finding.
+// showFindings emits one sample for each pair of a finding and an affected replica. For this
+// replica, it also emits 0 for every other kind of finding. The own argument is this replica's
+// name.
 func showFindings(own string, found []api.Finding, show metrics.Show) {
 	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
 	for _, kind := range findings.Kinds() {
@@ -169,8 +170,8 @@ func (r Replica) votersAlive() int {
 	return alive
 }
 
-// lags returns, by name, how many committed entries each other server lacks. If two servers share a
-// name, as during a replacement, it reports the larger lag.
+// lags returns how many committed entries each other server lacks, keyed by server name. If two
+// servers share a name, as during a replacement, it reports the larger lag.
 func (r Replica) lags() map[string]uint64 {
 	committed, lags := r.Raft.CommitIndex(), make(map[string]uint64)
 	for id := range r.Servers.ServerIDs() {

@@ -12,9 +12,10 @@ import (
 )
 
 // A replica without a cluster becomes a member in one of two ways, and must consent to either. A leader
-// can add it once it has accepted that cluster's keys (MayJoin). Or the replica that bootstraps a
-// cluster can list it in the first configuration if it has raised no objection (Objection). Its consent
-// depends only on what it has found at its own join addresses, never on who has contacted it.
+// can add it, in which case it consents by accepting that cluster's keys (MayJoin). Or a bootstrapping
+// replica can list it in the first configuration, in which case it consents by not objecting
+// (Objection). Consent depends only on what the replica has found at its own join addresses, never on
+// who has contacted it.
 
 const (
 	// absentGrace is how long bootstrapping waits for a -join address at which no replica runs. A
@@ -22,15 +23,15 @@ const (
 	absentGrace = 10 * time.Second
 	// silentGrace is how long bootstrapping waits for a -join address that does not respond at all.
 	silentGrace = 30 * time.Second
-	// smallestHiddenCluster is the minimum number of unresponsive -join addresses that prevents
-	// bootstrapping indefinitely, because a whole cluster could be running at them.
+	// smallestHiddenCluster is how many unresponsive -join addresses could hide a whole cluster. If
+	// at least this many are unresponsive, bootstrapping waits indefinitely.
 	smallestHiddenCluster = 3
 )
 
-// MayJoin returns an error unless this replica, which has no cluster, should join the given
-// cluster. If the join addresses lead to several clusters, the given one must be found at more
-// addresses than any other cluster that may have a leader. MayJoin may block for one RPC to each
-// other cluster.
+// MayJoin returns nil if this replica, which has no cluster, should join the given cluster. The
+// join addresses may lead to several clusters. The given cluster must then be found at more
+// addresses than each of the others, ignoring clusters that are known to have no leader. MayJoin
+// may block for one RPC to each other cluster.
 func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
@@ -49,7 +50,8 @@ func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	return nil
 }
 
-// mayHaveLeader returns true unless a member of the given cluster confirms that it knows no leader.
+// mayHaveLeader reports whether the given cluster may have a leader. It returns false only if a
+// member of that cluster confirms that it knows no leader.
 func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 	members := m.livingOthers()
 	i := slices.IndexFunc(members, func(other gossip.Member) bool { return other.Cluster == cluster })
@@ -60,8 +62,8 @@ func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 	return err != nil || a.Leader != ""
 }
 
-// reachedMembers returns the members that gossip reports. It omits the members of any cluster that
-// is known not to run at one of the join addresses.
+// reachedMembers returns the members that gossip reports. If there is a current survey, it omits
+// the members of clusters that were not found at any join address.
 func (m *Membership) reachedMembers() []gossip.Member {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
@@ -99,8 +101,8 @@ func clusterMayExist(survey gossip.Survey) string {
 	return ""
 }
 
-// unconfirmedAddresses returns the reason why this replica must not bootstrap yet because no
-// replica responds at some join addresses, or "" if it may proceed.
+// unconfirmedAddresses checks the join addresses at which no replica responds. It returns why they
+// delay the bootstrap, or "" if the bootstrap may proceed.
 //
 // Nothing can prove that such an address is unused, but -join may also name machines that do not
 // exist yet. Each such address therefore delays the bootstrap only for a grace period, unless

@@ -163,10 +163,10 @@ func alreadyIn(cluster string) error {
 }
 
 // BecomeMember durably records that this replica, which had no cluster, now belongs to the given
-// one. The parameter as is its new phase. BecomeMember must return before the replica accepts
+// one. It also records the replica's new phase. BecomeMember must return before the replica accepts
 // anything from that cluster.
-func (m *Membership) BecomeMember(cluster string, as storage.Phase) error {
-	if err := m.data.Enter(as, func(me *storage.Identity) { me.Cluster = cluster }); err != nil {
+func (m *Membership) BecomeMember(cluster string, phase storage.Phase) error {
+	if err := m.data.Enter(phase, func(me *storage.Identity) { me.Cluster = cluster }); err != nil {
 		return err
 	}
 	// Save the peer table now, because it is not saved while a replica has no cluster.

@@ -21,8 +21,8 @@ const fetchTimeout = 3 * time.Second
 
 // FetchKeys requests the cluster's keys from the replicas at the given gossip addresses. It uses
 // their cluster ports, because encrypted gossip does not work without the keys. It reports whether
-// it got newer keys. If it did not, why may hold a message for the operator about a missing or
-// wrong certificate or key. FetchKeys blocks for fetchTimeout at most.
+// it got newer keys. If it did not, the string result may hold a message for the operator about a
+// missing or wrong certificate or key. FetchKeys blocks for fetchTimeout at most.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
 	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
@@ -68,23 +68,23 @@ func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []str
 // askKeys requests the keys of the replica at a cluster port.
 //
 // The port is only a guess, and may belong to another cluster with the same CA. A replica without a
-// cluster therefore tries the keys at the given gossip addresses. It treats the keys as usable only
-// if they work at more addresses than the number passed as reached.
+// cluster therefore tests the keys at the given gossip addresses. The keys count as usable only if
+// they work at more than mostReached addresses.
 func (m *Membership) askKeys(
 	ctx context.Context,
 	port string,
 	addresses []string,
-	reached int,
+	mostReached int,
 ) (k keys.Keys, other peers.Hello, usable bool) {
 	k, other, err := m.client.AskKeys(ctx, port)
 	if err != nil {
 		return keys.Keys{}, peers.Hello{}, false
 	}
-	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k, addresses) > reached
+	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k, addresses) > mostReached
 }
 
-// countOpened tries the gossip keys in k at each address, and returns the number of addresses at
-// which the cluster that k belongs to responds.
+// countOpened tries the gossip keys in k at each address, and counts the addresses at which k's own
+// cluster responds.
 func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []string) int {
 	var opened atomic.Int32
 	var wg sync.WaitGroup
@@ -101,8 +101,9 @@ func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []s
 	return int(opened.Load())
 }
 
-// anyClusterPort calls try for each cluster port that may belong to the replica at a gossip address,
-// until try returns true. known adds the addresses of known replicas. All calls share fetchTimeout.
+// anyClusterPort guesses the cluster ports of the replica at a gossip address, and calls the try
+// function for each until it returns true. The addresses in the known argument are tried too. All
+// calls share one fetchTimeout.
 func (m *Membership) anyClusterPort(
 	ctx context.Context,
 	address string,
@@ -129,8 +130,8 @@ func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
 }
 
 // canFetchKeysAt reports whether the replica at a gossip address has its own gossip key and accepts this
-// replica's certificate. A member cannot fetch the keys of another cluster, but it can find out that it
-// will get them once it has left its own cluster.
+// replica's certificate. A member cannot fetch the keys of another cluster. This check tells it whether
+// it will be able to fetch them after it has left its own cluster.
 func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	_, wanted, _ := net.SplitHostPort(address)
 	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
@@ -140,8 +141,8 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	})
 }
 
-// acceptKeys stores k if it is newer and belongs to this replica's cluster, or if this replica has
-// no cluster. It reports whether it stored k.
+// acceptKeys stores k if it is newer than the stored keys and belongs to this replica's cluster. A
+// replica without a cluster accepts the keys of any cluster. It reports whether it stored k.
 func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	own := m.data.Cluster()
 	err := m.keys.Update(func(now keys.Keys) (keys.Keys, error) {

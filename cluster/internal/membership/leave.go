@@ -30,7 +30,8 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	if err := d.check(); err != nil {
 		return err
 	}
-	if m.space.Full() != nil { // The replica could not record that it has left.
+	// The replica would be unable to record that it has left.
+	if m.space.Full() != nil {
 		return api.ErrDiskFull
 	}
 	if m.knownToBeOut() {

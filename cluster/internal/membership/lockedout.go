@@ -13,11 +13,12 @@ import (
 )
 
 // diagnoseLockout returns a message for the operator if a certificate or key prevents this replica
-// from joining another, and "" otherwise. address is the other replica's cluster port, and other and
-// probeErr are the result of probing it.
+// from joining another, and "" otherwise. address is the other replica's cluster port. The last two
+// arguments are the result of probing that port.
 func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello, probeErr error) string {
-	// A refused connection says nothing about TLS. The other replica may have started since, and
-	// would warn about a TLS handshake that it does not expect.
+	// A refused connection is not a TLS problem, so skip the TLS diagnosis. If the other replica
+	// has started in the meantime, the diagnosis would make it warn about an unexpected TLS
+	// handshake.
 	if platform.IsRefused(probeErr) {
 		return ""
 	}
@@ -58,11 +59,11 @@ func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why
 	return why
 }
 
-// gossipListensOnHost reports whether one of the gossip addresses is on the same host as other, and
-// accepts connections. If none does, a cluster port on that host may belong to an unrelated
-// cluster.
-func gossipListensOnHost(ctx context.Context, h host.Host, other string, addresses []string) bool {
-	host, _, _ := net.SplitHostPort(other)
+// gossipListensOnHost reports whether one of the gossip addresses accepts connections and is on the
+// same host as clusterAddress. If none does, the cluster port on that host may belong to an
+// unrelated cluster.
+func gossipListensOnHost(ctx context.Context, h host.Host, clusterAddress string, addresses []string) bool {
+	host, _, _ := net.SplitHostPort(clusterAddress)
 	return slices.ContainsFunc(addresses, func(address string) bool {
 		if at, _, _ := net.SplitHostPort(address); at != host {
 			return false

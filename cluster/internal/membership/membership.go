@@ -27,8 +27,8 @@ type Leader interface {
 	TransferAway(context.Context) error
 	// CheckLeave returns the error with which a leader would reject RemoveSelf. It changes nothing.
 	CheckLeave(ctx context.Context, force bool) error
-	// RemoveSelf removes this replica from the cluster. With force it first removes dead voters if
-	// too few would remain.
+	// RemoveSelf removes this replica from the cluster. With force, it first removes dead voters if
+	// the rest would otherwise lack a quorum.
 	RemoveSelf(ctx context.Context, force bool) error
 }
 

@@ -49,15 +49,15 @@ type admissionPoller struct {
 }
 
 // ask returns the cluster's explanation of why it has not added this replica, which may be cached
-// for up to admissionPollInterval. seen is the fallback if the cluster gives no explanation.
-func (n *admissionPoller) ask(ctx context.Context, m *Membership, seen string) waitReason {
+// for up to admissionPollInterval. If the cluster gives no explanation, ask returns the fallback.
+func (n *admissionPoller) ask(ctx context.Context, m *Membership, fallback string) waitReason {
 	if time.Since(n.asked) < admissionPollInterval {
 		return n.last
 	}
 	of := slices.DeleteFunc(m.reachedMembers(), func(m gossip.Member) bool { return !m.Alive || m.Cluster == "" })
-	n.last = waitReason{reason: seen}
+	n.last = waitReason{reason: fallback}
 	if len(of) > 0 {
-		n.last = m.askAdmission(ctx, of, seen)
+		n.last = m.askAdmission(ctx, of, fallback)
 	}
 	n.asked = time.Now()
 	return n.last
@@ -66,28 +66,28 @@ func (n *admissionPoller) ask(ctx context.Context, m *Membership, seen string) w
 // maxAsked is how many members of a cluster to try in order to find its leader.
 const maxAsked = 3
 
-// askAdmission finds the leader through the given members, of which there must be at least one, and
-// asks the leader why it has not added this replica.
-func (m *Membership) askAdmission(ctx context.Context, of []gossip.Member, seen string) waitReason {
+// askAdmission finds the leader through the given members, and asks the leader why it has not added
+// this replica. There must be at least one member.
+func (m *Membership) askAdmission(ctx context.Context, members []gossip.Member, fallback string) waitReason {
 	var failed error
-	for _, member := range of[:min(len(of), maxAsked)] {
+	for _, member := range members[:min(len(members), maxAsked)] {
 		a, err := m.admissionAt(ctx, member.ID)
 		if err == nil && a.Leader != "" && a.Leader != member.ID {
 			a, err = m.admissionAt(ctx, a.Leader)
 		}
 		if err == nil {
-			return admissionReason(a, member.Cluster, seen)
+			return admissionReason(a, member.Cluster, fallback)
 		}
 		failed = err
 	}
 	return waitReason{
-		reason: fmt.Sprintf("%s; but this replica cannot reach its cluster port: %s", seen, api.OneLine(failed)),
+		reason: fmt.Sprintf("%s; but this replica cannot reach its cluster port: %s", fallback, api.OneLine(failed)),
 	}
 }
 
-// admissionReason converts a leader's response to a waitReason. seen is the reason to give if the
+// admissionReason converts a leader's response to a waitReason. It uses the fallback reason if the
 // leader has no objection.
-func admissionReason(a rpc.AdmissionAnswer, cluster, seen string) waitReason {
+func admissionReason(a rpc.AdmissionAnswer, cluster, fallback string) waitReason {
 	switch {
 	case a.Leader == "":
 		return waitReason{
@@ -104,10 +104,10 @@ func admissionReason(a rpc.AdmissionAnswer, cluster, seen string) waitReason {
 				a.Name, cluster, a.Delayed),
 		}
 	}
-	return waitReason{reason: seen}
+	return waitReason{reason: fallback}
 }
 
-// admissionAt asks the replica with the given id whether this one is being added to its cluster.
+// admissionAt asks the replica with the given ID whether this one is being added to its cluster.
 func (m *Membership) admissionAt(ctx context.Context, id string) (rpc.AdmissionAnswer, error) {
 	var a rpc.AdmissionAnswer
 	body, err := m.client.Get(ctx, id, rpc.AdmissionPath+"?id="+url.QueryEscape(m.data.ID))

@@ -7,11 +7,12 @@ import (
 
 // Predecessors reports the nsqlookupds that a cluster replaces in place. See predecessor.Migration.
 type Predecessors interface {
-	// Nsqlookupds returns how many of the -join machines run nsqlookupd. all is true if every other
-	// expected replica's machine still runs it. The first call may block for seconds.
+	// Nsqlookupds returns how many of the -join machines run nsqlookupd. The second result is true
+	// if nsqlookupd still runs on all the other machines that are expected to run a replica. The
+	// first call may block for seconds.
 	Nsqlookupds(ctx context.Context) (n int, all bool)
-	// Replicas returns the number of other hosts in -join on whose HTTP port a raftlookupd
-	// responds.
+	// Replicas returns how many of the other hosts in -join have a raftlookupd responding on their
+	// HTTP port.
 	Replicas() int
 }
 
@@ -28,7 +29,7 @@ func (m *Membership) isFirst(ctx context.Context) bool {
 }
 
 // explainMigration returns what this replica is waiting for during a migration, when nsqlookupds
-// still run where replicas are expected. If there is no migration, it returns the argument why
+// still run where replicas are expected. If there is no migration, it returns the given reason
 // unchanged.
 func (m *Membership) explainMigration(ctx context.Context, why string) string {
 	me := m.meta()

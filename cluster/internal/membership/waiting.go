@@ -98,13 +98,13 @@ func (m *Membership) wrongCluster() string {
 const joinMissing = "; -join is missing, so this replica does not look for the others: start it with -join and " +
 	"their gossip addresses"
 
-// missingReplicas describes how many founders are still missing. The argument with lists the
-// founders found so far, including this replica. looks is true if this replica has addresses at
+// missingReplicas describes how many founders are still missing. The founders argument lists the
+// ones found so far, including this replica. hasAddresses is true if this replica has addresses at
 // which to look for more.
-func missingReplicas(with []gossip.Member, expect int, looks bool) string {
+func missingReplicas(founders []gossip.Member, expect int, hasAddresses bool) string {
 	why := fmt.Sprintf("%d of %d replicas found (%s), waiting for %d more",
-		len(with), expect, names(with), expect-len(with))
-	if !looks {
+		len(founders), expect, names(founders), expect-len(founders))
+	if !hasAddresses {
 		why += joinMissing
 	}
 	return why
