@@ -135,6 +135,7 @@ type schema struct {
 	Items       *schema
 	AllOf       []*schema `yaml:"allOf"`
 	Properties  ordered[*schema]
+	Required    []string
 	// Values is the schema of a map's values. It is an empty schema for a free-form object.
 	Values *valueSchema `yaml:"additionalProperties"`
 	Omit   bool         `yaml:"x-omit-from-reference"`

@@ -13,7 +13,8 @@ func (d *Description) Surface() []string {
 	}
 	for _, scheme := range d.Components.SecuritySchemes {
 		if scheme.Value.In == "query" {
-			lines = append(lines, "HTTP parameter "+scheme.Value.Name)
+			line := "HTTP parameter " + scheme.Value.Name
+			lines = append(lines, line, line+" is optional")
 		}
 	}
 	lines = append(lines, d.fieldLines(d.Components.Schemas["Error"], "HTTP error field ")...)
