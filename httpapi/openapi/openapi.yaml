@@ -442,8 +442,8 @@ paths:
       - name: tolerate
         in: query
         description: >-
-          also requires that the cluster would keep its quorum after the loss of this many voters. Use it to gate
-          machine replacement, not for load balancer health checks
+          also requires that the cluster would keep its quorum after the loss of this many voters. If it would not,
+          the message counts the healthy voters. Use it to gate machine replacement, not for load balancers
         schema: {type: integer, minimum: 0}
       responses: &readyz
         '200':
@@ -845,9 +845,9 @@ paths:
       operationId: drainProducer
       tags: [changes]
       x-permission: write
-      summary: Exclude an nsqd from /publishers
+      summary: Drain an nsqd before stopping it
       description: |
-        Drains an nsqd, so that it can be stopped without losing or delaying messages.
+        A drained nsqd can be stopped without losing or delaying messages.
         [/publishers](#get-publishers) omits it immediately for all current and future topics. /lookup still lists
         it, so that consumers can finish its messages. The drain survives restarts, and lasts until `undo` or until
         the nsqd has been disconnected for 24 hours. `lookupctl drain NODE --wait` also waits until it is empty.
@@ -1010,7 +1010,7 @@ paths:
       tags: [administration]
       x-permission: admin
       summary: Remove this replica from its cluster
-      description: Leaves the replica blank. Rejected if the remaining replicas would have no quorum.
+      description: Its data is erased. Rejected if the remaining replicas would have no quorum.
       parameters:
       - name: force
         in: query
@@ -1036,7 +1036,7 @@ paths:
           description: LEAVE_REFUSED
           content: *error
         '503':
-          description: NO_LEADER, NOT_COMMITTED
+          description: NO_LEADER, NOT_COMMITTED, DISK_FULL
           content: *error
         default: {$ref: '#/components/responses/Error'}
 
@@ -1205,7 +1205,7 @@ paths:
       x-permission: admin
       summary: Restore topics and channels from a snapshot
       description: >-
-        Replaces the topics and channels with those of the snapshot in the body. Anything that nsqds hold is kept,
+        The snapshot is the body, and replaces the current ones. Anything that nsqds hold is kept,
         and connected nsqds are listed again under the restored topics. `-max-topics` and
         `-max-channels-per-topic` do not apply.
       parameters:
@@ -1238,8 +1238,8 @@ paths:
       operationId: previewRestore
       tags: [backups]
       x-permission: admin
-      summary: Report what a restore would change
-      description: Changes nothing. It has the same limits as a restore, and counts as one in progress.
+      summary: Report what a restore would change, without changing anything
+      description: A preview has the same limits as a restore, and counts as one in progress.
       parameters:
       - $ref: '#/components/parameters/foreign'
       requestBody: *snapshot

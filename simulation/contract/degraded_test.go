@@ -61,7 +61,8 @@ func badDisk(c client) {
 	c.expect(leader, "POST /topic/create?topic=first", "200")
 	time.Sleep(time.Second)
 	c.expect(r, "POST /topic/create?topic=second", "DISK_FULL")
-	c.sendAll(r, snapshot, "/cluster/leave") // It would leave, fail to erase its data, and return 500.
+	c.expect(r, "POST /cluster/leave", "DISK_FULL")
+	c.sendAll(r, snapshot)
 }
 
 // tlsAndTokens checks the permission of every operation, and the status of a replica with TLS.

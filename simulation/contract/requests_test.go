@@ -44,11 +44,11 @@ func (c client) operations() []openapitest.Operation {
 	})
 }
 
-// sendAll sends a valid request for every operation except the profiles and the skipped paths, and
-// every read at each consistency level. It accepts any response that matches the description.
-func (c client) sendAll(r *simulation.Replica, snapshot []byte, skipped ...string) {
+// sendAll sends a valid request for every operation except the profiles, and every read at each
+// consistency level. It accepts any response that matches the description.
+func (c client) sendAll(r *simulation.Replica, snapshot []byte) {
 	for _, o := range c.operations() {
-		if slices.Contains(o.Tags, "profiles") || slices.Contains(skipped, o.Path) {
+		if slices.Contains(o.Tags, "profiles") {
 			continue
 		}
 		query := sampleQuery(o)
