@@ -41,7 +41,7 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 	}
 	p.checkStrayWords(words)
 	if len(words) > 0 {
-		p.warn("ignored on the command line (neither flags nor values): %q", words)
+		p.warn("these arguments are ignored, because they are neither flags nor values: %q", words)
 	}
 	return line, nil
 }

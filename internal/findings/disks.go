@@ -6,8 +6,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// MinOpenFiles is the lowest limit on open files that is not reported.
-const MinOpenFiles = 4096
+const (
+	// MinOpenFiles is the lowest limit on open files that is not reported.
+	MinOpenFiles = 4096
+	// minSuggestedFiles is the lowest limit on open files that a finding suggests.
+	minSuggestedFiles = 65536
+)
 
 func (c *checker) checkFullDisks() {
 	for _, m := range c.members {
@@ -71,14 +75,15 @@ func (c *checker) checkOpenFiles() {
 		if r.MaxFiles == 0 || (r.MaxFiles >= MinOpenFiles && !nearLimit) {
 			continue
 		}
+		suggested := max(minSuggestedFiles, 2*r.MaxFiles)
 		f := api.Finding{
 			Severity: api.Warning,
 			Kind:     FewFiles,
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("%s is limited to %d open files", Replica, r.MaxFiles),
 			Why:      "every connection from an nsqd, an HTTP client or another replica needs a file descriptor",
-			Do: "set LimitNOFILE=65536 in the systemd unit; to raise the limit without a restart, run this on " +
-				m.Name + ": `sudo prlimit --nofile=65536:65536 --pid $(pidof raftlookupd)`",
+			Do: fmt.Sprintf("set LimitNOFILE=%[1]d in the systemd unit; to raise the limit without a restart, "+
+				"run this on %[2]s: `sudo prlimit --nofile=%[1]d:%[1]d --pid $(pidof raftlookupd)`", suggested, m.Name),
 		}
 		if nearLimit {
 			f.Severity = api.Problem

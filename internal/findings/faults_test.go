@@ -37,7 +37,7 @@ func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
 func TestSplitBrainIsReportedByEveryReplica(t *testing.T) {
 	f := threeVoters()
 	f.report(2, func(r *Report) { r.Strays = []Stray{{ID: "9", Name: "r9"}} })
-	s := wantFindings(t, f, "problem split_brain r9|includes r1, reset r9; on r9, ")
+	s := wantFindings(t, f, "problem split_brain r9|includes r1, run this on r9 ")
 	if !strings.HasPrefix(s.Summary.Title, "Split brain") {
 		t.Errorf("summary %+v", s.Summary)
 	}

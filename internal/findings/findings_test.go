@@ -199,7 +199,7 @@ var causes = map[string]struct {
 	"the same with topics": {func(f *Facts) {
 		f.join("r4", "none").Health = api.HealthOtherCluster
 		f.Status.WaitingFor, f.Status.Registry.Topics = "it is the only replica of its own cluster", 1
-	}, []string{"problem|no_cluster|r1|make the other replicas join r1|on r1, move the data aside"},
+	}, []string{"problem|no_cluster|r1|make the other replicas join r1|on r1 to move the data aside"},
 		"r1 has formed a separate cluster"},
 	"just started outside a cluster": {
 		change:  func(f *Facts) { f.Status.Role = "none"; f.report(0, func(r *Report) { r.UptimeMS = 900 }) },
@@ -363,7 +363,7 @@ var causes = map[string]struct {
 	"keys of two": {func(f *Facts) {
 		f.Status.Members = f.Status.Members[:2]
 		f.rejectBoth(KeyMismatch, 0, 1)
-	}, []string{"problem|other_keys|r1, r2|r1 and r2 have different cluster keys|on r2, ", "warning|number_of_voters"},
+	}, []string{"problem|other_keys|r1, r2|r1 and r2 have different cluster keys|on r2 ", "warning|number_of_voters"},
 		"different cluster keys"},
 	"keys replaced now": {change: func(f *Facts) {
 		f.Status.Members[1].Key, f.Status.Members[0].Key, f.Status.Members[2].Key = "aa", "aa", "bb"
@@ -393,7 +393,7 @@ var causes = map[string]struct {
 	}, []string{"warning|few_open_files|r1|r1 is limited to 1024 open files|prlimit"}, "Operational"},
 	"no files": {func(f *Facts) {
 		f.report(0, func(r *Report) { r.OpenFiles = 60000 })
-	}, []string{"problem|few_open_files|r1|60000 of 65536"}, "running out of file descriptors"},
+	}, []string{"problem|few_open_files|r1|60000 of 65536|=131072"}, "running out of file descriptors"},
 	"four voters": {func(f *Facts) {
 		f.join("r4", "voter")
 	}, []string{"warning|number_of_voters||even number of voters (4)|quorum is 3"},

@@ -90,7 +90,7 @@ func (c *checker) checkUnknownReplicas() {
 		if s.Registry.Topics+s.Registry.Producers > 0 {
 			// A replica with data does not join another cluster.
 			do = fmt.Sprintf("to keep the topics on %[1]s, make the other replicas join %[1]s; "+
-				"to keep the other cluster instead, reset %[1]s; %[2]s",
+				"only if you would rather keep the other cluster, %[2]s",
 				s.Name, c.resetAdvice(api.Member{ID: s.ID, Name: s.Name}))
 		}
 		c.add(api.Finding{

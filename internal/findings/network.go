@@ -118,7 +118,8 @@ func (c *checker) checkRaftTimeout() {
 		What: fmt.Sprintf("-raft-timeout is too short for this network: a round trip from %s to %s takes %s",
 			slowest.From, slowest.To, slowest.RoundTrip),
 		Why: "heartbeats and votes arrive too late, so leadership flaps or no leader is elected",
-		Do: fmt.Sprintf("restart %s%s with a longer timeout: `-raft-timeout %s`",
+		Do: fmt.Sprintf("every replica needs a timeout of at least %[3]s; "+
+			"restart %[1]s%[2]s with that timeout: `-raft-timeout %[3]s`",
 			strings.Join(names, ", "), plural(len(names), "", " one at a time"), slowest.Needed),
 	})
 }

@@ -224,6 +224,6 @@ func (c *checker) resetAdvice(m api.Member) string {
 	}
 	script := fmt.Sprintf("systemctl stop raftlookupd; mv %s %s; systemctl start raftlookupd",
 		Quote(path), Quote(path+".old"))
-	return fmt.Sprintf("on %s, move the data aside and restart raftlookupd, "+
-		"which then resyncs from the other replicas: `sudo sh -c %s`", m.Name, Quote(script))
+	return fmt.Sprintf("run this on %s to move the data aside and resync from the other replicas: `sudo sh -c %s`",
+		m.Name, Quote(script))
 }

@@ -55,8 +55,8 @@ func (c *checker) checkSplitBrain() {
 			What: fmt.Sprintf("%s was left behind in an old cluster: its former %s %s %s moved to a new cluster",
 				Replica, plural(len(names), "peer", "peers"), joinNames(names), plural(len(names), "has", "have")),
 			Why: c.impact(),
-			Do: fmt.Sprintf(`if you created the new cluster with "raftlookupd recover", `+
-				"%s must discard its old data before it can join; %s", self.Name, c.resetAdvice(self)),
+			Do: fmt.Sprintf("%s must discard its old data before it can join the new cluster; "+
+				`if you created that cluster with "raftlookupd recover", %s`, self.Name, c.resetAdvice(self)),
 		})
 		return
 	}
@@ -68,7 +68,7 @@ func (c *checker) checkSplitBrain() {
 		Why:      "the two clusters do not share changes, so a lookup may miss nsqds and topics",
 		Do: fmt.Sprintf("do not run recover again; "+
 			"to decide which cluster to keep, list the topics of each one: `lookupctl topics`; "+
-			"if you keep the cluster that includes %s, reset %s; %s",
-			self.Name, joinNames(names), c.resetAdvice(api.Member{Name: joinNames(names)})),
+			"only if you keep the cluster that includes %s, %s",
+			self.Name, c.resetAdvice(api.Member{Name: joinNames(names)})),
 	})
 }

@@ -37,7 +37,7 @@ func TestLeftBehind(t *testing.T) {
 	found := Of(f)
 	if len(found) != 2 ||
 		!strings.Contains(found[0].What, "left behind in an old cluster: its former peer r2 has moved") ||
-		!strings.Contains(found[0].Do, "on r1, move the data aside") || found[1].What != "r3 is down" {
+		!strings.Contains(found[0].Do, "on r1 to move the data aside") || found[1].What != "r3 is down" {
 		t.Errorf("%+v", found)
 	}
 }

@@ -58,6 +58,7 @@ func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) [
 		f.What = fmt.Sprintf("the gossip key is wrong, or UDP is blocked: "+
 			"the peer at %s (-join %s) does not respond to a ping encrypted with the key in %s",
 			address, seed, m.ClusterTLS.GossipKeys)
+		f.Do += "; if the keys already match, allow UDP traffic to the gossip port in both directions"
 	case answered && m.ClusterTLS.GossipKeys != "":
 		f.What = fmt.Sprintf("this replica encrypts gossip, but its peer does not: %s (-join %s)", address, seed)
 	default:

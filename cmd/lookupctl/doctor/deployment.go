@@ -54,9 +54,9 @@ func (c *Cluster) checkDeployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindOverlayUnsafe,
 			Where:    with,
-			What: "-without-quorum=overlay is unsafe for some nsqds: " + joinNames(partial) +
-				" should be connected to every voter",
-			Why: "with overlay, a partitioned replica keeps its nsqd connections open instead of closing them; " +
+			What: fmt.Sprintf("%s not connected to every voter: %s",
+				countIs(len(partial), "nsqd"), joinNames(partial)),
+			Why: "with -without-quorum=overlay, a partitioned replica keeps its nsqd connections open; " +
 				"an nsqd that is connected only to that replica disappears from lookups on the other replicas",
 			Do: "connect every nsqd to all replicas: `lookupctl enroll --all`; " +
 				"if the nsqds connect through a load balancer, restart the replicas with: `-without-quorum=serve`",

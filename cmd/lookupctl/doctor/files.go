@@ -23,7 +23,7 @@ func (m machine) checkFiles() (found []Finding) {
 			Severity: api.Problem,
 			What:     "a configured file is unusable: " + err.Error(),
 			Why:      "the replica cannot start",
-			Do:       "repair the file; to examine a certificate, run: `lookupctl tls inspect FILE`",
+			Do:       "repair the file; if it is a certificate, examine it with: `lookupctl tls inspect FILE`",
 		})
 	}
 	return append(found, expiring...)

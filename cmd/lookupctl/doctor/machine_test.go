@@ -59,7 +59,7 @@ func TestMachine(t *testing.T) {
 		"no gossip keys": {[]string{"-gossip-key-file", os.DevNull},
 			unusable + os.DevNull + " contains no gossip key"},
 		"an ignored word": {[]string{"run"},
-			`warning a setting looks wrong: ignored on the command line`},
+			`warning a setting looks wrong: these arguments are ignored`},
 		"even number": {[]string{"-join", free(t), "-bootstrap-expect", "4"},
 			"warning the cluster has an even number"},
 		"nobody at -join": {[]string{"-join", free(t)}, "warning a -join address does not respond: 127.0.0.1:"},

@@ -122,7 +122,7 @@ func TestFilesThatWouldStopARestart(t *testing.T) {
 		r := m.launch(d)
 
 		write("config.toml", "raft_timeout = fast\n")
-		r.reports("problem", "restart_blocked", "r1 would not start again", "config.toml, line 1")
+		r.reports("problem", "restart_blocked", "r1 will fail to start", "config.toml, line 1")
 
 		write("config.toml", fmt.Sprintf("auth_file = %q\n", write("auth.toml", "token = hunter\n")))
 		if text := r.reports("auth.toml is invalid"); strings.Contains(text, "hunter") {

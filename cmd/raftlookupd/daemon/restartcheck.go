@@ -99,8 +99,8 @@ func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck)
 				Kind:     findings.RestartBlocked,
 				Severity: api.Problem,
 				Subject:  check.subject,
-				What:     findings.Replica + " would not start again: " + api.OneLine(err),
-				Why:      findings.Replica + " is working now, but it will fail to start after its next restart",
+				What:     findings.Replica + " will fail to start if it is restarted: " + api.OneLine(err),
+				Why:      findings.Replica + " is working now, but it would stay down after a restart or a crash",
 				Do:       check.do,
 			})
 		}
