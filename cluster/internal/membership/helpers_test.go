@@ -10,9 +10,11 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -28,6 +30,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/host"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/ports"
 	"github.com/raftlookupd/raftlookupd/internal/testkit/raftleader"
@@ -90,6 +93,7 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 	}
 	g, members := startGossip(t, gossipAt, gossip.Callbacks{Describe: meta, Learn: r.learn, Keys: store})
 	r.clusterPort = port.New(port.Config{
+		Host:     host.Host{Network: withoutDefaultPorts{}},
 		Listener: listener,
 		Local:    local{meta, g.Address, store},
 		Peers:    table,
@@ -123,6 +127,17 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 		Log:        log,
 	})
 	return r
+}
+
+// withoutDefaultPorts is the real network, except that connections to the default ports are refused.
+// A replica guesses those ports, and a cluster that has nothing to do with the test may be using them.
+type withoutDefaultPorts struct{ host.Host }
+
+func (n withoutDefaultPorts) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if _, p, _ := net.SplitHostPort(address); slices.Contains([]string{"4160", "4161", "4162", "4163"}, p) {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+	}
+	return n.Host.DialContext(ctx, network, address)
 }
 
 // client fetches keys over the real cluster port, and sends all other RPCs to the fakes.

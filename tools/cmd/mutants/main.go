@@ -31,6 +31,7 @@ import (
 // options are the command's flags.
 type options struct {
 	pkg         string
+	testedBy    string
 	number      int
 	seed        uint64
 	limit       time.Duration
@@ -42,6 +43,8 @@ func main() {
 	var o options
 	flag.StringVar(&o.pkg, "pkg", "./fsm",
 		"comma-separated package `patterns`; a bug in one may be caught by the tests of any")
+	flag.StringVar(&o.testedBy, "tested-by", "",
+		"comma-separated `patterns` of further packages whose tests may catch a bug, such as ./simulation/...")
 	flag.IntVar(&o.number, "n", 20, "number of bugs to plant")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed for choosing the bugs")
 	flag.DurationVar(&o.limit, "timeout", 2*time.Minute, "timeout per test; a test that hangs has caught the bug")
@@ -132,11 +135,19 @@ func list(ctx context.Context, patterns []string) ([]string, error) {
 	return dirs, nil
 }
 
-// programs builds each package's test binary and records, for every test, its coverage of all of
-// pkgs.
+// programs builds the test binaries of pkgs and of the -tested-by packages, and records every
+// test's coverage of pkgs.
 func (o *options) programs(ctx context.Context, dir string, pkgs []string) ([]*program, error) {
+	tested := pkgs
+	if o.testedBy != "" {
+		others, err := list(ctx, strings.Split(o.testedBy, ","))
+		if err != nil {
+			return nil, err
+		}
+		tested = slices.Concat(pkgs, others)
+	}
 	var programs []*program
-	for i, pkg := range pkgs {
+	for i, pkg := range tested {
 		p := &program{path: filepath.Join(dir, fmt.Sprint("tests", i)), pkg: pkg, limit: o.limit}
 		out, err := exec.CommandContext(ctx, "go", "test", "-c", "-coverpkg", "./"+strings.Join(pkgs, ",./"),
 			"-o", p.path, "./"+pkg).CombinedOutput()
