@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -14,6 +16,8 @@ import (
 type Instruments struct {
 	// Opened receives the replica before it serves its first request.
 	Opened func(*Replica)
+	// Voted is called on a candidate for each vote that it has received, including its own.
+	Voted func(cluster, voter string, request *raft.RequestVoteRequest)
 	// Elected is called when the replica learns who leads in a term.
 	Elected func(cluster string, term uint64, leader string)
 	// Applying is called for each entry that Raft passes to the registry as committed.
@@ -30,6 +34,36 @@ func (i Instruments) shorten(c *raft.Config) {
 		c.SnapshotThreshold = 2 * i.TrailingLogs
 		c.TrailingLogs = i.TrailingLogs
 	}
+}
+
+// watchVotes returns a transport that calls Voted.
+func (i Instruments) watchVotes(t *raftnet.Transport, data *storage.DataPath) raft.Transport {
+	if i.Voted == nil {
+		return t
+	}
+	return voteWatch{Transport: t, data: data, instruments: i}
+}
+
+type voteWatch struct {
+	*raftnet.Transport
+	data        *storage.DataPath
+	instruments Instruments
+}
+
+// RequestVote implements raft.Transport.
+func (w voteWatch) RequestVote(
+	id raft.ServerID,
+	target raft.ServerAddress,
+	request *raft.RequestVoteRequest,
+	response *raft.RequestVoteResponse,
+) error {
+	err := w.Transport.RequestVote(id, target, request, response)
+	if err == nil && response.Granted {
+		for _, voter := range []string{w.data.ID, string(id)} {
+			w.instruments.Voted(w.data.Identity().Cluster, voter, request)
+		}
+	}
+	return err
 }
 
 // Inspection is the internal state of a replica, without any of the judgments in its status.

@@ -229,7 +229,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		fsm:       stateMachine,
 		log:       transport.Retaining(logStore),
 		stable:    stableStore,
-		transport: transport,
+		transport: cfg.Instruments.watchVotes(transport, data),
 	}, stores, measures)
 	if err != nil {
 		return nil, err

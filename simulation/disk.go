@@ -108,6 +108,7 @@ func (d *Disk) sync(p *process, path string) error {
 	if err != nil {
 		return &fs.PathError{Op: "sync", Path: path, Err: err}
 	}
+	p.durable.synced(path)
 	return nil
 }
 

@@ -47,6 +47,11 @@ func (r *Replica) instruments(p *process) cluster.Instruments {
 				given.Elected(cluster, term, leader)
 			}
 		},
+		Voted: func(cluster, voter string, request *raft.RequestVoteRequest) {
+			if given.Voted != nil && !p.output.muted.Load() {
+				given.Voted(cluster, voter, request)
+			}
+		},
 		Applying: func(cluster string, entry *raft.Log) {
 			if given.Applying != nil && !p.output.muted.Load() {
 				given.Applying(cluster, entry)

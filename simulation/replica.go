@@ -54,6 +54,7 @@ type process struct {
 	daemon  *daemon.Daemon
 	sockets *simnet.Process
 	output  *output
+	durable *durable
 	// terminate does what SIGTERM does.
 	terminate context.CancelFunc
 	// alive is canceled when the process has exited or was killed. Its goroutines may run for longer.
@@ -162,7 +163,7 @@ func (r *Replica) Start(extra ...string) error {
 	}
 
 	r.Machine.PowerOn()
-	p := &process{sockets: r.Machine.NewProcess(), output: &output{replica: r}}
+	p := &process{sockets: r.Machine.NewProcess(), output: &output{replica: r}, durable: newDurable(r.DataPath())}
 	var ctx context.Context
 	ctx, p.terminate = context.WithCancel(context.Background())
 	p.alive, p.die = context.WithCancel(context.Background())
@@ -202,7 +203,7 @@ func (r *Replica) Reload() {
 }
 
 // Kill does what SIGKILL does: peers see the daemon's connections close, and the data path stays as it is at this
-// instant. Writes that were not synced survive, so the simulation does not test recovery from torn writes.
+// instant. Writes that were not synced survive.
 func (r *Replica) Kill() {
 	if r.Running() {
 		r.world.Logf("kill %s", r)
@@ -211,14 +212,16 @@ func (r *Replica) Kill() {
 	}
 }
 
-// PowerCut is like Kill for every replica on the machine, but the machine goes silent until the next Start.
+// PowerCut is like Kill for every replica on the machine, but the machine goes silent until the next Start,
+// and the writes that were not synced are lost.
 func (r *Replica) PowerCut() {
 	r.world.Logf("cut the power of %s", r)
 	r.world.Settle()
 	r.Machine.PowerOff()
 	for _, other := range r.world.Running() {
 		if other.Machine == r.Machine {
-			other.end(other.current(), ErrKilled, func() {})
+			p := other.current()
+			other.end(p, ErrKilled, func() { r.world.Must(p.durable.revert(other.DataPath())) })
 		}
 	}
 }

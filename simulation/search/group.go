@@ -113,6 +113,7 @@ func (g *group) publish() {
 		}
 	}
 	g.Net.SetName(g.serviceName(), addresses...)
+	g.balance()
 	for _, d := range g.nsqds {
 		d.configure()
 	}

@@ -15,8 +15,12 @@ import (
 type ledger struct {
 	fail func(check, format string, args ...any)
 
-	mu           sync.Mutex
-	leaders      map[position]string
+	mu      sync.Mutex
+	leaders map[position]string
+	ballots map[ballot]string
+	// candidacies holds the end of each candidate's log, and newest the last entry applied in each cluster.
+	candidacies  map[ballot]raft.Log
+	newest       map[string]raft.Log
 	entries      map[position]raft.Log
 	fingerprints map[position]fsm.Fingerprint
 	// configurations holds the newest committed configuration of each cluster.
@@ -29,6 +33,12 @@ type position struct {
 	number  uint64
 }
 
+// ballot is one replica in one term.
+type ballot struct {
+	term position
+	id   string
+}
+
 type configuration struct {
 	index uint64
 	// servers maps the ID of each server to whether it votes.
@@ -39,6 +49,9 @@ func newLedger(fail func(check, format string, args ...any)) *ledger {
 	return &ledger{
 		fail:           fail,
 		leaders:        make(map[position]string),
+		ballots:        make(map[ballot]string),
+		candidacies:    make(map[ballot]raft.Log),
+		newest:         make(map[string]raft.Log),
 		entries:        make(map[position]raft.Log),
 		fingerprints:   make(map[position]fsm.Fingerprint),
 		configurations: make(map[string]configuration),
@@ -48,9 +61,21 @@ func newLedger(fail func(check, format string, args ...any)) *ledger {
 // instruments returns the callbacks of the replica with the given name.
 func (l *ledger) instruments(name string) cluster.Instruments {
 	return cluster.Instruments{
+		Voted:    l.voted,
 		Elected:  func(cluster string, term uint64, leader string) { l.elected(name, position{cluster, term}, leader) },
 		Applying: func(cluster string, entry *raft.Log) { l.applying(name, cluster, entry) },
 	}
+}
+
+func (l *ledger) voted(cluster, voter string, request *raft.RequestVoteRequest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	term, candidate := position{cluster, request.Term}, string(request.ID)
+	if other, known := l.ballots[ballot{term, voter}]; known && other != candidate {
+		l.fail("one vote per term", "%.8s has voted for %.8s and for %.8s in term %d", voter, other, candidate, term.number)
+	}
+	l.ballots[ballot{term, voter}] = candidate
+	l.candidacies[ballot{term, candidate}] = raft.Log{Index: request.LastLogIndex, Term: request.LastLogTerm}
 }
 
 func (l *ledger) elected(witness string, term position, leader string) {
@@ -61,6 +86,11 @@ func (l *ledger) elected(witness string, term position, leader string) {
 			witness, leader, term.number, other)
 	}
 	l.leaders[term] = leader
+	end, known := l.candidacies[ballot{term, leader}]
+	if newest := l.newest[term.cluster]; known && newest.Term < term.number && end.Index < newest.Index {
+		l.fail("leaders have all committed entries", "%.8s won term %d with a log that ends at %d, but entry %d of "+
+			"term %d is committed", leader, term.number, end.Index, newest.Index, newest.Term)
+	}
 }
 
 func (l *ledger) applying(replica, cluster string, entry *raft.Log) {
@@ -74,7 +104,10 @@ func (l *ledger) applying(replica, cluster string, entry *raft.Log) {
 		}
 		return
 	}
-	l.entries[at] = raft.Log{Term: entry.Term, Data: bytes.Clone(entry.Data)}
+	l.entries[at] = raft.Log{Index: entry.Index, Term: entry.Term, Data: bytes.Clone(entry.Data)}
+	if entry.Index > l.newest[cluster].Index {
+		l.newest[cluster] = l.entries[at]
+	}
 	if entry.Type == raft.LogConfiguration && entry.Index > l.configurations[cluster].index {
 		servers := make(map[string]bool)
 		for _, s := range raft.DecodeConfiguration(entry.Data).Servers {

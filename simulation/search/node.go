@@ -38,6 +38,8 @@ type node struct {
 	open  bool
 	// upSince is when the daemon was first seen open with its current ID, after its last start.
 	upSince time.Time
+	// lastCommit is when the node last acknowledged a write.
+	lastCommit time.Time
 	// exited is when the daemon was first seen to have exited by itself, or zero.
 	exited time.Time
 	// damaged is true if a file in the data path has a flipped bit, and stale if the data path is an

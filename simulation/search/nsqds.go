@@ -72,6 +72,17 @@ func (d *nsqd) configure() {
 
 func (g *group) balancerName() string { return g.name + "-balancer" }
 
+// balance points the balancer at the ready replicas.
+func (g *group) balance() {
+	var ready []string
+	for _, i := range g.Rand.Perm(len(g.nodes)) {
+		if n := g.nodes[i]; n.state.Ready {
+			ready = append(ready, n.Machine.Addr().String())
+		}
+	}
+	g.Net.SetName(g.balancerName(), ready...)
+}
+
 // churn creates or deletes one of a few topics and channels.
 func (d *nsqd) churn() {
 	r := d.group.Rand
@@ -108,17 +119,10 @@ func (d *nsqd) detail(registry *fsm.State) fsm.ProducerDetail {
 	return detail
 }
 
-// watchNsqds points the balancer at the ready replicas, and checks that no running nsqd is unlisted
+// watchNsqds updates the balancer, and checks that no running nsqd is unlisted
 // before its grace period is over.
 func (g *group) watchNsqds() {
-	var ready []string
-	for _, i := range g.Rand.Perm(len(g.nodes)) {
-		if n := g.nodes[i]; n.state.Ready {
-			ready = append(ready, n.Machine.Addr().String())
-		}
-	}
-	g.Net.SetName(g.balancerName(), ready...)
-
+	g.balance()
 	leader := g.leader()
 	if leader == nil || !leader.state.Ready || leader.state.Registry.Index() < g.listedAt {
 		return

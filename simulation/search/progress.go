@@ -2,6 +2,7 @@ package search
 
 import (
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -20,6 +21,7 @@ func (g *group) probeProgress() {
 	for {
 		g.sleep(time.Second)
 		if time.Since(g.lastCommit) < probeAfter {
+			g.probeEachMember()
 			continue
 		}
 		began := time.Now()
@@ -27,11 +29,7 @@ func (g *group) probeProgress() {
 		if began.Sub(g.lastCommit) >= reportWithin {
 			content = g.reportingHealth(began.Add(-reportWithin))
 		}
-		g.together(g.members(), func(n *node) {
-			if _, err := n.request(http.MethodPost, "/topic/create?topic=probe", nil); err == nil {
-				g.lastCommit = time.Now()
-			}
-		})
+		g.together(g.members(), func(n *node) { _ = n.write() })
 		g.observe()
 		since := began.Add(-resumeWithin)
 		if g.lastCommit.After(since) {
@@ -49,6 +47,46 @@ func (g *group) probeProgress() {
 				quorum, time.Since(g.lastCommit))
 		}
 	}
+}
+
+func (n *node) write() error {
+	_, err := n.request(http.MethodPost, "/topic/create?topic=probe", nil)
+	if err == nil {
+		n.noteCommit()
+	}
+	return err
+}
+
+func (n *node) noteCommit() {
+	if n.isMember() {
+		n.lastCommit = time.Now()
+		n.group.lastCommit = time.Now()
+	}
+}
+
+// probeEachMember checks that a server accepts writes once its own faults are over, whatever still
+// affects the other replicas.
+func (g *group) probeEachMember() {
+	since := time.Now().Add(-resumeWithin)
+	unaffected := func(n *node) bool {
+		_, in := g.ledger.committed(g.id).servers[n.state.ID]
+		return in && n.isMember() && !n.stale && !n.mayLeave && n.upFor(since) && !g.hadDiskFault(n, since)
+	}
+	due := func(n *node) bool {
+		leader := g.leader()
+		return n.lastCommit.Before(since) && unaffected(n) && leader != nil && unaffected(leader) &&
+			!g.changedSince(since) && !g.anyFault(since, func(f *fault) bool { return len(f.disks) > 0 }) &&
+			!slices.ContainsFunc(g.nodes, func(other *node) bool { return g.impaired(leader, other, since) })
+	}
+	g.together(g.where(due), func(n *node) {
+		err := n.write()
+		if err != nil {
+			err = n.write() // The first write may have met an election or a membership change.
+		}
+		if err != nil && due(n) && time.Since(g.lastCommit) < resumeWithin {
+			g.abort("replicas catch up", "%s has had no fault for %s, but fails a write: %v", n, resumeWithin, err)
+		}
+	})
 }
 
 // reportingHealth returns the members that have been up since the given time, and report neither a

@@ -102,7 +102,16 @@ func TestLedger(t *testing.T) {
 	b.Elected("one", 2, "b")
 	b.Applying("one", &raft.Log{Index: 5, Term: 3, Data: []byte("x")})
 	b.Applying("one", &raft.Log{Index: 5, Term: 2, Data: []byte("y")})
-	if want := []string{"one leader per term", "one entry per index", "one entry per index"}; !slices.Equal(failed, want) {
+	for _, candidate := range []string{"b", "c"} {
+		header := raft.RPCHeader{ID: []byte(candidate)}
+		b.Voted("one", "a", &raft.RequestVoteRequest{RPCHeader: header, Term: 3, LastLogIndex: 4})
+	}
+	b.Elected("one", 3, "b")
+	want := []string{
+		"one leader per term", "one entry per index", "one entry per index", "one vote per term",
+		"leaders have all committed entries",
+	}
+	if !slices.Equal(failed, want) {
 		t.Errorf("got the failures %q, want %q", failed, want)
 	}
 }

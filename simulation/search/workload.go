@@ -119,8 +119,8 @@ func (g *group) perform(ctx context.Context, at *node, o *history.Operation) {
 		}
 		o.SetResponse(response.Code, response.Header, response.Body)
 	})
-	if o.Action.Changes() && o.Status == http.StatusOK && at.isMember() {
-		g.lastCommit = time.Now()
+	if o.Action.Changes() && o.Status == http.StatusOK {
+		at.noteCommit()
 	}
 }
 

@@ -119,7 +119,7 @@ func (r *runner) next() (seed uint64, ok bool) {
 }
 
 func (r *runner) count(seed uint64, outcome search.Outcome) {
-	const progressEvery = 100
+	const progressEvery = 50
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
