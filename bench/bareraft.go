@@ -108,7 +108,8 @@ func (c *bareCluster) elect() error {
 // commit appends one entry and waits until the leader has applied it.
 func (c *bareCluster) commit(entry []byte) error { return c.leader.Apply(entry, waitTimeout).Error() }
 
-// flood commits count copies of entry, pipelined, and returns when all nodes have applied them.
+// flood commits the entry the given number of times, with pipelining. It returns when all nodes
+// have applied every copy.
 func (c *bareCluster) flood(entry []byte, count int) error {
 	// This matches raftlookupd, where each of three replicas keeps four entries in flight.
 	const inFlight = 12
@@ -167,8 +168,8 @@ const (
 	bareBatch  = 256
 )
 
-// bareStorm commits as much data through bare Raft as a registration storm makes raftlookupd
-// commit.
+// bareStorm measures bare Raft on the same amount of data that raftlookupd commits during a
+// registration storm.
 func (b *bench) bareStorm(to *figure) error {
 	c, err := startBare(b.dir)
 	if err != nil {

@@ -211,8 +211,8 @@ func (b *bench) add(r row) {
 	b.logf("%s | %s | %s | %s", cells[0], cells[1], cells[2], cells[3])
 }
 
-// connections caps want at the number of connections that the open-file limit allows, keeping some
-// descriptors in reserve.
+// connections returns the requested number of connections, or fewer if the open-file limit does not
+// allow that many. It keeps some descriptors in reserve.
 func (b *bench) connections(want int) int {
 	const others = 500
 	return min(want, b.files-others)

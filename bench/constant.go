@@ -30,7 +30,8 @@ type captured struct {
 	Body   []byte
 }
 
-// startConstant starts a server that always repeats l's current response to path.
+// startConstant requests path from the lookupd once, and starts a server that keeps repeating that
+// response.
 func (b *bench) startConstant(ctx context.Context, l *lookupd, path string) (*system, error) {
 	s, err := b.newSystem("constant")
 	if err != nil {

@@ -36,8 +36,8 @@ func (b *bench) addTrials(name, aim string, took []time.Duration) {
 	b.add(row{name: name, unit: inSeconds, theirs: figure{who: nsqlookupd}, ours: ours, aim: aim})
 }
 
-// changeUntil creates topics at l, one after another, until stop returns true. stop is called with
-// the start and end time of each committed change.
+// changeUntil creates topics at l, one after another, until the stop callback returns true. The
+// callback receives the start and end time of each committed change.
 func changeUntil(ctx context.Context, l *lookupd, name string, stop func(begun, done time.Time) bool) error {
 	const every = 2 * time.Millisecond
 	n := 0
@@ -57,7 +57,7 @@ func changeUntil(ctx context.Context, l *lookupd, name string, stop func(begun, 
 func (b *bench) killedPlain(ctx context.Context, s *system) error { return b.killed(ctx, s, "") }
 
 // killed measures the time from kill -9 of the leader to the next committed change at another
-// replica. how is appended to the row's title.
+// replica. The how argument is appended to the row's title.
 func (b *bench) killed(ctx context.Context, s *system, how string) error {
 	var took []time.Duration
 	for n := range b.sizes.trials {

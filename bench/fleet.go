@@ -31,7 +31,8 @@ func connect(ctx context.Context, s *system, n int) (fleet, error) {
 	return f, nil
 }
 
-// concurrently calls do in n goroutines, waits for them, and returns one of their errors, if any.
+// concurrently runs the function in n goroutines, waits for them, and returns one of their errors,
+// if any.
 func concurrently(n int, do func(i int) error) error {
 	errs := make(chan error, n)
 	var wg sync.WaitGroup

@@ -75,7 +75,8 @@ func (b *bench) growthRows(all [2][2]growthResult, small, large int) {
 	})
 }
 
-// growthFigure returns the value at the large size, annotated with its ratio to the small size.
+// growthFigure returns the value measured at the large size, with a note that compares it to the
+// value at the small size.
 func growthFigure(who string, sizes [2]growthResult, u unit, of func(growthResult) float64) figure {
 	small, large := of(sizes[0]), of(sizes[1])
 	f := figure{who: who, values: []float64{large}}

@@ -35,8 +35,8 @@ func (w workload) register(i int, n *nsqd) error {
 	return nil
 }
 
-// connectToAll starts a system and connects each nsqd to every server. Connection number i in the
-// stage's fleet belongs to the nsqd with the number i%nsqds.
+// connectToAll starts a system and connects each nsqd to every server. In the returned stage,
+// fleet[i] is a connection of nsqd number i%nsqds.
 func connectToAll(ctx context.Context, start starter, nsqds int) (*stage, error) {
 	s, err := start(ctx)
 	if err != nil {
@@ -152,7 +152,8 @@ func (b *bench) headlineStorm(ctx context.Context, w workload, memoryAim string)
 	return ours, nil
 }
 
-// headlineGrowth compares raftlookupd's time for a larger version of w with its time for w itself.
+// headlineGrowth repeats the workload with sizes.grown times as many topics, and compares
+// raftlookupd's time with the base figure.
 func (b *bench) headlineGrowth(ctx context.Context, w workload, base figure) error {
 	w.topics *= b.sizes.grown
 	grown := newStormFigures(raftlookupd)

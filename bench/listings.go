@@ -55,7 +55,7 @@ func (b *bench) listings(ctx context.Context) error {
 	return nil
 }
 
-// count formats n with the singular or plural of what.
+// count formats n followed by the given noun, in the singular or plural.
 func count(n int, what string) string {
 	if n == 1 {
 		return "one " + what
@@ -82,7 +82,8 @@ func (b *bench) filled(ctx context.Context, start starter) (*stage, error) {
 	return st, nil
 }
 
-// list measures the request rate for path. If once is set, each client sends a single request.
+// list measures the request rate for path. If the once argument is true, each client sends a single
+// request.
 func (b *bench) list(ctx context.Context, st *stage, path string, clients int, once bool) (figure, error) {
 	f := figure{who: st.who}
 	l := httpLoad{addresses: []string{st.servers[0].http}, clients: clients, request: always(path)}

@@ -19,9 +19,9 @@ type lookupCase struct {
 	example string
 	// unit is perSecond to count requests, or bytesPerSecond to count body bytes.
 	unit unit
-	// aims holds the performance targets: stock is relative to nsqlookupd, and floor is relative to
-	// a server that sends a constant response. If floor is empty, that second comparison is
-	// omitted.
+	// aims holds the two performance targets. The stock target is relative to nsqlookupd, and the
+	// floor target is relative to a server that sends a constant response. An empty floor omits the
+	// second comparison.
 	aims struct{ stock, floor string }
 	// flags are passed to both programs.
 	flags []string

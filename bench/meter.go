@@ -18,7 +18,8 @@ func (c cost) plus(o cost) cost {
 	return cost{c.wall + o.wall, c.load + o.load, c.servers + o.servers}
 }
 
-// inProcess swaps the two CPU times, for servers that run inside the benchmark's own process.
+// inProcess swaps the CPU times of the load generator and the servers. Use it when the servers run
+// inside the benchmark's process, whose CPU time is otherwise attributed to the load generator.
 func (c cost) inProcess() cost { return cost{c.wall, c.servers, c.load} }
 
 // share formats the CPU time d as a percentage of one core.
@@ -26,7 +27,8 @@ func (c cost) share(d time.Duration) string {
 	return digits(math.Round(100 * float64(d) / float64(c.wall)))
 }
 
-// costs summarizes the CPU use behind the given figures.
+// costs summarizes how much CPU the servers and the load generator used while each figure was
+// measured.
 func costs(figures ...figure) string {
 	var parts []string
 	for _, f := range figures {

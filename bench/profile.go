@@ -13,8 +13,8 @@ import (
 // CPU profile.
 const profileSeconds = 5
 
-// profile starts a CPU profile of each server if -profiles is set. done waits until they are
-// written.
+// profile starts a CPU profile of each server if -profiles is set. The returned function waits
+// until they are written.
 func (b *bench) profile(what string, s *system) (done func()) {
 	var wg sync.WaitGroup
 	if b.profiles != "" {

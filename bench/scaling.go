@@ -60,7 +60,8 @@ type scalingResult struct {
 	join  time.Duration
 }
 
-// others formats one cost for the servers that have no nsqds connected.
+// others formats the selected cost for every server except the first, which is the one that the
+// nsqds are connected to.
 func (s scalingResult) others(cost int, u unit) string {
 	var all []string
 	for i, kind := range s.kinds[1:] {

@@ -24,8 +24,8 @@ type stage struct {
 	topics int
 }
 
-// stage starts a system and connects nsqds to it. warm is the number of topics that each nsqd
-// registers first, as a warm-up. Those topics stay registered.
+// stage starts a system and connects nsqds to it. As a warm-up, each nsqd registers the number of
+// topics given by the warm argument. Those topics stay registered.
 func (b *bench) stage(ctx context.Context, start starter, nsqds, warm int) (*stage, error) {
 	s, err := start(ctx)
 	if err != nil {
@@ -61,8 +61,8 @@ func (s *stage) fill(ctx context.Context, label string, topics int) error {
 	return s.await(ctx, s.topics, stormTimeout)
 }
 
-// storm calls fill and measures its cost. answered is the time until the last nsqd received its
-// last OK.
+// storm calls fill and measures its cost. The answered result is the time until the last nsqd
+// received its last OK.
 func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, answered time.Duration, err error) {
 	s.fleet.resetCounters()
 	m, err := startMeter(s.processes()...)
@@ -81,7 +81,8 @@ func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, an
 	return c, answered, err
 }
 
-// registrations formats the number of registrations that the given number of REGISTERs creates.
+// registrations converts a number of REGISTER commands to the number of registrations that they
+// create, and formats it.
 func registrations(registers int) string { return digits(float64(2*registers)) + " registrations" }
 
 // stormName describes the size of a storm for a row title.

@@ -117,8 +117,8 @@ func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *latencies) 
 	return nil
 }
 
-// startReaders starts clients that look up the warm-up topics on all servers. stop ends the load
-// and returns its results.
+// startReaders starts clients that look up the warm-up topics on all servers. The returned function
+// stops the clients and returns their results.
 func (b *bench) startReaders(ctx context.Context, st *stage) (stop func() (*loadResult, error)) {
 	l := httpLoad{
 		clients: readers,

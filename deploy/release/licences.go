@@ -30,7 +30,8 @@ type module struct {
 // licenceFile matches the names of the files that must be distributed with a program.
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([.-].*)?$`)
 
-// modules returns the modules of the programs for all targets, by path. A module without a known licence is an error.
+// modules returns the modules that are linked into the programs on any target, sorted by path. A module without a
+// known license is an error.
 func (r Release) modules() ([]module, error) {
 	found := map[string]*module{}
 	for _, t := range r.Targets {
@@ -75,7 +76,7 @@ func (r Release) standardLibrary() (*module, error) {
 	return m, m.readLicences(dir)
 }
 
-// addModules adds the modules of the programs for a target.
+// addModules adds to the map the modules that are linked into the programs on one target.
 func (r Release) addModules(found map[string]*module, t Target) error {
 	out, err := output(r.command(t, "list", "-deps", "-json=Dir,Module", "./cmd/..."))
 	if err != nil {

@@ -29,8 +29,8 @@ type Disk struct {
 	// frozen is the number of Freeze calls without a matching Thaw.
 	frozen int
 
-	// using prevents Fill from running concurrently with LosePower, which unmounts the disk. Lock
-	// it after mu.
+	// The using mutex prevents Fill from running concurrently with LosePower, which unmounts the
+	// disk. Lock it after mu.
 	using sync.Mutex
 }
 
@@ -126,7 +126,8 @@ func (d *Disk) Thaw() error {
 	return d.run(thaw)
 }
 
-// Fill uses up all free space until free is called. free is never nil.
+// Fill uses up all free space on the disk. The returned function releases the space again, and is
+// never nil.
 func (d *Disk) Fill() (free func() error, err error) {
 	d.using.Lock()
 	defer d.using.Unlock()

@@ -11,8 +11,8 @@ import (
 
 const (
 	checkEvery = time.Second
-	// mayFail is the number of consecutive failed health checks that a replica survives without
-	// losing its connections.
+	// mayFail is how many consecutive health checks a replica may fail before the balancer closes
+	// its connections.
 	mayFail = 1
 )
 
@@ -64,7 +64,8 @@ func (b *Balancer) Close() {
 	b.all.Wait()
 }
 
-// check polls a replica's readiness, and closes its connections when it fails.
+// check polls a replica's readiness, and closes the connections to the replica when it is no longer
+// ready.
 func (b *Balancer) check(ctx context.Context, r *Replica) {
 	for ctx.Err() == nil {
 		err := b.fleet.succeed(ctx, "GET", r.url(), "/readyz", nil)

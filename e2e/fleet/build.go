@@ -14,7 +14,7 @@ import (
 const Built = "E2E_PROGRAMS"
 
 // Build puts raftlookupd, lookupctl and NSQ's programs into dir. The working directory must be
-// inside the e2e module, and root is the root of the repository. flags, such as -race, apply to
+// inside the e2e module, and root is the root of the repository. Build flags such as -race apply to
 // raftlookupd only. Without flags, Build uses the prebuilt programs if there are any.
 func Build(dir, root string, flags ...string) (Programs, error) {
 	p := Programs{

@@ -14,7 +14,8 @@ func (r *Replica) Lookupctl(ctx context.Context, args ...string) ([]byte, error)
 	return r.fleet.Lab.Run(ctx, r.fleet.programs.Lookupctl, append(access, args...)...)
 }
 
-// Lack checks that none of the replicas has the named one in its Raft configuration.
+// Lack checks that the replica with the given name is absent from the Raft configuration of each of
+// the given replicas.
 func Lack(ctx context.Context, name string, replicas ...*Replica) error {
 	for _, r := range replicas {
 		s, err := r.Status(ctx)

@@ -50,8 +50,8 @@ func (r *Replica) Name() string { return r.Node.Name }
 // Start starts the replica without waiting for it.
 func (r *Replica) Start() error { return r.StartAs(cmp.Or(r.Program, r.fleet.programs.Raftlookupd)) }
 
-// StartAs starts program on the replica's data path, with additional flags. Only the fleet's own
-// raftlookupd gets the security flags.
+// StartAs starts the given binary on the replica's data path, with additional flags. The security
+// flags are passed only if the binary is the fleet's own raftlookupd.
 func (r *Replica) StartAs(program string, more ...string) (err error) {
 	args, s := slices.Concat(r.at, r.args, more), r.fleet.Security
 	r.secured.Store(s != nil && program == r.fleet.programs.Raftlookupd)
@@ -67,8 +67,8 @@ func (r *Replica) StartAs(program string, more ...string) (err error) {
 	return err
 }
 
-// Readdress updates the replica's flags, from its next start, with the current addresses of all
-// replicas. It does nothing if the fleet uses names.
+// Readdress rewrites the replica's -broadcast-address and -join flags with the current addresses.
+// The change takes effect at the next start. It does nothing if the fleet uses DNS names.
 func (r *Replica) Readdress() {
 	if r.fleet.named {
 		return
@@ -90,7 +90,7 @@ type Answer struct {
 	Body   []byte
 }
 
-// ask sends a request for path to the server at the URL base.
+// ask sends a request for path to the server at the given base URL.
 func ask(ctx context.Context, client *http.Client, method, base, path string) (Answer, error) {
 	req, err := http.NewRequestWithContext(ctx, method, base+path, nil)
 	if err != nil {

@@ -58,7 +58,7 @@ type Security struct {
 	// roots holds the CAs that clients trust.
 	roots *x509.CertPool
 
-	// mu is held while a replica's files are written and it starts.
+	// mu is held while a replica's files are being written and while the replica is being started.
 	mu          sync.Mutex
 	credentials Credentials
 	// token is the token that clients send.
@@ -208,7 +208,7 @@ func (s *Security) Credentials() Credentials {
 	return s.credentials
 }
 
-// Reissue applies change to the credentials and rewrites the files of all replicas.
+// Reissue applies the given function to the credentials and rewrites the files of all replicas.
 func (s *Security) Reissue(change func(*Credentials)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -309,7 +309,7 @@ func (s *Security) presents(ctx context.Context, r *Replica, port string, given 
 	return nil
 }
 
-// accepts checks that a replica accepts token if want is true, and rejects it otherwise.
+// accepts checks whether a replica accepts the token. The want argument is the expected outcome.
 func (s *Security) accepts(ctx context.Context, r *Replica, token string, want bool) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url()+"/topics", nil)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// quietInterval is how often a Watcher requests /nodes. It also applies to /lookup while the topic
-// does not change.
+// quietInterval is how often a Watcher requests /nodes. It is also the timeout of each long poll on
+// /lookup.
 const quietInterval = 100 * time.Millisecond
 
 // Watcher polls /nodes and the common topic's /lookup on every replica, and records every period in
@@ -43,7 +43,7 @@ type place struct {
 	listing string
 }
 
-// gap is a period in which an nsqd is missing that has not ended yet.
+// gap is an ongoing period in which an nsqd is missing from a listing.
 type gap struct{ first, last time.Time }
 
 // Absence is a period in which a replica did not list an expected nsqd.
@@ -51,7 +51,8 @@ type Absence struct {
 	Nsqd, Replica, Listing string
 	// After is when the absence began, relative to the watcher's start.
 	After time.Duration
-	// Length is the time from the first response without the nsqd to the next response with it.
+	// Length is the time from the first response that omitted the nsqd until a response listed it
+	// again.
 	Length time.Duration
 }
 
@@ -107,8 +108,9 @@ func (w *Watcher) LastSeen(n *Nsqd) time.Time {
 }
 
 // follow polls one replica. While the topic does not change, each /lookup is a long poll, which
-// reveals a change as promptly as constant polling would at a fraction of the CPU time. A plain
-// request follows any failure, because a long poll could hide a replica that has lost state.
+// reveals a change as promptly as constant polling would at a fraction of the CPU time. After a
+// failure, the next request is not a long poll, because a long poll could hide that the replica has
+// lost state.
 func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	tick := time.NewTicker(Interval)
 	defer tick.Stop()
@@ -170,7 +172,7 @@ func (l listed) has(n *Nsqd, listing string) bool {
 	return false
 }
 
-// note records a response. asked is when it was requested, and now is when it was received.
+// note records a response, given the times at which it was requested and received.
 func (w *Watcher) note(r *Replica, listing string, rows listed, asked, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -233,8 +235,8 @@ func (s Sightings) Missing() int {
 	return len(names)
 }
 
-// Stop stops the watcher and returns its results. An ongoing absence is counted up to its last
-// response.
+// Stop stops the watcher and returns its results. An absence that is still ongoing ends at the last
+// response that omitted the nsqd.
 func (w *Watcher) Stop() Sightings {
 	w.stop()
 	w.mu.Lock()

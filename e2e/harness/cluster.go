@@ -57,8 +57,8 @@ func PrepareCluster(t testing.TB, n int, args ...string) *Cluster {
 	return c
 }
 
-// JoinAll appends common and a -join flag with all current gossip addresses to each replica's
-// arguments.
+// JoinAll appends the given flags to each replica's arguments, together with a -join flag that
+// lists all current gossip addresses.
 func (c *Cluster) JoinAll(common []string) {
 	common = append(slices.Clone(common), "-join", c.JoinList())
 	for _, r := range c.Replicas {
@@ -91,7 +91,8 @@ func (c *Cluster) Running() []*Replica {
 	})
 }
 
-// Leader returns the leader if all running replicas are ready and agree on a running one.
+// Leader returns the leader, provided that it is running and that all running replicas are ready
+// and agree on it.
 func (c *Cluster) Leader() (*Replica, error) {
 	var leader string
 	for _, r := range c.Running() {
@@ -221,7 +222,8 @@ func (c *Cluster) CheckAll(check func(*Lookupd) error) error {
 	return nil
 }
 
-// HasRole checks that every running replica lists the named one exactly once, with the given role.
+// HasRole checks that every running replica lists the member with the given name exactly once, with
+// the given role.
 func (c *Cluster) HasRole(name, role string) error {
 	for _, r := range c.Running() {
 		s, err := r.Status()
@@ -350,7 +352,7 @@ func (c *Cluster) MakeLeader(t *testing.T, r *Replica) {
 // NewestFormat is the newest log format that this version supports.
 const NewestFormat = 2
 
-// HasFormat checks that every running replica reports want as the active log format.
+// HasFormat checks that every running replica reports the given log format as active.
 func (c *Cluster) HasFormat(want uint64) error {
 	for _, r := range c.Running() {
 		var s struct {

@@ -104,8 +104,8 @@ func Discover(t *testing.T, topic, channel string, lookupds ...*Lookupd) (*Arriv
 	return in, said
 }
 
-// ConsumeInto starts a consumer that polls the lookupds at addresses and delivers to in. It runs
-// until stop is called or the test ends.
+// ConsumeInto starts a consumer that polls the lookupds at the given addresses and delivers its
+// messages to the Inbox. It runs until the returned function is called or the test ends.
 func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *Inbox) (stop func()) {
 	t.Helper()
 	config := nsq.NewConfig()

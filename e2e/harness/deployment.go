@@ -44,9 +44,9 @@ func (w *Deployment) allReconnected() error {
 	return nil
 }
 
-// WatchLookups looks topic up on all replicas every 10 ms until stop is called. stop fails the test
-// if any response did not list exactly the wanted producers, or if there was a round in which no
-// replica responded.
+// WatchLookups looks up the topic on all replicas every 10 ms, until the returned function is
+// called. That function fails the test if any response differed from the wanted producers, or if no
+// replica responded in some round.
 func (w *Deployment) WatchLookups(t *testing.T, topic string, want ...string) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

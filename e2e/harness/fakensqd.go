@@ -122,8 +122,8 @@ func (c *FakeNsqd) ConnectedTo() (string, error) {
 	return c.registeredAt, nil
 }
 
-// HaveSent checks that the nsqds have sent at least enough registrations in total on their current
-// connections.
+// HaveSent checks that the nsqds together have sent at least the given number of registrations on
+// their current connections.
 func HaveSent(clients []*FakeNsqd, enough int) error {
 	n := 0
 	for _, c := range clients {

@@ -43,8 +43,8 @@ func (l *Ledger) Acknowledged(name string) {
 	l.must[name] = !l.uncertain[name]
 }
 
-// Create calls ask, which must request the creation of name, and records the outcome. No other
-// client may create or delete name concurrently.
+// Create runs the given function, which must request the creation of the name, and records the
+// outcome. No other client may create or delete the name concurrently.
 func (l *Ledger) Create(name string, ask func() error) {
 	l.Attempted(name)
 	if err := ask(); err != nil {
@@ -54,7 +54,8 @@ func (l *Ledger) Create(name string, ask func() error) {
 	l.Acknowledged(name)
 }
 
-// Delete calls ask, which must request the deletion of name, and records the outcome.
+// Delete runs the given function, which must request the deletion of the name, and records the
+// outcome.
 func (l *Ledger) Delete(name string, ask func() error) {
 	if err := ask(); err != nil {
 		l.markUncertain(name)
@@ -87,8 +88,8 @@ func (l *Ledger) Fail(err error) {
 	l.unexpected = err
 }
 
-// Compare checks got, the channels of topic, against the ledger and for duplicates. If topic is
-// empty, got is the list of topics.
+// Compare checks a topic's list of channels against the ledger, and rejects duplicates. If topic is
+// empty, it checks a list of topics instead.
 func (l *Ledger) Compare(topic string, got []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -30,7 +30,8 @@ type linkKey struct{ from, to string }
 type Link struct {
 	mu        sync.Mutex
 	rejecting bool
-	// passes is a closed channel, except while the link is silenced.
+	// passes is closed while data may pass. Silence replaces it with an open channel, which blocks
+	// the data.
 	passes     chan struct{}
 	ctx        context.Context
 	closeConns context.CancelFunc
@@ -240,8 +241,8 @@ type ProxiedCluster struct {
 // NewProxiedCluster starts three replicas behind proxies and waits for a leader.
 func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 	t.Helper()
-	// The isolation timeout lies between the shortest and the longest partition that tests make, so
-	// that some nsqds have to move to another replica and others stay.
+	// Tests make partitions both shorter and longer than this isolation timeout, so that some nsqds
+	// stay on their replica and others have to move.
 	c := PrepareCluster(t, 3, "-replica-grace", "3s", "-isolation-timeout", "2s", "-tombstone-lifetime", "1s")
 	w := &ProxiedCluster{c, newLinks(t), map[string]string{}, map[string]string{}}
 	for _, r := range w.Replicas {

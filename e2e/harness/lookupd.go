@@ -275,7 +275,8 @@ func HTTPAddresses(all []*Lookupd) []string {
 	return addresses
 }
 
-// HasChannel checks that want is the only channel of topic, or that there is none if want is empty.
+// HasChannel checks that the topic has exactly one channel, with the wanted name. If that name is
+// empty, it checks that the topic has no channels.
 func (l *Lookupd) HasChannel(topic, want string) error {
 	channels, err := l.Channels(topic)
 	if err == nil && (want == "" && len(channels) > 0 || want != "" && !SameSet(channels, []string{want})) {

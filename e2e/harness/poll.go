@@ -26,8 +26,8 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// pauseAfter waits between two checks. began is when the previous check started. The pause grows
-// with the duration of that check, so that waiting tests leave the CPU to other tests.
+// pauseAfter waits between two checks, given the start time of the previous check. The longer that
+// check took, the longer the pause, so that waiting tests leave the CPU to other tests.
 func pauseAfter(began time.Time) {
 	Sleep(context.Background(), min(max(5*time.Since(began), pollInterval), maxPollInterval))
 }

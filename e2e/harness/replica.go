@@ -146,7 +146,7 @@ func (r *Replica) TryLookupctl(t *testing.T, args ...string) (stdout string, err
 }
 
 // snapshotIndex returns the index of the newest snapshot in the data path, or 0. hashicorp/raft
-// names snapshots term-index-time.
+// gives snapshots names of the form TERM-INDEX-TIME.
 func (r *Replica) snapshotIndex() (uint64, error) {
 	dirs, err := filepath.Glob(filepath.Join(r.DataPath, "snapshots", "*-*-*"))
 	if err != nil {

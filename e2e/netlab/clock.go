@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// SetUptime runs programs started from now on in a time namespace whose monotonic clocks are ahead
-// of the host's by the given amount.
+// SetUptime shifts the monotonic clocks of the programs that are started from now on. They run in a
+// time namespace that is ahead of the host by the given amount.
 func (n *Node) SetUptime(ahead time.Duration) { n.ahead = ahead }
 
 // withUptime wraps a command line so that it runs with the node's monotonic clocks.

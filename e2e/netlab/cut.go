@@ -79,8 +79,8 @@ func (links Links) Above(mtu int) Links {
 	return part
 }
 
-// Cut silently drops the links' packets until heal is called. Cuts may overlap: a link works again
-// once every cut that includes it has been healed.
+// Cut silently drops the links' packets until the returned function is called. Cuts may overlap: a
+// link works again once every cut that includes it has been healed.
 func (l *Lab) Cut(links Links) (heal func() error, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Distance delays every packet to and from the node by oneWay. A round trip between two delayed
-// nodes therefore takes four times oneWay. Call Distance before starting programs on the node.
+// Distance delays every packet to and from the node by the given one-way delay. A round trip
+// between two delayed nodes therefore takes four times that delay. Call Distance before starting
+// programs on the node.
 func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	port := "port" + strings.TrimPrefix(n.IP, subnet)
 	// Deleting one end of a veth pair deletes the other too.
@@ -36,9 +37,9 @@ type frame struct {
 // relay forwards frames after a delay, until one of the interfaces is closed.
 func relay(from, to *os.File, after time.Duration) {
 	const (
-		// largest exceeds the MTU of 1500.
+		// largest is the size of the read buffer, which exceeds the MTU of 1500.
 		largest = 2048
-		// most is the queue length beyond which frames are dropped, as in a router.
+		// most is the maximum queue length. Further frames are dropped, as in a router.
 		most = 4096
 	)
 	frames := make(chan frame, most)

@@ -4,7 +4,7 @@
 //
 // A Lab is a bridge in its own namespace, and each Node is a namespace with an address on that
 // bridge. Labs therefore cannot collide with each other or with the host's networks. The caller
-// reaches the nodes through Lab.Client, which cuts between nodes do not affect.
+// reaches the nodes through Lab.Client, which keeps working when links between nodes are cut.
 //
 // The package needs root, ip and tc (iproute2) and nft (nftables); Check reports what is missing.
 // It knows nothing about raftlookupd or NSQ, which is the job of package fleet. It owns goroutines

@@ -3,8 +3,8 @@ package netlab
 // etc is the directory whose files `ip netns exec` mounts over those in /etc.
 const etc = "/etc/netns"
 
-// SetHosts gives programs started from now on the node's name as their hostname, and hosts as their
-// /etc/hosts.
+// SetHosts sets the content of /etc/hosts for the programs that are started from now on. Those
+// programs also get the node's name as their hostname.
 func (n *Node) SetHosts(hosts string) error {
 	n.named = true
 	return n.etcFile("hosts", hosts)

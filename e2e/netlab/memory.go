@@ -19,8 +19,8 @@ func CheckMemory() error {
 	return err
 }
 
-// LimitMemory lets the process allocate at most size more bytes until end is called. The kernel
-// kills it if it exceeds that.
+// LimitMemory limits the process's further allocations to the given number of bytes, until the
+// returned function is called. The kernel kills the process if it exceeds the limit.
 func (p *Process) LimitMemory(size int64) (end func() error, err error) {
 	me, err := self()
 	if err != nil {

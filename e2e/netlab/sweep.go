@@ -74,8 +74,8 @@ func running(pid int) (process, error) {
 	return process{pid: pid, start: fields[startTime-1]}, nil
 }
 
-// owner returns the process that created a namespace or directory name, or false if the name is not
-// a lab's.
+// owner returns the process that created the namespace or directory with the given name. It returns
+// false if the name does not belong to a lab.
 func owner(name string) (process, bool) {
 	parts := strings.SplitN(name, "-", 4)
 	if len(parts) < 4 || parts[0] != mark {

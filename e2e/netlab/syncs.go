@@ -25,8 +25,8 @@ func (n *Node) MaySlowSyncs() error {
 	return nil
 }
 
-// SlowSyncs adds a delay to each fsync and fdatasync of the node's programs, until end is called.
-// Overlapping delays add up. It has no effect without MaySlowSyncs.
+// SlowSyncs adds a delay to each fsync and fdatasync of the node's programs, until the returned
+// function is called. Overlapping delays add up. It has no effect without MaySlowSyncs.
 func (n *Node) SlowSyncs(by time.Duration) (end func()) {
 	if n.syncs == nil {
 		return func() {}
@@ -35,7 +35,8 @@ func (n *Node) SlowSyncs(by time.Duration) (end func()) {
 	return func() { n.syncs.delay(-by) }
 }
 
-// launch calls start, under the sync filter if MaySlowSyncs has been called.
+// launch calls the given function to start a program. If MaySlowSyncs has been called, the program
+// runs under the filter that delays syncs.
 func (n *Node) launch(start func() (*subprocess.Process, error)) (*subprocess.Process, error) {
 	if n.syncs == nil {
 		return start()
@@ -51,7 +52,8 @@ func (s *syncs) delay(by time.Duration) {
 	s.changed = make(chan struct{})
 }
 
-// wait blocks for the current delay, following any changes to it, or until p exits.
+// wait blocks until the delay has passed or the process exits. If the delay changes meanwhile, the
+// new value applies.
 func (s *syncs) wait(p *subprocess.Process) {
 	for begin := time.Now(); ; {
 		s.mu.Lock()

@@ -48,9 +48,9 @@ func checkSyncs() error {
 	return <-failed
 }
 
-// start launches a program whose syncs are delayed by s. A child inherits the seccomp filter of the
-// thread that starts it, and is killed when that thread exits (see subprocess.DieWithParent), so
-// the thread is kept until the program has exited.
+// start launches a program with delayed syncs. A child inherits the seccomp filter of the thread
+// that starts it, but is also killed when that thread exits (see subprocess.DieWithParent). The
+// thread is therefore kept alive until the program has exited.
 func (s *syncs) start(launch func() (*subprocess.Process, error)) (p *subprocess.Process, err error) {
 	started := make(chan struct{})
 	onOwnThread(func() {
@@ -73,8 +73,8 @@ func (s *syncs) start(launch func() (*subprocess.Process, error)) (p *subprocess
 	return p, err
 }
 
-// onOwnThread runs f on a dedicated thread that exits afterwards. It picks a thread without child
-// processes, because they would be killed with it, and returns as soon as it has found one.
+// onOwnThread runs f on a dedicated thread that exits when f returns. It picks a thread that has no
+// child processes, because they would be killed when the thread exits. It does not wait for f.
 func onOwnThread(f func()) {
 	found := make(chan struct{})
 	go func() {
@@ -116,7 +116,7 @@ func filterSyncs() (*os.File, error) {
 	return os.NewFile(fd, "seccomp"), err
 }
 
-// serve releases each blocked sync after its delay, until calls is closed.
+// serve releases each blocked sync after its delay, until the notification file is closed.
 func (s *syncs) serve(calls *os.File, p *subprocess.Process) {
 	raw, err := calls.SyscallConn()
 	for err == nil {

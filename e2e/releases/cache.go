@@ -19,9 +19,9 @@ func Cache() string {
 	return filepath.Join(dir, "raftlookupd-e2e")
 }
 
-// cached returns the directory in cache for key and the current toolchain. If that does not exist
-// yet, it calls build to fill it. An entry appears atomically, and a lock on the cache keeps
-// concurrent tests and processes from building the same one twice.
+// cached returns the cache directory for the given key and the current toolchain. If the directory
+// does not exist yet, it calls the build function to fill it. An entry appears atomically, and a
+// lock on the cache keeps concurrent tests and processes from building the same entry twice.
 func cached(cache, key string, build func(output string) error) (string, error) {
 	entry := filepath.Join(cache, fmt.Sprintf("%s-%s-%s-%s-all", key, runtime.Version(), runtime.GOOS, runtime.GOARCH))
 	if _, err := os.Stat(entry); err == nil {

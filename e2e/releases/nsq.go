@@ -10,8 +10,9 @@ import (
 // OlderNSQ returns the earlier versions of NSQ that have a module in e2e/older, oldest first.
 func OlderNSQ() []string { return []string{"1.2.0", "1.2.1"} }
 
-// BuildNSQ returns a directory in cache with the nsqlookupd, nsqd and nsqadmin of one of the
-// OlderNSQ versions, building them if necessary. root is the root of the repository.
+// BuildNSQ returns a cached directory with the nsqlookupd, nsqd and nsqadmin of the given version,
+// building them if necessary. The version must be one of OlderNSQ. root is the root of the
+// repository.
 func BuildNSQ(root, cache, version string) (string, error) {
 	module := filepath.Join(root, "e2e", "older", version)
 	requirements, err := os.ReadFile(filepath.Join(module, "go.mod"))

@@ -33,9 +33,9 @@ func All() []string { return []string{First, Second, Last} }
 var ErrNoHistory = errors.New(
 	"the git history is missing: use a full clone (in a shallow one, run git fetch --unshallow)")
 
-// Build returns the path of a release's raftlookupd in cache, with its lookupctl in the same
-// directory, building them if necessary. list is the file that maps tags to commits, and root is
-// the root of the repository.
+// Build returns the path of a release's cached raftlookupd, building it if necessary. The release's
+// lookupctl is in the same directory. The list argument is the file that maps tags to commits, and
+// root is the root of the repository.
 func Build(list, root, cache, tag string) (string, error) {
 	commit, err := Commit(list, tag)
 	if err != nil {
@@ -70,7 +70,7 @@ func extract(root, commit, into string) error {
 	return os.Remove(archive)
 }
 
-// Commit looks up the commit of tag in the file list.
+// Commit looks up a tag in the given file, which maps tags to commits.
 func Commit(list, tag string) (string, error) {
 	if tag == Format1 {
 		return format1Commit, nil

@@ -48,11 +48,12 @@ const (
 	maxConcurrent  = 3
 	measureEvery   = 10 * time.Second
 	recoverTimeout = 60 * time.Second
-	// majorityTimeout is how long a majority that a fault has not touched may take to commit.
+	// majorityTimeout is how long a commit may take while a majority of the replicas is unaffected
+	// by faults.
 	majorityTimeout = 20 * time.Second
-	// After each period of quietAfter with faults, the run injects none for the duration quiet.
-	// That is long enough for dead nsqds to expire (invariant i7) and for live ones to reconnect
-	// (i6). Shorter runs have no such pause.
+	// A run alternates between periods with faults, which last quietAfter, and pauses without
+	// faults. The quiet constant is the length of a pause. It is long enough for dead nsqds to
+	// expire (invariant i7) and for live ones to reconnect (i6). Short runs have no pause.
 	quiet      = 75 * time.Second
 	quietAfter = 150 * time.Second
 	// minRate is the minimum number of completed operations per second. A run with fewer proves
@@ -81,8 +82,8 @@ type run struct {
 // extraKind is a kind of fault that is injected in addition to a group's regular faults.
 type extraKind struct {
 	kind string
-	// chance is this kind's own random source, so that a seed draws the same regular faults whether
-	// or not this kind is enabled.
+	// chance is a separate random source for this kind, so that enabling the kind does not change
+	// which regular faults a seed produces.
 	chance *rand.Rand
 	// every is the number of fault groups from one injection of this kind to the next.
 	every int
@@ -230,7 +231,7 @@ func (r *run) injectRandomFaults(ctx context.Context) error {
 	return nil
 }
 
-// rest leaves the cluster alone for length, and measures its resource use meanwhile.
+// rest leaves the cluster alone for the given duration, and measures its resource use meanwhile.
 func (r *run) rest(ctx context.Context, length time.Duration) error {
 	for left := length; left > 0; left -= measureEvery {
 		if err := errors.Join(fleet.Hold(ctx, min(left, measureEvery)), r.traffic.Measure(ctx)); err != nil {
@@ -308,7 +309,7 @@ func (r *run) recover(ctx context.Context) error {
 }
 
 // commits waits until each of the replicas can commit a change and read it back, and records how
-// long that took. broken describes the faults that are still active, if any.
+// long that took. The broken argument describes the faults that are still active, if any.
 func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Replica) error {
 	record := history.Recovery{Start: time.Since(r.begin), Broken: broken}
 	timeout := recoverTimeout

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// longAbsence exceeds the 20,480 entries that a leader keeps behind its snapshot, so a replica
-	// that has missed this many must receive the snapshot.
+	// longAbsence is the number of entries that the absent replica misses. A leader keeps only
+	// 20,480 entries behind its snapshot, so the replica must receive the snapshot.
 	longAbsence = 31_000
-	// truncateTimeout is enough for a majority to start, apply that many entries and take a
+	// truncateTimeout is enough for a majority to start, apply longAbsence entries and take a
 	// snapshot.
 	truncateTimeout = 2 * time.Minute
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// thereAndBack creates and deletes a channel in each of several topics while the replica that holds
-// long polls on them is paused. The replica thus learns of both changes together. The topics end up
-// unchanged, but the polls must still return.
+// thereAndBack pauses a replica that holds long polls on several topics, and meanwhile creates and
+// deletes a channel in each topic. The replica thus learns of both changes together. The topics end
+// up unchanged, but the polls must still return.
 func thereAndBack(r *run, ctx context.Context) error {
 	const (
 		wait   = 14 * time.Second
@@ -53,7 +53,7 @@ func thereAndBack(r *run, ctx context.Context) error {
 		}
 		return nil
 	})
-	// Wait until the pause no longer excuses a violation.
+	// The checks tolerate violations shortly after a fault, so wait until that period is over.
 	fleet.Hold(ctx, settle+time.Second)
 	for _, topic := range topics {
 		ask("witness", asked, history.Operation{Action: history.Lookup, Topic: topic})

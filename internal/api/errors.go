@@ -27,13 +27,13 @@ func (e *Error) Is(target error) bool {
 	return ok && t.Code == e.Code && t.Message == e.Message && (t.Reason == "" || t.Reason == e.Reason)
 }
 
-// Errorf returns an error with the code and message of kind, and a formatted reason.
+// Errorf returns a copy of the given error with a formatted reason.
 func Errorf(kind *Error, format string, args ...any) error {
 	return &Error{kind.Code, kind.Message, fmt.Sprintf(format, args...)}
 }
 
-// AsPermanent returns the Error in err, and whether retrying is pointless. That is the case for
-// every status code but 503.
+// AsPermanent returns the Error that err wraps, and reports whether it is permanent. Every status
+// code except 503 is permanent, which means that retrying is pointless.
 func AsPermanent(err error) (*Error, bool) {
 	e, ok := errors.AsType[*Error](err)
 	return e, ok && e.Code != http.StatusServiceUnavailable

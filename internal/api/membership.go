@@ -6,7 +6,8 @@ const AwaitsPromotion = "is waiting to be promoted to voter"
 // Left is the response of /cluster/leave.
 type Left struct {
 	Message string `json:"message"`
-	// Removed lists the dead voters that were removed first, because the request set force.
+	// Removed lists the dead voters that were removed before the replica left. That happens only in
+	// a forced request.
 	Removed []RemovedReplica `json:"removed,omitempty"`
 }
 

@@ -127,9 +127,9 @@ func (e *Entry) rank() int {
 	return 3
 }
 
-// May returns nil if the caller has the permission for all of the given topics. Otherwise it
-// returns a ForbiddenError, or an UnauthorizedError if the caller has neither a known token nor a
-// known certificate and lacks the permission for every topic.
+// May returns nil if the caller has the permission for all of the given topics, and a
+// ForbiddenError otherwise. It returns an UnauthorizedError instead if the caller lacks the
+// permission altogether and has presented no known token or certificate.
 func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
 		text := fmt.Sprintf("%s lacks the %s permission", c, permission)

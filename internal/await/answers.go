@@ -2,8 +2,8 @@ package await
 
 import "sync"
 
-// AnswersOf calls ask concurrently for every ID, and returns the results of the calls that
-// succeeded.
+// AnswersOf calls the given function concurrently for every ID, and returns the results of the
+// calls that succeeded.
 func AnswersOf[T any](ids []string, ask func(id string) (T, error)) map[string]T {
 	var mu sync.Mutex
 	var wg sync.WaitGroup

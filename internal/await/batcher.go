@@ -10,7 +10,7 @@ import (
 // as the request.
 type Batcher[T any] struct {
 	ask func(context.Context) (T, error)
-	// wake is signaled when next becomes non-nil.
+	// wake is signaled when a call has been requested.
 	wake chan struct{}
 
 	mu sync.Mutex
@@ -25,7 +25,8 @@ type Call[T any] struct {
 	err    error
 }
 
-// NewBatcher returns a Batcher for ask. Requests are only served while Run is running.
+// NewBatcher returns a Batcher for the given function. Requests are only served while Run is
+// running.
 func NewBatcher[T any](ask func(context.Context) (T, error)) *Batcher[T] {
 	return &Batcher[T]{ask: ask, wake: make(chan struct{}, 1)}
 }

@@ -30,8 +30,8 @@ func (p *Progress) Set(to uint64) {
 	}
 }
 
-// Wait blocks until the value is at least at. It returns the context's error if ctx is canceled
-// first.
+// Wait blocks until the value has reached the given target. It returns the context's error if ctx
+// is canceled first.
 func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	for {
 		grown := p.until(at)

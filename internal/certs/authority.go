@@ -101,7 +101,8 @@ func (a *Authority) Issue(l Leaf, now time.Time) (Pair, error) {
 	return sign(template, a)
 }
 
-// sign generates a key and a certificate for it. If by is nil, the certificate is self-signed.
+// sign generates a key and a certificate for it. If the authority is nil, the certificate is
+// self-signed.
 func sign(template *x509.Certificate, by *Authority) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

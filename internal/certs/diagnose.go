@@ -46,8 +46,8 @@ const (
 func (p *Peers) Diagnose(ctx context.Context, h host.Host, address string) TLSProblem {
 	ctx, cancel := context.WithTimeout(ctx, diagnoseWait)
 	defer cancel()
-	// If this replica has no certificate, trust no CA, so that the verification error contains the
-	// peer's certificate.
+	// If this replica has no certificate, use an empty CA pool. Verification then fails with an
+	// error that contains the peer's certificate.
 	with := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool(), ServerName: RoleOf("")}
 	if p != nil {
 		with = p.Client()

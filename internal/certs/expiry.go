@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// warnBefore lists how long before a certificate expires each warning is due. The first element
-// stands for the expiry itself.
+// warnBefore lists the remaining lifetimes at which a warning is due. The first element, one
+// nanosecond, stands for the expiry itself.
 var warnBefore = []time.Duration{1, 24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
 // Expiry produces one warning each at 30 days, 7 days and one day before a certificate expires, and
@@ -18,7 +18,8 @@ type Expiry struct {
 	warned time.Duration
 }
 
-// Check returns the warning that is due for a certificate that expires at end, or "".
+// Check takes a certificate's expiry time and returns the warning that is due now, or "" if there
+// is none.
 func (e *Expiry) Check(end, now time.Time) string {
 	if !end.Equal(e.end) {
 		*e = Expiry{end: end}

@@ -59,8 +59,8 @@ var (
 // CauseInterrupted is the cause that Explain returns when the client hung up or timed out.
 const CauseInterrupted = "interrupted"
 
-// Explain describes in one line why a handshake with a client failed and how to fix it. cause is
-// one of a few fixed words, suitable as a metric label.
+// Explain describes in one line why a handshake with a client failed and how to fix it. The cause
+// result is one of a few fixed words, suitable as a metric label.
 func (w FlagNames) Explain(err error) (cause, reason string) {
 	var bad *tls.CertificateVerificationError
 	if errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0 {
@@ -105,8 +105,8 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 }
 
 // HasExpired reports whether a handshake with a server failed because a certificate is expired or
-// not yet valid. The first result is true if that is the server's certificate, and the second if it
-// is this replica's.
+// not yet valid. The first result is about the server's certificate, and the second about this
+// replica's.
 func HasExpired(err error) (theirs, ours bool) {
 	var invalid x509.CertificateInvalidError
 	alert := alertOf(err)

@@ -90,9 +90,9 @@ func (p *Peers) Client() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		RootCAs:    now.ClientCAs,
 		ServerName: p.role,
-		// Use a callback instead of the Certificates field. With the field, crypto/tls withholds a
-		// certificate that the server does not trust, so the server could not report what is wrong
-		// with it.
+		// Use a callback instead of the Certificates field. With the field, crypto/tls sends no
+		// certificate unless the server trusts its CA, and the server then cannot report what is
+		// wrong with the certificate.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &now.Certificates[0], nil
 		},
@@ -136,8 +136,8 @@ func (p *Peers) checkRole(c tls.ConnectionState) error {
 	return nil
 }
 
-// check returns an error if replicas with the same CAs would reject the certificate. It accepts an
-// expired certificate, which Expiry reports instead.
+// check returns an error if replicas with the same CAs would reject the certificate. It ignores
+// expiry, which the Expiry type reports instead.
 func (p *Peers) check(l *loaded) error {
 	between := x509.NewCertPool()
 	for _, der := range l.pair.Certificate[1:] {

@@ -88,9 +88,9 @@ func (s *Server) Reload() (changed bool, err error) {
 // Leaf returns the certificate that the listener presents.
 func (s *Server) Leaf() *x509.Certificate { return s.current.Load().Certificates[0].Leaf }
 
-// CAFile returns the absolute path of the first file that contains a CA for the listener's
-// certificate. It returns "" if the system's CAs already trust the certificate, or if none of the
-// files does.
+// CAFile searches the given files for the CA that signed the listener's certificate, and returns
+// the absolute path of the first match. It returns "" if there is no match, or if the system's CAs
+// already trust the certificate.
 func (s *Server) CAFile(files ...string) string {
 	pair := s.current.Load().Certificates[0]
 	with := x509.VerifyOptions{Intermediates: x509.NewCertPool()}
@@ -129,8 +129,8 @@ type loaded struct {
 	sum [sha256.Size]byte
 }
 
-// load reads and parses the files. It returns nil on error, or if the checksum of the files still
-// equals former.
+// load reads and parses the files. It returns a nil result after an error, and also if the files
+// still have the given checksum.
 func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 	c, sum, err := f.read()
 	if err != nil || sum == former {

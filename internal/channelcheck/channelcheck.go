@@ -42,8 +42,8 @@ type Config struct {
 	// SharedName reports whether other replicas announce the same address as this one. It may block.
 	SharedName func() bool
 
-	// Registry returns a function that lists a topic's channels, from a state that is at least as
-	// new as the call. If Registry is nil, no channels are created on nsqds.
+	// Registry returns a function that lists a topic's channels. The lists are at least as recent
+	// as the call to Registry. If Registry is nil, no channels are created on nsqds.
 	Registry func(context.Context) (channels func(topic string) []string, err error)
 	// TLS holds the files for connecting to nsqds that require TLS. See nsqdapi.NewHTTP.
 	TLS  certs.Files
@@ -60,7 +60,7 @@ type Check struct {
 	mu sync.Mutex
 	// asked holds the clients whose last request has not succeeded yet.
 	asked map[netip.Addr]asked
-	// lacking holds the nsqds that a warning was logged for.
+	// lacking holds the nsqds for which a warning has been logged.
 	lacking map[netip.Addr]bool
 }
 
@@ -140,8 +140,8 @@ func (c *Check) Run(ctx context.Context) error {
 func (c *Check) check(now time.Time) {
 	due := c.takeDue(now)
 	if len(due) > 0 && c.cfg.SharedName != nil && c.cfg.SharedName() {
-		// Ignore redirects that were not followed, because a load balancer may have sent the
-		// redirected request to another replica.
+		// Behind a load balancer, a client may have followed the redirect to another replica. So do
+		// not report redirects that seem not to have been followed.
 		maps.DeleteFunc(due, func(_ netip.Addr, a asked) bool { return a.problem == notFollowed })
 	}
 	if len(due)+c.Lacking() == 0 {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// settleTime is how long after an nsqd's last REGISTER for a topic its channels are compared
-	// with the registry. An nsqd registers channels one at a time and waits at most a second for
-	// each response, so it has finished by then.
+	// settleTime is the delay from an nsqd's last REGISTER for a topic until the topic's channels
+	// are compared with the registry. An nsqd registers channels one at a time and waits at most a
+	// second for each response, so it has finished by then.
 	settleTime = time.Second
 	// retryTime is the delay before retrying a failed request to an nsqd.
 	retryTime = 15 * time.Second
@@ -58,10 +58,10 @@ func (c *creator) close() {
 	c.nsqds.HTTP.CloseIdleConnections()
 }
 
-// Watch wraps the session of the nsqd with the given HTTP address. If the nsqd registers a topic
-// without some of the channels that are in the registry, they are created on the nsqd, once per
-// topic and session. The requests are idempotent, so it does no harm that every replica connected
-// to the nsqd sends them. Without Config.Registry, Watch returns s itself.
+// Watch wraps the session of the nsqd with the given HTTP address. When the nsqd registers a topic,
+// the wrapper creates on the nsqd any of the topic's channels that only the registry has. It does
+// so once per topic and session. The requests are idempotent, so it does no harm that every replica
+// connected to the nsqd sends them. Without Config.Registry, Watch returns the session unwrapped.
 func (c *Check) Watch(nsqd string, s Session) Session {
 	if c.cfg.Registry == nil {
 		return s
@@ -127,8 +127,8 @@ func (s *session) note(topic, channel string) {
 	}
 }
 
-// Unregister keeps the channel recorded as registered, so that a channel that was deleted on the
-// nsqd is not created again.
+// Unregister forwards the call but still counts the channel as registered. Otherwise a channel that
+// was deleted on the nsqd would be created again.
 func (s *session) Unregister(topic, channel string) (pending bool, err error) {
 	if channel == "" {
 		s.mu.Lock()

@@ -12,8 +12,8 @@ import (
 var flagOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(?:^| )-[a-z]+(?:-[a-z]+)*`)
 
 // asTyped rewrites Validate's error to name each setting the way the operator wrote it: as a flag,
-// a variable or a file key. It adds the location of the first setting in each line of the error.
-// Settings that the operator did not set are spelled in the same style as that first setting.
+// a variable or a file key. In each line of the error, the first setting also gets its location.
+// Any setting in that line that the operator did not set is spelled in the same style as the first.
 func (p *parser) asTyped(err error) error {
 	if err == nil {
 		return nil

@@ -37,7 +37,7 @@ func forEach(validate func(string) error) check {
 	}
 }
 
-// optional accepts the empty string in addition to what c accepts.
+// optional returns a check that accepts the empty string and passes other values to c.
 func optional(c check) check {
 	return func(value any) []error {
 		if value == "" {

@@ -141,7 +141,7 @@ func Default(hostname string) Config {
 }
 
 // defaults returns the presets of the options table and the defaults that are derived from the
-// hostname. complete adds the defaults that depend on other settings.
+// hostname. The complete method later adds the defaults that depend on other settings.
 func defaults(hostname string) Config {
 	var c Config
 	for _, o := range options() {
@@ -166,7 +166,8 @@ func (c *Config) complete(given given) {
 		delete(given, "gossip-advertise-address")
 	}
 	if c.Security.RequiresClientCertificate() && c.Security.Cert != "" && !given.Given("tls-required") {
-		// Require TLS, as nsqd does, because a plaintext client would otherwise bypass the policy.
+		// A client certificate policy implies that TLS is required, as in nsqd. Otherwise a
+		// plaintext client could bypass the policy.
 		c.Security.Required = "true"
 	}
 	if !given.Given("bootstrap-expect") && len(c.Join) == 0 {

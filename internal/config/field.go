@@ -75,8 +75,8 @@ func (f wordField) get(c *Config) any { return *f(c) }
 
 func (f wordField) show(c *Config) string { return textField(f).show(c) }
 
-// tlsRequiredField is a boolean with a third value, "all". It also accepts nsqd's "tcp-https",
-// which is treated as "all" even though in nsqd it is weaker than "true".
+// tlsRequiredField is a boolean with a third value, "all". It also accepts nsqd's "tcp-https", and
+// treats it as "all". In nsqd, by contrast, "tcp-https" is weaker than "true".
 type tlsRequiredField func(*Config) *string
 
 func (f tlsRequiredField) set(c *Config, value any) error {

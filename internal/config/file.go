@@ -99,9 +99,9 @@ func (p *parser) readSettings(path string) map[string]typed {
 // maxIgnoredKeys is the maximum number of ignored keys that a warning lists.
 const maxIgnoredKeys = 20
 
-// addForeign adds an unknown key to the list for a warning, because nsqlookupd ignores such keys. A
-// key that looks like a misspelling of one of raftlookupd's own settings is an error instead,
-// because it may be a security setting.
+// addForeign appends an unknown key to the list of ignored keys. Such keys cause only a warning,
+// because nsqlookupd ignores them too. However, a key that looks like a misspelling of one of
+// raftlookupd's own settings is an error, because it may be a security setting.
 func (p *parser) addForeign(foreign []string, at place, value any) []string {
 	o, near := p.closestOption(at.name)
 	if _, table := value.(map[string]any); table {

@@ -58,8 +58,9 @@ func ParseHealth(args, environ []string) (h Health, err error) {
 	return h, err
 }
 
-// find sets each of the string settings from the source with the highest precedence that has a
-// value for it, and leaves the others unchanged.
+// find looks up each of the given string settings on the command line, in the environment and in
+// the file, and stores the first value that it finds. A setting that appears in none of them is
+// left unchanged.
 func (p *parser) find(settings map[string]*string, line, env map[string]typed) error {
 	var file settingsFile
 	path, err := p.takeConfigPath(line, env)

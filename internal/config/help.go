@@ -170,8 +170,9 @@ func (h *helpText) command(line string) {
 	h.wrap(words, "  ", "      ", ` \`)
 }
 
-// wrap fills lines with words. The first line starts with first and the others with indent, and every
-// line but the last ends with continuation. A word that is too long overflows its line.
+// wrap writes the words, breaking lines at h.width. It takes one prefix for the first line and
+// another for all other lines. The continuation string is appended to every line but the last. A
+// word that is too long overflows its line.
 func (h *helpText) wrap(words []string, first, indent, continuation string) {
 	line := first + words[0]
 	for _, word := range words[1:] {

@@ -14,10 +14,11 @@ type option struct {
 	field field
 	// preset is the default, written as on a command line. If it is empty, the default is the zero value.
 	preset string
-	// computed describes a default that depends on the machine or on other settings. An empty string in
-	// the file selects that default, because nsqlookupd's example file contains such a line.
+	// The computed field describes a default that depends on the machine or on other settings. An empty
+	// string in the file selects that default, because nsqlookupd's example file sets such an option to
+	// "".
 	computed string
-	// check validates the value in isolation, and may be nil. Combinations of settings are checked by
+	// check validates the value on its own, and may be nil. Combinations of settings are checked by
 	// Validate.
 	check check
 	// common marks the flags that the short help describes.
@@ -40,7 +41,8 @@ func (o option) isSwitch() bool {
 	return o.arg == "" || threeValues
 }
 
-// needsValue reports whether an empty string is meaningless for the option, and so counts as unset.
+// needsValue reports whether the option must have a non-empty value. For such an option, an empty
+// string counts as unset.
 func (o option) needsValue() bool {
 	preset := defaults("lookup1")
 	shown := o.field.show(&preset)

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// paraphrasedBy returns the settings that an unknown name probably refers to in different words,
-// best match first.
+// paraphrasedBy returns the settings that an unknown name may be a paraphrase of, best match first.
 func (p *parser) paraphrasedBy(name string) []option {
 	if setting, ok := foreignTerms[separators.ReplaceAllString(strings.ToLower(name), "-")]; ok {
 		return []option{p.option(setting)}
@@ -19,9 +18,9 @@ func (p *parser) paraphrasedBy(name string) []option {
 	return p.protectionsLike(name)
 }
 
-// renamedBy returns the settings that consist of the same words as name, ignoring synonyms, word
-// order and filler words. Examples of such names are auth_path, allowed_nsqds and connection_limit.
-// A name also matches if it consists of the first two or more words of a setting.
+// renamedBy returns the settings that consist of the same words as the given name, ignoring
+// synonyms, word order and filler words. Examples of such names are auth_path, allowed_nsqds and
+// connection_limit. A name also matches if it consists of the first two or more words of a setting.
 func (p *parser) renamedBy(name string) []option {
 	words := canonicalWords(name)
 	var matches []option
@@ -40,9 +39,9 @@ func (p *parser) renamedBy(name string) []option {
 	return matches
 }
 
-// protectionsLike returns the security settings that share the most words with name, provided that
-// name is about authentication, TLS, gossip or allowed networks. Names with a foreign prefix, such
-// as db_ssl_mode, and the settings of NSQ's other programs match nothing.
+// protectionsLike returns the security settings that share the most words with the given name. It
+// considers only names about authentication, TLS, gossip or allowed networks. Names with a foreign
+// prefix, such as db_ssl_mode, and the settings of NSQ's other programs match nothing.
 func (p *parser) protectionsLike(name string) []option {
 	words := canonicalWords(name)
 	at := slices.IndexFunc(words, func(word string) bool { return slices.Contains(protectionWords, word) })
@@ -56,8 +55,8 @@ func (p *parser) protectionsLike(name string) []option {
 		if !o.protects() || !slices.Contains(own, words[at]) {
 			continue
 		}
-		// Break ties in favor of a setting that starts with the name's security word, such as
-		// auth-file over tls-client-auth-policy.
+		// Break ties in favor of a setting that starts with the matched security word. For "auth",
+		// that prefers auth-file to tls-client-auth-policy.
 		score := 2 * (len(own) - len(without(own, words)))
 		if own[0] == words[at] {
 			score++
@@ -97,7 +96,7 @@ var (
 	// fillerWords add nothing to the name of a setting.
 	fillerWords = []string{program, "file", "address", "list", "mode", "enable", "use", "network", "to", "from"}
 
-	// qualifierWords are the words that may precede a security term without suggesting that the
+	// qualifierWords are harmless prefixes of a security term. Any other prefix suggests that the
 	// name belongs to another program.
 	qualifierWords = []string{
 		"http", "tcp", "client", "server", "cluster", "raft", "peer", "nsqd",

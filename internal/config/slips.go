@@ -12,8 +12,8 @@ import (
 // it could leave a replica unprotected.
 type slip struct {
 	at place
-	// value is set for an environment variable, which a wrapper script may have passed on as a
-	// flag.
+	// value is the value of an environment variable, and is empty for other names. It is kept
+	// because a wrapper script may have passed the same value as a flag.
 	value      string
 	candidates []option
 	// spell formats a suggested setting in the style that the operator used: as a flag, a variable
@@ -36,9 +36,9 @@ func (p *parser) rejectSlips() {
 	}
 }
 
-// usesPathOf reports whether an unknown variable merely supplies the path for the setting o, as
+// usesPathOf reports whether an unknown variable merely supplies the path for a setting, as
 // KEY_FILE or TLS_DIR may for -tls-key. The variable's name must consist of words from the
-// setting's name, and its value must be the setting's file or a directory that contains it.
+// setting's name, and its value must be the setting's file or a directory that contains the file.
 func (p *parser) usesPathOf(o option, s slip) bool {
 	unmatched := without(canonicalWords(s.at.name), fillerWords, canonicalWords(o.name))
 	if !o.isPath() || s.value == "" || len(unmatched) > 0 {
@@ -49,9 +49,10 @@ func (p *parser) usesPathOf(o option, s slip) bool {
 	return shown == quote(s.value) || strings.HasPrefix(shown, inside)
 }
 
-// supersedes reports whether the setting o was given explicitly, in which case its probable
-// misspelling s can be ignored. There is one exception: if o is a security setting that was set to
-// its default, such as auth_file = "" from a template, s is ignored only if it has the same value.
+// supersedes reports whether a probable misspelling can be ignored because the correctly spelled
+// setting was given too. There is one exception: a security setting that was merely set to its
+// default, such as auth_file = "" from a template. In that case the misspelling is ignored only if
+// it has the same value.
 func (p *parser) supersedes(o option, s slip) bool {
 	if !p.given.Given(o.name) {
 		return false
@@ -64,8 +65,8 @@ func (p *parser) supersedes(o option, s slip) bool {
 	return s.value != "" && o.field.set(&other, s.value) == nil && shown == o.field.show(&other)
 }
 
-// checkPrefix records a variable that would name a security setting except for its letter case or
-// for one typo in its prefix.
+// checkPrefix records a slip for a variable that names a security setting, but has the wrong letter
+// case or one typo in the RAFTLOOKUPD_ prefix.
 func (p *parser) checkPrefix(key, value string) {
 	prefix, name, _ := strings.Cut(strings.ToUpper(key), "_")
 	if _, near := spelling.Within(prefix+"_", envPrefix, 1); value == "" || !near {
@@ -107,12 +108,13 @@ func (p *parser) checkStrayWords(words []string) {
 	}
 }
 
-// isDecoration reports whether r is a character that can end up before a flag's name through
-// copying from a formatted page or through a quoting mistake: any kind of dash, quote, backslash or
-// invisible character.
+// isDecoration reports whether r is a dash, quote, backslash or invisible character of any kind.
+// Such characters end up before a flag's name when it is copied from a formatted page or quoted
+// incorrectly.
 func isDecoration(r rune) bool { return r > '~' || strings.ContainsRune(`-\'"`+"`", r) }
 
-// ownSettingLike returns the setting that a stray word names, unless nsqlookupd has it too.
+// ownSettingLike returns the setting that a stray argument appears to name. It considers only
+// settings that nsqlookupd does not have.
 func (p *parser) ownSettingLike(name string) (option, bool) {
 	name = strings.TrimPrefix(strings.TrimRight(name, `:"'`), envPrefix)
 	if strings.ContainsAny(name, "/.") {

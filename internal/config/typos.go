@@ -14,7 +14,7 @@ const (
 	minFuzzyLength = 7
 )
 
-// closestOption returns the option of which name is probably a misspelling.
+// closestOption returns the option that a misspelled name was probably meant to be.
 func (p *parser) closestOption(name string) (meant option, ok bool) {
 	name = strings.ToLower(strings.ReplaceAll(name, "_", "-"))
 	best := maxTypos + 1
@@ -38,8 +38,9 @@ func (p *parser) closestOption(name string) (meant option, ok bool) {
 	return option{}, false
 }
 
-// sameWords reports whether name is the option's name with extra words at the end (tls-cert-file),
-// or with up to half of its words omitted (tls-ca-file). The first word must be present.
+// sameWords reports whether a name differs from an option's name only by extra words at the end
+// (tls-cert-file), or by omitting up to half of the words (tls-ca-file). The first word must be
+// present.
 func sameWords(name, option string) bool {
 	if strings.HasPrefix(name, option+"-") {
 		return true

@@ -81,11 +81,15 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 	for _, m := range c.members {
 		until := m.ClusterTLS.Until
 		if seenExpired[m.ID] && (until.IsZero() || until.After(c.Now)) {
-			until = c.Now // The replica has changed its certificate since it last reported.
+			// The reported expiry is out of date, because another replica has seen the certificate
+			// as expired.
+			until = c.Now
 		}
 		report, responds := c.Reports[m.ID]
 		if !responds && !m.Alive && until.After(c.Now) {
-			continue // The certificate's lifetime is unknown, and it may have been renewed since.
+			// The replica is down and has no report, so the certificate's lifetime is unknown. It
+			// may also have been renewed in the meantime.
+			continue
 		}
 		all = append(all, certificate{m, ForReplicas, report.ClusterFrom, until})
 		if !report.HTTPUntil.Equal(m.ClusterTLS.Until) {
@@ -96,7 +100,8 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 	return all
 }
 
-// renewalFinding returns a finding that asks to renew certs. predicate completes its headline.
+// renewalFinding returns a finding that asks to renew certs. The predicate argument is the end of
+// the headline.
 func renewalFinding(certs []certificate, predicate string) api.Finding {
 	var details, owners []string
 	for _, cert := range certs {

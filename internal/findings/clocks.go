@@ -83,8 +83,9 @@ func (c *checker) checkClocks() {
 	c.add(f)
 }
 
-// blameExpiries attributes the connections that were rejected for an expired certificate either to
-// a wrong clock or to a certificate that really has expired. Both results are sets of replica IDs.
+// blameExpiries examines the connections that were rejected because of an expired certificate. For
+// each, it decides whether a clock is wrong or the certificate really has expired. Both results are
+// sets of replica IDs.
 func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]bool) {
 	wrongClocks = make(map[string]bool)
 	expiredCertificates = make(map[string]bool)
@@ -98,7 +99,7 @@ func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]b
 				wrongClocks[id] = true
 			}
 		}
-		// A replica to which most other certificates look expired probably has the wrong time itself.
+		// If a replica considers most other certificates expired, its own clock is probably wrong.
 		if len(rejected) > 1 && 2*len(rejected) >= len(c.members) {
 			wrongClocks[m.ID] = true
 			continue

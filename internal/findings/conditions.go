@@ -34,14 +34,14 @@ type Condition struct {
 	// empty.
 	Subject string `json:"subject,omitempty"`
 
-	// What, Why and Do are the text of the finding, and may contain Replica. What names the fault
-	// in a few words; details follow after a colon.
+	// What, Why and Do are the text of the finding, and may contain the Replica placeholder. The
+	// What field names the fault in a few words, and any details follow after a colon.
 	What string `json:"what"`
 	Why  string `json:"why"`
 	Do   string `json:"do"`
 
-	// RootCause suppresses the generic findings that the replica is not ready, is behind or cannot
-	// commit.
+	// RootCause marks a condition that explains other symptoms. It suppresses the generic findings
+	// about a replica that is not ready, is behind or cannot commit.
 	RootCause bool `json:"root_cause,omitempty"`
 }
 
@@ -141,7 +141,9 @@ func (c *checker) checkConditions() {
 		explained := c.explained[m.ID]
 		for _, condition := range c.Reports[m.ID].Conditions {
 			if explained && (condition.Kind == RestartBlocked || condition.Kind == RepeatedErrors) {
-				continue // These findings are also symptoms of an expired certificate or a full disk.
+				// These are probably symptoms of a cause that is already reported, such as an
+				// expired certificate or a full disk.
+				continue
 			}
 			c.explained[m.ID] = c.explained[m.ID] || condition.RootCause
 			c.add(api.Finding{

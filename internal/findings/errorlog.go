@@ -53,7 +53,8 @@ type errorSeries struct {
 	longestGap  time.Duration
 }
 
-// repeating reports whether the error has repeated and may still recur, judging by its past gaps.
+// repeating reports whether the error has occurred often enough to be reported, and recently enough
+// that it may recur. What counts as recent depends on the gaps between its earlier occurrences.
 func (s *errorSeries) repeating(now time.Time) bool {
 	linger := min(max(minErrorLinger, 2*s.longestGap), maxErrorGap)
 	return s.count >= minErrorCount && s.last.Sub(s.first) >= minErrorSpan && now.Sub(s.last) < linger

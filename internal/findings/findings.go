@@ -43,8 +43,8 @@ type checker struct {
 	explained map[string]bool
 }
 
-// Of returns all findings, the most severe first. A finding's Since is set only if the facts reveal
-// when it began; Tracker fills in the others.
+// Of returns all findings, the most severe first. A finding's Since field is set only if the facts
+// reveal when the fault began. Otherwise Tracker fills it in.
 func Of(f Facts) []api.Finding {
 	f.Status.Voting = VotingOf(f)
 	c := &checker{
@@ -108,10 +108,11 @@ func (c *checker) checkCluster() {
 	c.checkUnknownReplicas()
 }
 
-// add records a finding. It replaces the Replica placeholder in What with the names in Where.
+// add records a finding. It replaces the Replica placeholder in f.What with the names in f.Where.
 func (c *checker) add(f api.Finding) {
 	f.What = nameReplicas(f.What, f.Where)
-	// A nil list would be null in JSON. Topics is cut to the topics that the text names.
+	// Make both lists non-nil, because nil would be null in JSON. Keep only the topics that the
+	// text names.
 	f.Where = append([]string{}, f.Where...)
 	f.Topics = append([]string{}, f.Topics[:min(len(f.Topics), maxTopics)]...)
 	c.found = append(c.found, f)

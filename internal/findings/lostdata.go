@@ -43,8 +43,8 @@ func (c *checker) checkLostData() {
 	})
 }
 
-// hasBlankSuccessor reports whether a replica that has not joined any cluster runs under m's name
-// or address.
+// hasBlankSuccessor reports whether m's name or address is now used by a replica that has not
+// joined any cluster.
 func (c *checker) hasBlankSuccessor(m api.Member) bool {
 	return slices.ContainsFunc(c.Status.Members, func(other api.Member) bool {
 		sameAddress := other.Addresses.Cluster != "" && other.Addresses.Cluster == m.Addresses.Cluster
@@ -52,8 +52,9 @@ func (c *checker) hasBlankSuccessor(m api.Member) bool {
 	})
 }
 
-// leaderlessCluster returns the names of the replicas that belong to a cluster, if none of them has
-// a leader. It explains why a new replica cannot join them.
+// leaderlessCluster returns the names of the other replicas that already belong to a cluster, or
+// nil if any replica has a leader. A non-empty result explains why a new replica cannot join: the
+// cluster has no leader to admit it.
 func (c *checker) leaderlessCluster() []string {
 	var names []string
 	for _, m := range c.Status.Members {

@@ -11,7 +11,8 @@ import (
 // joinGrace is how long a new replica may take to join a cluster before that is reported.
 const joinGrace = 5 * time.Second
 
-// outsideClusterImpact follows the name of a replica that is not in a cluster.
+// outsideClusterImpact is the text that follows a replica's name in the Why of a finding, when that
+// replica is not in a cluster.
 const outsideClusterImpact = " cannot serve lookups or accept nsqds"
 
 // checkNoCluster reports that this replica has not joined a cluster, or has joined one but has not
@@ -52,7 +53,8 @@ func (c *checker) checkNoCluster() {
 	c.add(f)
 }
 
-// The finding and the summary describe a replica without a role in the same words.
+// These phrases describe a replica without a role. They are shared so that the finding and the
+// summary use the same words.
 const (
 	notInCluster    = " has not joined a cluster"
 	noLeaderContact = " has not heard from its cluster's leader yet"
@@ -82,7 +84,8 @@ func (c *checker) checkUnknownReplicas() {
 	}
 	switch s := &c.Status; {
 	case len(foreign) == 0 || c.leader == "":
-		// Without a leader, checkSplitBrain reports the other cluster.
+		// There is nothing to report here. If this cluster has no leader, checkSplitBrain reports
+		// the other cluster.
 	case s.WaitingFor != "" && s.Leader == s.Name:
 		// This replica is a cluster of one, although its -join names other replicas.
 		do := "to move " + s.Name + " into the other cluster, run this on " + s.Name +
@@ -103,7 +106,8 @@ func (c *checker) checkUnknownReplicas() {
 			Do: do,
 		})
 	default:
-		// An unrelated cluster may simply have inherited the IP address of a replica that is gone.
+		// This is only a note, because an unrelated cluster may simply have inherited the IP
+		// address of a replica that is gone.
 		n := len(foreign)
 		c.add(api.Finding{
 			Severity: api.Note,

@@ -15,7 +15,7 @@ type Link struct {
 	// From and To are replica names.
 	From, To  string
 	RoundTrip time.Duration
-	// Timeout is the -raft-timeout of From.
+	// Timeout is the -raft-timeout of the measuring replica.
 	Timeout time.Duration
 	// Needed is the -raft-timeout that this round trip requires, or zero if any will do.
 	Needed time.Duration
@@ -53,7 +53,8 @@ func (c *checker) checkPartitions() {
 			})
 		}
 	}
-	// A replica that is not ready because it is partitioned from the leader needs no second finding.
+	// If the partition cuts a replica off from the leader, do not also report that replica as not
+	// ready.
 	for id, r := range c.Reports {
 		for _, reason := range r.Refused {
 			if reason == Partition && r.Fault != "" {

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// GoneFor is how long an offline nsqd is reported if it was the last one to hold some topic.
+	// GoneFor is how long an offline nsqd keeps being reported if it was the last one to hold some
+	// topic.
 	GoneFor = 24 * time.Hour
-	// GoneBriefly is how long any other offline nsqd is reported.
+	// GoneBriefly is how long any other offline nsqd keeps being reported.
 	GoneBriefly = time.Hour
 
 	// nsqdRestartGrace is how long an nsqd may be offline before that is reported. A restart takes a
@@ -41,7 +42,7 @@ type Registry struct {
 type GoneNsqd struct {
 	Name string // broadcast_address:tcp_port
 	At   time.Time
-	// Topics lists the topics with channels that no nsqd has held since this one disconnected.
+	// Topics lists the topics that have channels but have had no nsqd since this one disconnected.
 	Topics []string
 }
 
@@ -60,8 +61,8 @@ func MentionsNsqds(f api.Finding) bool {
 	return slices.Contains([]string{NsqdGone, NsqdAddress, TLSHandshakes, RepeatedErrors, RestartBlocked}, f.Kind)
 }
 
-// checkOfflineNsqds reports all offline nsqds in one finding, which is a problem if they have left a
-// topic without any nsqd.
+// checkOfflineNsqds reports all offline nsqds in one finding. Its severity is Problem if a topic is
+// left without any nsqd.
 func (c *checker) checkOfflineNsqds() {
 	f := api.Finding{Severity: api.Warning, Kind: NsqdGone}
 	var lastHolders, others, drainCommands []string
@@ -81,7 +82,7 @@ func (c *checker) checkOfflineNsqds() {
 			drainCommands = append(drainCommands, "`lookupctl drain "+Quote(nsqd.Name)+"`")
 		}
 	}
-	// A long list is truncated, so put first the nsqds that were the last to hold some topic.
+	// A long list is truncated, so start with the nsqds whose loss left a topic without any nsqd.
 	offline := slices.Concat(lastHolders, others)
 	n := len(offline)
 	if n == 0 {

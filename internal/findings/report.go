@@ -26,15 +26,15 @@ type Report struct {
 	MaxFiles uint64 `json:"max_files,omitempty"`
 	// SilentFor is how long DNS has been unresponsive, in milliseconds.
 	SilentFor int64 `json:"names_silent_ms,omitempty"`
-	// PendingMS is how long the replica has had pending changes without any of them being committed.
+	// PendingMS is how long the replica's pending changes have been waiting without any commit.
 	PendingMS int64 `json:"pending_ms,omitempty"`
 	// Overlay reports that the replica's lookups include uncommitted changes.
 	Overlay bool `json:"overlay,omitempty"`
 	// Lacking counts the nsqds that failed to fetch the channels of a new topic from the replica.
 	Lacking int `json:"lacking,omitempty"`
 
-	// Refused holds, by replica ID, why connections to another replica fail. The reason is a kind of
-	// finding, or one of Silent, Expired and SeenExpired.
+	// Refused maps the ID of each replica that this one cannot connect to onto the reason. The
+	// reason is a kind of finding, or one of Silent, Expired and SeenExpired.
 	Refused map[string]string `json:"refused,omitempty"`
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
@@ -42,7 +42,7 @@ type Report struct {
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 	// WithoutQuorum is the replica's -without-quorum. It is empty before release 0.4.0.
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
-	// RestartLoops holds, by replica ID, the replicas that this one sees restarting.
+	// RestartLoops holds, by ID, the other replicas that this one has seen restart repeatedly.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`
 	// HTTPFrom and ClusterFrom are when the certificates for clients and for replicas became valid.

@@ -38,7 +38,8 @@ func (c *checker) checkVoterCount() {
 	}
 }
 
-// NumberOfVoters returns a finding and true if n is one or an even number of voters.
+// NumberOfVoters returns a finding and true if n is a poor number of voters, which means one or an
+// even number.
 func NumberOfVoters(n int) (f api.Finding, wrong bool) {
 	f = api.Finding{Severity: api.Warning, Kind: Voters, Do: "add a replica"}
 	switch {
@@ -144,8 +145,9 @@ func (c *checker) checkAddresses() {
 }
 
 // isSharedName reports whether an address that several replicas advertise belongs to a load balancer
-// or Service for clients. It does not if replicas also use it to reach each other, or if its host is
-// the machine of exactly one replica, which happens when a configuration file is copied.
+// or Service for clients. Two cases rule that out: replicas also use the address to reach each
+// other, or its host is the machine of exactly one replica. The second case arises when a
+// configuration file is copied.
 func (c *checker) isSharedName(address string) bool {
 	owners := 0
 	for _, m := range c.members {

@@ -48,8 +48,8 @@ func Summarize(s *api.Status) api.Summary {
 	case sum.Severity == api.Warning:
 		sum.Title = "Operational, with " + Count(len(WithoutNotes(s.Findings)), "warning")
 	case v.Voters > 2 && v.MayFail == 0:
-		// No failure can be tolerated, yet there is no problem or warning. That happens only while
-		// a replica is within its startup grace period.
+		// The cluster cannot tolerate a failure, yet there is no problem or warning to report. That
+		// happens only during a replica's startup grace period.
 		sum.Title = "A replica is starting"
 	}
 	return sum
@@ -86,8 +86,8 @@ func leaderlessTitle(s *api.Status) string {
 	return title + "read-only"
 }
 
-// isLockedOut reports whether a finding explains why the other replicas reject this one, and only
-// this one.
+// isLockedOut reports whether a finding means that the other replicas reject this one. The finding
+// must be about this replica alone.
 func isLockedOut(s *api.Status, f api.Finding) bool {
 	return slices.Contains([]string{ClockSkew, Certificate, KeyMismatch}, f.Kind) &&
 		slices.Equal(f.Where, []string{s.Name})
@@ -103,7 +103,8 @@ func startsWithName(s *api.Status, text string) bool {
 
 const lookupsWork = "lookups still work"
 
-// lookupState returns a clause that states on which replicas lookups fail, if on any.
+// lookupState returns a clause for the summary that states whether lookups fail, and on which
+// replicas.
 func lookupState(s *api.Status) string {
 	var failing []string
 	serving := false

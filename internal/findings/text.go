@@ -22,15 +22,16 @@ const (
 	maxCommands = 3
 )
 
-// Headline splits the What of a finding into the headline, which names the problem, and the details,
-// which may be empty.
+// Headline splits a finding's What field into the headline, which names the problem, and the
+// details, which may be empty.
 func Headline(what string) (headline, details string) {
 	headline, details, _ = strings.Cut(what, ": ")
 	return headline, details
 }
 
-// nameReplicas replaces Replica in the What of a finding with the given names. If they would make
-// the headline too long, the headline only counts the replicas and the details name them.
+// nameReplicas replaces the Replica placeholder in a finding's What field with the given names. If
+// the names would make the headline too long, the headline only counts the replicas and the details
+// name them.
 func nameReplicas(what string, names []string) string {
 	list := joinNames(names)
 	headline, details := Headline(what)
@@ -79,7 +80,7 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, plural(n, noun, noun+"s"))
 }
 
-// plural returns one if n is 1, and several otherwise.
+// plural returns the first string if n is 1, and the second otherwise.
 func plural(n int, one, several string) string {
 	if n == 1 {
 		return one
@@ -113,7 +114,7 @@ func capitalize(text string) string {
 // commands that contain them. A word that looks like a flag is preceded by "--".
 func Quote(text string) string {
 	text = strings.Map(func(r rune) rune {
-		// A backtick would end the command in a finding's Do.
+		// Escape backticks too, because they delimit the command in a finding's Do field.
 		if r == '`' || !unicode.IsPrint(r) {
 			return '?'
 		}
@@ -146,7 +147,7 @@ func quoteArgs(args ...string) string {
 	return prefix + strings.Join(words, " ")
 }
 
-// truncate shortens text to about limit bytes without splitting a character.
+// truncate shortens text to about the given number of bytes, without splitting a character.
 func truncate(text string, limit int) string {
 	if len(text) <= limit {
 		return text

@@ -28,7 +28,8 @@ func (c *checker) nsqdsHadTime() bool {
 	})
 }
 
-// checkIdleTopics notes topics that have channels but no nsqd, unless an offline nsqd explains them.
+// checkIdleTopics adds a note about topics that have channels but no nsqd. It skips topics that are
+// already explained by an offline nsqd.
 func (c *checker) checkIdleTopics() {
 	if !c.nsqdsHadTime() {
 		return
@@ -55,8 +56,8 @@ func (c *checker) checkIdleTopics() {
 	})
 }
 
-// checkUnheldChannels reports channels that every new nsqd of their topic will create, although no
-// current nsqd has them.
+// checkUnheldChannels reports channels that exist in the registry but on no nsqd. Every nsqd that
+// creates their topic from now on will create them too.
 func (c *checker) checkUnheldChannels() {
 	var deleted, declared []UnheldChannel
 	for _, channel := range c.Registry.Unheld {

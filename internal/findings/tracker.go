@@ -26,11 +26,11 @@ type Tracker struct {
 type trackedFinding struct {
 	finding  api.Finding
 	lastSeen time.Time
-	// lastLogged is when Due last returned the finding, or zero if it never has.
+	// lastLogged is when the Due method last returned the finding, or zero if it never has.
 	lastLogged time.Time
 }
 
-// trackingKey identifies a finding across calls of Of, during which its text may change.
+// trackingKey returns a key that identifies a finding over time, even if its text changes.
 func trackingKey(f api.Finding) string {
 	parts := append([]string{f.Kind}, f.Where...)
 	if f.Severity == api.Note { // A note must not displace a warning of the same kind.
@@ -42,8 +42,9 @@ func trackingKey(f api.Finding) string {
 	return strings.Join(parts, "\n")
 }
 
-// Date records the current findings and sets the Since of each. A Since that is already set is kept,
-// unless it is within flapWindow of the recorded one, so that rounding does not make it jitter.
+// Date records the current findings and fills in their Since fields. If a finding already has a
+// Since, that value is normally kept. It is replaced by the recorded value only if the two are
+// within flapWindow, so that rounding does not make the time jitter.
 func (t *Tracker) Date(now time.Time, found []api.Finding) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,7 +90,8 @@ func (t *Tracker) Due(now time.Time, shouldLog func(api.Finding) bool) (due, res
 	return due, resolved
 }
 
-// Current returns the findings that Due has not yet found to be resolved, in no particular order.
+// Current returns the tracked findings in no particular order. A finding stays tracked until the
+// Due method sees that it is resolved.
 func (t *Tracker) Current() (found []api.Finding) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -71,7 +71,8 @@ func reachability(f Facts, voters []api.Member) []uint {
 	return reach
 }
 
-// hasQuorum reports whether some voter in the bit set alive can reach quorum voters of that set.
+// hasQuorum reports whether some live voter can reach enough live voters to form a quorum. The
+// alive argument is a bit set of voters.
 func hasQuorum(reach []uint, alive uint, quorum int) bool {
 	for i, reached := range reach {
 		if alive&(1<<i) != 0 && bits.OnesCount(reached&alive) >= quorum {
@@ -91,7 +92,7 @@ func tolerates(reach []uint, k, quorum int) bool {
 	return true
 }
 
-// impact describes the state of the quorum, for the Why of a finding.
+// impact describes the state of the quorum, for a finding's Why field.
 func (c *checker) impact() string {
 	v := c.voting
 	noQuorum := c.leader == "" && v.Able < v.Needed
@@ -108,8 +109,8 @@ func (c *checker) impact() string {
 	return "the cluster still works and tolerates " + Count(v.MayFail, "more failure")
 }
 
-// mayBePartitioned reports whether the voters that this replica cannot connect to, but that may be
-// running, are enough to form a quorum without it.
+// mayBePartitioned reports whether a quorum may exist on the other side of a partition. It counts
+// the voters that this replica cannot connect to but that may still be running.
 func (c *checker) mayBePartitioned() bool {
 	unreachable := 0
 	for _, m := range c.members {

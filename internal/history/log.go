@@ -44,8 +44,8 @@ type Record struct {
 	Nsqd NsqdDetails `json:"-"`
 }
 
-// NsqdDetails holds the details of an nsqd, other than its Producer address, that are still needed
-// after it has left the registry.
+// NsqdDetails holds what is still needed of an nsqd after it has left the registry, apart from the
+// address in Record.Producer.
 type NsqdDetails struct {
 	Hostname string
 	HTTPPort int
@@ -100,7 +100,7 @@ type Log struct {
 // ring holds the most recent records of one kind.
 type ring struct {
 	// records is in insertion order until it holds Kept records. After that it wraps around, and
-	// next is the position of the oldest.
+	// the next field is the position of the oldest record.
 	records []numbered
 	next    int
 }
@@ -161,9 +161,9 @@ type Filter struct {
 	Kind     Kind
 	// Omit is a kind to exclude. It is ignored if Kind is set.
 	Omit Kind
-	// After is an exclusive lower bound on the index.
+	// After selects only records with a higher index.
 	After uint64
-	// UpTo is an inclusive upper bound on the index.
+	// UpTo selects only records with this index or a lower one.
 	UpTo uint64
 	// Limit restricts the result to this many of the newest matches.
 	Limit int

@@ -30,9 +30,9 @@ type AddressFacts struct {
 	ToOthers []netip.Addr
 	// OneHost is set if every -join address is written as a loopback address.
 	OneHost bool
-	// Joined is set if a -join address is a non-loopback address of this machine.
+	// Joined is set if -join lists one of this machine's own non-loopback addresses.
 	Joined bool
-	// Hostname holds the addresses that the hostname resolves to on this machine.
+	// Hostname holds the addresses to which this machine resolves its own hostname.
 	Hostname []netip.Addr
 	// Outer holds the addresses in Hostname that are not on any local interface, as happens behind
 	// a NAT.
@@ -73,9 +73,9 @@ func (f AddressFacts) Translated() bool { return len(f.Outer) > 0 && !f.OneHost 
 // Reachable reports whether ip is a kind of address that other machines can connect to.
 func Reachable(ip netip.Addr) bool { return ip.IsGlobalUnicast() }
 
-// GatherFacts collects the addresses at which a listener on bind (host:port) can be reached. seeds
-// are the -join addresses, and lookUp resolves the hostname as LookUp does. GatherFacts waits at
-// most resolveWait for DNS.
+// GatherFacts collects the addresses at which a listener on the given bind address (host:port) can
+// be reached. The seeds are the -join addresses, and lookUp resolves the hostname as LookUp does.
+// GatherFacts waits at most resolveWait for DNS.
 //
 // Go listens on both IPv4 and IPv6 when it is given 0.0.0.0, so that address only expresses a
 // preference: IPv6 is used if it has better connectivity.
@@ -197,7 +197,7 @@ func route(ctx context.Context, h host.Host, family, address string) (from, to n
 		c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-// ofFamily returns the addresses that belong to the family, without modifying all.
+// ofFamily returns the addresses that belong to the family. It does not modify its argument.
 func ofFamily(family string, all []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(all), func(ip netip.Addr) bool {
 		return (family == "udp4" && !ip.Is4()) || (family == "udp6" && !ip.Is6())

@@ -49,9 +49,9 @@ type ResolveError struct{ error }
 // Unwrap returns the underlying error.
 func (e ResolveError) Unwrap() error { return e.error }
 
-// NewResolver returns a Resolver whose cache is seeded with what All returned in an earlier
-// process. The changed callback is called whenever the cache changes. It must not block, and may be
-// nil.
+// NewResolver returns a Resolver. Its cache starts with the given addresses, which an earlier
+// process saved from Resolver.All. The callback is called whenever the cache changes. It must not
+// block, and may be nil.
 func NewResolver(h host.Host, earlier map[string][]netip.Addr, changed func()) *Resolver {
 	r := &Resolver{
 		host:    h,
@@ -95,7 +95,7 @@ func (r *Resolver) SetGood(host string, ips ...netip.Addr) {
 
 // LookUp resolves a host through DNS. If ctx is canceled, the query continues for up to lookupLimit
 // and the next call gets its result. A caller therefore never has to wait for a slow DNS server,
-// and an unresponsive one gets only one query at a time. Errors are of type ResolveError.
+// and an unresponsive server gets only one query at a time. Errors are of type ResolveError.
 func (r *Resolver) LookUp(ctx context.Context, host string) ([]netip.Addr, error) {
 	r.mu.Lock()
 	l, asked := r.lookups[host]

@@ -14,8 +14,8 @@ const (
 	// writeSize is the maximum size of a Write that combines several lines. Writes to a pipe are
 	// atomic up to this size (PIPE_BUF), so the lines of different programs do not interleave.
 	writeSize = 4096
-	// keptSize is the capacity to which a buffer shrinks once it has been empty for the duration
-	// keptFor. Only bursts of logging need more.
+	// keptSize is the capacity to which an idle buffer shrinks, and keptFor is how long it must be
+	// empty first. Only bursts of logging need more capacity.
 	keptSize = 64 << 10
 	keptFor  = 10 * time.Second
 	// firstRetry and lastRetry are the first and the longest delay before a failed Write is tried again.
@@ -40,7 +40,7 @@ type Buffer struct {
 	done chan struct{}
 
 	mu sync.Mutex
-	// text holds complete lines. The goroutine has already taken the bytes before head.
+	// text holds complete lines. The goroutine has already taken text[:head].
 	text []byte
 	head int
 	// drops counts the lines dropped since the last report.
@@ -172,7 +172,8 @@ func (b *Buffer) shrink() {
 	}
 }
 
-// take appends the next lines to piece. ended is true once the buffer is closed and empty.
+// take appends the next lines to the given slice. The second result is true once the buffer is
+// closed and empty.
 func (b *Buffer) take(piece []byte) (_ []byte, ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -190,8 +191,8 @@ func (b *Buffer) take(piece []byte) (_ []byte, ended bool) {
 	return piece, false
 }
 
-// put writes piece, retrying until all of it is written. It gives up and returns false when Close
-// stops waiting, or on a permanent error after Close has been called.
+// put writes the given bytes, retrying until all of them are written. It gives up and returns false
+// when Close stops waiting, or on a permanent error after Close has been called.
 func (b *Buffer) put(piece []byte) bool {
 	for wait := firstRetry; len(piece) > 0; wait = min(2*wait, lastRetry) {
 		n, err := b.w.Write(piece)
@@ -212,7 +213,7 @@ func (b *Buffer) put(piece []byte) bool {
 	return true
 }
 
-// pause waits before a retry. It returns false if put should give up instead.
+// pause waits before a retry. It returns false if the put method should give up instead.
 func (b *Buffer) pause(wait time.Duration, temporary bool) bool {
 	closing := b.closing
 	if temporary {
@@ -233,9 +234,9 @@ func (b *Buffer) pause(wait time.Duration, temporary bool) bool {
 // ErrNotWritten is returned by Close if it gave up before all lines were written.
 var ErrNotWritten = errors.New("log lines were not written")
 
-// Close rejects new lines, flushes the buffer and stops the goroutine. It blocks for at most limit,
-// and returns ErrNotWritten if lines remain. A goroutine that is blocked in a Write exits when that
-// Write returns.
+// Close rejects new lines, flushes the buffer and stops the goroutine. It blocks for at most the
+// given duration, and returns ErrNotWritten if lines remain. A goroutine that is blocked in a Write
+// exits when that Write returns.
 func (b *Buffer) Close(limit time.Duration) error {
 	b.mu.Lock()
 	if !b.closed {

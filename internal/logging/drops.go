@@ -48,7 +48,8 @@ func wholeLines(text []byte) int {
 	return writeSize + bytes.IndexByte(text[writeSize:], '\n') + 1
 }
 
-// jsonLines writes JSON lines to a buffer with their level, which slog's handler does not pass to its writer.
+// jsonLines passes each JSON line to a Buffer together with its level. It reads the level from the line,
+// because slog's handler does not pass the level to its writer.
 type jsonLines struct{ *Buffer }
 
 var levelField = []byte(`"` + slog.LevelKey + `":"`)

@@ -9,8 +9,8 @@ import (
 // maxKeys is the number of distinct keys that a Repeats tracks. All further keys share one limit.
 const maxKeys = 64
 
-// Repeats rate-limits log lines by key. It lets the first line with a key through, and then one per
-// period Every. It is safe for concurrent use.
+// Repeats rate-limits log lines by key. It lets the first line with a key through, and after that
+// at most one per interval. The Every field sets the interval. It is safe for concurrent use.
 type Repeats struct {
 	Every time.Duration
 
@@ -24,8 +24,8 @@ type repeatedLine struct {
 	skipped int
 }
 
-// Pass reports whether a line with this key should be logged now. skipped is the number of lines
-// that were suppressed since the last one was logged.
+// Pass reports whether a line with this key should be logged now. It also returns the number of
+// lines that were suppressed since the last one was logged.
 func (r *Repeats) Pass(now time.Time, key string) (skipped int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

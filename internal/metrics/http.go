@@ -109,9 +109,10 @@ func (r *Route) Answered(code int) {
 	r.requests.WithLabelValues(strconv.Itoa(code)).Inc()
 }
 
-// Clock returns a timestamp for Took. It costs half as much as time.Now, because it reads only the
-// monotonic clock.
+// Clock returns a timestamp to pass to the Took method. It costs half as much as time.Now, because
+// it reads only the monotonic clock.
 func (r *Route) Clock() time.Duration { return time.Since(r.epoch) }
 
-// Took records the duration of a request that started at began, a result of Clock.
+// Took records the duration of a request. Its argument is the value that Clock returned when the
+// request started.
 func (r *Route) Took(began time.Duration) { r.duration.Observe((r.Clock() - began).Seconds()) }

@@ -36,8 +36,8 @@ type Reading struct {
 	read func(Show)
 }
 
-// Gauge returns a gauge that calls read at each scrape. read must not block. It may emit several
-// samples with different labels, or none.
+// Gauge returns a gauge that calls the given function at each scrape. The function must not block.
+// It may emit several samples with different labels, or none.
 func Gauge(name, help string, read func(Show), labels ...string) Reading {
 	return Reading{prometheus.NewDesc(name, help, labels, nil), prometheus.GaugeValue, read}
 }

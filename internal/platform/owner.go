@@ -40,9 +40,9 @@ func FollowLinks(path string) (string, error) {
 	return "", fmt.Errorf("follow %s: too many symbolic links", path)
 }
 
-// CopyOwnerAndMode gives f the owner, group and permissions of the file at from, which f is about
-// to replace. It does nothing if that file does not exist. If this user may not change a file's
-// owner, it still copies the permissions, and returns an error that wraps fs.ErrPermission.
+// CopyOwnerAndMode gives f the owner, group and permissions of the file that f is about to replace.
+// It does nothing if no file exists at the given path. If this user may not change a file's owner,
+// it still copies the permissions, and returns an error that wraps fs.ErrPermission.
 func CopyOwnerAndMode(f *os.File, from string) error {
 	old, err := os.Stat(from)
 	if errors.Is(err, fs.ErrNotExist) {

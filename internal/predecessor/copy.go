@@ -38,16 +38,16 @@ const (
 // errReplaced cancels the reads of a copy when the source nsqlookupd has been replaced.
 var errReplaced = errors.New("the nsqlookupd was replaced before the copy finished")
 
-// copier copies the topics and channels of one nsqlookupd into the cluster, because that nsqlookupd
-// is the only record of the ones that no nsqd has registered. It has no deadline: each request is
-// retried until it succeeds.
+// copier copies the topics and channels of one nsqlookupd into the cluster, because some of them
+// may not be registered by any nsqd and would otherwise be lost. A copy has no deadline: each
+// request is retried until it succeeds.
 //
-// Reads do not wait for writes, so the data is safe in memory even if the cluster only gains a
-// quorum once the last nsqlookupd has been replaced.
+// Reading does not wait for the writes to commit. The data is therefore safe in memory even if the
+// cluster has no quorum until the last nsqlookupd has been replaced.
 type copier struct {
 	source netip.AddrPort
-	// essential is false if another replica should already have copied this source, in which case
-	// losing the source is not a failure.
+	// essential is set if losing the source before the copy ends counts as a failure. It is false
+	// if another replica should already have copied this source.
 	essential  bool
 	read       func(ctx context.Context, path string, into any) error
 	cluster    Cluster
@@ -72,8 +72,9 @@ type topic struct {
 	channels []string
 }
 
-// run copies until it is done or ctx is canceled. The reading context is derived from ctx, and is
-// canceled with errReplaced once the source nsqlookupd is permanently gone.
+// run copies until it is done or ctx is canceled. The second context governs only the reads. It is
+// derived from ctx, and is canceled with errReplaced once the source nsqlookupd is permanently
+// gone.
 func (c *copier) run(ctx, reading context.Context) {
 	c.log.Info("copying the topics and channels of an nsqlookupd", "from", c.source)
 	c.advance(0)
@@ -162,7 +163,8 @@ func (c *copier) write(ctx context.Context, t topic) {
 	c.advance(copied)
 }
 
-// retry calls try until it succeeds, hits a limit of the cluster, or ctx is canceled.
+// retry calls the given function until it succeeds, hits a limit of the cluster, or ctx is
+// canceled.
 func (c *copier) retry(ctx context.Context, try func() error) error {
 	for ctx.Err() == nil {
 		err := try()

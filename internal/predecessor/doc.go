@@ -7,8 +7,9 @@
 //
 // These decisions rely on the fact that a replica takes over the HTTP port of the nsqlookupd that
 // it replaces. If replica A has seen an nsqlookupd on B's machine since A started, then B started
-// later, and cannot have seen an nsqlookupd on A's machine. So at most one running replica
-// considers itself the first, and two replicas never both abandon their clusters for each other's.
+// later, and cannot have seen an nsqlookupd on A's machine. It follows that at most one running
+// replica considers itself the first. It also follows that two replicas never both abandon their
+// own cluster to join the other's.
 //
 // Migration.Run owns the package's goroutines.
 package predecessor

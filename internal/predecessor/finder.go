@@ -52,8 +52,8 @@ type machine struct {
 	address netip.AddrPort
 }
 
-// probe returns what runs on each other machine, in the order of Hosts. It skips the IP addresses
-// in members. It blocks for twice probeTimeout at most.
+// probe returns what runs on each of the other machines, in the order of f.Hosts. It skips the
+// given IP addresses, which belong to cluster members. It blocks for at most twice probeTimeout.
 func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
@@ -91,8 +91,8 @@ func overlap(a, b []netip.Addr) bool {
 	return slices.ContainsFunc(a, func(ip netip.Addr) bool { return slices.Contains(b, ip) })
 }
 
-// identify returns the lookupd at the first of a machine's addresses that has one. A lookupd may
-// listen on only one address family.
+// identify tries a machine's addresses in order and returns the first lookupd that responds. A
+// lookupd may listen on only one address family.
 func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.Addr) (program, netip.AddrPort) {
 	found := make([]program, len(ips))
 	var wg sync.WaitGroup
@@ -127,8 +127,8 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 	return unknown
 }
 
-// clusterAt returns the cluster of the replica at address, or "" if that is not known. replacesThis
-// reports whether that replica has seen an nsqlookupd at the address where this replica now
+// clusterAt returns the cluster of the replica at address, or "" if that is not known. The second
+// result reports whether that replica has seen an nsqlookupd at the address where this replica now
 // listens.
 func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id string, replacesThis bool) {
 	client := newClient(f.Host)

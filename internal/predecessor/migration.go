@@ -64,11 +64,11 @@ type Migration struct {
 	probedOnce sync.Once
 
 	mu sync.Mutex
-	// pending holds the addresses that Replaces returns, keyed by host.
+	// pending holds the result of the Replaces method, keyed by host.
 	pending map[string]netip.AddrPort
 	// running is the number of nsqlookupds that the last probe found.
 	running int
-	// replicas is the value that Replicas returns.
+	// replicas is the result of the Replicas method.
 	replicas int
 	// first is set if this replica is the first to be migrated. See Nsqlookupds.
 	first   bool
@@ -87,8 +87,9 @@ func NewMigration(finder Finder, expect int, log *slog.Logger, conditions *findi
 	}
 }
 
-// Replaces returns the addresses at which this process has seen an nsqlookupd, on machines that have
-// not joined its cluster since.
+// Replaces returns the addresses of the nsqlookupds that are still to be replaced. An address is
+// listed from when this process sees an nsqlookupd there until that machine joins this replica's
+// cluster.
 func (m *Migration) Replaces() []string {
 	if m == nil {
 		return nil
@@ -102,9 +103,9 @@ func (m *Migration) Replaces() []string {
 	return addresses
 }
 
-// Nsqlookupds returns how many nsqlookupds responded to the last probe. all reports whether every
-// other expected replica is still an nsqlookupd, which makes this replica the first to be migrated.
-// It waits for the first probe.
+// Nsqlookupds returns how many nsqlookupds responded to the last probe. The second result reports
+// whether every other expected replica is still an nsqlookupd, which makes this replica the first
+// to be migrated. It waits for the first probe.
 func (m *Migration) Nsqlookupds(ctx context.Context) (n int, all bool) {
 	if m == nil {
 		return 0, false
@@ -118,7 +119,8 @@ func (m *Migration) Nsqlookupds(ctx context.Context) (n int, all bool) {
 	return m.running, m.first
 }
 
-// Replicas returns how many replicas outside this one's cluster responded to the last probe.
+// Replicas returns how many replicas responded to the last probe without being members of this
+// replica's cluster.
 func (m *Migration) Replicas() int {
 	if m == nil {
 		return 0
@@ -196,8 +198,8 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 }
 
 // survey probes the other machines. If no replica is missing from the cluster, it returns no
-// machines and sends no requests. superseded reports whether a replica of another cluster is
-// waiting to replace this machine.
+// machines and sends no requests. The second result reports whether another cluster has seen an
+// nsqlookupd on this machine and is waiting for its replacement to join.
 func (m *Migration) survey(ctx context.Context, cluster Cluster) (machines []machine, superseded bool) {
 	members := cluster.Members()
 	if len(members)+1 >= max(m.expect, len(m.finder.Hosts), 2) {
@@ -251,17 +253,17 @@ func (m *Migration) isPending(host string) bool {
 }
 
 // isStranded reports whether the other voters were rolled back to nsqlookupd, so that this replica
-// must continue without them. Only the first replica of the migration may do so. Any other, such as
-// a reader that is not listed in -join, would form a second cluster alongside the one that the next
-// migration attempt creates.
+// must continue without them. Only the first replica of the migration may do so. If any other
+// replica did, such as a reader that is not listed in -join, there would be two clusters after the
+// next migration attempt.
 func (m *Migration) isStranded(machines []machine, lost []Voter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.first && m.replacedAll(machines, lost)
 }
 
-// replacedAll reports whether the list of voters is not empty and an nsqlookupd now listens on each
-// voter's HTTP port, which proves that none of those voters is running.
+// replacedAll reports whether an nsqlookupd now listens on the HTTP port of every given voter,
+// which proves that none of the voters is running. It returns false for an empty list.
 func (m *Migration) replacedAll(nsqlookupds []machine, voters []Voter) bool {
 	for _, voter := range voters {
 		host, port, err := net.SplitHostPort(voter.HTTP)

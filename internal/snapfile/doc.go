@@ -3,7 +3,7 @@
 //
 //	"raftlookupd-snapshot 1\n"
 //	the Header as JSON, at most 16 KiB, and "\n"
-//	chunks: length (4 bytes, big-endian), 1 byte to 64 KiB, and that many bytes
+//	chunks, each a length (4 bytes, big-endian) followed by that many bytes, at most 64 KiB
 //	a length of 0
 //	SHA-256 of everything before it
 //

@@ -66,8 +66,8 @@ func (f *Reader) first() error {
 	return err
 }
 
-// line reads a line of at most limit bytes and returns it without the newline. On error, it also
-// returns the bytes read so far. The slice is valid until the next read.
+// line reads a line of at most the given length and returns it without the newline. On error, it
+// also returns the bytes read so far. The slice is valid until the next read.
 func (f *Reader) line(limit int) ([]byte, error) {
 	line, err := f.src.ReadSlice('\n')
 	f.sum.Write(line)

@@ -26,8 +26,9 @@ func Distance(a, b string) int {
 	return previous[len(b)]
 }
 
-// Within reports whether a and b are at most limit edits apart, and if so returns their distance. It
-// compares the lengths first, so a very long input is cheap to check against a short name.
+// Within reports whether a and b are at most the given number of edits apart, and if so returns
+// their distance. It compares the lengths first, so a very long input is cheap to check against a
+// short name.
 func Within(a, b string, limit int) (distance int, ok bool) {
 	if len(a) > len(b)+limit || len(b) > len(a)+limit {
 		return 0, false

@@ -106,8 +106,8 @@ func niceStep(length, parts float64, binary bool) float64 {
 
 func color(i int) string { return "c" + strconv.Itoa(i%colors) }
 
-// Legend lists the curves' names, wrapped to width, with the last line just above bottom. It
-// returns the legend's height.
+// Legend draws the curves' names, wrapped to the given width. Its last line is just above the
+// bottom coordinate. It returns the legend's height.
 func (c *Canvas) Legend(x, bottom, width float64, curves []Curve) float64 {
 	const line, letter, key, between = 16.0, 5.9, 14.0, 10.0
 	type place struct{ x, line float64 }

@@ -108,7 +108,8 @@ func (t *Tracker) RecordFailure(client net.Addr, cause string) {
 	now := time.Now()
 	f, known := t.failing[key]
 	if !known && len(t.failing) >= maxFailing {
-		return // The table is full until Recent removes expired entries.
+		// The table is full. Drop new clients until the Recent method removes expired entries.
+		return
 	}
 	if now.Sub(f.last) > failureRetention {
 		f.count = 0

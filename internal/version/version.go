@@ -10,8 +10,8 @@ import (
 const Binary = "0.4.0"
 
 // NSQLookupd is the nsqlookupd version that raftlookupd reports in /info and in the IDENTIFY
-// response. Clients choose their routes by it. For example, if the version were below 0.2.29,
-// nsqadmin 0.3.8 and earlier would request routes that nsqlookupd 1.0 removed.
+// response. Clients use it to decide which routes to request. For example, if the version were
+// below 0.2.29, nsqadmin 0.3.8 and earlier would request routes that nsqlookupd 1.0 removed.
 const NSQLookupd = "1.3.0"
 
 // String returns the line that -version prints, in the same format as the NSQ programs.

@@ -29,7 +29,8 @@ var sources = []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference
 func Installed(root string) (map[string][]byte, error) {
 	return collect(root, func(source string) string {
 		if source == "docs/README.md" {
-			return "index.md" // README.md is taken by the top-level README.
+			// The top-level README already has the name README.md.
+			return "index.md"
 		}
 		return strings.TrimPrefix(strings.TrimPrefix(source, "docs/"), "deploy/")
 	})
@@ -46,8 +47,8 @@ func Archived(root string) (map[string][]byte, error) {
 	})
 }
 
-// collect returns the documents keyed by their destination, which place computes from their path in
-// the repository.
+// collect returns the documents, keyed by destination path. The place function maps a document's
+// path in the repository to its destination.
 func collect(root string, place func(source string) string) (map[string][]byte, error) {
 	places := map[string]string{}
 	for _, pattern := range sources {

@@ -93,8 +93,8 @@ func (o *options) secured() bool {
 	return o.seed%3 == 0 && o.scenario == "" && o.program == "" && o.older == ""
 }
 
-// named reports whether the replicas address each other by DNS name rather than by IP address, in a
-// run that includes all kinds of fault.
+// named reports whether the replicas address each other by DNS name rather than by IP address. Half
+// of all seeds do so, except in a scenario or in a run with an older release.
 func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && o.older == "" }
 
 func run(ctx context.Context, args []string) int {

@@ -88,7 +88,8 @@ func restartWithOtherUptime(s *Scene, victim *fleet.Replica, by time.Duration) F
 				if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &up); err != nil {
 					return err
 				}
-				// Limit the step, because a monotonic clock cannot be negative.
+				// Limit a backward step to half the host's uptime, because a monotonic clock cannot
+				// be negative.
 				victim.SetUptime(max(by, -time.Duration(up.Nano()/2)))
 				return start(s, []*fleet.Replica{victim})
 			}, nil

@@ -34,8 +34,8 @@ func wipe(s *Scene, r *rand.Rand) Fault {
 }
 
 // startAnew restarts a replica without data. It also updates the replica's -join addresses, as an
-// operator must: an empty replica joins only a cluster that it finds there, and the other replicas
-// may have moved.
+// operator must: an empty replica can find its cluster only through -join, and the other replicas
+// may have changed their addresses.
 func startAnew(s *Scene, r *fleet.Replica) error {
 	err := s.atRest(r, func(dataPath string) error {
 		r.Readdress()
@@ -44,7 +44,8 @@ func startAnew(s *Scene, r *fleet.Replica) error {
 	return errors.Join(err, start(s, []*fleet.Replica{r}))
 }
 
-// atRest calls change on a replica's data path, making sure that the replica is not running.
+// atRest makes sure that the replica is not running, and then calls the given function with its
+// data path.
 func (s *Scene) atRest(r *fleet.Replica, change func(dataPath string) error) error {
 	s.starting.Lock()
 	defer s.starting.Unlock()

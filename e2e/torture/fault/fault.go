@@ -41,13 +41,14 @@ type Scene struct {
 	// Disks holds, by replica name, the disks of the replicas that have their own.
 	Disks map[string]*disk.Disk
 
-	// mayEnd holds the names of the replicas that a fault may have caused to exit.
+	// mayEnd holds the names of the replicas that may have exited because of a fault.
 	mayEnd sync.Map
 	// starting is held while a process starts or its data is changed.
 	starting sync.Mutex
-	// wiped is set if a replica has lost its data and may not be a voter again yet.
+	// wiped is set if a replica has lost its data and is not yet known to be a voter again.
 	wiped atomic.Bool
-	// spare is an extra replica. The fault that has set wiped creates it on first use.
+	// spare is an extra replica. It is created on first use, by a fault that has set the wiped
+	// flag.
 	spare *fleet.Replica
 
 	importing sync.Mutex

@@ -27,8 +27,8 @@ func exhaust(s *Scene, r *rand.Rand) Fault {
 				return nil, err
 			}
 			few := unix.Rlimit{Cur: uint64(len(open)), Max: before.Max}
-			// Restore the limit that Go sets, because the current one may come from an overlapping
-			// fault.
+			// Afterwards, restore the soft limit to the hard limit, as Go sets it at startup. The
+			// current soft limit may come from an overlapping fault.
 			before.Cur = before.Max
 			return func() error {
 				// Prlimit fails only if the process has exited.

@@ -25,7 +25,8 @@ func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 			if err != nil {
 				return nil, err
 			}
-			// room is enough for what the replica logs until it is the leader.
+			// room is a pipe capacity large enough for everything that the replica logs before it
+			// becomes the leader.
 			const room = 1 << 20
 			_, err = unix.FcntlInt(from.Fd(), unix.F_SETPIPE_SZ, room)
 			end := func() error {
@@ -88,16 +89,16 @@ func HangDisk(s *Scene, victim *fleet.Replica) Fault {
 	}
 }
 
-// logElsewhere restarts a replica with its output going to the file to, or to its usual log if to
-// is nil.
+// logElsewhere restarts a replica with its output redirected to the given file. If the file is nil,
+// the output goes to the replica's usual log.
 func logElsewhere(s *Scene, victim *fleet.Replica, to *os.File) error {
 	victim.Process.Kill()
 	victim.LogTo(to)
 	return start(s, []*fleet.Replica{victim})
 }
 
-// addToLog appends output that a replica wrote elsewhere to its usual log, which is searched for
-// panics.
+// addToLog appends a replica's redirected output to its usual log, so that the output is searched
+// for panics too.
 func addToLog(victim *fleet.Replica, elsewhere io.Reader) error {
 	text, err := io.ReadAll(elsewhere)
 	if err != nil {

@@ -26,8 +26,8 @@ func Kill(s *Scene, victims ...*fleet.Replica) Fault {
 	}
 }
 
-// kill kills the victims. It first waits for any fault that is watching for one of them to exit on
-// its own.
+// kill kills the victims. If another fault is checking whether a replica exits on its own, kill
+// waits for that check to finish.
 func (s *Scene) kill(victims ...*fleet.Replica) {
 	s.starting.Lock()
 	defer s.starting.Unlock()
@@ -51,9 +51,9 @@ func start(s *Scene, replicas []*fleet.Replica) error {
 	return errors.Join(errs...)
 }
 
-// exitsOnItsOwn reports whether a replica that has just been started exits because of its data.
-// Another fault may pause the replica, so it counts as running only if it responds after detectTime
-// has passed.
+// exitsOnItsOwn reports whether a replica that has just been started exits because of its data. To
+// count as running, the replica must still respond after detectTime. Merely being alive is not
+// enough, because another fault may have paused it.
 func (s *Scene) exitsOnItsOwn(ctx context.Context, r *fleet.Replica) bool {
 	begin, ended := time.Now(), false
 	_, _ = fleet.Until(ctx, s.Longest+detectTime, func() error {
@@ -69,7 +69,7 @@ func (s *Scene) exitsOnItsOwn(ctx context.Context, r *fleet.Replica) bool {
 	return ended
 }
 
-// Revive restarts the replicas that a fault has caused to exit, as a service manager would.
+// Revive restarts the replicas that have exited because of a fault, as a service manager would.
 func (s *Scene) Revive() error {
 	return start(s, slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool {
 		return !s.MayEnd(r.Name())

@@ -43,7 +43,7 @@ func restore(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// atAny calls do for each replica in turn until it succeeds.
+// atAny calls the given function for each replica in turn, until one call succeeds.
 func (s *Scene) atAny(ctx context.Context, first int, do func(*fleet.Replica) error) error {
 	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {
 		first++

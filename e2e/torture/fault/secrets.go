@@ -83,8 +83,8 @@ func (o rotator) replaceCA(ctx context.Context) error {
 	return nil
 }
 
-// replaceKeys runs `lookupctl keyring rotate`. That waits for every replica, so any that have
-// exited are revived.
+// replaceKeys runs `lookupctl keyring rotate`. The command waits for every replica, so replaceKeys
+// restarts any replica that has exited.
 func (o rotator) replaceKeys(ctx context.Context, first int) error {
 	return o.atAny(ctx, first, func(r *fleet.Replica) error {
 		r.KeepKeys()
@@ -130,7 +130,8 @@ func (o rotator) corruptFile(victim *fleet.Replica, r *rand.Rand) Fault {
 				o.Security.Reload(ctx)
 			}
 			_, err := fleet.Until(ctx, o.Longest+changeTimeout, func() error {
-				// A restart rewrites the files.
+				// If the process has exited, it will never complain, because a restart rewrites the
+				// files.
 				if p.HasExited() || complaints() > before {
 					return nil
 				}

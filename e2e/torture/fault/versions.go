@@ -39,8 +39,8 @@ func Release(tag string) (string, error) {
 	return releases.Build("../releases", "..", releases.Cache(), tag)
 }
 
-// Replace stops a replica gracefully and starts program on its data path. An empty program means
-// the current version.
+// Replace stops a replica gracefully and starts the given binary on its data path. An empty string
+// selects the current version.
 func Replace(s *Scene, victim *fleet.Replica, program string) Fault {
 	what := "current version"
 	if program != "" {

@@ -16,7 +16,7 @@ import (
 const (
 	// drainPause is the longest pause between two rounds.
 	drainPause = time.Second
-	// drainOne is the inverse of the probability that a short-lived nsqd is drained.
+	// A short-lived nsqd is drained with a probability of one in drainOne.
 	drainOne = 8
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// importedChannels is less than history.ChannelsOfTopic, so that a topic can have both channels that
-// an import includes and channels that it omits.
+// importedChannels is the number of channels per topic that an import creates. It is less than
+// history.ChannelsOfTopic, so that a topic can also have channels that the import does not touch.
 const importedChannels = 2
 
 // Import creates the current topics on the given nsqlookupd, and imports them with lookupctl. It

@@ -73,7 +73,7 @@ func (t *Traffic) deliver(ctx context.Context, consumers []*fleet.Consumer) erro
 	return nil
 }
 
-// without returns the elements of all that are not in others.
+// without returns the elements of the first slice that are not in the second.
 func without(all, others []string) []string {
 	there := make(map[string]bool, len(others))
 	for _, o := range others {

@@ -15,9 +15,9 @@ import (
 )
 
 // Restore restores a file written by `lookupctl snapshot save`. It records the restore as
-// individual creates and deletes, because that is how a restore is applied. That includes names
-// that the restore skipped because they needed no change, since the operation would have had no
-// effect.
+// individual creates and deletes, because that is how a restore is applied. Names that needed no
+// change are recorded too. The restore skipped them, but the recorded operation has no effect on
+// them either.
 func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file string) error {
 	saved, err := contents(file)
 	if err != nil {

@@ -38,7 +38,7 @@ type Traffic struct {
 	pause time.Duration
 
 	loops sync.WaitGroup
-	// active is the context of the clients that change, read and publish.
+	// active is the context of the clients that make changes, read and publish.
 	active context.Context
 	// end cancels active.
 	end context.CancelFunc

@@ -29,7 +29,8 @@ func (t *Traffic) watch(ctx context.Context, client string, r *rand.Rand) {
 	}
 }
 
-// follow reads one stream to its end. It resumes from the event ID in last, and updates it.
+// follow reads one stream to its end. The last argument holds the event ID to resume from, and is
+// updated as events arrive.
 func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.Event, last *string) {
 	ctx, cancel := context.WithTimeout(ctx, streamLife)
 	defer cancel()
@@ -55,7 +56,7 @@ func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.
 	})
 }
 
-// saw records that a client has received a topic, which mark waits for.
+// saw records that a client has received a topic. The mark method waits for these records.
 func (t *Traffic) saw(e history.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,8 +66,8 @@ func (t *Traffic) saw(e history.Event) {
 }
 
 // mark creates a final topic through each replica, and waits until every /watch client has received
-// the last of them. Replicas apply changes in order, so a change whose request was canceled in
-// flight is applied before these topics.
+// the last of them. Replicas apply changes in order, so even a change whose request was canceled in
+// flight is applied before these topics are created.
 func (t *Traffic) mark(ctx context.Context) error {
 	var topic string
 	for _, replica := range t.fleet.Replicas {

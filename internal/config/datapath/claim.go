@@ -8,16 +8,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// claimFile is locked from when a process chooses its directory until it begins to shut down,
-// whereas the replica's own lock file stays locked until the data path is closed. The two locks let
-// a new process distinguish two cases. If both are held, another lookupd is running in this
-// directory. If only the replica's lock is held, the previous process is shutting down and is worth
-// waiting for.
+// claimFile is the name of a second lock file in the data path. A process holds this lock from when
+// it chooses the directory until it begins to shut down, whereas it holds the replica's own lock
+// until the data path is closed. This lets a new process distinguish two cases. If both locks are
+// held, another lookupd is running in the directory. If only the replica's lock is held, the
+// previous process is shutting down and is worth waiting for.
 const claimFile = "serving"
 
-// Claim marks a directory as chosen by this process until release is called. It returns false if
-// another process has claimed it. Other failures are ignored, because opening the data path reports
-// them. release may be called more than once.
+// Claim marks a directory as chosen by this process. It returns false if another process has
+// claimed the directory. Other failures are ignored, because opening the data path reports them.
+// The returned function releases the claim, and may be called more than once.
 func Claim(path string) (release func(), ok bool) {
 	_ = os.MkdirAll(path, 0o755)
 	f, err := os.OpenFile(filepath.Join(path, claimFile), os.O_RDWR|os.O_CREATE, 0o644)

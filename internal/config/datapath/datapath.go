@@ -44,9 +44,9 @@ type Places struct {
 	System Place
 }
 
-// Choose returns the data directory. alone means that the replica will run without peers. Only such
-// a replica may fall back to a temporary directory; the temporary result tells the caller to create
-// one.
+// Choose returns the data directory. The alone argument is true if the replica will run without
+// peers. Only such a replica may fall back to a temporary directory, which the caller must create
+// if the second result is true.
 //
 // An existing directory under the working directory holds the data of an earlier run, so it takes
 // precedence. No directory is created directly under /, where service managers start programs.
@@ -76,7 +76,7 @@ func (p Places) At(path string) Place {
 	return p.System
 }
 
-// Find inspects the candidates. state is the value of the environment variable Variable.
+// Find inspects the candidates. The state argument is the value of STATE_DIRECTORY.
 func Find(state string) (Places, error) {
 	working, err := filepath.Abs(name)
 	if err != nil {

@@ -92,8 +92,8 @@ func Certificates(text string) ([]*x509.Certificate, error) {
 }
 
 // Warning describes the parts of a certificate or CA file that cannot be used. It returns "" if there
-// are none, and for a file that cannot be used at all, which Pool and Pair report as an error. It
-// reads only regular files, because opening a named pipe a second time would block.
+// are none. It also returns "" if the whole file is unusable, because Pool and Pair report that as an
+// error. It reads only regular files, because opening a named pipe a second time would block.
 func Warning(path string) string {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return ""

@@ -20,8 +20,8 @@ type Source struct {
 	Reload func() (changed bool, err error)
 }
 
-// Watch reloads the sources periodically and whenever now is signaled, until ctx is canceled. It
-// logs each change, and each distinct error once.
+// Watch reloads the sources periodically and whenever the given channel receives a signal, until
+// ctx is canceled. It logs each change, and each distinct error once.
 func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources ...Source) error {
 	t := time.NewTicker(Every)
 	defer t.Stop()

@@ -17,8 +17,9 @@ const (
 	Large = 32 << 20
 )
 
-// Read returns the content of a file of at most limit bytes. It strips a byte order mark, converts
-// UTF-16 with such a mark to UTF-8, and converts all line endings to \n. Errors include the path.
+// Read returns the content of a file, which must not be larger than the limit in bytes. It strips a
+// byte order mark, converts UTF-16 with such a mark to UTF-8, and converts all line endings to \n.
+// Errors include the path.
 func Read(path string, limit int) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -12,8 +12,8 @@ const (
 	maxDepth = 32
 	// perPart is the memory overhead in bytes that package toml incurs for each component of a key.
 	perPart = 40
-	// The full paths of all keys may take maxPaths bytes of memory, plus pathsPerByte for each byte
-	// of input.
+	// The memory for the full paths of all keys is limited to maxPaths bytes, plus pathsPerByte
+	// bytes for each byte of input.
 	maxPaths, pathsPerByte = 1 << 20, 16
 )
 

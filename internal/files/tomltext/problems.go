@@ -25,8 +25,9 @@ type problem struct {
 	what string
 }
 
-// Add records a problem. at lists strings that occur in the file in that order, such as the
-// components of a key. The problem is reported at the line of the last one that is found.
+// Add records a problem. The first argument locates it: its strings, such as the components of a
+// key, are searched for in the file in order. The problem is reported at the line of the last
+// string that is found.
 func (p *Problems) Add(at []string, format string, args ...any) {
 	if len(p.found) == maxProblems {
 		p.more++
@@ -69,8 +70,8 @@ func lineOf(text string, parts []string) int {
 	return found
 }
 
-// mentions reports whether a line contains part in quotes, or begins with it as a key or a table
-// name.
+// mentions reports whether a line contains the given string in quotes, or begins with it as a key
+// or a table name.
 func mentions(code, part string) bool {
 	rest, begins := strings.CutPrefix(strings.TrimLeft(code, " \t["), part)
 	return begins && part != "" && (rest == "" || strings.ContainsAny(rest[:1], " \t=.]")) ||

@@ -22,7 +22,7 @@ type scanner struct {
 
 // item is the key, value or table name that is being scanned.
 type item struct {
-	// letters and dots count only the characters of the key.
+	// The letters and dots fields count characters in the item's key, not in its value.
 	letters, dots   int
 	isTable, valued bool
 }
@@ -75,7 +75,7 @@ func (s *scanner) skip(n int) {
 	s.rest = s.rest[n:]
 }
 
-// quoted skips the rest of a string that was opened by quote.
+// quoted skips the rest of a string, given its opening quote.
 func (s *scanner) quoted(quote string) {
 	end := quote
 	if strings.HasPrefix(s.rest, quote+quote) {
@@ -113,7 +113,7 @@ func (s *scanner) around() int {
 // path returns the memory for the full path of the current key.
 func (s *scanner) path() int { return s.around() + s.letters + perPart*(s.dots+1) }
 
-// count adds the current key to paths.
+// count adds the memory for the current key to the total in s.paths.
 func (s *scanner) count() { s.paths += s.path() * (s.dots + 1) }
 
 func (s *scanner) begin(c byte) {

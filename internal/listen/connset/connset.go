@@ -63,8 +63,8 @@ func (s *Set[T]) All() []T {
 	return slices.Collect(maps.Keys(s.open))
 }
 
-// CloseIf closes the connections for which match returns true. They stay in the set until Remove. match must not call
-// methods of the set; the connections' Close may.
+// CloseIf closes the connections for which the given function returns true. They stay in the set until Remove is
+// called. The function must not call methods of the set, but the Close method of a connection may.
 func (s *Set[T]) CloseIf(match func(T) bool) {
 	s.mu.Lock()
 	var matching []T

@@ -36,7 +36,8 @@ type Config struct {
 	FlagNames certs.FlagNames
 	Counters  *counters.Set
 	// ProxyFrom lists the networks of trusted proxies. A connection from one of them must begin
-	// with a PROXY header, and reports the client in that header as its remote address.
+	// with a PROXY header. The client address in that header becomes the connection's remote
+	// address.
 	ProxyFrom gate.Networks
 	// OnFailure, if not nil, is called when a client fails the handshake or lacks required TLS. It is
 	// not called for clients that just hang up, as port scans and health checks do.
@@ -186,7 +187,8 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 }
 
 // identify waits for the PROXY header and passes the client's address to the Gate. It returns false
-// if the Gate rejects the client. proxied is nil unless the connection comes from a proxy.
+// if the Gate rejects the client. The argument is nil for a connection that does not come from a
+// proxy.
 func identify(proxied *proxyproto.Conn) bool {
 	counted := countedBelow(proxied)
 	return counted == nil || proxied.ProxyHeader() == nil || counted.Identify(proxied.RemoteAddr())

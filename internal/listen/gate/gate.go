@@ -19,8 +19,9 @@ const (
 	// answerTimeout bounds the write of a rejection. It is short because the accept loop is blocked
 	// meanwhile.
 	answerTimeout = 10 * time.Millisecond
-	// maxSilent is how many connections from outside the allowed networks may stay open as long as
-	// they send no data. This lets the TCP health checks of load balancers pass.
+	// maxSilent limits the number of silent connections: those that come from outside the allowed
+	// networks but have sent no data yet. They stay open so that the TCP health checks of load
+	// balancers pass.
 	maxSilent = 16
 )
 
@@ -34,8 +35,8 @@ type Config struct {
 	Max int
 	// MaxPerAddress limits the number of concurrent connections from one IP address.
 	MaxPerAddress int
-	// Proxies lists the networks of proxies, whose connections count against the client passed to
-	// Conn.Identify.
+	// Proxies lists the networks of proxies. A connection from a proxy counts against the real
+	// client, whose address is passed to Conn.Identify.
 	Proxies Networks
 	// Answer, if not nil, is sent on a rejected connection before it is closed.
 	Answer []byte
@@ -55,7 +56,7 @@ type Gate struct {
 	// from counts the open connections of each address.
 	from map[netip.Addr]int
 	// silent counts the connections that will be rejected at their first byte. They are not
-	// included in open or from.
+	// included in the open and from counts.
 	silent int
 }
 
@@ -171,7 +172,7 @@ func (c *Conn) CloseWrite() error { return CloseWrite(c.Conn) }
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // pass counts the connection if the rules allow it. Otherwise it rejects the connection, either now
-// or at its first byte. The parameter shown is the address to log.
+// or at its first byte. The first argument is the address to log.
 func (c *Conn) pass(shown net.Addr, client netip.Addr, isNew bool) bool {
 	rule, err := c.gate.enter(c, client, isNew)
 	if err == nil || errors.Is(err, net.ErrClosed) {

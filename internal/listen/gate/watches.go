@@ -29,7 +29,8 @@ type Watches struct {
 	lines    logging.Repeats
 }
 
-// NewWatches returns a limit of max requests, or nil if max is 0.
+// NewWatches returns a Watches that allows the given number of concurrent requests, or nil if that
+// number is 0.
 func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	if max == 0 {
 		return nil

@@ -43,8 +43,8 @@ func ToHTTP(reason string) []byte {
 		len(body), body)
 }
 
-// HTTP wraps the listener of an HTTP server. If an nsqd connects, the listener sends it the bytes
-// in answer, logs the reason and closes the connection. All other connections are unaffected.
+// HTTP wraps the listener of an HTTP server. If an nsqd connects, the listener sends it the given
+// response, logs the reason and closes the connection. All other connections are unaffected.
 func HTTP(l net.Listener, answer []byte, reason string, refusals *gate.Refusals) net.Listener {
 	return &listener{l, answer, reason, refusals}
 }

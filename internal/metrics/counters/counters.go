@@ -16,7 +16,8 @@ type Family struct {
 	Help string
 	// Labels holds up to two label names. Unused ones are empty.
 	Labels [2]string
-	// Known lists the label values that are exported as zero before their first event.
+	// Known lists label values whose counters are exported from the start, with a value of zero
+	// until their first event.
 	Known [][2]string
 }
 

@@ -10,8 +10,8 @@ import (
 const steps = 10
 
 // AfterFunc is like time.AfterFunc, but does not count time during which the process was paused,
-// because the work that is being timed was paused too. stop cancels the call of f, and is
-// idempotent.
+// because the work that is being timed was paused too. The returned function cancels the call of f,
+// and is idempotent.
 func AfterFunc(d time.Duration, f func()) (stop func()) {
 	stopped := make(chan struct{})
 	go func() {

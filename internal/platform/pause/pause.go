@@ -14,7 +14,7 @@ const (
 	// can wait for a CPU on a busy machine (load 20 on 2 cores).
 	Limit = 600 * time.Millisecond
 	// beat is the interval at which a Watch reads the clocks. A pause longer than Limit is always
-	// detected, and one shorter than Limit-beat never is.
+	// detected. A pause that is shorter than Limit by more than one beat is never detected.
 	beat = 100 * time.Millisecond
 )
 
@@ -88,8 +88,8 @@ type reading struct {
 	// boot is the time since boot, which also keeps running while the machine is suspended. It is 0
 	// if unknown.
 	boot time.Duration
-	// wall is the Unix time in nanoseconds, which jumps forward after a pause that stopped the
-	// other clocks.
+	// wall is the Unix time in nanoseconds. It reveals pauses that stop the other clocks, because
+	// it jumps forward afterwards.
 	wall int64
 }
 
@@ -98,8 +98,9 @@ func readClocks(h host.Host) reading {
 	return reading{at: now, boot: h.SinceBoot(), wall: now.UnixNano()} //nolint:forbidigo // See reading.wall.
 }
 
-// since returns the longest time since o that any of the clocks shows. A forward step of the wall
-// clock for any other reason is indistinguishable from a pause.
+// since returns the time that has passed since an earlier reading, according to the clock that
+// advanced the most. If the wall clock is stepped forward for another reason, that looks like a
+// pause too.
 func (r reading) since(o reading) time.Duration {
 	return max(r.at.Sub(o.at), r.boot-o.boot, time.Duration(r.wall-o.wall))
 }

@@ -29,7 +29,7 @@ func New(t testing.TB, name string) Authority {
 	return Authority{a, pair.Cert}
 }
 
-// Issue returns a certificate for hosts, issued as if the current time were at.
+// Issue returns a certificate for the hosts, as if it had been issued at the given time.
 func (a Authority) Issue(t testing.TB, at time.Time, hosts ...string) certs.Pair {
 	t.Helper()
 	pair, err := a.Authority.Issue(certs.Leaf{Name: "leaf", Hosts: hosts}, at)

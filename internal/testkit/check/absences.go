@@ -60,9 +60,10 @@ func absences(run *history.Run) []Violation {
 	return found
 }
 
-// withinGrace reports whether the nsqd must have had a committed session with one of its replicas
-// during the grace period before the absence. A fault is assumed to end a session as soon as it
-// begins.
+// withinGrace reports whether the absence began too early, while the nsqd was still within its
+// grace period. That is the case if the faults left the nsqd enough time to commit a session with
+// one of its replicas during the preceding grace period. A fault is assumed to end a session as
+// soon as it begins.
 func withinGrace(run *history.Run, a history.Absence, served func([]history.Fault) bool) bool {
 	moments := []history.Moment{a.Start}
 	for _, f := range run.Faults {
@@ -91,7 +92,7 @@ func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool 
 	})
 }
 
-// served reports whether, given the faults in near, the nsqd can reach a replica that belongs to an
+// served reports whether, despite the given faults, the nsqd can reach a replica that belongs to an
 // unaffected majority. A joining replica counts as a voter that may be down.
 func served(a history.Absence, replicas map[string]bool, near []history.Fault) bool {
 	whole, voters, reached := 0, len(replicas), false

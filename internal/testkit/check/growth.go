@@ -9,12 +9,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// longLife is the process lifetime from which the strict growth limits apply.
+// longLife is how long a process must have run for the strict growth limits to apply.
 const longLife = 30 * time.Minute
 
-// quantities are the resources that are checked for growth. A short-lived process may grow by the
-// loose allowance. For a long-lived process, the median over the last third of its life may exceed
-// the median over the middle third by the strict allowance or by 10%, whichever is more.
+// quantities lists the resources that are checked for growth, each with a loose and a strict
+// allowance. A short-lived process may grow by the loose allowance. For a long-lived process, the
+// check compares the medians of the middle third and the last third of its life. The median may
+// grow by the strict allowance or by 10%, whichever is more.
 var quantities = []struct {
 	name          string
 	value         func(history.Usage) int64
@@ -48,7 +49,7 @@ func growths(run *history.Run) []Violation {
 	return found
 }
 
-// growth describes the resources whose use by one process grew more than allowed, or returns "" if
+// growth describes the resources in which one process grew more than allowed, or returns "" if
 // there are none.
 func growth(usages []history.Usage) string {
 	first, last := usages[0], usages[len(usages)-1]

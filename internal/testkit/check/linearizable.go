@@ -70,8 +70,8 @@ func DrawTopic(run *history.Run, topic, path string) error {
 	return porcupine.VisualizePath(topicModel, info, path)
 }
 
-// interval returns the period in which an operation took effect. counts is false if it does not
-// constrain the history, like a failed read.
+// interval returns the period in which an operation took effect. The second result is false if the
+// operation does not constrain the history, as with a failed read.
 func interval(o history.Operation) (op porcupine.Operation, counts bool) {
 	op = porcupine.Operation{Input: o, Call: int64(o.Start), Return: int64(o.End)}
 	if o.Action.Changes() {

@@ -23,8 +23,8 @@ func ghosts(run *history.Run) []Violation {
 	return found
 }
 
-// indexes finds responses that are older than the index in the request, or than an earlier response
-// from the same replica to the same client.
+// indexes finds responses whose index is too old. An index must not be lower than the one in the
+// request, or than one that the same replica returned to the same client before.
 func indexes(run *history.Run) []Violation {
 	type place struct{ client, replica string }
 	last := map[place]uint64{}

@@ -61,8 +61,9 @@ func changesByTopic(run *history.Run) map[string][]history.Operation {
 	return changes
 }
 
-// unseen returns the first candidate that was acknowledged before the read began but is
-// missing from its result. It skips a change that an operation in changes may have undone.
+// unseen returns the first of the candidate changes that is missing from the read's result,
+// although it was acknowledged before the read began. It skips a candidate if any of the other
+// changes may have undone it.
 func unseen(read history.Operation, candidates, changes []history.Operation) (c history.Operation, missing bool) {
 	i := slices.IndexFunc(candidates, func(c history.Operation) bool {
 		return c.Status == http.StatusOK && c.End < read.Start && !shows(read, c) &&
@@ -76,8 +77,8 @@ func unseen(read history.Operation, candidates, changes []history.Operation) (c 
 	return candidates[i], true
 }
 
-// shows reports whether read reflects the change c. /channels may list more channels than exist,
-// but not fewer.
+// shows reports whether the result of a read reflects the change c. /channels may list more
+// channels than exist, but not fewer.
 func shows(read, c history.Operation) bool {
 	if read.Action == history.Channels && c.Action != history.CreateChannel {
 		return true
@@ -94,7 +95,7 @@ func shows(read, c history.Operation) bool {
 	return !listed
 }
 
-// undoes reports whether other reverses the effect of c.
+// undoes reports whether the first operation reverses the effect of the second.
 func undoes(other, c history.Operation) bool {
 	switch c.Action {
 	case history.CreateTopic:
@@ -108,7 +109,8 @@ func undoes(other, c history.Operation) bool {
 	return other.Action == history.CreateChannel && other.Channel == c.Channel
 }
 
-// mayFollow reports whether other may have taken effect after c and before read ended.
+// mayFollow reports whether the other operation may have taken effect after the change c and before
+// the read ended.
 func mayFollow(other, c, read history.Operation) bool {
 	op, _ := interval(other)
 	return other.Start < read.End && history.Moment(op.Return) > c.Start

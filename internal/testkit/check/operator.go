@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// invocations finds lookupctl commands that failed although nothing that they depend on was broken.
+// invocations finds lookupctl commands that failed although no fault explains the failure.
 func invocations(run *history.Run) []Violation {
 	var found []Violation
 	for _, i := range run.Invocations {

@@ -31,8 +31,8 @@ func levels(run *history.Run) []Violation {
 	return found
 }
 
-// ownChanges finds local reads that lack a change that the same replica had already acknowledged to
-// any client.
+// ownChanges checks that a replica reads its own writes. A local read must include every change
+// that the same replica has already acknowledged to any client.
 func ownChanges(run *history.Run) []Violation {
 	changes := changesByTopic(run)
 	var found []Violation

@@ -146,8 +146,8 @@ func deliveries(run *history.Run) []Violation {
 	return found
 }
 
-// slowCommands finds nsqd commands that got neither a response nor a closed connection in time,
-// although their replica was running and reachable.
+// slowCommands finds nsqd commands that timed out although their replica was running and reachable.
+// Closing the connection in time counts as a response.
 func slowCommands(run *history.Run) []Violation {
 	// bound is nsqd's own timeout (nsqio/nsq, nsqd/lookup_peer.go).
 	const bound = time.Second

@@ -16,8 +16,8 @@ const slowDisk = "f20"
 // failures with restarts, and clock skew.
 var gentle = []string{slowDisk, "f21", "f22"}
 
-// standstills finds periods in which no change was accepted although the only active faults were
-// ones that must not stop commits (see gentle).
+// standstills finds periods in which no change was accepted, although every active fault was of a
+// kind in the gentle list.
 func standstills(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {

@@ -11,8 +11,8 @@ import (
 // enforces this bound.
 const recovering = 5 * time.Second
 
-// longestWhile returns the longest continuous period between from and to in which holds is true.
-// holds is given the faults in effect at each moment.
+// longestWhile returns the longest continuous period between the two moments in which a condition
+// is true. The condition receives the faults that are in effect at each moment.
 func longestWhile(run *history.Run, from, to history.Moment, holds func(near []history.Fault) bool) time.Duration {
 	moments := []history.Moment{from}
 	for _, f := range run.Faults {

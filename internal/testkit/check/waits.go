@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// missedWakeups finds long polls that kept waiting for a change that their replica had already
-// shown to another client.
+// missedWakeups finds long polls that were not woken by a change, although their replica had
+// already shown that change to another client.
 func missedWakeups(run *history.Run) []Violation {
 	const bound = 3 * time.Second
 	type place struct{ replica, topic string }

@@ -30,8 +30,8 @@ var paths = map[Action]string{
 	Channels:      "/channels",
 }
 
-// Draw returns a random operation without a topic. known is the newest index that the client has seen
-// of the topic, or 0.
+// Draw returns a random operation without a topic. The known argument is the newest index that the
+// client has seen for the topic, or 0.
 func Draw(r *rand.Rand, known uint64) Operation {
 	o := Operation{Channel: fmt.Sprint("c", r.IntN(ChannelsOfTopic))}
 	switch n := r.IntN(100); {
@@ -120,8 +120,8 @@ func readAnswer(h http.Header) *Answer {
 	return a
 }
 
-// ReadEvents calls handle for each complete event in a response of /watch, until the stream ends.
-// It sets only the fields that the stream contains.
+// ReadEvents calls the given function for each complete event in a response of /watch, until the
+// stream ends. It sets only the fields that the stream contains.
 func ReadEvents(stream io.Reader, handle func(Event)) {
 	var e Event
 	for lines := bufio.NewReader(stream); ; {

@@ -203,15 +203,16 @@ type Fault struct {
 	End Moment `json:"end"`
 }
 
-// Recovery is how long it took until every replica could commit a change after all faults had
-// ended. During a fault, only the unaffected replicas count.
+// Recovery records how long it took until every replica could commit a change after all faults had
+// ended. If it is measured during a fault, only the unaffected replicas count.
 type Recovery struct {
 	Start Moment        `json:"start"`
 	Took  time.Duration `json:"took"`
 	// Broken describes the faults that were still active.
 	Broken string `json:"broken,omitempty"`
-	// Votes is set if Took measures the time until all replicas were voters again after one had
-	// lost its data, rather than the time until a commit.
+	// Votes changes the meaning of the Took field. If it is set, Took is the time until all
+	// replicas were voters again after one had lost its data. Otherwise it is the time until a
+	// commit.
 	Votes bool `json:"votes,omitempty"`
 	// Error explains why the cluster did not recover in time.
 	Error string `json:"error,omitempty"`

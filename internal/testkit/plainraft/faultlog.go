@@ -22,8 +22,8 @@ type FaultLog struct {
 	fault func(write func() error) error
 }
 
-// SetFault routes every later write through fault, which decides whether to call it. A nil fault
-// restores normal writes.
+// SetFault routes every later write through the given function, which decides whether to perform
+// the write. A nil function restores normal writes.
 func (f *FaultLog) SetFault(fault func(write func() error) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -31,7 +31,7 @@ func (f *FaultLog) SetFault(fault func(write func() error) error) {
 	f.fault = fault
 }
 
-// Write runs write through the current fault, if there is one.
+// Write passes a write to the current fault function, or performs it directly if there is none.
 func (f *FaultLog) Write(write func() error) error {
 	f.mu.Lock()
 	fault := f.fault

@@ -24,7 +24,8 @@ type Network struct {
 
 // NewNetwork returns an empty network. In a synctest bubble, call it inside the bubble.
 func NewNetwork(t testing.TB) *Network {
-	// Time stops when a bubble's test ends, so let the last closes reach the goroutines that are reading.
+	// Virtual time stops when a synctest test ends. Sleep first, so that goroutines blocked in a read see
+	// their connections close.
 	t.Cleanup(func() { time.Sleep(100 * simnet.BaseDelay) })
 	return &Network{t: t, network: simnet.New(1)}
 }

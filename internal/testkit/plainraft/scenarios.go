@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// BecomesTrue reports whether ok returns true within the given time. Use it for conditions that may
-// or must stay false.
+// BecomesTrue reports whether the condition becomes true within the given time. Use it for
+// conditions that may or must stay false.
 func BecomesTrue(within time.Duration, ok func() bool) bool {
 	for start := time.Now(); !ok(); {
 		elapsed := time.Since(start)

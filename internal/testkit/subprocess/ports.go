@@ -18,13 +18,14 @@ const (
 
 // allocator hands out ports from blocks that it has reserved. It reserves a block by listening on
 // the block's first port for as long as the process lives. Test binaries that run at the same time
-// thus never get the same port, not even one whose program is currently stopped.
+// thus never get the same port, even while the program that uses the port is stopped.
 type allocator struct {
 	mu        sync.Mutex
 	nextBlock int
 	reserved  []net.Listener
 
-	// ports lists the usable ports of all reserved blocks, and next is an index into it.
+	// ports lists the usable ports of all reserved blocks. The next field is an index into this
+	// list.
 	ports []int
 	next  int
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Read returns the contents of all files below dir, keyed by path, except for the named files
-// directly in dir. A directory maps to "folder".
+// Read returns the contents of all files below dir, keyed by path. It skips the given names if they
+// are directly in dir. A directory maps to "folder".
 func Read(t testing.TB, dir string, without ...string) map[string]string {
 	t.Helper()
 	found := make(map[string]string)

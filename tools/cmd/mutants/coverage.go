@@ -46,7 +46,7 @@ func (t test) covers(b bug) bool {
 }
 
 // timeout returns how long the test may run before it counts as hung: much longer than it takes
-// without a bug, but at most limit.
+// without a bug, but no more than the given limit.
 func (t test) timeout(limit time.Duration) time.Duration { return min(limit, 10*time.Second+10*t.took) }
 
 func before(at token.Position, line, column int) bool {
@@ -63,7 +63,7 @@ type program struct {
 	tests []test
 }
 
-// command returns a command that runs the tests matching pattern, with limit as their timeout.
+// command returns a command that runs the tests that match the pattern, with the given timeout.
 func (p program) command(ctx context.Context, limit time.Duration, pattern string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, p.path,
 		append([]string{"-test.timeout", limit.String(), "-test.run", pattern}, args...)...)
@@ -142,7 +142,7 @@ func (p program) firstFailure(ctx context.Context, tests []test, parallelism int
 	return first
 }
 
-// each calls do for every index below n, using the given number of goroutines.
+// each calls the function for every index below n, using the given number of goroutines.
 func each(n, parallelism int, do func(i int)) {
 	var all sync.WaitGroup
 	next := make(chan int)

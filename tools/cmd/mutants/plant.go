@@ -52,8 +52,8 @@ func plant(n ast.Node) []bug {
 	return nil
 }
 
-// omissions returns one mutation for each call, increment, field assignment or branch statement in
-// block, which removes that statement.
+// omissions returns the mutations that remove one statement from a block. There is one for each
+// call, increment, field assignment and branch statement.
 func omissions(block *ast.BlockStmt) []bug {
 	var bugs []bug
 	for i, s := range block.List {

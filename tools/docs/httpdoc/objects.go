@@ -16,7 +16,8 @@ type object struct {
 	Heading     string
 	Description string
 	Fields      []field
-	// Notes holds the remaining paragraphs of descriptions that do not fit into a table cell.
+	// Notes holds the paragraphs that are shown below the table, because their descriptions are too
+	// long for a table cell.
 	Notes []string
 }
 
@@ -53,7 +54,7 @@ func (p objects) ofBody(body *schema, route string) (tables []*object, sameAs st
 }
 
 // collect returns the tables of the objects in s that have not been described yet, outermost first.
-// introduced means that a table cell already shows the description of s.
+// The introduced argument is true if a table cell already shows the description of s.
 func (p objects) collect(s *schema, introduced bool) []*object {
 	s, name := p.resolve(s)
 	switch {

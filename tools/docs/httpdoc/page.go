@@ -28,7 +28,8 @@ type details struct {
 
 type route struct {
 	*operation
-	// Own omits what the section lists.
+	// Own holds the route's details, except those that the section already lists for all its
+	// routes.
 	Own details
 	// OtherMethods respond with the same status as GET.
 	OtherMethods []string
@@ -118,7 +119,8 @@ func (d *Description) route(o *operation, described objects) route {
 	return r
 }
 
-// extractCommon removes the items that all routes have from one of their lists, and returns them.
+// extractCommon returns the items that all routes share in one of their lists, and removes those
+// items from each route. The function argument selects the list.
 func extractCommon[T comparable](routes []route, list func(*details) *[]T) []T {
 	common := slices.Clone(*list(&routes[0].Own))
 	for _, r := range routes {
@@ -136,7 +138,8 @@ func anchor(heading string) string {
 	return strings.NewReplacer(" ", "-", "/", "", ".", "").Replace(strings.ToLower(heading))
 }
 
-// word matches text up to a space at which a line may break, which excludes spaces in code spans.
+// word matches one word for line wrapping. A code span counts as a single word even if it contains
+// spaces.
 var word = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 
 // wrap reflows the paragraphs of Markdown text to 120 columns. It leaves tables unchanged.
