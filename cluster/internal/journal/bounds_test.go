@@ -31,7 +31,8 @@ func TestUnappliedChangesAreBounded(t *testing.T) {
 			t.Fatalf("pending %v, error %v", pending, err)
 		}
 		if j.Acked.Load() != acked || j.Newest() != acked+1 {
-			t.Errorf("change %d is acknowledged and %d is queued, want %d and one more", j.Acked.Load(), j.Newest(), acked)
+			t.Errorf("change %d is acknowledged and %d is queued, want %d and one more",
+				j.Acked.Load(), j.Newest(), acked)
 		}
 		j.Observe(acked, ok)
 		checkQueued(t, j, fsm.Register(sessions[0].Number(), "over", ""))

@@ -17,8 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/trees"
 )
 
-// installedSnapshots returns a data path with two snapshots and a log that begins after the newer one. It also returns the
-// directories of the snapshots.
+// installedSnapshots returns a data path with two snapshots and a log that begins after the newer
+// one. It also returns the directories of the snapshots.
 func installedSnapshots(t testing.TB) (dir string, folders []string) {
 	t.Helper()
 	final, _, _ := crashBranches(t)
