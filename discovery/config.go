@@ -57,8 +57,8 @@ type Config struct {
 	// Linger is how long the consumer stays connected to a producer that is no longer listed. The
 	// default is 45 s. A shorter time closes healthy connections, because an nsqd that has lost its
 	// lookupd needs up to 30 s to register again. Linger must be well below the consumer's
-	// LookupdPollInterval (60 s by default), because after that interval go-nsq reconnects on its
-	// own, which would recreate a deleted topic.
+	// LookupdPollInterval (60 s by default), because go-nsq reconnects on its own after that
+	// interval. Such a reconnect would recreate a deleted topic.
 	Linger time.Duration
 	// Silence is how long a stream can go without data before Run fails over to another replica.
 	// The default is 2.5 s. Run requests heartbeats at two fifths of this interval. Replicas of

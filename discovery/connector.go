@@ -24,11 +24,11 @@ type view struct {
 	// These producers do not count as missing. The consumer does not connect to them either,
 	// because that could recreate a topic that has since been deleted.
 	listedEarlier []string
-	// complete is set if a producer that is in neither list is known to be unlisted. If complete is
-	// false, the state of such a producer is unknown.
+	// complete is true if the two lists together cover all listed producers. If it is false, a
+	// producer that is in neither list may or may not still be listed.
 	complete bool
-	// since is the time of the previous poll, which is the earliest that a newly missing producer
-	// can have been unlisted. It is zero for a stream, which reports changes as they happen.
+	// since is the time of the previous poll. A producer that is missing for the first time was
+	// unlisted after that time. since is zero for a stream, which reports changes as they happen.
 	since time.Time
 }
 
@@ -134,8 +134,8 @@ func (c *connector) update(v view, now time.Time) {
 	if !v.complete {
 		return
 	}
-	// Count Linger from the previous poll, but leave a producer at least half of Linger to
-	// reappear, even if PollInterval is long.
+	// Start the Linger period at the previous poll. If PollInterval is long, start it later, so
+	// that the producer still has at least half of Linger to reappear.
 	unlisted := latest(cmp.Or(v.since, now), now.Add(-c.d.cfg.Linger/2))
 	unlisted = latest(unlisted, c.resumedAt)
 	for address, p := range c.producers {
@@ -246,7 +246,7 @@ func (c *connector) connected(o outcome, now time.Time) {
 	c.retryBy(p.next, now)
 }
 
-// retryBy schedules a call to retryAll no later than at.
+// retryBy schedules a call to retryAll no later than the given time.
 func (c *connector) retryBy(at, now time.Time) {
 	if c.retryAt.IsZero() || at.Before(c.retryAt) {
 		c.retryAt = at

@@ -22,8 +22,8 @@
 //     seconds, which restores lost connections.
 //   - The consumer is told to disconnect from a producer once it has been unlisted for
 //     [Config.Linger]. Time during which replicas do not respond is not counted. Connections
-//     therefore survive a replica restart, the loss of all replicas, and an nsqd that registers
-//     again.
+//     therefore stay open when a replica restarts, when all replicas are lost, and when an nsqd has
+//     to register again.
 //   - A topic that is deleted or tombstoned in nsqadmin is not recreated, provided that Linger
 //     elapses before the consumer's LookupdPollInterval, as it does with the defaults.
 //   - The consumer's methods are never called concurrently for the same address.

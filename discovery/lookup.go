@@ -58,7 +58,7 @@ func (s *source) lookup(ctx context.Context, base string) (view, error) {
 	return view{producers: producers, complete: err == nil && isFresh(resp.Header)}, err
 }
 
-// get sends a GET request for the topic. more is appended to the query.
+// get sends a GET request for the topic. The "more" argument is appended to the query.
 func (s *source) get(ctx context.Context, address, more, accept string) (*http.Response, error) {
 	query := "topic=" + url.QueryEscape(s.d.cfg.Topic) + more
 	// The topic is optional for Publishers.

@@ -24,8 +24,8 @@ const (
 	publishersPause = time.Second
 	// publishersStale is the maximum staleness of a response.
 	publishersStale = 5 * time.Second
-	// A failed nsqd is deprioritized for a period that doubles with each failure, from firstAbsence
-	// to lastAbsence.
+	// A failed nsqd is tried last for a while. That period starts at firstAbsence and doubles with
+	// each failure, up to lastAbsence.
 	firstAbsence = time.Second
 	lastAbsence  = time.Minute
 )
@@ -217,9 +217,9 @@ func (p *Publishers) Worked(address string) {
 	delete(p.absent, address)
 }
 
-// Publish calls send with each address from Addresses in turn, until a call succeeds or ctx is
-// canceled. If no call succeeds, it returns all of the errors joined, or ErrNoPublisher if there
-// are no nsqds. If no replica has responded yet, Publish waits for the first response.
+// Publish calls the send function with each address from Addresses in turn, until a call succeeds
+// or ctx is canceled. If no call succeeds, it returns all of the errors joined, or ErrNoPublisher
+// if there are no nsqds. If no replica has responded yet, Publish waits for the first response.
 //
 // An nsqd can accept a message even though send returns an error, so consumers may receive
 // duplicates.

@@ -91,8 +91,8 @@ func (s *source) run(ctx context.Context) {
 	}
 }
 
-// moveToEnd moves a server whose stream has closed to the end of the order. life is how long the
-// stream lasted.
+// moveToEnd moves a server whose stream has closed to the end of the order. The life argument is
+// how long the stream lasted.
 func (s *source) moveToEnd(from *server, life time.Duration) {
 	i := slices.Index(s.order, from)
 	s.order = append(slices.Delete(s.order, i, i+1), from)
@@ -119,9 +119,9 @@ type result struct {
 }
 
 // find returns the first stream that delivers the topic's state, or nil if ctx is canceled. It
-// starts on the next server as soon as an earlier one fails or has not responded within
-// attemptDelay, and keeps retrying all of them. In the meantime, it sends views built from their
-// /lookup responses.
+// tries the servers in order, and adds the next one as soon as an earlier one fails or has not
+// responded within attemptDelay. It keeps retrying all of them. In the meantime, it sends views
+// built from their /lookup responses.
 func (s *source) find(ctx context.Context) *stream {
 	searching, stop := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -162,7 +162,8 @@ type pollResult struct {
 	received time.Time
 }
 
-// add stores a response and returns the view of all responses. servers is the number of servers.
+// add stores one server's response, and returns a view that combines the latest responses of all
+// servers. The servers argument is the total number of servers.
 func (r pollResults) add(from *server, response view, servers int, now time.Time) view {
 	v := response
 	v.since = r[from].received
@@ -177,8 +178,9 @@ func (r pollResults) add(from *server, response view, servers int, now time.Time
 	return v
 }
 
-// tryServer tries to open a stream from one server, and polls /lookup after each failure, until it
-// succeeds or the searching context is canceled. The stream itself lives until ctx is canceled.
+// tryServer keeps trying to open a stream from one server, and polls /lookup after each failure. It
+// returns when it succeeds or when the searching context is canceled. The stream itself lives until
+// ctx is canceled.
 func (s *source) tryServer(ctx, searching context.Context, srv *server, results chan<- result) {
 	for {
 		sleep(searching, time.Until(srv.next))

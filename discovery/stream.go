@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxStale is the value of the max_stale parameter. A replica that has been without a leader
-	// for longer rejects or closes the stream.
+	// maxStale is the value of the max_stale parameter. A replica rejects or closes the stream once
+	// it has been without a leader for longer than this.
 	maxStale = "2s"
 	// oldReplicaTimeout replaces Silence for replicas of release 0.1.0, which always send a heartbeat every 10 s.
 	oldReplicaTimeout = 30 * time.Second

@@ -31,8 +31,8 @@ type TopicRow struct {
 }
 
 // FindTopics returns a page of topics in name order, and the total number of matches. If idle is
-// set, only topics that no nsqd has registered match. A search scans all names, which takes up to
-// 16 ms for 100,000 topics.
+// true, a topic matches only if no nsqd has registered it. A search scans all names, which takes up
+// to 16 ms for 100,000 topics.
 func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 	rows = []TopicRow{}
 	q.Text = strings.ToLower(q.Text)
@@ -132,8 +132,8 @@ func (s *State) producerRow(p *producer) ProducerRow {
 	return row
 }
 
-// ProducersOf returns the producers that hold at least one visible topic. It returns nil if visible
-// is nil.
+// ProducersOf returns the producers that have registered at least one topic that the visible
+// callback accepts. It returns nil if the callback is nil.
 func (s *State) ProducersOf(visible func(topic string) bool) map[ProducerKey]bool {
 	if visible == nil {
 		return nil

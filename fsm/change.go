@@ -74,8 +74,8 @@ type Change struct {
 	Reason string
 	// Info is used by OpenSession.
 	Info ProducerInfo
-	// Replica and Incarnation identify the target of LoseReplica, ExpireReplica and ExpireOrphans.
-	// Replica is an ID, not a name.
+	// Replica and Incarnation are used by LoseReplica, ExpireReplica and ExpireOrphans to identify
+	// their target. Replica holds an ID, not a name.
 	Replica     string
 	Incarnation uint64
 	// Producer is used by ClearTombstone.
@@ -83,7 +83,8 @@ type Change struct {
 	// ID is a tombstone ID for ClearTombstone, a log index for Checkpoint and ExpireOrphans, and a
 	// format for RaiseFormat.
 	ID uint64
-	// Fingerprint is used by Checkpoint. It is the leader's fingerprint at the index in ID.
+	// Fingerprint is used by Checkpoint. It is the leader's fingerprint at the log index that the
+	// ID field holds.
 	Fingerprint Fingerprint
 	// By is the client that requested the change. It is optional, and only changes from a journal
 	// can have it.
@@ -163,7 +164,7 @@ func ClearTombstone(topic string, producer ProducerKey, id uint64) Change {
 func Prune(topic string) Change { return Change{Kind: KindPrune, Topic: topic} }
 
 // PruneChannel removes a channel if no session has registered it. Otherwise the result is ErrHeld.
-// With an empty channel it is Prune.
+// If channel is empty, it is the same as Prune.
 func PruneChannel(topic, channel string) Change {
 	return Change{Kind: KindPrune, Topic: topic, Channel: channel}
 }
@@ -172,8 +173,9 @@ func PruneChannel(topic, channel string) Change {
 const resyncMarker = "resync"
 
 // Resync emits a ResyncRequested event on every replica, which makes the replica register its
-// nsqds' topics and channels again. It does not change the registry. It is encoded as a Prune in a
-// topic that cannot exist, so it needs no new format and older releases ignore it.
+// nsqds' topics and channels again. It does not change the registry. It is encoded as a
+// PruneChannel for a topic that cannot exist, so it needs no new format and older releases ignore
+// it.
 func Resync() Change { return PruneChannel("", resyncMarker) }
 
 // LoseReplica records that a replica is unreachable. Its sessions become orphans.
@@ -191,9 +193,9 @@ func ExpireOrphans(g OrphanGroup) Change {
 	return Change{Kind: KindExpireOrphans, Replica: g.Replica, Incarnation: g.Incarnation, ID: g.Since}
 }
 
-// RaiseFormat switches the registry to a newer entry format, and has no effect otherwise. The
-// leader may propose it only when every replica supports the format, because any other replica
-// would stop at this entry.
+// RaiseFormat switches the registry to a newer entry format. It has no effect if the format is not
+// newer. The leader may propose it only when every replica supports the format, because a replica
+// without that support would stop at this entry.
 func RaiseFormat(format uint64) Change { return Change{Kind: KindRaiseFormat, ID: format} }
 
 // Checkpoint carries the leader's fingerprint at an index. Every replica compares it with its own.

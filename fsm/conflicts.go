@@ -46,8 +46,8 @@ func (p *producer) claims() []Claim {
 }
 
 // sameMachine reports whether two sessions could come from one machine. An nsqd opens one
-// connection per replica, so two sessions at the same replica from different IP addresses are
-// different machines even if they share a hostname, as clones and containers do.
+// connection per replica, so two sessions at the same replica must come from different machines if
+// their IP addresses differ. That holds even if they share a hostname, as clones and containers do.
 func (c Claim) sameMachine(o Claim) bool {
 	return c.Info.Hostname == o.Info.Hostname && (c.Session.Replica != o.Session.Replica || c.Info.ip() == o.Info.ip())
 }

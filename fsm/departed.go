@@ -10,9 +10,9 @@ import (
 // whether the history contains such an nsqd. name is the nsqd's broadcast address with its HTTP or
 // TCP port.
 //
-// retire changes only the history, which the fingerprint does not cover. A replica that rejects
-// this change therefore keeps the same fingerprint, and a new nsqd at the same address does not
-// start out drained.
+// retire changes only the history, which the fingerprint does not cover. Fingerprints therefore
+// stay equal even if some replica rejects this change. It also means that a new nsqd at the same
+// address does not start out drained.
 func (r *Registry) retire(name string) bool {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		records := r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})
@@ -33,8 +33,9 @@ func (r *Registry) retire(name string) bool {
 	return false
 }
 
-// detailsKind marks an extra snapshot record whose Producer field carries the history.NsqdDetails
-// of the preceding record. Releases that do not know this kind skip it.
+// detailsKind marks an extra record in a snapshot that belongs to the preceding record. Its
+// Producer field carries that record's history.NsqdDetails. Releases that do not know this kind
+// skip it.
 const detailsKind history.Kind = 255
 
 // usualDetails returns the details of an nsqd with default settings, which snapshots omit.
@@ -59,7 +60,7 @@ func withDetails(records []history.Record) []history.Record {
 	return stored
 }
 
-// foldDetails reverses withDetails. It reuses the memory of stored.
+// foldDetails reverses withDetails. It reuses the memory of its argument.
 func foldDetails(stored []history.Record) []history.Record {
 	records := stored[:0]
 	for _, r := range stored {

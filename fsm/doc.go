@@ -19,7 +19,8 @@
 // a time. Everything else is safe for concurrent use, and a State may be kept indefinitely.
 //
 // WriteTo and Restore block on their writer or reader. All other functions hold locks only briefly.
-// Registry.State may wait for the entry that is being applied, but not if that is a slow one.
+// Registry.State may wait for an entry that is being applied, but only if that entry is quick to
+// apply.
 //
 // # Guarantees
 //

@@ -5,22 +5,25 @@ type EventKind uint8
 
 // These are the event kinds. Each comment names the Event fields that the kind sets.
 const (
-	// TombstoneSet reports a new tombstone, in ID, Topic and Producer.
+	// TombstoneSet reports a new tombstone. It sets the ID, Topic and Producer fields.
 	TombstoneSet EventKind = 1 + iota
-	// TombstoneGone reports a removed tombstone, in ID, Topic and Producer.
+	// TombstoneGone reports a removed tombstone. It sets the ID, Topic and Producer fields.
 	TombstoneGone
-	// SessionDropped reports, in Session, a session that ended without being closed by its replica.
+	// SessionDropped reports a session that ended although its replica did not close it. It sets
+	// the Session field.
 	SessionDropped
-	// ReplicaOpened reports that a replica has started, in Replica and Incarnation.
+	// ReplicaOpened reports that a replica has started. It sets the Replica and Incarnation fields.
 	ReplicaOpened
-	// ReplicaLost reports that a replica was declared unreachable, in Replica and Incarnation.
+	// ReplicaLost reports that a replica was declared unreachable. It sets the Replica and
+	// Incarnation fields.
 	ReplicaLost
-	// ReplicaFound reports that a lost replica is back, in Replica and Incarnation.
+	// ReplicaFound reports that a lost replica is reachable again. It sets the Replica and
+	// Incarnation fields.
 	ReplicaFound
-	// Diverged reports that the local fingerprint (Have) differs from the leader's (Want) at the
-	// log index in ID.
+	// Diverged reports that the local fingerprint differs from the leader's. It sets the Have field
+	// to the local fingerprint, Want to the leader's, and ID to the log index.
 	Diverged
-	// FormatRaised reports the new entry format in ID.
+	// FormatRaised reports a switch to a newer entry format. It sets the ID field to that format.
 	FormatRaised
 	// ResyncRequested sets no fields. See Resync.
 	ResyncRequested

@@ -11,7 +11,8 @@ import (
 // This file records the history that operators see. History records do not affect the registry and
 // are not covered by the fingerprint.
 
-// notes holds the history, plus the context for the records of the entry being applied.
+// notes holds the history. It also holds the facts about the current entry that its history records
+// need.
 type notes struct {
 	log history.Log
 	// from is the index after which history records are included in snapshots. See raiseFormat.
@@ -42,8 +43,8 @@ func (c Change) AskedBy(by Requester) Change {
 	return c
 }
 
-// InFormat adapts an encoded change to an entry format by stripping the requester in format 0. The
-// result aliases encoded.
+// InFormat adapts an encoded change to an entry format. For format 0 it strips the requester. The
+// result shares memory with the argument.
 func InFormat(encoded []byte, format uint64) []byte {
 	if format >= KindAskedBy.Format() || Kind(encoded[0]) != KindAskedBy {
 		return encoded
@@ -143,8 +144,8 @@ func (s *State) History(f history.Filter) []history.Record {
 }
 
 // producerNamed translates an nsqd's broadcast_address:http_port to broadcast_address:tcp_port, which
-// is how the history identifies it. It returns name unchanged if name has no port, is already a TCP
-// address in the history, or matches no current or former nsqd.
+// is how the history identifies it. It returns the name unchanged in three cases: the name has no
+// port, it is already a TCP address in the history, or it matches no current or former nsqd.
 func (s *State) producerNamed(name string) string {
 	var named history.Producer
 	if named.UnmarshalText([]byte(name)) != nil || named.Port == 0 ||

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// identity holds the immutable fields of a session. Identities sort by producer and then by age,
-// oldest first, which is the order of listings.
+// identity holds the immutable fields of a session. Identities sort in the order of listings: by
+// producer, and then oldest first.
 type identity struct {
 	key SessionKey
 	// serial is unique in the registry, and increases with each new session.
@@ -41,8 +41,8 @@ type session struct {
 	// detached means that the connection has ended, possibly through the fault of a replica. A
 	// detached session is an orphan that can never become live again.
 	detached bool
-	// since is the index of the entry that orphaned the session. It is 0 for a live session, and
-	// always in entry format 0.
+	// since is the index of the entry that orphaned the session. It is 0 for a live session. In
+	// entry format 0 it is always 0.
 	since uint64
 }
 

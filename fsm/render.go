@@ -78,7 +78,7 @@ func renderLookup(channels []byte, producers []*session) []byte {
 }
 
 // visible returns the primary session of each producer that /lookup lists for t. A producer is
-// listed if one of its active sessions holds the topic and it has no tombstone there.
+// listed if it has an active session that holds the topic, and is not tombstoned for the topic.
 func (s *State) visible(t *topic) []*session {
 	var found []*session
 	for k, holders := range t.holders.byProducer() {
@@ -98,7 +98,8 @@ func (s *State) lookupAll() ([]byte, bool) {
 	return renderLookup(channelArray(s.allChannels()), s.visibleAnywhere()), true
 }
 
-// visibleAnywhere returns the primary session of each producer that the lookup of any topic lists.
+// visibleAnywhere returns the primary session of each producer that /lookup lists for at least one
+// topic.
 func (s *State) visibleAnywhere() []*session {
 	var producers []*session
 	s.topics.Scan(func(_ string, t *topic) bool {
@@ -209,8 +210,9 @@ func (s *State) nodes() []node {
 }
 
 // walkNodes enumerates the contents of /nodes. It first calls addNode for each active producer, in
-// order. It then calls addTopic, in the order of topic names, for each topic that an active session
-// of a producer holds. i is the position of that producer among the addNode calls.
+// order. It then visits the topics in name order, and calls addTopic for each producer that holds
+// the topic in an active session. The i argument of addTopic is that producer's position among the
+// addNode calls.
 func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, topic string, tombstoned bool)) {
 	type placement struct {
 		node   int

@@ -101,9 +101,9 @@ func (r *Registry) record(number uint64, err error) {
 // openReplica starts a new incarnation and orphans the sessions of the previous one. Detached
 // sessions are not affected.
 //
-// In format 1 and later, the grace period of these sessions starts at this entry even if the
-// replica was already lost, because an nsqd that is configured with only this replica could not
-// have reconnected while it was down.
+// In format 1 and later, the grace period of these sessions starts at this entry, even if the
+// replica was declared lost earlier. An nsqd that is configured with only this replica could not
+// have reconnected while the replica was down.
 func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	i, known := r.findReplica(id)
 	if known {
@@ -126,8 +126,8 @@ func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	r.event(Event{Kind: ReplicaOpened, Replica: rep.ID, Incarnation: incarnation})
 }
 
-// orphan turns the sessions into orphans, and drops any whose nsqd already has a live session that
-// replaces it.
+// orphan turns the sessions into orphans. It drops a session instead if its nsqd already has a live
+// session that replaces it.
 func (r *Registry) orphan(sessions []*liveSession) {
 	for _, s := range sessions {
 		r.makeOrphan(s, false)

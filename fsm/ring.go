@@ -84,13 +84,13 @@ func (r *Registry) FingerprintAt(index uint64) (Fingerprint, error) {
 // ChangedSince returns the sorted names of the topics whose Lookup may have changed after index.
 // The result can include topics that were deleted, or created and deleted, in the meantime.
 //
-// known is false if the registry does not remember that far back. The caller can then fall back to
-// ModifiedSince, which does not report deletions. A topic can have been deleted only if
-// Modified(WatchKey{Topics: true}) is greater than index.
+// The known result is false if the registry does not remember that far back. The caller can then
+// fall back to ModifiedSince, which does not report deletions. A topic can have been deleted only
+// if Modified(WatchKey{Topics: true}) is greater than index.
 func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 	for at, name := range s.modified.newestFirst {
 		if at <= index {
-			// The ring still contains this entry, so it contains all later ones.
+			// The ring reaches back far enough, so no later change has been evicted.
 			known = true
 			break
 		}

@@ -55,7 +55,7 @@ func (r *Registry) count(s *session, by int) {
 	}
 }
 
-// alter replaces the mutable state of a session with next.
+// alter replaces the mutable state of a session with the given new version.
 func (r *Registry) alter(live *liveSession, next session) {
 	old := live.session
 	if next == *old {
@@ -96,7 +96,8 @@ func (r *Registry) invalidateTopics(c *cohort, sessions sessionMask) {
 	}
 }
 
-// indexTopic adds a topic that the cohort is about to hold to its reverse index.
+// indexTopic adds a topic to the cohort's reverse index. Call it just before the cohort starts to
+// hold the topic.
 func (r *Registry) indexTopic(c *cohort, name string) {
 	if len(c.topics) >= 2*c.held+16 {
 		r.topicsOf(c)
@@ -140,7 +141,8 @@ func (r *Registry) settle(s *liveSession) {
 	r.supersede(s.producer)
 }
 
-// makeOrphan orphans a session. In format 1 and later it also records the current index in since.
+// makeOrphan orphans a session. In format 1 and later it also records the current index in the
+// session's since field.
 func (r *Registry) makeOrphan(s *liveSession, detached bool) {
 	next := *s.session
 	next.orphan = true
@@ -240,12 +242,12 @@ func (r *Registry) expire(orphans []*liveSession) {
 	}
 }
 
-// sessionsOf returns the sessions of a replica that satisfy pass, oldest first.
+// sessionsOf returns the sessions of a replica that the pass callback accepts, oldest first.
 func (r *Registry) sessionsOf(id string, pass func(*liveSession) bool) []*liveSession {
 	return r.sessionsWhere(func(s *liveSession) bool { return s.key.Replica == id && pass(s) })
 }
 
-// sessionsWhere returns the sessions that satisfy pass, oldest first.
+// sessionsWhere returns the sessions that the pass callback accepts, oldest first.
 func (r *Registry) sessionsWhere(pass func(*liveSession) bool) []*liveSession {
 	var found []*liveSession
 	for _, s := range r.sessions { // order does not matter: sorted below

@@ -20,8 +20,8 @@ const (
 	// reads.
 	snapshotVersion = 1
 	// historyVersion is written in entry format 1. Its header adds the entry format and the number
-	// of history frames, although early snapshots omit that number. Each session gains the fields
-	// since and detached.
+	// of history frames, although early snapshots omit that number. Each session gains two fields,
+	// "since" and "detached".
 	historyVersion = 2
 	// drainVersion is written in format 2. It adds the number of drained nsqds to the header.
 	drainVersion = 3
@@ -234,7 +234,8 @@ func (e *topicEncoder) append(b []byte, t *topic) []byte {
 	return b
 }
 
-// appendPositions appends the number of masks that contain bit, followed by their positions.
+// appendPositions appends the number of masks in which the given bit is set, followed by the
+// positions of those masks.
 func appendPositions(b []byte, masks []sessionMask, bit sessionMask) []byte {
 	var count uint64
 	for _, m := range masks {

@@ -31,9 +31,9 @@ type State struct {
 }
 
 // Over returns a view that combines two states. The contents come from s, which includes
-// uncommitted changes. Index, Fingerprint, History and Modified come from committed, the replicated
-// state that s was derived from, because clients keep those values and present them to other
-// replicas. Neither state is modified.
+// uncommitted changes. Index, Fingerprint, History and Modified come from the argument, which is
+// the replicated state that s was derived from. Those values must be the replicated ones, because
+// clients keep them and present them to other replicas. Neither state is modified.
 func (s *State) Over(committed *State) *State {
 	head, both := *s.Head, *s
 	head.index = committed.index
@@ -63,8 +63,8 @@ type listing struct {
 	body     atomic.Pointer[[]byte]
 }
 
-// state builds the State for head h. It reuses the unchanged parts of the previous State, before,
-// which may be nil.
+// state builds the State for head h. It reuses the unchanged parts of the previous State, which is
+// the second argument and may be nil.
 func (r *Registry) state(h *Head, before *State) *State {
 	s := &State{
 		Head:        h,
@@ -202,8 +202,8 @@ func (s *State) Tombstones(yield func(Event) bool) {
 	})
 }
 
-// Contents calls yield for every topic in name order, with its sorted channel names. exists is
-// false for a deleted ephemeral topic that still has channels.
+// Contents calls yield for every topic in name order, with its sorted channel names. The exists
+// argument is false for a deleted ephemeral topic that still has channels.
 func (s *State) Contents(yield func(topic string, exists bool, channels []string) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		channels := make([]string, 0, len(t.channels))

@@ -6,15 +6,15 @@ type Name struct {
 	Channel string
 }
 
-// stamp identifies the log entry that created a topic or channel, or last removed one of its
-// holders. It is the low 32 bits of the entry's index, so that it fits into the padding of the
-// topic and channel structs. Stamps are neither hashed nor stored in snapshots, so they are 0 after
-// a Restore.
+// stamp identifies a log entry: the one that created a topic or channel, or that most recently
+// removed one of its holders. It is the low 32 bits of the entry's index, so that it fits into the
+// padding of the topic and channel structs. Stamps are neither hashed nor stored in snapshots, so
+// they are 0 after a Restore.
 type stamp uint32
 
-// Vacancy is one uninterrupted period in which no session has an ephemeral topic or channel
-// registered. If a session registers and unregisters the name between two States, the two States
-// report different Vacancy values for it.
+// Vacancy is one uninterrupted period during which an ephemeral topic or channel is not registered
+// by any session. If a session registers and unregisters the name between two States, the two
+// States report different Vacancy values for it.
 type Vacancy struct {
 	Name
 	since stamp
@@ -37,11 +37,11 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 	})
 }
 
-// UnheldChannels calls yield, in name order, for every non-ephemeral channel that no nsqd has
-// registered even though its topic is registered. Such a channel was either deleted on the nsqds,
-// or created in the registry after the nsqds had created the topic. Any nsqd that creates the topic
-// from now on also creates the channel. Registrations of orphaned and inactive sessions count.
-// UnheldChannels scans all topics.
+// UnheldChannels calls yield, in name order, for every channel that no nsqd has registered although
+// some nsqd has its topic. Ephemeral channels are skipped. A channel in this state was either
+// deleted on the nsqds, or created in the registry after the nsqds had created the topic. Any nsqd
+// that creates the topic from now on also creates the channel. Registrations of orphaned and
+// inactive sessions count. UnheldChannels scans all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() {

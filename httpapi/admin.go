@@ -42,9 +42,9 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	err := s.cfg.Replica.Leave(r.Context(), force)
 	left := api.Left{Message: "LEFT"}
 	if force {
-		// Comparing the members finds every forced removal, even if the leader's response was lost.
-		// A dead voter is removed only when the quorum depends on this replica, so the removal must
-		// be in this replica's log.
+		// Find the forced removals by comparing the members before and after, which works even if
+		// the leader's response was lost. This replica's log contains every such removal, because a
+		// dead voter is removed only when the quorum depends on this replica.
 		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
 	}
 	if err != nil && len(left.Removed) > 0 {
@@ -55,8 +55,8 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	return s.adminResponse(w, r, "LEAVE_REFUSED", err, left)
 }
 
-// removedSince returns the members of before, except this replica, that are no longer in the Raft
-// configuration.
+// removedSince compares an earlier list of members with the current status. It returns the members
+// that have left the Raft configuration, other than this replica.
 func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	var removed []api.RemovedReplica
 	for _, old := range before {
@@ -116,8 +116,8 @@ func parseFlag(text string, given bool) (value, ok bool) {
 	return value, err == nil
 }
 
-// adminResponse encodes the result of a cluster operation, or err if it is not nil. refused is the
-// operation's error code for a generic api.ErrRefused.
+// adminResponse encodes the result of a cluster operation, or err if it is not nil. If err is the
+// generic api.ErrRefused, the refused argument is used as the error code.
 func (s *Server) adminResponse(w http.ResponseWriter, r *http.Request, refused string, err error, result any) response {
 	s.renewWrite(w)
 	if err == nil {

@@ -53,8 +53,9 @@ func (c registryChange) validate() *response {
 	return nil
 }
 
-// changeSet holds the valid changes of a request as lines of "topic channel". The lines take less
-// memory than the request body, whereas fsm.Change values would take ten times as much as the body.
+// changeSet holds the valid changes of a request as lines of "topic channel". In this form they
+// take less memory than the request body. As fsm.Change values they would take ten times as much as
+// the body.
 type changeSet struct {
 	deletions strings.Builder
 	creations strings.Builder
@@ -84,8 +85,9 @@ func deletion(topic, channel string) fsm.Change {
 	return fsm.DeleteChannel(topic, channel)
 }
 
-// apply creates and deletes many topics and channels. It reads all changes first, and makes none if
-// one is invalid. Deletions come first, because they may make room under the registry's limits.
+// apply creates and deletes many topics and channels. It reads all changes first, and applies
+// nothing if any of them is invalid. Deletions come first, because they may make room under the
+// registry's limits.
 func (s *Server) apply(w http.ResponseWriter, r *http.Request) response {
 	changes, problem := readChanges(w, r)
 	if problem != nil {

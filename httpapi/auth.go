@@ -74,8 +74,8 @@ func (s *Server) audited(e entry, h handlerFunc) handlerFunc {
 }
 
 // authError returns 401 for a client without a valid token or certificate, and 403 otherwise. An
-// nsqd has neither, so it never gets a 403, which it would mistake for a redirect to HTTPS on port
-// 0.
+// nsqd has no credentials, so it always gets 401. That matters because nsqd would mistake a 403 for
+// a redirect to HTTPS on port 0.
 func authError(w http.ResponseWriter, shown auth.Credentials, err error) response {
 	code, word := http.StatusForbidden, "FORBIDDEN"
 	if errors.As(err, new(*auth.UnauthorizedError)) || shown.Token == "" && shown.Certificate == nil {

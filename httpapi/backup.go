@@ -27,10 +27,10 @@ type Backups interface {
 	// Backup returns the registry's index and a function that writes the registry as of that index.
 	// Backup blocks for at most 250 ms, and the returned function blocks only on its writer.
 	Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error)
-	// RestoreBackup replaces the registry's topics and channels with the ones in a backup. If
-	// foreign is set, it accepts a backup of another cluster. It reads all of body before it changes
-	// anything, and wraps any read error. It blocks until the restore is complete or ctx is
-	// canceled. The history attributes the changes to the requester passed as by.
+	// RestoreBackup replaces the registry's topics and channels with the ones in a backup. If the
+	// foreign argument is true, it accepts a backup of another cluster. It reads all of body before
+	// it changes anything, and wraps any read error. It blocks until the restore is complete or ctx
+	// is canceled. The history attributes the changes to the given requester.
 	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.RestoreReport, error)
 	// PreviewRestore reports what RestoreBackup would do, and changes nothing.
 	PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error)

@@ -34,8 +34,8 @@ type bodyRule struct {
 	// large marks a route that expects a large body. Its timeout applies to each bodyChunk instead
 	// of the whole body, and exceeding maxBytes returns 413 instead of nsqlookupd's 400.
 	large bool
-	// buffered marks a route whose memory grows with the body. A restore is not charged against
-	// maxBufferedBytes, because only one runs at a time.
+	// buffered marks a route whose memory grows with the body, which is therefore counted against
+	// maxBufferedBytes. The restore routes are exempt, because only one restore runs at a time.
 	buffered bool
 }
 
@@ -50,7 +50,7 @@ func (s *Server) bodyRuleFor(r *http.Request) bodyRule {
 }
 
 // serveWithBody passes a request on with its body limited in size and time. The deadline also covers
-// a body that the handler ignores, because net/http reads that before it responds.
+// a body that the handler ignores, because net/http reads such a body before it responds.
 func (s *Server) serveWithBody(next http.Handler, w http.ResponseWriter, r *http.Request) {
 	rule := s.bodyRuleFor(r)
 	body := &limitedBody{

@@ -72,15 +72,16 @@ const (
 	phaseRejected
 )
 
-// clientConn makes sure that a client that exceeds a limit is told which limit it was. net/http has
-// no hooks for this. It closes the connection without a response after a header timeout, its 431 does
-// not name the limit, and it resets a connection whose client is still sending.
+// clientConn ensures that a client learns which limit it has exceeded. net/http has no hooks for
+// this, and falls short in three ways. It closes the connection without a response after a header
+// timeout, its 431 response does not name the limit, and it resets the connection if the client is
+// still sending.
 type clientConn struct {
 	net.Conn
 	server *Server
 	phase  atomic.Int32
-	// unread is set if the client may still be sending a request that has already received its
-	// response.
+	// unread is set if the client may still be sending its request although the response has been
+	// written.
 	unread atomic.Bool
 }
 
@@ -166,8 +167,9 @@ type tlsClientConn struct {
 	secure *tls.Conn
 }
 
-// ConnectionState completes the handshake, unless the listener has done so, and returns its result.
-// net/http calls it once, before the first Read, which reports a failed handshake.
+// ConnectionState returns the result of the TLS handshake, and first runs the handshake if the
+// listener has not done so. net/http calls it once, before the first Read. If the handshake failed,
+// that Read returns the error.
 func (c tlsClientConn) ConnectionState() tls.ConnectionState {
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.ReadHeaderTimeout)
 	defer cancel()

@@ -27,10 +27,11 @@ type Info struct {
 
 // Config configures a Server. A limit of 0 selects the value in DefaultConfig.
 //
-// The limits bound the memory of each connection, which consists of a goroutine, 8 KiB of buffers,
-// another 8 KiB while a body is read, and the request line and header. A typical header takes 1
-// KiB, but one with thousands of tiny fields takes about 16 times its size once parsed. Buffered
-// request bodies share one budget, and responses from the registry are shared instead of copied.
+// The limits bound the memory of each connection. A connection needs a goroutine, 8 KiB of buffers,
+// another 8 KiB while a body is read, and space for the request line and header. A typical header
+// takes 1 KiB, but one with thousands of tiny fields takes about 16 times its size once parsed.
+// Buffered request bodies share one budget, and responses from the registry are shared instead of
+// copied.
 type Config struct {
 	// Replica is required.
 	Replica Replica
@@ -52,7 +53,8 @@ type Config struct {
 	Channels *channelcheck.Check
 	// TLSRequired redirects plaintext requests to HTTPS, except for health checks.
 	TLSRequired bool
-	// OnPlainRequest, if not nil, is called for each request that TLSRequired would have redirected.
+	// OnPlainRequest, if not nil, is called for each plaintext request that would be redirected if
+	// TLSRequired were set.
 	OnPlainRequest func(*http.Request)
 
 	// Consistency is the default level of reads. /channels first attempts a linearizable read for

@@ -36,7 +36,8 @@ func (s *Server) ready(_ http.ResponseWriter, r *http.Request) response {
 	return responseOK
 }
 
-// tolerates reports whether the cluster keeps its quorum whichever voters fail, up to the given number.
+// tolerates reports whether the cluster keeps its quorum after the given number of voters fail, no
+// matter which ones.
 func tolerates(v api.Voting, failures int) (ok bool, reason string) {
 	if v.Able >= v.Needed && v.MayFail >= failures {
 		return true, ""

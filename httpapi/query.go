@@ -71,7 +71,8 @@ func params(r *http.Request) (q query, problem *response) {
 	if r.Body == nil || r.Body == http.NoBody {
 		return q, nil
 	}
-	// Reading the body to its end also makes net/http clear the read deadline that guard has set.
+	// Reading the body to its end also makes net/http clear the read deadline that Server.guard has
+	// set.
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
 		return query{}, bodyResponse(err)
 	}

@@ -87,11 +87,13 @@ type readOptions struct {
 	given bool
 	// maxStale is the staleness that the client accepts, or negative for any.
 	maxStale time.Duration
-	// after makes the read wait for a change after this position, unless its index is 0.
+	// after is the log position that the client has seen. If its index is not 0, the read waits for
+	// a later change.
 	after cursor
 	// wait is the longest that the read may wait for a change.
 	wait time.Duration
-	// asked is when the request arrived. The client had already seen the position in after by then.
+	// asked is when the request arrived. By that time, the client had already seen the log position
+	// that it sent.
 	asked time.Time
 	// tags holds the If-None-Match header.
 	tags   []string

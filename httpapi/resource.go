@@ -16,8 +16,8 @@ type resource struct {
 	publishers *string
 }
 
-// waitsFor returns the topic whose pending changes the read must wait for, to pass to
-// Replica.ReadFresh.
+// waitsFor returns the topic to pass to Replica.ReadFresh. The read waits for the pending changes
+// to that topic.
 func (r resource) waitsFor() string {
 	if r.Topic == fsm.AllTopics {
 		return ""
@@ -26,13 +26,13 @@ func (r resource) waitsFor() string {
 }
 
 // modified returns the index of the resource's last change. It is at least 1, because a client that
-// sends index=0 would not wait. Index 1 is safe to use, since it always holds the initial
-// configuration.
+// sends index=0 would not wait. Index 1 is safe to use, because that entry is always Raft's initial
+// configuration, never a change.
 func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.WatchKey)) }
 
 // bodyFor returns the body as this client should see it, and the index of the resource's last
-// change. The body is nil if the topic does not exist. seen is an ETag suffix that identifies the
-// client's network view.
+// change. The body is nil if the topic does not exist. The seen result is an ETag suffix that
+// identifies the client's network view.
 func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, seen string) {
 	var r networks.Response
 	switch {
@@ -70,7 +70,7 @@ func visibleNames(s *fsm.State, visible func(topic string) bool) []string {
 }
 
 // renderContents returns the body of /topics with the channels of each topic that a client may
-// read. A nil visible allows all topics.
+// read. If the visible callback is nil, all topics are included.
 func renderContents(s *fsm.State, visible func(topic string) bool) []byte {
 	list := listedTopics{[]string{}, map[string][]string{}}
 	s.Contents(func(topic string, exists bool, channels []string) bool {
@@ -83,8 +83,9 @@ func renderContents(s *fsm.State, visible func(topic string) bool) []byte {
 	return encodeKnown(list)
 }
 
-// visibleNodes returns the rows of /nodes for the client at remote. Unless visible is nil, it omits
-// the topics that the client may not read, and the nsqds that are left without a topic.
+// visibleNodes returns the rows of /nodes for the client with the given remote address. If the
+// visible callback is not nil, the rows omit the topics that the client may not read, and any nsqd
+// that has no other topics.
 func (s *Server) visibleNodes(remote string, state *fsm.State, visible func(topic string) bool) []fsm.Node {
 	nodes := s.Networks.NodeList(remote, state).Producers
 	if visible == nil {
@@ -134,9 +135,9 @@ func renderRestrictedNodes(nodes []fsm.Node) []byte {
 	return encodeKnown(map[string]any{"producers": rows})
 }
 
-// publishers returns the nsqds that accept new messages for a topic, or for any topic if topic is
-// empty, the preferred ones first. If a client that may read only some topics names no topic, it
-// sees only the nsqds that have one of those topics.
+// publishers returns the nsqds that accept new messages for a topic, the preferred ones first. An
+// empty topic means any topic. In that case, a client that may read only some topics sees only the
+// nsqds that have one of those topics.
 func publishers(s *fsm.State, topic string, visible func(topic string) bool) []fsm.Publisher {
 	found := s.Publishers(topic)
 	if topic == "" && visible != nil {

@@ -18,8 +18,9 @@ const (
 	// nsqd/nsqd.go, GetTopic). A channel that is missing at that moment gets no messages until a
 	// consumer subscribes.
 	channelsWait = 500 * time.Millisecond
-	// leaseWait is how long a read waits for the leader to apply its committed entries, if the
-	// client's max_stale is shorter than leaseWait.
+	// leaseWait is how long a read on the leader may wait for committed entries to be applied. The
+	// read waits only if the state is less than leaseWait away from the client's max_stale; see
+	// currentView.
 	leaseWait = 250 * time.Millisecond
 )
 
@@ -42,8 +43,8 @@ func (s *Server) readNow(r *http.Request, o *readOptions) response {
 // view is a state of the registry, together with what is known about its staleness.
 type view struct {
 	state *fsm.State
-	// asOf is a time such that the state contains everything committed before it. It is zero if no
-	// such time is known.
+	// asOf is a time at which the state was up to date: it contains everything committed before
+	// then. It is zero if no such time is known.
 	asOf  time.Time
 	level consistency.Level
 	// maxStale is the staleness that the client accepts, or negative for any.
@@ -99,8 +100,8 @@ func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 	return v, err
 }
 
-// viewAt reads the state at a consistency level. It reads the replica's freshness before the state,
-// because a later reading could overstate how fresh the state is.
+// viewAt reads the state at a consistency level. It reads the replica's freshness first and the
+// state second, because the opposite order could overstate how fresh the state is.
 func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
 	v = view{level: level, maxStale: o.maxStale, asOf: s.cfg.Replica.FreshAsOf()}
 	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
@@ -185,7 +186,8 @@ func (s *Server) responseFrom(v view, o *readOptions) response {
 }
 
 // entityTag returns the ETag, which is the same on all replicas because equal indexes imply equal
-// bodies. seen, from bodyFor, distinguishes clients that see different addresses at the same index.
+// bodies. The seen argument comes from bodyFor, and distinguishes clients that see different
+// addresses at the same index.
 func entityTag(cluster string, modified uint64, seen string) string {
 	return `"` + cursorAt(cluster, modified).cluster + "-" + strconv.FormatUint(modified, 16) + seen + `"`
 }

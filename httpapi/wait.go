@@ -16,8 +16,9 @@ const (
 	// behindWait is how long a long poll waits for this replica to reach the client's index, before
 	// it tells the client to try another replica.
 	behindWait = 5 * time.Second
-	// behindPeriod is how often a long poll that is ahead of this replica checks whether the
-	// client's index belongs to a log that was lost.
+	// behindPeriod applies to a long poll whose client is ahead of this replica. It is how often
+	// the poll checks whether the client's index comes from entries that the cluster has lost, as
+	// in a recovery.
 	behindPeriod = 100 * time.Millisecond
 	// confirmPeriod is how often a long poll repeats its consistency check, if its level is
 	// stronger than local.
@@ -58,14 +59,16 @@ const (
 	replicaBehind
 )
 
-// decide returns the next step. It looks for changes after the client's index, not after this
-// replica's index when the request arrived, because this replica may have been behind the client.
+// decide returns the next step. It looks for changes after the client's index. This replica's own
+// index at the start of the request is irrelevant, because this replica may have been behind the
+// client.
 func (f waitFacts) decide() waitResult {
 	behind := f.applied < f.after
 	switch {
 	case f.foreign || f.modified > f.after:
 		return respondNow
-	// The client's index does not exist in this log, so it must come from one that was lost.
+	// This replica is up to date and still has not reached the client's index, so the index must
+	// come from entries that the cluster has lost.
 	case behind && f.caughtUp:
 		return respondNow
 	case behind && (f.over || f.late):
@@ -77,7 +80,7 @@ func (f waitFacts) decide() waitResult {
 }
 
 // waitingRead is a read that waits for a change after the client's index. It does not hold on to a
-// state, because that would keep everything that has since been replaced in memory.
+// state, because an old state would keep outdated data in memory.
 type waitingRead struct {
 	s       *Server
 	options readOptions
@@ -134,9 +137,10 @@ func (r *waitingRead) await(ctx context.Context) (a response, err error) {
 // errClientLeft means that the client has disconnected.
 var errClientLeft = errors.New("the client has disconnected")
 
-// wait blocks until the resource may have changed or the next check is due. over is true if the
-// read must finish now, because the server is stopping or the client has half-closed the
-// connection. end receives true for a half-close, and false if the connection has failed.
+// wait blocks until the resource may have changed or the next check is due. The over result is true
+// if the read must finish now, because the server is stopping or the client has half-closed the
+// connection. The end channel receives true for a half-close, and false if the connection has
+// failed.
 func (r *waitingRead) wait(ctx context.Context, end <-chan bool) (over bool, err error) {
 	defer r.change.Stop()
 	timer := time.NewTimer(r.recheck)
@@ -191,9 +195,9 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	return response{form: formNone}, nil
 }
 
-// lasts returns how long until the view must be checked again if nothing changes. While a poll is
-// waiting, the client assumes that nothing has changed, so the poll must end once this replica can
-// no longer guarantee that at the requested consistency.
+// lasts returns how long a long poll can rely on the view before it must check again, even if
+// nothing changes. A waiting client assumes that nothing has changed. The poll must therefore end
+// once this replica can no longer guarantee that at the requested consistency.
 func (v view) lasts(behind bool) time.Duration {
 	switch {
 	case behind:

@@ -120,7 +120,7 @@ type watchQuery struct {
 	// modern is set if the client sent a parameter that release 0.1.0 did not have.
 	modern  bool
 	resumes bool
-	// last is the Last-Event-ID, if resumes is set.
+	// last is the Last-Event-ID. It is valid only if the resumes field is true.
 	last cursor
 }
 

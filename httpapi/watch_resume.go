@@ -23,9 +23,10 @@ const (
 	resumeElsewhere
 )
 
-// resumptionAfter decides how to resume a stream whose last event was at the cursor last, on a
-// replica that has applied the log up to index. confirmed means that nothing beyond index was
-// committed when the client connected, so a later cursor must come from a log that was lost.
+// resumptionAfter decides how to resume a stream. The first argument is the cursor of the client's
+// last event, and index is this replica's applied index. The confirmed argument is true if nothing
+// beyond that index was committed when the client connected. A later cursor must then come from
+// entries that the cluster has lost.
 func resumptionAfter(last cursor, clusterID string, index uint64, confirmed bool) resumption {
 	switch {
 	case !last.isOf(clusterID):

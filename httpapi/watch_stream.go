@@ -15,9 +15,9 @@ import (
 // latest state. A slow client therefore skips intermediate states and uses no extra memory. A
 // client that does not accept an event within the WriteTimeout is disconnected.
 //
-// An event's ID is an index up to which the client has received every change. In a batch of topics,
-// only the last event carries the new index and earlier events repeat the previous one, so a client
-// can resume after any event without missing a change.
+// An event's ID is an index up to which the client has received every change. When several topics
+// are sent together, only the last event carries the new index, and the earlier events repeat the
+// previous index. A client can therefore resume after any event without missing a change.
 type watcher struct {
 	s   *Server
 	out eventWriter
@@ -170,7 +170,8 @@ func (c *watcher) sendChanges(ctx context.Context, first bool) error {
 	return c.out.flush()
 }
 
-// names returns the topics to send. changed lists the stream's topics that have changed.
+// names returns the topics to send. The changed argument lists the stream's topics that have
+// changed.
 func (c *watcher) names(state *fsm.State, changed []string) ([]string, error) {
 	if !c.sendAll {
 		if names, known := c.changedTopics(state, changed); known {
@@ -187,13 +188,13 @@ func (c *watcher) names(state *fsm.State, changed []string) ([]string, error) {
 	if c.all {
 		return state.ModifiedSince(0), nil
 	}
-	// changed lists every requested topic, because this is the first Take or the first after a
-	// restore.
+	// The changed argument already lists every requested topic, because it comes from the first
+	// Take, or from the first Take after a restore.
 	return changed, nil
 }
 
-// changedTopics returns the topics that have changed since sentIndex. known is false if that index
-// is too old or belongs to a log that was lost.
+// changedTopics returns the topics that have changed since sentIndex. The known result is false if
+// that index is too old, or comes from entries that the cluster has lost.
 func (c *watcher) changedTopics(state *fsm.State, changed []string) (names []string, known bool) {
 	if state.Index() < c.sentIndex {
 		return nil, false
@@ -203,7 +204,8 @@ func (c *watcher) changedTopics(state *fsm.State, changed []string) (names []str
 		if !known && state.Modified(fsm.WatchKey{Topics: true}) <= c.sentIndex {
 			return state.ModifiedSince(c.sentIndex), true // No topic was deleted.
 		}
-		// A deleted topic may leave a channel behind, whose later removal needs no event.
+		// A deleted topic may leave a channel behind. Removing that channel later counts as a
+		// change to the topic, but the client needs no event for it.
 		names = slices.DeleteFunc(names, func(name string) bool {
 			_, ok := state.Lookup(name)
 			return !ok && state.Modified(fsm.WatchKey{Topic: name}) <= c.sentIndex
@@ -261,9 +263,9 @@ func appendIndex(b []byte, index uint64) []byte {
 // only have been paused, and catch up a moment later.
 const staleRecheck = 250 * time.Millisecond
 
-// staleness decides when a stream ends because its replica is stale. A stream that starts on a
-// stale replica continues unless the client set a limit. Otherwise clients would reconnect in a
-// loop while no replica is fresh.
+// staleness decides when a stream must end because its replica is stale. If the replica was already
+// stale when the stream started, the stream continues, unless the client set a limit. Ending it
+// would make clients reconnect in a loop while no replica is fresh.
 type staleness struct {
 	limit time.Duration
 	// requested is set if the client chose the limit.

@@ -41,7 +41,7 @@ var (
 )
 
 // conn is one client connection. Only the connection's own goroutine may use it, except that any
-// goroutine may access evicted or call nc.Close.
+// goroutine may access the evicted field or call nc.Close.
 type conn struct {
 	srv      *Server
 	nc       net.Conn

@@ -12,8 +12,8 @@
 // # Limits that nsqlookupd does not have
 //
 //   - A line may be at most 4096 bytes, including the newline. A longer one is a fatal E_INVALID.
-//   - An IDENTIFY body may be 0 to 65536 bytes. Any other announced size is a fatal E_BAD_BODY,
-//     where nsqlookupd panics on a negative size and allocates any other. An empty body fails as
+//   - An IDENTIFY body may be 0 to 65536 bytes. Any other announced size is a fatal E_BAD_BODY.
+//     (nsqlookupd panics on a negative size, and allocates any other size.) An empty body fails as
 //     invalid JSON, as in nsqlookupd. Memory for the body is allocated as the bytes arrive.
 //   - The magic must arrive within 5 s of accept, and IDENTIFY must complete within 15 s of accept.
 //     PING does not extend the deadline. A late client gets a fatal error that names the limit

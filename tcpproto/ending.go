@@ -16,8 +16,8 @@ import (
 // stopped. This replica treats the nsqd as stopped only if it can rule out its own slowness as the
 // cause.
 const (
-	// lateResponse is the response time after which an nsqd may have timed out. Even together with
-	// the longest process pause that goes undetected (600 ms, see internal/platform/pause), it is
+	// lateResponse is the response time after which an nsqd may have timed out. A process pause of
+	// up to 600 ms can go undetected (see internal/platform/pause), and the sum of the two is still
 	// below nsqd's one-second timeout.
 	lateResponse = 350 * time.Millisecond
 	// dialTime is how long a connection may have waited in the kernel before it was accepted. A
@@ -27,8 +27,8 @@ const (
 	// ackWait is how long a closing connection waits for the peer's TCP to acknowledge the last
 	// response. A peer that closed before the response arrived sends a reset instead.
 	ackWait = 200 * time.Millisecond
-	// recentResponse is the age at which the last response is assumed to have been received, on
-	// systems whose kernel cannot report that.
+	// recentResponse is used on systems whose kernel cannot report acknowledgements. A response
+	// that is older than this is assumed to have been received.
 	recentResponse = 300 * time.Millisecond
 )
 
@@ -114,8 +114,9 @@ func newResponseLog(accepted time.Time) responseLog {
 	return responseLog{confirmed: before, written: before}
 }
 
-// wrote records a response. read is when its command was read, and now is when the response was
-// written. The response is late if it took at least as long as the parameter late.
+// wrote records a response. The first two arguments are the times when the command was read and
+// when the response was written. The late argument is the response time at which a response counts
+// as late.
 func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending bool) {
 	l.confirmed = l.written
 	l.written = now

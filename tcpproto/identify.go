@@ -43,8 +43,9 @@ func (g Greeting) frame() []byte {
 	return frame(string(b))
 }
 
-// identity is the body of IDENTIFY. Every field that nsqlookupd v1.3.0 knows must have the right
-// type, including the unused remote_address (nsqlookupd/registration_db.go).
+// identity is the body of IDENTIFY. It declares every field that nsqlookupd v1.3.0 knows, even the
+// unused remote_address, so that a value of the wrong type is rejected in the same way
+// (nsqlookupd/registration_db.go).
 type identity struct {
 	RemoteAddress    string        `json:"remote_address"`
 	Hostname         string        `json:"hostname"`

@@ -40,9 +40,10 @@ type Session interface {
 	// Register and Unregister may block for up to the commit timeout. An empty channel means the
 	// whole topic.
 	//
-	// pending means that the change is queued but was not committed in time. The client then gets
-	// E_PENDING and the connection stays open. A non-nil err means that the change was rejected.
-	// Unless it is api.ErrLimit, the connection is closed so that the nsqd registers again.
+	// The pending result means that the change is queued but was not committed in time. The client
+	// then gets E_PENDING and the connection stays open. A non-nil err means that the change was
+	// rejected. For api.ErrLimit the connection stays open. For any other error it is closed, so
+	// that the nsqd registers again.
 	Register(topic, channel string) (pending bool, err error)
 	Unregister(topic, channel string) (pending bool, err error)
 
@@ -62,15 +63,15 @@ type Session interface {
 // Config configures a Server. Open is required.
 type Config struct {
 	// Open starts a session and must not block. If it fails, the client gets E_UNAVAILABLE and is
-	// disconnected. evict closes the connection. It is non-blocking, idempotent and safe for
-	// concurrent use.
+	// disconnected. The evict callback closes the connection, and is non-blocking, idempotent and
+	// safe for concurrent use.
 	Open func(info fsm.ProducerInfo, evict func()) (Session, error)
 
 	// Admit, if set, is called for each new connection and must not block. If it returns false, the
 	// connection is closed immediately.
 	Admit func() bool
 
-	// Paused, if set, reports whether this process was paused at any time from since until now.
+	// Paused, if set, reports whether this process was paused at any point since the given time.
 	Paused func(since time.Time) bool
 
 	Greeting Greeting
@@ -125,8 +126,8 @@ func Refusal() []byte {
 	return frame(codeUnavailable + " not accepting connections from this address right now")
 }
 
-// WrongPort returns the error response for an nsqd that has connected to the wrong port, which the
-// nsqd logs. right is the host:port that it should use instead.
+// WrongPort returns the error response for an nsqd that has connected to the wrong port. The nsqd
+// logs the response. The argument is the host:port that the nsqd should use instead.
 func WrongPort(right string) []byte {
 	return frame(codeBadProtocol + " nsqds must connect to " + right)
 }

@@ -7,10 +7,10 @@ import (
 	"syscall"
 )
 
-// untilSignal returns a context that the first SIGINT or SIGTERM cancels. A second signal exits the
-// process immediately, because a graceful shutdown can wait up to 23 s for a disk or the network; a
-// wrapper that forwards signals must therefore send each only once. stop restores the default
-// handling.
+// untilSignal returns a context that is canceled by the first SIGINT or SIGTERM. A second signal
+// exits the process immediately, because a graceful shutdown can wait up to 23 s for a disk or the
+// network. A wrapper that forwards signals must therefore send each signal only once. Calling stop
+// restores the default handling.
 func untilSignal() (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)

@@ -121,7 +121,7 @@ func Parse(text string) ([]Network, error) {
 	return networks, found.Err()
 }
 
-// parseAddresses fills n.reach and calls bad for each invalid address.
+// parseAddresses fills n.reach and calls the "bad" callback for each invalid address.
 func (n *Network) parseAddresses(bad func(from, format string, args ...any)) {
 	n.reach = make(map[endpoint]endpoint, len(n.Addresses))
 	leadsTo, reached := map[string]string{}, map[endpoint]string{}

@@ -41,8 +41,8 @@ func (f *File) lookup(v view, state *fsm.State, topic string) (r Response, modif
 	}), modified
 }
 
-// Nodes returns the response to /nodes for the client at remote. It translates addresses, but it
-// neither sorts nor omits nsqds, because nsqadmin needs all of them.
+// Nodes returns the response to /nodes for the client with the given remote address. It translates
+// addresses, but it neither sorts nor omits nsqds, because nsqadmin needs all of them.
 func (f *File) Nodes(remote string, state *fsm.State) Response {
 	v := f.translatingView(remote)
 	return f.cache.get(v, state.Nodes(), func() any { return v.nodeList(state) })

@@ -19,7 +19,8 @@ type Client struct {
 	// Zone and Region are the location that the client reports. If both are empty, the location of
 	// its network is used.
 	Zone, Region string
-	// Nearest, if not 0, omits more distant nsqds as long as at least this many nearer ones remain.
+	// Nearest, if not 0, is the number of nsqds that the client needs. More distant nsqds are
+	// omitted, provided that at least this many nearer ones remain.
 	Nearest int
 }
 
@@ -70,7 +71,8 @@ func (f *File) view(c Client) view {
 	return v
 }
 
-// translatingView returns a view that only translates addresses for the client at remote.
+// translatingView returns a view that only translates addresses for the client with the given
+// remote address.
 func (f *File) translatingView(remote string) view {
 	return view{through: find(f.Current(), remote).translates()}
 }
@@ -158,9 +160,9 @@ func arrange[T any](v view, all []T, nsqd func(*T) *fsm.ProducerInfo) []T {
 	return all
 }
 
-// Announced reverses the address translation for /topic/tombstone. Given a node name as the client
-// at remote saw it in a listing, it returns the name that the nsqd announced. It iterates over
-// nsqds only if the client's network has translations.
+// Announced reverses the address translation for /topic/tombstone. The remote argument is the
+// client's address, and node is the name that the client saw in a listing. The result is the name
+// that the nsqd announced. It iterates over nsqds only if the client's network has translations.
 func (f *File) Announced(remote, node string, nsqds iter.Seq[fsm.ProducerInfo]) string {
 	through := find(f.Current(), remote).translates()
 	if through == nil {

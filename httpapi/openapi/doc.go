@@ -8,7 +8,7 @@
 // The file follows these conventions:
 //
 //   - The description of an error response is the list of its error codes.
-//   - Links are relative to docs/reference/http.md. JSON makes them absolute.
+//   - Links are relative to docs/reference/http.md. The JSON function makes them absolute.
 //   - An object whose fields have no descriptions gets no table in the reference, so an example or
 //     another description must show its fields.
 //   - Objects allow unknown fields, so that generated clients keep working with later releases.

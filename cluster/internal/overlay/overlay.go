@@ -42,10 +42,10 @@ type Overlay struct {
 	// mu guards the following fields.
 	mu     sync.Mutex
 	layers layers
-	// until is the last change number of the backlog that end is waiting for. It is 0 while there
-	// is no leader.
+	// until is the number of the change that must be applied before the end method takes its next
+	// step. It is 0 while there is no leader.
 	until uint64
-	// rounds counts the backlogs that have been applied since a leader returned. See end.
+	// rounds is 0 during the first of the end method's two waits, and 1 during the second.
 	rounds int
 }
 
@@ -58,16 +58,16 @@ type layers struct {
 	next uint64
 	// top is the latest state of copied.
 	top *fsm.State
-	// both is the result of top.Over(committed).
+	// both combines top with the committed state; see fsm.State.Over.
 	both *fsm.State
 }
 
 // On reports whether reads include pending changes. It does not block.
 func (o *Overlay) On() bool { return o != nil && o.on.Load() }
 
-// Run turns the Overlay on after the replica has had no leader for the duration After. It turns the
-// Overlay off once there is a leader and every change that reads have shown is committed. Run
-// returns when ctx is canceled.
+// Run turns the Overlay on after the replica has had no leader for two seconds (the constant
+// After). It turns the Overlay off once there is a leader and every change that clients may have
+// seen is committed. Run returns when ctx is canceled.
 func (o *Overlay) Run(ctx context.Context) error {
 	if o != nil {
 		await.Tick(ctx, period, o.check)
@@ -121,8 +121,8 @@ func (o *Overlay) State() *fsm.State {
 	return o.state()
 }
 
-// renew rebuilds the copy if a short-lived leader has extended the log. Doing that here keeps the
-// next read from waiting for it.
+// renew rebuilds the copy if the replicated registry has advanced, as it does under a short-lived
+// leader. The next read then does not have to wait for the rebuild.
 func (o *Overlay) renew() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -134,11 +134,11 @@ func (o *Overlay) renew() {
 	o.state()
 }
 
-// end turns the Overlay off once every change that reads may have exposed is committed. It first
-// waits for the journal's current backlog to be applied, and then for the changes that were queued
-// in the meantime. The second wait is needed because the cluster may have dropped this replica's
-// sessions, and the changes that reopen them are queued only while the first backlog is being
-// applied.
+// end turns the Overlay off once every change that clients may have seen is committed. It waits
+// twice: first until the journal's current backlog is applied, and then until the changes that were
+// queued in the meantime are applied. The second wait is needed because the cluster may have
+// dropped this replica's sessions. The changes that reopen those sessions are queued only during
+// the first wait.
 func (o *Overlay) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -17,8 +17,8 @@ func (t *Table) LastIPs(others []string) (all []string) {
 	return all
 }
 
-// NoteIP records that a replica responded at address (host:port), and caches at as the IP address
-// of that host.
+// NoteIP records that a replica responded at address (host:port). The at argument is the IP address
+// that was reached, which NoteIP caches for the host name.
 func (t *Table) NoteIP(address string, at net.Addr) {
 	host, _ := hostaddr.SplitName(address)
 	if to, err := netip.ParseAddrPort(at.String()); host != "" && err == nil {

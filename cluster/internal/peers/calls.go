@@ -10,9 +10,9 @@ import (
 // first.
 const handshakeTrips = 6
 
-// Failed records that a call to a replica got no response. begun is when the call started. A
-// timeout is ignored if the replica has responded to another call since then, or if the link is too
-// slow to complete a handshake and a call in that time.
+// Failed records that a call to a replica got no response. The begun argument is when the call
+// started. A timeout is ignored in two cases: the replica has responded to another call in the
+// meantime, or the timeout was too short for a handshake and a call on this link.
 func (t *Table) Failed(id string, begun time.Time, f Failure) {
 	if errors.Is(f.Err, context.Canceled) { // The caller did not wait for the response.
 		return
@@ -55,8 +55,8 @@ func (t *Table) ResetHeartbeats() {
 }
 
 // Unreachable returns the IDs of the replicas whose heartbeats have been failing for the duration
-// d. Failures before a suspension of this process do not count, because responses may have arrived
-// while it was suspended.
+// d. If this process was suspended, earlier failures do not count, because responses may have
+// arrived during the suspension.
 func (t *Table) Unreachable(d time.Duration) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -103,8 +103,8 @@ func (t *Table) setPing(id string, answers bool) {
 }
 
 // results returns the callResults of a replica. If this process was suspended while calls were
-// failing, it restarts the measurement of the replica's silence, because no response could have
-// been received during the suspension.
+// failing, the replica's silence is measured from now on, because no response could have been
+// received during the suspension.
 func (t *Table) results(id string) callResults {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +114,8 @@ func (t *Table) results(id string) callResults {
 	}
 	if v := &known.calls; !v.since.IsZero() && !v.absent && t.Paused(v.since) {
 		v.since = time.Now()
-		// Advancing heard also invalidates earlier reports from gossip and from the leader.
+		// Advancing the heard field also invalidates earlier reports from gossip and from the
+		// leader.
 		v.heard = v.since
 	}
 	return known.calls
@@ -123,16 +124,16 @@ func (t *Table) results(id string) callResults {
 // roundTripSpan is the length of the window over which the smallest round trip is kept.
 const roundTripSpan = 10 * time.Second
 
-// roundTrips holds the smallest round-trip time to a replica in each of the last two windows that
-// had calls. The minimum filters out the occasional response that a slow disk or a busy process
-// delays.
+// roundTrips holds the smallest round-trip time to a replica in each of two time windows: the two
+// most recent ones in which a call was made. Taking the minimum filters out the occasional response
+// that is delayed by a slow disk or a busy process.
 type roundTrips struct {
 	// begun is the start of the newest window.
 	begun          time.Time
 	newest, before time.Duration
 }
 
-// The and method returns a copy of r that includes another measurement.
+// The "and" method returns a copy of r that includes another measurement.
 func (r roundTrips) and(now time.Time, took time.Duration) roundTrips {
 	if r.newest == 0 || now.Sub(r.begun) >= roundTripSpan {
 		return roundTrips{begun: now, newest: took, before: r.newest}

@@ -52,8 +52,8 @@ type Local interface {
 // hundred milliseconds.
 type Pinger interface{ Answers(id string) bool }
 
-// Asker requests a replica's Stats, along with the Stats that the replica has cached for the IDs
-// listed in about. It records the outcome of the call in the Table.
+// Asker requests a replica's Stats. It also requests the Stats that the called replica has cached
+// for the IDs in the about argument. It records the outcome of the call in the Table.
 type Asker interface {
 	Stats(ctx context.Context, id string, about ...string) (Stats, error)
 }
@@ -88,8 +88,8 @@ func (d *FailureDetector) Listed() (ids []string) {
 }
 
 // Probe requests the Stats of a replica and decides whether it is alive. If the replica seems dead
-// but gossip still lists it as alive, Probe pings it over gossip, because that list may be 20 s out
-// of date. With the default -raft-timeout, Probe blocks for less than a second.
+// but gossip still lists it as alive, Probe pings it over gossip, because gossip's member list may
+// be 20 s out of date. With the default -raft-timeout, Probe blocks for less than a second.
 func (d *FailureDetector) Probe(ctx context.Context, id string) Seen {
 	if id == d.ID {
 		return Seen{Liveness: d.LivenessOf(id), Stats: d.Local.Stats()}
@@ -120,8 +120,8 @@ func (d *FailureDetector) unanswered() (ids []string) {
 	return ids
 }
 
-// Refusal returns the reason why calls fail to a replica that may still be running, as a value for
-// findings.Report.Refused. It returns "" if calls succeed.
+// Refusal returns why calls to a replica are failing although it may still be running. The result
+// is a value for findings.Report.Refused, or "" if calls succeed.
 func (d *FailureDetector) Refusal(id string) string {
 	calls := d.Table.results(id)
 	why := calls.refused(time.Now())
@@ -147,11 +147,12 @@ func (d *FailureDetector) gossipState(id string) gossipState {
 	return gossipState{hears: known && m.Alive && m.IsOf(d.Local.ClusterID()), gone: m.Gone}
 }
 
-// SeenByGossip reports whether gossip lists a replica as alive and not as a member of another
-// cluster.
+// SeenByGossip reports whether gossip lists a replica as alive. A replica that belongs to another
+// cluster does not count.
 func (d *FailureDetector) SeenByGossip(id string) bool { return d.gossipState(id).hears }
 
-// CheckDead probes a replica, and returns an error that wraps ErrNotDead unless it is dead.
+// CheckDead probes a replica and returns nil if it is dead. Otherwise it returns an error that
+// wraps ErrNotDead.
 func (d *FailureDetector) CheckDead(ctx context.Context, id string) error {
 	if seen := d.Probe(ctx, id); seen.State != Dead {
 		return fmt.Errorf("%w: %s", ErrNotDead, seen.Health)

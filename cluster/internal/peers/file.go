@@ -31,8 +31,8 @@ type fileContent struct {
 }
 
 // LoadTable reads the table of the given cluster from a data path. It ignores a file that belongs
-// to another cluster, as happens after a recovery. It always returns a usable table, which is empty
-// if the file is missing or damaged; the error only merits a warning.
+// to another cluster, as happens after a recovery. The table is usable even if there is an error,
+// which the caller only needs to log. If the file is missing or damaged, the table is empty.
 func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, error) {
 	var c fileContent
 	_, err := d.ReadJSON(storage.PeersFile, &c)
@@ -55,7 +55,7 @@ func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, er
 	return t, err
 }
 
-// content returns what Save writes, without this replica's own record, and clears dirty.
+// content returns what Save writes, without this replica's own record, and clears the dirty flag.
 func (t *Table) content(me string) fileContent {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -19,14 +19,16 @@ const gossipRejoinGrace = 5 * time.Second
 type callResults struct {
 	// heard is the time of the last response on the cluster port, or zero.
 	heard time.Time
-	// since is the time of the first failed call after heard, or zero if none has failed.
+	// since is the time of the first failed call after the last response, or zero if none has
+	// failed.
 	since time.Time
 	// absent is true if, at the latest failure, nothing was listening at any of the replica's
 	// addresses.
 	absent bool
 	// why classifies the latest failure, as in findings.Report.Refused.
 	why string
-	// pingFailed is the time of the last failed gossip ping after heard, or zero.
+	// pingFailed is the time of the last failed gossip ping. It is zero if none has failed since
+	// the last response.
 	pingFailed time.Time
 	// lost is when the leader declared the replica lost, or zero if it is not lost.
 	lost       time.Time
@@ -63,8 +65,8 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 // may just be late.
 const refusedFor = time.Second
 
-// refused returns the reason why calls are failing, if they have been failing for at least
-// refusedFor and the replica may still be running. Otherwise it returns "".
+// refused returns the reason why calls are failing. It returns "" if they have been failing for
+// less than refusedFor, or if the replica is known to have stopped.
 func (r callResults) refused(now time.Time) string {
 	if r.since.IsZero() || r.absent || now.Sub(r.since) < refusedFor {
 		return ""
@@ -102,8 +104,8 @@ type Liveness struct {
 	Since time.Time
 }
 
-// WhyNotDead returns why the replica must not be removed as dead, or "" if it may be. The result
-// continues a sentence that starts with the replica's name.
+// WhyNotDead returns why the replica must not be removed as dead, or "" if the replica is dead. The
+// result continues a sentence that starts with the replica's name.
 func (l Liveness) WhyNotDead(now time.Time) string {
 	switch l.State {
 	case Alive:
@@ -171,8 +173,8 @@ const HeartbeatTimeout = time.Second
 // heartbeat can take that long to fail.
 const stillFailing = 2 * HeartbeatTimeout
 
-// The and method returns a copy of f that includes another failed heartbeat. The caller passes the
-// scaled value of stillFailing as still.
+// The "and" method returns a copy of f that includes another failed heartbeat. The still argument
+// is stillFailing, scaled by Table.ScaleTimeout.
 func (f failureStreak) and(now time.Time, still time.Duration) failureStreak {
 	// Start a new streak. This also applies to the very first failure.
 	if now.Sub(f.last) > still {
@@ -182,9 +184,9 @@ func (f failureStreak) and(now time.Time, still time.Duration) failureStreak {
 	return f
 }
 
-// lasts reports whether heartbeats have been failing for the duration d. It measures between
-// failures instead of up to now, because a slow leader may be late to send the next heartbeat after
-// a single failure.
+// lasts reports whether heartbeats have been failing for the duration d. It measures from the first
+// failure to the last, not to the current time. Otherwise a single failure would look like a long
+// outage when a slow leader is late with its next heartbeat.
 func (f failureStreak) lasts(d time.Duration, now time.Time, still time.Duration) bool {
 	return f.last.Sub(f.first) >= d && now.Sub(f.last) < still
 }

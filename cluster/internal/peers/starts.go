@@ -9,8 +9,8 @@ import (
 )
 
 // Verdict is the result of comparing a replica's Hello with the Record for its ID. It distinguishes
-// the real replica from a process that runs on a copy of its data path. The "start on record" is
-// the last process start that was accepted for that ID.
+// the real replica from a process that runs on a copy of its data path. In these comments, the
+// "start on record" is the most recent run of the replica's process that the table has accepted.
 type Verdict int
 
 const (
@@ -36,8 +36,8 @@ type Meeting struct {
 	// Refusal explains why the replica is rejected and what to do. It is empty if the replica is
 	// accepted.
 	Refusal string
-	// IsNew is false if the same process of this replica was already rejected last time, and true
-	// otherwise.
+	// IsNew is true if the replica is rejected, unless the previous rejection was for the same
+	// process.
 	IsNew bool
 	// Changed is true if the table must be saved before the connection is used.
 	Changed bool
@@ -47,8 +47,8 @@ type Meeting struct {
 
 // Meet accepts or rejects a replica based on its Hello, and records the result. It accepts a newly
 // started process only if the previous process with that ID has stopped responding. So if a data
-// path was copied, the process that is already running stays and the other exits. The function
-// passed as answers checks whether the previous process still responds, and may block.
+// path was copied, the process that is already running stays and the other exits. The answers
+// callback checks whether the previous process still responds, and may block.
 func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
 	known, done := t.beginJudging(id, said.NewestStart())
 	m := Meeting{Done: done}
@@ -77,8 +77,8 @@ func (t *Table) Judge(id string, said Hello) (Record, Verdict) {
 
 // judge compares a replica's Hello with its record. It accepts only the start on record, or a later
 // start whose history includes it. It checks the last log index only for a new start, because a
-// running replica may have acknowledged more entries since it sent its Hello. runs is true if the
-// process of the recorded start still responds.
+// running replica may have acknowledged more entries since it sent its Hello. The runs argument is
+// true if the process of the recorded start still responds.
 func judge(known Record, said Hello, runs bool) Verdict {
 	now := said.NewestStart()
 	if now != known.Start && slices.ContainsFunc(known.Refused, said.Includes) {
@@ -93,8 +93,8 @@ func judge(known Record, said Hello, runs bool) Verdict {
 			return OlderStart
 		case kept && nonce != known.Start.Nonce:
 			return CopiedStart
-		// StillRuns takes precedence over ShortLog, which would advise the operator to remove a
-		// running replica.
+		// StillRuns takes precedence over ShortLog, because the advice for ShortLog would have the
+		// operator remove a running replica.
 		case runs:
 			return StillRuns
 		}
@@ -147,11 +147,11 @@ func (j Verdict) Explain(known Record, said Hello) string {
 	return ""
 }
 
-// beginJudging returns a replica's record. If the start in now is not the one on record,
-// beginJudging also blocks that replica's other handshakes for new starts until done is called.
-// Each start is therefore judged once, however many connections it opens. Handshakes for the start
-// on record never wait, because a disk that hangs while the table is saved would otherwise make the
-// running replica look unresponsive.
+// beginJudging returns a replica's record. The now argument is the start that the replica presents.
+// If that differs from the start on record, beginJudging takes a per-replica lock, which done
+// releases. Each new start is therefore judged once, however many connections it opens. A handshake
+// for the start on record never takes the lock. The lock is held while the table is saved, so a
+// hung disk would otherwise make the running replica look unresponsive.
 func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -181,10 +181,10 @@ func (t *Table) beginJudging(id string, now storage.Start) (known Record, done f
 // history of a restarted copy includes its most recently rejected start.
 const maxRefused = 8
 
-// refuse records that a start came from a copied data path, and reports whether that start was not
-// recorded before. Without this record, a service manager could restart the copy until its start
-// history no longer overlaps the original's, and the copy would then be accepted while the original
-// is paused. The caller holds the lock.
+// refuse records that a start came from a copied data path. It returns false if that was already
+// recorded. Without the record, a service manager could restart the copy until its start history no
+// longer overlaps the original's. The copy would then be accepted whenever the original is paused.
+// The caller holds the lock.
 func (t *Table) refuse(known *Record, start storage.Start) bool {
 	if slices.Contains(known.Refused, start) {
 		return false

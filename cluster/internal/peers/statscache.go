@@ -8,7 +8,7 @@ import (
 )
 
 // statsMaxAge is how long cached Stats count as current. It is longer than two status polls,
-// because Stats that another replica relays can be that old.
+// because Stats can be that old by the time another replica has relayed them.
 const statsMaxAge = 3500 * time.Millisecond
 
 // statsCache holds the latest Stats of other replicas, received directly or relayed by a third
@@ -28,8 +28,8 @@ type cachedStats struct {
 	at time.Time
 }
 
-// note caches a replica's response, including its relayed Stats for the IDs in asked. It returns
-// the response without the relayed part.
+// note caches a replica's response. Of the Stats that the response relays, it caches only the ones
+// whose IDs are in the asked argument. It returns the response without the relayed Stats.
 func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,8 +103,8 @@ func (h *statsCache) recent(id string) Stats {
 	return s.Stats
 }
 
-// heardByOthersSince reports whether another replica has recently heard from the given replica, at
-// a time later than since.
+// heardByOthersSince reports whether another replica has heard from the given replica after the
+// given time. Outdated reports do not count.
 func (h *statsCache) heardByOthersSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

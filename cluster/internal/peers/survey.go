@@ -16,7 +16,7 @@ const surveyTimeout = 500 * time.Millisecond
 // surveys lets concurrent callers share one survey, so that each replica has at most one probe in
 // flight.
 type surveys struct {
-	// wake is signaled when current has been requested but has not started.
+	// wake is signaled when a survey has been requested but has not started.
 	wake chan struct{}
 
 	mu sync.Mutex
@@ -35,8 +35,8 @@ type survey struct {
 	seen map[string]Seen
 }
 
-// do joins the current survey, or starts one, and returns its results. If ctx is canceled first,
-// the results lack the replicas whose probes are still running.
+// The do method joins the current survey, or starts one, and returns its results. If ctx is
+// canceled first, the results lack the replicas whose probes are still running.
 func (s *surveys) do(ctx context.Context) map[string]Seen {
 	current := s.join()
 	select {
@@ -91,9 +91,9 @@ func (d *FailureDetector) Run(ctx context.Context) error {
 	return nil
 }
 
-// Survey probes all listed replicas, and blocks for surveyTimeout at most. For a replica whose
-// probe has not returned by then, or by the time ctx is canceled, it reports what was already
-// known.
+// Survey probes all listed replicas, and blocks for surveyTimeout at most. If a probe is still
+// running when the timeout expires or ctx is canceled, Survey reports what was already known about
+// that replica.
 func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
 	ctx, cancel := context.WithTimeout(ctx, d.Table.ScaleTimeout(surveyTimeout))
 	defer cancel()

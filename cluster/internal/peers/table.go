@@ -54,9 +54,10 @@ type Table struct {
 	dirty bool
 	// waiting holds the channels that NextAnswer has returned, by ID.
 	waiting map[string]chan struct{}
-	// judging holds the IDs of the replicas whose new start is being checked. See beginJudging.
+	// judging holds the IDs of the replicas that appear to have restarted, while their Hello is
+	// being checked. See beginJudging.
 	judging map[string]bool
-	// judged is broadcast when an ID leaves judging.
+	// judged is broadcast when an ID is removed from the judging map.
 	judged *sync.Cond
 }
 
@@ -89,12 +90,14 @@ type Record struct {
 
 // gossipedHello is what gossip reports about a replica's current start.
 type gossipedHello struct {
-	// newer is true if Hint comes from a later incarnation than any handshake.
+	// newer is true if gossip reports a later incarnation than any handshake has. Record.Hint then
+	// belongs to that incarnation.
 	newer bool
 	start storage.Start
 }
 
-// HasNewStart reports whether gossip knows of a start that no handshake has confirmed yet.
+// HasNewStart reports whether gossip indicates that the replica has restarted, and no handshake has
+// confirmed that yet.
 func (r *Record) HasNewStart() bool {
 	return r.Hint != "" && (r.Start.Number == 0 || r.gossiped.start.Number > 0 && r.gossiped.start != r.Start)
 }
@@ -148,7 +151,8 @@ func (t *Table) ScaleTimeout(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * max(1, float64(t.RaftTimeout)/float64(quickTimeout)))
 }
 
-// Update applies change to a replica's record, creating the record if necessary. Only tests use it.
+// Update calls the change function on a replica's record, creating the record if necessary. Only
+// tests use it.
 func (t *Table) Update(id string, change func(*Record)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -171,7 +175,8 @@ func (t *Table) record(id string) *Record {
 	return known
 }
 
-// forgetOldest evicts the least important record other than newest. The caller holds the lock.
+// forgetOldest evicts the least important record. It never evicts the record passed as newest. The
+// caller holds the lock.
 func (t *Table) forgetOldest(newest *Record) {
 	others := slices.DeleteFunc(slices.Collect(maps.Values(t.records)), func(r *Record) bool { return r == newest })
 	oldest := slices.MinFunc(others, func(x, y *Record) int {

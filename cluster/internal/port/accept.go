@@ -20,14 +20,14 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	if err != nil {
 		return req, err
 	}
-	// A dialer that claims to have no cluster may really be a server, which must authenticate.
-	// Telling the two apart requires Raft's configuration, so such a handshake waits until Serve is
-	// called.
+	// A server must authenticate, but it could pose as a joining replica by claiming to have no
+	// cluster. Only Raft's configuration tells the two apart, so such a handshake waits until Serve
+	// is called.
 	claimsNewcomer := req.from.Cluster == "" && req.kind == KindCall && p.requiresAuth("")
 	if (req.kind == KindRaft || req.kind == KindJournal || claimsNewcomer) && !p.awaitServing() {
 		return req, net.ErrClosed
 	}
-	// Return the error unwrapped, so that a rejection reads the same whether or not the dialer hung
+	// Do not wrap the error, so that a rejection has the same text whether or not the dialer hung
 	// up first.
 	if err := p.answer(c, req); err != nil {
 		return req, err
@@ -105,8 +105,8 @@ func (p *Port) admit(req request) error {
 			from.ID, OtherClusterText, from.Cluster, me.Cluster)
 	case from.Cluster == "" && req.kind != KindCall:
 		// Reject the dialer even if this replica has no cluster either. Raft reuses its
-		// connections, so one that was opened before the cluster formed would never tell this
-		// replica the cluster's ID.
+		// connections, and only the handshake carries the cluster's ID. If the connection were
+		// accepted before the cluster has formed, this replica would never learn that ID.
 		return fmt.Errorf("replica %.8s… belongs to no cluster", from.ID)
 	case me.Cluster == "" && from.Cluster != "" && req.kind == KindRaft:
 		if invited := p.served().Invited; invited != nil {
@@ -116,9 +116,10 @@ func (p *Port) admit(req request) error {
 	return nil
 }
 
-// noteMisdirected remembers a cluster member that dialed this address expecting a different
-// replica. If this replica has lost its data, it can then ask that member for the gossip keys. This
-// applies only to TLS connections, and only while this replica has no cluster.
+// noteMisdirected remembers a cluster member that dialed this address but expected a different
+// replica. That happens when this replica has lost its data, and it can then ask the member for the
+// gossip keys. noteMisdirected has an effect only for TLS connections, and only while this replica
+// has no cluster.
 func (p *Port) noteMisdirected(c *trackedConn, req request) {
 	if p.local.Self().Cluster != "" || req.from.Cluster == "" || req.hello.Address == "" || !IsEncrypted(c) {
 		return

@@ -62,8 +62,9 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	return c, nil
 }
 
-// race dials the addresses in order, starting the next after dialStagger or as soon as a dial
-// fails. It returns the first connection and its address, once all other dials have returned.
+// race dials the addresses in order, starting each one dialStagger after the previous one, or as
+// soon as a dial fails. It returns the first connection and its address, once all other dials have
+// returned.
 func race(
 	ctx context.Context,
 	addresses []string,

@@ -45,7 +45,7 @@ func (req request) claim(accepter, challenge string) claim {
 	}
 }
 
-// by returns the strings that one side signs. They are part of the wire protocol.
+// The "by" method returns the strings that one side signs. They are part of the wire protocol.
 func (c claim) by(side string) []string {
 	return []string{
 		"greeting", side, string(c.kind), c.cluster,
@@ -58,12 +58,12 @@ const (
 	byAccepter = "accepter"
 )
 
-// sign signs a claim as one side, with the primary key of the dialer's cluster. It returns "" if
-// this replica has no such key.
+// sign signs a claim on behalf of the dialer or the accepter, using the primary key of the dialer's
+// cluster. It returns "" if this replica has no such key.
 func (p *Port) sign(c claim, side string) string { return p.keys.Get(c.cluster).Sign(c.by(side)...) }
 
-// isSigned reports whether signature was made for the claim, as the given side, with a key of the
-// dialer's cluster.
+// isSigned reports whether signature is the given side's signature of the claim, made with a key of
+// the dialer's cluster.
 func (p *Port) isSigned(c claim, side, signature string) bool {
 	return p.keys.Get(c.cluster).Verify(signature, c.by(side)...)
 }
@@ -85,8 +85,8 @@ const (
 	unauthorized
 )
 
-// trustOf decides how far to trust the other side of a connection. signed reports whether that
-// side's signature was valid.
+// trustOf decides how far to trust the other side of a connection. The signed argument reports
+// whether that side's signature was valid.
 //
 // Once every server has the cluster's keys, members must authenticate every connection. There are
 // two exceptions, both limited to RPC connections. First, a joining replica has no valid keys, so
@@ -114,8 +114,8 @@ func (p *Port) requiresAuth(cluster string) bool {
 }
 
 // DropUnauthenticated closes all unauthenticated connections if the cluster requires
-// authentication. The Port calls it when the keys change. Call it when this replica joins a
-// cluster.
+// authentication. The Port calls it automatically when the keys change. The owner must call it when
+// this replica joins a cluster.
 func (p *Port) DropUnauthenticated() {
 	if !p.requiresAuth("") {
 		return

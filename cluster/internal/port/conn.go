@@ -58,9 +58,8 @@ func (c *trackedConn) setPeer(id string, start storage.Start, authenticated bool
 	c.authenticated = authenticated
 }
 
-// dropOtherStarts closes the connections to every process of a replica except the current one,
-// whose start is passed as now. A superseded process then cannot continue to vote or acknowledge
-// entries.
+// dropOtherStarts closes the connections to all superseded processes of a replica, so that they can
+// no longer vote or acknowledge entries. The now argument is the start of the current process.
 func (p *Port) dropOtherStarts(id string, now storage.Start) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,7 +98,8 @@ func IsEncrypted(c net.Conn) bool {
 // isPlain reports whether c is a plaintext connection to an identified replica. The caller must
 // hold Port.mu.
 func (c *trackedConn) isPlain() bool {
-	// Check the ID first. Until it is set, encrypt may be replacing c.Conn.
+	// Check the ID first, because the encrypt method may be replacing c.Conn as long as the ID is
+	// empty.
 	return c.id != "" && !IsEncrypted(c.Conn)
 }
 

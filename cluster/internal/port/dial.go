@@ -25,7 +25,8 @@ func (p *Port) dialOnce(ctx context.Context, kind byte, id, address string, secu
 	if err == nil {
 		err = p.finishHandshake(c, id, other)
 	}
-	// If stop fails, ctx was canceled, and the expired deadline is or soon will be in place.
+	// If stop returns false, ctx was canceled. The callback above then expires the deadline, which
+	// makes the connection unusable.
 	if err == nil && !stop() {
 		err = ctx.Err()
 	}

@@ -126,7 +126,8 @@ func (r reply) err() error {
 }
 
 // checkReply returns the error in the other side's reply. If a trusted member of this replica's own
-// cluster has rejected its data path, checkReply also closes the port and calls Local.DataRefused.
+// cluster has rejected this replica's data path, checkReply also closes the port and calls
+// Local.DataRefused.
 func (p *Port) checkReply(theirs reply, cluster string, from trust) error {
 	err := theirs.err()
 	own := p.local.Self().Cluster

@@ -112,7 +112,7 @@ type Port struct {
 	tls      *certs.Peers
 	log      *slog.Logger
 
-	// handlers may be read once serving is closed.
+	// handlers may be read only after the serving channel is closed.
 	handlers Handlers
 	serving  chan struct{}
 	journals flow.Limiter
@@ -135,8 +135,9 @@ type Port struct {
 }
 
 // New returns a Port that is already accepting connections. It responds to probes and to the
-// handshakes of RPC connections right away, because other replicas call back while this one announces
-// its start. Everything else waits for Serve. The caller must call Close and then Wait.
+// handshakes of RPC connections right away, because other replicas connect back to this one while
+// it is announcing its start. Everything else waits for Serve. The caller must call Close and then
+// Wait.
 func New(cfg Config) *Port {
 	running, cancel := context.WithCancel(context.Background())
 	p := &Port{

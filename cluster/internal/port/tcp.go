@@ -21,7 +21,7 @@ func (p *Port) dialTCP(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // dialHost resolves host:port and connects to it. If the name has resolved before, dialHost waits
-// at most dialStagger for DNS, because Dial is already trying the cached addresses.
+// for DNS no longer than dialStagger, because Dial is already trying the cached addresses.
 func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 	host, port := hostaddr.SplitName(address)
 	if host == "" {

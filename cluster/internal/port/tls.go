@@ -41,8 +41,9 @@ func failureReason(err error) string {
 func (e *tlsError) Error() string { return "TLS: " + e.reason }
 
 // negotiateTLS calls dial with or without TLS, according to the TLS mode. If TLS is preferred but
-// not required, it tries both, starting with TLS if the replica is known to support it. A replica
-// with a bad certificate therefore stays in the cluster until TLS is required.
+// not required, it falls back from one to the other, and starts with TLS if the replica is known to
+// support it. A replica with a bad certificate therefore stays in the cluster until TLS is
+// required.
 func negotiateTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, error) {
 	var failed *tlsError
 	switch {
@@ -148,7 +149,8 @@ func (p *Port) withoutTLS() map[string]bool {
 // new certificates, which may have made TLS possible.
 func (p *Port) DropPlain() { p.dropPlain(func(string) bool { return true }) }
 
-// dropPlain is DropPlain for the replicas whose IDs match.
+// dropPlain is like DropPlain, but affects only the replicas for which the match function returns
+// true.
 func (p *Port) dropPlain(match func(id string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

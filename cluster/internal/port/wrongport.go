@@ -23,9 +23,10 @@ const wrongPortTimeout = time.Second
 // defaultGossipHint is the advice to give when the replica's gossip address is unknown.
 const defaultGossipHint = "gossip is on port 4163 unless -gossip-address changes it"
 
-// WrongPort identifies the service at a join address (host:port) where gossip does not respond. It
-// returns a message that names the service and the address to join instead, or "" if it recognizes
-// nothing. It opens up to three connections and may block for three seconds.
+// WrongPort identifies the service at a join address (host:port). It is called when gossip gets no
+// response from that address. It returns a message that names the service and the address to join
+// instead, or "" if it does not recognize the service. It opens up to three connections and may
+// block for three seconds.
 func (p *Port) WrongPort(ctx context.Context, address string) string {
 	kind, gossip := "", ""
 	if is, ok := p.httpAt(ctx, address); ok {

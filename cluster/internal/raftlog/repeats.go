@@ -28,9 +28,9 @@ func newRepeatLogger(l hclog.Logger) *repeatLogger {
 	return &repeatLogger{Logger: l, now: time.Now, repeats: logging.Repeats{Every: repeatPeriod}}
 }
 
-// previousMissing is the library's message on a follower whose log lacks the previous entry of an
-// AppendEntries request. That is normal: a commit notification may overtake its entry, and a
-// returning follower lacks many entries.
+// previousMissing is the message that the library logs when a follower lacks the entry that
+// precedes an AppendEntries request. That is normal: a commit notification may overtake its entry,
+// and a returning follower lacks many entries.
 const previousMissing = "failed to get previous log"
 
 // Warn implements hclog.Logger.

@@ -28,9 +28,9 @@ var errResponseTooLong = errors.New("response is too large")
 // link holds the state of the bulk requests to one replica. The library sends these requests one at
 // a time.
 type link struct {
-	// backoff is how many times the timeout is doubled. It grows with each request that times out,
-	// because some progress is invisible to the sender: a proxy may have buffered the request, or the
-	// replica may be writing it to a slow disk.
+	// backoff is the number of times that the timeout is doubled. It grows with each request that
+	// times out. Such a request may have been making progress that the sender cannot see: a proxy may
+	// have buffered it, or the replica may be writing it to a slow disk.
 	backoff atomic.Int32
 	// delivered counts the bytes that have reached the replica.
 	delivered atomic.Int64

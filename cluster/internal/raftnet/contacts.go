@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// contacts records, for each replica, the send time of this leader's newest request that the
-// replica acknowledged in the same term. A replica cannot have voted in a later term before that
-// time. Once a quorum has been contacted, no other leader can therefore have been elected before
-// the earliest of their times.
+// contacts records when each replica last confirmed this leader. The time recorded is the send time
+// of the newest request that the replica acknowledged in the leader's term. The replica cannot have
+// voted in a later term before that time. So once a quorum has responded, no other leader can have
+// been elected before the earliest of those times.
 type contacts struct {
 	mu     sync.Mutex
 	newest map[string]contact
@@ -33,15 +33,15 @@ func (c *contacts) answered(id string, term uint64, sent time.Time) {
 	if c.newest == nil {
 		c.newest = make(map[string]contact)
 	}
-	// This replica is new, and often replaces one that is gone for good, so drop the contacts that
-	// are over an hour old.
+	// A new replica often replaces one that is gone for good, so this is the time to drop contacts
+	// that are over an hour old.
 	if was == (contact{}) {
 		maps.DeleteFunc(c.newest, func(_ string, old contact) bool { return sent.Sub(old.sent) > time.Hour })
 	}
 	c.newest[id] = contact{term, sent}
 }
 
-// in implements Transport.LastContacts.
+// The "in" method implements Transport.LastContacts.
 func (c *contacts) in(term uint64, ids []string) []time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,15 +54,15 @@ func (c *contacts) in(term uint64, ids []string) []time.Time {
 	return times
 }
 
-// LastContacts returns, for each of the replicas, the send time of the newest request that it
-// responded to in the given term, or the zero time if there is none.
+// LastContacts returns one time for each replica: the send time of the newest request in the given
+// term that got a response. The time is zero if there is no such request.
 func (t *Transport) LastContacts(term uint64, ids []string) []time.Time {
 	return t.contacts.in(term, ids)
 }
 
-// MajorityContact returns the latest time at which a majority of the voters had been in contact, or
-// the zero time. others holds the last contacts with the other voters. If voter is set, this
-// replica counts as a voter that is in contact now.
+// MajorityContact returns the latest time by which a majority of the voters had been in contact, or
+// the zero time. The others argument holds the last contact with each of the other voters. If the
+// voter argument is true, this replica counts as a voter that is in contact now.
 func MajorityContact(now time.Time, voter bool, others []time.Time) time.Time {
 	all := slices.Clone(others)
 	if voter {

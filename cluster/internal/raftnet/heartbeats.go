@@ -28,9 +28,9 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 // entries. Otherwise a leader would lose its lease whenever its followers needed longer than
 // -raft-timeout for a write.
 //
-// This is safe because it changes no state and responds only in the current term, which the main
-// loop cannot leave before its write completes. ok is true only if the same write was in progress
-// for the whole call.
+// This is safe because whileWriting changes no state and responds only in the current term. The
+// main loop cannot change the term before its write completes. The ok result is true only if the
+// same write was in progress for the whole call.
 func (t *Transport) whileWriting(beat *raft.AppendEntriesRequest) (answer raft.RPCResponse, ok bool) {
 	server, write := t.raft(), t.disk.Writing()
 	if server == nil || write == nil || server.State() != raft.Follower || server.CurrentTerm() != beat.Term {

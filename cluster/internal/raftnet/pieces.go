@@ -14,7 +14,7 @@ const (
 	// their number, which allows 256 entries of 512 KiB each, and the receiver holds a whole
 	// request in memory.
 	pieceBytes = 1 << 20
-	// shortenAfter is the duration after which a failed AppendEntries is retried with fewer
+	// shortenAfter is how long a failed AppendEntries must have taken for the retry to carry fewer
 	// entries. A follower of release 0.3.0 drops any request that takes more than 5 s to arrive.
 	shortenAfter = 4 * time.Second
 )
@@ -64,9 +64,10 @@ func shorten(req *raft.AppendEntriesRequest) {
 	capCommitIndex(req)
 }
 
-// capCommitIndex lowers the commit index of a request to the last entry that the request proves to
-// match the leader's log, as the Raft paper prescribes. hashicorp/raft lets a follower commit up to
-// the end of its own log instead, which may hold uncommitted entries of a deposed leader.
+// capCommitIndex lowers the commit index of a request to the index of the request's last entry, as
+// the Raft paper prescribes. Only that much of the follower's log is known to match the leader's.
+// hashicorp/raft instead lets a follower commit up to the end of its own log, which may hold
+// uncommitted entries of a deposed leader.
 func capCommitIndex(req *raft.AppendEntriesRequest) {
 	req.LeaderCommitIndex = ackedBy(req)
 }

@@ -30,8 +30,8 @@ const (
 // never sees a snapshot that arrives too slowly or cannot be restored.
 //
 // A leader that gets no response sends the snapshot again, followed by newer entries. Only the
-// newest snapshot is therefore passed on. The library would otherwise install a delayed one last,
-// and roll the registry back.
+// newest snapshot is therefore passed on. The library would otherwise install a delayed snapshot
+// after a newer one, and roll the registry back.
 type incoming struct {
 	// dir is the directory for the spool files. If it is empty, the temporary directory is used.
 	dir string

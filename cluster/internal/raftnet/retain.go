@@ -44,9 +44,9 @@ func (c *catchUps) advance(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// deletable returns the highest index, at most last, up to which the log can be compacted without
-// deleting entries that a follower still needs to catch up. first is the start of the range to
-// compact. Followers for which valid returns false are no longer tracked.
+// deletable limits a compaction of the log from index first to index last. It returns the highest
+// index that can be deleted without losing entries that a follower still needs to catch up. It also
+// stops tracking any follower for which the valid callback returns false.
 func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint64) bool) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,10 +62,10 @@ func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint6
 	return last
 }
 
-// Retaining wraps log so that the entries that follow a snapshot are kept until the follower that
-// receives the snapshot has caught up. On a slow link, the library would otherwise compact them
-// during the transfer and would never stop sending snapshots. The limits of storage.CountedLog
-// still bound the log.
+// Retaining wraps log so that the entries after a snapshot are kept until the snapshot's recipient
+// has caught up. On a slow link, the library would otherwise compact those entries during the
+// transfer, and would never stop sending snapshots. The limits of storage.CountedLog still bound
+// the log.
 func (t *Transport) Retaining(log raft.LogStore) raft.LogStore {
 	return &retainingLog{LogStore: log, transport: t}
 }

@@ -150,7 +150,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *
 }
 
 // appendWithRetries sends a request until it gets a usable response or stillValid returns false.
-// After a slow attempt it drops entries from req; see shortenAfter.
+// After a slow attempt it shortens req; see shortenAfter.
 func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	retries := retryLog{t: t, id: string(id), start: time.Now()}
@@ -207,8 +207,8 @@ func notStored(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse)
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= req.Term
 }
 
-// pause blocks for wait or until alive is closed, but for at least retrySpacing. It returns false
-// if the transport closes.
+// pause blocks until the wait duration has passed or the alive channel is closed, but for at least
+// retrySpacing. It returns false if the transport closes.
 func (t *Transport) pause(alive <-chan struct{}, wait time.Duration) bool {
 	spaced := time.NewTimer(retrySpacing)
 	defer spaced.Stop()

@@ -78,9 +78,9 @@ func (t *Transport) mayTruncate(req *raft.AppendEntriesRequest) bool {
 	return server != nil && len(req.Entries) > 0 && req.PrevLogEntry < server.LastIndex()
 }
 
-// commitsOutsideTerm reports whether a request carries a commit index although its last entry is
-// from a term before the leader's. After a restart, this replica could not recover the leader's
-// term from its log, so it must save the term separately. See storage/DESIGN.md.
+// commitsOutsideTerm reports whether a request carries a commit index while its last entry is older
+// than the leader's term. The log then holds no trace of the leader's term, so this replica must
+// save the term separately to know it after a restart. See storage/DESIGN.md.
 func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	lastTerm := req.PrevLogTerm
 	if n := len(req.Entries); n > 0 {
@@ -89,8 +89,8 @@ func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	return req.LeaderCommitIndex > 0 && lastTerm < req.Term
 }
 
-// check logs and returns an error for a request that no correct replica would send. from is the
-// sender's ID.
+// check logs and returns an error for a request that no correct replica would send. The from
+// argument is the sender's ID.
 func (t *Transport) check(request any, from string) error {
 	server := t.raft()
 	// A replica serves connections only once Raft is running, so this happens only in tests.
@@ -190,8 +190,8 @@ func (t *Transport) Elect() error {
 	}, nil).Error
 }
 
-// waitsForSpace returns a channel that is ready while Raft's main loop is blocked on a full disk
-// and cannot accept requests.
+// waitsForSpace returns a channel that can be received from while Raft's main loop is blocked on a
+// full disk. The main loop accepts no requests during that time.
 func (t *Transport) waitsForSpace() <-chan struct{} {
 	if t.disk == nil || t.disk.Space == nil {
 		return nil

@@ -47,7 +47,7 @@ type Dialer interface {
 }
 
 // Config holds the dependencies of a Transport. A replica sets every field. Tests may omit any
-// field except Peers, which turns off the features that depend on that field.
+// field except Peers. Omitting a field turns off the features that depend on it.
 type Config struct {
 	// ID is this replica's ID, which is also its Raft address.
 	ID     string
@@ -70,7 +70,7 @@ type Config struct {
 	Dir string
 
 	Log *slog.Logger
-	// RaftLog receives the library's messages and those about rejected requests.
+	// RaftLog receives the library's log messages, and the messages about rejected requests.
 	RaftLog hclog.Logger
 }
 
@@ -254,9 +254,9 @@ func ackedBy(req *raft.AppendEntriesRequest) uint64 {
 }
 
 // call runs f, which sends one request to a replica, and records the result in the peer table.
-// After a failure it closes the idle connections to that replica, because each of them would also
-// hang until TCP retransmits. The library's pool may still hand out such a closed connection, in
-// which case call runs f again immediately.
+// After a failure it closes the idle connections to that replica, because a request on any of them
+// would probably hang too, until TCP retransmits. The library's pool may still hand out such a
+// closed connection, in which case call runs f again immediately.
 func (t *Transport) call(id raft.ServerID, f func() error) error {
 	begun := time.Now()
 	var err error

@@ -36,15 +36,15 @@ const (
 type Freshness struct {
 	// Started is a time before this replica queued its first change.
 	Started time.Time
-	// asOf is the time as of which requests to the leader have shown this replica to be fresh. It
-	// is nil before the first such request.
+	// asOf is the latest time at which this replica is known to have been fresh, based on the
+	// leader's responses. It is nil until the first response.
 	asOf atomic.Pointer[time.Time]
 	// answered is the send time of the latest request that the leader responded to.
 	answered atomic.Pointer[time.Time]
 	// majority caches the result of lastMajority.
 	majority atomic.Pointer[majorityContact]
-	// commits records a commit index that this replica, as the leader, had not applied yet, and the
-	// time when it saw that index.
+	// commits is used only on the leader. It holds a commit index that was seen before it had been
+	// applied, and the time when it was seen. See appliedAsOf.
 	commits atomic.Pointer[freshTarget]
 
 	// target is the read index that this replica is catching up to, or zero. Only KeepFresh uses
@@ -54,8 +54,8 @@ type Freshness struct {
 	mu sync.Mutex
 }
 
-// freshTarget states that a replica is fresh as of asOf once it has applied index. The zero value
-// means no target.
+// freshTarget pairs a log index with a time: once a replica has applied the index, it is fresh as
+// of that time. The zero value means no target.
 type freshTarget struct {
 	index uint64
 	asOf  time.Time
@@ -123,13 +123,13 @@ type leaderAnswer struct {
 	index uint64
 	// age is the time since the leader's last contact with a majority.
 	age time.Duration
-	// answered is true if the leader responded, even if with an error.
+	// answered is true if the leader responded at all, even with an error.
 	answered bool
 	err      error
 }
 
-// timedAnswer calls ask, which has the same results as askLeader, and records the time just before
-// the call.
+// timedAnswer calls the ask function and records the time just before the call. That function has
+// the same results as askLeader.
 func timedAnswer(
 	now func() time.Time,
 	ask func() (index uint64, age time.Duration, answered bool, err error),
@@ -144,8 +144,8 @@ func timedAnswer(
 func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked.Add(-a.age)} }
 
 // isNextTarget reports whether this response should become the target that the replica catches up
-// to. The response must be a success from a leader that recently heard from a majority. It never
-// replaces a pending target, whose lower index will be reached sooner.
+// to. The response must be a success from a leader that recently heard from a majority. A pending
+// target is never replaced, because its index is lower and will be reached sooner.
 func (a leaderAnswer) isNextTarget(present freshTarget) bool {
 	return !present.pending(a.asked) && a.err == nil && a.age <= rpc.MaxAge
 }
@@ -159,9 +159,9 @@ func (r *Reads) reachTarget() {
 	}
 }
 
-// askLeader gets the read index and the age of the last majority contact from the leader, which may
-// be this replica. answered is true if the leader responded, even if with an error. askLeader
-// blocks for half a second at most.
+// askLeader asks the leader, which may be this replica, for the read index and for the time since
+// the leader last heard from a majority. The answered result is true if the leader responded at
+// all, even with an error. askLeader blocks for half a second at most.
 func (r *Reads) askLeader(ctx context.Context) (index uint64, age time.Duration, answered bool, err error) {
 	switch term := r.leadership.Term(); {
 	case !term.HasLeader():
@@ -215,8 +215,8 @@ func (r *Reads) freshAsOf(now time.Time) time.Time {
 	return freshAsOf(now, f)
 }
 
-// appliedAsOf returns the latest time at which the leader is known to have had no committed entries
-// left to apply. The result is usually now, and a few milliseconds earlier under load. The caller
+// appliedAsOf returns the latest time t such that the leader has applied every entry committed
+// before t. That is usually the current time, or a few milliseconds earlier under load. The caller
 // must read the commit index before the applied index.
 func (c *Freshness) appliedAsOf(now time.Time, committed, applied uint64) time.Time {
 	if applied >= committed {
@@ -251,7 +251,7 @@ type freshFacts struct {
 	majority time.Time
 	// lease is how long after that contact no other leader can be elected.
 	lease time.Duration
-	// asOf is the time as of which requests to the leader have shown the replica to be fresh.
+	// asOf is the value of Freshness.asOf.
 	asOf time.Time
 }
 

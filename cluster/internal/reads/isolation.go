@@ -16,8 +16,8 @@ func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, 
 	period := await.Period(r.isolationTimeout)
 	await.Tick(ctx, period, func(step time.Duration) {
 		if r.ConnectedToLeader() {
-			// Reset the counter to a negative value, because the next tick adds its whole interval
-			// even if the leader was lost only at the end of it.
+			// Reset the counter to a negative value instead of zero. The next tick adds a whole
+			// interval, even if the leader was lost only just before that tick.
 			r.Leaderless.Store(int64(-2 * period))
 			if r.Isolated.Swap(false) {
 				r.log.Info("reconnected to a leader: accepting nsqds")
@@ -60,10 +60,10 @@ func (r *Reads) ConnectedToLeader() bool {
 // disconnected.
 const maxUnanswered = 5 * time.Second
 
-// isConnected reports whether a replica counts as connected to the leader. The parameter known is
-// true if the replica knows a leader, and the parameter itself is true if the replica is that
-// leader. answered is the age of its latest request that the leader responded to, or negative if
-// there is none.
+// isConnected reports whether a replica counts as connected to the leader. The "known" argument is
+// true if the replica knows a leader, and "itself" is true if the replica is that leader. The
+// "answered" argument is the age of the last request that got a response from the leader, or
+// negative if there is none.
 //
 // Receiving heartbeats is not enough, because changes travel in the other direction.
 func isConnected(known, itself bool, answered, isolation time.Duration) bool {

@@ -77,7 +77,8 @@ type Reads struct {
 	// LeaderIndex and LinearizableIndex batch concurrent requests for a read index.
 	LeaderIndex       *await.Batcher[uint64]
 	LinearizableIndex *await.Batcher[uint64]
-	// unanswered holds the IDs of the voters for which a request for their term is in flight.
+	// unanswered holds the IDs of the voters that have been asked for their term and have not
+	// responded yet.
 	unanswered sync.Map
 
 	// Leaderless is how long this replica has been without a leader, in nanoseconds.

@@ -15,14 +15,13 @@ import (
 )
 
 const (
-	// deletionSettles is how long to wait before reporting that a topic was deleted from the
-	// registry but still exists on nsqds. It gives the client time to delete the topic on the nsqds
-	// too.
+	// deletionSettles is the delay before a topic is reported as deleted from the registry but
+	// still present on nsqds. It gives the client time to delete the topic on the nsqds too.
 	deletionSettles = 3 * time.Second
 	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
 	deletionsSeen = 100
-	// topicsTold and nsqdsTold bound the number of topics in a report and of nsqds per topic,
-	// because peers.Stats must stay small.
+	// topicsTold is the maximum number of topics in a report, and nsqdsTold is the maximum number
+	// of nsqds per topic. They keep peers.Stats small.
 	topicsTold = 10
 	nsqdsTold  = 3
 )

@@ -1,7 +1,7 @@
 // Package report collects the facts from which package findings diagnoses problems.
 //
-// Reporter gathers what this replica reports to the other replicas: its own state, the replicas
-// that it sees restarting, and former peers that run in another cluster. Watcher combines the
+// Reporter gathers what this replica reports to the other replicas: its own state, any replicas
+// that keep restarting, and any former peers that now run in another cluster. Watcher combines the
 // reports of all replicas with the registry's data about nsqds and topics.
 //
 // Reporter.Refresh and Watcher.Run must run periodically, and may block for DNS and for other

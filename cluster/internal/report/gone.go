@@ -12,9 +12,9 @@ import (
 )
 
 // goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back. It
-// omits nsqds that an operator has drained. connected lists the current nsqds, and idle lists the
-// topics that none of them has registered. more is true if the history is full, in which case the
-// result may be incomplete.
+// omits nsqds that an operator has drained. The connected argument lists the current nsqds, and the
+// idle argument lists the topics that no nsqd has registered. The second result is true if the
+// history is full, in which case the list may be incomplete.
 func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bool, now time.Time) (
 	gone []findings.GoneNsqd, more bool,
 ) {
@@ -91,20 +91,20 @@ type tenure struct {
 	hostname string
 	// arrived is the index at which the nsqd first connected from this address.
 	arrived uint64
-	// fading is the index at which the nsqd first went silent or lost a connection, or 0 if it has
-	// connected again since.
+	// fading is the index at which the nsqd first went silent or lost a connection. It is reset to
+	// 0 when the nsqd connects again.
 	fading uint64
-	// returned is the index at which an nsqd connected from this address after the address had been
-	// removed from lookups.
+	// returned is the index of the latest reconnection that put this address back into lookups, or
+	// 0.
 	returned uint64
-	// vacated is the value that fading had just before the reconnection that returned records.
+	// vacated is the index at which the nsqd began to disconnect before that reconnection.
 	vacated  uint64
 	unlisted bool
 }
 
-// succeeds reports whether t's nsqd has replaced old's nsqd. That is the case if t first connected
-// after old began to disconnect. It is also the case if t reconnected after that point and had been
-// absent for as long as old was running.
+// succeeds reports whether the nsqd that t describes has replaced the old nsqd. That is true in two
+// cases. Either t first connected after the old nsqd began to disconnect, or t reconnected after
+// that point and was absent the whole time that the old nsqd was running.
 func (t tenure) succeeds(old tenure) bool {
 	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }
@@ -153,8 +153,8 @@ func tenures(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer
 }
 
 // movedNsqds returns the nsqds that came back at another address, as the pods of a StatefulSet do.
-// An nsqd has moved if another one with the same hostname and TCP port connected after it began to
-// disconnect. nsqds that ran at the same time do not count as replacing each other.
+// An nsqd has moved if it began to disconnect, and another one with the same hostname and TCP port
+// then connected. nsqds that ran at the same time do not count as replacing each other.
 func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	type identity struct {
 		hostname string
@@ -177,8 +177,8 @@ func movedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Produ
 }
 
 // renamedNsqds returns the nsqds that came back with a different broadcast address or port. An nsqd
-// counts as renamed if, after it disconnected, a new nsqd connected from the same IP address with
-// either the same port or the same broadcast address.
+// counts as renamed if it disconnected, and a new nsqd then connected from the same IP address. The
+// new nsqd must have kept either the port or the broadcast address.
 func renamedNsqds(state *fsm.State, connected []fsm.ProducerRow) map[history.Producer]bool {
 	first, last := make(map[history.Producer]history.Record), make(map[history.Producer]history.Record)
 	kinds := []history.Kind{history.NsqdConnected, history.NsqdDisconnected, history.NsqdCut, history.NsqdExpired}

@@ -52,7 +52,8 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	return found
 }
 
-// unheldChannels returns the channels that none of their topic's nsqds has registered.
+// unheldChannels returns the channels that no nsqd has registered, although some nsqd has their
+// topic.
 func unheldChannels(state *fsm.State) []findings.UnheldChannel {
 	lastChange := make(map[fsm.Name]history.Record)
 	for _, kind := range []history.Kind{history.ChannelCreated, history.Unregistered} {

@@ -155,8 +155,9 @@ func lasted(now, since time.Time) int64 {
 	return max(1, now.Sub(since).Milliseconds())
 }
 
-// Refresh updates the parts of the report that are slow to compute or that compare successive
-// observations. It blocks for a few seconds at most, and must not be called concurrently.
+// Refresh updates two kinds of data in the report: data that is slow to compute, and data that
+// compares one observation with the next. It blocks for a few seconds at most, and must not be
+// called concurrently.
 func (p *Reporter) Refresh(ctx context.Context) {
 	silent := p.dnsIsDown(ctx)
 	strays := p.findStrays(ctx)
@@ -177,8 +178,8 @@ func (p *Reporter) Refresh(ctx context.Context) {
 	p.strays = strays
 }
 
-// sinceWhen returns when a condition became true, or the zero time if it does not hold now. was is
-// the previous result.
+// sinceWhen returns when a condition became true, or the zero time if it does not hold now. The
+// first argument is the result of the previous call.
 func sinceWhen(was, now time.Time, holds bool) time.Time {
 	switch {
 	case !holds:

@@ -15,7 +15,7 @@ const (
 	// procedure needs that many restarts.
 	loopRestarts = 5
 	loopWindow   = 10 * time.Minute
-	// minStableUptime is how long a replica must stay up, at least, to end a restart loop.
+	// minStableUptime is the shortest uptime that ends a restart loop.
 	minStableUptime = 30 * time.Second
 )
 
@@ -82,7 +82,8 @@ func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
 	return restarts
 }
 
-// findRestartLoops returns the replicas that keep restarting, by id. It also reports restarts to Errors.
+// findRestartLoops returns the replicas that keep restarting, by id. It also passes the start numbers to
+// ReporterConfig.Errors.
 func (p *Reporter) findRestartLoops(now time.Time) map[string]findings.RestartLoop {
 	numbers := make(map[string]uint64)
 	for id := range p.servers.ServerIDs() {

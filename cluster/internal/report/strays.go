@@ -23,13 +23,13 @@ type whereabouts int
 const (
 	notFound whereabouts = iota
 	inOtherCluster
-	// replaced means that different replicas now listen at all of the probed replica's addresses.
+	// replaced means that every address of the probed replica now belongs to some other replica.
 	replaced
 )
 
-// findStrays returns the known replicas that now run in another cluster. It probes the unresponsive
-// servers, and the former peers from before this replica was recovered. It forgets a former peer
-// once its addresses belong to other replicas.
+// findStrays returns the known replicas that now run in another cluster. It probes the servers that
+// do not respond. If this replica was recovered, it also probes the peers of its former cluster. It
+// forgets a former peer once its addresses belong to other replicas.
 func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 	if p.data.Cluster() == "" {
 		return nil

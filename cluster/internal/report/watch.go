@@ -21,15 +21,16 @@ const (
 	period = 2 * time.Second
 	// longestPause is the longest interval between scans of a large registry that keeps changing.
 	longestPause = 10 * time.Second
-	// enrolledBy is how long a replica may have no nsqds after a start, pause or partition before
-	// that is reported. nsqds try to reconnect every 15 s.
+	// enrolledBy is how long nsqds get to connect to a replica after it was started, paused or
+	// partitioned. After that, a replica without nsqds is reported. nsqds try to reconnect every 15
+	// s.
 	enrolledBy = time.Minute
 	// leaderSilence is how long a replica may be out of contact before it counts as leaderless.
 	leaderSilence = 3 * time.Second
 )
 
-// NewWatcher returns the Watcher of the replica with the given name. The argument closed explains
-// why other replicas cannot connect to this one, and is empty if they can.
+// NewWatcher returns the Watcher of the replica with the given name. If other replicas cannot
+// connect to this one, the "closed" argument gives the reason. Otherwise it is empty.
 func NewWatcher(name, closed string, c *servers.Configuration, l *servers.Leadership, d *servers.Directory) *Watcher {
 	return &Watcher{name: name, closed: closed, servers: c, leadership: l, directory: d}
 }
@@ -48,17 +49,17 @@ type Watcher struct {
 	// voting is the result of the last call of Judge.
 	voting   api.Voting
 	registry findings.Registry
-	// index is the index of the state from which registry was computed.
+	// index is the log index of the state from which the registry field was computed.
 	index uint64
-	// at is when registry was computed, and took is how long that took.
+	// at is when the registry field was computed, and took is the duration of that computation.
 	at   time.Time
 	took time.Duration
 	// unused maps the name of each replica without nsqds to the time when that was first seen.
 	unused map[string]time.Time
 }
 
-// Judge adds the findings and the summary to an otherwise complete status. seen holds the probe
-// results by replica ID.
+// Judge adds the findings and the summary to an otherwise complete status. The seen argument holds
+// the probe results by replica ID.
 func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.Seen) {
 	f := findings.Facts{
 		Status:    *s,
@@ -117,9 +118,9 @@ func (w *Watcher) LongestGone() time.Duration {
 	return max(0, time.Since(gone[len(gone)-1].At))
 }
 
-// registryOf returns the facts about nsqds and topics in a state, from a cache. It rescans a
-// changed registry at most once a second. A scan takes 0.1 s for 100,000 topics, so it also backs
-// off to spend about 2% of the time scanning.
+// registryOf returns the facts about the nsqds and topics in a state, and caches them. It rescans a
+// changed registry at most once a second. A scan of 100,000 topics takes 0.1 s, so large registries
+// are scanned less often, to spend about 2% of the time on scans.
 func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,9 +144,9 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	return found
 }
 
-// Run periodically calls look, which must call Judge. This keeps the metrics current and records
-// when each finding first appeared. Run logs the findings that concern this replica, or all
-// findings on the leader. It returns nil when ctx is canceled.
+// Run periodically calls the look callback, which must call Judge. This keeps the metrics current
+// and records when each finding first appeared. Run logs the findings that concern this replica, or
+// all findings on the leader. It returns nil when ctx is canceled.
 func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog.Logger) error {
 	concerns := func(f api.Finding) bool { return w.leadership.Term().Own || slices.Contains(f.Where, w.name) }
 	await.Tick(ctx, period, func(time.Duration) {
@@ -161,8 +162,8 @@ func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog
 	return nil
 }
 
-// links returns the measured links between voters. Until this replica has a configuration, every
-// replica that is not a reader counts as a voter.
+// links returns the measured links between voters. Until this replica has a configuration, all
+// replicas except readers count as voters.
 func (w *Watcher) links(seen map[string]peers.Seen) (links []findings.Link) {
 	voters := w.servers.Voters()
 	for id := range seen {

@@ -45,8 +45,8 @@ type Client struct {
 	unbounded *http.Client
 	wg        await.Group
 
-	// batchLost is when a forwarded batch last failed to reach the leader. It is reset to nil when
-	// the result of a later batch arrives.
+	// batchLost is the last time that a forwarded batch failed to reach the leader. It is reset to
+	// nil when the result of a later batch arrives.
 	batchLost atomic.Pointer[time.Time]
 }
 
@@ -87,8 +87,9 @@ func (c *Client) Close() {
 	c.bounded.CloseIdleConnections()
 }
 
-// Stats fetches a replica's statistics. The result's About field holds what that replica has
-// recently heard from the replicas whose IDs are listed in about.
+// Stats fetches a replica's statistics. The about argument lists the IDs of further replicas. The
+// result's About field holds the statistics that the called replica has recently received from
+// them.
 func (c *Client) Stats(ctx context.Context, id string, about ...string) (peers.Stats, error) {
 	var s peers.Stats
 	path := StatsPath
@@ -105,8 +106,8 @@ func (c *Client) Stats(ctx context.Context, id string, about ...string) (peers.S
 	return s, nil
 }
 
-// GetEach fetches the JSON at path from several replicas concurrently. The result omits the
-// replicas that fail, such as those of a release that does not serve the path.
+// GetEach fetches the JSON at path from several replicas concurrently. The result omits any replica
+// whose call fails, for example because its release does not serve the path.
 func GetEach[T any](ctx context.Context, c *Client, ids []string, path string) map[string]T {
 	return await.AnswersOf(ids, func(id string) (a T, err error) {
 		body, err := c.Get(ctx, id, path)
@@ -219,8 +220,8 @@ func (c *Client) request(id, path string) (response, error) {
 // peer table, excluding the time to connect.
 func withRoundTripTimer(ctx context.Context, b *peers.Table, id string) context.Context {
 	begun := time.Now()
-	// connected is the time since begun at which the connection became ready. It is atomic because
-	// the hooks run on different goroutines.
+	// connected is how long the connection took to become ready. It is atomic because the hooks run
+	// on different goroutines.
 	var connected atomic.Int64
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:              func(httptrace.GotConnInfo) { connected.Store(int64(time.Since(begun))) },

@@ -31,7 +31,7 @@ const (
 	resultGap         byte = 2
 	resultIncarnation byte = 3
 	resultNotOpen     byte = 4
-	// resultRejected stands for ErrRefused. The batch will never be in the log.
+	// resultRejected is the code for ErrRefused. The batch will never be in the log.
 	resultRejected byte = 5
 )
 
@@ -55,8 +55,8 @@ const (
 
 var (
 	errNotCommitted = errors.New("batch was not committed by the leader")
-	// ErrRefused means that the leader rejected a batch because it could not decode it, because the
-	// batch belongs to a replica other than its sender, or because its incarnation is implausible
+	// ErrRefused means that the leader rejected a batch for one of three reasons: the batch cannot
+	// be decoded, it belongs to a replica other than its sender, or its incarnation is implausible
 	// for that sender.
 	ErrRefused = errors.New("the leader rejected the batch; it may be an older version")
 )
@@ -144,9 +144,9 @@ func newForwarder(c net.Conn, lost *atomic.Pointer[time.Time]) *Forwarder {
 }
 
 // Propose sends an entry, blocking while maxForwarded batches are waiting for their results. The
-// returned function blocks until the result is known or its context is done. A done context also
-// closes the connection. The context's deadline does not apply while batches are still moving
-// towards the leader, because sending them again would take just as long.
+// returned function blocks until the result is known or its context is canceled. Canceling the
+// context also closes the connection. The context's deadline does not apply while batches are still
+// moving towards the leader, because sending them again would take just as long.
 func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 	result := make(chan error, 1)
 	f.mu.Lock()
@@ -209,8 +209,8 @@ func (f *Forwarder) abort() {
 	f.Close()
 }
 
-// Failed returns a function like the result of Propose that just returns err. It is for a batch
-// that was never sent.
+// Failed is a stand-in for Propose when a batch could not be sent. The returned function returns
+// err immediately.
 func Failed(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
 }

@@ -70,7 +70,7 @@ func sendResults(c net.Conn, waits <-chan func(context.Context) error) {
 		cancel()
 		_ = c.SetWriteDeadline(time.Now().Add(forwardTimeout))
 		if _, err := c.Write(a[:]); err != nil {
-			// Closing the connection stops ServeJournal, which then closes waits.
+			// Closing the connection stops ServeJournal, which then closes the waits channel.
 			_ = c.Close()
 		}
 	}

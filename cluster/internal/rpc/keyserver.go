@@ -13,9 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 )
 
-// reservationTime is how long a joining replica that has received one cluster's keys rejects the
-// keys of any other cluster. Otherwise two clusters that discover the replica simultaneously could
-// both add it.
+// reservationTime is how long a joining replica stays reserved for the cluster whose keys it has
+// received. During that time it rejects the keys of any other cluster. Otherwise two clusters that
+// discover the replica simultaneously could both add it.
 const reservationTime = 10 * time.Second
 
 // keyServer serves KeysPath.
@@ -29,9 +29,9 @@ type keyServer struct {
 	until    time.Time
 }
 
-// ServeKeys returns the handler for KeysPath. leader returns the ID of the current leader, or "".
-// mayJoin is called while this replica has no cluster, and returns an error if it must not join the
-// given one; it may block for a second.
+// ServeKeys returns the handler for KeysPath. The leader callback returns the ID of the current
+// leader, or "". The mayJoin callback is called only while this replica has no cluster. It returns
+// an error if this replica must not join the given cluster, and may block for a second.
 func ServeKeys(
 	p *port.Port,
 	store *keys.Store,
@@ -63,8 +63,8 @@ func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	caller := callerOf(req.Context())
 	newer := false
 	err = s.keys.Update(func(now keys.Keys) (keys.Keys, error) {
-		// Check this replica's cluster ID instead of its stored keys, because a joining replica may
-		// still hold keys from an earlier attempt to join.
+		// Use this replica's cluster ID, not the cluster ID in its stored keys. A joining replica
+		// may still hold keys from an earlier attempt to join.
 		own := s.self().Cluster
 		from := keySender{
 			Remote:       caller,

@@ -15,7 +15,8 @@ const (
 	// trip.
 	MinProbe = 10 << 10
 	// MaxProbe is the size of the largest probe. A replica of release 0.3.0 does not know ProbePath,
-	// but its HTTP server reads a body of up to 256 KiB before it responds with 404.
+	// but the probe still works up to 256 KiB, because its HTTP server reads that much of a body
+	// before it responds with 404.
 	MaxProbe = 192 << 10
 )
 

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// ReadIndexPath is where the leader serves the read index, which another replica must have
-	// applied before it serves a read.
+	// ReadIndexPath is where the leader serves the read index. Another replica must apply the log
+	// up to that index before it serves a read.
 	ReadIndexPath = "/read-index"
 	// AgeHeader reports how long ago a quorum last confirmed the leader, in microseconds.
 	AgeHeader = "X-Raftlookup-Age-Us"
@@ -19,9 +19,9 @@ const (
 	MaxAge = time.Hour
 )
 
-// FreshIndex asks the leader for the read index at consistency level "leader". age is how long ago
-// a quorum last confirmed that leader. answered reports whether the replica responded at all, even
-// if with an error.
+// FreshIndex asks the leader for the read index at consistency level "leader". The age result is
+// how long ago a quorum last confirmed that leader. The answered result is true if the replica
+// responded at all, even with an error.
 func (c *Client) FreshIndex(
 	ctx context.Context,
 	id string,

@@ -24,7 +24,7 @@ type ConfigurationSource interface {
 	GetConfiguration() raft.ConfigurationFuture
 }
 
-// NewConfiguration returns the Configuration of r, as seen by the replica with the ID own.
+// NewConfiguration returns the Configuration of r. The first argument is this replica's ID.
 func NewConfiguration(own string, r ConfigurationSource, a peers.Asker) *Configuration {
 	return &Configuration{own, r, a}
 }
@@ -77,8 +77,8 @@ func (c *Configuration) OtherVoters() []string {
 // Removed reports whether this replica was removed from its cluster, as far as it knows.
 func (c *Configuration) Removed() bool { return isRemoved(c.own, c.All()) }
 
-// isRemoved reports whether servers is a non-empty configuration that lacks the given ID. A replica
-// that has not joined a cluster yet has an empty configuration.
+// isRemoved reports whether the given ID is missing from a configuration. It returns false for an
+// empty configuration, which means that the replica has not joined a cluster yet.
 func isRemoved(id string, servers map[string]raft.Server) bool {
 	_, in := servers[id]
 	return !in && len(servers) > 0

@@ -71,7 +71,8 @@ func (d *Directory) IDOf(name string) (string, error) {
 	return onlyID(name, found)
 }
 
-// onlyID returns the single element of found, which lists the servers with the given name.
+// onlyID takes the IDs of the servers that have the given name. It returns the ID if there is
+// exactly one, and an error otherwise.
 func onlyID(name string, found []string) (string, error) {
 	switch len(found) {
 	case 1:
@@ -90,7 +91,8 @@ func (d *Directory) Role(id string) api.Role {
 	return roleOf(server, in, d.leadership.Term().Leader, d.IsReader(id))
 }
 
-// roleOf returns the role of a server. in is false if the replica is not in Raft's configuration.
+// roleOf returns the role of a server. The "in" argument reports whether the replica is in Raft's
+// configuration.
 func roleOf(server raft.Server, in bool, leader string, reader bool) api.Role {
 	switch {
 	case !in:

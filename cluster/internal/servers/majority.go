@@ -22,7 +22,7 @@ func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error
 }
 
 // CheckMajority probes the given voters, and returns the IDs of the ones that respond. It returns
-// an error unless they are a majority. It blocks until every probe has returned.
+// an error if fewer than a majority respond. It blocks until every probe has returned.
 func (c *Configuration) CheckMajority(
 	ctx context.Context,
 	voters map[string]bool,
@@ -37,7 +37,7 @@ func (c *Configuration) CheckMajority(
 	return answering, checkMajority(len(voters), len(answering))
 }
 
-// checkMajority returns a permanent error unless the responding voters are a majority.
+// checkMajority returns a permanent error if fewer than a majority of the voters responded.
 func checkMajority(voters, answering int) error {
 	need := Quorum(voters)
 	if answering >= need {

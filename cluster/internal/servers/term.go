@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Term is a period during which one replica leads, or no leader is known. All callers get the same
-// *Term for the same period, so pointers can be compared.
+// Term is a period in which this replica sees the same leader, or no leader. All callers get the
+// same *Term for the same period, so pointers can be compared.
 type Term struct {
 	// Leader is the leader's ID, or "" if this replica knows no leader.
 	Leader string
@@ -102,12 +102,12 @@ type Leadership struct {
 	// own is this replica's ID.
 	own string
 
-	// mu serializes updates of now.
+	// mu serializes updates of the current Term.
 	mu  sync.Mutex
 	now atomic.Pointer[Term]
 }
 
-// NewLeadership returns the Leadership of r, as seen by the replica with the ID own.
+// NewLeadership returns the Leadership of r. The first argument is this replica's ID.
 func NewLeadership(own string, r Raft) *Leadership {
 	l := &Leadership{raft: r, own: own}
 	l.now.Store(l.begin("", 0))
@@ -151,7 +151,8 @@ func (l *Leadership) isPresent(t *Term) bool {
 }
 
 // ask returns a consistent pair of leader ID and term number. Raft clears the leader before it
-// changes the term, and sets the next leader only afterwards, so reading the term twice is enough.
+// changes the term, and sets the next leader only afterwards, so the pair is consistent if the term
+// is the same before and after the leader is read.
 func (l *Leadership) ask() (leader string, number uint64) {
 	for {
 		before := l.raft.CurrentTerm()
@@ -165,8 +166,8 @@ func (l *Leadership) ask() (leader string, number uint64) {
 	}
 }
 
-// Await blocks until the current Term satisfies wanted, and returns it. ok is false if ctx is
-// canceled first.
+// Await blocks until the wanted callback returns true for the current Term, and returns that Term.
+// ok is false if ctx is canceled first.
 func (l *Leadership) Await(ctx context.Context, wanted func(*Term) bool) (t *Term, ok bool) {
 	for {
 		t := l.Term()

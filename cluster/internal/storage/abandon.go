@@ -28,8 +28,8 @@ func Abandon(dir string) (kept string, err error) {
 	})
 }
 
-// copyTo replaces the subdirectory name with a durable copy of the identity, the log and the newest
-// snapshot.
+// copyTo makes a durable copy of the identity, the log and the newest snapshot in the named
+// subdirectory. It replaces anything that was there.
 func (d *DataPath) copyTo(name string) error {
 	files := []string{IdentityFile, StartsFile, KeysFile, LogFile, VotesFile}
 	dirs := []string{"."}

@@ -11,12 +11,12 @@ import (
 // AnchoredLog keeps the log free of holes, and serves a placeholder (the anchor) for the last entry
 // of the newest snapshot.
 //
-// It works around issue 697 of hashicorp/raft, which keeps no entry for the end of an installed
-// snapshot. If a follower has entries after the snapshot that a new leader lacks, the leader probes
-// the snapshot's last entry. The library knows that entry's term only while no entry follows it
-// (raft.go, appendEntries). The follower therefore rejects the probe and is sent the snapshot
-// again, in an endless loop. TestPlainFollowerLoopsOnSnapshots in package librarybugs reproduces
-// the bug.
+// It works around issue 697 of hashicorp/raft, which keeps no log entry for the end of an installed
+// snapshot. Suppose that a follower has entries after the snapshot, and that a new leader lacks
+// them. The leader then probes the snapshot's last entry. The library knows the term of that entry
+// only while no other entry follows it (raft.go, appendEntries). The follower therefore rejects the
+// probe and is sent the snapshot again, in an endless loop. TestPlainFollowerLoopsOnSnapshots in
+// package librarybugs reproduces the bug.
 type AnchoredLog struct {
 	raft.LogStore
 	// Newest returns the last entry of the newest complete, durable snapshot.
@@ -67,9 +67,9 @@ func (l *AnchoredLog) LastIndex() (uint64, error) {
 	return 0, nil
 }
 
-// StoreLogs implements raft.LogStore. If the entries would leave a hole that the snapshot covers,
-// they replace the whole log; any other hole is an error. A crash during the replacement leaves the
-// snapshot and an empty log.
+// StoreLogs implements raft.LogStore. New entries may leave a hole in the log only if the snapshot
+// covers that hole, and they then replace the whole log. Any other hole is an error. A crash during
+// the replacement leaves the snapshot and an empty log.
 func (l *AnchoredLog) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -95,7 +95,7 @@ func (l *AnchoredLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*ra
 
 func (l *AnchoredLog) deleteTo(last uint64) error { return DeleteTo(l.LogStore, last) }
 
-// DeleteTo deletes the entries of a log up to the index last, inclusive.
+// DeleteTo deletes all entries of a log up to and including the given index.
 func DeleteTo(log raft.LogStore, last uint64) error {
 	first, err := log.FirstIndex()
 	if err != nil || first == 0 || first > last {

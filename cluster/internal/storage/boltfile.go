@@ -188,7 +188,8 @@ func (f *boltFile) walkBucket(bucket boltElement, visit func(boltElement) error)
 // keyRange holds the constraints that a branch page puts on the keys of a child. A nil bound is no
 // constraint.
 type keyRange struct {
-	// first is the child's first key, which bbolt uses to locate the child in its parent.
+	// first is the key that the child must start with. bbolt uses it to locate the child in its
+	// parent.
 	first []byte
 	// limit is greater than all of the child's keys.
 	limit []byte

@@ -33,7 +33,7 @@ const (
 	// SnapshotDir holds the snapshots. hashicorp/raft chooses this name.
 	SnapshotDir = "snapshots"
 	// IncomingPattern matches the files of snapshots that are still being received. RemoveLeftovers
-	// deletes any that remain after a crash.
+	// deletes the ones that remain after a crash.
 	IncomingPattern = "incoming-*.tmp"
 )
 
@@ -79,9 +79,9 @@ func DataError(dir, format string, args ...any) error {
 }
 
 // OpenDataPath locks dir and reads its Identity. If dir does not exist, it is created with a random
-// ID and the given name. If nameGiven is set and the stored name differs, a replica that belongs to
-// no cluster is renamed, and any other is rejected. A replica in the Leaving phase is reset. Errors
-// wrap ErrData.
+// ID and the given name. If nameGiven is true and the stored name differs, the replica is renamed,
+// provided that it belongs to no cluster. For a member of a cluster, the mismatch is an error. A
+// replica in the Leaving phase is reset. Errors wrap ErrData.
 func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
 	return OpenDataPathOn(host.Host{}, dir, name, nameGiven)
 }

@@ -6,7 +6,7 @@ import "slices"
 type EntrySizes struct {
 	// first is the index of the first entry.
 	first uint64
-	// bytes holds the size of each entry, starting at the index first.
+	// bytes holds the size of each entry, in index order.
 	bytes []uint32
 	// Total is the sum of all sizes.
 	Total int
@@ -30,7 +30,8 @@ func (s *EntrySizes) add(index uint64, size int) {
 	s.Total += size
 }
 
-// remove drops the range from first to last, which must be a prefix or a suffix of the log.
+// remove drops a range of indexes, including both ends. The range must be a prefix or a suffix of
+// the log.
 func (s *EntrySizes) remove(first, last uint64) {
 	first, last = max(first, s.first), min(last, s.Last())
 	if len(s.bytes) == 0 || first > last {

@@ -37,7 +37,7 @@ func readJSON(path string, value any) (hasChecksum bool, err error) {
 	return hasChecksum, cmp.Or(err, json.Unmarshal(raw, value))
 }
 
-// unusable adds the file's name and advice to an error of readJSON. It returns nil for nil.
+// unusable adds the file's name and advice to an error from readJSON. It returns nil if err is nil.
 func (d *DataPath) unusable(file string, err error) error {
 	var system *fs.PathError
 	switch {
@@ -158,10 +158,9 @@ func (d *DataPath) sync(dir string) error {
 	return nil
 }
 
-// adopt transfers files created by root to the owner of IdentityFile, so that the service user can
-// still start the replica after root has run or recovered it. It does not follow symbolic links.
-// Failures are ignored, because root may not change owners on some file systems and in some
-// containers.
+// adopt gives files that root has created to the owner of IdentityFile. The service user can then
+// still start the replica after root has run or recovered it. adopt does not follow symbolic links.
+// It ignores failures, because some file systems and containers do not let root change owners.
 func (d *DataPath) adopt(paths ...string) {
 	if os.Geteuid() != 0 {
 		return

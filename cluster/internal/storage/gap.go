@@ -46,8 +46,8 @@ func (s *Stores) DropObsolete() error {
 	return DeleteTo(s.RaftLog, min(state.Obsolete(), state.Snapshot.Index))
 }
 
-// aroundSnapshot summarizes a log that has no holes as a single span, for LogState.Obsolete. The
-// span gets the term of the entry that is closest to the index at.
+// aroundSnapshot summarizes a log without holes as a single span, for LogState.Obsolete. The at
+// argument is the snapshot's index. The span gets the term of the entry closest to that index.
 func aroundSnapshot(log raft.LogStore, at uint64) ([]span, error) {
 	first, err := log.FirstIndex()
 	if err != nil {

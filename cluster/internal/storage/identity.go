@@ -27,7 +27,7 @@ type Identity struct {
 	// Given holds the gossip addresses (host:port) that this replica was told to join.
 	Given []string `json:"given,omitempty"`
 	// Peers holds the gossip addresses (host:port) of the cluster's replicas. After a restart, the
-	// replica contacts these addresses and Given, in addition to -join.
+	// replica contacts these addresses, the ones in the Given field, and the ones in -join.
 	Peers []string `json:"peers,omitempty"`
 	// Former lists the other replicas of the cluster that this one was recovered from. The replica
 	// probes them, and reports a split brain if one of them still runs with its old data.
@@ -51,7 +51,7 @@ func (i Identity) isBlank() bool { return i.Phase == New || i.Phase == Joining |
 func (i Identity) HasLeft() bool { return i.Phase == Joining && len(i.Given) == 0 }
 
 // Expects returns how many replicas, including this one, are needed to bootstrap a cluster, or 0 if
-// this replica may only join one. expect is the configured number.
+// this replica may only join one. The expect argument is the configured number.
 func (i Identity) Expects(expect int) int {
 	if i.Phase == Joining && expect == 1 {
 		// A replica that has left a cluster, or was told to join one, must not bootstrap on its
@@ -177,8 +177,8 @@ func (d *DataPath) Formed() {
 	d.formed = true
 }
 
-// Update applies change to the identity, first on disk and then in memory, and returns once the
-// change is durable. On error the identity is unchanged. Updates are serialized.
+// Update applies the change function to the identity, first on disk and then in memory, and returns
+// once the change is durable. On error the identity is unchanged. Updates are serialized.
 func (d *DataPath) Update(change func(*Identity)) error {
 	return d.update(func(me *Identity) error {
 		change(me)

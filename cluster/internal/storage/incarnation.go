@@ -38,8 +38,9 @@ func LaterIncarnation(incarnation, step uint64) (uint64, error) {
 	return incarnation + step, nil
 }
 
-// CanFollow reports whether incarnation is a plausible successor of known. known is the replica's
-// last incarnation in the registry, or 0 if there is none.
+// CanFollow reports whether an incarnation is a plausible successor of the replica's last
+// incarnation in the registry. That last incarnation is the known argument, which is 0 if there is
+// none.
 func CanFollow(known, incarnation uint64) bool {
 	return incarnation <= maxIncarnation && (incarnation <= known || incarnation-known <= maxIncarnationStep)
 }

@@ -13,7 +13,8 @@ import (
 // can lead to a valid tree that lacks the newest entries.
 //
 // The value is the ID of the transaction that wrote it, followed by the index. Any later
-// transaction makes the value obsolete, so it never has to be deleted, even by an earlier release.
+// transaction makes the value obsolete. The key therefore never has to be deleted, and it does no
+// harm that earlier releases ignore it.
 var logEndKey = []byte("LogEnd")
 
 // recordLogEnd writes logEndKey. Nothing else may write to LogFile meanwhile.

@@ -40,7 +40,7 @@ type LogState struct {
 // check returns an error that describes any corruption. It accepts every state that Raft or a crash
 // can leave behind, as listed under "States of a data path" in DESIGN.md.
 func (s LogState) check() error {
-	// Every entry up to last is in the log or in the snapshot.
+	// Every entry up to this index is in the log or in the snapshot.
 	last := uint64(0)
 	if s.Snapshot.Index > 0 {
 		last = s.Snapshot.Index
@@ -70,8 +70,8 @@ func (s LogState) check() error {
 // Empty reports whether neither the log nor a snapshot has an entry.
 func (s LogState) Empty() bool { return len(s.Spans) == 0 && s.Snapshot.Index == 0 }
 
-// newestTerm returns the highest term of any entry. It never exceeds the current term, which Raft
-// stores before the first entry of that term.
+// newestTerm returns the highest term of any entry. That never exceeds the current term, because
+// Raft stores a term before the term's first entry.
 func (s LogState) newestTerm() uint64 {
 	newest := s.Snapshot.Term
 	for _, p := range s.Spans {
@@ -111,7 +111,7 @@ func (s LogState) contradicts() bool {
 	return false
 }
 
-// Gap returns the last index of the last hole in the log, 0 if there is none.
+// Gap returns the last index of the last hole in the log, or 0 if there is none.
 func (s LogState) Gap() uint64 {
 	for i := len(s.Spans) - 1; i > 0; i-- {
 		if s.Spans[i].First > s.Spans[i-1].Last+1 {

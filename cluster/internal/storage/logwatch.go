@@ -62,8 +62,8 @@ type DiskWatch struct {
 	fatal error
 }
 
-// watch runs write, monitors its duration and returns its error. what is a verb phrase for error
-// messages, such as "write entries".
+// watch calls the write function, monitors its duration and returns its error. The first argument
+// is a verb phrase for error messages, such as "write entries".
 func (w *DiskWatch) watch(what string, write func() error) error {
 	finished := pauses.AfterFunc(w.Limit, func() {
 		w.fail(fmt.Errorf("cannot %s within %s because the disk hangs; shutting down so that another replica "+
@@ -81,7 +81,8 @@ func (w *DiskWatch) watch(what string, write func() error) error {
 	return err
 }
 
-// SaveTerm calls votes.SaveTerm as a monitored write. A nil DiskWatch only makes the call.
+// SaveTerm calls votes.SaveTerm as a monitored write. If the DiskWatch is nil, the write is not
+// monitored.
 func (w *DiskWatch) SaveTerm(votes *VoteStore, term uint64) error {
 	if w == nil {
 		return votes.SaveTerm(term)
@@ -104,9 +105,9 @@ func (w *DiskWatch) Stalled() error {
 	return nil
 }
 
-// Writing returns the start time of the append or truncation that Raft's main loop is waiting for;
-// the pointer identifies that write. It returns nil if there is none or if the write has stalled.
-// It does not block.
+// Writing returns the start time of the append or truncation that Raft's main loop is waiting for.
+// Two calls return the same pointer if they see the same write. Writing returns nil if there is no
+// such write or if it has stalled. It does not block.
 func (w *DiskWatch) Writing() *time.Time {
 	if w == nil || w.Stalled() != nil {
 		return nil
@@ -126,7 +127,8 @@ func (w *DiskWatch) DiskFull() error {
 // makeRoom is the advice that is appended to an error about a failed write.
 const makeRoom = "free up space or replace the disk, then restart"
 
-// count records the error of a write, and returns the number of failures within failureSpan. It returns 0 for nil.
+// count records the error of a write, and returns the number of failures within failureSpan. It returns 0 if err
+// is nil.
 func (w *DiskWatch) count(err error) int {
 	if err == nil {
 		return 0
@@ -210,8 +212,9 @@ const (
 )
 
 // WriteTime estimates how long a log write takes, and is 0 before the first write. The estimate is
-// the duration of the faster of the last two writes, but at least a third of the duration of the
-// slowest recent or ongoing write. It does not block.
+// normally the duration of the faster of the last two writes, which ignores a single outlier. A
+// very slow write, finished or still in progress, counts with a third of its duration. WriteTime
+// does not block.
 func (w *DiskWatch) WriteTime() time.Duration {
 	if w == nil {
 		return 0
@@ -276,16 +279,16 @@ func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	return w.StableStore.GetUint64(key)
 }
 
-// bootstrapTerm is the first term, which the library stores only while bootstrapping. That is also
-// the only time that the library handles an error from storing a term.
+// bootstrapTerm is the first term, which the library stores only while bootstrapping. For any other
+// term, the library cannot handle an error from the store.
 const bootstrapTerm = 1
 
 // SetUint64 implements raft.StableStore.
 //
-// While the disk is full it rejects bootstrapping, because the first entry would fail and cannot be
-// retried. If this replica is the only voter, it also blocks any other new term until there is
-// space. Otherwise the replica would win an election, step down because its first entry does not
-// fit, and repeat that forever.
+// While the disk is full, SetUint64 rejects bootstrapping, because writing the first entry would
+// fail and cannot be retried. If this replica is the only voter, SetUint64 also waits for free
+// space before it stores any other new term. Otherwise the replica would win an election, step down
+// because its first entry does not fit, and repeat that forever.
 func (w *WatchedStable) SetUint64(key []byte, n uint64) error {
 	if known, _ := w.StableStore.GetUint64(key); string(key) == termKey && n != known && w.Space.Full() != nil {
 		if n == bootstrapTerm {

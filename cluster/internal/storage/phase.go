@@ -44,8 +44,8 @@ func (p Phase) String() string {
 	return fmt.Sprintf("Phase(%d)", uint8(p))
 }
 
-// Enter moves the replica to phase p and applies change, in one durable write. It returns an error
-// if p may not follow the current phase.
+// Enter moves the replica to phase p and applies the change function to the identity, in one
+// durable write. It returns an error if p may not follow the current phase.
 func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	return d.update(func(me *Identity) error {
 		if !slices.Contains(next[me.Phase], p) {

@@ -33,8 +33,8 @@ func newRestartCheck(d *DataPath) *restartCheck {
 
 // CheckRestart returns a one-line error if a restart from this data path would fail. It reads the
 // small files each time, but reads a snapshot only if it has changed. It does not verify the pages
-// of LogFile, which change while they are read. It is safe for concurrent use, and blocks if the
-// disk hangs.
+// of LogFile, because they change while they are being read. It is safe for concurrent use, and
+// blocks if the disk hangs.
 func (s *Stores) CheckRestart() error {
 	c := s.restart
 	if c == nil {
@@ -87,7 +87,7 @@ func (c *restartCheck) checkLog() error {
 	return nil
 }
 
-// checkSnapshot verifies the checksums of the snapshot that ends at the entry newest.
+// checkSnapshot verifies the checksums of the snapshot that ends at the given entry.
 func (c *restartCheck) checkSnapshot(newest Entry) error {
 	if newest.Index == 0 {
 		return nil

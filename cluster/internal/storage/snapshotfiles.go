@@ -55,8 +55,8 @@ func (s *snapshotFiles) verifyMeta() error {
 	return nil
 }
 
-// readState verifies the checksum and the size of the state, and then passes the state to read, if
-// that is not nil.
+// readState verifies the checksum and the size of the state. It then passes the state to the read
+// callback, which may be nil.
 func (s *snapshotFiles) readState(read func(io.Reader) error) error {
 	f, err := os.Open(filepath.Join(s.dir, snapshotState))
 	if err != nil {

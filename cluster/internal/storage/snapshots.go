@@ -32,7 +32,8 @@ type SnapshotStore struct {
 	last Entry
 }
 
-// newSnapshotStore wraps the store below, whose newest snapshot ends at the entry newest.
+// newSnapshotStore wraps a snapshot store. The newest argument is the last entry of that store's
+// newest snapshot.
 func newSnapshotStore(below raft.SnapshotStore, dir string, newest Entry) *SnapshotStore {
 	return &SnapshotStore{SnapshotStore: below, dir: dir, last: newest}
 }
@@ -64,8 +65,8 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return list[:1], nil
 }
 
-// Open implements raft.SnapshotStore. It verifies the checksum of the metadata, which the library
-// does not, because a leader sends the configuration in that metadata to its followers.
+// Open implements raft.SnapshotStore. Unlike the library, it verifies the checksum of the metadata.
+// The metadata holds the cluster's configuration, which a leader sends to its followers.
 func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	// If the metadata is unreadable, the library's Open reports the error.
 	if files, err := readSnapshotMeta(filepath.Join(s.dir, id)); err == nil {
@@ -76,10 +77,10 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return s.SnapshotStore.Open(id)
 }
 
-// Create implements raft.SnapshotStore. It rejects a snapshot that is older than the newest one, as
-// can happen when a transfer is delayed, because restoring it would roll the registry back to
-// before the start of the log. The leader then probes this replica's log and continues after the
-// newest snapshot.
+// Create implements raft.SnapshotStore. It rejects a snapshot that is older than the newest one,
+// which can happen when a transfer is delayed. Restoring such a snapshot would roll the registry
+// back to before the start of the log. After the rejection, the leader probes this replica's log
+// and continues after the newest snapshot.
 func (s *SnapshotStore) Create(
 	version raft.SnapshotVersion,
 	index, term uint64,

@@ -42,8 +42,8 @@ func IsDiskFull(err error) bool {
 type Space struct {
 	// Filled is signaled each time the disk becomes full.
 	Filled chan struct{}
-	// Blocked is a channel on which receives succeed for as long as Raft's main loop is waiting for
-	// space.
+	// Blocked lets a select statement detect that Raft's main loop is waiting for space. A receive
+	// succeeds only during that wait.
 	Blocked chan struct{}
 
 	mu sync.Mutex
@@ -51,12 +51,12 @@ type Space struct {
 	err error
 	// freed is closed by Clear. It is nil until the first Fill.
 	freed chan struct{}
-	// closed makes await return immediately.
+	// closed is set by Close, and makes the await method return immediately.
 	closed bool
 }
 
-// WarnOfWrite logs a failed write to the data path. It stays silent if the cause is a disk that is
-// known to be full, because that is logged once elsewhere and such writes are retried every few
+// WarnOfWrite logs a failed write to the data path, except when the cause is a disk that is already
+// known to be full. A full disk is logged once elsewhere, whereas such writes are retried every few
 // seconds.
 func (s *Space) WarnOfWrite(log *slog.Logger, what string, err error) {
 	if s.Full() == nil || !IsDiskFull(err) {

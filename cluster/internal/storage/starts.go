@@ -49,7 +49,7 @@ func (s Starts) Nonce(start uint64) (uint32, bool) {
 	return s.Nonces[uint64(len(s.Nonces))-1-(s.Count-start)], true
 }
 
-// Includes reports whether other is in the history.
+// Includes reports whether the given start is in the history.
 func (s Starts) Includes(other Start) bool {
 	nonce, kept := s.Nonce(other.Number)
 	return kept && nonce == other.Nonce

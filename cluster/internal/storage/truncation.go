@@ -10,9 +10,10 @@ import (
 // TruncationWatch shuts the replica down if its log was truncated to make way for a new leader's
 // entries and those entries cannot be written.
 //
-// hashicorp/raft keeps counting the truncated entries in that case (raft.go, appendEntries). As a
-// follower, the replica would reject every leader from then on. As a leader, it would leave a hole
-// in its log and could never start again. A restart reloads the library's state from disk.
+// hashicorp/raft still believes in that case that its log holds the truncated entries (raft.go,
+// appendEntries). As a follower, the replica would reject every leader from then on. As a leader,
+// it would leave a hole in its log and could never start again. A restart reloads the library's
+// state from disk.
 type TruncationWatch struct {
 	raft.LogStore
 	// Dir is the data path, which appears in error messages.
@@ -22,7 +23,7 @@ type TruncationWatch struct {
 	// Space is used to wait for free space when the disk is full. If it is nil, a full disk is
 	// fatal too.
 	Space *Space
-	// truncated is set from a truncation until the next successful append.
+	// truncated is true between a truncation and the next successful append.
 	truncated atomic.Bool
 }
 
@@ -49,7 +50,8 @@ func (w *TruncationWatch) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// retry runs write. After a truncation, if the disk is full, it waits for space and tries again.
+// retry calls the write function. If the write follows a truncation and the disk is full, retry
+// waits for space and tries again.
 func (w *TruncationWatch) retry(write func() error) error {
 	for {
 		err := write()

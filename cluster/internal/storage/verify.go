@@ -93,8 +93,8 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 	return state, err
 }
 
-// Damaged returns an error that wraps ErrData and reports that the part of the data path named by
-// what is corrupt or unreadable. The advice depends on err.
+// Damaged returns an error that wraps ErrData and reports that a part of the data path is corrupt
+// or unreadable. The first argument names that part. The advice depends on err.
 func (d *DataPath) Damaged(what string, err error) error {
 	if unreachable(err) {
 		return DataError(d.Dir, "%s cannot be read (%w): %s", what, err, CheckDisk)

@@ -70,7 +70,7 @@ func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 }
 
 // CheckSnapshot reads a snapshot to its end, and returns an error unless the registry can be
-// restored from it. end is the index of the last entry that it covers.
+// restored from it. The end argument is the index of the last entry that it covers.
 func CheckSnapshot(from io.Reader, end uint64) error {
 	registry := fsm.New()
 	if err := registry.Restore(from); err != nil {

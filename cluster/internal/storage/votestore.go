@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// termsAhead is how far above the current term the term in LogFile is set. VoteStore explains this
-// upper bound, called the ceiling.
+// termsAhead is the distance between the current term and a new ceiling. The ceiling is an upper
+// bound on the term, stored in LogFile; see VoteStore.
 const termsAhead = 1024
 
 // VoteStore keeps the current term and the last vote in VotesFile. A vote takes one write and one
@@ -73,8 +73,8 @@ const termKey = "CurrentTerm"
 // followed by the candidate.
 var voteKey = []byte("LastVote")
 
-// openVotes reads the term and the last vote of a data path, without writing. below is the stable
-// store in LogFile, and log is the verified state of that file.
+// openVotes reads the term and the last vote of a data path, without writing. The below argument is
+// the stable store in LogFile, and the log argument is the verified state of that file.
 func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, error) {
 	v := &VoteStore{data: d, below: below, sync: d.Host.SyncData, settled: make(chan struct{})}
 	older, err := readOlderBallot(below)
@@ -89,8 +89,8 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 	switch v.now = older; {
 	// The last vote, if any, was cast by an earlier release.
 	case err != nil || older.votedIn > b.votedIn:
-	// VotesFile is damaged, so assume that the lost vote was in the highest term that the upper
-	// bound in LogFile allows.
+	// VotesFile is damaged, so assume the worst: the lost vote was in the highest term below the
+	// ceiling in LogFile.
 	case damaged != nil:
 		v.now.votedIn = max(older.ceiling, 1) - 1
 		v.now.candidate = ""
@@ -100,9 +100,9 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
 	case b.votedIn <= older.term:
-		// LogFile has the current term, but take the vote from VotesFile because that copy has a
-		// checksum. Ignore a vote in a later term than LogFile's: it is left over from a former
-		// cluster, because earlier releases do not delete VotesFile when they leave a cluster.
+		// LogFile has the current term, but take the vote from VotesFile, because that copy has a
+		// checksum. A vote in a later term than LogFile's would be left over from a former cluster,
+		// and is ignored. Earlier releases do not delete VotesFile when they leave a cluster.
 		v.now.votedIn = b.votedIn
 		v.now.candidate = b.candidate
 	}
@@ -222,8 +222,9 @@ func (v *VoteStore) Prepare() error {
 	return v.write(func(*ballot) {})
 }
 
-// cover raises the upper bound on the term that LogFile stores (the ceiling) above a term that is
-// about to be written to the log or to a snapshot. The bound is usually high enough already.
+// cover ensures that the ceiling in LogFile is higher than the given term. It must be called before
+// that term is written to the log or to a snapshot. The ceiling is usually high enough already. See
+// VoteStore.
 func (v *VoteStore) cover(term uint64) error {
 	v.mu.Lock()
 	covered := term < v.now.ceiling
@@ -234,8 +235,8 @@ func (v *VoteStore) cover(term uint64) error {
 	return v.write(func(b *ballot) { b.term = max(b.term, term) })
 }
 
-// SaveTerm ensures that this replica does not restart in an older term than the given one. It
-// writes at most once per term, and not at all if the replica has voted in that term.
+// SaveTerm ensures that this replica restarts in the given term or a later one. It writes at most
+// once per term, and not at all if the replica has voted in that term.
 func (v *VoteStore) SaveTerm(term uint64) error {
 	if v == nil {
 		return nil
@@ -254,7 +255,7 @@ var errNoVote = errors.New("not sent: this replica could not store its own vote"
 
 // AwaitVote blocks until this replica has durably voted in the given term or a later one. A
 // candidate waits for this before it requests votes. AwaitVote returns an error if the write fails
-// or if ended is closed first.
+// or if the ended channel is closed first.
 func (v *VoteStore) AwaitVote(term uint64, ended <-chan struct{}) error {
 	if v == nil {
 		return nil
@@ -277,7 +278,7 @@ func (v *VoteStore) AwaitVote(term uint64, ended <-chan struct{}) error {
 	}
 }
 
-// write applies change to the ballot, and writes the result with the current term.
+// write applies the change function to the ballot, and writes the result with the current term.
 func (v *VoteStore) write(change func(*ballot)) error {
 	v.writing.Lock()
 	defer v.writing.Unlock()

@@ -152,8 +152,8 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 }
 
 // applyChanges performs the creations and deletions in changes. If the server does not support
-// applyPath, as with nsqlookupd, it sends one request per change. It continues after failing to
-// create a channel on an nsqd, and returns the last such failure as missed.
+// applyPath, as with nsqlookupd, it sends one request per change. If it cannot create a channel on
+// an nsqd, it continues. The first result is the last such failure.
 func (p *program) applyChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete

@@ -16,8 +16,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// findNsqlookupd returns the HTTP address of the nsqlookupd on the machine called name, if an
-// in-place migration is about to replace it. Otherwise it returns "".
+// findNsqlookupd returns the HTTP address of the nsqlookupd on the named machine, if an in-place
+// migration is about to replace that nsqlookupd. Otherwise it returns "".
 func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string) string {
 	isReplica := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive })
 	if isReplica || len(s.Replaces) == 0 {
@@ -36,8 +36,9 @@ func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string
 }
 
 // checkReplacement returns why the nsqlookupd at address must not be stopped yet. It compares the
-// data itself, so the result does not depend on which replica has copied what. The cheap checks run
-// first, because reading all channels can take an nsqlookupd a minute.
+// nsqlookupd's data with the cluster's, instead of relying on the replicas' reports of what they
+// have copied. The cheap checks run first, because reading all channels can take an nsqlookupd a
+// minute.
 func (p *program) checkReplacement(ctx context.Context, s *api.Status, address string, single bool) ([]string, error) {
 	if reasons := doctor.Unsettled(s); len(reasons) > 0 {
 		return reasons, nil

@@ -72,8 +72,9 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 // such a write. If the check itself fails, lookupctl sends the write anyway, because the write's
 // error is more informative.
 
-// absentError reports that the target of a write does not exist. Where nsqlookupd would respond
-// with 200, it is only a warning, so that cleanup scripts stay idempotent.
+// absentError reports that the target of a write does not exist. If nsqlookupd would respond to the
+// write with 200, lookupctl prints this error only as a warning, so that cleanup scripts stay
+// idempotent.
 type absentError struct{ text string }
 
 func (e absentError) Error() string { return e.text }
@@ -101,8 +102,8 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 	return fmt.Errorf("topic %s has no channel %s; %s", topic, channel, suggestNames(channel, "its channels", channels))
 }
 
-// resolveNode returns the registry's node value for the nsqd that the user calls name. The nsqd
-// must have the topic, unless topic is "*".
+// resolveNode translates the name that the user gave for an nsqd to its node in the registry
+// (broadcast_address:http_port). The nsqd must have the topic, unless topic is "*".
 func (p *program) resolveNode(ctx context.Context, topic, name string) (string, error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
@@ -128,9 +129,9 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 // maxNsqdsListed is how many nsqds a warning lists.
 const maxNsqdsListed = 5
 
-// stillOnNsqdsWarning returns the lines of the warning for deleting a topic, or one of its channels, that
-// nsqds still have. It returns nil if no nsqd has it, or if the replica cannot tell. Call it before
-// the deletion, which also removes the registrations.
+// stillOnNsqdsWarning returns the lines of a warning that a deleted topic or channel still exists on
+// nsqds. It returns nil if no nsqd has it, or if the replica cannot tell. Call it before the deletion,
+// because the deletion also removes the registrations.
 func (p *program) stillOnNsqdsWarning(ctx context.Context, topic, channel string) []string {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {

@@ -95,8 +95,8 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 	return c.do(ctx, http.MethodGet, path, query, into)
 }
 
-// do sends a request, failing over as described at tryEach. Unless into is nil, it receives the
-// decoded JSON response.
+// do sends a request, failing over as described at tryEach. It decodes the JSON response into the
+// last argument, unless that is nil.
 func (c *client) do(ctx context.Context, method, path string, query url.Values, into any) error {
 	return c.tryEach(ctx, method, path, func(base string) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
@@ -105,9 +105,9 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 	})
 }
 
-// tryEach calls ask with each replica's base URL until one call succeeds. It fails over if a
-// replica does not respond or is unavailable. A POST under /cluster/ is not idempotent, so it fails
-// over only if the replica has certainly not started the operation.
+// tryEach calls the ask callback with each replica's base URL until one call succeeds. It fails
+// over if a replica does not respond or is unavailable. A POST under /cluster/ is not idempotent,
+// so it fails over only if the replica has certainly not started the operation.
 func (c *client) tryEach(ctx context.Context, method, path string, ask func(base string) error) error {
 	mayContinue := canRetry
 	if method == http.MethodPost {
@@ -150,8 +150,8 @@ func (c *client) tryEach(ctx context.Context, method, path string, ask func(base
 	return refused
 }
 
-// exchange sends one request to one replica, and reads and decodes the whole response. Both prepare
-// and the destination, into, may be nil.
+// exchange sends one request to one replica, and decodes the whole response into the last argument.
+// That argument and the prepare callback may be nil.
 func (c *client) exchange(
 	ctx context.Context,
 	method, base, path string,
@@ -261,7 +261,8 @@ func params(pairs ...string) url.Values {
 func canRetry(err error) bool {
 	var r *responseError
 	if errors.As(err, &r) {
-		// The body sent to applyPath is always well-formed, so it is invalid only if it arrived too slowly.
+		// lookupctl never sends a malformed body to applyPath, so INVALID_REQUEST means that the body
+		// arrived too slowly.
 		stalled := r.status == http.StatusRequestTimeout || (r.path == applyPath && r.code == "INVALID_REQUEST")
 		return stalled || r.status == http.StatusServiceUnavailable
 	}

@@ -176,8 +176,8 @@ func brief(base string, err error) string {
 // explainWait limits how long explain waits for the replica's status.
 const explainWait = 2 * time.Second
 
-// explain fills in the reason of a bare NO_LEADER or NOT_READY error from that replica's status. It
-// leaves other errors unchanged.
+// explain adds a reason to a NO_LEADER or NOT_READY error that has none. It gets the reason from
+// the status of the replica that sent the error, and leaves other errors unchanged.
 func (c *client) explain(ctx context.Context, err error) {
 	var r *responseError
 	if !errors.As(err, &r) || r.reason != "" || r.path == statusPath || r.code != "NO_LEADER" && r.code != "NOT_READY" {

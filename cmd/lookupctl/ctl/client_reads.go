@@ -67,9 +67,9 @@ func (c *client) channels(ctx context.Context, topic, consistency string) ([]str
 	return t.Channels, err
 }
 
-// channelsOf returns the channels of each topic for which wanted returns true. It needs a single
-// request with raftlookupd, and one per topic with nsqlookupd. where names the server in progress
-// messages.
+// channelsOf returns the channels of each topic that the wanted callback accepts. It needs a single
+// request with raftlookupd, and one per topic with nsqlookupd. The where argument is the server's
+// name in progress messages.
 func (p *program) channelsOf(
 	ctx context.Context,
 	c *client,

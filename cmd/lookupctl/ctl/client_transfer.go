@@ -15,8 +15,8 @@ import (
 
 // A snapshot can be arbitrarily large, so transfers have an idle timeout instead of a deadline.
 
-// withIdleTimeout returns a context that is canceled when the idle duration passes without a call
-// to moved, which reports progress.
+// withIdleTimeout returns a context with an idle timeout, and a function that reports progress. The
+// context is canceled if that function is not called for the idle duration.
 func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context, moved func(), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("no progress for %s", idle)) })
@@ -26,8 +26,8 @@ func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context
 	}
 }
 
-// progressReader adds the number of bytes read to n, and calls moved after each read that makes
-// progress.
+// progressReader counts the bytes read in n, and calls the moved callback after each read that
+// returns data.
 type progressReader struct {
 	io.Reader
 	n     *atomic.Int64
@@ -47,8 +47,8 @@ func (r *progressReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// download requests path and passes the response body to take. Once a response has started,
-// download does not fail over, because take may already have consumed part of it.
+// download requests path and passes the response body to the take callback. Once a response has
+// started, download does not fail over, because the callback may already have consumed part of it.
 func (c *client) download(ctx context.Context, path string, n *atomic.Int64, take func(io.Reader) error) error {
 	var taken error
 	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
@@ -69,8 +69,8 @@ func (c *client) download(ctx context.Context, path string, n *atomic.Int64, tak
 	return cmp.Or(err, taken)
 }
 
-// upload POSTs the named file, counts the bytes in sent, and decodes the response. It fails if the
-// transfer makes no progress for c.timeout.
+// upload POSTs the named file and decodes the response. It counts the uploaded bytes in the sent
+// argument. It fails if the transfer makes no progress for c.timeout.
 func (c *client) upload(
 	ctx context.Context,
 	path string,

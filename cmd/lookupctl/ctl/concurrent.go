@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// forEach is like concurrently, but also prints progress under the label stage.
+// forEach is like the concurrently function, but also prints progress. The stage argument labels
+// the progress messages.
 func forEach[T any](ctx context.Context, p *program, stage string, items []T, do func(context.Context, T) error) error {
 	var done atomic.Int64
 	defer p.progress(func() string { return fmt.Sprintf("%s: %d of %d", stage, done.Load(), len(items)) })()
@@ -18,8 +19,8 @@ func forEach[T any](ctx context.Context, p *program, stage string, items []T, do
 	})
 }
 
-// concurrently calls do for each item, with at most maxConcurrent calls running at a time. The first error
-// cancels the rest.
+// concurrently calls the given function for each item, with at most maxConcurrent calls running at a time.
+// The first error cancels the rest.
 func concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrent)

@@ -58,8 +58,9 @@ func (c contents) sorted() []entry {
 	})
 }
 
-// compareKind counts the entries of one kind in the source (found), and returns the ones that are
-// missing from this cluster (here). For producers, only tombstoned registrations count.
+// compareKind compares the entries of one kind in an import's source (the found argument) with this
+// cluster's (the here argument). It returns the counts, and the entries that this cluster lacks.
+// For producers, only tombstoned registrations count.
 func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
 	counts.Skipped = make(map[string]int)
 	for _, e := range found.sorted() {

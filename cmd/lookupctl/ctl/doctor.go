@@ -81,9 +81,9 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 // the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
 const nsqdReconnectTime = time.Minute
 
-// connectionsLostSince reports whether nsqds may have lost a connection to a replica after since.
-// The history records a lost connection only if it was the nsqd's last one, so replica restarts
-// count too.
+// connectionsLostSince reports whether nsqds may have lost a connection to a replica after the
+// given time. The history records a lost connection only if the nsqd had no other connection, so
+// replica restarts count too.
 func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool {
 	kinds := []history.Kind{history.NsqdCut, history.ReplicaStarted, history.ReplicaBack}
 	return slices.ContainsFunc(kinds, func(kind history.Kind) bool {

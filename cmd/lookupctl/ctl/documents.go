@@ -234,10 +234,11 @@ type Certificate struct {
 
 // TLSStatus is what `tls status` prints.
 type TLSStatus struct {
-	// Safe reports that -cluster-tls=require cuts off no replica, and that -tls-required cuts off no
-	// known client. Clients count only if a replica has -tls-cert.
+	// Safe is true if TLS can be required everywhere: -cluster-tls=require would cut off no replica,
+	// and -tls-required would cut off no known client. Clients count only if a replica has
+	// -tls-cert.
 	Safe bool `json:"safe"`
-	// ClusterSafe reports that -cluster-tls=require cuts off no replica.
+	// ClusterSafe is true if -cluster-tls=require would cut off no replica.
 	ClusterSafe bool         `json:"cluster_safe"`
 	Replicas    []ReplicaTLS `json:"replicas"` // sorted by name and ID
 	// PlainClients lists the clients that used plain HTTP within --since, most recent first.

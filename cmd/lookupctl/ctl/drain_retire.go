@@ -14,7 +14,8 @@ import (
 )
 
 // retire tells the cluster that an nsqd was stopped on purpose. It applies to an nsqd that is
-// neither connected nor drained, and returns notFound if the history has no nsqd of that name.
+// neither connected nor drained, and returns the notFound argument if the history has no nsqd of
+// that name.
 func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
 	candidates := matchDeparted(p.client.departed(ctx), name)
 	switch {
@@ -51,7 +52,7 @@ func (c *client) departed(ctx context.Context) []history.Producer {
 	return producers
 }
 
-// matchDeparted returns the nodes that name can mean. name is a URL, host:port or host. The history
+// matchDeparted returns the nodes that match a name, which is a URL, host:port or host. The history
 // lists only TCP ports, so the replica decides whether another port is the HTTP port of an nsqd.
 func matchDeparted(departed []history.Producer, name string) []string {
 	if _, rest, found := strings.Cut(name, "://"); found {

@@ -32,7 +32,8 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 // clause matches text up to the next semicolon that is not part of a command in backticks.
 var clause = regexp.MustCompile("(?:`[^`]*`|[^;])+;?")
 
-// clauses adds the Why or the Do of a finding. On a terminal, each clause starts a new line.
+// clauses adds the Why or the Do field of a finding to the page. On a terminal, each clause starts
+// a new line.
 func (pg *page) clauses(title, text string) {
 	if pg.width == 0 {
 		pg.fact(title, plain, "%s", text)

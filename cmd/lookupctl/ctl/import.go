@@ -100,9 +100,9 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 	})
 }
 
-// read fetches the contents of one server and merges them into the given set. It fetches the
-// channels of the topics in only, or of all topics if only is nil. Progress messages refer to the
-// server by the name in where.
+// read fetches the contents of one server and merges them into the last argument. If the "only"
+// argument is not nil, read fetches the channels of just those topics. The "where" argument is the
+// server's name in progress messages.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]
@@ -124,7 +124,8 @@ const (
 )
 
 // create creates the missing entries and updates counts. It skips entries with invalid names.
-// Topics and channels are sent in batches if possible, and otherwise with one POST to path each.
+// Topics and channels are sent in batches if possible, and otherwise one at a time to the given
+// path.
 func (p *program) create(ctx context.Context, name, path string, missing []entry, counts *ImportCounts) error {
 	if path != "/topic/tombstone" {
 		var changes []topology.Change

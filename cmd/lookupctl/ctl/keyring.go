@@ -91,7 +91,8 @@ func (p *program) keyringChange(use, short, long string) *cobra.Command {
 	}
 }
 
-// keyring reads or changes the keyring. pairs holds the query parameters, as for params.
+// keyring reads or changes the keyring. The pairs argument holds the query parameters as
+// alternating names and values.
 func (c *client) keyring(ctx context.Context, method string, pairs ...string) (api.Keyring, error) {
 	var k api.Keyring
 	err := c.do(ctx, method, keyringPath, params(pairs...), &k)

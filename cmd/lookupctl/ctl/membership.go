@@ -28,7 +28,7 @@ type adminResponse struct {
 }
 
 // changeMembership tells the replica at --addr to join or leave a cluster, depending on verb. It returns the
-// replica's status from before the request, and its response.
+// replica's status from before the request, and the response to the request.
 func (p *program) changeMembership(
 	ctx context.Context, verb string, query url.Values,
 ) (before *api.Status, answer adminResponse, err error) {
@@ -46,8 +46,8 @@ func (p *program) changeMembership(
 }
 
 // pollUntil polls the replica's status until the lacks callback returns "" or an error. Any other
-// result describes what is still outstanding. The done argument, such as "joined", completes the
-// timeout error "r1 has not joined".
+// result describes what is still outstanding. The done argument is the verb in the timeout error,
+// such as "joined" in "r1 has not joined".
 func (p *program) pollUntil(
 	ctx context.Context,
 	done string,

@@ -27,7 +27,8 @@ func (d *displayNames) learn(p Producer) {
 	d.byAddress.Store(p.httpAddress(), p.displayName())
 }
 
-// of returns the display name for a node or an HTTP address. It returns an unknown one unchanged.
+// The "of" method returns the display name for a node or an HTTP address. It returns an unknown
+// address unchanged.
 func (d *displayNames) of(address string) string {
 	if name, known := d.byAddress.Load(address); known {
 		return name.(string)
@@ -35,7 +36,7 @@ func (d *displayNames) of(address string) string {
 	return address
 }
 
-// ofAll is like of, for a list.
+// ofAll returns the display name for each address.
 func (d *displayNames) ofAll(addresses []string) []string {
 	names := make([]string, len(addresses))
 	for i, address := range addresses {

@@ -19,7 +19,7 @@ import (
 )
 
 // show prints the result of a command. With -o json it prints document as one line of JSON.
-// Otherwise it prints the text that table writes.
+// Otherwise it prints the text that the table callback writes.
 func (p *program) show(document any, table func(*page)) error {
 	pg := p.newPage()
 	if p.flags.output != "json" {
@@ -44,8 +44,8 @@ func (p *program) print(b []byte) error {
 	return nil
 }
 
-// progress starts a goroutine that prints the result of line on stderr every progressEvery. Calling
-// stop ends the goroutine and waits for it.
+// progress starts a goroutine that calls the line callback every progressEvery, and prints the
+// result on stderr. Calling stop ends the goroutine and waits for it.
 func (p *program) progress(line func() string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var routine sync.WaitGroup
@@ -95,7 +95,7 @@ func (pg *page) lines(texts []string) {
 	}
 }
 
-// factTitleWidth is the width of the title column of fact.
+// factTitleWidth is the width of the title column in the lines that page.fact adds.
 const factTitleWidth = 11
 
 // fact adds a labeled line. On a terminal, the text wraps next to the title.
@@ -112,7 +112,8 @@ func (pg *page) paragraph(format string, args ...any) {
 	pg.lines(pg.wrap(fmt.Sprintf(format, args...), 0))
 }
 
-// wrap breaks text into lines that fit the terminal when they are indented by indent columns.
+// wrap breaks text into lines that fit the terminal, allowing for an indent of the given number of
+// columns.
 func (pg *page) wrap(text string, indent int) []string {
 	if pg.width == 0 {
 		return []string{text}

@@ -14,7 +14,7 @@ import (
 const backupNameLayout = "registry-20060102T150405Z.snap"
 
 // saveAndPrune saves a snapshot in dir under a timestamped name, and then deletes the oldest such
-// files until keep remain. A failed save deletes nothing.
+// files. The keep argument is the number of files that remain. A failed save deletes nothing.
 func (p *program) saveAndPrune(ctx context.Context, dir string, keep int, force bool) error {
 	if keep < 1 {
 		return usagef("--keep must be at least 1, not %d", keep)
@@ -34,8 +34,9 @@ func (p *program) saveAndPrune(ctx context.Context, dir string, keep int, force 
 	return nil
 }
 
-// pruneBackups deletes the oldest backups in dir until keep remain. The backup named current always
-// remains, even if the clock was set back and others appear to be newer.
+// pruneBackups deletes the oldest backups in dir. The keep argument is the number of backups that
+// remain. The current backup always remains, even if the clock was set back and others appear to be
+// newer.
 func (p *program) pruneBackups(dir, current string, keep int) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

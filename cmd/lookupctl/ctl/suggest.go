@@ -10,8 +10,9 @@ import (
 // maxSuggestions is the maximum number of names that an error suggests or lists.
 const maxSuggestions = 10
 
-// suggestNames returns a hint for an error about a name that is not among names. It suggests the
-// closest names if the name looks like a typo. Otherwise it lists the first few under label.
+// suggestNames returns a hint for an error about an unknown name. If the name looks like a typo,
+// the hint suggests the closest of the known names. Otherwise it lists the first few known names
+// after the given label.
 func suggestNames(name, label string, names []string) string {
 	if closest := closestNames(name, names); len(closest) > 0 {
 		return "did you mean " + strings.Join(closest[:min(len(closest), maxSuggestions)], " or ") + "?"

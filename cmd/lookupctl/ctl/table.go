@@ -35,7 +35,7 @@ func styled(look style, texts []string) []cell {
 // table adds rows with aligned columns. The first row is the header.
 //
 // On a terminal, table omits empty columns and fits the rest into the available width. It wraps
-// cells at spaces, and if that is not enough, hides the columns named in optional, in that order. A
+// cells at spaces, and if that is not enough, hides the optional columns, in the order given. A
 // table that is still too wide is printed as one block per row. No value is ever truncated to fit.
 func (pg *page) table(rows [][]cell, optional ...string) {
 	if pg.width == 0 {
@@ -131,7 +131,7 @@ func dropColumns(rows [][]cell, drop func(column int) bool) [][]cell {
 const minWrapWidth = 20
 
 // fitColumns chooses a width for each column by narrowing the widest ones first. It reports whether
-// the table then fits in total columns of text.
+// the table then fits into the given total width.
 func fitColumns(rows [][]cell, total int) (widths []int, fits bool) {
 	widths = make([]int, len(rows[0]))
 	least := make([]int, len(widths))

@@ -64,8 +64,9 @@ func writePair(dir, name string, pair certs.Pair) error {
 	return replaceFile(filepath.Join(dir, name+".pem"), pair.Cert, 0o644)
 }
 
-// replaceFile writes a file atomically. A new file gets mode. An existing one keeps its owner, its
-// mode and any symbolic link to it, so that the service can still read a key that root has renewed.
+// replaceFile writes a file atomically. A new file gets the given mode. An existing one keeps its
+// owner, its mode and any symbolic link to it, so that the service can still read a key that root
+// has renewed.
 func replaceFile(path string, content []byte, mode fs.FileMode) error {
 	path, err := platform.FollowLinks(path)
 	if err != nil {

@@ -106,8 +106,8 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 	return ca, writePair(dir, "ca", pair)
 }
 
-// issueNew issues a certificate unless one with that name already covers all of the hosts. A
-// reissued certificate keeps its previous hosts.
+// issueNew issues a certificate. It does nothing if a certificate with that name exists and already
+// covers all of the hosts. A reissued certificate also keeps its previous hosts.
 func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
 	if err := checkFileName(l.Name); err != nil {
 		return err

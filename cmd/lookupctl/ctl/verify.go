@@ -104,8 +104,9 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	return v, nil
 }
 
-// fingerprintOf fetches the fingerprint of one member. For the replica that returned s, it reuses
-// the address that already worked, unless that address may belong to a load balancer.
+// fingerprintOf fetches the fingerprint of one member. If the member is the replica that sent the
+// status s, fingerprintOf reuses the address of that request, unless the address may belong to a
+// load balancer.
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {

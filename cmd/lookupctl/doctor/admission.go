@@ -17,7 +17,7 @@ import (
 
 // checkAdmission looks for a certificate, a gossip key or a firewall that would keep this replica
 // from joining a peer. The seed argument is the peer's -join entry, and address is the ip:port that
-// it resolves to, which is known to accept TCP connections.
+// the entry resolves to. That address is known to accept TCP connections.
 func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) []Finding {
 	const why = "this replica cannot join its cluster"
 	secured := m.ClusterTLS.Mode != api.TLSOff

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// These are the steps of Cluster.Examine. Findings that lookupctl makes itself use the step as
-// their kind, so these strings are part of the JSON output.
+// These are the steps of Cluster.Examine. When lookupctl itself produces a finding, the step
+// becomes the finding's kind, so these strings are part of the JSON output.
 const (
 	stepReplicas = "the cluster, as its replicas see it"
 	stepReach    = "how this machine reaches them"

@@ -41,7 +41,8 @@ type Answer struct {
 	From, Until time.Time
 }
 
-// Examine returns the cluster's own findings, plus those that can only be made from this machine.
+// Examine returns the cluster's own findings, plus the findings of checks that must run on this
+// machine.
 func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 	known := slices.Concat(c.Status.Findings, c.checkDeployment())
 	checks := []Check{{stepReplicas, nonBlocking(func() []Finding { return known })}}
@@ -80,8 +81,8 @@ func isIP(host string) bool {
 	return err == nil
 }
 
-// liveMembers returns the members that are alive and not already the subject of a problem. Probing
-// the others would only report symptoms of a known cause.
+// liveMembers returns the members that are alive and have no reported problem. Probing any other
+// member would only report symptoms of a known cause.
 func (c *Cluster) liveMembers() []api.Member {
 	return slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
 		return m.Role == api.RoleNone || !m.Alive || m.Addresses.HTTP == "" ||
@@ -131,8 +132,8 @@ func (c *Cluster) hasFinding(m api.Member, kind string) bool {
 	})
 }
 
-// checkExpiry returns a finding if the certificate named by what has expired or is due for renewal.
-// A zero until means that there is no certificate.
+// checkExpiry returns a finding if a certificate has expired or is due for renewal. The last
+// argument names the certificate. If the expiry time is zero, there is no certificate.
 func checkExpiry(now, from, until time.Time, what string) []Finding {
 	const do = "renew the certificate, for example with: `lookupctl tls renew`; " +
 		"the replica loads the new certificate without a restart"
@@ -170,8 +171,8 @@ func (c *Cluster) checkDNS(ctx context.Context) []Finding {
 	return checkResolvable(ctx, c.Resolve, users)
 }
 
-// checkResolvable returns a finding for each hostname that does not resolve. users maps each
-// hostname to the program that advertises it.
+// checkResolvable returns a finding for each hostname that does not resolve. The users argument
+// maps each hostname to the program that advertises it.
 func checkResolvable(
 	ctx context.Context,
 	resolve func(context.Context, string) ([]string, error),

@@ -77,8 +77,8 @@ func (c *Cluster) checkDeployment() []Finding {
 	return notes
 }
 
-// dependsOnOneReplica reports whether an nsqd is connected to a single replica, and does not reach
-// it through a name that the replicas share.
+// dependsOnOneReplica reports whether an nsqd is connected to a single replica and cannot fail
+// over. An nsqd can fail over if that replica shares its address with other replicas.
 func (c *Cluster) dependsOnOneReplica(n api.Nsqd) bool {
 	replicas := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool { return !connectedTo(n, m) })
 	return len(replicas) == 1 && !c.Status.SharesHTTPAddress(replicas[0].ID)

@@ -130,8 +130,8 @@ func measureSync(dir string) (times []time.Duration, err error) {
 	return times, nil
 }
 
-// checkSyncTimes returns a finding if the measured fsync times are too long. commit is the value of
-// -commit-timeout.
+// checkSyncTimes returns a finding if the measured fsync times are too long. The commit argument is
+// the value of -commit-timeout.
 func checkSyncTimes(dir string, times []time.Duration, commit time.Duration) []Finding {
 	slices.Sort(times)
 	median, worst := times[len(times)/2], times[len(times)-1]

@@ -16,9 +16,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// Machine returns the checks that tell whether a replica could run on h with the given command line
-// and environment, as config.Parse takes them. If the configuration is invalid, the only check
-// reports its errors.
+// Machine returns the checks that determine whether a replica could run on h. The args and environ
+// arguments are the replica's command line and environment, as for config.Parse. If the
+// configuration is invalid, Machine returns a single check that reports the errors.
 func Machine(h host.Host, args, environ []string) []Check {
 	cfg, err := config.Parse(args, environ, new(strings.Builder))
 	if err != nil {
@@ -138,8 +138,8 @@ func (m machine) checkPorts(_ context.Context) (found []Finding) {
 	return found
 }
 
-// checkBroadcast checks the address that is advertised to nsqds and consumers. Any address will do
-// if -join names no other machine.
+// checkBroadcast checks the address that is advertised to nsqds and consumers. The check is skipped
+// if -join is empty or lists only loopback addresses.
 func (m machine) checkBroadcast(ctx context.Context) []Finding {
 	if !slices.ContainsFunc(m.Join, func(a string) bool { return !hostaddr.IsLoopback(a) }) {
 		return nil

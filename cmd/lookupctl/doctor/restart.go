@@ -23,7 +23,8 @@ type Restart struct {
 
 // CanRestart checks whether the named replica can be stopped. The remaining voters must form a
 // quorum that could elect a leader in time, and every nsqd must be connected to another replica.
-// Set single if the nsqds know only one shared address; a connection to any replica is then enough.
+// The single argument means that the nsqds are configured with one address that the replicas share.
+// A connection to any replica is then enough.
 func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Restart, error) {
 	r := Restart{Name: name, Leads: s.Leader == name, Reasons: []string{}}
 	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != api.RoleNone })
@@ -103,8 +104,8 @@ func StillJoining(s *api.Status) (reasons []string) {
 }
 
 // Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. It ignores
-// voters that are down, because the machine to be replaced may be a voter that was rolled back to
-// nsqlookupd.
+// voters that are down, because the nsqlookupd may be running in place of such a voter after a
+// rollback.
 func Unsettled(s *api.Status) []string {
 	switch {
 	case s.WaitingFor != "":

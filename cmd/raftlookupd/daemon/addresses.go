@@ -62,8 +62,8 @@ func (d *Daemon) migration() *predecessor.Migration {
 
 // advertiseAddress returns the address at which other replicas reach a listener. In order of
 // preference, that is the explicit advertise address, the IP address that the listener is bound to,
-// or the explicit broadcast address. An address that was not set is "", and a result of "" leaves
-// the choice to the replica.
+// or the explicit broadcast address. The caller passes "" for an address that is not set. If the
+// result is "", the replica chooses an address itself.
 func advertiseAddress(given, bound, broadcast string) string {
 	host, _, err := net.SplitHostPort(bound)
 	if given == "" && err == nil && hostaddr.IsLiteral(host) && !hostaddr.IsUnspecified(host) {

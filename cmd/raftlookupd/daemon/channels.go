@@ -31,9 +31,9 @@ func (d *Daemon) nsqds() map[netip.Addr]string {
 	return names
 }
 
-// channelsOf returns the callback that package channelcheck uses to read a topic's channels, or nil
-// if creating channels on nsqds is disabled. The read is linearizable, so that a deleted channel is
-// never created again.
+// channelsOf returns the callback with which package channelcheck reads a topic's channels. It
+// returns nil if creating channels on nsqds is disabled. The read is linearizable, so that a
+// deleted channel is never created again.
 func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string) []string, err error) {
 	if !d.cfg.Nsqds.CreateChannels {
 		return nil

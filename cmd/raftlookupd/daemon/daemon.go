@@ -98,8 +98,8 @@ func NewOn(h host.Host, cfg config.Config, log *slog.Logger) *Daemon {
 func (d *Daemon) Addresses() api.Addresses { return *d.addresses.Load() }
 
 // Run starts the daemon and blocks until ctx is canceled or the daemon fails. It returns nil after
-// a clean shutdown. If the shutdown takes longer than stopLimit, Run returns an error and leaves
-// the stuck goroutines to the process's exit. Run must be called only once.
+// a clean shutdown. If the shutdown takes longer than stopLimit, Run returns an error without
+// waiting for the stuck goroutines. Run must be called only once.
 func (d *Daemon) Run(ctx context.Context) error {
 	ended := make(chan error, 1)
 	go func() { ended <- d.run(ctx) }()

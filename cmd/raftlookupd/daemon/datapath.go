@@ -13,11 +13,11 @@ import (
 
 const (
 	// handoverWait is how long a start waits for another process to release the data path. That
-	// process may be this replica's previous one, which closes its ports before it releases the
-	// data path.
+	// process may be the previous run of this replica, which closes its ports before it releases
+	// the data path.
 	handoverWait = 3 * time.Second
-	// signalWait is how long startup waits for the data path if the process that holds it is not
-	// shutting down. A script may have signaled that process only a moment ago.
+	// signalWait is how long startup waits for the data path when another process holds it and does
+	// not appear to be shutting down. A script may have signaled that process only a moment ago.
 	signalWait    = 200 * time.Millisecond
 	handoverCheck = 20 * time.Millisecond
 )

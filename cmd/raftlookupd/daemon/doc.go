@@ -10,9 +10,9 @@
 //  4. It serves. At shutdown it disconnects nsqds and then drains HTTP requests, so that no change arrives while the
 //     replica is closing. The nsqds' sessions stay in the registry.
 //
-// nsqlookupd needs only two ports and no data directory, and a standalone replica must start wherever nsqlookupd would.
-// If necessary it therefore keeps its data in a temporary directory, or moves its cluster ports to loopback. It reports
-// either as a finding for as long as it runs.
+// nsqlookupd needs only two ports and no data directory, and a standalone replica must start wherever nsqlookupd
+// would. If necessary it therefore keeps its data in a temporary directory, or moves its cluster ports to loopback.
+// It reports each of these fallbacks as a finding for as long as it runs.
 //
 // A Daemon reaches the network and syncs its files only through a host.Host, and a process may run several daemons. Run
 // waits for the goroutines that it starts, except those that a hung disk may block.

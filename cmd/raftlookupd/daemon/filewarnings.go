@@ -39,7 +39,8 @@ func (d *Daemon) fileWarnings() []string {
 	return warnings
 }
 
-// withFileWarnings logs the current warnings, and returns sources that log new ones after a change.
+// withFileWarnings logs the current warnings. It then wraps the sources so that they log any new
+// warnings after a reload.
 func (d *Daemon) withFileWarnings(sources []reload.Source) []reload.Source {
 	var logged []string
 	logNew := func() {

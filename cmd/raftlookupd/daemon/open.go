@@ -19,9 +19,9 @@ import (
 // which may hang.
 const openLimit = 10 * time.Second
 
-// open opens the replica. If ctx is canceled meanwhile, open waits up to openLimit. It then closes
-// the cluster port itself, because a hung disk may keep the process and its sockets alive. If the
-// replica opens after that, it is closed immediately.
+// open opens the replica. If ctx is canceled meanwhile, open waits up to openLimit. If that time
+// runs out, open closes the cluster port itself, because a hung disk may keep the process and its
+// sockets alive. If the replica opens after that, it is closed immediately.
 func (d *Daemon) open(ctx context.Context) error {
 	type opened struct {
 		replica *cluster.Replica
@@ -94,7 +94,8 @@ func (d *Daemon) delayClients(ctx context.Context) {
 	d.httpPort = &delayedListener{Listener: d.httpPort, wait: wait}
 }
 
-// delayedListener calls wait before each Accept. Clients queue in the kernel meanwhile.
+// delayedListener calls its wait function before each Accept. Clients queue in the kernel
+// meanwhile.
 type delayedListener struct {
 	net.Listener
 	wait func()
@@ -137,8 +138,8 @@ func (d *Daemon) clusterConfig() cluster.Config {
 	}
 }
 
-// describe adds what only the daemon knows to the replica's report: the state of TLS on the client
-// ports, and the nsqds that lack channels.
+// describe adds two things to the replica's report that only the daemon knows: the state of TLS on
+// the client ports, and the nsqds that lack channels.
 func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
 	if d.certs != nil {

@@ -41,8 +41,8 @@ type restartCheck struct {
 }
 
 func (d *Daemon) restartChecks() []restartCheck {
-	// Copy the fields, because the replica may be reopened, which overwrites them, while a check is
-	// still running.
+	// Copy the fields, because reopening the replica overwrites them, and a check may still be
+	// running then.
 	cfg, replica := d.cfg, d.replica
 	return []restartCheck{
 		{

@@ -90,8 +90,8 @@ type jsonField struct {
 	optional bool
 }
 
-// jsonFields returns the encoded fields of a struct, including those of embedded structs. If optional
-// is set, so is that of every field.
+// jsonFields returns the encoded fields of a struct, including those of embedded structs. If the
+// optional argument is true, every field is marked as optional.
 func jsonFields(t reflect.Type, optional bool) []jsonField {
 	var fields []jsonField
 	for f := range t.Fields() {

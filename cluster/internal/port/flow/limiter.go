@@ -40,7 +40,7 @@ type LimitedConn struct {
 	key   string
 	group *group
 	begun time.Time
-	// readAt is the time of the last read, as a duration since begun.
+	// readAt is the time of the last read, as an offset from the begun field.
 	readAt atomic.Int64
 	// large is set while the connection holds group.large.
 	large bool

@@ -24,8 +24,8 @@ type PacedReader struct {
 // NewPacedReader returns a reader that owns the read deadline of conn.
 func NewPacedReader(conn net.Conn) *PacedReader { return &PacedReader{conn: conn} }
 
-// Begin starts a message. Until End, a read fails if no byte arrives for stall, or if the message
-// falls behind MinRate.
+// Begin starts a message. Until End is called, a read fails if no byte arrives within the stall
+// duration, or if the message arrives more slowly than MinRate.
 func (p *PacedReader) Begin(stall time.Duration) {
 	*p = PacedReader{
 		conn:  p.conn,

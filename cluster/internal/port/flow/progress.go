@@ -79,8 +79,8 @@ func (c *ProgressConn) Poll() Progress {
 	return c.last
 }
 
-// Watch calls report with the progress every PollInterval. No call begins or runs after stop has
-// returned. report must not block.
+// Watch calls the report callback with the progress every PollInterval. The callback must not
+// block. Once stop has returned, the callback is not running and is never called again.
 func (c *ProgressConn) Watch(report func(Progress)) (stop func()) {
 	var (
 		mu      sync.Mutex

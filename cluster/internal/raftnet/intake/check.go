@@ -38,8 +38,8 @@ type State interface {
 	TermOf(index uint64) (uint64, error)
 }
 
-// Check returns an error for a request that no correct replica would send. from is the sender's ID
-// according to the handshake, or "" if that is unknown.
+// Check returns an error for a request that no correct replica would send. The from argument is the
+// sender's ID according to the handshake, or "" if that is unknown.
 //
 // An entry of a type that only newer releases understand is also rejected, with fsm.ErrTooNew. Once
 // stored, it would crash this replica now and on every restart.
@@ -94,8 +94,8 @@ func checkLeader(term uint64, id string, s State) error {
 	if term == 0 {
 		return errors.New("term 0 has no leader")
 	}
-	// The library clears the leader before it changes the term. If the term is the same before and
-	// after reading the leader, that leader therefore belongs to the term.
+	// The library clears the leader before it changes the term. So if the term is the same before
+	// and after the leader is read, the leader belongs to that term.
 	before := s.CurrentTerm()
 	_, leader := s.LeaderWithID()
 	if leader != "" && string(leader) != id && term == before && term == s.CurrentTerm() {
@@ -104,7 +104,7 @@ func checkLeader(term uint64, id string, s State) error {
 	return nil
 }
 
-// checkCandidate returns an error if last, the term of a candidate's last log entry, is implausible
+// checkCandidate returns an error if a candidate's last log entry has a term that is implausible
 // for an election in the given term. A candidate that claimed an impossibly recent entry would win
 // every election.
 func checkCandidate(term, last uint64, s State) error {
@@ -145,8 +145,8 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkCommitted returns an error if the entries conflict with committed ones, which Raft would
-// truncate even though they have been applied.
+// checkCommitted returns an error if the entries conflict with committed ones. Raft would otherwise
+// truncate entries that have already been applied.
 func checkCommitted(entries []*raft.Log, s State) error {
 	committed := s.AppliedIndex()
 	for _, entry := range entries {

@@ -146,7 +146,7 @@ func (c *Conn) Respond(a raft.RPCResponse) error {
 }
 
 // Snapshot returns a reader for the data that follows an InstallSnapshotRequest. A read fails if no
-// data arrives for stall, or if the data arrives too slowly; see flow.PacedReader.
+// data arrives within the stall duration, or if the data arrives too slowly; see flow.PacedReader.
 func (c *Conn) Snapshot(size int64, stall time.Duration) io.Reader {
 	c.paced.Begin(stall)
 	return io.LimitReader(c.in, size)

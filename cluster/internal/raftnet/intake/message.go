@@ -13,7 +13,8 @@ const (
 	// maxMessage bounds the size of a request in bytes, not counting the snapshot that may follow
 	// it. A correct replica sends at most 1 MiB of entries, or a single larger entry.
 	maxMessage = 40 << 20
-	// largeMessage is the size above which a replica may send only one request at a time.
+	// largeMessage is the size above which a request counts as large. A replica may send only one
+	// large request at a time.
 	largeMessage = 2 << 20
 	// maxValues bounds the number of values in a request, including map keys. An empty entry takes
 	// one byte on the wire but a hundred in memory.

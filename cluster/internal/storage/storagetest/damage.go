@@ -38,7 +38,7 @@ func Overwrite(t testing.TB, path string, content []byte) {
 }
 
 // WithLog opens the log of a closed data path. It uses the same options as a replica, because
-// others would change the format of the file.
+// different options would change the format of the file.
 func WithLog(t testing.TB, dir string, use func(*raftboltdb.BoltStore)) {
 	t.Helper()
 	store, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, storage.LogFile),

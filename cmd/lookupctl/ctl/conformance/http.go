@@ -45,7 +45,8 @@ func (r *run) request(method, target string) (answer, error) {
 	return answer{resp.StatusCode, resp.Header, body}, err
 }
 
-// asks sends a request and passes the response to check. A GET is retried until check accepts it.
+// asks sends a request and passes the response to the check callback. A GET is retried until the
+// callback accepts the response.
 func (r *run) asks(method, target string, check func(at string, a answer) error) error {
 	target = r.expand(target)
 	if u, err := url.Parse(target); err == nil {
@@ -81,7 +82,7 @@ func post(target string, status int, body string) step {
 	return ask(http.MethodPost, target, status, body)
 }
 
-// does sends a POST and expects it to succeed.
+// The does step sends a POST and expects it to succeed.
 func does(target string) step { return post(target, http.StatusOK, "") }
 
 // message returns the response body for an error code.

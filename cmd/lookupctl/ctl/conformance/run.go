@@ -88,8 +88,9 @@ func (r *run) cleanup() []string {
 	return left
 }
 
-// until retries ask until it gets the expected response or limit has passed. Retrying is necessary
-// because a server may expose a change, or notice a closed connection, with a short delay.
+// until calls the ask function repeatedly, until it succeeds or the time limit has passed. Retrying
+// is necessary because a server may take a moment to expose a change or to notice a closed
+// connection.
 func (r *run) until(limit time.Duration, ask func() error) error {
 	pause := 5 * time.Millisecond
 	for start := time.Now(); ; pause = min(2*pause, time.Second) {

@@ -48,8 +48,8 @@ func (c *conn) send(text string) error {
 	return err
 }
 
-// answer reads one response, which is a four-byte length followed by the payload. It returns closed
-// if the server has closed the connection.
+// answer reads one response, which is a four-byte length followed by the payload. It returns the
+// constant "closed" if the server has closed the connection.
 func (c *conn) answer() (string, error) {
 	if err := c.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 		return "", err
@@ -236,7 +236,7 @@ func nsqdAt(name string, port int, registrations ...string) step {
 	}
 }
 
-// as switches subsequent commands to the connection of the named nsqd.
+// The "as" step switches subsequent commands to the connection of the named nsqd.
 func as(name string) step {
 	return func(r *run) error {
 		r.conn = r.nsqds[name]

@@ -57,7 +57,9 @@ type Difference struct {
 	Fact
 	Only  string    `json:"only"`  // the side that has it: nsqlookupd or raftlookupd
 	Since time.Time `json:"since"` // time of the first poll that found it
-	Until time.Time `json:"until"` // time of the first poll without it, or zero while it lasts
+	// Until is the time of the first poll that no longer found the difference. It is zero while the
+	// difference persists.
+	Until time.Time `json:"until"`
 }
 
 type key struct {
@@ -80,8 +82,9 @@ type Comparison struct {
 	past []Difference // differences that counted and have since ended
 }
 
-// Add compares the responses of one poll. It returns the differences that have just persisted long
-// enough to count, and the counted differences that have just ended.
+// Add compares the responses of one poll. A difference counts once it has persisted for several
+// polls (see patience). Add returns the differences that began to count with this poll, and the
+// counted differences that ended with it.
 func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, over []Difference) {
 	c.Polls++
 	now := make(map[key]open)

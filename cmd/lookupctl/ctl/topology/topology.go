@@ -124,10 +124,12 @@ const (
 
 // Change is a difference between a file and a registry.
 type Change struct {
-	Action  string   `json:"action"`
-	Topic   string   `json:"topic"`
-	Channel string   `json:"channel"` // "" for the topic itself
-	Nsqds   []string `json:"nsqds"`   // nsqds that lack the channel to create, or that have the held item
+	Action  string `json:"action"`
+	Topic   string `json:"topic"`
+	Channel string `json:"channel"` // "" for the topic itself
+	// Nsqds lists the nsqds that lack the channel, for a Create. For Held, it lists the nsqds that
+	// have the topic or channel.
+	Nsqds []string `json:"nsqds"`
 }
 
 // String formats the change as one line of a plan.
