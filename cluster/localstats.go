@@ -94,6 +94,7 @@ func (r *Replica) stats() peers.Stats {
 	if !ready {
 		s.Unready = reason
 	}
+	s.CommitMS = float64(r.measures.Commits.Median().Microseconds()) / 1000
 	s.Report = r.reporter.Report()
 	s.Report.Fault = fault
 	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)

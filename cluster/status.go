@@ -131,6 +131,7 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		LogLevel:      known.Format,
 		Addresses:     known.LastKnown(),
 		LedMS:         seen.Stats.LedMS,
+		CommitMS:      seen.Stats.CommitMS,
 		ClusterTLS:    seen.Stats.TLS,
 		Key:           seen.Stats.Key,
 		Fitness:       api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.peers.RoundTrip(id))},

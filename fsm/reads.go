@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"iter"
+	"slices"
+	"strings"
+)
 
 // This file contains the typed counterparts of the cached JSON bodies in render.go. Every call
 // builds a new value that the caller may modify. Slices are never nil, so they marshal as [].
@@ -158,6 +162,121 @@ func (s *State) ProducerDetail(k ProducerKey) (ProducerDetail, bool) {
 		return true
 	})
 	return detail, true
+}
+
+// Producer returns an nsqd with its sessions, or false if it has no session.
+func (s *State) Producer(k ProducerKey) (ProducerRow, bool) {
+	p := s.producer(k)
+	if p == nil {
+		return ProducerRow{}, false
+	}
+	return s.producerRow(p), true
+}
+
+// DrainReason returns the reason for draining an nsqd, connected or not, or false if it is not drained.
+func (s *State) DrainReason(k ProducerKey) (string, bool) {
+	i, drained := findDrained(s.drained, k)
+	if !drained {
+		return "", false
+	}
+	return s.drained[i].Reason, true
+}
+
+// TopicsOf yields each topic that one of the given nsqds holds, together with that nsqd, in topic
+// order. It scans all topics once, however many nsqds are given.
+func (s *State) TopicsOf(nsqds map[ProducerKey]bool) iter.Seq2[string, ProducerKey] {
+	return func(yield func(string, ProducerKey) bool) {
+		if len(nsqds) == 0 {
+			return
+		}
+		s.topics.Scan(func(name string, t *topic) bool {
+			var previous ProducerKey
+			for _, h := range t.holders.all() {
+				// A producer has several adjacent holders if it has several cohorts.
+				k := h.cohort.producer
+				if nsqds[k] && k != previous && !yield(name, k) {
+					return false
+				}
+				previous = k
+			}
+			return true
+		})
+	}
+}
+
+// ProducerSummary is the condition of an nsqd. It is much cheaper to build than a ProducerRow.
+type ProducerSummary struct {
+	Key      ProducerKey
+	HTTPPort int
+	Active   bool // at least one session is active
+	Live     bool // at least one session is not an orphan
+	Drained  bool
+}
+
+// ProducerSummaries returns all nsqds that FindProducers would find. It ignores q.Skip and q.Limit.
+func (s *State) ProducerSummaries(q Search) []ProducerSummary {
+	summaries := make([]ProducerSummary, 0, s.counts.Producers)
+	q.Text = strings.ToLower(q.Text)
+	visible := s.ProducersOf(q.Visible)
+	s.producers.Scan(func(p *producer) bool {
+		info := &p.primary().info
+		if (q.Visible == nil || visible[p.key]) && (q.Text == "" || q.matches(searchText(*info))) {
+			_, drained := findDrained(s.drained, p.key)
+			summaries = append(summaries, ProducerSummary{
+				Key:      p.key,
+				HTTPPort: info.HTTPPort,
+				Active:   p.active(),
+				Live:     p.live(),
+				Drained:  drained,
+			})
+		}
+		return true
+	})
+	return summaries
+}
+
+// SessionCounts returns the number of sessions that are not orphans, by replica ID.
+func (s *State) SessionCounts() map[string]int {
+	counts := make(map[string]int)
+	s.producers.Scan(func(p *producer) bool {
+		for _, o := range p.sessions {
+			if !o.orphan {
+				counts[o.key.Replica]++
+			}
+		}
+		return true
+	})
+	return counts
+}
+
+// ChannelRow summarizes one channel.
+type ChannelRow struct {
+	Topic     string
+	Channel   string
+	Producers int // producers that hold the channel
+}
+
+// FindChannels returns a page of the channels whose names match, sorted by topic, and the total
+// number of matches. It scans all topics.
+func (s *State) FindChannels(q Search) (rows []ChannelRow, found int) {
+	rows = []ChannelRow{}
+	q.Text = strings.ToLower(q.Text)
+	s.topics.Scan(func(name string, t *topic) bool {
+		for i := range t.channels {
+			if channel := t.channels[i].name; q.matches(channel) && (q.Visible == nil || q.Visible(name)) {
+				if q.has(found) {
+					row := ChannelRow{Topic: name, Channel: channel}
+					for range t.channels[i].holders.byProducer() {
+						row.Producers++
+					}
+					rows = append(rows, row)
+				}
+				found++
+			}
+		}
+		return true
+	})
+	return rows, found
 }
 
 // registrationOf merges what the sessions of p have registered in the topic.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/httpapi/console/views"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -18,8 +19,8 @@ const (
 	overviewRows = 20 // the maximum length of each list
 )
 
-// overview is the body of /cluster/overview. The lists are nil until the replica has a registry to
-// serve.
+// overview is the body of /cluster/overview. It holds either one view of the console or, without the
+// view parameter, the four lists. It holds neither until the replica has a registry to serve.
 type overview struct {
 	Status  api.Status             `json:"status"`
 	CAFile  string                 `json:"cacert"` // see Server.CAFile
@@ -28,6 +29,9 @@ type overview struct {
 	Nsqds   *listing[nsqdRow]      `json:"nsqds"`
 	Hidden  *listing[hiddenRow]    `json:"hidden"`  // ordered by expiry
 	Changes []history.Record       `json:"changes"` // the most recent changes, oldest first
+	// Now is the time on the replica's clock, from which the console computes ages.
+	Now time.Time `json:"now"`
+	views.Views
 }
 
 // listing is one page of a list, with the total number of matches.
@@ -68,16 +72,39 @@ func (s *Server) hidden(state *fsm.State, visible func(topic string) bool) *list
 }
 
 func (s *Server) overview(w http.ResponseWriter, r *http.Request) response {
+	q := lenientQuery(r)
+	viewQuery, err := views.ParseQuery(func(name string) string {
+		value, _ := q.get(name)
+		return value
+	})
+	if err != nil {
+		return errorWithReason(http.StatusBadRequest, "INVALID_REQUEST", err.Error())
+	}
+
 	o := overview{Status: s.currentStatus(r), Auth: s.cfg.Auth != nil}
 	if file := s.CAFile.Load(); file != nil {
 		o.CAFile = *file
 	}
 	state, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, "")
-	if err != nil {
-		return s.encode(w, o)
+	switch {
+	case err != nil: // The status explains why there is no registry.
+	case viewQuery.HasView():
+		o.Views = views.Build(views.Source{
+			State:   state,
+			Replica: s.cfg.Replica,
+			Sampler: s.sampler,
+			Visible: visibleTopics(r),
+		}, viewQuery)
+	default:
+		s.addLists(&o, state, q, visibleTopics(r))
 	}
-	q := lenientQuery(r)
-	topics := fsm.Search{Limit: overviewRows, Visible: visibleTopics(r)}
+	o.Now = time.Now()
+	return s.encode(w, o)
+}
+
+// addLists adds the lists that a request without the view parameter gets.
+func (s *Server) addLists(o *overview, state *fsm.State, q query, visible func(topic string) bool) {
+	topics := fsm.Search{Limit: overviewRows, Visible: visible}
 	nsqds := topics
 	topics.Text, _ = q.get("topics")
 	nsqds.Text, _ = q.get("nsqds")
@@ -97,7 +124,6 @@ func (s *Server) overview(w http.ResponseWriter, r *http.Request) response {
 	for _, row := range rows {
 		o.Nsqds.Rows = append(o.Nsqds.Rows, nsqdRow{row, s.silence(row)})
 	}
-	return s.encode(w, o)
 }
 
 // rowNumber parses a row offset, and returns 0 if it is invalid.

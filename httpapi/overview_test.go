@@ -7,12 +7,19 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/httpapi/console/sampler"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
+
+func (f *fakeReplica) Applied() *fsm.State { return f.registry.State() }
+
+func (f *fakeReplica) Leadership() (string, uint64, time.Time) { return "r1", 1, time.Time{} }
 
 // One page of each list, as the parameters choose; and no log line, because an open page asks each second.
 func TestOverview(t *testing.T) {
@@ -82,4 +89,36 @@ func TestPageNeedsNoToken(t *testing.T) {
 			t.Errorf("%s for %s: %d %.60s, want %d %s", c.path, c.accept, w.Code, w.Body, c.code, c.body)
 		}
 	}
+}
+
+func TestViewsRespectTheAuthFile(t *testing.T) {
+	f := newFakeReplica(t)
+	f.status = func(context.Context) api.Status { return api.Status{} }
+	f.apply(t, fsm.CreateTopic("team-orders"))
+	f.apply(t, fsm.CreateTopic("payroll"))
+	s := start(t, Config{Replica: f, Auth: authFile(t)})
+	for token, seesAll := range map[string]bool{"team": false, "read": true} {
+		body := get(t, s, overviewPath+"?view=topics&access_token="+token).body
+		if !strings.Contains(body, "team-orders") || strings.Contains(body, "payroll") != seesAll {
+			t.Errorf("the token %s gets %s", token, body)
+		}
+	}
+}
+
+func TestLookupsAreSampledUntilClose(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t)})
+		for range 10 {
+			get(t, s, "/lookup?topic=missing")
+			get(t, s, "/topics")
+		}
+		time.Sleep(sampler.Interval + time.Second)
+		if err := s.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if got := s.sampler.Activity().Lookups; !slices.Equal(got, []float64{2}) {
+			t.Errorf("lookups per second: %v, want one sample of 2", got)
+		}
+	})
 }

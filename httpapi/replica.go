@@ -45,6 +45,12 @@ type Replica interface {
 	// there is no leader. lastContact is the time since this replica was last caught up with the
 	// leader: 0 on the leader, and negative if it never was.
 	Position() (applied uint64, cluster, leader string, lastContact time.Duration)
+	// Applied returns the newest committed state that this replica has applied, or nil if it has not
+	// caught up since it started.
+	Applied() *fsm.State
+	// Leadership returns the leader's name, its term and when this replica learned of it. While there
+	// is no leader, it returns an empty name, term 0 and the time at which the last leader was lost.
+	Leadership() (leader string, term uint64, since time.Time)
 	// Watch returns a Watcher for changes to the given keys.
 	Watch(keys ...fsm.WatchKey) *fsm.Watcher
 	// LastUpdate returns when the session last sent something, or the zero time for a session of another replica.

@@ -9,7 +9,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/httpapi/statuspage"
+	"github.com/raftlookupd/raftlookupd/httpapi/console"
 )
 
 // Kind classifies a route by the permission that it requires.
@@ -149,7 +149,7 @@ func (s *Server) newRouter() *httprouter.Router {
 	router := httprouter.New()
 	router.HandleMethodNotAllowed = true
 	// The web page has no route of its own, so that API clients still get nsqlookupd's 404.
-	router.NotFound = statuspage.Handler(s.always(responseNotFound))
+	router.NotFound = console.Handler(s.always(responseNotFound))
 	router.MethodNotAllowed = s.always(responseMethodNotAllowed)
 	internalError := s.always(responseInternalError)
 	router.PanicHandler = func(w http.ResponseWriter, r *http.Request, p any) {

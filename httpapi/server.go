@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/raftlookupd/raftlookupd/httpapi/console/sampler"
 	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
@@ -27,7 +28,7 @@ type Server struct {
 	// set it before calling Serve.
 	Networks *networks.File
 	// CAFile is the CA file that local clients need to verify this server, or nil or "" if they
-	// need none. The web page includes it in the commands that it suggests.
+	// need none. The console includes it in the commands that it suggests.
 	CAFile atomic.Pointer[string]
 
 	cfg     Config
@@ -37,6 +38,7 @@ type Server struct {
 	http    *http.Server
 	conns   conns
 	metrics *metrics.HTTP
+	sampler *sampler.Sampler   // runs from the first Serve until Close
 	base    context.Context    // the parent context of every request
 	cancel  context.CancelFunc // cancels base
 	// stopping is closed when Close begins, which ends long polls and streams.
@@ -66,6 +68,7 @@ func New(cfg Config) *Server {
 		applying: semaphore.NewWeighted(maxApplying),
 	}
 	s.metrics = newMetrics(cfg.Metrics)
+	s.sampler = sampler.New(cfg.Replica, s.metrics.Route(http.MethodGet, "/lookup").Count)
 	s.handler = s.newRouter()
 	if cfg.TLSRequired {
 		s.handler = requireTLS(s.handler, cfg.Channels)
@@ -98,6 +101,7 @@ func (s *Server) onConnState(conn net.Conn, state http.ConnState) {
 func (s *Server) Serve(l net.Listener) error {
 	s.log.Info("HTTP: listening on " + l.Addr().String())
 	defer s.log.Info("HTTP: closing " + l.Addr().String())
+	s.sampler.Start()
 	if err := s.http.Serve(clientListener{Listener: l, server: s}); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP: %w", err)
 	}
@@ -117,6 +121,7 @@ func (s *Server) Close(ctx context.Context) error {
 
 func (s *Server) stop(ctx context.Context) error {
 	close(s.stopping)
+	s.sampler.Stop()
 	s.conns.lingering.Close()
 	s.conns.unused.Close()
 	err := s.http.Shutdown(ctx) // This closes the listeners even if it fails.

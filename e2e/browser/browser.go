@@ -1,7 +1,7 @@
-// Package browser drives the status page in a real Chromium.
+// Package browser drives the console in a real Chromium.
 //
-// The package's own tests serve the page fabricated responses that a real cluster rarely or never
-// produces. Package features tests the page against a cluster.
+// The package's own tests use the real HTTP API on a scripted registry, which can have a past and
+// faults that a test cluster cannot. Package features tests the console against a cluster.
 package browser
 
 import (
@@ -14,8 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
@@ -127,17 +128,6 @@ func (p *Page) until(selector string, shown bool, texts []string) {
 	})
 }
 
-// Dark switches the page to dark mode.
-func (p *Page) Dark() {
-	p.t.Helper()
-	dark := emulation.SetEmulatedMediaParams{
-		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}},
-	}
-	if _, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, dark); err != nil {
-		p.t.Fatalf("browser: %v", err)
-	}
-}
-
 // Picture saves a PNG screenshot of the page.
 func (p *Page) Picture(path string) {
 	p.t.Helper()
@@ -150,14 +140,61 @@ func (p *Page) Picture(path string) {
 	}
 }
 
-// Type types text into a field, one key at a time.
-func (p *Page) Type(selector, text string) {
+// Press presses keys one at a time, wherever the focus is.
+func (p *Page) Press(keys string) {
 	p.t.Helper()
-	p.do(chromedp.SendKeys(chromedp.CSS(selector), text))
+	for _, key := range keys {
+		// chromedp sends the character as an event of its own, which the page cannot prevent. A real
+		// keyboard sends it as part of the key press.
+		events := kb.Encode(key)
+		down, up := *events[0], *events[len(events)-1]
+		down.Text = events[1].Text
+		for _, event := range []input.DispatchKeyEventParams{down, up} {
+			if _, err := chromedp.Call(p.ctx, input.DispatchKeyEvent, event); err != nil {
+				p.t.Fatalf("browser: %v", err)
+			}
+		}
+	}
 }
 
-// Click clicks the first element that a selector matches.
-func (p *Page) Click(selector string) {
+// Visit changes the fragment of the URL, as pasting a link would, and waits for the view.
+func (p *Page) Visit(fragment string) {
 	p.t.Helper()
-	p.do(chromedp.Click(chromedp.CSS(selector)))
+	p.Eval(fmt.Sprintf("location.hash = %q", fragment))
+	p.Await(fmt.Sprintf("document.querySelector('main').dataset.route == %q", fragment))
+}
+
+// Await waits until a JavaScript expression is true.
+func (p *Page) Await(condition string) {
+	p.t.Helper()
+	eventually.True(p.t, Timeout, condition, func() error {
+		if got := p.Eval(condition); got != "true" {
+			return fmt.Errorf("it is %s at %s", got, p.Eval("location.hash"))
+		}
+		return nil
+	})
+}
+
+// locateScript scrolls to the first visible element that matches a selector and contains a text,
+// and returns its position. It finds nothing while the view for the current URL is still loading.
+const locateScript = `((selector, text) => {
+	if (document.querySelector("main").dataset.route != (location.hash || "#/")) return "";
+	const element = [...document.querySelectorAll(selector)]
+		.find((e) => e.checkVisibility() && e.textContent.includes(text));
+	element?.scrollIntoView({block: "center"});
+	const box = element?.getClientRects()[0];
+	return box ? (box.left + box.width / 2) + " " + (box.top + box.height / 2) : "";
+})(%q, %q)`
+
+// Click waits for an element that matches selector and contains text, and clicks it with the mouse.
+func (p *Page) Click(selector, text string) {
+	p.t.Helper()
+	var x, y float64
+	eventually.True(p.t, Timeout, "click "+selector, func() error {
+		if _, err := fmt.Sscan(p.Eval(fmt.Sprintf(locateScript, selector, text)), &x, &y); err != nil {
+			return fmt.Errorf("no such element contains %q in %q", text, p.Text("body"))
+		}
+		return nil
+	})
+	p.do(chromedp.MouseClickXY(x, y))
 }

@@ -1,3 +1,3 @@
 // Package features tests what raftlookupd adds to nsqlookupd, such as drains, zones, restores, package
-// discovery, metrics and the status page, and how it works with load balancers and containers.
+// discovery, metrics and the console, and how it works with load balancers and containers.
 package features

@@ -24,7 +24,7 @@ func TestLocalFailover(t *testing.T) {
 
 func TestRestarts(t *testing.T) {
 	s := newCluster(t)
-	s.admin.run(step(t, "docs/operations.md#the-status-page"))
+	s.admin.run(step(t, "docs/operations.md#checking-the-cluster"))
 
 	before := map[string]string{}
 	for _, name := range replicas {

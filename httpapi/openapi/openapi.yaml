@@ -34,7 +34,7 @@ info:
     ## Caching
 
     A listing with an `ETag` carries `Cache-Control: no-cache`: a cache must revalidate it on every use, so the
-    requested consistency level holds behind a proxy too. The status page does the same, with a weak ETag. Every
+    requested consistency level holds behind a proxy too. The console does the same, with a weak ETag. Every
     other response to GET or HEAD, including a 404, carries `Cache-Control: no-store`.
 
 externalDocs:
@@ -748,12 +748,67 @@ paths:
       operationId: getOverview
       tags: [state]
       x-permission: read
-      summary: What the status page shows
+      summary: What the console shows
       description: >-
-        Works without a leader, and its requests are not logged. Each list has up to 20 rows, and is null while
-        the replica has no registry to show. `GET /` returns the [status page](../operations.md#the-status-page)
-        itself if the `Accept` header includes `text/html`. Other clients get 404, as from nsqlookupd.
+        Returns the cluster status with one view of the [console](../console.md). Without `view`, it returns four
+        lists of up to 20 rows instead, which the last five parameters filter and which are otherwise null. A
+        replica that has no registry yet returns only the status. The route works without a leader, and its
+        requests are not logged.
+
+
+        `GET /` returns the console itself if the `Accept` header includes `text/html`, and its other files are
+        under `/console/`. Other clients get 404 for `/`, as from nsqlookupd.
       parameters:
+      - name: view
+        in: query
+        description: the view to return instead of the four lists
+        schema: {type: string, enum: [dashboard, topics, topic, nsqds, nsqd, history, search]}
+      - name: topic
+        in: query
+        description: the topic of `view=topic`, which requires it, or a filter for `view=history`
+        schema: {type: string}
+      - name: nsqd
+        in: query
+        description: >-
+          the nsqd of `view=nsqd`, which requires it, or a filter for `view=history`, as its broadcast address
+          with its TCP or HTTP port
+        schema: {type: string}
+      - name: q
+        in: query
+        description: a case-insensitive substring to search for in the main list of a view
+        schema: {type: string}
+      - name: filter
+        in: query
+        description: >-
+          `idle`, `tombstoned` or `deleted` for `view=topics`; `online`, `impaired`, `drained` or `gone` for
+          `view=nsqds`; `listed` or `missing` for one topic or nsqd; `unlisted` for `view=history`
+        schema:
+          type: string
+          enum: [idle, tombstoned, deleted, online, impaired, drained, gone, listed, missing, unlisted]
+      - name: kind
+        in: query
+        description: the kinds of changes in `view=history`, separated by commas
+        schema: {type: string, pattern: '^[a-z_,]*$'}
+      - name: since
+        in: query
+        description: the earliest time in `view=history`
+        schema: {type: string, format: date-time}
+      - name: until
+        in: query
+        description: the latest time in `view=history`
+        schema: {type: string, format: date-time}
+      - name: upto
+        in: query
+        description: the latest log index in `view=history`, which keeps its pages from shifting
+        schema: {type: integer, format: int64, minimum: 0}
+      - name: from
+        in: query
+        description: the number of rows to skip in the main list of a view
+        schema: {type: integer, minimum: 0}
+      - name: channels_from
+        in: query
+        description: the number of channels to skip in `view=topic` and `view=search`
+        schema: {type: integer, minimum: 0}
       - name: topics
         in: query
         description: a case-insensitive substring of the topic name
@@ -776,10 +831,13 @@ paths:
         schema: {type: integer, minimum: 0}
       responses:
         '200':
-          description: The data of the status page.
+          description: The data of the console.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Overview'}
+        '400':
+          description: INVALID_REQUEST
+          content: *error
         default: {$ref: '#/components/responses/Error'}
 
   /topic/create:
@@ -1970,6 +2028,9 @@ components:
           description: whether it is leaving, or has left and is waiting for a join request
           type: boolean
         addresses: {$ref: '#/components/schemas/Addresses'}
+        commit_ms:
+          description: median time that its last 15 batches of changes took to commit; absent if that is unknown
+          type: number
         led_ms:
           description: time since it became the leader; 0 for other replicas
           type: integer
@@ -2274,7 +2335,7 @@ components:
 
     Overview:
       type: object
-      required: [status, cacert, auth, topics, nsqds, hidden, changes]
+      required: [status, cacert, auth, topics, nsqds, hidden, changes, now]
       properties:
         status: {$ref: '#/components/schemas/Status'}
         cacert:
@@ -2293,6 +2354,31 @@ components:
           type: array
           items: {$ref: '#/components/schemas/Record'}
           nullable: true
+        now:
+          description: the time on this replica's clock
+          type: string
+          format: date-time
+        dashboard:
+          description: the data of `view=dashboard`
+          allOf: [{$ref: '#/components/schemas/ConsoleDashboard'}]
+        topic_list:
+          description: the data of `view=topics`
+          allOf: [{$ref: '#/components/schemas/ConsoleTopicList'}]
+        topic:
+          description: the data of `view=topic`
+          allOf: [{$ref: '#/components/schemas/ConsoleTopicDetail'}]
+        nsqd_list:
+          description: the data of `view=nsqds`
+          allOf: [{$ref: '#/components/schemas/ConsoleNsqdList'}]
+        nsqd:
+          description: the data of `view=nsqd`
+          allOf: [{$ref: '#/components/schemas/ConsoleNsqdDetail'}]
+        history:
+          description: the data of `view=history`
+          allOf: [{$ref: '#/components/schemas/ConsoleEventPage'}]
+        search:
+          description: the data of `view=search`
+          allOf: [{$ref: '#/components/schemas/ConsoleResults'}]
 
     OverviewTopics:
       description: >-
@@ -2363,6 +2449,408 @@ components:
         topic: {type: string}
         nsqd: {type: string}
         left_ms: {type: integer, format: int64}
+
+    ConsoleDashboard:
+      description: what the overview shows in addition to the cluster status
+      x-omit-from-reference: true
+      type: object
+      required: [activity, topics, nsqds, sessions, events]
+      properties:
+        activity: {$ref: '#/components/schemas/ConsoleActivity'}
+        topics: {$ref: '#/components/schemas/ConsoleTopicCounts'}
+        nsqds: {$ref: '#/components/schemas/ConsoleNsqdCounts'}
+        sessions:
+          description: the connections of nsqds to each replica, by replica ID
+          type: object
+          additionalProperties: {type: integer}
+        events:
+          description: the most recent groups of events, newest first
+          type: array
+          items: {$ref: '#/components/schemas/ConsoleEventGroup'}
+
+    ConsoleEvent:
+      description: >-
+        a history record. The records that an nsqd causes on several replicas at the same time, such as by
+        connecting, are merged into the newest of them
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/Record'
+      - type: object
+        required: [replicas]
+        properties:
+          replicas:
+            description: the replicas of all merged records, sorted
+            type: array
+            items: {type: string}
+
+    ConsoleEventGroup:
+      description: events of one kind that have the same cause and followed each other closely
+      x-omit-from-reference: true
+      type: object
+      required: [since, count, examples, replicas]
+      properties:
+        since:
+          description: the time of the oldest event
+          type: string
+          format: date-time
+        count:
+          description: the number of distinct topics, channels, nsqds or replicas that were affected
+          type: integer
+        examples:
+          description: the events of up to three of them, newest first
+          type: array
+          items: {$ref: '#/components/schemas/ConsoleEvent'}
+        replicas:
+          description: the replicas of all events, sorted
+          type: array
+          items: {type: string}
+
+    ConsoleTopicList:
+      description: the list of topics
+      x-omit-from-reference: true
+      type: object
+      required: [counts, topics]
+      properties:
+        counts: {$ref: '#/components/schemas/ConsoleTopicCounts'}
+        topics: {$ref: '#/components/schemas/ConsoleTopicPage'}
+
+    ConsoleTopicCounts:
+      description: the number of topics that each filter selects
+      x-omit-from-reference: true
+      type: object
+      required: [all, idle, tombstoned, deleted]
+      properties:
+        all:
+          description: the existing topics
+          type: integer
+        idle: {type: integer}
+        tombstoned: {type: integer}
+        deleted: {type: integer}
+
+    ConsoleTopic:
+      description: a topic, which may have been deleted
+      x-omit-from-reference: true
+      type: object
+      required: [name, channels, listed, tombstoned]
+      properties:
+        name: {type: string}
+        channels: {$ref: '#/components/schemas/ConsoleNames'}
+        listed:
+          description: the number of nsqds that /lookup returns
+          type: integer
+        tombstoned:
+          description: the number of nsqds that a tombstone hides
+          type: integer
+        deleted:
+          description: the deletion of a topic that no longer exists
+          allOf: [{$ref: '#/components/schemas/ConsoleEvent'}]
+
+    ConsoleNames:
+      description: the beginning of a sorted list of names
+      x-omit-from-reference: true
+      type: object
+      required: [count, first]
+      properties:
+        count: {type: integer}
+        first: {type: array, items: {type: string}}
+
+    ConsoleTopicDetail:
+      description: one topic, which need not exist
+      x-omit-from-reference: true
+      type: object
+      required: [name, exists, similar, channels, nsqds, history]
+      properties:
+        name: {type: string}
+        exists: {type: boolean}
+        deleted:
+          description: the deletion of a topic that no longer exists
+          allOf: [{$ref: '#/components/schemas/ConsoleEvent'}]
+        similar:
+          description: existing topics with nearly the same name, if this topic does not exist
+          type: array
+          items: {type: string}
+        channels: {$ref: '#/components/schemas/ConsoleChannelPage'}
+        nsqds:
+          description: >-
+            the nsqds that hold the topic or are known to have held it. A search also finds all other nsqds
+          allOf: [{$ref: '#/components/schemas/ConsoleRegistrations'}]
+        history: {$ref: '#/components/schemas/ConsoleEventPage'}
+
+    ConsoleChannel:
+      description: a channel, which may have been deleted
+      x-omit-from-reference: true
+      type: object
+      required: [topic, name, nsqds]
+      properties:
+        topic: {type: string}
+        name: {type: string}
+        nsqds:
+          description: the number of nsqds that hold the channel
+          type: integer
+        deleted:
+          description: the deletion of the channel or of its topic, if the channel no longer exists
+          allOf: [{$ref: '#/components/schemas/ConsoleEvent'}]
+
+    ConsoleRegistrations:
+      description: the nsqds of a topic, or the topics of an nsqd
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/ConsoleRegistrationPage'
+      - type: object
+        required: [listed, missing]
+        properties:
+          listed: {type: integer}
+          missing: {type: integer}
+
+    ConsoleRegistration:
+      description: why /lookup does or does not return an nsqd for a topic
+      x-omit-from-reference: true
+      type: object
+      required: [topic, nsqd, listed, reason, drained, channels]
+      properties:
+        topic: {type: string}
+        nsqd:
+          description: broadcast_address:tcp_port
+          type: string
+        listed: {type: boolean}
+        reason: {$ref: '#/components/schemas/ConsoleReason'}
+        cause:
+          description: the event behind the reason, if the history still contains it
+          allOf: [{$ref: '#/components/schemas/ConsoleEvent'}]
+        expires:
+          description: when the tombstone expires, if there is one
+          type: string
+          format: date-time
+        drained:
+          description: whether /publishers omits the nsqd, which does not affect /lookup
+          type: boolean
+        channels: {$ref: '#/components/schemas/ConsoleNames'}
+
+    ConsoleNsqdList:
+      description: the list of nsqds
+      x-omit-from-reference: true
+      type: object
+      required: [counts, nsqds]
+      properties:
+        counts: {$ref: '#/components/schemas/ConsoleNsqdCounts'}
+        nsqds: {$ref: '#/components/schemas/ConsoleNsqdPage'}
+
+    ConsoleNsqdCounts:
+      description: the number of nsqds that each filter selects
+      x-omit-from-reference: true
+      type: object
+      required: [all, online, impaired, drained, gone]
+      properties:
+        all:
+          description: all nsqds, including those that are gone
+          type: integer
+        online: {type: integer}
+        impaired:
+          description: the nsqds that are inactive or interrupted
+          type: integer
+        drained: {type: integer}
+        gone: {type: integer}
+
+    ConsoleNsqd:
+      description: an nsqd, which may be gone
+      x-omit-from-reference: true
+      type: object
+      required: [name, state, hostname, http_port, version, zone, region, replicas, topics]
+      properties:
+        name:
+          description: broadcast_address:tcp_port
+          type: string
+        state: {$ref: '#/components/schemas/ConsoleNsqdState'}
+        cause:
+          description: the event that led to the state, if the history still contains it
+          allOf: [{$ref: '#/components/schemas/ConsoleEvent'}]
+        hostname: {type: string}
+        http_port:
+          description: 0 if it is no longer known
+          type: integer
+        version: {type: string}
+        zone: {type: string}
+        region: {type: string}
+        drain:
+          description: set if the nsqd is drained
+          allOf: [{$ref: '#/components/schemas/ConsoleDrain'}]
+        replicas:
+          description: the replicas to which the nsqd is connected, sorted
+          type: array
+          items: {type: string}
+        topics:
+          description: the number of topics that the nsqd holds
+          type: integer
+
+    ConsoleDrain:
+      description: why and by whom an nsqd was drained
+      x-omit-from-reference: true
+      type: object
+      required: [reason]
+      properties:
+        reason: {type: string}
+        cause:
+          description: the request, if the history still contains it
+          allOf: [{$ref: '#/components/schemas/ConsoleEvent'}]
+
+    ConsoleNsqdDetail:
+      description: one nsqd
+      x-omit-from-reference: true
+      type: object
+      required: [sessions, topics, history]
+      properties:
+        nsqd:
+          description: absent if neither the registry nor the history knows the nsqd
+          allOf: [{$ref: '#/components/schemas/ConsoleNsqd'}]
+        sessions:
+          description: up to 100 of the nsqd's connections, oldest first
+          type: array
+          items: {$ref: '#/components/schemas/ConsoleSession'}
+        topics:
+          description: the topics that the nsqd holds or is known to have held
+          allOf: [{$ref: '#/components/schemas/ConsoleRegistrations'}]
+        history: {$ref: '#/components/schemas/ConsoleEventPage'}
+
+    ConsoleSession:
+      description: a connection of an nsqd to a replica
+      x-omit-from-reference: true
+      type: object
+      required: [replica, remote_address, orphan]
+      properties:
+        replica: {type: string}
+        remote_address: {type: string}
+        orphan:
+          description: whether the connection was interrupted and the nsqd has not reconnected
+          type: boolean
+        last_heard:
+          description: when the nsqd last sent something. Only the session's own replica knows it
+          type: string
+          format: date-time
+
+    ConsoleResults:
+      description: the first matches of a search, including those that were deleted or are gone
+      x-omit-from-reference: true
+      type: object
+      required: [topics, channels, nsqds]
+      properties:
+        topics: {$ref: '#/components/schemas/ConsoleTopicPage'}
+        channels: {$ref: '#/components/schemas/ConsoleChannelPage'}
+        nsqds: {$ref: '#/components/schemas/ConsoleNsqdPage'}
+
+    ConsoleActivity:
+      description: >-
+        the series of the last hour, or since the replica started. All series have the same length, with one value
+        per interval, oldest first
+      x-omit-from-reference: true
+      type: object
+      required: [end, interval_ms, lookups, changes, nsqds, elections]
+      properties:
+        end:
+          description: when the last interval ended
+          type: string
+          format: date-time
+        interval_ms: {type: integer, format: int64}
+        lookups:
+          description: the number of /lookup requests per second that this replica served
+          type: array
+          items: {type: number}
+        changes:
+          description: the number of changes per second that the whole cluster committed
+          type: array
+          items: {type: number}
+        nsqds:
+          description: the number of nsqds in the registry at the end of each interval
+          type: array
+          items: {type: integer}
+        elections:
+          description: the changes of leadership that this replica saw, oldest first
+          type: array
+          items: {$ref: '#/components/schemas/ConsoleElection'}
+
+    ConsoleElection:
+      description: a change of leadership
+      x-omit-from-reference: true
+      type: object
+      required: [time, leader, term]
+      properties:
+        time: {type: string, format: date-time}
+        leader:
+          description: the name of the new leader, or empty if the leader was lost
+          type: string
+        term:
+          description: the new leader's Raft term, or 0 if the leader was lost
+          type: integer
+          format: int64
+
+    ConsolePage:
+      description: the position of a page in a list
+      x-omit-from-reference: true
+      type: object
+      required: [found, from, size]
+      properties:
+        found:
+          description: the length of the whole list
+          type: integer
+        from:
+          description: the position of the first row in the list
+          type: integer
+        size:
+          description: the maximum number of rows on a page
+          type: integer
+
+    ConsoleTopicPage:
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/ConsolePage'
+      - type: object
+        required: [rows]
+        properties:
+          rows: {type: array, items: {$ref: '#/components/schemas/ConsoleTopic'}}
+
+    ConsoleChannelPage:
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/ConsolePage'
+      - type: object
+        required: [rows]
+        properties:
+          rows: {type: array, items: {$ref: '#/components/schemas/ConsoleChannel'}}
+
+    ConsoleEventPage:
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/ConsolePage'
+      - type: object
+        required: [rows]
+        properties:
+          rows: {type: array, items: {$ref: '#/components/schemas/ConsoleEvent'}}
+
+    ConsoleRegistrationPage:
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/ConsolePage'
+      - type: object
+        required: [rows]
+        properties:
+          rows: {type: array, items: {$ref: '#/components/schemas/ConsoleRegistration'}}
+
+    ConsoleNsqdPage:
+      x-omit-from-reference: true
+      allOf:
+      - $ref: '#/components/schemas/ConsolePage'
+      - type: object
+        required: [rows]
+        properties:
+          rows: {type: array, items: {$ref: '#/components/schemas/ConsoleNsqd'}}
+
+    ConsoleReason:
+      description: why /lookup does or does not return an nsqd for a topic; it does for the first two values
+      type: string
+      enum: [registered, interrupted, tombstoned, inactive, gone, deleted, unregistered, not_registered]
+
+    ConsoleNsqdState:
+      type: string
+      enum: [online, interrupted, inactive, gone]
 
     Change:
       type: object

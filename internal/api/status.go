@@ -206,6 +206,10 @@ type Member struct {
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 
+	// CommitMS is the median time that the member's latest changes took to commit, from its proposal
+	// to the leader's response. It is 0 if that is unknown.
+	CommitMS float64 `json:"commit_ms,omitzero"`
+
 	// LedMS is how long the member has been the leader, or 0 if it is not.
 	LedMS      int64      `json:"led_ms"`
 	ClusterTLS ClusterTLS `json:"cluster_tls"`

@@ -40,6 +40,7 @@ func noQuorum(c client) {
 	c.expect(r, "GET /topics?max_stale=1s", "STALE")
 	c.expect(r, "GET /watch?max_stale=1s", "STALE")
 	c.expect(r, "GET /readyz?verbose=1", "200")
+	c.readViews(r)
 	c.expect(r, "POST /topic/create?topic=late", "NO_LEADER")
 	c.sendAll(r, snapshot)
 }

@@ -34,6 +34,16 @@ func (c client) awaitProducer(r *simulation.Replica, topic string) {
 	})
 }
 
+// readViews requests each view of the console, with and without anything to show.
+func (c client) readViews(r *simulation.Replica) {
+	for _, view := range []string{
+		"dashboard", "topics", "topics&q=none", "topic&topic=orders", "topic&topic=none", "nsqds", "nsqds&q=none",
+		"nsqd&nsqd=web1:4151", "nsqd&nsqd=none:1", "history", "history&q=none", "search", "search&q=none",
+	} {
+		c.expect(r, "GET /cluster/overview?view="+view, "200")
+	}
+}
+
 // reads sends every read while the registry has a drained and tombstoned nsqd, and then blocking
 // reads, conditional reads and streams.
 func reads(c client) {
@@ -44,6 +54,7 @@ func reads(c client) {
 				c.expect(r, lineOf(o, sampleQuery(o)), "200")
 			}
 		}
+		c.readViews(r)
 	}
 	readAll()
 	c.expect(r, "POST /topic/tombstone?topic=orders&node=web1:4151", "200")

@@ -23,6 +23,9 @@ type Measures struct {
 	// size and taken describe the newest snapshot.
 	size, taken prometheus.Gauge
 	installs    prometheus.Counter
+
+	// Commits holds the durations of the latest successful attempts to commit a batch.
+	Commits Recent
 }
 
 // New returns Measures that are not registered yet.
@@ -77,12 +80,13 @@ func (l *timedLog) StoreLogs(entries []*raft.Log) error {
 
 // Proposer wraps a Proposer to measure how long batches take to commit, including retries.
 func (m *Measures) Proposer(below journal.Proposer) journal.Proposer {
-	return &timedProposer{Proposer: below, commit: m.commit}
+	return &timedProposer{Proposer: below, commit: m.commit, recent: &m.Commits}
 }
 
 type timedProposer struct {
 	journal.Proposer
 	commit prometheus.Observer
+	recent *Recent
 	// failing is the send time of the first batch in the current series of failures. Only the
 	// sender's Collect goroutine uses it.
 	failing time.Time
@@ -95,6 +99,7 @@ func (p *timedProposer) Propose(entry []byte) func(context.Context) error {
 	return func(ctx context.Context) error {
 		err := wait(ctx)
 		if err == nil {
+			p.recent.add(time.Since(began))
 			if !p.failing.IsZero() {
 				began = p.failing
 			}

@@ -25,6 +25,8 @@ type Stats struct {
 	Divergences   int64 `json:"divergences"`
 	// WriteMS is the replica's disk latency. See storage.DiskWatch.WriteTime.
 	WriteMS int64 `json:"write_ms"`
+	// CommitMS is defined as in api.Member.
+	CommitMS float64 `json:"commit_ms,omitzero"`
 	// Unready explains why the replica is not ready. It is empty if the replica is ready.
 	Unready string `json:"unready"`
 

@@ -42,7 +42,7 @@ host with the TCP or HTTP port, or its URL.`,
   lookupctl drain nsqd1:4150 --undo                   # put it back into service`,
 	}
 	cmd.Flags().StringVar(&reason, "reason", "",
-		"`text` to show next to the nsqd in 'lookupctl nodes' and on the status page")
+		"`text` to show next to the nsqd in 'lookupctl nodes' and in the console")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the nsqd has no messages left")
 	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain, so that the nsqd receives new messages again")
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {

@@ -1,8 +1,9 @@
-package statuspage
+package console
 
 import (
 	"compress/gzip"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -45,6 +46,10 @@ func TestOnlyBrowsersGetThePage(t *testing.T) {
 		{"GET", "/", "application/vnd.nsq; version=1.0", 404},
 		{"POST", "/", browser, 404},
 		{"GET", "/index.html", browser, 404},
+		{"GET", "/console/main.js", "*/*", 200},
+		{"POST", "/console/main.js", "*/*", 404},
+		{"GET", "/console/", browser, 404},
+		{"GET", "/console/../handler.go", browser, 404},
 	} {
 		if got := ask(t, c.method, c.path, "Accept", c.accept).StatusCode; got != c.want {
 			t.Errorf("%s %s, Accept %q: %d, want %d", c.method, c.path, c.accept, got, c.want)
@@ -52,29 +57,30 @@ func TestOnlyBrowsersGetThePage(t *testing.T) {
 	}
 }
 
-func TestPageIsOneSmallDocument(t *testing.T) {
-	answer := ask(t, "GET", "/", "Accept", browser)
-	html := body(t, answer.Body)
-	if len(html) > 100<<10 {
-		t.Errorf("the page has %d bytes", len(html))
-	}
-	if strings.Contains(html, "{{") {
-		t.Error("a part of the page is missing")
-	}
-	forbidden := regexp.MustCompile(`(?i)(src|href)="(?:https?:)?//|@import|url\(|` +
-		`innerHTML|insertAdjacentHTML|document\.write|\son\w+=|style="|eval\(`)
-	if found := forbidden.FindString(html); found != "" {
-		t.Errorf("the page contains %q, but must load nothing and insert data only as text", found)
-	}
-	policy := answer.Header.Get("Content-Security-Policy")
-	if strings.Contains(policy, "unsafe") || !strings.HasPrefix(policy, "default-src 'none'; ") {
-		t.Errorf("policy %q", policy)
-	}
-	for _, tag := range []string{"style", "script"} {
-		text := regexp.MustCompile(`(?s)<` + tag + `[^>]*>(.*?)</` + tag + `>`).FindStringSubmatch(html)
-		if len(text) != 2 || !strings.Contains(policy, tag+"-src "+hash(text[1])) {
-			t.Errorf("the policy %q does not allow the page's own %s", policy, tag)
+func TestFilesAreSelfContainedAndInsertOnlyText(t *testing.T) {
+	forbidden := regexp.MustCompile(`(?i)(src=|href=|from )"(?:https?:)?//|@import|\burl\(|` +
+		`innerHTML|insertAdjacentHTML|document\.write|\son\w+="|style="|eval\(`)
+	reference := regexp.MustCompile(`(?:from "\./|"console/)([^"]+)"`)
+	unused := maps.Clone(files())
+	delete(unused, "/")
+	for path := range files() {
+		response := ask(t, "GET", path, "Accept", browser)
+		text := body(t, response.Body)
+		if found := forbidden.FindString(text); found != "" {
+			t.Errorf("%s contains %q, but must load nothing external and insert data only as text", path, found)
 		}
+		if response.Header.Get("Content-Type") == "" || response.Header.Get("Content-Security-Policy") != policy {
+			t.Errorf("%s has the header %v", path, response.Header)
+		}
+		for _, match := range reference.FindAllStringSubmatch(text, -1) {
+			delete(unused, assetPrefix+match[1])
+			if files()[assetPrefix+match[1]] == nil {
+				t.Errorf("%s refers to %s, which does not exist", path, match[1])
+			}
+		}
+	}
+	for path := range unused {
+		t.Errorf("nothing refers to %s", path)
 	}
 }
 

@@ -1,0 +1,109 @@
+package features
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/e2e/browser"
+	"github.com/raftlookupd/raftlookupd/e2e/harness"
+)
+
+// TestConsolePictures takes the screenshots in docs/images, after five minutes of traffic have filled
+// the charts. It runs only with E2E_UPDATE=1, because other tests cover the console itself.
+func TestConsolePictures(t *testing.T) {
+	if os.Getenv(harness.UpdateEnv) != "1" {
+		t.Skipf("%s=1 takes the pictures", harness.UpdateEnv)
+	}
+	c := &harness.Cluster{}
+	for i := range 3 {
+		c.Replicas = append(c.Replicas, harness.NewReplica(t, fmt.Sprintf("lookup%d", i+1)))
+	}
+	// The long timeout prevents elections that a busy machine would add to the picture.
+	c.JoinAll([]string{"-bootstrap-expect", "3", "-raft-timeout", "5s", "-tombstone-lifetime", "10m"})
+	for _, r := range c.Replicas {
+		r.Launch(t)
+	}
+	c.WaitForLeader(t)
+	r := c.Replicas[0]
+	playTraffic(t, c)
+
+	const pictures = "../../docs/images/console"
+	p := browser.Open(t, "http://"+r.HTTP+"/", 1366, 768)
+	p.Shows("#banner", "All is well")
+	p.Picture(pictures + ".png")
+	p.Visit("#/topics/orders")
+	p.Picture(pictures + "-topic.png")
+
+	c.MakeLeader(t, c.Replicas[1])
+	c.Replicas[2].Stop(t, syscall.SIGKILL)
+	p.Visit("#/")
+	p.Shows("#banner", "lookup3 is down")
+	p.Click(".finding > summary", "lookup3 is down")
+	p.Shows("#findings", "destructive")
+	p.Picture(pictures + "-degraded.png")
+}
+
+// playTraffic sends lookups for five minutes, while nsqds are added and an operator makes changes.
+func playTraffic(t *testing.T, c *harness.Cluster) {
+	r := c.Replicas[0]
+	topics := []string{"orders", "clicks", "payments", "orders", "emails", "invoices", "searches", "signups"}
+	var nsqds [][]*harness.Conn
+	addNsqds := func(n int) {
+		for range n {
+			var registrations []string
+			for _, topic := range []string{topics[len(nsqds)%len(topics)], topics[len(nsqds)%3]} {
+				registrations = append(registrations, topic+" archive", topic+" "+topic+"-worker")
+			}
+			var conns []*harness.Conn
+			for _, to := range c.Replicas {
+				conns = append(conns,
+					harness.MustConnect(t, to.Lookupd, fmt.Sprintf("queue%02d", len(nsqds)+1), registrations...))
+			}
+			nsqds = append(nsqds, conns)
+		}
+	}
+	post := func(path string) {
+		if err := r.Post(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	script := map[int]func(){
+		0:   func() { addNsqds(16) },
+		20:  func() { post("/channel/create?topic=orders&channel=fraud-check") },
+		75:  func() { addNsqds(4) },
+		100: func() { addNsqds(4) },
+		160: func() { r.Lookupctl(t, "transfer") },
+		190: func() { post("/producer/drain?node=queue04:4151&reason=retired") },
+		215: func() {
+			for _, conn := range nsqds[3] {
+				conn.Close()
+			}
+		},
+		245: func() { post("/channel/delete?topic=orders&channel=fraud-check") },
+		275: func() { post("/topic/tombstone?topic=orders&node=queue07:4151") },
+	}
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for second := range 290 {
+		if step := script[second]; step != nil {
+			step()
+		}
+		if second%60 == 0 {
+			for _, conns := range nsqds {
+				for _, conn := range conns {
+					conn.ExpectOK("PING") // This fails for the nsqd that has left.
+				}
+			}
+		}
+		for range 2*len(nsqds) + int(8*math.Sin(float64(second)/17)) {
+			if err := r.Get("/lookup?topic=orders", new(any)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-ticker.C
+	}
+}

@@ -1,0 +1,62 @@
+// Presents findings. Package findings describes the structure of their text.
+
+import { command, isDestructive } from "./commands.js";
+import { h } from "./dom.js";
+import { ago, link, quiet, tag, topicLink } from "./widgets.js";
+
+// capitalize starts a clause with a capital letter, unless it starts with a name.
+function capitalize(clause, status) {
+  const [first] = clause.split(/[ ,]/);
+  const isName = /^(nsq|raftlookupd|lookupctl)/.test(first) || status.members.some((m) => m.name === first);
+  return isName ? clause : clause.charAt(0).toUpperCase() + clause.slice(1);
+}
+
+const sentences = (text, status) => text.split("; ").map((clause) => capitalize(clause, status)).join(". ");
+
+export const headline = (finding, status) => capitalize(finding.what.split(": ")[0], status);
+
+// findings lists the findings of a response, each collapsed to one line.
+export function findings(data) {
+  return h("section", { id: "findings", "aria-label": "Findings", "data-key": "findings" },
+    data.status.findings.map((f) => finding(f, data)));
+}
+
+function finding(f, data) {
+  const { status } = data;
+  const details = f.what.split(": ").slice(1).join(": ");
+  const why = `${sentences(f.why, status)}.`;
+  const steps = [...f.do.matchAll(/([^`]+)?(?:`([^`]*)`)?/g)].filter(([all]) => all);
+  return h("details", { class: `finding ${f.severity}`, "data-key": `${f.kind} ${f.where}` },
+    h("summary", { "data-row": true },
+      tag(f.severity, f.severity),
+      h("strong", null, headline(f, status)),
+      h("span", { class: "preview" }, why),
+      f.since && quiet(ago(f.since))),
+    h("div", { class: "advice" },
+      details && h("p", null, details),
+      h("p", null, why),
+      related(f),
+      data.auth && f.do.includes("`lookupctl ") && h("p", { class: "quiet" },
+        "lookupctl needs your token. Save it in a file, and first run ",
+        h("code", null, "export LOOKUPCTL_TOKEN_FILE=FILE")),
+      steps.map(([, text, line]) => step(text ?? "", line, data))));
+}
+
+function related(f) {
+  const links = f.topics.map(topicLink);
+  if (f.kind === "nsqd_gone") links.unshift(link({ view: "nsqds", filter: "gone" }, "nsqds that are gone"));
+  return links.length > 0 && h("p", { class: "related" }, quiet("See"), links);
+}
+
+// step shows one step of a fix: a text and the command that follows it. Either may be missing. A
+// destructive command stays hidden until the user asks for it.
+function step(text, line, data) {
+  const label = sentences(text.replace(/^; |:?\s*$/g, ""), data.status);
+  if (!line) return h("p", null, `${label}.`);
+  if (isDestructive(line)) {
+    return h("details", { class: "destructive" },
+      h("summary", null, tag("outage", "destructive"), " ", label || "Likewise"),
+      command(line, data));
+  }
+  return h("div", null, label && h("p", null, `${label}:`), command(line, data));
+}

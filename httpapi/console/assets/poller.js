@@ -1,0 +1,86 @@
+// Polls the replica for the data of the current route.
+
+import { setClock } from "./format.js";
+import { currentRoute, queryOf } from "./route.js";
+
+const interval = 1000;
+const longestInterval = 8000;
+// A tab in the background only has to keep its title and its icon current.
+const backgroundInterval = 15000;
+const timeout = 5000;
+
+export class Poller {
+  // data is the newest successful response, and route is the route that it belongs to.
+  data = null;
+  route = null;
+  // rejection is the error with which the replica rejected the newest request, if it did.
+  rejection = null;
+  // failures counts the consecutive requests that got no usable response.
+  failures = 0;
+
+  // The token is stored nowhere else, so it disappears with the page.
+  #token = "";
+  #respondedAt = 0;
+  #timer = 0;
+  #request = new AbortController();
+  #onChange;
+
+  constructor(onChange) {
+    this.#onChange = onChange;
+  }
+
+  get hasToken() {
+    return this.#token !== "";
+  }
+
+  get dataAge() {
+    return performance.now() - this.#respondedAt;
+  }
+
+  signIn(token) {
+    this.#token = token;
+    this.poll();
+  }
+
+  // poll abandons the request in progress, sends a new one and schedules the next.
+  async poll() {
+    clearTimeout(this.#timer);
+    this.#request.abort();
+    const request = (this.#request = new AbortController());
+    const route = currentRoute();
+    const sentAt = performance.now();
+    const result = await this.#fetch(route, request.signal).catch(() => ({}));
+    if (request !== this.#request) return;
+
+    if (result.status === 200) {
+      this.data = result.body;
+      this.route = route;
+      this.rejection = null;
+      this.failures = 0;
+      this.#respondedAt = performance.now();
+      setClock(this.data.now);
+    } else if ([400, 401, 403].includes(result.status)) {
+      this.rejection = { status: result.status, reason: result.body.reason ?? result.body.message };
+    } else {
+      this.rejection = null;
+      this.failures++;
+    }
+    // Repeating a rejected request would only fill the replica's log.
+    if (!this.rejection) {
+      // A view that is slow to build is polled less often, so that it cannot keep a replica busy.
+      const took = performance.now() - sentAt;
+      const delay = Math.min(Math.max(interval * 2 ** this.failures, 20 * took), longestInterval);
+      this.#timer = setTimeout(() => this.poll(), document.hidden ? backgroundInterval : delay);
+    }
+    this.#onChange();
+  }
+
+  async #fetch(route, signal) {
+    const response = await fetch(`cluster/overview?${queryOf(route)}`, {
+      headers: this.#token ? { Authorization: `Bearer ${this.#token}` } : {},
+      cache: "no-store",
+      signal: AbortSignal.any([signal, AbortSignal.timeout(timeout)]),
+    });
+    return { status: response.status, body: await response.json() };
+  }
+}

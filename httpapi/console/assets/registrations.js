@@ -1,0 +1,67 @@
+// Explains why /lookup does or does not return an nsqd for a topic.
+
+import { byWhom, departure } from "./events.js";
+import { age, duration } from "./format.js";
+import {
+  at, card, chips, empty, filterBox, filterTabs, mark, nsqdLink, pager, quiet, table, tag, topicLink,
+} from "./widgets.js";
+
+// For each reason: its tone, its label and its explanation.
+const reasons = {
+  registered: ["ok", "Listed", (r) => [chips(r.channels), r.drained && [" ", tag("neutral", "drained")]]],
+  interrupted: ["warning", "Listed", (r) => [
+    "Its connection was interrupted", r.cause && [" at ", at(r.cause.time)], ". It stays listed for the grace period.",
+  ]],
+  tombstoned: ["warning", "Tombstoned", (r) => [
+    "Hidden", byWhom(r.cause), ".", r.expires && ` The tombstone expires in ${duration(-age(r.expires))}.`,
+  ]],
+  inactive: ["problem", "Inactive", (r) => [
+    "Unlisted", r.cause && [" at ", at(r.cause.time)], " because it stopped sending PINGs. It may be frozen.",
+  ]],
+  gone: ["problem", "Gone", (r) => [departure(r.cause), r.cause && quiet(` (${duration(age(r.cause.time))} ago)`)]],
+  deleted: ["problem", "Topic deleted", (r) => [
+    "Deleted from the registry", byWhom(r.cause), ". The nsqd has not registered it again.",
+  ]],
+  unregistered: ["neutral", "Unregistered", (r) => ["The topic was deleted on the nsqd at ", at(r.cause.time), "."]],
+  not_registered: ["neutral", "Not registered", (r) => [
+    "It has not registered this topic", r.cause && [" since it connected at ", at(r.cause.time)], ".",
+  ]],
+};
+
+const lists = {
+  nsqds: {
+    title: "nsqds",
+    column: { title: "nsqd", style: "name", cell: (r) => nsqdLink(r.nsqd) },
+    placeholder: "Check any nsqd",
+    nothing: "No nsqd is known to have this topic.",
+  },
+  topics: {
+    title: "Topics",
+    column: { title: "Topic", style: "name", cell: (r) => topicLink(r.topic) },
+    placeholder: "Filter by name",
+    nothing: "This nsqd is not known to have any topic.",
+  },
+};
+
+// registrations shows the "nsqds" of a topic or the "topics" of an nsqd.
+export function registrations(id, page, route) {
+  const { title, column, placeholder, nothing } = lists[id];
+  const tools = [
+    filterTabs(route, [
+      ["All", null, page.listed + page.missing],
+      ["In lookups", "listed", page.listed],
+      ["Missing", "missing", page.missing],
+    ]),
+    filterBox(route, placeholder),
+  ];
+  const columns = [
+    column,
+    { title: "Lookup", style: "state", cell: (r) => mark(reasons[r.reason][0], reasons[r.reason][1]) },
+    { title: "Channels, or why it is missing", cell: (r) => reasons[r.reason][2](r) },
+  ];
+  return card(id, title, tools,
+    page.found > 0
+      ? table(columns, page.rows, (r) => `${r.topic} ${r.nsqd}`)
+      : empty(route.q || route.filter ? "Nothing matches." : nothing),
+    pager(route, page));
+}

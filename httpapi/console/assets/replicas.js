@@ -1,0 +1,71 @@
+// The table of replicas.
+
+import { h } from "./dom.js";
+import { count, day, duration, number, rounded } from "./format.js";
+import { consoleOf } from "./health.js";
+import { card, mark, name, none, quiet, table } from "./widgets.js";
+
+// replicas shows the members of a status. sessions counts the nsqds of each, and may be missing.
+export function replicas(status, sessions) {
+  const ifAlive = (cell) => (m) => (m.alive && cell(m)) || none();
+  const milliseconds = (ms) => `${rounded(ms)} ms`;
+  return card("replicas", null, null, table([
+    { title: "Replica", cell: (m) => replicaName(m, status) },
+    { title: "Role", cell: role },
+    { title: "Health", cell: (m) => health(m, status) },
+    { title: "Lag", style: "number labeled", hint: "How far the replica is behind the leader", cell: ifAlive(lag) },
+    {
+      title: "Commit",
+      style: "number labeled",
+      hint: "Median commit latency of the replica's last 15 batches of changes",
+      cell: ifAlive((m) => status.leader && m.commit_ms && milliseconds(m.commit_ms)),
+    },
+    {
+      title: "nsqds",
+      style: "number labeled",
+      hint: "nsqds that are connected to the replica",
+      cell: ifAlive((m) => sessions && number(sessions[m.id] ?? 0)),
+    },
+    { title: "Address", style: "optional", cell: (m) => quiet(name(m.addresses.http || "–")) },
+    { title: "Version", style: "optional", cell: version },
+  ], status.members, (m) => m.id));
+}
+
+function replicaName(m, status) {
+  const url = m.id !== status.id && m.alive && consoleOf(m);
+  return h("strong", null, url ? h("a", { href: url }, name(m.name)) : name(m.name));
+}
+
+function role(m) {
+  if (m.role !== "leader") return m.role;
+  return [h("strong", null, "leader"), m.led_ms > 0 && quiet(` ${duration(m.led_ms)}`)];
+}
+
+function health(m, status) {
+  // Findings are sorted by severity, so this is the worst one.
+  const finding = status.findings.find((f) => f.severity !== "note" && f.where.includes(m.name));
+  const isHealthy = m.health === "healthy";
+  const text = isHealthy && finding ? `has a ${finding.severity}` : m.health;
+  return [
+    mark(finding?.severity ?? (isHealthy ? "ok" : "neutral"), text + (m.leaving ? ", leaving" : "")),
+    m.gone_ms > 0 && quiet(` ${duration(m.gone_ms)}`),
+  ];
+}
+
+function lag(m) {
+  if (m.last_contact_ms < 0) return null;
+  // Replicas report their positions at different moments, so entries in flight are not a lag.
+  if (m.last_contact_ms < 2000) return "none";
+  return m.lag > 0 ? `${number(m.lag)} ${m.lag === 1 ? "entry" : "entries"}` : duration(m.last_contact_ms);
+}
+
+function version(m) {
+  const { mode, not_after: expiry } = m.cluster_tls;
+  const hasTLS = mode !== "" && mode !== "off";
+  const hint = [
+    hasTLS && Date.parse(expiry) > 0 && `certificate valid until ${day(expiry)}`,
+    m.key && `key ${m.key}`,
+    m.divergences > 0 && count(m.divergences, "divergence"),
+  ];
+  return h("span", { class: "quiet", title: hint.filter(Boolean).join(", ") }, m.version || "–", hasTLS && " · TLS");
+}

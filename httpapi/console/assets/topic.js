@@ -1,0 +1,42 @@
+// The view of one topic.
+
+import { byWhom, historyCard } from "./events.js";
+import { count, number, separated } from "./format.js";
+import { registrations } from "./registrations.js";
+import { channelTable } from "./topics.js";
+import { card, empty, heading, link, name, notice, pager, quiet, split, topicLink } from "./widgets.js";
+
+export function topicDetail({ topic }, route) {
+  const { channels, history, nsqds } = topic;
+  const isKnown = topic.exists || history.found > 0 || nsqds.missing > 0;
+  return [
+    heading([link({ view: "topics" }, "Topics"), quiet(" / "), name(topic.name)]),
+    verdict(topic),
+    isKnown && split(
+      registrations("nsqds", nsqds, route),
+      card("channels", "Channels", null,
+        channels.found > 0 ? channelTable(channels.rows, { withTopic: false }) : empty("The topic has no channels."),
+        pager(route, channels, "channels_from")),
+      historyCard(history, { topic: topic.name })),
+  ];
+}
+
+// verdict states what a consumer gets from /lookup.
+function verdict({ name: topic, exists, deleted, similar, nsqds: { listed, missing } }) {
+  if (!exists) {
+    return notice("problem", "Lookups return TOPIC_NOT_FOUND.",
+      deleted
+        ? ["The topic was deleted", byWhom(deleted), "."]
+        : "No nsqd has registered this topic. An nsqd does that when it receives the topic's first message.",
+      similar.length > 0 && [" Did you mean ", separated(similar.map(topicLink), " or "), "?"]);
+  }
+  if (listed === 0) {
+    return notice("warning", "Lookups return no nsqd.", missing > 0
+      ? "Consumers receive nothing until one of the nsqds below is listed again."
+      : "The topic exists, but no nsqd has it. An nsqd registers it with its first message.");
+  }
+  return notice(missing > 0 ? "neutral" : "ok", `Lookups return ${count(listed, "nsqd")}.`, missing > 0 && [
+    link({ view: "topic", topic, filter: "missing" }, `${number(missing)} more`),
+    ` ${missing === 1 ? "has" : "have"} or had the topic, but ${missing === 1 ? "is" : "are"} not listed.`,
+  ]);
+}

@@ -1,0 +1,67 @@
+package views
+
+import (
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/httpapi/console/sampler"
+)
+
+// Replica provides the times that only the local replica knows.
+type Replica interface {
+	// LastUpdate returns when a session last sent something, or the zero time for a session of
+	// another replica.
+	LastUpdate(session fsm.SessionKey) time.Time
+	// Tombstone returns when the replica applied a tombstone, and when it expires.
+	Tombstone(id uint64) (since, until time.Time)
+}
+
+// Source is what views are built from.
+type Source struct {
+	State   *fsm.State
+	Replica Replica
+	Sampler *sampler.Sampler
+	// Visible reports whether the client may read a topic. It is nil if the client may read all.
+	Visible func(topic string) bool
+}
+
+// builder builds the view for one request.
+type builder struct {
+	Source
+	Query
+	// past indexes the history on first use, because the list of topics does not need it.
+	past func() *past
+}
+
+// Build returns the view that the query asks for, which must have one.
+func Build(source Source, q Query) Views {
+	b := &builder{
+		Source: source,
+		Query:  q,
+		past:   sync.OnceValue(func() *past { return newPast(source.State, source.Visible) }),
+	}
+	var v Views
+	q.view.build(b, &v)
+	return v
+}
+
+func (b *builder) mayRead(topic string) bool { return b.Visible == nil || b.Visible(topic) }
+
+func (b *builder) dashboard() *Dashboard {
+	return &Dashboard{
+		Activity: b.Sampler.Activity(),
+		Topics:   b.topicCounts(b.tombstonedTopics(), b.deletedTopics()),
+		Nsqds:    countNsqds(b.findNsqds(b.text)),
+		Sessions: b.State.SessionCounts(),
+		Events:   groupEvents(b.past().events),
+	}
+}
+
+func (b *builder) search() *Results {
+	return &Results{
+		Topics:   pageAcross(0, shortPage, b.findTopics(false), b.deletedTopics()),
+		Channels: pageAcross(b.channelsFrom, shortPage, b.findChannels, b.matchingDeletedChannels()),
+		Nsqds:    b.describeNsqds(pageOf(b.findNsqds(b.text), 0, shortPage)),
+	}
+}

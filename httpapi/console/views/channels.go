@@ -1,0 +1,62 @@
+package views
+
+import (
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+// channelsOf returns the channels of the requested topic, followed by its deleted channels.
+func (b *builder) channelsOf(held fsm.TopicDetail) []Channel {
+	holders := make(map[string]int)
+	for i := range held.Producers {
+		for _, channel := range held.Producers[i].Channels {
+			holders[channel]++
+		}
+	}
+	var channels []Channel
+	for _, name := range held.Channels {
+		channels = append(channels, Channel{Topic: b.topic, Name: name, Nsqds: holders[name]})
+	}
+	return append(channels, b.deletedChannels(func(e *Event) bool { return e.Topic == b.topic })...)
+}
+
+// findChannels is a finder for the existing channels that match the search.
+func (b *builder) findChannels(skip, limit int) ([]Channel, int) {
+	rows, found := b.State.FindChannels(fsm.Search{Text: b.text, Skip: skip, Limit: limit, Visible: b.Visible})
+	channels := make([]Channel, len(rows))
+	for i, row := range rows {
+		channels[i] = Channel{Topic: row.Topic, Name: row.Channel, Nsqds: row.Producers}
+	}
+	return channels, found
+}
+
+func (b *builder) matchingDeletedChannels() []Channel {
+	return b.deletedChannels(func(e *Event) bool { return b.matches(e.Channel) })
+}
+
+// deletedChannels returns the channels that matching events mention and that have been deleted
+// since, either by themselves or with their topic.
+func (b *builder) deletedChannels(match func(*Event) bool) []Channel {
+	var channels []Channel
+	seen := make(map[subject]bool)
+	// Events are visited newest first, so this holds the next deletion after the current event.
+	next := make(deletions)
+	for _, e := range b.past().events {
+		if e.Kind == history.TopicDeleted {
+			next[e.Topic] = e
+		}
+		channel := subject{topic: e.Topic, channel: e.Channel}
+		if e.Channel == "" || !match(e) || seen[channel] {
+			continue
+		}
+		seen[channel] = true
+		deleted := next.of(e.Topic)
+		if e.Kind == history.ChannelDeleted {
+			deleted = e
+		}
+		if _, exists, _ := b.State.Size(e.Topic, e.Channel); !exists && deleted != nil {
+			channels = append(channels, Channel{Topic: e.Topic, Name: e.Channel, Deleted: deleted})
+		}
+	}
+	return channels
+}

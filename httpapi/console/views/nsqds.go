@@ -1,0 +1,239 @@
+package views
+
+import (
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+const maxSessions = 100
+
+// nsqdEntry holds just enough of an nsqd to filter and count it. Only the entries on the requested
+// page become an Nsqd.
+type nsqdEntry struct {
+	key      fsm.ProducerKey
+	httpPort int
+	state    NsqdState
+	drained  bool
+}
+
+func (b *builder) nsqdList() *NsqdList {
+	nsqds := b.findNsqds(b.text)
+	counts := countNsqds(nsqds)
+	nsqds = slices.DeleteFunc(nsqds, func(n nsqdEntry) bool { return !n.passes(b.filter) })
+	return &NsqdList{Counts: counts, Nsqds: b.describeNsqds(pageOf(nsqds, b.from, fullPage))}
+}
+
+func (n nsqdEntry) passes(f filter) bool {
+	switch f {
+	case filterOnline:
+		return n.state == Online
+	case filterImpaired:
+		return n.state == Inactive || n.state == Interrupted
+	case filterDrained:
+		return n.drained
+	case filterGone:
+		return n.state == Gone
+	}
+	return true
+}
+
+func countNsqds(nsqds []nsqdEntry) NsqdCounts {
+	count := func(f filter) (found int) {
+		for _, n := range nsqds {
+			if n.passes(f) {
+				found++
+			}
+		}
+		return found
+	}
+	return NsqdCounts{
+		All:      len(nsqds),
+		Online:   count(filterOnline),
+		Impaired: count(filterImpaired),
+		Drained:  count(filterDrained),
+		Gone:     count(filterGone),
+	}
+}
+
+// findNsqds returns the nsqds that match text, which is in lower case. Those in the registry come
+// first, sorted by address.
+func (b *builder) findNsqds(text string) []nsqdEntry {
+	present, gone := b.State.ProducerSummaries(fsm.Search{Text: text, Visible: b.Visible}), b.goneKeys()
+	nsqds := make([]nsqdEntry, 0, len(present)+len(gone))
+	for _, p := range present {
+		nsqds = append(nsqds, nsqdEntry{
+			key:      p.Key,
+			httpPort: p.HTTPPort,
+			state:    stateOf(p.Active, p.Live),
+			drained:  p.Drained,
+		})
+	}
+	search := Query{text: text}
+	for _, key := range gone {
+		n := b.goneNsqd(key)
+		httpAddress := fsm.ProducerKey{Address: key.Address, Port: n.HTTPPort}
+		if search.matches(n.Name, httpAddress.String(), n.Hostname) {
+			nsqds = append(nsqds, nsqdEntry{key: key, httpPort: n.HTTPPort, state: Gone, drained: n.Drain != nil})
+		}
+	}
+	return nsqds
+}
+
+// stateOf returns the state of an nsqd in the registry, given whether it has an active session and
+// one that is not an orphan.
+func stateOf(active, live bool) NsqdState {
+	switch {
+	case !active:
+		return Inactive
+	case !live:
+		return Interrupted
+	}
+	return Online
+}
+
+func (b *builder) presentNsqd(row *fsm.ProducerRow) Nsqd {
+	key := row.Producer()
+	n := Nsqd{
+		Name:     key.String(),
+		Hostname: row.Hostname,
+		HTTPPort: row.HTTPPort,
+		Version:  row.Version,
+		Zone:     row.TopologyZone,
+		Region:   row.TopologyRegion,
+		Replicas: make([]string, 0, len(row.Sessions)),
+	}
+	for _, s := range row.Sessions {
+		if !s.Orphan {
+			n.Replicas = withName(n.Replicas, s.Replica)
+		}
+	}
+	past := b.past().of(key)
+	switch n.State = stateOf(row.Active, len(n.Replicas) > 0); n.State {
+	case Inactive:
+		n.Cause = past.silent
+	case Interrupted:
+		// There is no such event if the nsqd's replica failed, and an older one is unrelated.
+		if newer(past.connected, past.cut) == past.cut {
+			n.Cause = past.cut
+		}
+	default:
+		n.Cause = past.connected
+	}
+	if row.Drained != nil {
+		n.Drain = &Drain{Reason: *row.Drained, Cause: past.drain}
+	}
+	return n
+}
+
+// goneKeys returns the nsqds that have left the registry but are still in the history or drained,
+// the most recent departure first. It returns none to a client that is restricted to some topics.
+func (b *builder) goneKeys() []fsm.ProducerKey {
+	if b.Visible != nil {
+		return nil
+	}
+	var keys []fsm.ProducerKey
+	for _, e := range b.past().events {
+		if key := fsm.ProducerKey(e.Producer); e.Departure() && b.past().of(key).departed == e {
+			keys = append(keys, key)
+		}
+	}
+	for _, d := range b.State.Drained() {
+		if b.past().of(d.Producer).departed == nil {
+			keys = append(keys, d.Producer)
+		}
+	}
+	return slices.DeleteFunc(keys, b.State.HasSession)
+}
+
+func (b *builder) goneNsqd(key fsm.ProducerKey) Nsqd {
+	past := b.past().of(key)
+	n := Nsqd{Name: key.String(), State: Gone, Cause: past.departed, Replicas: []string{}}
+	if past.departed != nil {
+		n.Hostname = past.departed.Nsqd.Hostname
+		n.HTTPPort = past.departed.Nsqd.HTTPPort
+		// Draining an nsqd that has already left is recorded only in the history.
+		if past.drain.after(past.departed.Index) && past.drain.Kind == history.NsqdDrained {
+			n.Drain = &Drain{Cause: past.drain}
+		}
+	}
+	if reason, drained := b.State.DrainReason(key); drained {
+		n.Drain = &Drain{Reason: reason, Cause: past.drain}
+	}
+	return n
+}
+
+// describeNsqds completes the entries of a page, which takes one scan of all topics.
+func (b *builder) describeNsqds(page Page[nsqdEntry]) Page[Nsqd] {
+	present := make(map[fsm.ProducerKey]bool)
+	for _, n := range page.Rows {
+		if n.state != Gone {
+			present[n.key] = true
+		}
+	}
+	topics := make(map[fsm.ProducerKey]int)
+	for topic, key := range b.State.TopicsOf(present) {
+		if b.mayRead(topic) {
+			topics[key]++
+		}
+	}
+	return mapPage(page, func(entry nsqdEntry) Nsqd {
+		row, found := b.State.Producer(entry.key)
+		if !found {
+			return b.goneNsqd(entry.key)
+		}
+		n := b.presentNsqd(&row)
+		n.Topics = topics[entry.key]
+		return n
+	})
+}
+
+// resolveNsqd returns the key of the nsqd with the given broadcast address and TCP or HTTP port. If
+// no nsqd has that HTTP port, it takes the port to be a TCP port. It returns the zero key for a name
+// without a port.
+func (b *builder) resolveNsqd(name string) fsm.ProducerKey {
+	var parsed history.Producer
+	if parsed.UnmarshalText([]byte(name)) != nil || parsed == (history.Producer{}) {
+		return fsm.ProducerKey{}
+	}
+	key := fsm.ProducerKey(parsed)
+	if b.State.HasSession(key) || b.past().nsqds[key] != nil {
+		return key
+	}
+	for _, n := range b.findNsqds("") {
+		if n.key.Address == key.Address && n.httpPort == key.Port {
+			return n.key
+		}
+	}
+	return key
+}
+
+func (b *builder) nsqdDetail() *NsqdDetail {
+	key := b.resolveNsqd(b.nsqd)
+	held, present := b.State.ProducerDetail(key)
+	held.Topics = slices.DeleteFunc(held.Topics, func(r fsm.Registration) bool { return !b.mayRead(r.Topic) })
+	detail := &NsqdDetail{
+		Sessions: []Session{},
+		Topics:   b.topicsOfNsqd(key, held.Topics),
+		History: b.findEvents(0, shortPage, func(e *Event) bool {
+			return fsm.ProducerKey(e.Producer) == key && key != fsm.ProducerKey{}
+		}),
+	}
+	switch {
+	case !present && slices.Contains(b.goneKeys(), key):
+		detail.Nsqd = new(b.goneNsqd(key))
+	case present && (b.Visible == nil || len(held.Topics) > 0):
+		detail.Nsqd = new(b.presentNsqd(&held.ProducerRow))
+		detail.Nsqd.Topics = len(held.Topics)
+		for _, s := range held.Sessions[:min(len(held.Sessions), maxSessions)] {
+			detail.Sessions = append(detail.Sessions, Session{
+				Replica:       s.Replica,
+				RemoteAddress: s.From,
+				Orphan:        s.Orphan,
+				LastHeard:     b.Replica.LastUpdate(s.SessionKey),
+			})
+		}
+	}
+	return detail
+}
