@@ -133,6 +133,8 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 // A replica guesses those ports, and a cluster that has nothing to do with the test may be using them.
 type withoutDefaultPorts struct{ host.Host }
 
+func (n withoutDefaultPorts) Hostname() (string, error) { return n.Host.Hostname(), nil }
+
 func (n withoutDefaultPorts) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if _, p, _ := net.SplitHostPort(address); slices.Contains([]string{"4160", "4161", "4162", "4163"}, p) {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
