@@ -6,9 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
 func TestChangeWithoutALeader(t *testing.T) {
@@ -62,21 +66,46 @@ func TestCanceledCallsDoNotWait(t *testing.T) {
 // A change that needs a newer log format is rejected until the leader has put that format in force.
 func TestChangeNeedsItsFormat(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := newUnformedCluster(t, 3, nil)
+		// The format stays at 0 while the configuration has a server that has never responded.
+		dir := storagetest.New(t)
+		entries, id := storagetest.Entries(t, dir), identityOf(t, dir).ID
+		last := entries[len(entries)-1]
+		storagetest.Store(t, dir, raft.Log{
+			Index: last.Index + 1,
+			Term:  last.Term,
+			Type:  raft.LogConfiguration,
+			Data: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{
+				{ID: raft.ServerID(id), Address: raft.ServerAddress(id)},
+				{ID: "absent", Address: "absent", Suffrage: raft.Nonvoter},
+			}}),
+		})
+		r := open(t, configAt(t, dir))
+		waitReady(t, r)
 		drain := fsm.Drain("nsqd:4151", "")
-		refused(t, c.replicas[0].Change(t.Context(), drain), api.ErrRefused, "upgrade every replica first")
-		for _, r := range c.replicas {
-			awaitFormat(t, r)
-			if s := r.Status(t.Context()); s.Registry.EntryFormat != duties.KnownFormat {
-				t.Errorf("%s reports format %d", s.Name, s.Registry.EntryFormat)
-			}
+		refused(t, r.Change(t.Context(), drain), api.ErrRefused, "upgrade every replica first")
+
+		if err := r.raft.RemoveServer("absent", 0, eventually.Soon).Error(); err != nil {
+			t.Fatal(err)
 		}
-		if err := c.leader().Change(t.Context(), drain); !errors.Is(err, fsm.ErrNodeUnknown) {
+		awaitFormat(t, r)
+		if err := r.Change(t.Context(), drain); !errors.Is(err, fsm.ErrNodeUnknown) {
 			t.Errorf("a drain afterwards: %v", err)
 		}
-		for _, m := range c.leader().Status(t.Context()).Members {
-			if m.EntryFormat != duties.KnownFormat {
-				t.Errorf("%s supports format %d", m.Name, m.EntryFormat)
+	})
+}
+
+func TestEveryReplicaReportsTheFormat(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for _, r := range newTestCluster(t, 3, nil).replicas {
+			awaitFormat(t, r)
+			s := r.Status(t.Context())
+			if s.Registry.EntryFormat != duties.KnownFormat {
+				t.Errorf("%s reports format %d", s.Name, s.Registry.EntryFormat)
+			}
+			for _, m := range s.Members {
+				if m.EntryFormat != duties.KnownFormat {
+					t.Errorf("%s reports that %s supports format %d", s.Name, m.Name, m.EntryFormat)
+				}
 			}
 		}
 	})
