@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/listen/dualport"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
+	"github.com/raftlookupd/raftlookupd/internal/listen/rawtcp"
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
@@ -126,7 +127,7 @@ func portOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 func (d *Daemon) tcpListener() net.Listener {
 	proxies := prefixes(d.cfg.Security.ProxyProtocolFrom)
 	required := d.cfg.Security.Required
-	l := d.withLimits(d.tcpPort, gate.Config{
+	l := d.withLimits(rawtcp.Listener(d.tcpPort), gate.Config{
 		Name:    "TCP",
 		Allow:   prefixes(d.cfg.Security.AllowNsqd),
 		Proxies: proxies,
@@ -143,7 +144,8 @@ func (d *Daemon) tcpListener() net.Listener {
 // that connect to it by mistake.
 func (d *Daemon) httpListener() net.Listener {
 	nsqds := d.Addresses().TCP
-	l := wrongport.HTTP(d.withLimits(d.httpPort, gate.Config{Name: "HTTP"}), tcpproto.WrongPort(nsqds),
+	limited := d.withLimits(rawtcp.Listener(d.httpPort), gate.Config{Name: "HTTP"})
+	l := wrongport.HTTP(limited, tcpproto.WrongPort(nsqds),
 		"an nsqd connected to the HTTP port: nsqds must connect to "+nsqds,
 		gate.NewRefusals("HTTP", d.log, nil, nil))
 	return d.withTLS(l, dualport.Config{Name: "HTTP"})

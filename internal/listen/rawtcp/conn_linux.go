@@ -1,0 +1,99 @@
+//go:build !race
+
+package rawtcp
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/host"
+)
+
+// Listener wraps the TCP connections that l accepts. They implement host.TCPConn and syscall.Conn,
+// and their reads and writes return the same errors as those of a *net.TCPConn. Other kinds of
+// connections are returned unchanged.
+func Listener(l net.Listener) net.Listener { return listener{l} }
+
+type listener struct{ net.Listener }
+
+// Accept implements net.Listener.
+func (l listener) Accept() (net.Conn, error) {
+	accepted, err := l.Listener.Accept()
+	tcp, ok := accepted.(*net.TCPConn)
+	if !ok {
+		return accepted, err
+	}
+	socket, err := tcp.SyscallConn()
+	if err != nil {
+		return nil, errors.Join(err, tcp.Close())
+	}
+	c := &conn{TCPConn: tcp, socket: socket}
+	c.in.attempt = c.in.receive
+	c.in.deadline.apply = tcp.SetReadDeadline
+	c.out.attempt = c.out.send
+	c.out.deadline.apply = tcp.SetWriteDeadline
+	return c, nil
+}
+
+type conn struct {
+	// TCPConn hides ReadFrom and WriteTo, which would ignore the deadlines.
+	host.TCPConn
+	socket  syscall.RawConn
+	in, out direction
+}
+
+// Read implements net.Conn.
+func (c *conn) Read(p []byte) (int, error) {
+	if len(p) == 0 {
+		return c.TCPConn.Read(p)
+	}
+	n, err := c.in.transfer(p, c.socket.Read)
+	if err != nil {
+		return 0, c.opError("read", err)
+	}
+	if n == 0 {
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// Write implements net.Conn.
+func (c *conn) Write(p []byte) (int, error) {
+	if len(p) == 0 {
+		return c.TCPConn.Write(p)
+	}
+	n, err := c.out.transfer(p, c.socket.Write)
+	if err != nil {
+		return n, c.opError("write", err)
+	}
+	return n, nil
+}
+
+// SetDeadline implements net.Conn.
+func (c *conn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+// SetReadDeadline implements net.Conn.
+func (c *conn) SetReadDeadline(t time.Time) error { return c.in.deadline.set(t) }
+
+// SetWriteDeadline implements net.Conn.
+func (c *conn) SetWriteDeadline(t time.Time) error { return c.out.deadline.set(t) }
+
+// SyscallConn implements syscall.Conn. Only the result's Control method may be used.
+func (c *conn) SyscallConn() (syscall.RawConn, error) { return c.socket, nil }
+
+// opError returns the error that package net would. net/http, for one, inspects the operation.
+func (c *conn) opError(op string, err error) error {
+	switch cause := err.(type) {
+	case *net.OpError:
+		err = cause.Err
+	case syscall.Errno:
+		err = os.NewSyscallError(op, cause)
+	}
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
+}

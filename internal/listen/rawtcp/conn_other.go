@@ -1,0 +1,8 @@
+//go:build !linux || race
+
+package rawtcp
+
+import "net"
+
+// Listener returns l unchanged.
+func Listener(l net.Listener) net.Listener { return l }

@@ -1,0 +1,81 @@
+//go:build !race
+
+package rawtcp
+
+import (
+	"os"
+	"sync"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// maxUnannounced is the largest buffer that bypasses the scheduler. A goroutine cannot be preempted
+// during such a call, so the copy must be short.
+const maxUnannounced = 64 << 10
+
+// direction is the reading or the writing half of a connection. It holds the state of the transfer
+// in progress, because a closure would cost an allocation per call.
+type direction struct {
+	// attempt is receive or send. It returns false to wait until the socket is ready.
+	attempt  func(fd uintptr) bool
+	deadline deadline
+
+	mu    sync.Mutex // held for a whole transfer
+	buf   []byte
+	done  int // bytes transferred so far
+	errno syscall.Errno
+}
+
+// transfer reads into p or writes it. retry is the Read or Write method of a syscall.RawConn.
+func (d *direction) transfer(p []byte, retry func(attempt func(fd uintptr) bool) error) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.deadline.passed() {
+		return 0, os.ErrDeadlineExceeded
+	}
+	d.buf = p
+	d.done = 0
+	err := retry(d.attempt)
+	d.deadline.disarm()
+	d.buf = nil
+	if err == nil && d.errno != 0 {
+		err = d.errno
+	}
+	return d.done, err
+}
+
+func (d *direction) receive(fd uintptr) bool { return d.call(unix.SYS_RECVFROM, fd, 0) }
+
+func (d *direction) send(fd uintptr) bool {
+	for d.call(unix.SYS_SENDTO, fd, unix.MSG_NOSIGNAL) {
+		if d.errno != 0 || d.done == len(d.buf) {
+			return true
+		}
+	}
+	return false
+}
+
+// call makes one system call on the remainder of the buffer. If the socket is not ready, it arms
+// the deadline and returns false.
+func (d *direction) call(trap, fd, flags uintptr) bool {
+	rest := d.buf[d.done:]
+	start, size := unsafe.Pointer(&rest[0]), uintptr(len(rest))
+	var n uintptr
+	for d.errno = unix.EINTR; d.errno == unix.EINTR; {
+		if size <= maxUnannounced {
+			n, _, d.errno = syscall.RawSyscall6(trap, fd, uintptr(start), size, flags, 0, 0)
+		} else {
+			n, _, d.errno = syscall.Syscall6(trap, fd, uintptr(start), size, flags, 0, 0)
+		}
+	}
+	switch d.errno {
+	case 0:
+		d.done += int(n)
+	case unix.EAGAIN:
+		d.deadline.arm()
+		return false
+	}
+	return true
+}
