@@ -69,7 +69,7 @@ func run(args []string, stderr *logging.Buffer) int {
 		log.Warn(warning)
 	}
 	limitHeap(log)
-	keepBallast(newBallast())
+	paceCollector()
 	ctx, stop := untilSignal()
 	defer stop()
 	d := daemon.New(cfg, log)

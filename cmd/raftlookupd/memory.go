@@ -28,30 +28,46 @@ func limitHeap(log *slog.Logger) {
 	}
 }
 
-// ballastBytes is the size of the heap ballast. Without it, a replica with a small registry and
-// many lookups collects garbage dozens of times per second, which costs a tenth of its CPU time.
-const ballastBytes = 16 << 20
+const (
+	// minHeadroom is how much the heap may always grow between two collections. With Go's default, a
+	// replica with a small registry and many lookups collects dozens of times per second.
+	minHeadroom = 8 << 20
+	// growthPercent is how much a larger heap may grow. It is below Go's default of 100 because most
+	// of such a heap is the registry, and applying entries produces little garbage.
+	growthPercent = 66
+	// maxGCPercent keeps Go's minimum heap size, which is 4 MiB times GOGC, near minHeadroom.
+	maxGCPercent = 300
+	// gcPercentStep is the granularity of GOGC, which keeps it from changing at every collection.
+	gcPercentStep = 5
+)
 
-// minBallastLimit is the smallest memory limit that leaves room for the ballast. Go counts the
-// ballast against its limit although the pages are never touched, so under a smaller limit it would
-// make collections more frequent instead of less.
-const minBallastLimit = 8 * ballastBytes
-
-// newBallast returns the ballast, or nil if GOMEMLIMIT or the cgroup's limit is too small for one.
-func newBallast() []byte {
-	if min(debug.SetMemoryLimit(-1), platform.MemoryLimit()) < minBallastLimit {
-		return nil
-	}
-	return make([]byte, ballastBytes)
+// gcPercent returns the GOGC value that gives a live heap its headroom. Go applies the percentage
+// to the heap plus the roots, which are the stacks and the global variables.
+func gcPercent(heap, roots uint64) int {
+	headroom := max(minHeadroom, heap/100*growthPercent)
+	percent := min(100*headroom/max(heap+roots, 1), maxGCPercent)
+	return int(max(percent-percent%gcPercentStep, gcPercentStep))
 }
 
-// keepBallast keeps the ballast reachable until the rest of the live heap outgrows it. The ballast
-// delays collections because Go counts it as live, but it uses no physical memory because it is
-// never touched.
-func keepBallast(ballast []byte) {
-	alive := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(alive)
-	if alive[0].Value.Uint64() < 2*uint64(len(ballast)) {
-		runtime.AddCleanup(new([16]byte), keepBallast, ballast) // This runs after the next collection.
+// paceCollector adapts GOGC to the size of the heap after every collection, unless GOGC is set.
+func paceCollector() {
+	if os.Getenv("GOGC") == "" {
+		adjustGCPercent(0)
 	}
+}
+
+// adjustGCPercent replaces the current GOGC value if necessary, which briefly stops the world, and
+// schedules itself to run after the next collection.
+func adjustGCPercent(current int) {
+	samples := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"},
+		{Name: "/gc/scan/stack:bytes"},
+		{Name: "/gc/scan/globals:bytes"},
+	}
+	metrics.Read(samples)
+	percent := gcPercent(samples[0].Value.Uint64(), samples[1].Value.Uint64()+samples[2].Value.Uint64())
+	if percent != current {
+		debug.SetGCPercent(percent)
+	}
+	runtime.AddCleanup(new([16]byte), adjustGCPercent, percent)
 }

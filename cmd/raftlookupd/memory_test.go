@@ -3,31 +3,46 @@ package main
 import (
 	"fmt"
 	"runtime"
+	"runtime/metrics"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-func TestKeepBallast(t *testing.T) {
-	inUse := func() uint64 {
-		runtime.GC()
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		return m.HeapAlloc
-	}
-	before := inUse()
-	keepBallast(make([]byte, ballastBytes))
-	for range 3 {
-		if now := inUse(); now < before+ballastBytes/2 {
-			t.Fatalf("a small heap has no ballast: %d bytes, and %d without it", now, before)
+func TestGCPercent(t *testing.T) {
+	for _, c := range []struct {
+		heap, roots uint64
+		want        int
+	}{
+		{want: maxGCPercent},
+		{heap: 3 << 20, roots: 1 << 20, want: 200},
+		{heap: 12 << 20, roots: 4 << 20, want: 50},
+		{heap: 1 << 30, roots: 4 << 20, want: 65},
+		{heap: 1 << 20, roots: 1 << 30, want: gcPercentStep},
+	} {
+		if got := gcPercent(c.heap, c.roots); got != c.want {
+			t.Errorf("gcPercent(%d, %d) = %d, want %d", c.heap, c.roots, got, c.want)
 		}
 	}
-	large := make([]byte, 2*ballastBytes)
-	eventually.True(t, eventually.Soon, "a large heap has no ballast", func() error {
-		if now := inUse(); now > before+uint64(len(large))+ballastBytes/2 {
-			return fmt.Errorf("%d bytes", now)
-		}
-		return nil
-	})
+}
+
+func TestPaceCollectorFollowsTheHeap(t *testing.T) {
+	t.Setenv("GOGC", "")
+	paceCollector()
+	wantLow := func(what string, want bool) {
+		t.Helper()
+		eventually.True(t, eventually.Soon, what, func() error {
+			runtime.GC()
+			gogc := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+			metrics.Read(gogc)
+			if percent := gogc[0].Value.Uint64(); (percent <= growthPercent) != want {
+				return fmt.Errorf("GOGC is %d", percent)
+			}
+			return nil
+		})
+	}
+	large := make([]byte, 2*minHeadroom)
+	wantLow("a large heap gets a low percentage", true)
 	runtime.KeepAlive(large)
+	wantLow("a heap that has shrunk gets a higher one", false)
 }
