@@ -41,7 +41,7 @@ func TestCloseIsIdempotent(t *testing.T) {
 // Close commits all acknowledged changes, even if there are more than may be in flight at once.
 func TestCloseFlushesAcknowledgedChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		const many = 3 * journal.MaxInFlight * journal.MaxBatchChanges
+		const many = (journal.MaxInFlight + 2) * journal.MaxBatchChanges
 		cfg := testConfig(t)
 		disk := withDisk(t, &cfg)
 		r := openReady(t, cfg)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -103,14 +104,13 @@ func TestPropose(t *testing.T) {
 		if err := l.Propose(h.AppendEntry(nil, 0, nil))(t.Context()); !errors.As(err, &fenced) {
 			t.Errorf("an earlier incarnation: %v", err)
 		}
-		many := make([]fsm.Change, 1000)
+		many := make([]fsm.Change, journal.MaxBatchChanges+1)
 		for i := range many {
 			many[i] = fsm.LoseReplica(fmt.Sprint(i), 1)
 		}
 		before := l.registry.Head().Index()
-		if n := l.registry.Head().Index(); !l.ProposeCommands(many...) ||
-			l.registry.Head().Index() != before+4 {
-			t.Errorf("%d entries", n-before)
+		if !l.ProposeCommands(many...) || l.registry.Head().Index() != before+2 {
+			t.Errorf("%d entries, want 2", l.registry.Head().Index()-before)
 		}
 		if _, err := l.Transfer(t.Context(), "z"); err != nil {
 			t.Fatal(err)

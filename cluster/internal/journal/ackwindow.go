@@ -9,7 +9,7 @@ import "slices"
 // full batches in flight. Every change in the journal counts, including those from restores and
 // reopened sessions. IDENTIFY, PING and session ends are never delayed, because no client waits for
 // their commit.
-const MaxUnapplied = 2 * MaxInFlight * MaxBatchChanges
+const MaxUnapplied = MaxInFlight * MaxBatchChanges
 
 // ackWindow holds the commands whose acknowledgement is waiting for the backlog to shrink, sorted
 // by change number. A command that times out stays in the list until it could have been

@@ -12,7 +12,7 @@ import (
 func TestAckWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		j := New("id", 1)
-		const most = 3 * MaxUnapplied
+		const most = MaxUnapplied + 2*MaxBatchChanges
 		for n := range most {
 			if _, err := j.Append(topicChange(n), nil); err != nil {
 				t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,8 +16,8 @@ import (
 
 const (
 	// MaxBatchChanges and MaxBatchBytes bound the number and the total size of the changes in one
-	// log entry.
-	MaxBatchChanges = 256
+	// log entry. Large batches matter under load, because every entry is synced to each disk.
+	MaxBatchChanges = 1024
 	MaxBatchBytes   = 128 << 10
 	// MaxChangeBytes bounds one encoded change. fsm rejects entries with longer strings, and a
 	// rejected change would block all later ones forever.
@@ -50,8 +51,9 @@ type Journal struct {
 	sent     uint64
 	batching batching
 	// bytes is the total size of the queued changes.
-	bytes  int
-	shares shares
+	bytes int
+	// httpBytes is the part of bytes that HTTP requests have queued; see shareOf.
+	httpBytes int
 	// spare is the unused remainder of the current encoding buffer.
 	spare  []byte
 	closed bool
@@ -86,7 +88,6 @@ func New(id string, incarnation uint64) *Journal {
 		incarnation: incarnation,
 		first:       1,
 		unsent:      make(chan struct{}, 1),
-		shares:      make(shares),
 		ends:        sessionEnds{detaches: make(map[uint64]time.Time)},
 		LateClose:   LateClose{After: CloseAge, Paused: func(time.Time) bool { return false }},
 	}
@@ -111,10 +112,16 @@ func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, 
 		return 0, api.ErrOverloaded
 	}
 	if fromClient {
-		if !j.shares.allows(clientOf(owner), len(encoded), j.bytes) {
+		share := j.shareOf(owner)
+		if *share+len(encoded) > j.maxShare() {
 			return 0, api.ErrOverloaded
 		}
-		j.shares[clientOf(owner)] += len(encoded)
+		*share += len(encoded)
+	}
+	if len(j.queue) == cap(j.queue) {
+		// Observe consumes the array from the front, so append's growth of a quarter would copy each
+		// change four times.
+		j.queue = slices.Grow(j.queue, 2*len(j.queue))
 	}
 	j.queue = append(j.queue, queued{encoded, owner, scopeOf(c), fromClient})
 	j.bytes += len(encoded)
@@ -263,7 +270,7 @@ func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	for _, q := range done {
 		j.bytes -= len(q.change)
 		if q.fromClient {
-			j.shares.done(clientOf(q.owner), len(q.change))
+			*j.shareOf(q.owner) -= len(q.change)
 		}
 	}
 	j.first += uint64(n)

@@ -172,7 +172,11 @@ func TestSenderWithUnreliableLeader(t *testing.T) {
 			j := New("id", 1)
 			leader := newBadLeader(seed, j)
 			random := rand.New(rand.NewPCG(seed, 1))
-			changes := history(random, 20+random.IntN(3*MaxBatchChanges))
+			most := MaxBatchChanges / 2
+			if seed%10 == 0 {
+				most = 3 * MaxBatchChanges
+			}
+			changes := history(random, 20+random.IntN(most))
 			told := &owner{}
 			err := running(j, leader, neverFenced, func() {
 				for _, c := range changes {

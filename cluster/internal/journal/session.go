@@ -17,6 +17,9 @@ type Session struct {
 	// evict closes the connection, which makes the nsqd reconnect.
 	evict func()
 
+	// queuedBytes is guarded by Journal.mu; see Journal.shareOf.
+	queuedBytes int
+
 	mu     sync.Mutex
 	number uint64
 	// names holds what the nsqd has registered on this connection.

@@ -7,29 +7,18 @@ import "github.com/raftlookupd/raftlookupd/fsm"
 // others.
 const clientShare = 64
 
-// shares holds the number of bytes that each client has queued. A client is a session, and the nil
-// key stands for all HTTP requests. Changes that no client requested, such as those of a reopened
-// session, are not counted. It is guarded by Journal.mu.
-type shares map[*Session]int
-
-// clientOf returns the client that a change is counted against.
-func clientOf(owner Completer) *Session {
-	s, _ := owner.(*Session)
-	return s
-}
-
-// allows reports whether a client's share has room for a change of size more. queued is the total
-// size of the journal. Both are in bytes.
-func (s shares) allows(client *Session, more, queued int) bool {
-	return s[client]+more <= (maxQueuedBytes-queued)/clientShare
-}
-
-// done subtracts applied bytes from a client's share.
-func (s shares) done(client *Session, bytes int) {
-	if s[client] -= bytes; s[client] <= 0 {
-		delete(s, client)
+// shareOf returns the counter of the bytes that a change's client has queued. A client is a session,
+// or else all HTTP requests together. Changes that no client requested, such as those of a reopened
+// session, are not counted. The caller must hold j.mu.
+func (j *Journal) shareOf(owner Completer) *int {
+	if s, ok := owner.(*Session); ok {
+		return &s.queuedBytes
 	}
+	return &j.httpBytes
 }
+
+// maxShare returns how many bytes one client may have queued. The caller must hold j.mu.
+func (j *Journal) maxShare() int { return (maxQueuedBytes - j.bytes) / clientShare }
 
 // AppendForClient queues a change that a client requested and returns its number. owner may be nil.
 // The error is api.ErrOverloaded if the client's share is exhausted, or api.ErrTooLarge,

@@ -43,8 +43,9 @@ func TestGreedyClientsLeaveRoomForOthers(t *testing.T) {
 				}
 			}
 			j.Observe(uint64(len(j.queue)), ok)
-			if len(j.shares) > 0 || j.bytes != 0 {
-				t.Errorf("%d shares are left, %d bytes", len(j.shares), j.bytes)
+			if j.httpBytes != 0 || modest.queuedBytes != 0 || j.bytes != 0 {
+				t.Errorf("%d bytes are left, %d of HTTP requests and %d of a session",
+					j.bytes, j.httpBytes, modest.queuedBytes)
 			}
 		})
 	}
