@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"slices"
 )
 
 // The encoding of a log entry:
@@ -162,12 +161,15 @@ func (e *entry) decode(data []byte, all bool) error {
 	return d.end()
 }
 
-// isQuick reports whether the entry only opens sessions and registers topics, which takes less than
-// a millisecond. Other kinds can touch every topic of an nsqd or of the registry.
+// isQuick reports whether the entry only opens sessions and registers topics, which takes a few
+// milliseconds at most. Other kinds can touch every topic of an nsqd or of the registry.
 func (e *entry) isQuick() bool {
-	return !slices.ContainsFunc(e.changes, func(c Change) bool {
-		return c.Kind != KindRegister && c.Kind != KindOpenSession
-	})
+	for i := range e.changes {
+		if kind := e.changes[i].Kind; kind != KindRegister && kind != KindOpenSession {
+			return false
+		}
+	}
+	return true
 }
 
 // EntryFormat returns the newest format of any change in an entry. The leader must not propose the

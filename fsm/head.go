@@ -12,6 +12,7 @@ type Head struct {
 	format      uint64
 	fingerprint Fingerprint
 	counts      Counts
+	ephemeral   int
 	// replicas is sorted by ID. Heads share this slice, so the Last field may be stale for replicas
 	// that are not lost. See live.
 	replicas []Replica
@@ -56,6 +57,7 @@ func (r *Registry) newHead() *Head {
 		format:      r.format,
 		fingerprint: r.sum,
 		counts:      r.counts,
+		ephemeral:   r.ephemeral,
 		replicas:    r.roster.all,
 		live:        make([]Replica, len(r.roster.live)),
 		drained:     r.drained,
@@ -79,6 +81,9 @@ func (h *Head) Fingerprint() Fingerprint { return h.fingerprint }
 
 // Counts returns the number of elements of each type.
 func (h *Head) Counts() Counts { return h.counts }
+
+// HasEphemeral reports whether any topic or channel is ephemeral. If not, there are no Vacancies.
+func (h *Head) HasEphemeral() bool { return h.ephemeral > 0 }
 
 // Replicas returns the records of all current and former replicas, sorted by ID.
 func (h *Head) Replicas() []Replica {

@@ -213,6 +213,7 @@ func ask(s *State, topics []string) answers {
 		"orphans": groupTexts(s.Orphans()),
 		"format":  fmt.Sprint(s.Format()),
 	}
+	a["ephemeral"] = fmt.Sprint(s.ephemeral, s.HasEphemeral())
 	for _, name := range append([]string{AllTopics}, topics...) {
 		body, ok := s.Lookup(name)
 		a["lookup "+name] = fmt.Sprintf("%v %s", ok, body)

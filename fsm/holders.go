@@ -42,11 +42,12 @@ type cohort struct {
 	held int
 }
 
-func (c *cohort) compare(o *cohort) int {
-	if c == o {
-		return 0
+// before reports whether c sorts before o.
+func (c *cohort) before(o *cohort) bool {
+	if order := c.producer.compare(o.producer); order != 0 {
+		return order < 0
 	}
-	return cmp.Or(c.producer.compare(o.producer), cmp.Compare(c.serial, o.serial))
+	return c.serial < o.serial
 }
 
 // join gives a session a free slot. It returns false if the cohort is full.
@@ -115,11 +116,20 @@ func (s *holderSet) empty() bool { return len(s.all()) == 0 }
 // cohort's sessions that are in the set.
 func (s *holderSet) find(c *cohort) (int, sessionMask) {
 	all := s.all()
-	i, found := slices.BinarySearchFunc(all, c, func(h holder, c *cohort) int { return h.cohort.compare(c) })
-	if !found {
-		return i, 0
+	// Unlike slices.BinarySearchFunc, this loop stops at a match and calls no closure.
+	low, high := 0, len(all)
+	for low < high {
+		middle := int(uint(low+high) / 2)
+		switch h := all[middle]; {
+		case h.cohort == c:
+			return middle, h.sessions
+		case h.cohort.before(c):
+			low = middle + 1
+		default:
+			high = middle
+		}
 	}
-	return i, all[i].sessions
+	return low, 0
 }
 
 // has reports whether the set contains the session.

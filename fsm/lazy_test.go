@@ -141,7 +141,7 @@ func TestEntryWakes(t *testing.T) {
 	}
 }
 
-// No State is built while nobody reads. Each read makes one more entry build its State eagerly. A
+// No State is built while nobody reads. Each Read makes one more entry build its State eagerly. A
 // slow entry publishes the preceding State first, so that reads do not wait for it.
 func TestWhenStatesAreBuilt(t *testing.T) {
 	l := newTape(t)
@@ -154,15 +154,13 @@ func TestWhenStatesAreBuilt(t *testing.T) {
 			t.Errorf("%s: the newest State is of entry %d, want %d", when, got, want)
 		}
 	}
-	for l.r.State(); l.r.eager.Load() > 0; {
-		register()
-	}
+	l.r.State()
 	last := l.index
 	register()
 	made("nobody reads", last)
 	const reads = 3
 	for range reads {
-		l.r.State()
+		l.r.Read()
 	}
 	for range reads {
 		register()

@@ -216,6 +216,22 @@ func (m *model) counts() Counts {
 	return c
 }
 
+// ephemeral counts the ephemeral channels, and the ephemeral topics that exist or have channels.
+func (m *model) ephemeral() (n int) {
+	for _, topic := range topicNames {
+		channels := m.match("channel", topic, "*")
+		if IsEphemeral(topic) && len(channels)+len(m.match("topic", topic, "")) > 0 {
+			n++
+		}
+		for _, k := range channels {
+			if IsEphemeral(k.channel) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // groups returns the groups of orphans, sorted.
 func (m *model) groups() []OrphanGroup {
 	var groups []OrphanGroup
@@ -241,6 +257,7 @@ func (m *model) ask() answers {
 		"held":    m.held(),
 		"format":  fmt.Sprint(m.format),
 	}
+	a["ephemeral"] = fmt.Sprint(m.ephemeral(), m.ephemeral() > 0)
 	for _, name := range append([]string{"*"}, topicNames...) {
 		a["lookup "+name] = m.lookup(name)
 		a["channels "+name] = render(map[string]any{"channels": m.channels(name)})

@@ -53,6 +53,7 @@ type elements struct {
 	serial    uint64
 	sum       Fingerprint
 	counts    Counts
+	ephemeral int // topic records and channels with an ephemeral name
 	topics    topicSet
 	producers *btree.BTreeG[*producer]
 	sessions  map[SessionKey]*liveSession
@@ -95,7 +96,7 @@ func New() *Registry {
 	return r
 }
 
-// maxEager bounds Registry.eager. Each read adds one to the number of upcoming entries that build a
+// maxEager bounds Registry.eager. Each Read adds one to the number of upcoming entries that build a
 // State as soon as they are applied. Frequent readers therefore never wait for the lock, and an
 // occasional reader causes little copying.
 const maxEager = 64
@@ -110,12 +111,19 @@ func newRegistry() *Registry {
 	return r
 }
 
-// State returns the registry after the last applied entry. It may block for a few milliseconds
-// while entries are being applied.
-func (r *Registry) State() *State {
+// Read is State for callers that serve clients. It also makes one more upcoming entry build its
+// State eagerly, so that frequent callers do not block.
+func (r *Registry) Read() *State {
 	if r.eager.Load() < maxEager {
 		r.eager.Add(1)
 	}
+	return r.State()
+}
+
+// State returns the registry after the last applied entry. It may block for a few milliseconds
+// while entries are being applied. Later entries must copy whatever they change in the result, so
+// periodic tasks should first check the Head for work to do.
+func (r *Registry) State() *State {
 	h := r.head.Load()
 	if s := r.latest.Load(); s.index >= h.index {
 		return s

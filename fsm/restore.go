@@ -201,6 +201,7 @@ func (b *builder) topic(d *decoder) error {
 		return fmt.Errorf("%w: deleted topic without channels", errMalformed)
 	}
 	b.r.topics.load(t)
+	b.r.countEphemeral(t.name, 1)
 	return nil
 }
 
@@ -212,6 +213,7 @@ func (b *builder) channels(t *topic, d *decoder) error {
 		}
 		t.channels = append(t.channels, channel{name: name})
 		b.r.counts.Channels++
+		b.r.countEphemeral(name, 1)
 		b.r.add(b.r.hash.channel(t.name, name))
 	}
 	t.channels = slices.Clip(t.channels)

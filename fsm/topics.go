@@ -35,6 +35,7 @@ func (r *Registry) createTopic(name string) *topic {
 	t := r.topics.byName[name]
 	if t == nil {
 		t = r.put(newTopic(keep(name), r.index))
+		r.countEphemeral(name, 1)
 	}
 	if !t.registered {
 		t = r.own(t)
@@ -58,6 +59,7 @@ func (r *Registry) addChannel(t *topic, name string) (*topic, int) {
 	t = r.own(t)
 	t.channels = slices.Insert(t.channels, i, channel{name: r.internChannel(name), released: stamp(r.index)})
 	r.counts.Channels++
+	r.countEphemeral(name, 1)
 	r.add(r.hash.channel(t.name, name))
 	r.note(history.ChannelCreated, t.name, t.channels[i].name)
 	return t, i
@@ -66,6 +68,7 @@ func (r *Registry) addChannel(t *topic, name string) (*topic, int) {
 // dropChannel removes a channel that no session has registered.
 func (r *Registry) dropChannel(t *topic, i int) {
 	r.counts.Channels--
+	r.countEphemeral(t.channels[i].name, -1)
 	r.remove(r.hash.channel(t.name, t.channels[i].name))
 	t.channels = slices.Delete(t.channels, i, i+1)
 	r.forget(t)
@@ -85,11 +88,21 @@ func (r *Registry) dropTopic(t *topic) {
 // forget deletes the record of a removed topic once it has no channels.
 func (r *Registry) forget(t *topic) {
 	if !t.registered && len(t.channels) == 0 {
+		// Deleting an unregistered topic gets here twice: for its last channel and for itself.
+		if r.topics.byName[t.name] != nil {
+			r.countEphemeral(t.name, -1)
+		}
 		r.topics.remove(t.name)
 		// Advance the index only after format 0, which must match release 0.1.0.
 		if r.format > 0 {
 			r.listed.topics = r.index // State.Modified reports this index for missing topics.
 		}
+	}
+}
+
+func (r *Registry) countEphemeral(name string, by int) {
+	if IsEphemeral(name) {
+		r.ephemeral += by
 	}
 }
 

@@ -119,8 +119,13 @@ func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
 func (l *Leader) WatchOrphans(ctx context.Context) error {
 	var watch orphanExpiry
 	await.Tick(ctx, await.Period(l.cfg.ReplicaGrace), func(step time.Duration) {
-		term, state := l.leadership.Term(), l.registry.State()
-		groups := state.Orphans()
+		term, head := l.leadership.Term(), l.registry.Head()
+		var groups []fsm.OrphanGroup
+		if head.Counts().Orphans > 0 {
+			state := l.registry.State()
+			head = state.Head
+			groups = state.Orphans()
+		}
 		watch.step(orphanTick{
 			step:     step,
 			groups:   groups,
@@ -128,7 +133,7 @@ func (l *Leader) WatchOrphans(ctx context.Context) error {
 			returned: l.Returned.Take(),
 		}, term.HasLeader(), term.Led())
 		if term.Own {
-			l.ProposeCommands(watch.ages.due(l.cfg.ReplicaGrace, state.Format(), groups)...)
+			l.ProposeCommands(watch.ages.due(l.cfg.ReplicaGrace, head.Format(), groups)...)
 		}
 	})
 	return nil

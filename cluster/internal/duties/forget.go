@@ -36,6 +36,10 @@ func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	var vacancies vacancyAges
 	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
 	await.Tick(ctx, period, func(step time.Duration) {
+		if head := l.registry.Head(); !head.HasEphemeral() && len(head.Drained()) == 0 {
+			vacancies = vacancyAges{}
+			return
+		}
 		term, state := l.leadership.Term(), l.registry.State()
 		if !term.HasLeader() {
 			// Stop the clock, because no nsqd can register a name while there is no leader.

@@ -123,7 +123,7 @@ func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), e
 // publishes a state before the journal learns that its changes are applied.
 func (l *Limiter) position() (applied uint64, state *fsm.State) {
 	applied = l.journal.Applied.Load()
-	return applied, l.registry.State()
+	return applied, l.registry.Read()
 }
 
 // reject counts a rejected change under the limit's flag, and returns an error that names the limit.

@@ -46,7 +46,7 @@ func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 		defer cancel()
 		_ = r.journal.Wait(ctx, acked) // After a timeout, serve the state as it is.
 	}
-	return r.registry.State(), nil
+	return r.registry.Read(), nil
 }
 
 // ReadFresh is like Read, but first waits until this replica has applied everything that a read at
