@@ -2,6 +2,8 @@ package stories
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -106,6 +108,9 @@ var steps = []step{
 	onReplica("kill REPLICA", func(_ *story, r *simulation.Replica) { r.Kill() }),
 	onReplica("cut the power of REPLICA", func(_ *story, r *simulation.Replica) { r.PowerCut() }),
 	onReplica("delete the data of REPLICA", func(_ *story, r *simulation.Replica) { r.Wipe() }),
+	newStep("corrupt the file TEXT of REPLICA", func(s *story, a []string) error {
+		return os.WriteFile(filepath.Join(s.replica(a[1]).DataPath(), a[0]), []byte("corrupt"), 0o600)
+	}),
 	onReplica("copy the data of REPLICA", (*story).copyData),
 	onFounders("copy the data of all replicas", (*story).copyData),
 	onReplica("restore the data of REPLICA", (*story).restoreData),

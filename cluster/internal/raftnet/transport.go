@@ -105,6 +105,8 @@ type Transport struct {
 	catchUps catchUps
 	// abstainUntil is the end of the period set by Abstain, or nil.
 	abstainUntil atomic.Pointer[time.Time]
+	// adopting is true while a call of adoptTerm waits for Raft's main loop.
+	adopting atomic.Bool
 
 	closed    chan struct{}
 	closeOnce sync.Once
@@ -238,10 +240,29 @@ func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raf
 	if err == nil && resp.Term == req.Term {
 		t.contacts.answered(string(id), req.Term, sent)
 	}
+	if err == nil && resp.Term > req.Term {
+		t.adoptTerm(resp.Term)
+	}
 	if err == nil && resp.Success {
 		t.peers.SetAcked(string(id), ackedBy(req))
 	}
 	return err
+}
+
+// adoptTerm moves Raft to a later term that a follower has reported. It does not block.
+//
+// hashicorp/raft steps down on such a response but stays in its term (handleStaleTerm in
+// replication.go), and learns later terms only from voters. A non-voter that is n terms ahead would
+// therefore depose n leaders in a row. A heartbeat that names no leader changes nothing but the term.
+func (t *Transport) adoptTerm(term uint64) {
+	if server := t.raft(); server == nil || server.CurrentTerm() >= term || t.adopting.Swap(true) {
+		return
+	}
+	go func() {
+		defer t.adopting.Store(false)
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+		t.deliver(&raft.AppendEntriesRequest{RPCHeader: header, Term: term}, nil)
+	}()
 }
 
 // ackedBy returns the highest committed index that a follower acknowledges by accepting req.
