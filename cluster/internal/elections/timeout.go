@@ -16,6 +16,9 @@ const (
 	// election needs two: the candidate's write, and then the concurrent writes of the other
 	// voters. The other two are a margin for slower disks.
 	writesPerTimeout = 4
+	// maxBackoff bounds how far failed elections lengthen the timeout. Raft waits for up to twice the
+	// timeout before the next attempt, even if the fault has ended meanwhile.
+	maxBackoff = 5 * time.Second
 	// maxTimeout bounds the election timeout.
 	maxTimeout = 10 * time.Second
 	// resetAfter is how long a leader must last before the timeout returns to its configured value.
@@ -62,8 +65,8 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 // write argument is the time that it takes to store a vote.
 func electionTimeout(configured, write time.Duration, tries int) time.Duration {
 	timeout := max(configured, writesPerTimeout*write)
-	for ; tries > 0 && timeout < maxTimeout; tries-- {
-		timeout *= 2
+	for ; tries > 0 && timeout < maxBackoff; tries-- {
+		timeout = min(2*timeout, maxBackoff)
 	}
 	return max(configured, min(timeout, maxTimeout))
 }
