@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,6 +45,9 @@ func (c *checker) checkNoCluster() {
 			"to find out why the leader cannot, run this on another replica: `lookupctl doctor`"
 	case s.Reason != "":
 		f.What += ": it " + s.Reason
+	}
+	if slices.Contains(slices.Collect(maps.Values(c.Reports[s.ID].Refused)), KeyMismatch) {
+		f.Do = c.resetAdvice(api.Member{ID: s.ID, Name: s.Name})
 	}
 	if others := c.leaderlessCluster(); s.ClusterID == "" && len(others) > 0 {
 		f.Why += fmt.Sprintf("; only a leader can admit %s, and the existing cluster (%s) has no leader",

@@ -51,12 +51,12 @@ func (s situation) waitsFor() string {
 	switch {
 	case s.catchingUp:
 		return "it has joined a cluster, and is receiving its log"
-	case s.removed:
-		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
-			"to join another cluster, run lookupctl leave first"
 	case !s.hasLeader && s.otherKeys:
 		return "it has no leader, because the other replicas use different keys; if this replica was down during " +
 			"a key rotation, move its data path away and start it again"
+	case s.removed:
+		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
+			"to join another cluster, run lookupctl leave first"
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:
