@@ -4,8 +4,10 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
@@ -42,6 +44,24 @@ func TestDrainWithoutAClusterIsUnavailable(t *testing.T) {
 		err := r.Post("/producer/drain?node=n1:4151")
 		if rejection, ok := errors.AsType[*api.Error](err); !ok || rejection.Message != api.ErrNoLeader.Message {
 			w.Errorf("got %v, want NO_LEADER", err)
+		}
+	})
+}
+
+// A replica must not advertise the address that its name had before it moved.
+func TestMoveDuringADNSOutage(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		time.Sleep(10 * time.Second) // The replicas save each other's addresses.
+		moved := c[0]
+		w.Must(moved.Stop())
+		moved.Move()
+		moved.Machine.SetDNS(simnet.DNSFailing)
+		w.Must(moved.Start())
+		w.Await("the cluster recovers", c.Healthy)
+		if got, want := statusOf(w, moved).Addresses.Gossip, moved.Machine.Addr().String()+":4163"; got != want {
+			w.Errorf("the replica advertises %s, want %s", got, want)
 		}
 	})
 }

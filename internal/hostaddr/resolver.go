@@ -22,6 +22,8 @@ const (
 	ownWait = 500 * time.Millisecond
 	// maxNames bounds the number of hosts that a Resolver caches. A cluster has far fewer.
 	maxNames = 256
+	// ownSuffix turns a host into the cache key for those of its addresses that were on this machine.
+	ownSuffix = "/own"
 )
 
 // Resolver caches each host's last good addresses, so that a DNS outage does not stall the cluster. It is safe for
@@ -144,9 +146,13 @@ func (r *Resolver) LookUpOwn(ctx context.Context, host string) []netip.Addr {
 	}
 	ips := LookUp(ctx, r.host, host)
 	isOwn := func(ip netip.Addr) bool { return IsOwn(r.host, ip) }
+	if len(r.Good(host+ownSuffix)) > 0 && !slices.ContainsFunc(earlier, isOwn) {
+		earlier = nil // The machine has a new address, as opposed to one behind a NAT.
+	}
 	if len(ips) == 0 || (!slices.ContainsFunc(ips, isOwn) && slices.ContainsFunc(earlier, isOwn)) {
 		return earlier
 	}
 	r.SetGood(host, ips...)
+	r.SetGood(host+ownSuffix, slices.DeleteFunc(slices.Clone(ips), func(ip netip.Addr) bool { return !isOwn(ip) })...)
 	return ips
 }
