@@ -67,6 +67,8 @@ type Gossip struct {
 	// updating serializes memberlist's UpdateNode. Concurrent calls could broadcast an older Meta
 	// last.
 	updating await.Mutex
+	// updateQueued is true from a call of UpdateSoon until the next update reads the Meta.
+	updateQueued atomic.Bool
 	// background owns the goroutines of UpdateSoon.
 	background await.Group
 
@@ -200,13 +202,18 @@ func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gos
 func (g *Gossip) Update() {
 	g.updating.Lock()
 	defer g.updating.Unlock()
+	g.updateQueued.Store(false)
 	if err := g.list.UpdateNode(leaveWait); err != nil {
 		g.log.Warn("gossip: metadata update has not been broadcast yet", "error", err)
 	}
 }
 
-// UpdateSoon calls Update in the background.
-func (g *Gossip) UpdateSoon() { g.background.Go(g.Update) }
+// UpdateSoon calls Update in the background, unless such a call is still waiting for its turn.
+func (g *Gossip) UpdateSoon() {
+	if !g.updateQueued.Swap(true) {
+		g.background.Go(g.Update)
+	}
+}
 
 // HealthScore returns memberlist's estimate of how degraded this node is. Zero is healthy.
 func (g *Gossip) HealthScore() int { return g.list.GetHealthScore() }
