@@ -3,7 +3,10 @@ package torture
 import (
 	"context"
 	"fmt"
+	"log"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
@@ -28,8 +31,6 @@ var scenarios = []scenario{
 	},
 	{name: "vanish", what: "an nsqd's only replica is isolated, then paused, for 1 to 35 s", play: vanish},
 	{name: "sleep", what: "a topic changes and changes back during a long poll", play: thereAndBack},
-	{name: "frozen", what: "a follower is isolated for 25 s and must catch up immediately", play: catchUp},
-	{name: "copy", what: "a replica's data path is replaced with an older copy", play: copyBack},
 	{
 		name:  "stucklog",
 		what:  "the leader's log is blocked, and a follower is lost",
@@ -37,12 +38,6 @@ var scenarios = []scenario{
 		flags: []string{"-log-level", "debug"},
 	},
 	{name: "hungdisk", what: "the disk with the leader's data and log hangs", play: hangDisk},
-	{
-		name:  "linkcut",
-		what:  "the link between the leader and one follower is cut",
-		play:  cutLink,
-		flags: []string{"-replica-grace", "10s", "-isolation-timeout", "5s"},
-	},
 	{
 		name:  "overlay",
 		what:  "two of three replicas are killed for 40 s, and the third keeps serving with -without-quorum=overlay",
@@ -56,6 +51,12 @@ var scenarios = []scenario{
 		older: true,
 	},
 }
+
+// retiredScenarios are still accepted by name.
+var (
+	retiredScenarios = []string{"frozen", "copy", "linkcut"}
+	warnOnce         sync.Once
+)
 
 // Scenarios returns the name and description of each scenario.
 func Scenarios() (all [][2]string) {
@@ -73,7 +74,11 @@ func CheckScenario(name string) error {
 
 // find returns the named scenario. The empty name selects random faults.
 func find(name string) (scenario, error) {
-	if name == "" {
+	retired := slices.Contains(retiredScenarios, name)
+	if retired {
+		warnOnce.Do(func() { log.Printf("make simulate now covers the scenario %s; injecting random faults", name) })
+	}
+	if name == "" || retired {
 		return scenario{play: (*run).injectRandomFaults}, nil
 	}
 	var names []string

@@ -11,18 +11,6 @@ import (
 // pingInterval is nsqd's PING interval.
 const pingInterval = 15 * time.Second
 
-// cutLink cuts the link between the leader and one follower for longer than the isolation timeout
-// and the grace period combined. All three replicas must keep committing.
-func cutLink(r *run, ctx context.Context) error {
-	leader, follower := r.scene.Replicas[0], r.scene.Replicas[2]
-	if err := r.scene.Lead(ctx, leader); err != nil {
-		return err
-	}
-	f := fault.CutLink(r.scene, leader, follower)
-	f.Length = 20 * time.Second
-	return r.step(ctx, f, r.expectCommits(ctx, f, r.scene.Replicas...))
-}
-
 // leaveOne kills all replicas but one, for longer than the isolation timeout.
 func leaveOne(r *run, ctx context.Context) error {
 	f := fault.Kill(r.scene, r.scene.Replicas[1:]...)
@@ -51,14 +39,4 @@ func vanish(r *run, ctx context.Context) error {
 	}
 	// An nsqd notices a lost connection only at its next PING.
 	return fleet.Hold(ctx, pingInterval)
-}
-
-// catchUp isolates a follower for long enough that the leader backs off from contacting it.
-func catchUp(r *run, ctx context.Context) error {
-	if err := r.scene.Lead(ctx, r.scene.Replicas[0]); err != nil {
-		return err
-	}
-	f := fault.CutOff(r.scene, r.scene.Replicas[2])
-	f.Length = 25 * time.Second
-	return r.step(ctx, f, nil)
 }

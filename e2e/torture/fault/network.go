@@ -30,11 +30,6 @@ func CutOff(s *Scene, victim *fleet.Replica) Fault {
 	return cut(s, "isolate "+victim.Name(), s.Isolate(victim), victim)
 }
 
-// CutLink cuts only the link between two replicas.
-func CutLink(s *Scene, a, b *fleet.Replica) Fault {
-	return cut(s, "cut the link between "+a.Name()+" and "+b.Name(), netlab.Between(a.Node, b.Node), a, b)
-}
-
 func cutOneWay(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
 	what, way := victim.Name()+" loses outbound packets", netlab.OneWay
