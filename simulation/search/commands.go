@@ -59,13 +59,16 @@ func (t *task) leave() {
 		if t.Variant == "by force" {
 			target += "?force=true"
 		}
-		if t.Variant == "repeated" {
-			t.spawn(func() { _ = t.change(n, target) })
-		}
 		id, cluster := n.state.ID, n.state.Cluster
 		n.mayLeave = true
-		if err := t.change(n, target); err != nil {
-			if !isRejection(err) {
+		var left, unknown bool
+		t.together(slices.Repeat([]*node{n}, t.repeats()), func(n *node) {
+			err := t.change(n, target)
+			left = left || err == nil
+			unknown = unknown || (err != nil && !isRejection(err))
+		})
+		if !left {
+			if unknown {
 				t.sleep(aftermath) // The leader may still carry the request out.
 			}
 			return

@@ -173,7 +173,7 @@ func (g *group) logFindings() {
 	for _, n := range g.nodes {
 		status, err := n.status()
 		g.Logf("STATUS %s: %v %s; waiting for: %s", n, err, status.Summary.Title, status.WaitingFor)
-		for _, f := range status.Findings {
+		for _, f := range findings.WithoutNotes(status.Findings) {
 			g.Logf("FINDING at %s: %s %s %v: %s: %s", n, f.Severity, f.Kind, f.Where, f.What, f.Do)
 		}
 	}
