@@ -25,7 +25,7 @@ const (
 	// bufferSize is large enough for every command that an nsqd sends. The longest valid line is
 	// 141 bytes (UNREGISTER with two 64-byte names), and a typical IDENTIFY is about 170 with its
 	// body.
-	bufferSize = 512
+	bufferSize = 256
 	// lingerBytes bounds the input that a connection discards after a fatal error.
 	lingerBytes = 1 << 20
 	// printableBytes bounds the length of client-supplied strings in the log.

@@ -52,7 +52,7 @@
 // Serve runs on the caller's goroutine. Each connection has one goroutine, owned by the Server,
 // which blocks only on its socket and its Session. Server.Close waits for these and for Serve.
 //
-// A connection has a 512-byte buffer, and a longer line gets a temporary one. Its stack is 4 KiB
+// A connection has a 256-byte buffer, and a longer line gets a temporary one. Its stack is 4 KiB
 // once the garbage collector has shrunk it. Reading the largest IDENTIFY takes less than 1 MiB.
 // PING does not allocate, and REGISTER allocates only its names.
 //

@@ -230,8 +230,8 @@ func TestLineLimit(t *testing.T) {
 		name, say string
 		answers   []string
 	}{
-		{"512", line(512), []string{"OK"}},
-		{"513", line(513), []string{"OK"}},
+		{"a full buffer", line(bufferSize), []string{"OK"}},
+		{"more than a buffer", line(bufferSize + 1), []string{"OK"}},
 		{"4095", line(4095), []string{"OK"}},
 		{"4096", line(4096) + "PING\n", []string{"OK", "OK"}},
 		{"4097", line(4097) + "PING\n", []string{tooLong}},

@@ -31,12 +31,12 @@ func limitHeap(log *slog.Logger) {
 const (
 	// minHeadroom is how much the heap may always grow between two collections. With Go's default, a
 	// replica with a small registry and many lookups collects dozens of times per second.
-	minHeadroom = 8 << 20
+	minHeadroom = 6 << 20
 	// growthPercent is how much a larger heap may grow. It is below Go's default of 100 because most
 	// of such a heap is the registry, and applying entries produces little garbage.
-	growthPercent = 66
+	growthPercent = 60
 	// maxGCPercent keeps Go's minimum heap size, which is 4 MiB times GOGC, near minHeadroom.
-	maxGCPercent = 300
+	maxGCPercent = 200
 	// gcPercentStep is the granularity of GOGC, which keeps it from changing at every collection.
 	gcPercentStep = 5
 )

@@ -121,7 +121,7 @@ func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, 
 	if len(j.queue) == cap(j.queue) {
 		// Observe consumes the array from the front, so append's growth of a quarter would copy each
 		// change four times.
-		j.queue = slices.Grow(j.queue, 2*len(j.queue))
+		j.queue = slices.Grow(j.queue, len(j.queue))
 	}
 	j.queue = append(j.queue, queued{encoded, owner, scopeOf(c), fromClient})
 	j.bytes += len(encoded)

@@ -12,7 +12,7 @@ const (
 	trailingBytes = 32 << 20
 	// recentBytes bounds the in-memory cache of the newest entries, which serves the state machine
 	// and followers that are up to date.
-	recentBytes = 1 << 20
+	recentBytes = 512 << 10
 	// maxRecent bounds the number of cached entries. It is four times the most that one
 	// AppendEntries request can carry.
 	maxRecent = 1024

@@ -19,7 +19,7 @@ const (
 	// response.
 	messageTimeout = 5 * time.Second
 	// maxKeptBuffer is the largest buffer that a connection keeps between two requests.
-	maxKeptBuffer = largeMessage
+	maxKeptBuffer = 256 << 10
 )
 
 // The request types, numbered as in hashicorp/raft's net_transport.go. On the wire, a request is
