@@ -55,7 +55,7 @@ type entry struct {
 	Route
 	respond handlerFunc
 	raw     http.Handler
-	quiet   bool // disables the request log, for routes that the web page polls
+	quiet   bool // disables the request log, for routes that the console polls
 }
 
 // Routes returns the table of all routes.
@@ -148,7 +148,7 @@ var monitored = map[string]bool{"/livez": true, "/readyz": true, "/metrics": tru
 func (s *Server) newRouter() *httprouter.Router {
 	router := httprouter.New()
 	router.HandleMethodNotAllowed = true
-	// The web page has no route of its own, so that API clients still get nsqlookupd's 404.
+	// The console has no route of its own, so that API clients still get nsqlookupd's 404.
 	router.NotFound = console.Handler(s.always(responseNotFound))
 	router.MethodNotAllowed = s.always(responseMethodNotAllowed)
 	internalError := s.always(responseInternalError)

@@ -35,7 +35,8 @@ type objects struct {
 
 // hasTable reports whether the page lists the fields of an object in a table.
 func hasTable(s *schema) bool {
-	return !s.Omit && slices.ContainsFunc(s.Properties, func(f entry[*schema]) bool { return f.Value.Description != "" })
+	isDescribed := func(f entry[*schema]) bool { return f.Value.Description != "" }
+	return !s.Omit && slices.ContainsFunc(s.Properties, isDescribed)
 }
 
 // ofBody returns the tables that a route's section needs for a JSON body. If another section
