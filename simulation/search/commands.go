@@ -15,7 +15,7 @@ func (t *task) change(at *node, target string) error {
 	f, began := t.disturb(), time.Now()
 	defer f.end()
 	t.commands++
-	_, err := at.command(target)
+	err := at.command(target)
 	t.commands--
 	if !isRejection(err) {
 		t.accepted++

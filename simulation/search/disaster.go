@@ -1,7 +1,6 @@
 package search
 
 import (
-	"cmp"
 	"io/fs"
 	"maps"
 	"os"
@@ -99,9 +98,7 @@ func (g *group) recoverFromSurvivor() {
 	g.together(g.nodes, (*node).stop)
 	g.observe()
 	survivors := g.where(func(n *node) bool { return n.isMember() && !n.stale && n.state.LastIndex > 0 })
-	slices.SortFunc(survivors, func(a, b *node) int {
-		return cmp.Or(cmp.Compare(b.state.LastTerm, a.state.LastTerm), cmp.Compare(b.state.LastIndex, a.state.LastIndex))
-	})
+	slices.SortFunc(survivors, func(a, b *node) int { return compareLogs(b, a) })
 	var chosen *node
 	for _, n := range survivors {
 		err := n.recoverCluster()

@@ -72,7 +72,8 @@ func (l *ledger) voted(cluster, voter string, request *raft.RequestVoteRequest) 
 	defer l.mu.Unlock()
 	term, candidate := position{cluster, request.Term}, string(request.ID)
 	if other, known := l.ballots[ballot{term, voter}]; known && other != candidate {
-		l.fail("one vote per term", "%.8s has voted for %.8s and for %.8s in term %d", voter, other, candidate, term.number)
+		l.fail("one vote per term", "%.8s has voted for %.8s and for %.8s in term %d",
+			voter, other, candidate, term.number)
 	}
 	l.ballots[ballot{term, voter}] = candidate
 	l.candidacies[ballot{term, candidate}] = raft.Log{Index: request.LastLogIndex, Term: request.LastLogTerm}

@@ -103,7 +103,9 @@ func (t *task) crashLoop() {
 	t.observe()
 	for _, witness := range t.members() {
 		status, err := witness.status()
-		reported := slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Kind == findings.Restarting })
+		reported := slices.ContainsFunc(status.Findings, func(f api.Finding) bool {
+			return f.Kind == findings.Restarting
+		})
 		// A replica that loses its vote with each crash is no longer a member to report on.
 		stays := t.removesSlowly() || len(t.voters())%2 == 1
 		if err == nil && !reported && witness != n && healthy && stays && t.undisturbed(began, f) {

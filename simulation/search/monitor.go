@@ -120,7 +120,8 @@ func (n *node) checkExit() {
 		return
 	}
 	reason := n.Err().Error()
-	advisesReset := strings.Contains(reason, "move the data path away") || strings.Contains(reason, "move this one away")
+	advisesReset := strings.Contains(reason, "move the data path away") ||
+		strings.Contains(reason, "move this one away")
 	switch {
 	case (n.damaged || n.stale) && advisesReset:
 		g.lastAccident = time.Now()
@@ -164,9 +165,8 @@ func (g *group) findQuorum(usable func(*node) bool, linked func(a, b *node) bool
 		}
 		quorum := []*node{candidate}
 		for _, n := range nodes {
-			ahead := cmp.Or(cmp.Compare(n.state.LastTerm, c.LastTerm), cmp.Compare(n.state.LastIndex, c.LastIndex)) > 0
 			cut := slices.ContainsFunc(quorum, func(other *node) bool { return !linked(n, other) })
-			if n != candidate && c.Servers[n.state.ID] && !ahead && !cut {
+			if n != candidate && c.Servers[n.state.ID] && compareLogs(n, candidate) <= 0 && !cut {
 				quorum = append(quorum, n)
 			}
 		}
@@ -175,6 +175,11 @@ func (g *group) findQuorum(usable func(*node) bool, linked func(a, b *node) bool
 		}
 	}
 	return nil
+}
+
+// compareLogs orders two nodes by how up to date their logs are.
+func compareLogs(a, b *node) int {
+	return cmp.Or(cmp.Compare(a.state.LastTerm, b.state.LastTerm), cmp.Compare(a.state.LastIndex, b.state.LastIndex))
 }
 
 func countVoters(servers map[string]bool) (voters int) {

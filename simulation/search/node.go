@@ -195,7 +195,8 @@ func (n *node) describe() string {
 		servers = append(servers, fmt.Sprintf("%.8s:%v", id, votes))
 	}
 	slices.Sort(servers)
-	return fmt.Sprintf("%s id=%.8s cluster=%.8s open=%v ready=%v leads=%v left=%v term=%d log=%d/%d pending=%d votes=%v",
+	return fmt.Sprintf(
+		"%s id=%.8s cluster=%.8s open=%v ready=%v leads=%v left=%v term=%d log=%d/%d pending=%d votes=%v",
 		n, s.ID, s.Cluster, n.open, s.Ready, s.Leads, s.Left, s.Term, s.LastTerm, s.LastIndex, s.Pending, servers)
 }
 
@@ -216,7 +217,7 @@ func (n *node) request(method, target string, body io.Reader) (response simulati
 }
 
 // command sends a POST request and logs the result.
-func (n *node) command(target string) (simulation.Response, error) {
+func (n *node) command(target string) error {
 	n.group.Logf("POST %s at %s", target, n)
 	response, err := n.request(http.MethodPost, target, nil)
 	if response.Code == 0 {
@@ -224,7 +225,7 @@ func (n *node) command(target string) (simulation.Response, error) {
 	} else {
 		n.group.Logf("%s at %s: %d %s", target, n, response.Code, response.Body)
 	}
-	return response, err
+	return err
 }
 
 func (n *node) status() (status api.Status, err error) {

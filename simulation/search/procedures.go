@@ -183,7 +183,7 @@ func (t *task) backUpAndRestore() {
 	defer t.operate()()
 	kept, added := fmt.Sprint("kept-", t.Seed), fmt.Sprint("added-", t.Seed)
 	at, id := t.target(), t.id
-	if _, err := at.command("/topic/create?topic=" + kept); err != nil {
+	if err := at.command("/topic/create?topic=" + kept); err != nil {
 		return
 	}
 	backup, err := at.request(http.MethodGet, "/cluster/snapshot", nil)
@@ -192,7 +192,7 @@ func (t *task) backUpAndRestore() {
 	}
 	t.sleep(t.Lasts)
 	for _, change := range []string{"/topic/delete?topic=" + kept, "/topic/create?topic=" + added} {
-		if _, err := t.anyNode().command(change); err != nil {
+		if err := t.anyNode().command(change); err != nil {
 			return
 		}
 	}

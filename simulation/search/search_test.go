@@ -79,7 +79,10 @@ func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 	got := Shrink(plan, func(p Plan) bool { return has(p, "2") && has(p, "7") && p.Clusters[0].Security == RequireTLS })
 	want := Plan{
 		Clusters: []Cluster{{Voters: 3, Join: JoinNames, Security: RequireTLS}},
-		Steps:    []Step{{After: 3 * time.Second, Action: "2", Count: 1}, {After: 5 * time.Second, Action: "7", Count: 1}},
+		Steps: []Step{
+			{After: 3 * time.Second, Action: "2", Count: 1},
+			{After: 5 * time.Second, Action: "7", Count: 1},
+		},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%swant\n%s", got, want)

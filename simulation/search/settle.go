@@ -98,6 +98,16 @@ func (g *group) followAdvice() bool {
 		g.recoverFromSurvivor() // No replica is left that knows the cluster.
 		return true
 	}
+	if g.id == "" && slices.ContainsFunc(g.nodes, (*node).hasStaleJoin) {
+		g.Logf("correct -join, because addresses have changed before the cluster formed")
+		for _, n := range g.nodes {
+			n.awaitClaim()
+			n.stop()
+			n.configure(true)
+			n.release()
+		}
+		return true
+	}
 	for _, at := range slices.Clone(g.nodes) {
 		status, err := at.status()
 		if err != nil {
@@ -127,7 +137,7 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 	}
 	for _, name := range f.Where {
 		if offers("`lookupctl remove "+name+"`") && at.state.Ready && g.needsRemoval(name) {
-			return func() { _, _ = at.command("/cluster/remove?name=" + name) }
+			return func() { _ = at.command("/cluster/remove?name=" + name) }
 		}
 	}
 	for _, n := range g.nodes {
@@ -136,8 +146,9 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 		case !concerned:
 		case n.needsReset() && (offers("; mv ") || offers("move its data path away")):
 			return n.reset
-		case n.needsAddress() && offers("`lookupctl join ADDRESS`") && g.leader() != nil:
-			return func() { _, _ = n.command("/cluster/join?address=" + g.leader().GossipAddress()) }
+		case n.needsAddress() && offers("`lookupctl join ADDRESS`") && len(g.members()) > 0:
+			address := pick(g.Rand, g.members()...).GossipAddress()
+			return func() { _ = n.command("/cluster/join?address=" + address) }
 		}
 	}
 	return nil
@@ -167,6 +178,11 @@ func (n *node) needsReset() bool {
 // none of its -join addresses leads to a member.
 func (n *node) needsAddress() bool {
 	return n.state.Cluster == "" && (n.mayLeave || !slices.ContainsFunc(n.group.members(), n.joins))
+}
+
+// hasStaleJoin reports whether the node's -join addresses miss another node.
+func (n *node) hasStaleJoin() bool {
+	return len(n.join) > 0 && slices.ContainsFunc(n.group.nodes, func(other *node) bool { return !n.joins(other) })
 }
 
 func (g *group) logFindings() {
@@ -220,7 +236,9 @@ func (g *group) isTrue(f api.Finding) bool {
 	case findings.ChannelUnheld:
 		return len(g.nsqds) > 0 // They delete channels that the registry keeps.
 	case findings.RestartBlocked:
-		return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.damaged && slices.Contains(f.Where, n.Name()) })
+		return slices.ContainsFunc(g.nodes, func(n *node) bool {
+			return n.damaged && slices.Contains(f.Where, n.Name())
+		})
 	}
 	return false
 }
@@ -232,7 +250,8 @@ func (g *group) tidy() error {
 	for _, n := range g.nodes {
 		counts := n.state.Registry.Counts()
 		if counts.Orphans > 0 || counts.Producers != running || n.state.Pending > 0 {
-			return fmt.Errorf("%s has %+v and %d pending changes, with %d nsqds running", n, counts, n.state.Pending, running)
+			return fmt.Errorf("%s has %+v and %d pending changes, with %d nsqds running",
+				n, counts, n.state.Pending, running)
 		}
 		for _, pattern := range []string{"*.tmp", "snapshots/*.tmp"} {
 			if files, _ := filepath.Glob(filepath.Join(n.DataPath(), pattern)); len(files) > 0 {

@@ -9,16 +9,14 @@ import (
 // Shrink returns the simplest variant of a failing plan for which fails returns true. It deletes steps
 // until no single one can go, and simplifies the rest and the world.
 func Shrink(plan Plan, fails func(Plan) bool) Plan {
-	try := func(change func(*Plan)) bool {
+	try := func(change func(*Plan)) {
 		candidate := plan
 		candidate.Steps = slices.Clone(plan.Steps)
 		candidate.Clusters = slices.Clone(plan.Clusters)
 		change(&candidate)
-		if reflect.DeepEqual(candidate, plan) || !fails(candidate) {
-			return false
+		if !reflect.DeepEqual(candidate, plan) && fails(candidate) {
+			plan = candidate
 		}
-		plan = candidate
-		return true
 	}
 	for size := max(len(plan.Steps)/2, 1); ; {
 		before := len(plan.Steps)

@@ -112,7 +112,7 @@ func load[T Record](dir string, into *[]T) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	for decoder := json.NewDecoder(bufio.NewReader(f)); ; {
 		var record T
 		switch err := decoder.Decode(&record); {

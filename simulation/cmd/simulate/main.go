@@ -87,7 +87,7 @@ func (r *runner) summary() string {
 // work runs seeds on one worker until none is left.
 func (r *runner) work() {
 	var w worker
-	defer w.stop()
+	defer func() { _ = w.stop() }()
 	for {
 		seed, ok := r.next()
 		if !ok {
@@ -159,5 +159,6 @@ func (r *runner) report(w *worker, seed uint64, plan search.Plan, outcome search
 	exitOn(err)
 	exitOn(os.WriteFile(base+".json", encoded, 0o644))
 	fmt.Printf("\nSeed %d, with %d of its %d steps:\n%s%s\nThe log is %s.log. To run it again: "+
-		"make simulate SIMFLAGS='-plan %[6]s.json'\n\n", seed, len(plan.Steps), steps, plan, firstLine(outcome.Failure), base)
+		"make simulate SIMFLAGS='-plan %[6]s.json'\n\n",
+		seed, len(plan.Steps), steps, plan, firstLine(outcome.Failure), base)
 }
