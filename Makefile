@@ -29,7 +29,7 @@ up: image ## run three replicas in containers
 	@for try in $$(seq 60); do $(COMPOSE) exec -T r1 /raftlookupd healthcheck 2>/dev/null && exit; sleep 1; done; \
 		echo "The cluster is not ready after a minute. See: $(COMPOSE) logs" >&2; exit 1
 	@echo 'Three replicas are running. Stop them with "make down".'
-	@echo 'Status page: http://127.0.0.1:4161/'
+	@echo 'Console: http://127.0.0.1:4161/'
 
 down: ## stop the containers and delete their data
 	$(COMPOSE) -f docker-compose.yml -f deploy/secure/docker-compose.yml --profile nsq down -v

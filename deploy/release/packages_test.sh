@@ -37,7 +37,7 @@ serves() {
 
 : A new installation
 install_package /now | tee /tmp/said
-(cd /usr/share/doc/raftlookupd && test -s operations.md -a -s reference/http.md -a -s images/status-page.png -a -s copyright)
+(cd /usr/share/doc/raftlookupd && test -s operations.md -a -s reference/http.md -a -s images/console.png -a -s copyright)
 grep 'Edit /etc/default/raftlookupd, then run: systemctl enable --now raftlookupd' /tmp/said
 test "$(systemctl is-active raftlookupd)" = inactive
 start_with_settings

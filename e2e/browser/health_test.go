@@ -10,6 +10,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
+func deleteHeldTopic(f *findings.Facts) {
+	f.Reports["lookup1"] = findings.Report{
+		UptimeMS: time.Hour.Milliseconds(),
+		Deleted:  []findings.Deleted{{Topic: "orders", Nsqd: "queue1:4151"}},
+	}
+}
+
 var faults = []struct {
 	fault    func(*findings.Facts)
 	level    string
@@ -54,12 +61,7 @@ var faults = []struct {
 		destructive: "mv /var/lib/raftlookupd",
 	},
 	{
-		fault: func(f *findings.Facts) {
-			f.Reports["lookup1"] = findings.Report{
-				UptimeMS: time.Hour.Milliseconds(),
-				Deleted:  []findings.Deleted{{Topic: "orders", Nsqd: "queue1:4151"}},
-			}
-		},
+		fault:       deleteHeldTopic,
 		level:       "warning",
 		headline:    "deleted",
 		safe:        "topic create orders",
@@ -110,6 +112,13 @@ func TestHealth(t *testing.T) {
 		t.Errorf("each level should have a color of its own: %v", colors)
 	}
 	wantNoErrors(t, p)
+
+	// A topic shows the findings that are about it.
+	r.setFault(deleteHeldTopic)
+	p.Visit("#/topics/orders")
+	p.Shows("#findings", "still exists on nsqds")
+	p.Visit("#/topics/clicks")
+	p.Hides("#findings", "still exists on nsqds")
 
 	r.setFault(nil)
 	p.Visit("#/history")

@@ -2,6 +2,7 @@ package features
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"syscall"
@@ -28,27 +29,30 @@ func TestConsolePictures(t *testing.T) {
 		r.Launch(t)
 	}
 	c.WaitForLeader(t)
-	r := c.Replicas[0]
-	playTraffic(t, c)
 
 	const pictures = "../../docs/images/console"
-	p := browser.Open(t, "http://"+r.HTTP+"/", 1366, 768)
-	p.Shows("#banner", "All is well")
-	p.Picture(pictures + ".png")
-	p.Visit("#/topics/orders")
-	p.Picture(pictures + "-topic.png")
-
-	c.MakeLeader(t, c.Replicas[1])
-	c.Replicas[2].Stop(t, syscall.SIGKILL)
-	p.Visit("#/")
-	p.Shows("#banner", "lookup3 is down")
-	p.Click(".finding > summary", "lookup3 is down")
-	p.Shows("#findings", "destructive")
-	p.Picture(pictures + "-degraded.png")
+	p := browser.Open(t, "http://"+c.Replicas[0].HTTP+"/#/topics/orders", 1366, 768)
+	playTraffic(t, c, map[int]func(){
+		280: func() {
+			p.Shows("#nsqds", "Tombstoned", "Gone")
+			p.Picture(pictures + "-topic.png")
+			p.Visit("#/")
+			p.Shows("#banner", "All is well")
+			p.Picture(pictures + ".png")
+		},
+		282: func() { c.Replicas[2].Stop(t, syscall.SIGKILL) },
+		305: func() {
+			p.Shows("#banner", "lookup3 is down")
+			p.Click(".finding > summary", "lookup3 is down")
+			p.Shows("#findings", "destructive")
+			p.Picture(pictures + "-degraded.png")
+		},
+	})
 }
 
 // playTraffic sends lookups for five minutes, while nsqds are added and an operator makes changes.
-func playTraffic(t *testing.T, c *harness.Cluster) {
+// It also runs the extra steps, each at its second.
+func playTraffic(t *testing.T, c *harness.Cluster, extra map[int]func()) {
 	r := c.Replicas[0]
 	topics := []string{"orders", "clicks", "payments", "orders", "emails", "invoices", "searches", "signups"}
 	var nsqds [][]*harness.Conn
@@ -86,16 +90,17 @@ func playTraffic(t *testing.T, c *harness.Cluster) {
 		245: func() { post("/channel/delete?topic=orders&channel=fraud-check") },
 		275: func() { post("/topic/tombstone?topic=orders&node=queue07:4151") },
 	}
+	maps.Copy(script, extra)
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	for second := range 290 {
+	for second := range 306 {
 		if step := script[second]; step != nil {
 			step()
 		}
-		if second%60 == 0 {
+		if second%15 == 0 {
 			for _, conns := range nsqds {
 				for _, conn := range conns {
-					conn.ExpectOK("PING") // This fails for the nsqd that has left.
+					conn.ExpectOK("PING") // This fails for the connections that were closed.
 				}
 			}
 		}

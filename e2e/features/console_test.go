@@ -31,7 +31,7 @@ func TestConsole(t *testing.T) {
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
 	}
-	p.Shows("#nsqds", "second:4150", "Disconnected at")
+	p.Shows("#nsqds", "second:4150", "Gone")
 	p.Click("#nsqds a", "second:4150")
 	p.Shows("#verdict", "Not in any lookup", "by 127.0.0.1: old disk")
 

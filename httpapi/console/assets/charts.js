@@ -38,7 +38,8 @@ export function charts(activity, status, redraw) {
       cursor !== null && vertical("cursor", axis.x(axis.timeOf(selected)))));
 
   let period = "last hour";
-  if (axis.length * activity.interval_ms < hour) period = `since ${status.name} started at ${timeOfDay(axis.timeOf(-1))}`;
+  const started = axis.timeOf(-1);
+  if (axis.length * activity.interval_ms < hour) period = `since ${status.name} started at ${timeOfDay(started)}`;
   if (cursor !== null) period = `at ${timeOfDay(axis.timeOf(selected))}`;
   return card("activity", "Activity", [quiet(period), legend(activity.elections)],
     h("div", {
@@ -105,11 +106,8 @@ function leadership(elections, axis, withLabels) {
     const end = next ? axis.x(Date.parse(next.time)) : 100;
     if (!election.leader) return h("rect", { class: "leaderless", x: `${x}%`, width: `${end - x}%`, height: "100%" });
     const hasRoom = !next || end - x > 12;
-    return [
-      vertical("election", x),
-      withLabels && hasRoom &&
-        h("text", { class: "elected", x: `${x}%`, dy: "-0.4em", "text-anchor": "middle" }, election.leader),
-    ];
+    const label = { class: "elected", x: `${x}%`, dy: "-0.4em", "text-anchor": x > 92 ? "end" : "middle" };
+    return [vertical("election", x), withLabels && hasRoom && h("text", label, election.leader)];
   }));
 }
 

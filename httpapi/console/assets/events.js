@@ -15,7 +15,7 @@ const kinds = {
   unregistered: ["registration", "withdrawn"],
   nsqd_connected: ["nsqd", "connected", "ok"],
   nsqd_disconnected: ["nsqd", "disconnected"],
-  nsqd_cut: ["nsqd", "lost a connection"],
+  nsqd_cut: ["nsqd", "lost a connection", "warning"],
   nsqd_expired: ["nsqd", "did not reconnect"],
   nsqd_silent: ["nsqd", "stopped sending PINGs"],
   nsqd_heard: ["nsqd", "resumed sending PINGs", "ok"],

@@ -15,10 +15,10 @@ const sentences = (text, status) => text.split("; ").map((clause) => capitalize(
 
 export const headline = (finding, status) => capitalize(finding.what.split(": ")[0], status);
 
-// findings lists the findings of a response, each collapsed to one line.
-export function findings(data) {
+// findings lists the findings of a response that are relevant, each collapsed to one line.
+export function findings(data, isRelevant = () => true) {
   return h("section", { id: "findings", "aria-label": "Findings", "data-key": "findings" },
-    data.status.findings.map((f) => finding(f, data)));
+    data.status.findings.filter(isRelevant).map((f) => finding(f, data)));
 }
 
 function finding(f, data) {
@@ -26,11 +26,11 @@ function finding(f, data) {
   const details = f.what.split(": ").slice(1).join(": ");
   const why = `${sentences(f.why, status)}.`;
   const steps = [...f.do.matchAll(/([^`]+)?(?:`([^`]*)`)?/g)].filter(([all]) => all);
-  return h("details", { class: `finding ${f.severity}`, "data-key": `${f.kind} ${f.where}` },
+  return h("details", { class: `finding ${f.severity}`, "data-key": `${f.kind} ${f.where} ${f.topics[0]}` },
     h("summary", { "data-row": true },
       tag(f.severity, f.severity),
       h("strong", null, headline(f, status)),
-      h("span", { class: "preview" }, why),
+      h("span", { class: "preview" }, details || why),
       f.since && quiet(ago(f.since))),
     h("div", { class: "advice" },
       details && h("p", null, details),

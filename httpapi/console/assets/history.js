@@ -59,7 +59,7 @@ function timeInput(route, parameter, label) {
   const local = isNaN(time) ? "" : new Date(time - time.getTimezoneOffset() * 60e3).toISOString().slice(0, 16);
   const onchange = ({ target: { value } }) =>
     go(refined(currentRoute(), { [parameter]: value && new Date(value).toISOString() }), { replace: true });
-  return h("label", null, quiet(label),
+  return h("label", { class: !local && "optional" }, quiet(label),
     h("input", { type: "datetime-local", max: "9999-12-31T23:59", value: local, onchange }));
 }
 

@@ -2,18 +2,21 @@
 
 import { h } from "./dom.js";
 import { byWhom, departure, historyCard } from "./events.js";
+import { findings } from "./findings.js";
 import { count } from "./format.js";
 import { nsqdState, place, stateTone } from "./nsqds.js";
 import { registrations } from "./registrations.js";
 import { ago, at, card, heading, link, mark, name, none, notice, quiet, split, table } from "./widgets.js";
 
-export function nsqdDetail({ nsqd: { nsqd, sessions, topics, history }, status }, route) {
+export function nsqdDetail(data, route) {
+  const { nsqd: { nsqd, sessions, topics, history }, status } = data;
   const title = [link({ view: "nsqds" }, "nsqds"), quiet(" / "), name(nsqd?.name ?? route.nsqd)];
   return [
     heading(title, nsqd && [h("span", null, nsqdState(nsqd, status)), facts(nsqd)]),
     nsqd ? verdict(nsqd) : notice("neutral", "This nsqd is not in the registry.",
       "It has never connected, or it left so long ago that the history no longer shows it. ",
       link({ view: "search", q: route.nsqd.replace(/:\d*$/, "") }, "Search for its host")),
+    findings(data, (f) => f.what.split(/[ ,;]/).includes(nsqd?.name)),
     (nsqd || topics.found > 0 || history.found > 0) && split(
       registrations("topics", topics, route),
       sessions.length > 0 && connections(sessions, status),

@@ -44,13 +44,14 @@ export function nsqdState(n, status) {
 export function nsqdTable(nsqds, status) {
   const anyPresent = nsqds.some((n) => n.state !== "gone");
   const topics = (n) => (n.state === "gone" ? none() : number(n.topics));
+  const hasOwnHostname = (n) => n.hostname && !n.name.startsWith(`${n.hostname}:`);
   const columns = [
     { title: "nsqd", style: "name", cell: (n) => nsqdLink(n.name) },
     { title: "State", cell: (n) => nsqdState(n, status) },
     { title: "Since", style: "labeled", cell: (n) => (n.cause ? at(n.cause.time) : none()) },
     anyPresent && { title: "Topics", style: "number labeled", cell: topics },
     anyPresent && { title: "Connected to", cell: (n) => chips({ first: n.replicas }) },
-    { title: "Host", style: "labeled", cell: (n) => (n.hostname ? name(n.hostname) : none()) },
+    nsqds.some(hasOwnHostname) && { title: "Host", style: "optional", cell: (n) => name(n.hostname) },
     nsqds.some(place) && { title: "Zone", style: "optional", cell: (n) => (place(n) ? name(place(n)) : none()) },
     anyPresent && { title: "Version", style: "optional", cell: (n) => quiet(name(n.version || "–")) },
   ];

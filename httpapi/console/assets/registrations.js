@@ -8,7 +8,7 @@ import {
 
 // For each reason: its tone, its label and its explanation.
 const reasons = {
-  registered: ["ok", "Listed", (r) => [chips(r.channels), r.drained && [" ", tag("neutral", "drained")]]],
+  registered: ["ok", "Listed", (r) => chips(r.channels)],
   interrupted: ["warning", "Listed", (r) => [
     "Its connection was interrupted", r.cause && [" at ", at(r.cause.time)], ". It stays listed for the grace period.",
   ]],
@@ -19,9 +19,7 @@ const reasons = {
     "Unlisted", r.cause && [" at ", at(r.cause.time)], " because it stopped sending PINGs. It may be frozen.",
   ]],
   gone: ["problem", "Gone", (r) => [departure(r.cause), r.cause && quiet(` (${duration(age(r.cause.time))} ago)`)]],
-  deleted: ["problem", "Topic deleted", (r) => [
-    "Deleted from the registry", byWhom(r.cause), ". The nsqd has not registered it again.",
-  ]],
+  deleted: ["problem", "Topic deleted", (r) => ["Deleted from the registry", byWhom(r.cause), "."]],
   unregistered: ["neutral", "Unregistered", (r) => ["The topic was deleted on the nsqd at ", at(r.cause.time), "."]],
   not_registered: ["neutral", "Not registered", (r) => [
     "It has not registered this topic", r.cause && [" since it connected at ", at(r.cause.time)], ".",
@@ -54,10 +52,15 @@ export function registrations(id, page, route) {
     ]),
     filterBox(route, placeholder),
   ];
+  const state = (r) => {
+    const [tone, label] = reasons[r.reason];
+    return mark(r.reason === "gone" && r.drained ? "neutral" : tone, label);
+  };
+  const details = (r) => [reasons[r.reason][2](r), r.drained && [" ", tag("neutral", "drained")]];
   const columns = [
     column,
-    { title: "Lookup", style: "state", cell: (r) => mark(reasons[r.reason][0], reasons[r.reason][1]) },
-    { title: "Channels, or why it is missing", cell: (r) => reasons[r.reason][2](r) },
+    { title: "Lookup", style: "state", cell: state },
+    { title: "Channels, or why it is missing", cell: details },
   ];
   return card(id, title, tools,
     page.found > 0

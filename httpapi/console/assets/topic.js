@@ -1,17 +1,20 @@
 // The view of one topic.
 
 import { byWhom, historyCard } from "./events.js";
+import { findings } from "./findings.js";
 import { count, number, separated } from "./format.js";
 import { registrations } from "./registrations.js";
 import { channelTable } from "./topics.js";
 import { card, empty, heading, link, name, notice, pager, quiet, split, topicLink } from "./widgets.js";
 
-export function topicDetail({ topic }, route) {
+export function topicDetail(data, route) {
+  const { topic } = data;
   const { channels, history, nsqds } = topic;
   const isKnown = topic.exists || history.found > 0 || nsqds.missing > 0;
   return [
     heading([link({ view: "topics" }, "Topics"), quiet(" / "), name(topic.name)]),
     verdict(topic),
+    findings(data, (f) => f.topics.includes(topic.name)),
     isKnown && split(
       registrations("nsqds", nsqds, route),
       card("channels", "Channels", null,

@@ -154,7 +154,7 @@ func (b *builder) explain(c candidate, ev evidence, deleted *Event) Registration
 	}
 	past := b.past().of(c.nsqd)
 	row, present := b.State.Producer(c.nsqd)
-	r.Drained = row.Drained != nil
+	r.Drained = row.Drained != nil || (!present && b.Visible == nil && b.goneNsqd(c.nsqd).Drain != nil)
 
 	if c.held != nil {
 		r.Channels = namesOf(c.held.Channels)

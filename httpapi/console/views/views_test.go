@@ -151,6 +151,9 @@ func TestNsqds(t *testing.T) {
 	if want := (NsqdCounts{All: 9, Online: 6, Impaired: 2, Drained: 2, Gone: 1}); list.Counts != want {
 		t.Errorf("counts: %+v, want %+v", list.Counts, want)
 	}
+	if rows := s.get("view=topic&topic=orders&q=gone").Topic.Nsqds.Rows; !rows[0].Drained {
+		t.Errorf("the topic does not show that the nsqd was drained: %+v", rows)
+	}
 	for _, port := range []string{"4150", "4151"} {
 		fine := s.get("view=nsqd&nsqd=fine:" + port).Nsqd
 		if fine.Nsqd.Name != "fine:4150" || fine.Nsqd.Drain.Cause.Caller != "ops" || len(fine.Sessions) != 3 {
