@@ -314,11 +314,6 @@ func listings(s *fsm.State) string {
 	return text + string(all)
 }
 
-func exists(s *fsm.State, topic string) bool {
-	_, ok := s.Lookup(topic)
-	return ok
-}
-
 // populate creates topics, channels, producers, orphans and tombstones on a replica.
 func populate(t testing.TB, r *Replica) {
 	t.Helper()

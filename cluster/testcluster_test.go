@@ -184,9 +184,6 @@ func (c *testCluster) checkSameState() {
 	}
 }
 
-// joining configures a replica to join a cluster instead of bootstrapping one.
-func joining(cfg *Config) { cfg.BootstrapExpect = 0 }
-
 func (c *testCluster) role(id string) string { return string(c.leader().directory.Role(id)) }
 
 func (c *testCluster) awaitRole(id, role string) {
