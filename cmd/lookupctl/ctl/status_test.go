@@ -84,7 +84,6 @@ func TestStatusOfAnOverlay(t *testing.T) {
 	}
 }
 
-//nolint:lll // The expected output is quoted verbatim.
 func TestStatusWithoutLeader(t *testing.T) {
 	const lost = `{"name":"r2","id":"2","role":"voter","leader":"","ready":false,
 		"reason":"has heard no leader for 30s","last_contact_ms":45000,"registry":{},"members":[
