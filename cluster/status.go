@@ -166,6 +166,9 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		s.Health = api.HealthHealthy
 		s.GoneMS = 0
 	}
+	if seen.Overdue {
+		s.CannotLead = findings.Overdue
+	}
 	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() &&
 		(s.ClusterTLS.Mode == "" || s.ClusterTLS.Mode == last.Mode) {
 		s.ClusterTLS = last

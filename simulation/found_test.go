@@ -65,3 +65,18 @@ func TestMoveDuringADNSOutage(t *testing.T) {
 		}
 	})
 }
+
+// A voter that has gone silent no longer counts toward the fault tolerance, even before it is reported as down.
+func TestToleranceDropsAsSoonAsAProbeFails(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		leader := c.AwaitLeader()
+		_, err := leader.Get("/readyz?tolerate=1")
+		w.Must(err)
+		c.Without(leader)[0].PowerCut()
+		if _, err := leader.Get("/readyz?tolerate=1"); err == nil {
+			w.Errorf("the leader signals that a second voter may go")
+		}
+	})
+}

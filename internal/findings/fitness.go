@@ -15,6 +15,9 @@ const (
 	HangingWrite = time.Second
 	// FarBehind is the lag, in log entries, at which a voter cannot stand in for another one.
 	FarBehind = 1000
+	// Overdue is the Fitness.CannotLead of a replica that has just stopped responding. That is too
+	// early for a finding, but the replica must not be relied on when another one is stopped.
+	Overdue = "has just stopped responding"
 )
 
 // CannotLead returns why a voter could not win an election in time, or "" if it could. Such a
@@ -25,6 +28,8 @@ func CannotLead(m api.Member) string {
 		return string(m.Health)
 	case !m.Alive:
 		return "does not answer"
+	case m.CannotLead == Overdue:
+		return Overdue
 	case m.Lag >= FarBehind:
 		return fmt.Sprintf("lacks %d log entries", m.Lag)
 	case millis(m.WriteMS) >= HangingWrite:

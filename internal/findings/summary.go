@@ -47,6 +47,8 @@ func Summarize(s *api.Status) api.Summary {
 		}
 	case sum.Severity == api.Warning:
 		sum.Title = "Operational, with " + Count(len(WithoutNotes(s.Findings)), "warning")
+	case slices.ContainsFunc(membersOf(s), func(m api.Member) bool { return m.CannotLead == Overdue }):
+		sum.Title = "A replica is slow to respond"
 	case v.Voters > 2 && v.MayFail == 0:
 		// The cluster cannot tolerate a failure, yet there is no problem or warning to report. That
 		// happens only during a replica's startup grace period.

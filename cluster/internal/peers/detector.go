@@ -71,6 +71,8 @@ type Seen struct {
 	// Last holds the replica's most recent Stats, however old. Survey sets it when the replica did
 	// not respond.
 	Last Stats
+	// Overdue is true if calls to the replica are failing, and nobody has heard from it since they began to.
+	Overdue bool
 }
 
 // Listed returns the IDs of all servers, and of any other replicas that gossip reports as alive.

@@ -107,9 +107,11 @@ func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
 		}
 		if seen.Stats.ID == "" {
 			seen.Last = d.heard.last(id)
-			if !d.Table.results(id).isAbsent() {
+			calls := d.Table.results(id)
+			if !calls.isAbsent() {
 				seen.Stats = d.heard.recent(id)
 			}
+			seen.Overdue = !calls.since.IsZero() && !d.heard.heardByOthersSince(id, calls.since)
 		}
 		all[id] = seen
 	}
