@@ -42,6 +42,7 @@ type group struct {
 	doomed bool
 	// lastAccident is when a replica's data was last destroyed without the cluster's consent.
 	lastAccident time.Time
+	lastRetired  time.Time
 	// moved is true once a replica has changed its address, and rotated once the keys may have changed.
 	moved   bool
 	rotated bool

@@ -27,6 +27,7 @@ type node struct {
 	// claimed is true while a step controls the daemon.
 	claimed bool
 	retired bool
+	moved   bool
 	starts  int
 	// mayLeave is true once the replica has been told to leave.
 	mayLeave bool
@@ -64,6 +65,9 @@ func (n *node) configure(founder bool) {
 
 func (n *node) start() {
 	g := n.group
+	if n.moved && n.isMember() && len(n.join) > 0 {
+		n.join = g.joinAddresses() // Two replicas that have both moved could not find each other otherwise.
+	}
 	n.Flags = slices.Concat(g.setup.Flags, g.securityFlags(g.setup.Security))
 	n.Flags = append(n.Flags, fmt.Sprint("-bootstrap-expect=", n.expect))
 	if len(n.join) > 0 {
@@ -155,6 +159,7 @@ func (n *node) retire(how string) {
 	g.Logf("retire %s", n)
 	n.Machine.PowerOff()
 	n.retired = true
+	g.lastRetired = time.Now()
 	g.nodes = g.except(n)
 	g.Net.SetName(n.Name())
 	g.publish()
@@ -162,6 +167,7 @@ func (n *node) retire(how string) {
 
 func (n *node) moveTo(address string) {
 	n.MoveTo(address)
+	n.moved = true
 	n.group.moved = true
 	n.group.publish()
 }

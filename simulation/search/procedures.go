@@ -29,6 +29,8 @@ func (n *node) isReady() error {
 
 // tolerates returns nil if the node signals that the next machine may go.
 func (n *node) tolerates() error {
+	// A request may share the probes of an earlier one, which began up to half a second before it.
+	n.group.sleep(time.Until(n.group.lastRetired.Add(500 * time.Millisecond)))
 	if err := n.isReady(); err != nil {
 		return err
 	}
