@@ -15,18 +15,24 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: ["torture TORTUREFLAGS='-minutes=90 -keep=/tmp/torture'", torture-scenarios, fuzz FUZZTIME=5m, kubernetes-check]
+        target:
+        - simulate SEEDS=10000 SIMFLAGS='-failures=5 -dir=/tmp/simulate' # new seeds every night
+        - torture TORTUREFLAGS='-minutes=90 -keep=/tmp/torture'
+        - torture-scenarios
+        - fuzz FUZZTIME=5m
+        - kubernetes-check
     steps:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
     - run: sudo -E env "PATH=$PATH" make test-tools ${{ matrix.target }}
-    # e2e/torture/README.md explains the results. Failing fuzz inputs are in testdata/fuzz.
+    # docs/simulation.md and e2e/torture/README.md explain the results. Failing fuzz inputs are in testdata/fuzz.
     - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       if: failure()
       with:
         name: found-${{ strategy.job-index }}
         path: |
+          /tmp/simulate
           /tmp/torture*
           **/testdata/fuzz
