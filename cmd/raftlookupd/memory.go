@@ -35,6 +35,9 @@ const (
 	// growthPercent is how much a larger heap may grow. It is below Go's default of 100 because most
 	// of such a heap is the registry, and applying entries produces little garbage.
 	growthPercent = 60
+	// maxSaving bounds the memory that growthPercent saves over Go's default. Marking gets much slower
+	// once the heap outgrows the CPU's caches, so the largest heaps need their full headroom.
+	maxSaving = 32 << 20
 	// maxGCPercent keeps Go's minimum heap size, which is 4 MiB times GOGC, near minHeadroom.
 	maxGCPercent = 200
 	// gcPercentStep is the granularity of GOGC, which keeps it from changing at every collection.
@@ -44,7 +47,7 @@ const (
 // gcPercent returns the GOGC value that gives a live heap its headroom. Go applies the percentage
 // to the heap plus the roots, which are the stacks and the global variables.
 func gcPercent(heap, roots uint64) int {
-	headroom := max(minHeadroom, heap/100*growthPercent)
+	headroom := max(minHeadroom, heap/100*growthPercent, heap-min(heap, maxSaving))
 	percent := min(100*headroom/max(heap+roots, 1), maxGCPercent)
 	return int(max(percent-percent%gcPercentStep, gcPercentStep))
 }

@@ -17,7 +17,7 @@ func TestGCPercent(t *testing.T) {
 		{want: maxGCPercent},
 		{heap: 3 << 20, roots: 1 << 20, want: 150},
 		{heap: 16 << 20, roots: 4 << 20, want: 45},
-		{heap: 1 << 30, roots: 4 << 20, want: 55},
+		{heap: 1 << 30, roots: 4 << 20, want: 95},
 		{heap: 1 << 20, roots: 1 << 30, want: gcPercentStep},
 	} {
 		if got := gcPercent(c.heap, c.roots); got != c.want {
