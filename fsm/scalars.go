@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strings"
+	"unsafe"
 
 	"github.com/zeebo/xxh3"
 )
@@ -17,6 +18,10 @@ type decoder struct {
 	rest   string
 	failed bool
 }
+
+// decoderOver returns a decoder that reads b without copying it. The strings that it returns are
+// valid only until b is modified; see keep.
+func decoderOver(b []byte) decoder { return decoder{rest: unsafe.String(unsafe.SliceData(b), len(b))} }
 
 func (d *decoder) fail() { d.failed, d.rest = true, "" }
 

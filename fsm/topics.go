@@ -348,7 +348,7 @@ func (r *Registry) dropTombstone(t *topic, k ProducerKey) {
 	r.counts.Tombstones--
 	r.remove(r.hash.tombstone(t.name, ts))
 	r.listed.nodes = r.index
-	r.event(Event{Kind: TombstoneGone, ID: ts.id, Topic: t.name, Producer: k})
+	r.event(Event{Kind: TombstoneGone, ID: ts.id, Topic: t.name, Producer: ts.producer})
 }
 
 func (r *Registry) clearTombstone(name string, k ProducerKey, id uint64) {
