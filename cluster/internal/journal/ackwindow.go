@@ -2,39 +2,46 @@ package journal
 
 import "slices"
 
-// MaxUnapplied bounds a replica's backlog. A REGISTER or UNREGISTER is acknowledged only when it is
-// at most this many changes ahead of the last change that was applied locally.
-//
-// Reads wait for every acknowledged change, so this limit bounds read latency while still allowing
-// full batches in flight. Every change in the journal counts, including those from restores and
-// reopened sessions. IDENTIFY, PING and session ends are never delayed, because no client waits for
-// their commit.
-const MaxUnapplied = MaxInFlight * MaxBatchChanges
+const (
+	// MaxUnapplied bounds a replica's backlog. A REGISTER or UNREGISTER is acknowledged only when it
+	// is at most this many changes ahead of the last change that was applied locally. Every change in
+	// the journal counts, including those from restores and reopened sessions. IDENTIFY, PING and
+	// session ends are never delayed, because no client waits for their commit.
+	MaxUnapplied = 2 * MaxInFlight * MaxBatchChanges
+	// maxUnappliedAwaited replaces MaxUnapplied while a read or another caller is blocked in
+	// Journal.Wait. Delaying the nsqds leaves the CPU to Raft, which shortens that wait. At other
+	// times it would only add a tenth to the cost of a mass registration.
+	maxUnappliedAwaited = 2 * MaxBatchChanges
+)
 
 // ackWindow holds the commands whose acknowledgement is waiting for the backlog to shrink, sorted
-// by change number. A command that times out stays in the list until it could have been
-// acknowledged.
+// by the change that they wait for. A waiter that times out stays in the list until then.
 type ackWindow struct{ waiters []ackWaiter }
 
+// ackWaiter is one waiting command.
 type ackWaiter struct {
-	// number is the number of the command's change.
+	// number is the change that must be applied before the command is acknowledged.
 	number uint64
-	// reached is closed when number is within MaxUnapplied of the last applied change.
+	// reached is closed when that change has been applied.
 	reached chan struct{}
 }
 
 // ackable returns nil if the change with this number may be acknowledged now. Otherwise it returns
 // a channel that is closed when it may be.
 func (j *Journal) ackable(number uint64) <-chan struct{} {
-	if number <= j.Applied.Load()+MaxUnapplied {
+	limit := uint64(MaxUnapplied)
+	if j.blocked.Load() > 0 {
+		limit = maxUnappliedAwaited
+	}
+	if number <= j.Applied.Load()+limit {
 		return nil
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if number <= j.Applied.Load()+MaxUnapplied {
+	if number <= j.Applied.Load()+limit {
 		return nil
 	}
-	return j.window.wait(number)
+	return j.window.wait(number - limit)
 }
 
 // wait adds a waiter. It searches from the end, because numbers arrive nearly in order.

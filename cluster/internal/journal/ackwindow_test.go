@@ -1,8 +1,10 @@
 package journal
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"pgregory.net/rapid"
 )
@@ -12,17 +14,17 @@ import (
 func TestAckWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		j := New("id", 1)
-		const most = MaxUnapplied + 2*MaxBatchChanges
-		for n := range most {
+		const changes, most = 100, MaxUnapplied + 100
+		for n := range changes {
 			if _, err := j.Append(topicChange(n), nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 		rooms := make(map[uint64]<-chan struct{})
-		for _, n := range rapid.SliceOfN(rapid.Uint64Range(1, most), 1, 50).Draw(t, "numbers") {
+		for _, n := range rapid.SliceOfN(rapid.Uint64Range(MaxUnapplied-10, most), 1, 50).Draw(t, "numbers") {
 			rooms[n] = j.ackable(n)
 		}
-		applied := rapid.SliceOfN(rapid.Uint64Range(0, most), 1, 10).Draw(t, "applied")
+		applied := rapid.SliceOfN(rapid.Uint64Range(0, changes), 1, 10).Draw(t, "applied")
 		slices.Sort(applied)
 		for _, last := range append([]uint64{0}, applied...) {
 			j.Observe(last, ok)
@@ -31,6 +33,31 @@ func TestAckWindow(t *testing.T) {
 					t.Fatalf("waiter %d released: %v, with %d applied", n, admitted, last)
 				}
 			}
+		}
+	})
+}
+
+func TestAckWindowShrinksWhileAReadWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := New("id", 1)
+		first := mustAppend(t, j, topicChange(1), nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		go j.Wait(ctx, first)
+		synctest.Wait()
+		if j.ackable(maxUnappliedAwaited) != nil {
+			t.Error("a command within the smaller limit has to wait")
+		}
+		room := j.ackable(maxUnappliedAwaited + 1)
+		if room == nil {
+			t.Fatal("a command beyond the smaller limit does not wait")
+		}
+		cancel()
+		synctest.Wait()
+		if j.ackable(MaxUnapplied) != nil {
+			t.Error("the smaller limit still applies after the read has ended")
+		}
+		if j.Observe(first, ok); !isClosed(room) {
+			t.Error("the command still waits after the backlog has shrunk")
 		}
 	})
 }

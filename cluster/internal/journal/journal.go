@@ -40,6 +40,9 @@ type Journal struct {
 	// LateClose must be set before the first change is added.
 	LateClose LateClose
 
+	// blocked is the number of callers that are blocked in Wait.
+	blocked atomic.Int32
+
 	mu          sync.Mutex
 	id          string
 	incarnation uint64
@@ -55,9 +58,11 @@ type Journal struct {
 	// httpBytes is the part of bytes that HTTP requests have queued; see shareOf.
 	httpBytes int
 	// spare is the unused remainder of the current encoding buffer.
-	spare  []byte
-	closed bool
-	lost   bool
+	spare []byte
+	// scratch is reused to join the changes of a batch.
+	scratch []byte
+	closed  bool
+	lost    bool
 	// unsent signals that there may be changes to send.
 	unsent chan struct{}
 	window ackWindow
@@ -185,7 +190,7 @@ func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 	j.batching.last = time.Now()
 	h := fsm.Header{Replica: j.id, Incarnation: j.incarnation, First: from}
 	j.sent = from + uint64(n-start) - 1
-	changes := make([]byte, 0, size)
+	changes := j.scratch[:0]
 	for _, q := range j.queue[start:n] {
 		start := len(changes)
 		changes = append(changes, fsm.InFormat(q.change, known.Format)...)
@@ -194,6 +199,7 @@ func (j *Journal) next(known FormatAt, least int) (batch, bool) {
 			*kind = byte(fsm.KindCloseSession)
 		}
 	}
+	j.scratch = changes
 	entry := h.AppendEntry(make([]byte, 0, size+maxHeaderBytes), n-start, changes)
 	return batch{first: from, last: j.sent, entry: entry}, true
 }
@@ -277,7 +283,7 @@ func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	j.ends.applied(j.first - 1)
 	if n > 0 {
 		j.Applied.Set(j.first - 1)
-		j.window.release(j.first - 1 + MaxUnapplied)
+		j.window.release(j.first - 1)
 	}
 	j.mu.Unlock()
 	for i, q := range done {
@@ -303,6 +309,8 @@ func (j *Journal) Ack(number uint64) {
 // Wait blocks until the change with this number has been applied locally, or until ctx is canceled.
 func (j *Journal) Wait(ctx context.Context, number uint64) error {
 	if j.Applied.Load() < number {
+		j.blocked.Add(1)
+		defer j.blocked.Add(-1)
 		j.Hurry(number)
 	}
 	return j.Applied.Wait(ctx, number)
