@@ -72,6 +72,8 @@ type Inspection struct {
 	// Cluster is "" while the replica is blank.
 	Cluster string
 	Term    uint64
+	// VotedIn is the term of the last vote that the replica has stored, or 0.
+	VotedIn uint64
 	Leads   bool
 	Ready   bool
 	// Left is true while the replica is leaving or has left its cluster.
@@ -98,10 +100,12 @@ func (r *Replica) Inspect() Inspection {
 		servers[id] = server.Suffrage == raft.Voter
 	}
 	ready, _, _ := r.readinessFacts().isReady()
+	votedIn, _ := r.stores.Stable.GetUint64([]byte("LastVoteTerm")) // The key is hashicorp/raft's.
 	return Inspection{
 		ID:          r.data.ID,
 		Cluster:     r.data.Cluster(),
 		Term:        r.raft.CurrentTerm(),
+		VotedIn:     votedIn,
 		Leads:       r.raft.State() == raft.Leader,
 		Ready:       ready,
 		Left:        r.self.left.Load(),

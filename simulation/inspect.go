@@ -36,6 +36,9 @@ func (r *Replica) instruments(p *process) cluster.Instruments {
 	return cluster.Instruments{
 		TrailingLogs: given.TrailingLogs,
 		Opened: func(opened *cluster.Replica) {
+			if given.Opened != nil && !p.output.muted.Load() {
+				given.Opened(opened)
+			}
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if !p.output.muted.Load() {

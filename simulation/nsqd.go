@@ -36,6 +36,8 @@ type Nsqd struct {
 	registered map[string]bool
 	queue      []string
 	lookupds   []string
+	// acknowledged is the function given to OnAcknowledged, or nil.
+	acknowledged func(lookupd, command string)
 }
 
 // StartNsqd starts an nsqd on a machine. Its broadcast address is the machine's hostname, and lookupds are TCP
@@ -119,6 +121,14 @@ func (n *Nsqd) SetLookupds(addresses ...string) {
 	n.enqueue("PING")
 }
 
+// OnAcknowledged makes the nsqd call f whenever a lookupd has accepted a command. The nsqd sends nothing
+// until f returns.
+func (n *Nsqd) OnAcknowledged(f func(lookupd, command string)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.acknowledged = f
+}
+
 // Registrations returns "topic" for each topic and "topic channel" for each channel, sorted.
 func (n *Nsqd) Registrations() []string {
 	n.mu.Lock()
@@ -189,11 +199,17 @@ func (n *Nsqd) send(ctx context.Context, s *Session, address string, commands ..
 		}
 		commands = append(again, commands...)
 	}
+	n.mu.Lock()
+	acknowledged := n.acknowledged
+	n.mu.Unlock()
 	for _, command := range commands {
 		if err := s.Command(command); err != nil {
 			n.logError(ctx, address, err)
 			s.Close()
 			return nil
+		}
+		if acknowledged != nil {
+			acknowledged(address, command)
 		}
 	}
 	return s

@@ -31,7 +31,7 @@ type Replica struct {
 	Disk    *Disk
 	// Flags is the command line, without -data-path. A change takes effect at the next Start.
 	Flags []string
-	// Instruments is passed to each daemon, except for Opened. It receives no calls from a dead process.
+	// Instruments is passed to each daemon. It receives no calls from a dead process.
 	Instruments cluster.Instruments
 
 	world *World

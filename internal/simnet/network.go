@@ -67,6 +67,8 @@ type Link struct {
 	NoUDP bool
 	// BlockedPorts drops the packets whose source or destination port is listed.
 	BlockedPorts []uint16
+	// FilteredPorts drops only the packets whose destination port is listed, as a stateful firewall does.
+	FilteredPorts []uint16
 	// RefusedPorts refuses new connections to the listed ports, as a firewall's reject rule does.
 	RefusedPorts []uint16
 }
@@ -181,7 +183,8 @@ func (n *Network) route(sender *Machine, p packet) (*Machine, *link) {
 	}
 	l := n.link(sender, receiver)
 	tooLarge := l.MTU > 0 && min(p.size(), frameSize) > l.MTU
-	blocked := slices.Contains(l.BlockedPorts, p.to.Port()) || slices.Contains(l.BlockedPorts, p.from.Port())
+	blocked := slices.Contains(l.BlockedPorts, p.to.Port()) || slices.Contains(l.BlockedPorts, p.from.Port()) ||
+		slices.Contains(l.FilteredPorts, p.to.Port())
 	if l.Down || tooLarge || blocked || (l.NoUDP && p.udp) {
 		return nil, nil
 	}

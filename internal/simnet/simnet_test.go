@@ -269,6 +269,10 @@ func TestRefusedAndSilentAddresses(t *testing.T) {
 		p.SetLink(p.a, p.b, simnet.Link{BlockedPorts: []uint16{80}})
 		check(t, p.dialError("b:80"), context.DeadlineExceeded)
 		check(t, p.dialError("b:81"), syscall.ECONNREFUSED)
+		p.SetLink(p.a, p.b, simnet.Link{FilteredPorts: []uint16{80}})
+		check(t, p.dialError("b:80"), context.DeadlineExceeded)
+		p.SetOneWay(p.a, p.b, simnet.Link{}) // Responses from a filtered port pass.
+		check(t, p.dialError("b:80"), nil)
 		p.SetLink(p.a, p.b, simnet.Link{RefusedPorts: []uint16{80}})
 		check(t, p.dialError("b:80"), syscall.ECONNREFUSED)
 	})

@@ -11,7 +11,10 @@ type action struct {
 	several bool
 	// weight is how likely a plan is to enable the action, in percent.
 	weight int
-	do     func(*task)
+	// alone and inOutage are the action's relative weights in the two openings; see drawOpening.
+	alone    int
+	inOutage int
+	do       func(*task)
 }
 
 const (
@@ -28,31 +31,49 @@ var actions = []action{
 		lasts:    true,
 		several:  true,
 		weight:   40,
+		alone:    2,
 		do:       (*task).partition,
 	},
-	{name: "lose packets", variants: []string{"5", "20", "50"}, lasts: true, weight: 12, do: (*task).losePackets},
+	{
+		name:     "lose packets",
+		variants: []string{"5", "20", "50"},
+		lasts:    true,
+		weight:   12,
+		alone:    1,
+		do:       (*task).losePackets,
+	},
 	{
 		name:     "delay packets",
 		variants: []string{"40ms", "150ms", "300ms", "1s"},
 		lasts:    true,
 		several:  true,
 		weight:   15,
+		alone:    1,
 		do:       (*task).delayPackets,
 	},
-	{name: "limit bandwidth", variants: []string{"4000", "64000"}, lasts: true, weight: 8, do: (*task).limitBandwidth},
-	{name: "catch up slowly", weight: 4, do: (*task).catchUpSlowly},
+	{
+		name:     "limit bandwidth",
+		variants: []string{"4000", "64000"},
+		lasts:    true,
+		weight:   8,
+		alone:    1,
+		do:       (*task).limitBandwidth,
+	},
+	{name: "catch up slowly", weight: 4, alone: 2, do: (*task).catchUpSlowly},
 	{
 		name:     "MTU black hole",
 		variants: []string{"both ways", "inbound", "outbound", "one link"},
 		lasts:    true,
 		weight:   12,
+		alone:    3,
 		do:       (*task).blackHole,
 	},
 	{
 		name:     "firewall",
-		variants: []string{"UDP", "gossip port", "cluster port", "new connections"},
+		variants: []string{"UDP", "gossip port", "cluster port", "new connections", "inbound connections"},
 		lasts:    true,
 		weight:   10,
+		alone:    4,
 		do:       (*task).firewall,
 	},
 	{name: "reset connections", several: true, weight: 10, do: (*task).resetConnections},
@@ -72,9 +93,17 @@ var actions = []action{
 		lasts:    true,
 		several:  true,
 		weight:   15,
+		alone:    1,
 		do:       (*task).breakDisk,
 	},
-	{name: "broken disk", variants: []string{"hung", "EIO", "ENOSPC"}, lasts: true, weight: 15, do: (*task).breakDisk},
+	{
+		name:     "broken disk",
+		variants: []string{"hung", "EIO", "ENOSPC"},
+		lasts:    true,
+		weight:   15,
+		alone:    3,
+		do:       (*task).breakDisk,
+	},
 	{
 		name:     "crash",
 		variants: []string{"kill", "power cut", "SIGTERM", "during a sync", "new address"},
@@ -83,8 +112,15 @@ var actions = []action{
 		weight:   50,
 		do:       (*task).crash,
 	},
+	{name: "fail over on slow storage", variants: []string{"250ms", "1.2s"}, alone: 2, do: (*task).failOverSlowly},
 	{name: "crash loop", weight: 4, do: (*task).crashLoop},
-	{name: "occupy a port", variants: []string{"4160", "4161", "4162", "4163"}, weight: 5, do: (*task).occupyPort},
+	{
+		name:     "occupy a port",
+		variants: []string{"4160", "4161", "4162", "4163"},
+		weight:   5,
+		alone:    2,
+		do:       (*task).occupyPort,
+	},
 	{
 		name:     "lose volume",
 		variants: []string{"same address", "the others move first"},
@@ -102,13 +138,28 @@ var actions = []action{
 	{name: reuseAddress, lasts: true, do: (*task).reuseAddress},
 
 	// The operator's procedures.
-	{name: "grow", variants: []string{"voters", "voters", "readers"}, several: true, weight: 20, do: (*task).grow},
+	{
+		name:     "grow",
+		variants: []string{"voters", "readers", "as many again"},
+		several:  true,
+		weight:   20,
+		inOutage: 1,
+		do:       (*task).grow,
+	},
 	{
 		name:     "replace",
 		variants: []string{"start first", "stop first", "same name", "same address", "same name and address"},
 		several:  true,
 		weight:   25,
+		inOutage: 1,
 		do:       (*task).replace,
+	},
+	{
+		name:     "interrupt a join",
+		variants: []string{"leave", "kill", "power cut"},
+		lasts:    true,
+		weight:   8,
+		do:       (*task).interruptJoin,
 	},
 	{name: "decommission", weight: 10, do: (*task).decommission},
 	{name: "rolling restart", variants: []string{"same addresses", "new addresses"}, weight: 10, do: (*task).roll},
@@ -127,11 +178,26 @@ var actions = []action{
 		variants: []string{"and stop", "and rejoin", "by force", "repeated"},
 		several:  true,
 		weight:   20,
+		inOutage: 4,
 		do:       (*task).leave,
 	},
-	{name: "remove", variants: []string{"once", "repeated"}, several: true, weight: 15, do: (*task).remove},
-	{name: "transfer", variants: []string{"to it", "to any"}, several: true, weight: 15, do: (*task).transfer},
-	{name: "rotate keys", variants: []string{"once", "repeated"}, weight: 12, do: (*task).rotateKeys},
+	{
+		name:     "remove",
+		variants: []string{"once", "repeated"},
+		several:  true,
+		weight:   15,
+		inOutage: 3,
+		do:       (*task).remove,
+	},
+	{
+		name:     "transfer",
+		variants: []string{"to it", "to any"},
+		several:  true,
+		weight:   15,
+		inOutage: 1,
+		do:       (*task).transfer,
+	},
+	{name: "rotate keys", variants: []string{"once", "repeated"}, weight: 12, inOutage: 1, do: (*task).rotateKeys},
 	{name: "join", variants: []string{"its own cluster", "the other cluster"}, weight: 5, do: (*task).join},
 
 	// Clients.

@@ -54,39 +54,41 @@ func (g *group) membershipIsFrozen() bool {
 // leave tells all targets to leave at the same time.
 func (t *task) leave() {
 	defer t.operate()()
-	t.together(t.targets(), func(n *node) {
-		target := "/cluster/leave"
-		if t.Variant == "by force" {
-			target += "?force=true"
-		}
-		id, cluster := n.state.ID, n.state.Cluster
-		n.mayLeave = true
-		var left, unknown bool
-		t.together(slices.Repeat([]*node{n}, t.repeats()), func(n *node) {
-			err := t.change(n, target)
-			left = left || err == nil
-			unknown = unknown || (err != nil && !isRejection(err))
-		})
-		if !left {
-			if unknown {
-				t.sleep(aftermath) // The leader may still carry the request out.
-			}
-			return
-		}
-		t.checkRemoved(cluster, n.Name()+" has left", id)
-		_ = t.await(5*time.Second, func() error {
-			if n.observe(); n.state.ID == id {
-				return fmt.Errorf("%s has not restarted", n)
-			}
-			return nil
-		})
-		switch {
-		case t.Variant == "and rejoin":
-			_ = t.change(n, "/cluster/join?address="+t.anyNode().GossipAddress())
-		case len(t.voters()) > 1 && n.claim():
-			n.retire("SIGTERM")
-		}
+	t.together(t.targets(), t.leaveAt)
+}
+
+func (t *task) leaveAt(n *node) {
+	target := "/cluster/leave"
+	if t.Variant == "by force" {
+		target += "?force=true"
+	}
+	id, cluster := n.state.ID, n.state.Cluster
+	n.mayLeave = true
+	var left, unknown bool
+	t.together(slices.Repeat([]*node{n}, t.repeats()), func(n *node) {
+		err := t.change(n, target)
+		left = left || err == nil
+		unknown = unknown || (err != nil && !isRejection(err))
 	})
+	if !left {
+		if unknown {
+			t.sleep(aftermath) // The leader may still carry the request out.
+		}
+		return
+	}
+	t.checkRemoved(cluster, n.Name()+" has left", id)
+	_ = t.await(5*time.Second, func() error {
+		if n.observe(); n.state.ID == id {
+			return fmt.Errorf("%s has not restarted", n)
+		}
+		return nil
+	})
+	switch {
+	case t.Variant == "and rejoin":
+		_ = t.change(n, "/cluster/join?address="+t.anyNode().GossipAddress())
+	case len(t.voters()) > 1 && n.claim():
+		n.retire("SIGTERM")
+	}
 }
 
 // checkRemoved fails if a replica whose removal was acknowledged is still in the configuration.

@@ -40,29 +40,74 @@ func Draw(seed uint64) Plan {
 	pace := pick(r, 500*time.Millisecond, 3*time.Second, 8*time.Second)
 	longest := pick(r, 3*time.Second, 20*time.Second, 20*time.Second, 50*time.Second)
 	for range 3 + r.IntN(12) {
-		a := pick(r, enabled...)
-		step := Step{
-			After:  spread(r, pace),
-			Action: a.name,
-			Target: pick(r, 0, 0, 0, 1, 1, 2, 2, 3, 4),
-			Count:  1,
-			Seed:   r.Uint64() >> 32,
-		}
+		step := drawStep(r, pick(r, enabled...), pace, longest)
 		if len(p.Clusters) > 1 && chance(r, 25) {
 			step.Cluster = 1
 		}
-		if len(a.variants) > 0 {
-			step.Variant = pick(r, a.variants...)
-		}
-		if a.several {
-			step.Count = pick(r, 1, 1, 1, 1, 2, 2, 3, 3)
-		}
-		if a.lasts {
-			step.Lasts = spread(r, longest)
-		}
 		p.Steps = append(p.Steps, step)
 	}
+	if !p.Cold {
+		p.Steps = append(drawOpening(r), p.Steps...)
+	}
 	return p
+}
+
+// drawStep returns a step that begins within pace and lasts up to longest.
+func drawStep(r *rand.Rand, a action, pace, longest time.Duration) Step {
+	step := Step{
+		After:  spread(r, pace),
+		Action: a.name,
+		Target: pick(r, 0, 0, 0, 1, 1, 2, 2, 3, 4),
+		Count:  1,
+		Seed:   r.Uint64() >> 32,
+	}
+	if len(a.variants) > 0 {
+		step.Variant = pick(r, a.variants...)
+	}
+	if a.several {
+		step.Count = pick(r, 1, 1, 1, 1, 2, 2, 3, 3)
+	}
+	if a.lasts {
+		step.Lasts = spread(r, longest)
+	}
+	return step
+}
+
+// drawOpening returns the first steps for a cluster that has formed. They set up one of two situations
+// that are common in production but rare among overlapping random steps: a single fault that does not
+// go away, or an operator at work while a replica is down.
+func drawOpening(r *rand.Rand) []Step {
+	switch kind := r.IntN(100); {
+	case kind < 55:
+		step := drawStep(r, pickAction(r, func(a action) int { return a.alone }), time.Second, time.Second)
+		step.Target = pick(r, 0, 0, 0, 1)
+		step.Count = 1
+		step.Alone = true
+		return []Step{step}
+	case kind < 85:
+		outage := Step{
+			Action:  "crash",
+			Variant: pick(r, "kill", "kill", "power cut"),
+			Target:  r.IntN(3),
+			Count:   pick(r, 1, 1, 1, 2),
+			Lasts:   15 * time.Second,
+		}
+		work := drawStep(r, pickAction(r, func(a action) int { return a.inOutage }), time.Second, time.Second)
+		work.After += longDead
+		return []Step{outage, work}
+	}
+	return nil
+}
+
+// pickAction draws an action with a probability in proportion to its weight.
+func pickAction(r *rand.Rand, weight func(action) int) action {
+	var lots []action
+	for _, a := range actions {
+		for range weight(a) {
+			lots = append(lots, a)
+		}
+	}
+	return pick(r, lots...)
 }
 
 func drawVoters(r *rand.Rand) int {

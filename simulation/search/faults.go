@@ -14,6 +14,8 @@ type fault struct {
 	group *group
 	// links holds the directed links that the fault changes.
 	links map[[2]*node]simnet.Link
+	// side holds the nodes that a network fault is aimed at.
+	side []*node
 	// disks and resolvers hold the nodes whose disks or DNS queries it affects.
 	disks     []*node
 	resolvers []*node
@@ -61,15 +63,16 @@ func (r *run) applyLinks() {
 
 func combine(a, b simnet.Link) simnet.Link {
 	return simnet.Link{
-		Delay:        max(a.Delay, b.Delay),
-		Jitter:       max(a.Jitter, b.Jitter),
-		Loss:         max(a.Loss, b.Loss),
-		Bandwidth:    cmp.Or(a.Bandwidth, b.Bandwidth),
-		MTU:          cmp.Or(a.MTU, b.MTU),
-		Down:         a.Down || b.Down,
-		NoUDP:        a.NoUDP || b.NoUDP,
-		BlockedPorts: slices.Concat(a.BlockedPorts, b.BlockedPorts),
-		RefusedPorts: slices.Concat(a.RefusedPorts, b.RefusedPorts),
+		Delay:         max(a.Delay, b.Delay),
+		Jitter:        max(a.Jitter, b.Jitter),
+		Loss:          max(a.Loss, b.Loss),
+		Bandwidth:     cmp.Or(a.Bandwidth, b.Bandwidth),
+		MTU:           cmp.Or(a.MTU, b.MTU),
+		Down:          a.Down || b.Down,
+		NoUDP:         a.NoUDP || b.NoUDP,
+		BlockedPorts:  slices.Concat(a.BlockedPorts, b.BlockedPorts),
+		FilteredPorts: slices.Concat(a.FilteredPorts, b.FilteredPorts),
+		RefusedPorts:  slices.Concat(a.RefusedPorts, b.RefusedPorts),
 	}
 }
 

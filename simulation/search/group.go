@@ -47,6 +47,10 @@ type group struct {
 	moved   bool
 	rotated bool
 
+	configurations configurationWatch
+
+	// quiet suspends the writes that probe for progress.
+	quiet bool
 	// lastCommit is when a write was last acknowledged.
 	lastCommit time.Time
 	workload   *workload

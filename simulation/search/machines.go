@@ -127,21 +127,25 @@ func (t *task) occupyPort() {
 	squatter := n.Machine.NewProcess()
 	_, err := squatter.Listen("tcp", ":"+t.Variant)
 	t.Must(err)
-	n.start()
-	err = t.await(30*time.Second, func() error {
-		if n.Running() {
-			return fmt.Errorf("%s is still running although port %s is taken", n, t.Variant)
+	// The service manager keeps trying, and each attempt meets other calls from the peers.
+	for range 8 {
+		n.start()
+		err := t.await(30*time.Second, func() error {
+			if n.Running() {
+				return fmt.Errorf("%s is still running although port %s is taken", n, t.Variant)
+			}
+			return nil
+		})
+		if !t.hadDiskFault(n, began) {
+			t.must("failed starts exit", err)
 		}
-		return nil
-	})
-	if !t.hadDiskFault(n, began) {
-		t.must("failed starts exit", err)
+		if errors.Is(n.Err(), syscall.EADDRINUSE) || strings.Contains(fmt.Sprint(n.Err()), "in use") {
+			n.exited = time.Now()
+		}
+		n.checkExit()
+		n.halt("kill")
+		t.sleep(spread(t.rand, 500*time.Millisecond))
 	}
-	if errors.Is(n.Err(), syscall.EADDRINUSE) || strings.Contains(fmt.Sprint(n.Err()), "in use") {
-		n.exited = time.Now()
-	}
-	n.checkExit()
-	n.halt("kill")
 	squatter.Kill()
 	n.release()
 }

@@ -28,6 +28,7 @@ func (r *run) monitor() {
 				n.supervise()
 			}
 			g.checkQuorumSurvives()
+			g.watchConfigurations()
 			g.watchNsqds()
 		}
 		r.sleep(monitorInterval)

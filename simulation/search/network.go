@@ -25,7 +25,7 @@ func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
 	if strings.HasPrefix(which, "one link") && len(others) > 0 {
 		side, others = side[:1], []*node{pick(t.rand, others...)}
 	}
-	f := &fault{links: make(map[[2]*node]simnet.Link)}
+	f := &fault{side: side, links: make(map[[2]*node]simnet.Link)}
 	for _, inside := range side {
 		for _, outside := range others {
 			if which != "inbound" {
@@ -40,9 +40,12 @@ func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
 	return t.inject(f)
 }
 
-// hold ends a fault after Step.Lasts.
+// hold ends a fault after Step.Lasts. In a step that runs alone, the cluster must first cope with it.
 func (t *task) hold(f *fault) {
 	t.sleep(t.Lasts)
+	if t.Alone {
+		t.checkTolerated(f)
+	}
 	f.end()
 }
 
@@ -80,6 +83,10 @@ func (t *task) blackHole() {
 }
 
 func (t *task) firewall() {
+	if t.Variant == "inbound connections" {
+		t.hold(t.impair(t.targets(), "inbound", simnet.Link{FilteredPorts: []uint16{clusterPort}}))
+		return
+	}
 	t.hold(t.impair(t.targets(), "", map[string]simnet.Link{
 		"UDP":             {NoUDP: true},
 		"gossip port":     {BlockedPorts: []uint16{gossipPort}},

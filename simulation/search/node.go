@@ -76,6 +76,7 @@ func (n *node) start() {
 	if n.reader {
 		n.Flags = append(n.Flags, "-reader")
 	}
+	n.Instruments.Opened = n.durabilityCheck()
 	n.starts++
 	n.open = false
 	n.exited = time.Time{}
@@ -225,6 +226,9 @@ func (n *node) request(method, target string, body io.Reader) (response simulati
 // command sends a POST request and logs the result.
 func (n *node) command(target string) error {
 	n.group.Logf("POST %s at %s", target, n)
+	if strings.HasPrefix(target, "/cluster/") {
+		n.group.configurations.lastCommand = time.Now()
+	}
 	response, err := n.request(http.MethodPost, target, nil)
 	if response.Code == 0 {
 		n.group.Logf("%s at %s: %v", target, n, err)

@@ -1,8 +1,12 @@
 package search
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -43,6 +47,7 @@ func (g *group) addNsqd(mode NsqdMode) {
 func (d *nsqd) start() {
 	d.started = time.Now()
 	d.process = d.group.StartNsqd(d.machine)
+	d.process.OnAcknowledged(d.checkOwnRead)
 	d.process.Create(steadyTopic, "archive")
 	d.configure()
 }
@@ -96,6 +101,36 @@ func (d *nsqd) churn() {
 	}
 }
 
+// checkOwnRead checks that a replica lists a topic as soon as it has acknowledged the REGISTER. It runs
+// on the nsqd's goroutine, so the nsqd cannot unregister the topic meanwhile.
+func (d *nsqd) checkOwnRead(lookupd, command string) {
+	// A read waits 250 ms for the replica's own changes, so only a quicker response proves anything.
+	const limit = 200 * time.Millisecond
+	topic, registers := strings.CutPrefix(command, "REGISTER ")
+	if !registers || strings.Contains(topic, " ") {
+		return
+	}
+	g := d.group
+	g.turn.Lock()
+	w, began := g.workload, time.Now()
+	// Faults may drop the session. A restore deletes topics, and abandons the workload before it does.
+	applies := func() bool { return w.ctx.Err() == nil && g.undisturbed(began, nil) }
+	at := g.where(func(n *node) bool { return n.state.Ready && n.TCPAddress() == lookupd && applies() })
+	g.turn.Unlock()
+	if len(at) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(g.ctx, limit)
+	defer cancel()
+	response, err := at[0].Do(ctx, http.MethodGet, "/lookup?topic="+topic, nil)
+	g.turn.Lock()
+	defer g.turn.Unlock()
+	if err == nil && !strings.Contains(string(response.Body), strconv.Quote(d.machine.Name())) && applies() {
+		g.fail("reads see acknowledged changes", "%s has acknowledged %s from %s, but responds with %d %s",
+			at[0], command, d.machine.Name(), response.Code, response.Body)
+	}
+}
+
 func (t *task) stopNsqd() {
 	if len(t.nsqds) == 0 {
 		return
@@ -135,7 +170,8 @@ func (g *group) watchNsqds() {
 		})
 		attached := slices.ContainsFunc(detail.Sessions, func(s fsm.SessionRow) bool { return !s.Orphan })
 		// A session may belong to the previous process, or be an orphan that cannot be committed yet.
-		current := time.Since(g.lastCommit) < probeAfter && (d.started.Equal(g.founded) || time.Since(d.started) > gracePeriod)
+		current := time.Since(g.lastCommit) < probeAfter &&
+			(d.started.Equal(g.founded) || time.Since(d.started) > gracePeriod)
 		switch {
 		case d.process == nil:
 		case listed && attached && current:

@@ -87,6 +87,9 @@ type Step struct {
 	Count int
 	// Lasts is how long a fault lasts.
 	Lasts time.Duration
+	// Alone makes the next step wait until this one has ended. Most checks of progress apply only
+	// where no other fault interferes.
+	Alone bool
 	// Seed drives the step's remaining choices.
 	Seed uint64
 }
@@ -107,6 +110,9 @@ func (s Step) String() string {
 	}
 	if s.Lasts > 0 {
 		text += fmt.Sprint(", for ", s.Lasts)
+	}
+	if s.Alone {
+		text += ", alone"
 	}
 	return text
 }

@@ -58,7 +58,11 @@ func (t *task) grow() {
 	}
 	defer t.disturb().end()
 	var added []*node
-	for range min(t.Count, maxNodes-len(t.nodes)) {
+	count := t.Count
+	if t.Variant == "as many again" {
+		count = t.setup.Voters
+	}
+	for range min(count, maxNodes-len(t.nodes)) {
 		added = append(added, t.install("", "", t.Variant == "readers"))
 	}
 	// New machines are often in another zone, and so see each other before they see the cluster.
@@ -68,6 +72,29 @@ func (t *task) grow() {
 	}
 	for _, n := range added {
 		n.configure(false)
+		n.release()
+	}
+}
+
+// interruptJoin adds a machine, and interrupts it at the instant when it has joined the cluster but not
+// yet received the log.
+func (t *task) interruptJoin() {
+	defer t.operate()()
+	if !t.formed() || len(t.nodes) >= maxNodes {
+		return
+	}
+	defer t.disturb().end()
+	n := t.install("", "", false)
+	n.configure(false)
+	n.release()
+	for began := time.Now(); n.state.Cluster == "" && time.Since(began) < 3*time.Second; n.observe() {
+		t.sleep(2 * time.Millisecond)
+	}
+	if t.Variant == "leave" {
+		t.leaveAt(n)
+	} else if n.claim() {
+		n.halt(t.Variant)
+		t.sleep(t.Lasts)
 		n.release()
 	}
 }

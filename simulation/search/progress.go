@@ -20,6 +20,9 @@ const (
 func (g *group) probeProgress() {
 	for {
 		g.sleep(time.Second)
+		if g.quiet {
+			continue
+		}
 		if time.Since(g.lastCommit) < probeAfter {
 			g.probeEachMember()
 			continue

@@ -106,6 +106,9 @@ func (r *run) execute(w *simulation.World) {
 	for _, step := range r.plan.Steps {
 		r.sleep(step.After)
 		r.begin(step)
+		if step.Alone {
+			r.awaitSteps()
+		}
 	}
 	r.settle(r.plan.Linger)
 	for _, g := range r.groups {

@@ -29,14 +29,10 @@ const (
 // settle waits for all steps to end, and checks that every cluster heals, turns green and has lost
 // nothing. With linger, it also waits for everything to expire that must.
 func (r *run) settle(linger bool) {
-	r.must("steps end", r.await(stepsWithin, func() error {
-		if r.steps > 0 {
-			return fmt.Errorf("%d steps are still in progress", r.steps)
-		}
-		return nil
-	}))
+	r.awaitSteps()
 	r.Logf("all steps have ended")
 	r.must("healing", r.eachGroup((*group).heal))
+	r.must("journals drain", r.eachGroup((*group).drain))
 	r.must("clients catch up", r.eachGroup(func(g *group) error { return g.workload.finish() }))
 	r.must("nsqds are listed", r.await(convergeWithin, func() error { return r.eachGroup((*group).nsqdsListed) }))
 	r.must("findings clear", r.await(greenWithin, func() error { return r.eachGroup((*group).green) }))
@@ -48,6 +44,15 @@ func (r *run) settle(linger bool) {
 			g.startWorkload()
 		}
 	}
+}
+
+func (r *run) awaitSteps() {
+	r.must("steps end", r.await(stepsWithin, func() error {
+		if r.steps > 0 {
+			return fmt.Errorf("%d steps are still in progress", r.steps)
+		}
+		return nil
+	}))
 }
 
 // heal waits for the group to converge. Where only the operator can help, it follows the findings.
@@ -68,6 +73,20 @@ func (g *group) heal() error {
 			actions++
 		}
 	}
+}
+
+// drain waits until every replica has committed its pending changes. It suspends the probes, because a
+// new write would push out the changes before it.
+func (g *group) drain() error {
+	g.quiet = true
+	defer func() { g.quiet = false }()
+	return g.await(convergeWithin, func() error {
+		g.observe()
+		if waiting := g.where(func(n *node) bool { return n.state.Pending > 0 }); len(waiting) > 0 {
+			return fmt.Errorf("%v have pending changes", waiting)
+		}
+		return nil
+	})
 }
 
 // converged returns nil if the ground truth is that of a healthy cluster of exactly the group's nodes.

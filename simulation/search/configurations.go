@@ -1,0 +1,94 @@
+package search
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// longDead is how long a replica must have been down for no probe by the leader to count it as alive.
+const longDead = 5 * time.Second
+
+// configurationWatch is what watchConfigurations remembers between two samples.
+type configurationWatch struct {
+	// lastUp holds when each replica ID was last seen running.
+	lastUp map[string]time.Time
+	// seen holds every set of voters that a replica has had.
+	seen map[string]bool
+	// lastCommand is when the operator last sent a command that may change the membership.
+	lastCommand time.Time
+	// settled is the configuration that must stay as it is, or nil. It belongs to the cluster settledIn.
+	settled   map[string]bool
+	settledIn string
+}
+
+// watchConfigurations checks the membership changes that the leaders make.
+func (g *group) watchConfigurations() {
+	w := &g.configurations
+	if w.lastUp == nil {
+		w.lastUp = make(map[string]time.Time)
+		w.seen = make(map[string]bool)
+	}
+	committed := g.ledger.committed(g.id)
+	for _, n := range g.nodes {
+		if n.Running() {
+			w.lastUp[n.state.ID] = time.Now()
+		}
+		if n.reader && committed.servers[n.state.ID] {
+			g.abort("readers never vote", "%s is a voter", n)
+		}
+	}
+	for _, n := range g.members() {
+		g.checkNewVoters(n, committed)
+	}
+	g.checkSettled(committed.servers)
+}
+
+// checkNewVoters fails if a node has a new, uncommitted set of voters that lacks a live majority.
+func (g *group) checkNewVoters(n *node, committed configuration) {
+	w := &g.configurations
+	var voters []string
+	dead := 0
+	for _, id := range slices.Sorted(maps.Keys(n.state.Servers)) {
+		if !n.state.Servers[id] {
+			continue
+		}
+		voters = append(voters, id)
+		if up, known := w.lastUp[id]; known && time.Since(up) >= longDead {
+			dead++
+		}
+	}
+	key := fmt.Sprint(voters)
+	isNew := !w.seen[key] && n.state.LastIndex > committed.index && !maps.Equal(n.state.Servers, committed.servers)
+	w.seen[key] = true
+	// A bad disk can put any amount of time between the leader's probes and its entry.
+	delayed := g.anyFault(time.Now().Add(-longDead), func(f *fault) bool { return len(f.disks) > 0 })
+	if isNew && committed.servers != nil && dead > 0 && 2*dead >= len(voters) && !delayed {
+		g.abort("changes keep a live majority", "%s has a new configuration in which %d of %d voters are dead",
+			n, dead, len(voters))
+	}
+}
+
+// checkSettled fails if the membership changes although the operator has neither sent a command nor
+// added a replica, and no rule allows the leader to act by itself.
+func (g *group) checkSettled(servers map[string]bool) {
+	w := &g.configurations
+	isNewcomer := func(n *node) bool {
+		_, in := w.settled[n.state.ID]
+		return !in
+	}
+	switch {
+	case time.Since(w.lastCommand) < requestTimeout+aftermath:
+		w.settled = nil
+	case w.settled != nil && (w.settledIn != g.id || slices.ContainsFunc(g.nodes, isNewcomer)):
+		w.settled = nil
+	case w.settled != nil && !maps.Equal(w.settled, servers):
+		g.abort("dead voters stay until replaced", "the servers changed from %v to %v", w.settled, servers)
+	// If a replica has another configuration, an earlier change may still be committed.
+	case g.membershipIsFrozen() && len(servers) == len(g.nodes) &&
+		!slices.ContainsFunc(g.nodes, func(n *node) bool { return !maps.Equal(n.state.Servers, servers) }):
+		w.settled = servers
+		w.settledIn = g.id
+	}
+}
