@@ -78,6 +78,7 @@ func TestDeadlineIsReplacedAfterAWait(t *testing.T) {
 func TestErrorsMatchPackageNet(t *testing.T) {
 	read := func(c net.Conn) error { _, err := c.Read(make([]byte, 1)); return err }
 	write := func(c net.Conn) error { _, err := c.Write([]byte("x")); return err }
+	past := time.Unix(1, 0)
 	reset := func(c host.TCPConn) { c.SetLinger(0); c.Close() }
 	for name, fail := range map[string]func(server, client host.TCPConn) error{
 		"end of input":        func(s, c host.TCPConn) error { c.CloseWrite(); return read(s) },
@@ -85,8 +86,8 @@ func TestErrorsMatchPackageNet(t *testing.T) {
 		"write after a reset": func(s, c host.TCPConn) error { reset(c); read(s); return write(s) },
 		"read after Close":    func(s, _ host.TCPConn) error { s.Close(); return read(s) },
 		"write after Close":   func(s, _ host.TCPConn) error { s.Close(); return write(s) },
-		"late read":           func(s, c host.TCPConn) error { write(c); s.SetDeadline(time.Unix(1, 0)); return read(s) },
-		"late write":          func(s, _ host.TCPConn) error { s.SetDeadline(time.Unix(1, 0)); return write(s) },
+		"late read":           func(s, c host.TCPConn) error { write(c); s.SetDeadline(past); return read(s) },
+		"late write":          func(s, _ host.TCPConn) error { s.SetDeadline(past); return write(s) },
 	} {
 		describe := func(wrap func(net.Listener) net.Listener) string {
 			server, client := connect(t, wrap)
