@@ -117,6 +117,7 @@ export function filterBox(route, label) {
     autocapitalize: "off",
     "aria-label": label,
     "data-key": "filter",
-    oninput: ({ target }) => afterTyping(() => go(refined(currentRoute(), { q: target.value }), { replace: true })),
+    // The value is read now, because a poll resets a field that has lost the focus.
+    oninput: ({ target: { value } }) => afterTyping(() => go(refined(currentRoute(), { q: value }), { replace: true })),
   });
 }

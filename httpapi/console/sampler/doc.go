@@ -2,6 +2,7 @@
 // last hour, and which topics an nsqd held before it disconnected or the topic was deleted.
 //
 // A Sampler looks at its replica every five seconds, and adds no work to lookups or commits. What it
-// records is local to the replica, is lost on a restart, and takes at most 4 MiB. It also keeps the
-// previous state of the registry until the next sample.
+// records is local to the replica, is lost on a restart, and is limited to 720 samples, 100
+// elections and 32,768 registrations. It also keeps the previous state of the registry until the
+// next sample.
 package sampler

@@ -40,4 +40,11 @@ func BenchmarkViews(b *testing.B) {
 			b.ReportMetric(float64(len(body)), "body-bytes")
 		})
 	}
+	// This is the only kind of sample that scans the topics.
+	b.Run("sample after a departure", func(b *testing.B) {
+		for b.Loop() {
+			s.Connect("leaving").Disconnect()
+			s.sample()
+		}
+	})
 }
