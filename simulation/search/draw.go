@@ -94,6 +94,8 @@ func drawOpening(r *rand.Rand) []Step {
 		}
 		work := drawStep(r, pickAction(r, func(a action) int { return a.inOutage }), time.Second, time.Second)
 		work.After += longDead
+		work.Count = pick(r, 1, 1, 1, work.Count)
+		work.Alone = chance(r, 50)
 		return []Step{outage, work}
 	}
 	return nil

@@ -88,17 +88,21 @@ func (g *group) balance() {
 	g.Net.SetName(g.balancerName(), ready...)
 }
 
-// churn creates or deletes one of a few topics and channels.
+// churn creates one of a few topics and channels, or deletes one that exists.
 func (d *nsqd) churn() {
-	r := d.group.Rand
-	topic, channel := fmt.Sprint(d.machine.Name(), "-", r.IntN(3)), pick(r, "", "c0", "c1")
-	switch {
-	case d.process == nil:
-	case chance(r, 60):
-		d.process.Create(topic, channel)
-	default:
-		d.process.Delete(topic, channel)
+	if d.process == nil {
+		return
 	}
+	r := d.group.Rand
+	own := slices.DeleteFunc(d.process.Registrations(), func(name string) bool {
+		return strings.HasPrefix(name, steadyTopic)
+	})
+	if len(own) == 0 || chance(r, 60) {
+		d.process.Create(fmt.Sprint(d.machine.Name(), "-", r.IntN(5)), pick(r, "", "c0", "c1"))
+		return
+	}
+	topic, channel, _ := strings.Cut(pick(r, own...), " ")
+	d.process.Delete(topic, channel)
 }
 
 // checkOwnRead checks that a replica lists a topic as soon as it has acknowledged the REGISTER. It runs
@@ -113,9 +117,14 @@ func (d *nsqd) checkOwnRead(lookupd, command string) {
 	g := d.group
 	g.turn.Lock()
 	w, began := g.workload, time.Now()
-	// Faults may drop the session. A restore deletes topics, and abandons the workload before it does.
-	applies := func() bool { return w.ctx.Err() == nil && g.undisturbed(began, nil) }
-	at := g.where(func(n *node) bool { return n.state.Ready && n.TCPAddress() == lookupd && applies() })
+	// The cluster may drop the sessions of a replica that it could not reach. A restore deletes topics,
+	// and abandons the workload before it does.
+	applies := func(n *node) bool {
+		since := began.Add(-aftermath)
+		return w.ctx.Err() == nil && n.isMember() && !n.mayLeave && n.upFor(began) && !g.hadDiskFault(n, since) &&
+			!g.anyFault(since, func(f *fault) bool { return len(f.links) > 0 })
+	}
+	at := g.where(func(n *node) bool { return n.state.Ready && n.TCPAddress() == lookupd && applies(n) })
 	g.turn.Unlock()
 	if len(at) == 0 {
 		return
@@ -125,7 +134,7 @@ func (d *nsqd) checkOwnRead(lookupd, command string) {
 	response, err := at[0].Do(ctx, http.MethodGet, "/lookup?topic="+topic, nil)
 	g.turn.Lock()
 	defer g.turn.Unlock()
-	if err == nil && !strings.Contains(string(response.Body), strconv.Quote(d.machine.Name())) && applies() {
+	if err == nil && !strings.Contains(string(response.Body), strconv.Quote(d.machine.Name())) && applies(at[0]) {
 		g.fail("reads see acknowledged changes", "%s has acknowledged %s from %s, but responds with %d %s",
 			at[0], command, d.machine.Name(), response.Code, response.Body)
 	}
