@@ -41,7 +41,7 @@ type sizes struct {
 	visible int
 }
 
-// full returns the sizes of a real run, which takes under 20 minutes on two cores.
+// full returns the sizes of a real run.
 func full() sizes {
 	return sizes{
 		runs:      3,
