@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 )
@@ -53,7 +55,7 @@ func Try(t *testing.T, seed uint64, body func(*World)) Result {
 		defer close(done)
 		defer func() {
 			// synctest.Test panics if goroutines are still blocked when the simulation is over.
-			if p := recover(); p != nil {
+			if p := recover(); p != nil && !onlyAbandonedFutures(watchdog.goroutines()) {
 				log.fail(fmt.Sprintf("%v\n\n%s", p, watchdog.describeGoroutines()))
 			}
 		}()
@@ -68,6 +70,15 @@ func Try(t *testing.T, seed uint64, body func(*World)) Result {
 		log.fail(err.Error()) // A bubble cannot be killed, so its goroutines stay behind.
 	}
 	return log.result()
+}
+
+// onlyAbandonedFutures reports whether the given stacks all wait for a future of hashicorp/raft on behalf of a caller
+// that has given up. The library never completes a request that is still queued when it shuts down, and such a wait
+// cannot be canceled.
+func onlyAbandonedFutures(stacks []string) bool {
+	return len(stacks) > 0 && !slices.ContainsFunc(stacks, func(stack string) bool {
+		return !strings.Contains(stack, "raft.(*deferError).Error") || !strings.Contains(stack, "await.Future.func")
+	})
 }
 
 // tempDir creates a directory in memory if the machine offers that, because syncs to a disk would dominate the run
