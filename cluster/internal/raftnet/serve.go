@@ -63,6 +63,7 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	if entries, is := request.(*raft.AppendEntriesRequest); is {
 		// Leaders that run release 0.3.0 or earlier do not cap the commit index themselves.
 		capCommitIndex(entries)
+		t.skipCompacted(entries)
 		if commitsOutsideTerm(entries) || t.mayTruncate(entries) {
 			if err := t.disk.SaveTerm(t.votes, entries.Term); err != nil {
 				return raft.RPCResponse{Error: err}
@@ -70,6 +71,30 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 		}
 	}
 	return t.deliver(request, nil)
+}
+
+// skipCompacted drops the entries that this replica's snapshot covers from a request that begins at
+// the first entry. They are committed, so they match the leader's.
+//
+// hashicorp/raft rejects an entry that it has compacted. A leader reacts by starting earlier or by
+// sending a snapshot, but a request from the first entry would be repeated forever.
+func (t *Transport) skipCompacted(req *raft.AppendEntriesRequest) {
+	if req.PrevLogEntry > 0 || len(req.Entries) == 0 || t.snapshots == nil {
+		return
+	}
+	snapshots, err := t.snapshots.List()
+	if err != nil || len(snapshots) == 0 {
+		return
+	}
+	covered := snapshots[0].Index
+	if covered >= uint64(len(req.Entries)) {
+		req.Entries = nil
+		req.LeaderCommitIndex = 0
+		return
+	}
+	req.PrevLogEntry = covered
+	req.PrevLogTerm = req.Entries[covered-1].Term
+	req.Entries = req.Entries[covered:]
 }
 
 // mayTruncate reports whether the entries of a request overlap this replica's log.

@@ -182,12 +182,27 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *ra
 		return err
 	}
 	sent := time.Now()
-	err := t.call(id, func() error { return t.library.RequestVote(id, to, req, resp) })
+	send := func() error { return t.library.RequestVote(id, to, req, resp) }
+	err := t.call(id, send)
+	// A slow disk may take longer than the timeout to store the vote. The voter then grants a repeated
+	// request as soon as it has.
+	for tries := 1; tries < maxVoteRequests && IsTimeout(err) && t.campaigns(req.Term); tries++ {
+		err = t.call(id, send)
+	}
 	err = cmp.Or(err, t.checkResponse(id, resp.Term))
 	if err == nil && resp.Granted && resp.Term == req.Term {
 		t.contacts.answered(string(id), req.Term, sent)
 	}
 	return err
+}
+
+// maxVoteRequests bounds how often a candidate asks one voter in one term.
+const maxVoteRequests = 4
+
+// campaigns reports whether this replica is a candidate in the given term.
+func (t *Transport) campaigns(term uint64) bool {
+	server := t.raft()
+	return server != nil && server.State() == raft.Candidate && server.CurrentTerm() == term
 }
 
 // RequestPreVote implements raft.WithPreVote.
