@@ -89,6 +89,8 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 	switch v.now = older; {
 	// The last vote, if any, was cast by an earlier release.
 	case err != nil || older.votedIn > b.votedIn:
+	// A replica that no cluster has contacted yet cannot have voted.
+	case damaged != nil && d.current.Phase < Admitted && log.Empty():
 	// VotesFile is damaged, so assume the worst: the lost vote was in the highest term below the
 	// ceiling in LogFile.
 	case damaged != nil:
