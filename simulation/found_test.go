@@ -1,7 +1,10 @@
 package simulation_test
 
 import (
+	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -78,5 +81,85 @@ func TestToleranceDropsAsSoonAsAProbeFails(t *testing.T) {
 		if _, err := leader.Get("/readyz?tolerate=1"); err == nil {
 			w.Errorf("the leader signals that a second voter may go")
 		}
+	})
+}
+
+// A founder whose votes file is corrupt has not voted yet, so it can still bootstrap.
+func TestFounderWithCorruptVotes(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.AddCluster("r", 2)
+		for _, r := range c {
+			w.Must(r.Start())
+			r.Kill()
+			w.Must(os.WriteFile(filepath.Join(r.DataPath(), "votes"), []byte("corrupt"), 0o600))
+		}
+		for _, r := range c {
+			w.Must(r.Start())
+		}
+		w.Await("the cluster forms", c.Healthy)
+	})
+}
+
+// When two voters leave at the same time, leadership moves back and forth between them. Neither may
+// remove itself as the leader, because a crash at that moment would leave no electable voter.
+func TestLeaderNeverRemovesItself(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(2)
+		leader := c.AwaitLeader()
+		other := c.Without(leader)[0]
+		// The leader hands over, and is given leadership back while its request is on the way.
+		w.Net.SetLink(leader.Machine, other.Machine, simnet.Link{Delay: 20 * time.Millisecond})
+		results := make(chan error, 2)
+		for i, r := range []*simulation.Replica{leader, other} {
+			w.Go(func(context.Context) {
+				time.Sleep(time.Duration(i) * 150 * time.Millisecond)
+				results <- r.Post("/cluster/leave")
+			})
+		}
+		for len(results) < 2 {
+			for _, r := range c {
+				if state, _ := r.Inspect(); state.Leads && !state.Servers[state.ID] {
+					w.Fatalf("%s leads, but has removed itself", r)
+				}
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+		if first, second := <-results, <-results; (first == nil) == (second == nil) {
+			w.Errorf("got the results %v and %v, want exactly one replica to leave", first, second)
+		}
+	})
+}
+
+// Storing a vote takes longer than a request may, so the candidate must ask again.
+func TestElectionWhenVotesOutlastTheRequestTimeout(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		old := c.AwaitLeader()
+		for _, r := range c {
+			r.Disk.Slow(1200 * time.Millisecond)
+		}
+		old.PowerCut()
+		w.AwaitWithin(time.Minute, "a new leader commits", func() error {
+			return c.Without(old)[0].Post("/topic/create?topic=orders")
+		})
+	})
+}
+
+// A replica that has received its own removal has not left until that is committed.
+func TestLeaveWaitsForItsCommit(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		followers := c.Without(c.AwaitLeader())
+		leaving, slow := followers[0], followers[1]
+		time.Sleep(5 * time.Second)
+		slow.Disk.Hang()
+		if err := leaving.Post("/cluster/leave"); err == nil {
+			w.Errorf("%s has left, although %s could not store the change", leaving, slow)
+		}
+		slow.Disk.Repair()
 	})
 }

@@ -1,12 +1,15 @@
 package duties
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -99,6 +102,19 @@ func (l *Leader) removeDeparting(id string, check func() error) error {
 		l.Leaving.Delete(id)
 	}
 	return err
+}
+
+// handOverToLeave transfers leadership when the leader receives the request for its own removal. Unless
+// the removal would be rejected, it returns an error that makes the caller ask the next leader.
+//
+// A leader must not remove itself. If it crashed before the entry was replicated, it would no longer
+// campaign, and its longer log would keep it from voting for the only other voter.
+func (l *Leader) handOverToLeave(ctx context.Context, r Request) error {
+	if _, err := l.planRemoval(ctx, Request{ID: r.ID, Leaving: true, Force: r.Force}); err != nil {
+		return err
+	}
+	_, err := l.transfer(ctx, "")
+	return cmp.Or(err, raft.ErrNotLeader)
 }
 
 // CheckLeave returns the error with which a leader would reject RemoveSelf. It changes nothing.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"time"
 
@@ -126,7 +127,10 @@ func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err
 }
 
 func (l *Leader) tryForward(ctx context.Context, r Request) (id string, err error) {
-	switch term := l.leadership.Term(); {
+	switch term, voters := l.leadership.Term(), l.servers.OtherVoters(); {
+	// The leader sends no heartbeats to a replica that it is removing, so that replica must search for it.
+	case !term.HasLeader() && r.Leaving && l.servers.Removed() && len(voters) > 0:
+		return sendRequest(ctx, l.client, voters[rand.IntN(len(voters))], r)
 	case !term.HasLeader():
 		return "", api.ErrNoLeader
 	case term.Own:
@@ -146,6 +150,9 @@ func (l *Leader) handle(ctx context.Context, r Request) (id string, err error) {
 		if r.ID, err = l.directory.IDOf(r.Name); err != nil {
 			return "", err
 		}
+	}
+	if r.ID == l.data.ID && (r.Leaving || r.Verb == verbResign) {
+		return "", l.handOverToLeave(ctx, r)
 	}
 	switch r.Verb {
 	case verbRemove:

@@ -37,14 +37,16 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	if m.knownToBeOut() {
 		return m.RestartBlank(nil)
 	}
+	wasRemoved := m.servers.Removed()
 	if m.left.Swap(true) {
 		return api.Errorf(api.ErrRefused, "replica %s is already leaving", m.data.Name)
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
 	// Check knownToBeOut again after an error. If this replica was removed just before the call, it
-	// may have lost its leader only during the request.
-	if err := m.removeSelf(ctx, leader, force); err != nil && !m.knownToBeOut() {
+	// may have lost its leader only during the request. A removal that the request itself has
+	// caused may not be committed, so only the leader can confirm that one.
+	if err := m.removeSelf(ctx, leader, force); err != nil && (!wasRemoved || !m.knownToBeOut()) {
 		m.left.Store(false)
 		m.gossip.Update()
 		return err
