@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -114,13 +115,22 @@ func (c *Client) roundTrip(
 	if c.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	transport := &http.Transport{DialContext: c.from.DialContext, TLSClientConfig: c.TLS, DisableKeepAlives: true}
+	transport := &http.Transport{DialContext: c.dial, TLSClientConfig: c.TLS, DisableKeepAlives: true}
 	defer transport.CloseIdleConnections() // This also abandons a dial that is still in progress.
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return err
 	}
 	return errors.Join(read(response), response.Body.Close())
+}
+
+// dial connects to the replica. It fails if another machine has taken the address over during the handshake.
+func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := c.from.DialContext(ctx, network, address)
+	if err == nil && !c.replica.Machine.Owns(conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()) {
+		return nil, errors.Join(fmt.Errorf("dial tcp %s: the address has changed hands", address), conn.Close())
+	}
+	return conn, err
 }
 
 // Get sends a GET request. It returns an error unless the status is 200.

@@ -76,6 +76,13 @@ func (m *Machine) Addr() netip.Addr {
 	return m.addrs[0]
 }
 
+// Owns reports whether ip is a loopback address or one of the machine's addresses.
+func (m *Machine) Owns(ip netip.Addr) bool {
+	m.network.mu.Lock()
+	defer m.network.mu.Unlock()
+	return ip.IsLoopback() || slices.Contains(m.addrs, ip)
+}
+
 // SetAddrs replaces the machine's IP addresses, and takes the new ones away from any other machine. It does not update
 // DNS.
 func (m *Machine) SetAddrs(addrs ...string) {

@@ -183,7 +183,8 @@ func (g *group) watchNsqds() {
 			(d.started.Equal(g.founded) || time.Since(d.started) > gracePeriod)
 		switch {
 		case d.process == nil:
-		case listed && attached && current:
+		// A new cluster writes format 0 until it has heard from every founder, and that has no detached sessions.
+		case listed && attached && current && leader.state.Registry.Format() > 0:
 			d.held = g.lastCommit
 		case !listed && time.Since(d.held) < staysListed:
 			g.abort("nsqds stay listed", "%s does not list %s, which had a session %s ago",

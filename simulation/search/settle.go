@@ -185,12 +185,16 @@ func (g *group) needsRemoval(name string) bool {
 	return g.removesSlowly() || countVoters(servers)%2 == 1 || len(servers)-countVoters(servers) > readers
 }
 
-// needsReset reports whether a node cannot rejoin with its data: it was left behind by a recovery, or it
-// may have missed a key rotation and has no TLS to fetch the new keys with.
+// needsReset reports whether a node cannot rejoin with its data: it is an old copy or was left behind by a
+// recovery, or it may have missed a key rotation and has no TLS to fetch the new keys.
 func (n *node) needsReset() bool {
 	g := n.group
-	_, in := g.ledger.committed(g.id).servers[n.state.ID]
-	return n.isObsolete() || (g.rotated && !in && g.setup.Security != RequireTLS)
+	leader := g.leader()
+	if lost := n.isObsolete() || n.stale; lost || leader == nil {
+		return lost
+	}
+	_, in := leader.state.Servers[n.state.ID]
+	return g.rotated && !in && g.setup.Security != RequireTLS
 }
 
 // needsAddress reports whether a blank node cannot find its cluster by itself: it was told to leave, or
