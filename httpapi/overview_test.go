@@ -102,6 +102,11 @@ func TestViewsRespectTheAuthFile(t *testing.T) {
 		if !strings.Contains(body, "team-orders") || strings.Contains(body, "payroll") != seesAll {
 			t.Errorf("the token %s gets %s", token, body)
 		}
+		// The view of one topic does not filter, and relies on the check of the topic parameter.
+		topic := get(t, s, overviewPath+"?view=topic&topic=payroll&access_token="+token)
+		if (topic.code == http.StatusForbidden) == seesAll {
+			t.Errorf("the token %s gets status %d for the topic payroll", token, topic.code)
+		}
 	}
 }
 

@@ -5,8 +5,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// maxHoldings is the number of ended holdings that a Sampler keeps.
-const maxHoldings = 1 << 15
+const (
+	// maxHoldings is the number of ended holdings that a Sampler keeps.
+	maxHoldings = 1 << 15
+	// maxAddress is the length of the longest broadcast address whose holdings are kept. IDENTIFY
+	// admits 64 KiB, but no host name is longer than this.
+	maxAddress = 255
+)
 
 // Holding states that an nsqd had registered a topic at a log index.
 type Holding struct {
@@ -57,6 +62,9 @@ func (h *holdings) advance(state *fsm.State) {
 }
 
 func (h *holdings) add(ended Holding) {
+	if len(ended.Nsqd.Address) > maxAddress {
+		return
+	}
 	if len(h.ended) == maxHoldings {
 		// Evicting a quarter at a time keeps the cost per holding constant.
 		h.ended = newest(h.ended, maxHoldings*3/4)

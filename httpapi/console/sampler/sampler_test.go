@@ -3,6 +3,7 @@ package sampler
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -136,5 +137,19 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	if n := len(s.elections); n != maxElections {
 		t.Errorf("%d elections", n)
+	}
+}
+
+// An nsqd may announce an address of 64 KiB, which would let the holdings grow to 2 GiB.
+func TestOversizedAddressesAreNotKept(t *testing.T) {
+	c := consoletest.New(t, time.Now())
+	longest := strings.Repeat("a", 255)
+	c.Connect(longest, "doomed")
+	c.Connect(strings.Repeat("b", 32<<10), "doomed")
+	s := New(c, nil)
+	s.Ended(all)
+	c.Request("ops", fsm.DeleteTopic("doomed"))
+	if got := s.Ended(all); len(got) != 1 || got[0].Nsqd.Address != longest {
+		t.Errorf("%d holdings, want only that of the nsqd with the shorter address", len(got))
 	}
 }
