@@ -3,7 +3,6 @@ package features
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -50,37 +49,33 @@ func TestHeapFollowsTheControlGroup(t *testing.T) {
 		l := harness.NewRaftlookupd(t)
 		l.Process = harness.StartProcessEnv(t, []string{variable}, l.Name, "/bin/sh",
 			append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, l.Bin}, l.Args...)...)
-		harness.Eventually(t, harness.Timeout, l.Serving)
-		metrics, err := l.Client.Get("http://" + l.HTTP + "/metrics")
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, err := io.ReadAll(metrics.Body)
-		_ = metrics.Body.Close()
-		_, limit, _ := strings.Cut(string(text), "\ngo_gc_gomemlimit_bytes ")
-		if limit, _, _ = strings.Cut(limit, "\n"); err != nil || limit != want {
-			t.Errorf("%s: Go's memory limit is %s, want %s, %v", variable, limit, want, err)
+		if limit := runtimeMetric(t, l, "go_gc_gomemlimit_bytes"); limit != want {
+			t.Errorf("%s: Go's memory limit is %s, want %s", variable, limit, want)
 		}
 	}
 }
 
-// TestNoBallastUnderASmallLimit checks the live heap of an empty replica, which includes the ballast.
-func TestNoBallastUnderASmallLimit(t *testing.T) {
+// TestExplicitGOGCIsKept checks that a replica does not pace the collector itself if GOGC is set.
+func TestExplicitGOGCIsKept(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
-	const ballast = 16 << 20
-	for limit, want := range map[string]bool{"32MiB": false, "512MiB": true} {
-		l := harness.NewRaftlookupd(t)
-		l.Process = harness.StartProcessEnv(t, []string{"GOMEMLIMIT=" + limit}, l.Name, l.Bin, l.Args...)
-		harness.Eventually(t, harness.Timeout, l.Serving)
-		profile, err := harness.Request(l.Client, "GET", "http://"+l.HTTP+"/debug/pprof/heap?gc=1&debug=1", "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		var heap int
-		_, stats, _ := strings.Cut(string(profile.Body), "# HeapAlloc = ")
-		if _, err := fmt.Sscan(stats, &heap); err != nil || (heap > ballast) != want {
-			t.Errorf("GOMEMLIMIT=%s: the heap has %d bytes (%v), want ballast: %t", limit, heap, err, want)
-		}
+	const want = "77" // The replica itself chooses only multiples of five.
+	l := harness.NewRaftlookupd(t)
+	l.Process = harness.StartProcessEnv(t, []string{"GOGC=" + want}, l.Name, l.Bin, l.Args...)
+	if got := runtimeMetric(t, l, "go_gc_gogc_percent"); got != want {
+		t.Errorf("GOGC is %s, want %s", got, want)
 	}
+}
+
+// runtimeMetric waits until a replica is serving, and returns the value of a metric without labels.
+func runtimeMetric(t *testing.T, l *harness.Lookupd, name string) string {
+	t.Helper()
+	harness.Eventually(t, harness.Timeout, l.Serving)
+	metrics, err := harness.Request(l.Client, "GET", "http://"+l.HTTP+"/metrics", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(metrics.Body), "\n"+name+" ")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
 }
