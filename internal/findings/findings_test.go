@@ -497,14 +497,14 @@ var causes = map[string]struct {
 	}, []string{"problem|nsqd_gone||at least 7 nsqds are offline:" +
 		" n2:4150 since 11:00:00 UTC, n1:4150 since 11:59:00 UTC"}, "At least 7 nsqds are offline"},
 	"a topic deleted here only": {func(f *Facts) {
-		f.report(0, func(r *Report) { r.Deleted = []Deleted{{Topic: "a b", Nsqd: "n2:4151"}} })
+		f.report(0, func(r *Report) { r.Deleted = []Deleted{{Topic: "a b", Nsqd: "n2:4151", Name: "n2:4150"}} })
 		f.report(1, func(r *Report) {
 			r.Deleted = []Deleted{{Topic: "a b", Nsqd: "n2:4151"}, {Topic: "a b", Nsqd: "n1:4151"}}
 		})
-	}, []string{"warning|deleted_topic||a b on n1:4151 and n2:4151|" +
+	}, []string{"warning|deleted_topic||a b on n1:4151 and n2:4150|" +
 		"`curl -X POST 'http://n1:4151/topic/delete?topic=a+b'`"}, "Operational"},
 	"a topic that many nsqds still have": {func(f *Facts) {
-		f.report(0, func(r *Report) { r.Deleted = []Deleted{{"t", "n1:4151", true}} })
+		f.report(0, func(r *Report) { r.Deleted = []Deleted{{Topic: "t", Nsqd: "n1:4151", More: true}} })
 	},
 		[]string{"warning|deleted_topic||t on n1:4151 and others|topic=t'`"}, "Operational"},
 	"an nsqd at 0.0.0.0": {func(f *Facts) {

@@ -68,7 +68,11 @@ const (
 // not register the topic again on its own.
 type Deleted struct {
 	Topic string `json:"topic"`
-	Nsqd  string `json:"nsqd"` // broadcast_address:http_port
+	// Nsqd is the nsqd's broadcast address and HTTP port.
+	Nsqd string `json:"nsqd"`
+	// Name is the nsqd's broadcast address and TCP port, which is how nsqds are displayed. Replicas
+	// of earlier releases leave it empty.
+	Name string `json:"name,omitempty"`
 	// More reports that further nsqds hold the topic, but are not listed.
 	More bool `json:"more,omitempty"`
 }

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -110,15 +111,20 @@ func unheldFinding(channels []UnheldChannel, state string) api.Finding {
 func (c *checker) checkDeletedTopics() {
 	nsqds := make(map[string][]string)
 	more := make(map[string]bool)
+	names := make(map[string]string)
 	for _, m := range c.members {
 		for _, d := range c.Reports[m.ID].Deleted {
 			nsqds[d.Topic] = append(nsqds[d.Topic], d.Nsqd)
 			more[d.Topic] = more[d.Topic] || d.More
+			names[d.Nsqd] = cmp.Or(d.Name, names[d.Nsqd], d.Nsqd)
 		}
 	}
 	for _, topic := range slices.Sorted(maps.Keys(nsqds)) {
 		at := distinct(nsqds[topic])
 		deleteURL := "http://" + at[0] + "/topic/delete?topic=" + url.QueryEscape(topic)
+		for i, address := range at {
+			at[i] = names[address]
+		}
 		if more[topic] {
 			at = append(at[:min(len(at), maxCommands)], "others")
 		}

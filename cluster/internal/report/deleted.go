@@ -77,6 +77,7 @@ func stillWith(topic string, state *fsm.State, connected []*journal.Session) (st
 			still = append(still, findings.Deleted{
 				Topic: topic,
 				Nsqd:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)),
+				Name:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.TCPPort)),
 			})
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestDeletedTopics(t *testing.T) {
-	still := []findings.Deleted{{Topic: "t", Nsqd: "n1:4151"}}
+	still := []findings.Deleted{{Topic: "t", Nsqd: "n1:4151", Name: "n1:4150"}}
 	tp := newTape(t, "a")
 	id := tp.connect("a", 1, "t")
 	sessions := journal.NewSessions(journal.Config{RegisterWindow: 9, CommitTimeout: time.Minute},
@@ -78,8 +78,11 @@ func TestManyDeletedTopics(t *testing.T) {
 	}
 	var d deletedTopics
 	d.look(tp.State(), sessions, tp.now.Add(time.Minute))
-	newest := []findings.Deleted{{Topic: "t19", Nsqd: "n0:4151", More: true}, {Topic: "t19", Nsqd: "n1:4151"},
-		{Topic: "t19", Nsqd: "n2:4151"}}
+	newest := []findings.Deleted{
+		{Topic: "t19", Nsqd: "n0:4151", Name: "n0:4150", More: true},
+		{Topic: "t19", Nsqd: "n1:4151", Name: "n1:4150"},
+		{Topic: "t19", Nsqd: "n2:4151", Name: "n2:4150"},
+	}
 	if len(d.found) != topicsTold*nsqdsTold || !slices.Equal(d.found[:nsqdsTold], newest) {
 		t.Errorf("%+v", d.found)
 	}
