@@ -2,7 +2,7 @@ package fsm
 
 import "strings"
 
-// Search selects one page of a list for the status page.
+// Search selects one page of a list for the console.
 type Search struct {
 	// Text is a case-insensitive substring to search for. An empty string matches everything.
 	Text string

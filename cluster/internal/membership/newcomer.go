@@ -92,7 +92,7 @@ func admissionReason(a rpc.AdmissionAnswer, cluster, fallback string) waitReason
 	case a.Leader == "":
 		return waitReason{
 			reason: fmt.Sprintf(
-				"cluster %.8s… exists, but has no leader to add this replica: check it with lookupctl members",
+				"cluster %.8s… has no leader to add this replica; check that cluster with lookupctl members",
 				cluster),
 		}
 	case a.Refused != "":

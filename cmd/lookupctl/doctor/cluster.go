@@ -193,10 +193,9 @@ func checkResolvable(
 				defer mu.Unlock()
 				found = append(found, Finding{
 					Severity: api.Warning,
-					What: fmt.Sprintf("an advertised hostname does not resolve on this machine: %s, used by %s",
-						host, user),
-					Why: "consumers and nsqds cannot connect to " + host + " unless they can resolve the name",
-					Do:  "add " + host + " to DNS, or change the -broadcast-address that names it",
+					What:     user + "'s hostname does not resolve on this machine: " + host,
+					Why:      "consumers and nsqds cannot connect to " + host + " unless they can resolve the name",
+					Do:       "add " + host + " to DNS, or set -broadcast-address to a name that resolves",
 				})
 			}
 		})

@@ -59,8 +59,8 @@ var clusters = map[string]struct {
 	"names": {func(c *Cluster) {
 		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3"), nsqd("10.0.0.7", "r1", "r2", "r3")}
 		c.Status.Members[1].Addresses.HTTP = "unknown2:4161"
-	}, []string{"warning an advertised hostname does not resolve on this machine: unknown, used by an nsqd",
-		"warning an advertised hostname does not resolve on this machine: unknown2, used by r2"}},
+	}, []string{"warning an nsqd's hostname does not resolve on this machine: unknown",
+		"warning r2's hostname does not resolve on this machine: unknown2"}},
 }
 
 func TestCluster(t *testing.T) {

@@ -50,7 +50,7 @@ func (d *Daemon) restartChecks() []restartCheck {
 			run:     func() error { return d.checkSettings(cfg) },
 			do: "fix the file before " + findings.Replica + " restarts; to check the fix, run this on " +
 				findings.Replica + " as the replica's user: `lookupctl doctor CONFIG_FILE`; " +
-				"if there is no configuration file, pass the replica's flags after -- instead",
+				"if there is no configuration file, pass the replica's flags instead: `lookupctl doctor -- FLAGS`",
 		},
 		{
 			subject: "data path",
