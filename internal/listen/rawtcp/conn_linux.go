@@ -8,9 +8,6 @@ import (
 	"net"
 	"os"
 	"syscall"
-	"time"
-
-	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
 // Listener wraps the TCP connections that l accepts. They implement host.TCPConn and syscall.Conn,
@@ -33,15 +30,12 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 	c := &conn{TCPConn: tcp, socket: socket}
 	c.in.attempt = c.in.receive
-	c.in.deadline.apply = tcp.SetReadDeadline
 	c.out.attempt = c.out.send
-	c.out.deadline.apply = tcp.SetWriteDeadline
 	return c, nil
 }
 
 type conn struct {
-	// TCPConn hides ReadFrom and WriteTo, which would ignore the deadlines.
-	host.TCPConn
+	*net.TCPConn
 	socket  syscall.RawConn
 	in, out direction
 }
@@ -72,20 +66,6 @@ func (c *conn) Write(p []byte) (int, error) {
 	}
 	return n, nil
 }
-
-// SetDeadline implements net.Conn.
-func (c *conn) SetDeadline(t time.Time) error {
-	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
-}
-
-// SetReadDeadline implements net.Conn.
-func (c *conn) SetReadDeadline(t time.Time) error { return c.in.deadline.set(t) }
-
-// SetWriteDeadline implements net.Conn.
-func (c *conn) SetWriteDeadline(t time.Time) error { return c.out.deadline.set(t) }
-
-// SyscallConn implements syscall.Conn. Only the result's Control method may be used.
-func (c *conn) SyscallConn() (syscall.RawConn, error) { return c.socket, nil }
 
 // opError returns the error that package net would. net/http, for one, inspects the operation.
 func (c *conn) opError(op string, err error) error {

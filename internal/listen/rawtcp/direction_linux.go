@@ -3,7 +3,6 @@
 package rawtcp
 
 import (
-	"os"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -19,8 +18,7 @@ const maxUnannounced = 64 << 10
 // in progress, because a closure would cost an allocation per call.
 type direction struct {
 	// attempt is receive or send. It returns false to wait until the socket is ready.
-	attempt  func(fd uintptr) bool
-	deadline deadline
+	attempt func(fd uintptr) bool
 
 	mu    sync.Mutex // held for a whole transfer
 	buf   []byte
@@ -32,13 +30,9 @@ type direction struct {
 func (d *direction) transfer(p []byte, retry func(attempt func(fd uintptr) bool) error) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.deadline.passed() {
-		return 0, os.ErrDeadlineExceeded
-	}
 	d.buf = p
 	d.done = 0
 	err := retry(d.attempt)
-	d.deadline.disarm()
 	d.buf = nil
 	if err == nil && d.errno != 0 {
 		err = d.errno
@@ -57,8 +51,8 @@ func (d *direction) send(fd uintptr) bool {
 	return false
 }
 
-// call makes one system call on the remainder of the buffer. If the socket is not ready, it arms
-// the deadline and returns false.
+// call makes one system call on the remainder of the buffer. If the socket is not ready, it returns
+// false.
 func (d *direction) call(trap, fd, flags uintptr) bool {
 	rest := d.buf[d.done:]
 	start, size := unsafe.Pointer(&rest[0]), uintptr(len(rest))
@@ -74,7 +68,6 @@ func (d *direction) call(trap, fd, flags uintptr) bool {
 	case 0:
 		d.done += int(n)
 	case unix.EAGAIN:
-		d.deadline.arm()
 		return false
 	}
 	return true
