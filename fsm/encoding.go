@@ -111,8 +111,8 @@ func CheckApplicable(data []byte) error {
 	return nil
 }
 
-// entry is a decoded log entry. Its strings all point into the encoded entry, so the registry must
-// clone any string that it stores.
+// entry is a decoded log entry. Its strings all point into one copy of the encoded entry, so the
+// registry must clone any string that it stores.
 type entry struct {
 	header  Header
 	command bool
@@ -133,7 +133,7 @@ func (e *entry) decode(data []byte, all bool) error {
 	if len(data) > MaxEntryBytes {
 		return fmt.Errorf("%w: %d bytes", errMalformed, len(data))
 	}
-	d := decoderOver(data[2 : len(data)-crcLength])
+	d := decoder{rest: string(data[2 : len(data)-crcLength])}
 	if !e.command {
 		e.header = Header{Replica: d.text(maxID), Incarnation: d.number(), First: d.number()}
 	}
@@ -242,7 +242,7 @@ func CheckBatch(data []byte) (Header, error) {
 // CheckChange validates one encoded change. Proposers must call it, because a single invalid change
 // makes replicas reject the whole entry on every retry.
 func CheckChange(encoded []byte) error {
-	d := decoderOver(encoded)
+	d := decoder{rest: string(encoded)}
 	if err := d.change(new(Change)); err != nil {
 		return err
 	}

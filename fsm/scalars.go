@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strings"
-	"unsafe"
 
 	"github.com/zeebo/xxh3"
 )
@@ -18,10 +17,6 @@ type decoder struct {
 	rest   string
 	failed bool
 }
-
-// decoderOver returns a decoder that reads b without copying it. The strings that it returns are
-// valid only until b is modified; see keep.
-func decoderOver(b []byte) decoder { return decoder{rest: unsafe.String(unsafe.SliceData(b), len(b))} }
 
 func (d *decoder) fail() { d.failed, d.rest = true, "" }
 
