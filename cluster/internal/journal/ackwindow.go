@@ -2,17 +2,14 @@ package journal
 
 import "slices"
 
-const (
-	// MaxUnapplied bounds a replica's backlog. A REGISTER or UNREGISTER is acknowledged only when it
-	// is at most this many changes ahead of the last change that was applied locally. Every change in
-	// the journal counts, including those from restores and reopened sessions. IDENTIFY, PING and
-	// session ends are never delayed, because no client waits for their commit.
-	MaxUnapplied = 2 * MaxInFlight * MaxBatchChanges
-	// maxUnappliedAwaited replaces MaxUnapplied while a read or another caller is blocked in
-	// Journal.Wait. Delaying the nsqds leaves the CPU to Raft, which shortens that wait. At other
-	// times it would only add a tenth to the cost of a mass registration.
-	maxUnappliedAwaited = 2 * MaxBatchChanges
-)
+// MaxUnapplied bounds a replica's backlog. A REGISTER or UNREGISTER is acknowledged only when it is
+// at most this many changes ahead of the last change that was applied locally.
+//
+// Reads wait for every acknowledged change, so this limit bounds read latency while still allowing
+// full batches in flight. Every change in the journal counts, including those from restores and
+// reopened sessions. IDENTIFY, PING and session ends are never delayed, because no client waits for
+// their commit.
+const MaxUnapplied = MaxInFlight * MaxBatchChanges
 
 // ackWindow holds the commands whose acknowledgement is waiting for the backlog to shrink, sorted
 // by the change that they wait for. A waiter that times out stays in the list until then.
@@ -29,19 +26,15 @@ type ackWaiter struct {
 // ackable returns nil if the change with this number may be acknowledged now. Otherwise it returns
 // a channel that is closed when it may be.
 func (j *Journal) ackable(number uint64) <-chan struct{} {
-	limit := uint64(MaxUnapplied)
-	if j.blocked.Load() > 0 {
-		limit = maxUnappliedAwaited
-	}
-	if number <= j.Applied.Load()+limit {
+	if number <= j.Applied.Load()+MaxUnapplied {
 		return nil
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if number <= j.Applied.Load()+limit {
+	if number <= j.Applied.Load()+MaxUnapplied {
 		return nil
 	}
-	return j.window.wait(number - limit)
+	return j.window.wait(number - MaxUnapplied)
 }
 
 // wait adds a waiter. It searches from the end, because numbers arrive nearly in order.

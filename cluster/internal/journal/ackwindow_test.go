@@ -1,10 +1,8 @@
 package journal
 
 import (
-	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"pgregory.net/rapid"
 )
@@ -33,31 +31,6 @@ func TestAckWindow(t *testing.T) {
 					t.Fatalf("waiter %d released: %v, with %d applied", n, admitted, last)
 				}
 			}
-		}
-	})
-}
-
-func TestAckWindowShrinksWhileAReadWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		j := New("id", 1)
-		first := mustAppend(t, j, topicChange(1), nil)
-		ctx, cancel := context.WithCancel(t.Context())
-		go j.Wait(ctx, first)
-		synctest.Wait()
-		if j.ackable(maxUnappliedAwaited) != nil {
-			t.Error("a command within the smaller limit has to wait")
-		}
-		room := j.ackable(maxUnappliedAwaited + 1)
-		if room == nil {
-			t.Fatal("a command beyond the smaller limit does not wait")
-		}
-		cancel()
-		synctest.Wait()
-		if j.ackable(MaxUnapplied) != nil {
-			t.Error("the smaller limit still applies after the read has ended")
-		}
-		if j.Observe(first, ok); !isClosed(room) {
-			t.Error("the command still waits after the backlog has shrunk")
 		}
 	})
 }

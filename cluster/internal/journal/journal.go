@@ -40,9 +40,6 @@ type Journal struct {
 	// LateClose must be set before the first change is added.
 	LateClose LateClose
 
-	// blocked is the number of callers that are blocked in Wait.
-	blocked atomic.Int32
-
 	mu          sync.Mutex
 	id          string
 	incarnation uint64
@@ -309,8 +306,6 @@ func (j *Journal) Ack(number uint64) {
 // Wait blocks until the change with this number has been applied locally, or until ctx is canceled.
 func (j *Journal) Wait(ctx context.Context, number uint64) error {
 	if j.Applied.Load() < number {
-		j.blocked.Add(1)
-		defer j.blocked.Add(-1)
 		j.Hurry(number)
 	}
 	return j.Applied.Wait(ctx, number)
