@@ -19,8 +19,8 @@ import (
 const bareNodes = 3
 
 // bareCluster runs hashicorp/raft without any of raftlookupd's code: three nodes in this process,
-// connected over loopback TCP, each with the same on-disk log store as a replica. It is the upper
-// bound for raftlookupd's commit rate.
+// connected over loopback TCP, each with the same on-disk log store as a replica. Its commit rate
+// is the upper bound for raftlookupd's.
 type bareCluster struct {
 	dir    string
 	nodes  []*bareNode
@@ -108,8 +108,8 @@ func (c *bareCluster) elect() error {
 // commit appends one entry and waits until the leader has applied it.
 func (c *bareCluster) commit(entry []byte) error { return c.leader.Apply(entry, waitTimeout).Error() }
 
-// flood commits the entry the given number of times, with pipelining. It returns when all nodes
-// have applied every copy.
+// flood commits count copies of the entry, with pipelining. The call returns when all nodes have
+// applied every copy.
 func (c *bareCluster) flood(entry []byte, count int) error {
 	// This matches raftlookupd, where each of three replicas keeps four entries in flight.
 	const inFlight = 12

@@ -20,7 +20,8 @@ const (
 	exitUsage  = 2
 )
 
-// subject is a named measurement that adds rows to the table. The -rows flag selects subjects.
+// subject is a named measurement. Each subject adds rows to the table, and the -rows flag selects
+// which subjects run.
 type subject struct {
 	name string
 	run  func(*bench, context.Context) error
@@ -160,7 +161,8 @@ func (b *bench) run(ctx context.Context, stdout io.Writer) (err error) {
 		}
 		start := time.Now()
 		err := s.run(b, ctx)
-		// Cancellation has killed the subject's servers, so its error is meaningless.
+		// Cancellation kills the subject's servers. Any error that the subject returned after that
+		// is a side effect, so ignore it.
 		if ctx.Err() != nil {
 			break
 		}
@@ -212,7 +214,7 @@ func (b *bench) add(r row) {
 }
 
 // connections returns the requested number of connections, or fewer if the open-file limit does not
-// allow that many. It keeps some descriptors in reserve.
+// allow that many. Some file descriptors are kept in reserve.
 func (b *bench) connections(want int) int {
 	const others = 500
 	return min(want, b.files-others)

@@ -13,12 +13,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/subprocess"
 )
 
-// constantCommand, as the first argument, makes this program serve a constant response. The server
-// runs in its own process, like the programs that it is compared with.
+// If constantCommand is the first command-line argument, this program acts as a server that sends a
+// constant response. That server gets its own process, as nsqlookupd and raftlookupd do.
 const constantCommand = "serve-constant-answer"
 
-// The constant server has two paths. bodyPath sends only the headers that nsqlookupd's clients
-// need, and wholePath sends all of raftlookupd's headers.
+// The constant server has two paths. Responses on bodyPath carry only the headers that nsqlookupd's
+// clients need. Responses on wholePath carry all the headers that raftlookupd sends.
 const (
 	bodyPath  = "/body"
 	wholePath = "/whole"

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// pattern is one of the two ways in which nsqd registers topics that have one channel each
-// (nsqio/nsq, nsqd/lookup.go). For a new topic, nsqd registers the topic and then the channel.
-// After a reconnect it registers only the channel.
+// pattern is a sequence of commands with which nsqd registers a topic that has one channel. There
+// are two patterns (nsqio/nsq, nsqd/lookup.go). For a new topic, nsqd registers the topic and then
+// the channel. After a reconnect, nsqd registers only the channel.
 type pattern struct {
 	name string
 	send func(peers []*nsqd, topic func(int) string, topics int) error

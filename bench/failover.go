@@ -28,7 +28,7 @@ func (b *bench) failover(ctx context.Context) error {
 	return nil
 }
 
-// addTrials adds a row with the median, 99th percentile and maximum of the trials.
+// addTrials adds a row with the median, 99th percentile and maximum of the trial durations.
 func (b *bench) addTrials(name, aim string, took []time.Duration) {
 	ours := figure{who: raftlookupd, values: []float64{median(seconds(took))}}
 	ours.note = fmt.Sprintf("p99 %s, worst %s of %d", inSeconds.format(percentile(took, 99).Seconds()),
@@ -36,8 +36,8 @@ func (b *bench) addTrials(name, aim string, took []time.Duration) {
 	b.add(row{name: name, unit: inSeconds, theirs: figure{who: nsqlookupd}, ours: ours, aim: aim})
 }
 
-// changeUntil creates topics at l, one after another, until the stop callback returns true. The
-// callback receives the start and end time of each committed change.
+// changeUntil creates topics at the given lookupd, one after another, until the stop callback
+// returns true. The callback receives the start and end time of each committed change.
 func changeUntil(ctx context.Context, l *lookupd, name string, stop func(begun, done time.Time) bool) error {
 	const every = 2 * time.Millisecond
 	n := 0
@@ -126,7 +126,7 @@ type transferTrial struct {
 	old                  *lookupd
 	signalled, committed time.Time
 	stall                time.Duration
-	// lost is the time at which a new leader was first reported.
+	// lost is the time at which a replica first reported a new leader in place of the old one.
 	lost atomic.Pointer[time.Time]
 }
 
@@ -143,7 +143,8 @@ func (h *transferTrial) run(ctx context.Context, at *lookupd, name string) error
 	}()
 	last := time.Now()
 	return changeUntil(ctx, at, name, func(begun, done time.Time) bool {
-		// Signal the leader after the first change, and measure the gaps from there on.
+		// Send the signal to the leader after the first change, and measure the gaps between
+		// changes from then on.
 		if h.signalled.IsZero() {
 			h.signalled = time.Now()
 			last = h.signalled

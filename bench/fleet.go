@@ -78,8 +78,8 @@ func (f fleet) register(label string, topics int) error {
 	})
 }
 
-// ping sends a PING from each nsqd, which tells raftlookupd that the nsqd has registered
-// everything.
+// ping sends a PING from each nsqd. raftlookupd takes the PING as a sign that the nsqd has finished
+// registering.
 func (f fleet) ping() error {
 	return f.each(func(_ int, n *nsqd) error { return n.ping() })
 }
@@ -112,7 +112,8 @@ func (f fleet) resetCounters() {
 	}
 }
 
-// describeResponses summarizes the slowest and the pending responses for the table.
+// describeResponses formats the longest response time and the number of E_PENDING responses for the
+// table.
 func (f fleet) describeResponses() string {
 	slowest, pending := f.slowest()
 	text := "slowest response " + inSeconds.format(slowest.Seconds())

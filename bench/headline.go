@@ -152,8 +152,8 @@ func (b *bench) headlineStorm(ctx context.Context, w workload, memoryAim string)
 	return ours, nil
 }
 
-// headlineGrowth repeats the workload with sizes.grown times as many topics, and compares
-// raftlookupd's time with the base figure.
+// headlineGrowth repeats the workload with the number of topics multiplied by sizes.grown. It
+// compares raftlookupd's time with its time at the original size, given in the base argument.
 func (b *bench) headlineGrowth(ctx context.Context, w workload, base figure) error {
 	w.topics *= b.sizes.grown
 	grown := newStormFigures(raftlookupd)

@@ -29,7 +29,7 @@ type httpLoad struct {
 	method string
 	// request returns the path of a client's nth request.
 	request func(client, n int) string
-	// every is the pause between two requests, or zero for none.
+	// every is the pause between two requests. Zero means no pause.
 	every time.Duration
 	// tls is nil for plaintext connections.
 	tls *tls.Config
@@ -54,7 +54,8 @@ func always(request string) func(int, int) string {
 	return func(int, int) string { return request }
 }
 
-// run sends requests until ctx is done, and at least one per client. Cancellation is not an error.
+// run sends requests until ctx is done. Each client sends at least one request. Cancellation is not
+// an error.
 func (l httpLoad) run(ctx context.Context) (*loadResult, error) {
 	var mu sync.Mutex
 	all := &loadResult{}
@@ -74,7 +75,7 @@ func (l httpLoad) run(ctx context.Context) (*loadResult, error) {
 	return all, err
 }
 
-// runFor sends requests for d.
+// runFor sends requests for the given duration.
 func (l httpLoad) runFor(ctx context.Context, d time.Duration) (*loadResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()

@@ -74,7 +74,7 @@ func (b *bench) oneIdle(ctx context.Context, start starter, who string, n int) (
 		return f, err
 	}
 	defer connected.close()
-	// Deferred calls run in reverse, so this kills the servers before the nsqds disconnect.
+	// Deferred calls run in reverse, so this call kills the servers before the nsqds disconnect.
 	defer s.close()
 	if err := connected.ping(); err != nil {
 		return f, err

@@ -25,7 +25,7 @@ func (b *bench) listings(ctx context.Context) error {
 	name := " at " + registrations(size.nsqds*size.topics)
 	for i, what := range []string{"/topics", "/channels", "/nodes"} {
 		slow, clients := what == "/nodes", b.sizes.clients
-		// nsqlookupd needs tens of seconds for /nodes, so it gets a single request.
+		// nsqlookupd takes tens of seconds to respond to /nodes, so request it only once.
 		if slow {
 			clients = 1
 		}

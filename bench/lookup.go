@@ -10,7 +10,7 @@ import (
 type lookupCase struct {
 	name  string
 	nsqds int
-	// topics is the number of topics that register creates.
+	// topics is the number of topics that the register function creates.
 	topics   int
 	register func(f fleet) error
 	// request returns the path of a client's nth request.
@@ -19,9 +19,9 @@ type lookupCase struct {
 	example string
 	// unit is perSecond to count requests, or bytesPerSecond to count body bytes.
 	unit unit
-	// aims holds the two performance targets. The stock target is relative to nsqlookupd, and the
-	// floor target is relative to a server that sends a constant response. An empty floor omits the
-	// second comparison.
+	// aims holds the two performance targets. The target in the stock field is relative to
+	// nsqlookupd. The target in the floor field is relative to a server that sends a constant
+	// response; if that field is empty, the second comparison is skipped.
 	aims struct{ stock, floor string }
 	// flags are passed to both programs.
 	flags []string
@@ -176,7 +176,8 @@ func (b *bench) lookupOurs(ctx context.Context, c lookupCase, theirs figure) err
 	return nil
 }
 
-// measureRequests warms s up, measures its request rate, and adds the result to the figure.
+// measureRequests warms up the system, measures its request rate, and adds the result to the
+// figure.
 func (b *bench) measureRequests(
 	ctx context.Context,
 	s *system,

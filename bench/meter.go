@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// cost is the wall time of a measurement and the CPU time that the load generator and the servers
-// used during it.
+// cost holds the wall time of a measurement, and the CPU time used by the load generator and by the
+// servers.
 type cost struct {
 	wall, load, servers time.Duration
 }
@@ -19,7 +19,8 @@ func (c cost) plus(o cost) cost {
 }
 
 // inProcess swaps the CPU times of the load generator and the servers. Use it when the servers run
-// inside the benchmark's process, whose CPU time is otherwise attributed to the load generator.
+// inside the benchmark's process, because the meter attributes all CPU time of that process to the
+// load generator.
 func (c cost) inProcess() cost { return cost{c.wall, c.servers, c.load} }
 
 // share formats the CPU time d as a percentage of one core.

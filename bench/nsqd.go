@@ -36,8 +36,8 @@ type nsqd struct {
 	slowest  time.Duration
 	// done is the number of completed commands.
 	done int
-	// pending counts E_PENDING responses. They mean that the change is queued, and nsqd ignores
-	// them.
+	// pending counts E_PENDING responses. Such a response means that the change is queued, and nsqd
+	// ignores it.
 	pending int
 }
 
@@ -109,7 +109,7 @@ func (n *nsqd) command() error {
 	return fmt.Errorf("%.20q: %w %q", n.line, errResponse, response)
 }
 
-// register sends one REGISTER, preceded by a PING if one is due. channel may be empty.
+// register sends one REGISTER, preceded by a PING if one is due. The channel may be empty.
 func (n *nsqd) register(topic, channel string) error {
 	if time.Since(n.pinged) > pingEvery {
 		if err := n.ping(); err != nil {

@@ -27,7 +27,8 @@ func (p pauses) String() string {
 }
 
 const (
-	// A snapshot is taken after 8,192 entries. This many writers get there within seconds.
+	// A replica takes a snapshot after 8,192 log entries. This many writers reach that number
+	// within seconds.
 	writers         = 16
 	snapshotTimeout = 3 * time.Minute
 	snapshotPoll    = 2 * time.Millisecond
@@ -100,9 +101,9 @@ func unfinished(dir string) bool {
 	})
 }
 
-// gaps finds the longest intervals between consecutive commits, which must be sorted. Polling gives
-// only approximate times for the snapshot, so commits just before or after it count as overlapping
-// it.
+// gaps finds the longest intervals between consecutive commits. The commit times must be sorted.
+// The start and end of the snapshot come from polling and are approximate, so a commit just before
+// or after the snapshot counts as overlapping it.
 func gaps(commits []time.Time, snapshot span) pauses {
 	const margin = 10 * time.Millisecond
 	p := pauses{writing: snapshot.to.Sub(snapshot.from)}

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/svg"
 )
 
-// plots returns the functions that draw the files of -plots, by file name. A function returns "" if
-// none of its rows were measured.
+// plots maps the name of each file that -plots writes to the function that draws it. Such a
+// function returns "" if none of the rows that it needs were measured.
 func plots() map[string]func([]row) string {
 	return map[string]func([]row) string{
 		"benchmark-ratios.svg": plotRatios,

@@ -11,12 +11,13 @@ import (
 
 const (
 	pollInterval = 5 * time.Millisecond
-	// waitTimeout is generous enough, on a busy machine, for events that normally take seconds.
+	// waitTimeout bounds the wait for events that normally take seconds. It leaves room for a busy
+	// machine.
 	waitTimeout = time.Minute
 )
 
-// until polls check until it returns nil. It gives up with check's last error when the timeout
-// expires, or as soon as a server has exited.
+// until calls the check function repeatedly until check returns nil. If the timeout expires or a
+// server exits first, until returns the last error from check.
 func until(ctx context.Context, every, within time.Duration, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

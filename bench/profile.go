@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// profileSeconds exceeds the length of a measurement. The idle time afterwards does not appear in a
-// CPU profile.
+// profileSeconds is the length of a CPU profile, which is longer than a measurement. The extra time
+// does no harm, because an idle server adds nothing to a CPU profile.
 const profileSeconds = 5
 
 // profile starts a CPU profile of each server if -profiles is set. The returned function waits
-// until they are written.
+// until the profiles are written.
 func (b *bench) profile(what string, s *system) (done func()) {
 	var wg sync.WaitGroup
 	if b.profiles != "" {

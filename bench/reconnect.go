@@ -12,18 +12,18 @@ import (
 // consumerInterval is how often the simulated consumer polls /lookup.
 const consumerInterval = 20 * time.Millisecond
 
-// reconnectResult holds the measurements of reconnect for one program.
+// reconnectResult holds one program's results in the reconnect benchmark.
 type reconnectResult struct {
 	took figure
 	// lookups is the number of lookups during the reconnect.
 	lookups int
-	// missing is the number of lookups that failed or lacked an nsqd.
+	// missing is the number of lookups that failed or did not list every nsqd.
 	missing int
 }
 
-// reconnect kills the lookupd that all nsqds are connected to, and measures how long they take to
-// register their shared topics again. nsqlookupd is restarted immediately. With three replicas, the
-// nsqds move to the other two.
+// reconnect kills the lookupd that all nsqds are connected to, and measures how long the nsqds take
+// to register their shared topics again. A killed nsqlookupd is restarted immediately. With three
+// replicas, the nsqds move to the other two.
 func (b *bench) reconnect(ctx context.Context) error {
 	theirs, ours := &reconnectResult{took: figure{who: nsqlookupd}}, &reconnectResult{took: figure{who: raftlookupd}}
 	for range b.sizes.runs {

@@ -9,7 +9,7 @@ import (
 )
 
 // restart measures the time from process start to readiness for a replica with a large data path.
-// There is nothing to compare it with, because nsqlookupd starts empty.
+// There is no figure for nsqlookupd, which always starts empty.
 func (b *bench) restart(ctx context.Context) error {
 	for i, registers := range b.sizes.restarts {
 		ours := figure{who: raftlookupd}

@@ -16,8 +16,8 @@ type usage struct {
 	cpu    time.Duration
 }
 
-// scaling measures what one nsqd, one topic and one REGISTER cost on each kind of replica, and how
-// long a new replica takes to join. docs/scaling.md is based on these figures.
+// scaling measures the cost of one nsqd, one topic and one REGISTER on each kind of replica. It
+// also measures how long a new replica takes to join. docs/scaling.md is based on these figures.
 func (b *bench) scaling(ctx context.Context) error {
 	theirs, err := b.oneScaling(ctx, b.nsqlookupd)
 	if err != nil {
@@ -60,8 +60,8 @@ type scalingResult struct {
 	join  time.Duration
 }
 
-// others formats the selected cost for every server except the first, which is the one that the
-// nsqds are connected to.
+// others formats the selected cost for every server except the first. The first server is the one
+// that the nsqds are connected to.
 func (s scalingResult) others(cost int, u unit) string {
 	var all []string
 	for i, kind := range s.kinds[1:] {

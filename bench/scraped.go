@@ -13,7 +13,8 @@ import (
 // notScraped labels the baseline figures, measured while nothing reads /metrics.
 const notScraped = "not scraped"
 
-// scraped measures how much scraping every replica's /metrics once a second slows a storm down.
+// scraped measures how much a registration storm slows down when every replica's /metrics is
+// scraped once a second.
 func (b *bench) scraped(ctx context.Context) error {
 	with, without := figure{who: raftlookupd}, figure{who: notScraped}
 	scrapes := 0

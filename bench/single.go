@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// single measures a single nsqd with very many topics: as many as all the nsqds of a registration
-// storm have together.
+// single measures one nsqd that has as many topics as all the nsqds of a registration storm
+// combined.
 func (b *bench) single(ctx context.Context) error {
 	topics := b.sizes.nsqds * b.sizes.topics
 	took := map[string]*figure{nsqlookupd: {who: nsqlookupd}, raftlookupd: {who: raftlookupd}}

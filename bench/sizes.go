@@ -17,7 +17,7 @@ type sizes struct {
 	channels int
 	// commits is the number of sequential REGISTERs that each wait for their commit.
 	commits int
-	// producers is the number of producers of the widest topic.
+	// producers is the number of nsqds that produce the topic with the most producers.
 	producers int
 	// clients is the number of concurrent HTTP clients.
 	clients int
@@ -25,7 +25,7 @@ type sizes struct {
 	load time.Duration
 	// underLoad is the time limit for a storm with concurrent readers.
 	underLoad time.Duration
-	// settle is the idle time before memory is read.
+	// settle is how long the servers are left idle before their memory use is read.
 	settle time.Duration
 	// idle is the number of connections that only send PINGs.
 	idle     int

@@ -61,8 +61,8 @@ func (s *stage) fill(ctx context.Context, label string, topics int) error {
 	return s.await(ctx, s.topics, stormTimeout)
 }
 
-// storm calls fill and measures its cost. The answered result is the time until the last nsqd
-// received its last OK.
+// storm calls fill and measures the cost of that call. The result named answered is the time until
+// every nsqd had received its last OK.
 func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, answered time.Duration, err error) {
 	s.fleet.resetCounters()
 	m, err := startMeter(s.processes()...)

@@ -9,8 +9,8 @@ import (
 // stormWarm is the number of topics that each nsqd registers first, as a warm-up.
 const stormWarm = 5
 
-// storm measures all nsqds registering all their topics at the same time, as they do after a
-// lookupd has restarted.
+// storm measures a registration storm: all nsqds register all their topics at the same time, as
+// they do after a lookupd has restarted.
 func (b *bench) storm(ctx context.Context) error {
 	theirs, ours, alone := &figure{who: nsqlookupd}, &figure{who: raftlookupd}, &figure{who: raftlookupd}
 	floor := &figure{who: bareRaft}

@@ -32,7 +32,7 @@ const quiet = "-log-level=error"
 func (b *bench) nsqlookupd(ctx context.Context) (*system, error) { return b.nsqlookupds(1)(ctx) }
 
 // nsqlookupds returns a starter for n independent nsqlookupds. Apart from addresses, log level and
-// the given flags, they run with their defaults.
+// the given flags, the servers run with their defaults.
 func (b *bench) nsqlookupds(n int, flags ...string) starter {
 	return func(ctx context.Context) (*system, error) {
 		s, err := b.newSystem(nsqlookupd)
@@ -86,7 +86,8 @@ func (b *bench) raftlookupd(ctx context.Context, replicas int, flags ...string) 
 	return s, s.start(ctx)
 }
 
-// newReplica prepares a replica without starting it, and returns its gossip address too.
+// newReplica prepares a replica without starting it, and returns the replica and its gossip
+// address.
 func (b *bench) newReplica(s *system, number int) (l *lookupd, gossip string, err error) {
 	at, err := subprocess.FreeAddresses(4)
 	if err != nil {
@@ -114,7 +115,7 @@ func (b *bench) newSystem(who string) (*system, error) {
 	return &system{who: who, dir: dir}, nil
 }
 
-// start starts all servers and waits until they are ready. On failure it kills them all.
+// start starts all servers and waits until they are ready. If that fails, start kills all servers.
 func (s *system) start(ctx context.Context) error {
 	for _, l := range s.servers {
 		if err := l.start(ctx); err != nil {
@@ -220,8 +221,8 @@ func (s *system) await(ctx context.Context, topics int, within time.Duration) er
 	return until(ctx, pollInterval, within, func(ctx context.Context) error { return s.hasApplied(ctx, topics) })
 }
 
-// hasApplied returns nil if every replica has no pending changes and at least the given number of
-// topics. nsqlookupd needs no check, because it applies a change before it responds.
+// hasApplied returns nil if every replica holds at least the given number of topics and has no
+// pending changes. nsqlookupd needs no check, because it applies a change before it responds.
 func (s *system) hasApplied(ctx context.Context, topics int) error {
 	if s.who == nsqlookupd {
 		return nil

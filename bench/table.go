@@ -79,7 +79,7 @@ type row struct {
 	limits string
 }
 
-// ratio formats raftlookupd's median divided by the baseline's.
+// ratio formats raftlookupd's median divided by the median of the baseline figure.
 func (r row) ratio() string {
 	theirs := median(r.theirs.values)
 	if theirs == 0 || len(r.ours.values) == 0 {

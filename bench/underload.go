@@ -102,7 +102,7 @@ func (b *bench) oneUnderLoad(ctx context.Context, start starter, to *latencies) 
 	done()
 	if to.abandoned {
 		st.close()
-		// Ignore the storm's error, because the servers were killed.
+		// The servers were killed on purpose, so ignore the error that the storm returns.
 		<-stormed
 	}
 	if err := errors.Join(err, readErr); err != nil {

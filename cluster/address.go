@@ -12,11 +12,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// findAddress fills in the advertised addresses that were not configured. It may block on DNS.
-// seeds are the gossip addresses of other replicas, and lookUp resolves this machine's own names.
+// findAddress fills in the advertised addresses that were not configured, and may block on DNS. The
+// seeds argument lists the gossip addresses of other replicas. The lookUp function resolves this
+// machine's own names.
 //
-// Gossip needs an IP address. Many systems resolve their own hostname to 127.0.1.1, so findAddress
-// replaces such a name with an address from which the seeds are reachable.
+// Gossip needs an IP address that other replicas can reach. Many systems resolve their own hostname
+// to the loopback address 127.0.1.1. findAddress replaces such a name with a local address from
+// which the seeds are reachable.
 func (n *Network) findAddress(h host.Host, seeds []string, lookUp func(context.Context, string) []netip.Addr) {
 	host, port, err := net.SplitHostPort(n.Gossip.Advertise)
 	if err != nil {
@@ -42,7 +44,8 @@ func (n *Network) findAddress(h host.Host, seeds []string, lookUp func(context.C
 	}
 }
 
-// checkPorts returns an error if this replica has peers but no ports on which they could connect.
+// checkPorts returns an error if this replica has peers but no ports to which those peers could
+// connect.
 func (n *Network) checkPorts(seeds []string) error {
 	if n.Without.Ports == "" || len(seeds) == 0 {
 		return nil
@@ -60,9 +63,9 @@ func withPort(host, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// canAnnounce reports whether gossip can advertise host. If host is a DNS name, it also returns the
-// IP address to advertise. explicit is true if the operator configured host specifically for
-// gossip.
+// canAnnounce reports whether gossip can advertise the given host. If the host is a DNS name,
+// canAnnounce also returns the IP address to advertise. The explicit argument is true if the
+// operator configured the host specifically for gossip.
 func canAnnounce(host string, explicit bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
 	if host == "" || hostaddr.IsLiteral(host) || explicit && hostaddr.IsLoopback(host) {
 		return "", host != ""

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// announceTimeout bounds the announcement to one replica. It is longer than a probe takes,
-	// because the receiver may first probe whether an earlier process of this replica is still
-	// running.
+	// announceTimeout bounds the announcement to one replica. Before the receiver responds, it may
+	// probe whether an earlier process of this replica is still running. The timeout is therefore
+	// longer than such a probe takes.
 	announceTimeout = 700 * time.Millisecond
 	// announceRetry is how often a failed announcement is retried.
 	announceRetry = 2 * time.Second
@@ -23,9 +23,9 @@ const (
 // announcer tells the other replicas that this replica has started, by opening a connection to each
 // of them and performing only the handshake.
 //
-// Replicas remember each other's start history. They can therefore detect a data path that was
-// copied or restored from an older version, and reject its replica in the handshake. See
-// peers.Table.Meet.
+// Each replica remembers the start history of the others. From that history it can tell when a peer
+// runs on a data path that was copied or restored from an older version, and it rejects that peer
+// in the handshake. See peers.Table.Meet.
 type announcer struct {
 	data    *storage.DataPath
 	port    *port.Port
@@ -33,9 +33,9 @@ type announcer struct {
 	members *gossip.Members
 }
 
-// announce sends the handshake to all known replicas, and blocks for announceTimeout at most. It
-// ignores replicas that do not respond. If a replica rejects this data path, the cluster port calls
-// identity.DataRefused.
+// announce sends the handshake to all known replicas, and blocks for announceTimeout at most.
+// Replicas that do not respond are ignored. If a replica rejects this data path, the cluster port
+// calls identity.DataRefused.
 func (a *announcer) announce() {
 	var wg sync.WaitGroup
 	for _, known := range a.peers.All() {
@@ -44,9 +44,9 @@ func (a *announcer) announce() {
 	wg.Wait()
 }
 
-// announceToMembers performs a handshake with each member that has restarted according to gossip,
-// or whose IP address is not cached. The handshake records the start and the address in the peer
-// table. announceToMembers runs until ctx is canceled.
+// announceToMembers performs a handshake with a member when gossip reports that the member has
+// restarted, or when the member's IP address is not cached. The handshake records the restart and
+// the address in the peer table. announceToMembers runs until ctx is canceled.
 func (a *announcer) announceToMembers(ctx context.Context) error {
 	t := time.NewTicker(announceRetry)
 	defer t.Stop()

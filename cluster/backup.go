@@ -13,8 +13,8 @@ import (
 )
 
 // Backup returns the index of the registry's newest state, and a function that writes that state in
-// the format of package snapfile. The function may be called later and more than once, and blocks
-// only on its writer. Backup itself blocks and fails like Read.
+// the format defined by the snapfile package. The function may be called later and more than once,
+// and blocks only on its writer. Backup itself blocks and fails under the same conditions as Read.
 func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error) {
 	state, err := r.Read(ctx, "")
 	if err != nil {
@@ -36,14 +36,14 @@ func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Write
 	return state.Index(), func(w io.Writer) error { return writeBackup(w, h, state) }, nil
 }
 
-// writeBackup writes a header and a state in the format of package snapfile.
+// writeBackup writes a header and a state in the format defined by the snapfile package.
 func writeBackup(w io.Writer, h snapfile.Header, state *fsm.State) error {
 	file, err := snapfile.NewWriter(w, h)
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
-	// Do not close the file after an error. Closing would write the trailer, and only a missing
-	// trailer makes readers reject the file as incomplete.
+	// Do not close the file after an error. Closing would write the trailer, and readers would then
+	// take the incomplete file for a complete one.
 	if _, err := state.WriteTo(file); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
@@ -81,7 +81,7 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 	return file.Header, contents, nil
 }
 
-// badBackup wraps an error about the contents of the file in api.ErrBadBackup.
+// badBackup wraps err, which describes a problem with the file's contents, in api.ErrBadBackup.
 func badBackup(err error) error {
 	for _, bad := range []error{snapfile.ErrDamaged, snapfile.ErrNotSnapshot, snapfile.ErrTooNew,
 		fsm.ErrCorrupt, fsm.ErrTooNew} {

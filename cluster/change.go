@@ -8,8 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// changeWait is how long Change waits while commits are fast. It is below the 5 s after which
-// nsqadmin gives up (-http-client-request-timeout in nsqio/nsq, apps/nsqadmin/main.go).
+// changeWait is how long Change waits for a commit when commits are fast. nsqadmin gives up after 5
+// s (-http-client-request-timeout in nsqio/nsq, apps/nsqadmin/main.go), so the wait is shorter than
+// that.
 const changeWait = 3 * time.Second
 
 // changeResult receives the result of a change.
@@ -18,11 +19,12 @@ type changeResult chan error
 // Complete implements journal.Completer.
 func (c changeResult) Complete(_ uint64, err error) { c <- err }
 
-// Change proposes a change on behalf of an HTTP client, and blocks until it is committed and
-// applied on this replica. It gives up after 3 s, or after up to 10 s while commits are slow.
+// Change proposes a change on behalf of an HTTP client, and blocks until the change is committed
+// and applied on this replica. The call times out after 3 s. When commits are slow, the timeout
+// grows to at most 10 s.
 //
-// An error from package fsm means that the registry rejected the change, and api.ErrRefused means
-// that some replica runs a release that does not support it. After api.ErrNoLeader or
+// An error from the fsm package means that the registry rejected the change. api.ErrRefused means
+// that some replica runs a release that does not support the change. After api.ErrNoLeader or
 // api.ErrNotCommitted the change may still be committed.
 func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	switch {

@@ -15,15 +15,15 @@ import (
 // snapshotWait is how long a compaction waits for its snapshot.
 const snapshotWait = time.Minute
 
-// compactor bounds the size of the log in bytes, because hashicorp/raft bounds only the number of
-// entries. See storage.CountedLog.
+// compactor bounds the size of the log in bytes. hashicorp/raft bounds only the number of entries.
+// See storage.CountedLog.
 type compactor struct {
 	stores *storage.Stores
 	raft   *raft.Raft
 	log    *slog.Logger
 }
 
-// run compacts the log whenever it has grown too large, until ctx is canceled.
+// run compacts the log whenever the log has grown too large. It returns when ctx is canceled.
 func (c *compactor) run(ctx context.Context) error {
 	for {
 		select {

@@ -20,8 +20,8 @@ type Config struct {
 
 	// Name must be unique among the live replicas of a cluster.
 	Name string
-	// NameGiven is true if the operator chose Name. Otherwise a name stored in the data path takes
-	// precedence.
+	// NameGiven is true if the operator chose Name. If NameGiven is false, a name stored in the
+	// data path takes precedence over Name.
 	NameGiven bool
 	// DataPath is the directory for the log and the snapshots. Open creates it if necessary.
 	DataPath string
@@ -35,8 +35,8 @@ type Config struct {
 	BootstrapExpect int
 	// Reader makes the replica hold a copy of the registry without voting.
 	Reader bool
-	// Left carries the result of Replica.HasLeft across a restart within the same process. If it is
-	// true, the replica does not look for a cluster until Join is called.
+	// Left carries the result of Replica.HasLeft across a restart within the same process. If Left
+	// is true, the replica does not look for a cluster until Join is called.
 	Left bool
 
 	Limits Limits
@@ -44,12 +44,13 @@ type Config struct {
 
 	Logger *slog.Logger
 	// Conditions collects the faults that only this replica can observe, and reports them to the
-	// other replicas as findings. nil discards them.
+	// other replicas as findings. If Conditions is nil, the faults are discarded.
 	Conditions *findings.Conditions
-	// Errors watches Logger for errors that repeat, which also become findings. It may be nil.
+	// Errors detects errors that are logged repeatedly through Logger. Such errors also become
+	// findings. Errors may be nil.
 	Errors *findings.ErrorLog
-	// ReadsNeedLeader is true if the default consistency level of lookups is above local, so that
-	// lookups fail without a leader. It is used for status reporting.
+	// ReadsNeedLeader is true if the default consistency level of lookups is stricter than "local",
+	// which makes lookups fail without a leader. The field is used for status reporting.
 	ReadsNeedLeader bool
 	// Paused reports whether this process was suspended at any point since the given time. If
 	// Paused is nil, the process is assumed never to have been suspended.
@@ -65,8 +66,8 @@ type Limits struct {
 	// RegisterWindow is how many changes of one session may be acknowledged before they are
 	// applied. With 0, each change waits for its commit.
 	RegisterWindow int
-	// Overlay keeps this replica ready and accepting nsqds when there is no quorum. Its local reads
-	// then include uncommitted changes.
+	// If Overlay is true, this replica stays ready and keeps accepting nsqds when there is no
+	// quorum. Its local reads then include uncommitted changes.
 	Overlay bool
 
 	Topics           int

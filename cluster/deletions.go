@@ -52,8 +52,8 @@ func (d *deletions) observe(o *fsm.Outcome, own string, now time.Time) {
 	}
 }
 
-// ignoreRepeated filters the result of a change. It returns nil instead of err if the change tried
-// to delete a channel that was just deleted through another replica.
+// ignoreRepeated returns nil if the change tried to delete a channel that was just deleted through
+// another replica. In all other cases it returns err, the result of the change.
 func (d *deletions) ignoreRepeated(err error, c fsm.Change, now time.Time) error {
 	if errors.Is(err, fsm.ErrChannelNotFound) && d.includes(c.Topic, c.Channel, now) {
 		return nil
@@ -61,8 +61,8 @@ func (d *deletions) ignoreRepeated(err error, c fsm.Change, now time.Time) error
 	return err
 }
 
-// includes reports whether the channel or its topic was deleted through another replica within
-// deletionKept.
+// includes reports whether the channel or its topic was deleted through another replica recently,
+// that is, no more than deletionKept ago.
 func (d *deletions) includes(topic, channel string, now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

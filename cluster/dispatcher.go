@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// dispatcher delivers the effects of applied entries to the other components. raftFSM calls it on
-// Raft's apply goroutine, so its methods must not block.
+// dispatcher delivers the effects of applied entries to the other components. raftFSM calls the
+// dispatcher on Raft's apply goroutine, so the dispatcher's methods must not block.
 type dispatcher struct {
 	data     *storage.DataPath
 	stores   *storage.Stores
@@ -28,13 +28,13 @@ type dispatcher struct {
 	// fail shuts this replica down.
 	fail func(error)
 
-	// divergences counts the checkpoints at which the registry's fingerprint differed from the
-	// leader's, since this replica started.
+	// divergences counts how many checkpoints since this replica started have shown a mismatch
+	// between its registry's fingerprint and the leader's.
 	divergences atomic.Int64
 
 	deletions deletions
-	// diverges is set when the registry's fingerprint differs from the leader's. It is cleared when
-	// a snapshot replaces the registry.
+	// diverges is set when the registry's fingerprint differs from the leader's. The flag is
+	// cleared when a snapshot replaces the registry.
 	diverges atomic.Bool
 }
 
@@ -82,11 +82,11 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 	}
 }
 
-// started durably records that the log has entries, so that a later start can recognize an empty
-// log as damage.
+// started durably records that the log has entries. If the log is empty at a later start, the
+// replica then knows that the log was damaged.
 func (d *dispatcher) started() {
-	// Only a replica that a leader has added needs this. If the replica bootstrapped its cluster,
-	// Membership records the phase instead.
+	// This record is needed only if a leader added this replica. If this replica bootstrapped its
+	// cluster, Membership records the phase instead.
 	if d.data.Identity().Phase != storage.Admitted {
 		return
 	}
@@ -97,8 +97,8 @@ func (d *dispatcher) started() {
 
 // restored delivers the effects of a snapshot that has replaced the registry.
 func (d *dispatcher) restored() {
-	// The error can be ignored, because the obsolete entries are then removed before the next
-	// append or at the next start.
+	// A failure here is not fatal. The obsolete entries are then removed before the next append or
+	// at the next start.
 	if err := d.stores.DropObsolete(); err != nil {
 		d.log.Warn("cannot delete log entries that a snapshot made obsolete", "error", err)
 	}
@@ -109,14 +109,16 @@ func (d *dispatcher) restored() {
 	d.catchUp(s)
 }
 
-// catchUp reconciles the journal and the sessions with a restored state, because the entries that a
-// snapshot covers produce no events.
+// catchUp reconciles the journal and the sessions with a state that was restored from a snapshot.
+// The entries that the snapshot covers produce no events, so the journal and the sessions have not
+// heard of them.
 func (d *dispatcher) catchUp(s *fsm.State) {
 	me, ok := s.Replica(d.data.ID)
 	if !ok || !d.journal.Owns(me.ID, me.Incarnation) {
 		return
 	}
-	// The snapshot may include a backup restore, whose Resync event this replica has missed.
+	// The snapshot may cover the restore of a backup. In that case this replica has missed the
+	// Resync event of that restore.
 	d.sessions.Resync(s)
 	held := s.SessionsOf(me.ID, me.Incarnation)
 	for _, mine := range d.sessions.All() {
@@ -124,7 +126,7 @@ func (d *dispatcher) catchUp(s *fsm.State) {
 			d.sessions.Reopen(n)
 		}
 	}
-	// Update the journal last, for the same reason as in applied.
+	// Update the journal last, for the same reason as in dispatcher.applied.
 	d.journal.Observe(me.Last, func(uint64) error { return nil })
 	d.journal.SetLost(me.Lost)
 }

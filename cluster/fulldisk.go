@@ -13,7 +13,8 @@ import (
 
 const (
 	// fullDiskRetry is the initial interval between test writes to a full disk. If the disk fills
-	// up again within one interval of having space, the interval doubles, up to fullDiskMaxRetry.
+	// up again within one interval after space became available, the interval doubles, up to
+	// fullDiskMaxRetry.
 	fullDiskRetry    = time.Second
 	fullDiskMaxRetry = 30 * time.Second
 	// freeSpaceInterval is how often to check the free space, so that an idle replica notices a
@@ -23,15 +24,15 @@ const (
 	fullDiskLogInterval = time.Minute
 )
 
-// fullDiskWatch detects when the disk becomes full and when it has space again. In between, this
-// replica accepts no changes. See storage.Space.
+// fullDiskWatch detects when the disk becomes full and when it has space again. While the disk is
+// full, this replica accepts no changes. See storage.Space.
 type fullDiskWatch struct {
 	data   *storage.DataPath
 	stores *storage.Stores
 	log    *slog.Logger
 }
 
-// run waits for free space whenever the disk is full, until ctx is canceled.
+// run waits for free space each time the disk becomes full. It returns when ctx is canceled.
 func (w *fullDiskWatch) run(ctx context.Context) error {
 	var cleared time.Time // cleared is when space last became available.
 	retry := fullDiskRetry
@@ -56,12 +57,12 @@ func (w *fullDiskWatch) run(ctx context.Context) error {
 	}
 }
 
-// checkFreeSpace marks the disk as full if it has less free space than the log needs and a test
-// write fails. Low free space alone is not conclusive, because the log may be able to reuse free
-// pages within its file.
+// checkFreeSpace marks the disk as full if the disk has less free space than the log needs and a
+// test write fails. Low free space alone is not conclusive, because the log may be able to reuse
+// free pages within its file.
 //
-// It does nothing until this replica has a cluster, so that a full disk does not prevent the
-// bootstrap.
+// checkFreeSpace does nothing until this replica belongs to a cluster, so that a full disk does not
+// prevent the bootstrap.
 func (w *fullDiskWatch) checkFreeSpace() {
 	if w.data.Cluster() == "" {
 		return

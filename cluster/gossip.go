@@ -15,8 +15,8 @@ import (
 // replicas.
 type GossipConfig = gossip.Config
 
-// startGossip starts gossip and gives it the addresses at which to look for other replicas. It may
-// block on a DNS lookup.
+// startGossip starts gossip and gives it the addresses at which to look for other replicas.
+// startGossip may block on a DNS lookup.
 func startGossip(
 	cfg Config,
 	data *storage.DataPath,
@@ -50,9 +50,9 @@ func seeds(cfg Config, data *storage.DataPath) []string {
 // GossipPort returns the port on which gossip listens.
 func (r *Replica) GossipPort() int { return r.gossip.Port }
 
-// joinIfMissing is called for a replica that has connected to this one. If gossip does not list
-// that replica as a live member of this cluster, joinIfMissing makes gossip retry its join
-// addresses.
+// joinIfMissing is called when another replica connects to this one. If gossip does not list the
+// other replica as a live member of this cluster, joinIfMissing makes gossip contact the join
+// addresses again.
 func (r *Replica) joinIfMissing(id string) {
 	m, known := r.members.Get(id)
 	if !known || !m.Alive || (m.Cluster != "" && m.Cluster != r.data.Cluster()) {

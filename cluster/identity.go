@@ -18,8 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// errDataRefused means that the data path is a copy, or older than what the cluster has seen from
-// this replica.
+// errDataRefused means that the data path is a copy, or is older than the data that the cluster has
+// already seen from this replica.
 var errDataRefused = errors.New("this replica's data path is refused by its cluster")
 
 // identity describes this replica to the other replicas, in handshakes and in gossip. It implements
@@ -35,7 +35,8 @@ type identity struct {
 	members  *gossip.Members
 	fail     func(error)
 
-	// left is true while this replica is leaving or has left its cluster, so that no leader adds it.
+	// left is true while this replica is leaving or has left its cluster. The flag keeps leaders
+	// from adding the replica again.
 	left atomic.Bool
 }
 
@@ -83,16 +84,16 @@ func (i *identity) Hello() peers.Hello {
 		GossipKey: i.keys.Gossip().Used(),
 	}
 	// Report the current end of the log, because Raft may have acknowledged new entries since the
-	// start. A shorter log would make the data path look like an outdated copy.
+	// start. Reporting an older, shorter log would make the data path look like an outdated copy.
 	if last, err := i.log.LastIndex(); err == nil {
 		h.Last = max(h.Last, last)
 	}
 	return h
 }
 
-// gossipAddress returns this process's gossip address, or "" if gossip is not running yet. Matching
-// the ID is not enough: a member with the same ID may be an earlier process of this replica, or one
-// that runs on a copy of its data path.
+// gossipAddress returns this process's gossip address, or "" if gossip is not running yet. The
+// gossip member cannot be identified by ID alone. A member with the same ID may be an earlier
+// process of this replica, or a process that runs on a copy of this replica's data path.
 func (i *identity) gossipAddress(me gossip.Meta) string {
 	if m, _ := i.members.Get(me.ID); m.Start == me.Start && m.Nonce == me.Nonce {
 		return m.Gossip
@@ -100,8 +101,8 @@ func (i *identity) gossipAddress(me gossip.Meta) string {
 	return ""
 }
 
-// DataRefused implements port.Local. The port has already closed all connections, because a vote
-// from this replica could elect a leader that lacks an acknowledged change.
+// DataRefused implements port.Local. The port has already closed all connections. This replica's
+// data may be outdated, so its vote could elect a leader that lacks an acknowledged change.
 func (i *identity) DataRefused(reason string) {
 	i.fail(fmt.Errorf("%w: %s", errDataRefused, reason))
 }

@@ -11,10 +11,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Instruments lets a simulation check invariants across replicas that no client can observe. The
-// zero value does nothing. The functions may be called concurrently, and must not block.
+// Instruments exposes internal events that no client can observe, so that a simulation can check
+// invariants across replicas. The zero value does nothing. The functions may be called
+// concurrently, and must not block.
 type Instruments struct {
-	// Opened receives the replica before it serves its first request.
+	// Opened is called with the new replica before that replica serves its first request.
 	Opened func(*Replica)
 	// Voted is called on a candidate for each vote that it has received, including its own.
 	Voted func(cluster, voter string, request *raft.RequestVoteRequest)
@@ -22,8 +23,8 @@ type Instruments struct {
 	Elected func(cluster string, term uint64, leader string)
 	// Applying is called for each entry that Raft passes to the registry as committed.
 	Applying func(cluster string, entry *raft.Log)
-	// TrailingLogs, unless it is 0, shortens the log to about this many entries, so that snapshots
-	// are taken and sent within seconds.
+	// If TrailingLogs is not 0, the log is kept to about this many entries, so that snapshots are
+	// taken and sent within seconds.
 	TrailingLogs uint64
 }
 
@@ -36,7 +37,7 @@ func (i Instruments) shorten(c *raft.Config) {
 	}
 }
 
-// watchVotes returns a transport that calls Voted.
+// watchVotes returns a transport that reports each granted vote to the Voted callback.
 func (i Instruments) watchVotes(t *raftnet.Transport, data *storage.DataPath) raft.Transport {
 	if i.Voted == nil {
 		return t
@@ -66,10 +67,11 @@ func (w voteWatch) RequestVote(
 	return err
 }
 
-// Inspection is the internal state of a replica, without any of the judgments in its status.
+// Inspection is the raw internal state of a replica. Unlike the replica's status, it contains no
+// interpretation.
 type Inspection struct {
 	ID string
-	// Cluster is "" while the replica is blank.
+	// Cluster is "" until the replica belongs to a cluster.
 	Cluster string
 	Term    uint64
 	// VotedIn is the term of the last vote that the replica has stored, or 0.
@@ -78,7 +80,7 @@ type Inspection struct {
 	Ready   bool
 	// Left is true while the replica is leaving or has left its cluster.
 	Left bool
-	// LastIndex and LastTerm describe the end of the log or of the newest snapshot.
+	// LastIndex and LastTerm identify the last entry in the log or in the newest snapshot.
 	LastIndex uint64
 	LastTerm  uint64
 	// Servers is the latest configuration. It maps the ID of each server to whether it votes.
@@ -100,7 +102,8 @@ func (r *Replica) Inspect() Inspection {
 		servers[id] = server.Suffrage == raft.Voter
 	}
 	ready, _, _ := r.readinessFacts().isReady()
-	votedIn, _ := r.stores.Stable.GetUint64([]byte("LastVoteTerm")) // The key is hashicorp/raft's.
+	// hashicorp/raft stores the term of its last vote under this key.
+	votedIn, _ := r.stores.Stable.GetUint64([]byte("LastVoteTerm"))
 	return Inspection{
 		ID:          r.data.ID,
 		Cluster:     r.data.Cluster(),

@@ -18,8 +18,8 @@ import (
 // AdmissionPeriod is how often the leader compares Raft's servers with the members that gossip reports.
 const AdmissionPeriod = 500 * time.Millisecond
 
-// reconcileMembers adds the members that gossip reports to Raft as non-voters, which autopilot
-// later promotes. It runs after each gossip change and every AdmissionPeriod, until ctx is
+// reconcileMembers adds new gossip members to Raft as non-voters. Autopilot promotes them later.
+// reconcileMembers does this after each gossip change and every AdmissionPeriod, until ctx is
 // canceled.
 func (l *Leader) reconcileMembers(ctx context.Context) {
 	t := time.NewTicker(AdmissionPeriod)
@@ -37,8 +37,9 @@ func (l *Leader) reconcileMembers(ctx context.Context) {
 	}
 }
 
-// ReconcileMember adds a gossip member to the cluster if it is not a server yet. It returns the
-// reason if the member has to wait, and the zero Admission otherwise. It may block for seconds.
+// ReconcileMember adds a gossip member to the cluster if the member is not a Raft server yet. If
+// the member is rejected or has to wait, the returned Admission gives the reason. In all other
+// cases the Admission is zero. The call may block for seconds.
 func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission {
 	servers := l.servers.All()
 	c := candidate{Member: m, self: m.ID == l.data.ID, leaving: l.isLeaving(m)}
@@ -60,8 +61,8 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	if why := l.newcomers.waits(time.Now()); why != "" {
 		return Admission{Delayed: why}
 	}
-	// A replica consents to joining by accepting the cluster's keys, so the configuration must not
-	// change until it has accepted them.
+	// A replica consents to joining by accepting the cluster's keys, so do not add the replica to
+	// Raft's configuration until it has accepted the keys.
 	added, err := l.keys.Admit(ctx, m.ID)
 	defer added()
 	if err != nil {
@@ -77,8 +78,9 @@ func (l *Leader) ReconcileMember(ctx context.Context, m gossip.Member) Admission
 	return Admission{}
 }
 
-// prepareAdmission removes the dead servers that have the same name as a new replica. It returns an
-// error if the replica must not be added now. The caller holds l.reconfiguring.
+// prepareAdmission removes the dead servers that have the same name as a new replica.
+// prepareAdmission returns an error if the new replica must not be added now. The caller holds
+// l.reconfiguring.
 func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesakes []string) error {
 	if me, _ := l.members.Get(l.data.ID); me.Left {
 		return errors.New("the leader is leaving the cluster")
@@ -110,8 +112,8 @@ type candidate struct {
 // waits reports whether the member wants to join the cluster and has not been added yet.
 func (c candidate) waits() bool { return c.Alive && !c.Left && !c.self && !c.server && !c.leaving }
 
-// isLeaving reports whether the leader removed the member at its own request, and gossip has not
-// caught up with that yet.
+// isLeaving reports whether the member was removed at its own request but is still listed by
+// gossip.
 func (l *Leader) isLeaving(m gossip.Member) bool {
 	removed, ok := l.Leaving.Load(m.ID)
 	if ok && !stillLeaves(m, removed.(uint64)) {
@@ -128,8 +130,8 @@ func stillLeaves(m gossip.Member, incarnation uint64) bool {
 	return !m.Left && m.Incarnation == incarnation
 }
 
-// refusal returns why a member is rejected outright, or "" if it is not. A member that merely has
-// to wait is not rejected.
+// refusal returns the reason for rejecting a member outright. It returns "" if the member may join,
+// even if the member has to wait first.
 func (l *Leader) refusal(m gossip.Member) string {
 	if m.Cluster != "" && m.Cluster != l.data.Cluster() {
 		return l.foreign(m)
@@ -146,9 +148,9 @@ func (l *Leader) refusal(m gossip.Member) string {
 	return v.Explain(known, said)
 }
 
-// afterProbe decides whether to add a member now. answered is true if the member responded to the
-// leader's probe under its own ID. Only that response counts as a sign of life, because gossip
-// keeps reporting a replica for a while after it was killed and removed.
+// afterProbe decides whether to add a member now. The answered argument is true if the member
+// responded to the leader's probe under its own ID. Only that response counts as a sign of life,
+// because gossip keeps reporting a replica for a while after the replica was killed and removed.
 func afterProbe(answered bool, state peers.State) (add bool, waits Admission) {
 	switch {
 	case answered:

@@ -9,8 +9,8 @@ import (
 )
 
 // checkpointInterval is the number of log entries between checkpoints. The registry's history of
-// fingerprints is longer than this interval, so every replica still has its own fingerprint to
-// compare with a checkpoint.
+// fingerprints is longer than this interval. When a checkpoint arrives, every replica therefore
+// still has its own fingerprint for that index to compare with.
 const checkpointInterval = 1024
 
 // idleCheckpoint is how long the log may be idle before the leader commits a checkpoint. The
@@ -18,8 +18,8 @@ const checkpointInterval = 1024
 // becomes slow or recovers.
 const idleCheckpoint = 30 * time.Second
 
-// checkpoints commits the registry's fingerprint every checkpointInterval entries, and after
-// idleCheckpoint without entries. It runs until ctx is canceled.
+// checkpoints commits the registry's fingerprint every checkpointInterval entries, and also
+// whenever the log has been idle for idleCheckpoint. It runs until ctx is canceled.
 func (l *Leader) checkpoints(ctx context.Context) {
 	newest := l.registry.Head().Index()
 	// The term began with a checkpoint, so count from here.
@@ -35,14 +35,14 @@ func (l *Leader) checkpoints(ctx context.Context) {
 type checkpointClock struct {
 	// last is the registry's index at the last checkpoint.
 	last uint64
-	// newest is the registry's index at the last call of due.
+	// newest is the registry's index at the last call of the due method.
 	newest uint64
 	// idle is how long the registry's index has been unchanged.
 	idle time.Duration
 }
 
-// due reports whether a checkpoint is due at the given index, and if so records it as taken. step
-// is the time since the previous call.
+// due reports whether a checkpoint is due at the given index, and if so records the checkpoint as
+// taken. The step argument is the time since the previous call.
 func (c *checkpointClock) due(index uint64, step time.Duration) bool {
 	if c.idle += step; index != c.newest {
 		c.newest = index

@@ -22,7 +22,8 @@ import (
 // then.
 var errFormat = errors.New("the entry has a format that is not in force")
 
-// checkFormat returns errFormat if an entry needs a newer log format than inForce.
+// checkFormat returns errFormat if an entry needs a newer log format than the one that the cluster
+// uses, given in the inForce argument.
 func checkFormat(entry []byte, inForce uint64) error {
 	if inForce >= KnownFormat {
 		return nil
@@ -34,7 +35,8 @@ func checkFormat(entry []byte, inForce uint64) error {
 	return err
 }
 
-// Propose implements journal.Proposer for the entries of this and other replicas. It blocks for EnqueueWait at most.
+// Propose implements journal.Proposer. It proposes the entries of this replica and of other replicas, and blocks
+// for EnqueueWait at most.
 func (l *Leader) Propose(entry []byte) func(context.Context) error {
 	// Fail fast on a follower. Raft would reject the entry too, but only once its main loop is
 	// free.
@@ -48,9 +50,9 @@ func (l *Leader) Propose(entry []byte) func(context.Context) error {
 	return l.apply(entry)
 }
 
-// ProposeFor proposes a batch that another replica has forwarded. It rejects an implausible
-// incarnation, because committing one would make the registry reject all of that replica's later
-// batches.
+// ProposeFor proposes a batch that another replica has forwarded. A batch with an implausible
+// incarnation is rejected. If such a batch were committed, the registry would reject all later
+// batches from that replica.
 func (l *Leader) ProposeFor(h fsm.Header, entry []byte) func(context.Context) error {
 	if known, _ := l.registry.Head().Replica(h.Replica); !storage.CanFollow(known.Incarnation, h.Incarnation) {
 		return rpc.Failed(fmt.Errorf("%w: incarnation %d cannot follow %d",
@@ -69,8 +71,9 @@ func (l *Leader) apply(entry []byte) func(context.Context) error {
 	}
 }
 
-// outcomeOf waits until an entry is applied. It returns nil, or the registry's reason for rejecting
-// the entry. After any other error the entry may still be committed.
+// outcomeOf waits until an entry is applied. The result is nil if the registry accepted the entry,
+// and the registry's reason if the registry rejected it. After any other error the entry may still
+// be committed.
 func outcomeOf(ctx context.Context, future raft.ApplyFuture) error {
 	if err := await.Future(ctx, future); err != nil {
 		return err
@@ -82,8 +85,9 @@ func outcomeOf(ctx context.Context, future raft.ApplyFuture) error {
 }
 
 // ProposeCommands commits the leader's own commands, in as many log entries as they need, and
-// blocks until they are applied. If it returns false, the caller (or the next leader) decides again
-// from the registry's current state. Commands are idempotent, so committing one twice is harmless.
+// blocks until the commands are applied. If ProposeCommands returns false, the caller (or the next
+// leader) decides again from the registry's current state. Commands are idempotent, so committing
+// one twice is harmless.
 func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 	for len(changes) > 0 {
 		n := commandsThatFit(changes)
@@ -100,7 +104,8 @@ func (l *Leader) ProposeCommands(changes ...fsm.Change) bool {
 	return true
 }
 
-// commandsThatFit returns how many of the commands fit into one log entry, which is at least one.
+// commandsThatFit returns how many of the commands fit into one log entry. The result is at least
+// one.
 func commandsThatFit(changes []fsm.Change) int {
 	size := 0
 	for i, c := range changes {

@@ -15,12 +15,12 @@ import (
 // configTimeout bounds the commit of a configuration change. It allows for slow disks.
 const configTimeout = requestTimeout
 
-// reconfigure changes Raft's configuration. It first calls the check function, if there is one, and
-// changes nothing if that returns an error.
+// reconfigure changes Raft's configuration. If the check function is not nil, reconfigure calls it
+// first, and makes no change if check returns an error.
 //
 // Changes are serialized, so the conditions that the check function verified still hold when the
-// change is made. The library can make a change conditional on a configuration index, but it does
-// not expose the current one.
+// change is made. hashicorp/raft could instead make the change conditional on a configuration
+// index, but does not expose the current index.
 func (l *Leader) reconfigure(check func() error, change func() raft.IndexFuture) error {
 	l.reconfiguring.Lock()
 	defer l.reconfiguring.Unlock()
@@ -39,7 +39,8 @@ func awaitCommit(change raft.IndexFuture) error {
 	return await.Future(ctx, change)
 }
 
-// removeServer removes a server from Raft's configuration, unless check returns an error.
+// removeServer removes a server from Raft's configuration, unless the check function returns an
+// error.
 func (l *Leader) removeServer(id string, check func() error) error {
 	return l.reconfigure(check, func() raft.IndexFuture {
 		return l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout)
@@ -51,9 +52,9 @@ func (l *Leader) removeLocked(id string) error {
 	return awaitCommit(l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout))
 }
 
-// pilotRaft validates autopilot's decisions again before it passes them to Raft, because they are
-// based on state that is up to a second old. Promoting a server that was removed in the meantime
-// would add it back as a dead voter.
+// pilotRaft validates each of autopilot's decisions again before passing it to Raft, because
+// autopilot decides on state that is up to a second old. For example, promoting a server that was
+// removed in the meantime would add that server back as a dead voter.
 type pilotRaft struct {
 	*raft.Raft
 	leader *Leader
@@ -75,8 +76,9 @@ func checkNonvoter(servers map[string]raft.Server, id string) error {
 }
 
 // AddVoter implements autopilot.Raft. It promotes a non-voter if that server responds and a
-// majority of the enlarged set of voters responds too. For any other ID it does nothing, because
-// autopilot may ask again for a replica that it has just promoted.
+// majority of the enlarged set of voters responds too. If the ID is not that of a non-voter,
+// AddVoter does nothing, because autopilot may repeat its request for a replica that was just
+// promoted.
 func (p pilotRaft) AddVoter(
 	id raft.ServerID,
 	address raft.ServerAddress,

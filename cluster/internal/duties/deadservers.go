@@ -15,8 +15,8 @@ const (
 	// cleanupPeriod is how often to check for dead servers when Config.DeadAfter is 0.
 	cleanupPeriod = 500 * time.Millisecond
 	// shrinkAfter is how long two dead voters stay in an oversized cluster before they are removed;
-	// see deadVoterLimit. It is longer than a restart takes, because removing voters that are only
-	// restarting would reduce fault tolerance until both have rejoined.
+	// see deadVoterLimit. This time is longer than a restart takes, because removing voters that
+	// are only restarting would reduce fault tolerance until both have rejoined.
 	shrinkAfter = 30 * time.Second
 	// nonvoterDeadAfter is how long a dead non-voter (a reader, or a replica that died before its
 	// promotion) stays a member. A dead non-voter does not affect the quorum, but it blocks key
@@ -26,13 +26,14 @@ const (
 	minVoters = 3
 )
 
-// deadAges maps the ID of each dead server to how long this replica has seen it dead. Every replica
-// tracks these ages, so that a leader change does not reset them.
+// deadAges maps the ID of each dead server to how long this replica has considered that server
+// dead. Every replica tracks these ages, so that a leader change does not reset them.
 type deadAges map[string]time.Duration
 
-// advance returns the new ages of the servers that are dead now. step is the time since the
-// previous call. Ages grow only if a leader was known for that whole time, because a partitioned
-// replica sees all the others as dead.
+// advance returns the new ages of the servers that are dead now. The step argument is the time
+// since the previous call. Ages grow only if a leader was known for that whole time. Without a
+// leader, this replica may be partitioned, in which case all the other servers only appear to be
+// dead.
 func (a deadAges) advance(step time.Duration, hasLeader bool, dead []string) deadAges {
 	next := make(deadAges, len(dead))
 	for _, id := range dead {
@@ -45,8 +46,8 @@ func (a deadAges) advance(step time.Duration, hasLeader bool, dead []string) dea
 	return next
 }
 
-// oldest returns the ID of the server that has been dead the longest, or "" if none has reached the
-// limit.
+// oldest returns the ID of the server that has been dead the longest, or "" if no server has been
+// dead for the given limit.
 func (a deadAges) oldest(limit time.Duration) string {
 	var oldest string
 	for id, age := range a {
@@ -65,9 +66,10 @@ type deadServerCleanup struct {
 	hadLeader, wasLeader bool
 }
 
-// step advances the ages by the elapsed time, and returns the ID of a server whose age has reached
-// the limit, or "". The dead argument lists the servers that are dead now. The first call after an
-// election returns "", because the new leader may not have applied the whole log yet.
+// step advances the ages by the elapsed time. It returns the ID of a server whose age has reached
+// the limit, or "" if there is none. The dead argument lists the servers that are dead now. The
+// first call after an election always returns "", because the new leader may not have applied the
+// whole log yet.
 func (c *deadServerCleanup) step(elapsed, limit time.Duration, hasLeader, isLeader bool, dead []string) string {
 	c.ages = c.ages.advance(elapsed, c.hadLeader && hasLeader, dead)
 	var oldest string
@@ -79,8 +81,8 @@ func (c *deadServerCleanup) step(elapsed, limit time.Duration, hasLeader, isLead
 	return oldest
 }
 
-// deadVoterLimit returns how long a voter must have been dead before it is removed, or false if
-// dead voters must stay.
+// deadVoterLimit returns how long a voter must have been dead before it is removed. The second
+// result is false if dead voters must not be removed.
 //
 // If the number of voters is even, removing one costs nothing: four voters tolerate no more
 // failures than three. If the number is odd, removing one would reduce fault tolerance, so the dead
@@ -97,9 +99,10 @@ func (c settings) deadVoterLimit(voters, dead int) (limit time.Duration, removab
 	return 0, false
 }
 
-// CleanUpDeadServers measures how long servers have been dead, until the context is canceled. While
-// this replica leads, it removes the servers that have been dead for longer than deadVoterLimit or
-// nonvoterDeadAfter. A removed replica is added again when it comes back.
+// CleanUpDeadServers measures how long each server has been dead, and runs until the context is
+// canceled. While this replica leads, it also removes a voter that has been dead for longer than
+// deadVoterLimit, and a non-voter that has been dead for longer than nonvoterDeadAfter. A removed
+// replica is added again when it comes back.
 func (l *Leader) CleanUpDeadServers(ctx context.Context) error {
 	period := cleanupPeriod
 	if l.cfg.DeadAfter > 0 {
@@ -152,8 +155,8 @@ func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
 	l.log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.directory.NameOf(id), "id", id)
 }
 
-// checkRemovable returns an error unless the server is still dead and, if it votes, deadVoterLimit
-// allows its removal. It probes each server at most once.
+// checkRemovable returns nil if the server may be removed. The server must still be dead, and if it
+// is a voter, deadVoterLimit must allow its removal. Each server is probed at most once.
 func (l *Leader) checkRemovable(ctx context.Context, id string) error {
 	voters := l.servers.Voters()
 	if !voters[id] {
@@ -173,8 +176,8 @@ var errNoReplacement = errors.New("no other voter has replaced it")
 
 // makeRoomFor removes one unresponsive voter, if there is any, before the replica with the given ID
 // is promoted. The new voter then replaces the unresponsive one instead of enlarging the quorum, so
-// a rolling replacement can stop the next machine as soon as the promotion is done. Setting
-// Config.DeadAfter disables this.
+// a rolling replacement can stop the next machine as soon as the promotion is done. makeRoomFor
+// does nothing if Config.DeadAfter is set.
 //
 // The answering argument holds the voters that have just responded. The caller holds
 // l.reconfiguring.

@@ -17,11 +17,12 @@ type orphanAges map[fsm.OrphanGroup]time.Duration
 type orphanTick struct {
 	step   time.Duration
 	groups []fsm.OrphanGroup
-	// hasLeader is true if a leader was known throughout the interval. Orphans do not age
-	// otherwise, because their nsqds cannot register anywhere.
+	// hasLeader is true if a leader was known throughout the interval. Orphans do not age without a
+	// leader, because their nsqds cannot register anywhere then.
 	hasLeader bool
 	// isolated is true if no leader has been known for the isolation timeout. This replica has then
-	// disconnected its nsqds, so they get a full grace period again to come back.
+	// disconnected its nsqds. The grace period therefore starts over, so that the nsqds have time
+	// to come back.
 	isolated bool
 	// isLeader is true if this replica was the leader, in a single term, throughout the interval.
 	// In log format 0, orphans age only while isLeader is true, because that format does not record
@@ -53,8 +54,9 @@ func (a orphanAges) advance(tick orphanTick) orphanAges {
 	return next
 }
 
-// due returns the commands that expire the groups whose age has reached the grace period, in the
-// order of groups. format is the log entry format that the cluster is using.
+// due returns an expiry command for each group whose age has reached the grace period. The commands
+// are in the same order as the groups argument. The format argument is the log entry format that
+// the cluster is using.
 func (a orphanAges) due(grace time.Duration, format uint64, groups []fsm.OrphanGroup) []fsm.Change {
 	var changes []fsm.Change
 	for _, g := range groups {
@@ -69,7 +71,8 @@ func (a orphanAges) due(grace time.Duration, format uint64, groups []fsm.OrphanG
 	return changes
 }
 
-// returned collects the IDs of lost replicas that came back. The zero value is ready for use.
+// The returned type collects the IDs of lost replicas that came back. The zero value is ready for
+// use.
 type returned struct {
 	mu  sync.Mutex
 	ids map[string]bool
@@ -99,13 +102,15 @@ type orphanExpiry struct {
 	ages orphanAges
 	// hadLeader is true if a leader was known at the previous step.
 	hadLeader bool
-	// term is the term in which this replica led at the previous step, or 0.
+	// term is the term in which this replica led at the previous step, or 0 if it was not the
+	// leader.
 	term uint64
 }
 
-// step advances the ages by one tick. hasLeader is true if a leader is known now, and term is the
-// term in which this replica leads, or 0. step derives tick.hasLeader and tick.isLeader from these
-// arguments and their previous values.
+// step advances the ages by one tick. The hasLeader argument is true if a leader is known now. The
+// term argument is the term in which this replica leads, or 0 if it does not lead. step sets
+// tick.hasLeader and tick.isLeader by comparing these arguments with their values in the previous
+// call.
 func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, term uint64) {
 	tick.hasLeader = e.hadLeader && hasLeader
 	tick.isLeader = term != 0 && term == e.term

@@ -13,25 +13,26 @@ import (
 
 const (
 	// scansPerGrace is how many times ForgetUnused scans the registry within one grace period. A
-	// scan reads all topics, so it is much less frequent than the check for orphaned sessions.
+	// scan reads all topics, so scans are much less frequent than checks for orphaned sessions.
 	scansPerGrace = 20
 
-	// drainRetention is how long an nsqd stays marked as drained after it has disconnected. It is
-	// long enough for maintenance, and at least as long as the nsqd would otherwise be reported as
-	// offline.
+	// drainRetention is how long an nsqd stays marked as drained after it has disconnected. This is
+	// long enough for maintenance. It also covers the whole time for which a disconnected nsqd
+	// without a drain mark would be reported as offline.
 	drainRetention = 24 * time.Hour
 )
 
-// expiryRequester is what the history shows as the origin of the changes in this file.
+// expiryRequester is recorded in the history as the origin of the changes that this file makes.
 var expiryRequester = fsm.Requester{Caller: "expiry"}
 
-// ForgetUnused removes ephemeral topics and channels that no nsqd has had registered for the grace
-// period, and the drain marks of nsqds that disconnected long ago. Every replica tracks the ages,
-// so that a leader change does not reset them. ForgetUnused runs until the context is canceled.
+// ForgetUnused removes an ephemeral topic or channel once it has had no nsqd for the grace period.
+// It also removes the drain marks of nsqds that disconnected long ago. Every replica tracks the
+// ages, so that a leader change does not reset them. ForgetUnused runs until the context is
+// canceled.
 //
 // The changes go through the leader's own journal, and use only kinds of change that earlier
-// releases can apply. The registry rejects a Prune of a name that an nsqd has registered by the
-// time the entry is applied, so a concurrent registration is never lost.
+// releases can apply. If an nsqd registers a name before the Prune of that name is applied, the
+// registry rejects the Prune. A concurrent registration is therefore never lost.
 func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	var vacancies vacancyAges
 	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
@@ -54,8 +55,8 @@ func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	return nil
 }
 
-// commitWhileLeading commits changes one batch at a time, so that they never crowd the changes of
-// nsqds out of the journal. After an error, the next scan finds the remaining changes again.
+// commitWhileLeading commits changes one batch at a time, so that the journal always has room for
+// changes from nsqds. After an error, the next scan finds the remaining changes again.
 func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, changes []fsm.Change) {
 	for batch := range slices.Chunk(changes, journal.MaxBatchChanges) {
 		for _, c := range batch {
@@ -74,17 +75,16 @@ func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, cha
 type vacancyAges struct {
 	// elapsed is the sum of all steps.
 	elapsed time.Duration
-	// index is the log index of the state that was last scanned for ephemeral names without an
-	// nsqd.
+	// index is the registry's log index at the last scan for ephemeral names that have no nsqd.
 	index     uint64
 	vacancies []fsm.Vacancy
-	// firstSeen holds, for each ephemeral name without an nsqd, the value of elapsed when that was
-	// first noticed.
+	// firstSeen maps each ephemeral name that has no nsqd to the value of the elapsed field when a
+	// scan first found the name in that condition.
 	firstSeen map[fsm.Vacancy]time.Duration
 }
 
-// advance adds step to all ages, and starts tracking the ephemeral names in state that have newly
-// lost their last nsqd.
+// advance adds the step argument to all ages. It also starts tracking each ephemeral name that has
+// lost its last nsqd since the previous scan.
 func (a *vacancyAges) advance(state *fsm.State, step time.Duration) {
 	a.elapsed += step
 	if state.Index() == a.index {
@@ -103,9 +103,9 @@ func (a *vacancyAges) advance(state *fsm.State, step time.Duration) {
 	a.firstSeen = firstSeen
 }
 
-// due returns the changes that remove the names that have had no nsqd for the grace period. The
-// changes are in reverse name order, because a topic's channels are a sorted slice, and deleting from
-// its end is cheapest.
+// due returns the changes that remove expired names. A name has expired when it has had no nsqd for
+// the grace period. The changes are in reverse name order, because a topic's channels are a sorted
+// slice, and deleting from the end of a slice is cheapest.
 func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 	var changes []fsm.Change
 	for _, v := range slices.Backward(a.vacancies) {
@@ -116,10 +116,11 @@ func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 	return changes
 }
 
-// abandonedDrains returns Undrain changes for the drained nsqds that are disconnected and have no
-// history record newer than drainRetention. It uses the history because, unlike a timer, the
-// history survives when replicas are restarted or replaced. The history's size limit also bounds
-// the number of drain marks in a fleet that replaces its nsqds quickly.
+// abandonedDrains returns an Undrain change for each drained nsqd that is disconnected and has no
+// history record newer than drainRetention. The history is used instead of a timer because it
+// survives when replicas are restarted or replaced. The history also has a size limit, and a drain
+// mark expires early if its records are dropped. That bounds the number of drain marks in a fleet
+// that replaces its nsqds quickly.
 func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
 	if len(state.Drained()) == 0 {
 		return nil
@@ -132,7 +133,8 @@ func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
 			}
 		}
 	}
-	// Undrain selects by HTTP address, which several drains share if an nsqd changed its TCP port.
+	// Undrain selects drains by HTTP address. Several drains share one HTTP address if an nsqd has
+	// changed its TCP port.
 	needed := make(map[string]bool)
 	for _, d := range state.Drained() {
 		needed[d.Node] = needed[d.Node] || recent[d.Producer] || state.HasSession(d.Producer)

@@ -15,8 +15,9 @@ import (
 // KnownFormat is the newest log entry format that this version supports.
 const KnownFormat = fsm.MaxFormat
 
-// RaiseEvery is how often the leader tries to raise the log entry format. It is short because, in
-// format 0, the nsqds of a failed replica disappear from lookups.
+// RaiseEvery is how often the leader tries to raise the log entry format. The interval is short so
+// that the cluster leaves format 0 quickly. In that format, the nsqds of a failed replica disappear
+// from lookups.
 const RaiseEvery = 200 * time.Millisecond
 
 // serverFormat is the newest log entry format that a server supports.
@@ -27,7 +28,8 @@ type serverFormat struct {
 }
 
 // formatToRaise returns the newer format that the cluster can switch to now, or 0 if there is none.
-// Every server must support it, because a replica stops at a log entry that it cannot decode.
+// Every server must support the format, because a replica stops at a log entry that it cannot
+// decode.
 func formatToRaise(inForce uint64, servers []serverFormat) uint64 {
 	common := uint64(KnownFormat)
 	for _, s := range servers {
@@ -90,8 +92,9 @@ func (l *Leader) raise(ctx context.Context, format uint64) {
 	l.log.Info("raised the log format, which every replica now supports", "format", format)
 }
 
-// tooOld returns why a replica is too old to join, or "" if it may join. format is the newest log
-// entry format that the replica supports, and inForce is the format that the cluster uses.
+// tooOld returns why a replica is too old to join, or "" if it may join. The format argument is the
+// newest log entry format that the replica supports, and inForce is the format that the cluster
+// uses.
 func tooOld(format, inForce uint64, version string) string {
 	switch {
 	case format == 0: // Release 0.1.0 reports no format.

@@ -33,7 +33,8 @@ type Dialer interface {
 type Isolation interface{ IsIsolated() bool }
 
 // Membership can detect that this replica formed a cluster of its own although it was told to join
-// another. JoinsOtherCluster returns a message for the operator in that case, and "" otherwise.
+// an existing cluster. In that case JoinsOtherCluster returns a message for the operator. In all
+// other cases it returns "".
 type Membership interface{ JoinsOtherCluster() string }
 
 // Config holds the settings and dependencies of a Leader.
@@ -59,8 +60,8 @@ type Config struct {
 	Registry   *fsm.Registry
 	// Applied is the index of the last entry that the registry has applied.
 	Applied *await.Progress
-	// Seen records the facts from applied entries that the leader's duties need. The caller must
-	// update it as entries are applied.
+	// Seen records what the leader's duties need to know about applied entries. The caller must
+	// update Seen as entries are applied.
 	Seen *Seen
 
 	Directory *servers.Directory
@@ -83,8 +84,8 @@ type settings struct {
 	BootstrapExpect int
 }
 
-// Leader performs the leader's duties while this replica leads, and forwards requests to the current
-// leader otherwise.
+// Leader performs the leader's duties while this replica leads. On a follower, it forwards requests
+// to the current leader.
 type Leader struct {
 	cfg settings
 
@@ -114,7 +115,8 @@ type Leader struct {
 	// limiter is used only by watchPlacement.
 	limiter transferLimiter
 
-	// admissions explains why each waiting replica has not been added. It is never nil.
+	// admissions explains why each waiting replica has not been added. The stored pointer is never
+	// nil.
 	admissions atomic.Pointer[admissions]
 	// reconfiguring is held during each change of Raft's configuration.
 	reconfiguring await.Mutex
@@ -123,14 +125,14 @@ type Leader struct {
 	Leaving sync.Map
 }
 
-// Seen holds the information that every replica records from applied entries, so that it can take
-// over the leader's duties at any time.
+// Seen holds information about applied entries. Every replica records this information, so that any
+// replica can take over the leader's duties at any time.
 type Seen struct {
 	Tombstones *tombstones
 	Returned   returned
 }
 
-// NewSeen returns the Seen for an empty log.
+// NewSeen returns a Seen that has recorded no entries yet.
 func NewSeen() *Seen { return &Seen{Tombstones: newTombstones()} }
 
 // New returns a Leader. It starts no goroutines.

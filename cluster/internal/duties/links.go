@@ -22,8 +22,8 @@ const (
 	// probeInterval is how often a link that seems healthy is probed, so that a fault is found before a
 	// large change needs the link.
 	probeInterval = time.Minute
-	// probeRetry is the interval between probes of a link that passes its probes but times out on
-	// replication. Such a link may have little bandwidth, and more frequent probes would compete
+	// probeRetry is the interval between probes when replication over a link times out although its
+	// probes succeed. Such a link may have little bandwidth, and more frequent probes would compete
 	// with log entries.
 	probeRetry = 5 * time.Second
 	// probeTimeout is how long a probe may take. It grows with -raft-timeout.
@@ -43,8 +43,8 @@ type linkState struct {
 	lost int
 }
 
-// due reports whether to probe the link now. failing is true if replication over the link has timed
-// out, and busy is true if a large transfer is using the link.
+// due reports whether to probe the link now. The failing argument is true if replication over the
+// link has timed out. The busy argument is true if a large transfer is using the link.
 func (s *linkState) due(now time.Time, failing, busy bool) bool {
 	age := now.Sub(s.probed)
 	switch {
@@ -119,7 +119,8 @@ func (w *progressWatch) beginProbe(id string) bool {
 	return true
 }
 
-// losesProbe reports whether a probe of a replica times out while its heartbeats get through.
+// losesProbe reports whether a probe of a replica times out although heartbeats to that replica get
+// through.
 func (w *progressWatch) losesProbe(ctx context.Context, term uint64, id string) bool {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, w.peers.ScaleTimeout(probeTimeout))
@@ -168,15 +169,16 @@ func (w *progressWatch) suspectLinks() {
 }
 
 // noteReconnect schedules a probe of all links when a follower opens a connection to forward
-// batches. A follower does so in each new term, and again whenever a batch has timed out.
+// batches. A follower opens such a connection in each new term, and again whenever a batch has
+// timed out.
 func (w *progressWatch) noteReconnect() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.suspectLinks()
 }
 
-// blackHoleCondition describes a link that carries heartbeats but loses probes. address is the
-// replica's cluster address.
+// blackHoleCondition describes a link that carries heartbeats but loses probes. The address
+// argument is the replica's cluster address.
 func blackHoleCondition(id, name, address string) findings.Condition {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {

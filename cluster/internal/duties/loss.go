@@ -34,7 +34,8 @@ func (l *Leader) markLost(ctx context.Context) {
 }
 
 // newlyLost returns the replicas in the registry that must now be declared lost. A replica
-// qualifies if the silent argument lists it, or if it has been removed from Raft's configuration.
+// qualifies if the silent argument lists its ID, or if the replica has been removed from Raft's
+// configuration.
 func newlyLost(known []fsm.Replica, silent []string, servers map[string]raft.Server) []fsm.Replica {
 	return slices.DeleteFunc(known, func(k fsm.Replica) bool {
 		_, in := servers[k.ID]

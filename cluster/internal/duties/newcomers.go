@@ -18,8 +18,9 @@ const (
 	newcomerTime = time.Minute
 )
 
-// newcomers limits how fast the cluster grows, because the leader must send the whole log to each
-// new replica and keeps retrying if it is down. It is safe for concurrent use.
+// newcomers limits how fast the cluster grows. Each new replica is costly, because the leader must
+// send it the whole log, and keeps retrying while the replica is down. newcomers is safe for
+// concurrent use.
 type newcomers struct {
 	mu sync.Mutex
 	// behind tracks the new replicas that have not caught up. It maps each replica's ID to the time
@@ -29,14 +30,15 @@ type newcomers struct {
 	added []time.Time
 }
 
-// reset forgets the replicas that have not caught up. It is called at the start of a term.
+// reset stops tracking the replicas that have not caught up. It is called at the start of a term.
 func (n *newcomers) reset() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.behind)
 }
 
-// waits returns why the next replica has to wait, or "" if it may be added.
+// waits returns the reason why the next new replica has to wait, or "" if the replica may be added
+// now.
 func (n *newcomers) waits(now time.Time) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -80,8 +82,8 @@ func (n *newcomers) settle(now time.Time, caughtUp func(id string) bool) (late [
 	return late
 }
 
-// settleNewcomers makes room for more new replicas. It removes a new replica that died before it
-// caught up. If that replica comes back, it is added again.
+// settleNewcomers makes room for more new replicas. If a new replica died before it caught up,
+// settleNewcomers removes it from the cluster. The replica is added again if it comes back.
 func (l *Leader) settleNewcomers(ctx context.Context) {
 	servers, last := l.servers.All(), l.applied.Load()
 	late := l.newcomers.settle(time.Now(), func(id string) bool {
@@ -108,6 +110,7 @@ func (l *Leader) settleNewcomers(ctx context.Context) {
 	}
 }
 
-// isCaughtUp reports whether a replica that has acknowledged index acked is within healthyLag
-// entries of index last.
+// isCaughtUp reports whether a replica is at most healthyLag entries behind. The acked argument is
+// the index that the replica has acknowledged, and the last argument is the end of the leader's
+// log.
 func isCaughtUp(acked, last uint64) bool { return acked > 0 && acked+healthyLag >= last }

@@ -27,9 +27,9 @@ const (
 )
 
 // bestConnected returns the voter that can reach the most voters, provided that it reaches more
-// than the leader does. The longest log breaks ties. A candidate must be within healthyLag entries
-// of lastIndex, the end of the leader's log. The reached argument lists the voters that the leader
-// can reach, and answers holds their responses.
+// than the leader does. In a tie, the voter with the longest log wins. A candidate must be within
+// healthyLag entries of lastIndex, the end of the leader's log. The reached argument lists the
+// voters that the leader can reach, and the answers argument holds their responses.
 func bestConnected(
 	leader string,
 	reached, voters []string,
@@ -50,8 +50,8 @@ func bestConnected(
 	return best, ok
 }
 
-// countReached returns how many voters the replica with the given ID reaches, counting itself if it
-// votes.
+// countReached returns how many voters the replica with the given ID can reach. If that replica is
+// a voter, the count includes the replica itself.
 func countReached(id string, reached, voters []string) (n int) {
 	for _, v := range voters {
 		if v == id || slices.Contains(reached, v) {
@@ -70,17 +70,19 @@ type transferLimiter struct {
 	term uint64
 	// since is when the current term began.
 	since time.Time
-	// choice is the successor that was passed to the previous call of step, or "".
+	// choice is the successor that the previous call of the step method received, or "" if there
+	// was none.
 	choice string
-	// moved is the time of the last transfer, or zero.
+	// moved is the time of the last transfer, or zero if there has been none.
 	moved time.Time
 	// pause is the minimum time between the last transfer and the next.
 	pause time.Duration
 }
 
-// step reports whether to transfer leadership now. choice is the ID of a voter that would make a
-// better leader, or "". A transfer requires the same choice in two consecutive calls. term is the
-// term in which this replica leads, or 0.
+// step reports whether to transfer leadership now. The choice argument is the ID of a voter that
+// would make a better leader, or "" if there is none. A transfer requires the same choice in two
+// consecutive calls. The term argument is the term in which this replica leads, or 0 if it does not
+// lead.
 func (t *transferLimiter) step(now time.Time, term uint64, choice string) bool {
 	if term != t.term {
 		t.term = term
@@ -111,12 +113,12 @@ type placementClock struct {
 	wasSlow bool
 }
 
-// due reports whether to search now. slow is true if this replica's disk is slow, and found is true
-// if the last search found a candidate. silenceLimit is how long it takes until a voter counts as
-// unreachable.
+// due reports whether to search now. The slow argument is true if this replica's disk is slow. The
+// found argument is true if the last search found a candidate. silenceLimit is how long a voter
+// must be silent to count as unreachable.
 //
-// When the disk becomes slow, the leader searches immediately. If that finds a candidate, it
-// searches again right away to confirm the choice.
+// When the disk becomes slow, the leader searches immediately. If that search finds a candidate,
+// the leader searches again right away to confirm the choice.
 func (c *placementClock) due(now time.Time, silenceLimit time.Duration, slow, found bool) bool {
 	soon := slow && (!c.wasSlow || found)
 	if !soon && now.Sub(c.looked) < silenceLimit/3 {
@@ -168,15 +170,15 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 }
 
 // BetterPlaced returns the ID of a voter that would make a better leader than this replica, and the
-// reason. It returns "" if there is none. It blocks for about a second at most.
+// reason. The ID is "" if there is no such voter. The call blocks for about a second at most.
 //
-// A voter that the leader cannot reach is unable to register its nsqds, even if other voters can
-// reach it. The voter that reaches the most voters should therefore lead. A voter that is down is
-// unreachable for everyone, so it causes no transfer. Among equally well connected voters, one that
-// commits much faster should lead; see quickest.
+// If the leader cannot reach a voter, that voter is unable to register its nsqds, even if the other
+// voters can reach it. The voter that reaches the most voters should therefore lead. A voter that
+// is down is unreachable for everyone, so it causes no transfer. If several voters are equally well
+// connected and one of them commits much faster, that voter should lead; see the quickest function.
 //
 // A voter whose link to the leader drops large packets counts as unreachable. In that case the
-// candidates must prove their own links with large probes too.
+// candidates must show, with large probes, that their own links carry large packets.
 //
 // BetterPlaced queries the other voters only if one of them has been unreachable for silenceLimit,
 // or if commits are slow. A voter that responds to an RPC counts as reachable even if it misses

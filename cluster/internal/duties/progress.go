@@ -17,8 +17,8 @@ import (
 )
 
 // progressWatch checks that the leader can actually replicate log entries. Raft checks only
-// heartbeats, which are small enough to pass where entries do not, for example through an MTU black
-// hole.
+// heartbeats. Heartbeats are small, so they can cross a link that drops log entries, such as an MTU
+// black hole.
 //
 // watchCommits (stall.go) replaces a leader whose entries do not commit. watchLinks (links.go)
 // finds the replicas with which the leader cannot exchange large packets.
@@ -61,7 +61,7 @@ func newProgressWatch(cfg Config) *progressWatch {
 }
 
 // run watches each term in which this replica leads, until the context is canceled. Unlike the other
-// duties it does not wait for the term's first commit, which may never come.
+// duties, run does not wait for the term's first commit, which may never come.
 func (w *progressWatch) run(ctx context.Context) {
 	immediately := func(context.Context, *servers.Term) bool { return true }
 	lead(ctx, w.leadership, immediately, w.watchCommits, w.watchLinks)

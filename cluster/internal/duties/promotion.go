@@ -25,8 +25,8 @@ const (
 )
 
 // pilot adapts this replica to autopilot, which promotes non-voters once they have caught up and
-// are stable. Readers are never promoted. Autopilot does not remove dead servers;
-// CleanUpDeadServers does.
+// are stable. Readers are never promoted. Autopilot does not remove dead servers; that is the job
+// of CleanUpDeadServers.
 type pilot struct {
 	leader *Leader
 	*autopilot.StablePromoter
@@ -101,7 +101,8 @@ func (p pilot) FetchServerStats(
 }
 
 // autopilotContact converts peers.Stats.LastContactMS for autopilot. A negative value means that
-// there was never any contact, which autopilot would mistake for a healthy server.
+// there was never any contact. Autopilot would read a negative value as very recent contact, and
+// consider the server healthy.
 func autopilotContact(ms int64) time.Duration {
 	if ms < 0 {
 		return time.Hour

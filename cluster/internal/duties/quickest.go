@@ -14,13 +14,13 @@ const minSpeedup = 3
 // never is the estimated duration of a commit that cannot succeed.
 const never time.Duration = math.MaxInt64
 
-// commits estimates how long a commit would take if the replica that sent this reachAnswer were the
-// leader. The followers argument lists the other voters, and answers supplies their disk latencies.
-// If the replica reaches too few followers for a quorum, the result is the maximum duration (the
-// constant never).
+// commits estimates how long a commit would take if the sender of this reachAnswer were the leader.
+// The followers argument lists the other voters, and the answers argument supplies their disk
+// latencies. If the sender reaches too few followers for a quorum, the result is the constant named
+// never, which is the maximum duration.
 //
-// The leader writes an entry before it sends it, and the entry is committed once enough followers
-// have written it too.
+// The leader writes an entry to disk before sending it. The entry is committed once enough
+// followers have written it too.
 func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer) time.Duration {
 	var acks []int64
 	for _, id := range followers {
@@ -40,10 +40,11 @@ func (a reachAnswer) commits(followers []string, answers map[string]reachAnswer)
 }
 
 // quickest returns the voter that should replace a slow leader. The voter must be able to commit
-// minSpeedup times faster. The estimate leaves out the current leader's acknowledgments, because
-// its disk may hang, and its longer log may keep it from voting. The voter must also be within
-// healthyLag entries of lastIndex, the end of the leader's log. The mine argument describes the
-// leader, and others lists all other voters.
+// minSpeedup times faster than the leader. The estimate leaves out the current leader's
+// acknowledgments, for two reasons: the leader's disk may hang, and the leader may withhold its
+// vote because it has a longer log. The voter must also be within healthyLag entries of lastIndex,
+// the end of the leader's log. The mine argument describes the leader, and the others argument
+// lists all other voters.
 func quickest(
 	mine reachAnswer,
 	others []string,

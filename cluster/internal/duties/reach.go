@@ -26,14 +26,16 @@ const (
 	reachTimeout = 300 * time.Millisecond
 )
 
-// reachAnswer is a replica's response when the leader asks which voters it can reach. It must fit in
-// one small packet, because it may have to cross a link that drops large packets.
+// reachAnswer is a replica's response to the leader's question of which voters the replica can
+// reach. The response must fit in one small packet, because it may have to cross a link that drops
+// large packets.
 type reachAnswer struct {
 	Reached   []string `json:"reached"`    // Reached holds replica IDs.
 	LastIndex uint64   `json:"last_index"` // LastIndex is the end of the replica's log.
 	// WriteMS is the replica's disk latency. See storage.DiskWatch.WriteTime.
 	WriteMS int64 `json:"write_ms"`
-	// TripsMS maps each ID in Reached to its round-trip time. Older releases do not send it.
+	// TripsMS maps each ID in Reached to its round-trip time. Older releases do not send this
+	// field.
 	TripsMS map[string]int64 `json:"trips_ms"`
 
 	// Release 0.3.0 does not send the remaining fields.
@@ -52,7 +54,7 @@ func (a reachAnswer) compareLog(b reachAnswer) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), byIndex)
 }
 
-// ownReach returns the reachAnswer for this replica, given the voters that it reaches.
+// ownReach returns the reachAnswer for this replica, given the voters that this replica can reach.
 func (l *Leader) ownReach(reached []string) reachAnswer {
 	a := reachAnswer{
 		Reached:   reached,
@@ -68,9 +70,9 @@ func (l *Leader) ownReach(reached []string) reachAnswer {
 	return a
 }
 
-// askReach concurrently asks the replicas with the given IDs which of the voters they can reach. It
-// returns the responses that it received, by replica ID. If the probe argument is positive, a voter
-// counts as reached only if a probe of that many bytes gets through to it.
+// askReach concurrently asks the replicas with the given IDs which of the voters they can reach.
+// The result holds the responses that arrived, by replica ID. If the probe argument is positive, a
+// voter counts as reached only if a probe of that many bytes gets through to it.
 func askReach(ctx context.Context, client *rpc.Client, ids, voters []string, probe int) map[string]reachAnswer {
 	query := url.Values{"ids": {strings.Join(voters, ",")}}
 	if probe > 0 {

@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// Admission explains why a replica has not been added to the cluster. It is zero for a replica that
-// is a server already or does not want to join.
+// Admission explains why a replica has not been added to the cluster. The Admission is zero for a
+// replica that is a server already or does not want to join.
 type Admission struct {
 	// refused is the reason for a rejection that waiting will not fix.
 	refused string
@@ -24,7 +24,8 @@ type Admission struct {
 	Delayed string
 }
 
-// admissions maps the ID of each waiting replica to its Admission. It is immutable once published.
+// admissions maps the ID of each waiting replica to its Admission. The map is immutable once
+// published.
 type admissions map[string]Admission
 
 // reconcileAll calls ReconcileMember for every gossip member, and publishes the results for
@@ -81,7 +82,8 @@ func (l *Leader) ServeAdmission(w http.ResponseWriter, req *http.Request) {
 	_ = json.NewEncoder(w).Encode(a)
 }
 
-// unreachable returns why the leader cannot connect to a replica that it has added, or "" if it can.
+// unreachable returns the reason why the leader cannot connect to a replica that it has added. The
+// result is "" if the leader can connect.
 func (l *Leader) unreachable(ctx context.Context, id string) string {
 	ctx, cancel := context.WithTimeout(ctx, l.peers.ScaleTimeout(rpc.CallTimeout/2))
 	defer cancel()
@@ -96,7 +98,7 @@ func (l *Leader) unreachable(ctx context.Context, id string) string {
 }
 
 // foreign returns the reason for rejecting a member of another cluster. If this replica formed a
-// cluster by itself despite -join, the advice is to fix this replica instead.
+// cluster by itself despite -join, the message advises fixing this replica instead of the member.
 func (l *Leader) foreign(m gossip.Member) string {
 	if why := l.membership.JoinsOtherCluster(); why != "" {
 		return fmt.Sprintf("it belongs to another cluster, %.8s…; this replica is waiting: %s", m.Cluster, why)

@@ -10,9 +10,10 @@ import (
 // resignTimeout bounds how long GiveUpSurplusVote delays a shutdown.
 const resignTimeout = 2 * time.Second
 
-// GiveUpSurplusVote asks the leader to remove this replica before it shuts down, if it is a voter
-// and the number of voters is even. The leader would remove the stopped replica within a second
-// anyway, but the cluster could lose quorum if another voter stopped in the meantime.
+// GiveUpSurplusVote is called before this replica shuts down. If this replica is a voter and the
+// number of voters is even, it asks the leader to remove it from the cluster. The leader would
+// remove the stopped replica within a second anyway, but the cluster could lose quorum if another
+// voter stopped in the meantime.
 func (l *Leader) GiveUpSurplusVote() {
 	if !l.isSurplusVoter(l.data.ID) || l.leadership.Term().Own {
 		return
@@ -26,7 +27,7 @@ func (l *Leader) GiveUpSurplusVote() {
 	l.log.Info("gave up a surplus vote before stopping; this replica rejoins at its next start")
 }
 
-// resign carries out GiveUpSurplusVote on the leader.
+// resign runs on the leader, and handles the request that GiveUpSurplusVote sends.
 func (l *Leader) resign(ctx context.Context, id string) error {
 	return l.removeDeparting(id, func() error {
 		if !l.isSurplusVoter(id) {

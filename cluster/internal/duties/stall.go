@@ -24,9 +24,9 @@ const (
 	stallRound = time.Second
 	// stallReported is how long a stall must last before it is reported as a finding.
 	stallReported = 10 * time.Second
-	// abstention is how long a leader that has handed over during a stall refrains from starting an
-	// election. It has the longest log, so it would otherwise be reelected if the successor's first
-	// attempt failed.
+	// abstention is how long a stalled leader refrains from starting an election after it has
+	// handed over leadership. The former leader has the longest log. Without this pause it would be
+	// reelected if the successor's first attempt failed.
 	abstention = 5 * time.Second
 )
 
@@ -38,7 +38,7 @@ type stallClock struct {
 }
 
 // advance returns how long the stall has lasted. The committed and last arguments are the leader's
-// commit index and last log index, and step is the time since the previous call.
+// commit index and last log index. The step argument is the time since the previous call.
 func (c *stallClock) advance(committed, last uint64, step time.Duration) time.Duration {
 	if c.pending && committed == c.committed {
 		c.lasted += step
@@ -53,7 +53,7 @@ func (c *stallClock) advance(committed, last uint64, step time.Duration) time.Du
 // stall is the state of the search for a successor during one stall.
 type stall struct {
 	rounds int
-	// choice is the successor that the previous round found, or "".
+	// choice is the successor that the previous round found, or "" if it found none.
 	choice string
 	// delivered holds the value of raftnet.Transport.Delivered for each voter at the last
 	// measurement.
@@ -62,7 +62,7 @@ type stall struct {
 }
 
 // watchCommits hands over leadership if this leader's entries do not commit and another voter
-// proves that it would do better. It runs until the context is canceled.
+// proves that it would make a better leader. watchCommits runs until the context is canceled.
 func (w *progressWatch) watchCommits(ctx context.Context) {
 	defer w.stalled.Store(false)
 	defer w.conditions.Clear(findings.ReplicationStalled, "")
@@ -124,12 +124,12 @@ func (w *progressWatch) measureRate(s *stall) int {
 	return int(rate)
 }
 
-// findSuccessor returns the voter that should replace this stalled leader, or "". It also reports
-// whether a voter's disk is full.
+// findSuccessor returns the voter that should replace this stalled leader, or "" if there is none.
+// It also reports whether a voter's disk is full.
 //
-// To qualify, a voter must be much faster than this leader: it must send within reachTimeout as
-// many bytes as this leader delivers in a whole second. Leadership therefore does not move when all
-// links are equally slow or broken, or when all replicas are overloaded.
+// To qualify, a voter must be much faster than this leader. The voter has only reachTimeout to send
+// the number of bytes that this leader delivers in a whole second. Leadership therefore does not
+// move when all links are equally slow or broken, or when all replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
 		return "", false
@@ -139,8 +139,8 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 	for _, a := range answers {
 		diskFull = diskFull || a.DiskFull
 	}
-	// While this leader still delivers some data, consider only voters that have run the probe.
-	// Release 0.3.0 does not run it, and so cannot prove that it is faster.
+	// While this leader still delivers some data, consider only voters that have run the probe. A
+	// voter on release 0.3.0 does not run the probe, and so cannot prove that it is faster.
 	if rate > rpc.MinProbe {
 		maps.DeleteFunc(answers, func(_ string, a reachAnswer) bool { return !a.Probed })
 	}
@@ -151,12 +151,12 @@ func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time
 }
 
 // ableToLead returns the voters that could win an election and then commit an entry within the
-// given time limit. They must manage without the current leader, which would not vote for them
-// because its log is longer. The others argument holds all voters except the leader.
+// given time limit. The current leader does not count as a supporter: its log is longer, so it
+// would not vote for any of them. The others argument holds all voters except the leader.
 //
-// The result is sorted so that the shortest log comes first. A long log is a bad sign here: a voter
-// that kept up with the leader while the majority did not is probably on the leader's side of the
-// network fault.
+// The result is sorted so that the shortest log comes first. A long log is a bad sign here. If a
+// voter kept up with the leader while the majority fell behind, that voter is probably on the
+// leader's side of the network fault.
 func ableToLead(others []string, answers map[string]reachAnswer, limit time.Duration) []string {
 	var able []string
 	for _, id := range slices.Sorted(slices.Values(others)) {
@@ -181,8 +181,8 @@ func ableToLead(others []string, answers map[string]reachAnswer, limit time.Dura
 }
 
 // successorOnRequest picks the successor when an operator asks a stalled leader to transfer
-// leadership. It returns targetID, or the best candidate if targetID is empty. ok is false if this
-// leader is not stalled, or if that voter could not win an election.
+// leadership. It returns targetID, or the best candidate if targetID is empty. The ok result is
+// false if this leader is not stalled, or if that voter could not win an election.
 func (w *progressWatch) successorOnRequest(ctx context.Context, targetID string) (id string, ok bool) {
 	others := w.servers.OtherVoters()
 	failing := func(id string) bool { return w.transport.LastError(id) != nil }
@@ -211,8 +211,8 @@ func (w *progressWatch) stepAside(ctx context.Context, to string) error {
 	return nil
 }
 
-// steppedAsideReported is how long steppedAsideCondition is reported. If a link is still broken
-// after that time, the new leader will be reporting it.
+// steppedAsideReported is how long the old leader reports steppedAsideCondition. If a link is still
+// broken after that time, the new leader will have started to report the link.
 const steppedAsideReported = 30 * time.Second
 
 var steppedAsideCondition = findings.Condition{

@@ -10,20 +10,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// takeoverAfter is how long a replica must be dead before a new one may take its name. A restart is
-// usually quicker, and the new replica may be a different machine that was given the name by
-// mistake.
+// takeoverAfter is how long a replica must be dead before a new replica may take its name. The new
+// replica may be a different machine that was given the name by mistake, while the old replica is
+// only restarting. A restart usually takes less than this time.
 const takeoverAfter = 3 * time.Second
 
-// decideTakeover decides whether a new replica may take the name of an existing server. allowed is
-// true if it may, and refused is true if it needs another name. If both are false, the new replica
-// must wait, because the server may come back.
+// decideTakeover decides whether a new replica may take the name of an existing server. The allowed
+// result is true if it may. The refused result is true if the new replica needs another name. If
+// both are false, the new replica must wait, because the server may come back.
 func decideTakeover(holder peers.Liveness, now time.Time) (allowed, refused bool) {
 	return holder.State == peers.Dead && now.Sub(holder.Since) >= takeoverAfter, holder.State == peers.Alive
 }
 
 // deadNamesakes returns the dead servers that have the same name as a new replica. If a server with
-// that name may still be alive, it instead returns why the new replica has to wait.
+// that name may still be alive, deadNamesakes instead returns the reason why the new replica has to
+// wait.
 func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]string, Admission) {
 	var dead []string
 	for id := range l.servers.All() {

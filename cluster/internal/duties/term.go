@@ -12,9 +12,9 @@ import (
 // duty is a task of the leader. It must return when its context is canceled at the end of the term.
 type duty func(context.Context)
 
-// lead runs the duties in every term in which this replica leads. They start after the establish
-// function has returned true. All duties of one term return before the duties of the next term
-// start. lead runs until ctx is canceled.
+// lead runs the duties in every term in which this replica leads. The duties start after the
+// establish function has returned true. All duties of one term return before the duties of the next
+// term start. lead runs until ctx is canceled.
 func lead(
 	ctx context.Context,
 	of *servers.Leadership,
@@ -71,13 +71,14 @@ func (l *Leader) Run(ctx context.Context) error {
 	return nil
 }
 
-// establish commits a checkpoint in the new term, after which this replica has applied everything
-// that earlier leaders committed. It returns false if the term ends or ctx is canceled first.
+// establish commits a checkpoint in the new term. Once the checkpoint is applied, this replica has
+// applied everything that earlier leaders committed. establish returns false if the term ends or
+// ctx is canceled first.
 func (l *Leader) establish(ctx context.Context, term *servers.Term) bool {
 	for {
 		s := l.registry.Head()
 		committed := l.ProposeCommands(fsm.Checkpoint(s.Index(), s.Fingerprint()))
-		// Check the term again, because the entry may have been committed in a later one.
+		// Check the term again, because the entry may have been committed in a later term.
 		if l.leadership.Term() != term {
 			return false
 		}

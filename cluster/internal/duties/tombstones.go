@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// tombstones records when this replica applied each tombstone. Every replica tracks this, so that a
-// new leader can clear a tombstone on time.
+// tombstones records when this replica applied each tombstone. Every replica tracks these times, so
+// that a new leader can clear a tombstone on time.
 type tombstones struct {
 	mu   sync.Mutex
 	byID map[uint64]tombstone
@@ -43,8 +43,8 @@ func (t *tombstones) Observe(e fsm.Event) {
 	}
 }
 
-// Restore replaces the contents with the tombstones of a restored state. Tombstones that were
-// already known keep their age.
+// Restore replaces the recorded tombstones with the tombstones of a restored state. Tombstones that
+// were already known keep their age.
 func (t *tombstones) Restore(s *fsm.State) {
 	t.mu.Lock()
 	known := t.byID
@@ -69,7 +69,8 @@ func (t *tombstones) Seen(id uint64) time.Time {
 }
 
 // due returns the commands that clear expired tombstones, at most as many as fit into one log
-// entry. The second result is when to call it again, or the zero time if no tombstones remain.
+// entry. The second result is when to call this method again, or the zero time if no tombstones
+// remain.
 func (t *tombstones) due(now time.Time, lifetime time.Duration) (changes []fsm.Change, next time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -98,8 +99,8 @@ func (l *Leader) clearTombstones(ctx context.Context) {
 	l.Tombstones.clear(ctx, l.cfg.TombstoneLifetime, l.ProposeCommands)
 }
 
-// clear passes the commands for expired tombstones to propose, until ctx is canceled. propose
-// returns false if the commands were not committed.
+// clear passes the commands for expired tombstones to the propose function, until ctx is canceled.
+// That function returns false if the commands were not committed.
 func (t *tombstones) clear(ctx context.Context, lifetime time.Duration, propose func(...fsm.Change) bool) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -16,8 +16,8 @@ import (
 )
 
 // HandOver transfers leadership before this replica shuts down, so that the cluster does not have
-// to wait for an election timeout. It does nothing on a follower, and blocks for two transport
-// timeouts at most. If it fails, the other replicas hold an ordinary election.
+// to wait for an election timeout. HandOver does nothing on a follower, and blocks for two
+// transport timeouts at most. If the transfer fails, the other replicas hold an ordinary election.
 func (l *Leader) HandOver() {
 	if !l.leadership.Term().Own {
 		return
@@ -33,9 +33,9 @@ func (l *Leader) HandOver() {
 	}
 }
 
-// Transfer transfers leadership to the replica with the given name, or to the one with the longest
-// log if name is empty. It returns the name of the new leader, and may block for seconds. If the
-// error is permanent (api.AsPermanent), nothing was changed.
+// Transfer transfers leadership to the replica with the given name. If the name is empty, the
+// replica with the longest log is chosen. Transfer returns the name of the new leader, and may
+// block for seconds. If the error is permanent (api.AsPermanent), nothing was changed.
 func (l *Leader) Transfer(ctx context.Context, name string) (leader string, err error) {
 	id, err := l.forwardToLeader(ctx, Request{Verb: verbTransfer, Name: name, From: l.leadership.Term().Leader})
 	if err != nil {
@@ -54,7 +54,8 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 	if id == l.data.ID {
 		return id, nil // The target is already the leader.
 	}
-	// The library's transfer first brings the voter up to date, which a stalled leader cannot do.
+	// hashicorp/raft's own transfer first replicates the missing entries to the voter, and a
+	// stalled leader cannot do that.
 	if to, ok := l.progress.successorOnRequest(ctx, id); ok {
 		return to, l.progress.stepAside(ctx, to)
 	}
@@ -76,8 +77,8 @@ func (l *Leader) transfer(ctx context.Context, id string) (to string, err error)
 	return id, l.TransferTo(ctx, id)
 }
 
-// cannotLead returns why a voter cannot become the leader, or "" if it can. answered is true if the
-// voter sent its stats, and lastIndex is the end of the current leader's log.
+// cannotLead returns why a voter cannot become the leader, or "" if it can. The answered argument
+// is true if the voter sent its stats, and lastIndex is the end of the current leader's log.
 func cannotLead(s peers.Stats, answered bool, lastIndex uint64) string {
 	switch {
 	case !answered:
@@ -95,10 +96,11 @@ var errHeld = errors.New("it is not accepting log entries at the moment")
 // TransferTo transfers leadership from this replica to the voter with the given ID, and blocks
 // until the transfer has succeeded or failed.
 //
-// It returns errHeld while replication to that voter is backing off, and also for a short time
-// after a failed transfer to it. hashicorp/raft hands a transfer to the goroutine that replicates
-// to the voter, and waits for that goroutine (leadershipTransfer in raft.go). A second transfer
-// would wait for as long as the backoff lasts, and nothing could be committed meanwhile.
+// TransferTo returns errHeld while replication to that voter is backing off, and also for a short
+// time after a failed transfer to that voter. hashicorp/raft hands a transfer to the goroutine that
+// replicates to the voter, and waits for that goroutine (leadershipTransfer in raft.go). A transfer
+// started at such a time would wait for as long as the backoff lasts, and nothing could be
+// committed meanwhile.
 func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	if l.transport.Busy(id) || l.transfers.failedRecently(id) {
 		return fmt.Errorf("transfer leadership to %s: %w", l.directory.NameOf(id), errHeld)
@@ -113,14 +115,15 @@ func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	return nil
 }
 
-// successor returns the ID of the best responsive voter to take over. hashicorp/raft would pick one
-// without checking that it is alive.
+// successor returns the ID of the best responsive voter to take over. hashicorp/raft would pick a
+// voter without checking that the voter is alive.
 func (l *Leader) successor(ctx context.Context) (best string, ok bool) {
 	return bestSuccessor(l.detector.StatsOf(ctx, l.servers.OtherVoters()))
 }
 
-// bestSuccessor returns the ID of the replica with the longest log, but prefers a replica with a
-// fast disk if its log is at most healthyLag entries shorter. ok is false if stats is empty.
+// bestSuccessor returns the ID of the replica with the longest log. However, a replica with a fast
+// disk is preferred if its log is at most healthyLag entries shorter than the longest. The ok
+// result is false if stats is empty.
 func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	var longest uint64
 	for _, s := range stats {
@@ -137,14 +140,14 @@ func bestSuccessor(stats map[string]peers.Stats) (best string, ok bool) {
 	return best, ok
 }
 
-// standAside tells a voter to start an election immediately. The library's own transfer would wait
-// for Raft's main loop, which may be stuck writing to a slow disk. Bypassing it is safe because
-// Raft allows an election at any time and voters compare logs. The vote requests depose this leader
-// whatever the outcome.
+// standAside tells a voter to start an election immediately. hashicorp/raft's own transfer would
+// wait for Raft's main loop, which may be stuck writing to a slow disk. Bypassing the main loop is
+// safe because Raft allows an election at any time and voters compare logs. The vote requests
+// depose this leader whatever the outcome.
 //
 // standAside blocks until this replica is deposed or ctx is canceled, and suspends the leader's
-// reads meanwhile. It resumes the reads afterwards, because the voter may have failed before it
-// requested any votes.
+// reads meanwhile. The reads resume afterwards, because this replica may still be the leader: the
+// voter may have failed before it requested any votes.
 func standAside(ctx context.Context, transport *raftnet.Transport, term *servers.Term, from, to string) error {
 	me := []byte(from) // A replica's ID is also its Raft address.
 	request := raft.TimeoutNowRequest{

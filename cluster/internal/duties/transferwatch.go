@@ -11,13 +11,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 )
 
-// transferWatch shuts this replica down if a leadership transfer never finishes. It also remembers
-// the last transfer that failed.
+// transferWatch shuts this replica down if a leadership transfer never finishes. The watch also
+// remembers the last transfer that failed.
 //
-// It works around hashicorp/raft issue 696: if the leader steps down during a transfer, Raft may
-// consider the transfer to be in progress forever. When that replica leads again, it rejects every
-// entry until its process exits. No test reproduces the issue; TestTransferWatch shows when the
-// watch fires.
+// The watch works around hashicorp/raft issue 696: if the leader steps down during a transfer, Raft
+// may consider the transfer to be in progress forever. When that replica leads again, it rejects
+// every entry until its process exits. No test reproduces the issue; TestTransferWatch shows when
+// the watch fires.
 type transferWatch struct {
 	// call is the timeout of one Raft RPC.
 	call time.Duration
@@ -27,7 +27,7 @@ type transferWatch struct {
 	failed func(error)
 
 	mu sync.Mutex
-	// refused is how long Raft has been rejecting every entry because of a transfer.
+	// The refused field is how long Raft has been rejecting every entry because of a transfer.
 	refused time.Duration
 	// last is when Raft last rejected an entry because of a transfer. It is reset to zero when a
 	// proposal has any other result.
@@ -37,7 +37,7 @@ type transferWatch struct {
 	failedAt time.Time
 }
 
-// refusalStep is the most that one gap between two rejections can add to transferWatch.refused. A
+// refusalStep caps how much the gap between two rejections can add to transferWatch.refused. A
 // longer gap means that the process was suspended.
 const refusalStep = time.Second
 

@@ -22,17 +22,17 @@ const (
 	// accessInterval is how often a follower opens a test connection to the leader.
 	accessInterval = 2 * time.Second
 	// accessLimit is how long test connections must fail before the leader counts as inaccessible.
-	// It is longer than a single attempt.
+	// The limit is longer than a single connection attempt takes.
 	accessLimit = 3 * time.Second
 )
 
-// Access checks that the leader accepts new connections, and replaces it if a majority cannot
-// connect.
+// Access checks that the leader accepts new connections, and replaces the leader if a majority of
+// the voters cannot connect.
 //
-// Raft keeps running over established connections, so a leader can reject all new ones without
-// losing its lease. That happens when its clock is outside the validity of its certificates, or
-// when it runs out of file descriptors. Each replica's changes then fail as soon as its own
-// connection to the leader closes.
+// Raft keeps running over established connections, so a leader can reject all new connections
+// without losing its lease. That happens when the leader's clock is outside the validity period of
+// its certificates, or when the leader runs out of file descriptors. A follower can then no longer
+// commit changes once its existing connection to the leader closes.
 type Access struct {
 	voter
 	dialer Dialer
@@ -53,8 +53,8 @@ type accessFault struct {
 	err    error // err is the most recent failure.
 }
 
-// NewAccess returns an Access, which does nothing until Run is called. paused reports whether this
-// process was suspended at any point since the given time.
+// NewAccess returns an Access, which does nothing until Run is called. The paused function reports
+// whether this process was suspended at any point since the given time.
 func NewAccess(cfg Config, dialer Dialer, paused func(since time.Time) bool) *Access {
 	return &Access{voter: newVoter(cfg), dialer: dialer, paused: paused}
 }
@@ -101,7 +101,7 @@ func (a *Access) connect(ctx context.Context, id string) error {
 }
 
 // Closed returns the leader's ID and the latest error if new connections to the leader have been
-// failing for accessLimit. Otherwise err is nil. Closed does not block.
+// failing for accessLimit. If they have not, err is nil. Closed does not block.
 func (a *Access) Closed() (leader string, err error) {
 	f := a.fault.Load()
 	if f == nil || f.leader != a.leadership.Term().Leader || time.Since(f.since) < a.peers.ScaleTimeout(accessLimit) {
@@ -129,16 +129,16 @@ func (a *Access) replace(ctx context.Context, leader string) {
 }
 
 // accessAnswer is a voter's report on whether it can connect to a leader. The embedded Ended field
-// is true if it cannot.
+// is true if the voter cannot connect.
 type accessAnswer struct {
 	answer
 	// Follows is true if the voter still receives that leader's heartbeats.
 	Follows bool `json:"follows"`
 }
 
-// nextLeader returns the ID of the voter that should take over if a majority cannot connect to the
-// leader, and "" otherwise. Only voters that still follow the leader are eligible, because only
-// they run the check that starts the election.
+// nextLeader returns the ID of the voter that should take over from a leader to which a majority
+// cannot connect. If there is no such majority, it returns "". Only voters that still follow the
+// leader are eligible, because only those voters run the check that starts the election.
 func nextLeader(voters int, answers map[string]accessAnswer) string {
 	all, following := make(map[string]answer), make(map[string]answer)
 	for id, a := range answers {
@@ -155,7 +155,7 @@ func nextLeader(voters int, answers map[string]accessAnswer) string {
 }
 
 // answer reports whether this replica can connect to a leader. If this replica currently knows no
-// leader, it makes a test connection, which takes at most probeTimeout.
+// leader, answer makes a test connection to find out. That takes at most probeTimeout.
 func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 	closed, _ := a.Closed()
 	known := a.leadership.Term().Leader

@@ -4,6 +4,6 @@
 //   - Access replaces a leader that keeps its lease but rejects all new connections.
 //   - Timeout lengthens the election timeout while slow disks make elections fail.
 //
-// They only influence when an election starts and which voter starts it. Raft's voting rules still decide
-// the outcome, so a wrong guess costs an election but never safety.
+// These mechanisms only influence when an election starts and which voter starts it. Raft's voting rules
+// still decide the outcome, so a wrong guess costs an extra election but never endangers safety.
 package elections

@@ -17,26 +17,27 @@ import (
 const (
 	// EndedPath is the path of Succession.Serve.
 	EndedPath = "/ended"
-	// An exiting process closes its sockets one by one, so a probe needs several attempts.
+	// An exiting process closes its sockets one by one, so its listener may still be open at the
+	// first attempt. A probe therefore makes several attempts.
 	probeAttempts = 5
 	probeRetry    = 5 * time.Millisecond
-	// probeTimeout bounds all attempts of one probe. It is shorter than rpc.CallTimeout.
+	// probeTimeout bounds all attempts of one probe. This timeout is shorter than rpc.CallTimeout.
 	probeTimeout = 200 * time.Millisecond
 )
 
 // Succession elects a new leader as soon as the leader's process exits.
 //
 // Raft alone would wait for missed heartbeats, which takes one to two times -raft-timeout. But when
-// a process exits, its connections close and its machine refuses new ones. A follower that sees
-// both asks the other voters whether they see the same. If a majority does, the leader cannot
-// commit anything, and the voter with the longest log starts an election. The same applies if the
-// process has already restarted, because it is then not the leader.
+// a process exits, its connections close and its machine refuses new ones. A follower that observes
+// both signs asks the other voters whether they observe the same. If a majority does, the leader
+// cannot commit anything, and the voter with the longest log starts an election. A process that has
+// already restarted also counts as exited, because the new process is not the leader.
 //
-// A leader that is paused, hung or partitioned does not refuse connections, and neither does a dead
-// machine. Those cases are left to Raft's own timeout.
+// A paused, hung or partitioned leader does not refuse connections. A dead machine does not refuse
+// them either. Those cases are left to Raft's own timeout.
 type Succession struct {
 	voter
-	// ended receives the leader's ID when one of its Raft connections closes.
+	// The ended channel receives the leader's ID when a Raft connection from the leader closes.
 	ended chan string
 }
 
@@ -45,7 +46,7 @@ func NewSuccession(cfg Config) *Succession {
 	return &Succession{voter: newVoter(cfg), ended: make(chan string, 1)}
 }
 
-// Ended must be called when a Raft connection from a replica closes. It does not block.
+// Ended must be called when a Raft connection from a replica closes. The call does not block.
 func (w *Succession) Ended(id string) {
 	if id != "" && id == w.leadership.Term().Leader {
 		select {
@@ -94,8 +95,8 @@ type answer struct {
 	Slow bool `json:"slow"`
 }
 
-// before reports whether a describes a better successor than b. The voter with the more up-to-date
-// log always wins, because it would not vote for the other one.
+// before reports whether the receiver describes a better successor than the argument does. The
+// voter with the more up-to-date log always wins, because it would not vote for the other voter.
 func (a answer) before(b answer) bool {
 	if a.LastTerm != b.LastTerm || a.LastIndex != b.LastIndex {
 		return a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.LastIndex > b.LastIndex
@@ -104,8 +105,8 @@ func (a answer) before(b answer) bool {
 }
 
 // successor returns the ID of the voter that should start an election. Among the voters that report
-// the leader as gone, it prefers the longest log, then a fast disk, then the lowest ID. ok is false
-// unless those voters are a majority.
+// the leader as gone, it prefers the longest log, then a fast disk, then the lowest ID. The ok
+// result is true only if a majority of the voters report the leader as gone.
 func successor(voters int, answers map[string]answer) (best string, ok bool) {
 	agree := 0
 	// The iteration order does not matter, because IDs break ties.
@@ -136,8 +137,8 @@ func (w *Succession) probe(ctx context.Context, id string) answer {
 	return w.ownAnswer(ended)
 }
 
-// ask has every voter, including this replica, probe the leader. It returns the responses by voter
-// ID.
+// ask makes every voter, including this replica, probe the leader. It returns the responses by
+// voter ID.
 func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
 	mine := w.probe(ctx, leader)
 	others := slices.DeleteFunc(w.servers.OtherVoters(), func(id string) bool { return id == leader })
@@ -146,7 +147,8 @@ func (w *Succession) ask(ctx context.Context, leader string) map[string]answer {
 	return answers
 }
 
-// Serve probes the replica whose ID is in the query on behalf of another voter.
+// Serve handles another voter's request to probe a replica. The query contains the ID of that
+// replica.
 func (w *Succession) Serve(rw http.ResponseWriter, req *http.Request) {
 	var a answer
 	if id := req.URL.Query().Get("id"); id != w.id && w.servers.Voters()[id] {

@@ -13,15 +13,16 @@ import (
 
 const (
 	// writesPerTimeout is how many consecutive vote writes must fit into an election timeout. An
-	// election needs two: the candidate's write, and then the concurrent writes of the other
-	// voters. The other two are a margin for slower disks.
+	// election needs time for two writes: the candidate's write, and then the concurrent writes of
+	// the other voters. The time for two more writes is a margin for slower disks.
 	writesPerTimeout = 4
 	// maxBackoff bounds how far failed elections lengthen the timeout. Raft waits for up to twice the
 	// timeout before the next attempt, even if the fault has ended meanwhile.
 	maxBackoff = 5 * time.Second
 	// maxTimeout bounds the election timeout.
 	maxTimeout = 10 * time.Second
-	// resetAfter is how long a leader must last before the timeout returns to its configured value.
+	// resetAfter is how long a leader must stay in office before the timeout returns to its
+	// configured value.
 	resetAfter = 3 * time.Second
 )
 
@@ -29,7 +30,7 @@ const (
 // the timeout, so no election could succeed if writing a vote took longer than the timeout.
 //
 // The timeout starts before the candidate writes its own vote. On a slow disk the first election
-// therefore fails, but it measures how much time the next one needs.
+// therefore fails, but the duration of its vote write shows how much time the next election needs.
 type Timeout struct {
 	// own is this replica's ID.
 	own  string
@@ -43,14 +44,15 @@ type Timeout struct {
 	tries int
 }
 
-// NewTimeout returns a Timeout. The own argument is this replica's ID. r returns this replica's
-// Raft, or nil while Raft is starting. configured is the value of -raft-timeout.
+// NewTimeout returns a Timeout. The own argument is this replica's ID. The function r returns this
+// replica's Raft, or nil while Raft is starting. The configured argument is the value of
+// -raft-timeout.
 func NewTimeout(own string, r func() *raft.Raft, configured time.Duration, log *slog.Logger) *Timeout {
 	return &Timeout{own: own, log: log, raft: r, configured: configured}
 }
 
-// Voted must be called after each vote is written, with the duration of the write. It lengthens the
-// timeout if this replica voted for itself. It does not block.
+// Voted must be called after each vote is written, with the duration of the write. If this replica
+// voted for itself, Voted lengthens the timeout. The call does not block.
 func (t *Timeout) Voted(candidate string, took time.Duration) {
 	if candidate != t.own {
 		return

@@ -24,7 +24,7 @@ type Config struct {
 	Log     *slog.Logger
 }
 
-// voter holds the state and methods that Succession and Access share to replace a leader.
+// voter holds the state and methods for replacing a leader. Succession and Access both use it.
 type voter struct {
 	id         string
 	servers    *servers.Configuration

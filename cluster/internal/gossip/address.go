@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// WithPorts returns the addresses with DefaultPort added to those that have no port.
+// WithPorts returns the given addresses, with DefaultPort added to each address that has no port.
 func WithPorts(join []string) []string {
 	var out []string
 	for _, a := range join {

@@ -10,16 +10,16 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// nodeName returns the name of a replica's memberlist node. Each start gets a new name, because
-// memberlist restarts a node's incarnation numbers at 1.
+// nodeName returns the name of a replica's memberlist node. The node gets a new name each time the
+// replica starts, because memberlist restarts a node's incarnation numbers at 1.
 func nodeName(m Meta) string { return m.ID + "-" + strconv.FormatUint(m.Incarnation, 10) }
 
 // NotifyAlive implements memberlist.AliveDelegate. Returning an error keeps a new node out of the
-// list, or discards an update to a listed one.
+// list, or discards an update to a node that is already listed.
 //
-// memberlist calls it under its lock for every alive message, whether from a packet, from another
-// replica's list or from this replica itself. Claims about this replica are passed through, so that
-// memberlist can refute them.
+// memberlist calls NotifyAlive under its lock for every alive message. The message may come from a
+// packet, from another replica's member list or from this replica itself. NotifyAlive accepts
+// claims about this replica, so that memberlist can refute them.
 func (g *Gossip) NotifyAlive(n *memberlist.Node) error {
 	if n.Name == g.name {
 		return nil
@@ -37,8 +37,9 @@ func (g *Gossip) NotifyAlive(n *memberlist.Node) error {
 	return g.members.checkRoom(n.Name, g.asListed(m).ID)
 }
 
-// checkNode decodes a node's announcement, and returns an error if it cannot have come from a
-// replica. It need not check the port, because memberlist has already replaced port 0 with its own.
+// checkNode decodes a node's announcement, and returns an error if the announcement cannot have
+// come from a replica. The port needs no check, because memberlist has already replaced port 0 with
+// its own port.
 func checkNode(n *memberlist.Node) (Meta, netip.AddrPort, error) {
 	ip, ok := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
@@ -61,11 +62,11 @@ const (
 	// failure detection, because memberlist probes one node per second.
 	maxNonServers = 32
 	// maxLives bounds the number of live gossip nodes with the same server ID. Each start creates a
-	// new node, so a restarting server has two for a few seconds.
+	// new node, so a restarting server has two nodes for a few seconds.
 	maxLives = 4
 	// maxRecent bounds the number of nodes that are alive or died within recentWindow. Each server
-	// has its own allowance of this size, and all non-servers share one more. memberlist keeps dead
-	// nodes for about recentWindow, and sends them to other replicas.
+	// has its own allowance of this size, and all non-servers share one further allowance.
+	// memberlist keeps dead nodes for about recentWindow, and sends them to other replicas.
 	maxRecent    = 64
 	recentWindow = time.Minute
 )
@@ -99,8 +100,8 @@ func (ms *Members) checkRoom(node, id string) error {
 	return nil
 }
 
-// forgetNonServers removes dead nodes that are not Raft servers, except for the maxRecent that died
-// most recently. The caller must hold ms.mu.
+// forgetNonServers removes dead nodes that are not Raft servers. It keeps up to maxRecent of them,
+// choosing the nodes that died most recently. The caller must hold ms.mu.
 func (ms *Members) forgetNonServers() {
 	servers := ms.servers()
 	var dead []Member

@@ -9,8 +9,8 @@ func (g *Gossip) NodeMeta(int) []byte {
 	if err != nil {
 		return nil
 	}
-	// If the metadata leaves no room for a signature, send it unsigned. A cluster that requires
-	// signatures then learns about this replica only through the cluster port.
+	// If the metadata leaves no room for a signature, send the metadata unsigned. A cluster that
+	// requires signatures then learns about this replica only through the cluster port.
 	if g.callbacks.Keys == nil || len(b) > maxUnsealed {
 		return b
 	}
@@ -58,7 +58,7 @@ func (g *Gossip) observe(n *memberlist.Node) {
 }
 
 // noteArrival is called when another replica appears or joins a cluster. If this replica has no
-// cluster yet, it makes KeepJoining survey the join addresses again.
+// cluster yet, noteArrival makes KeepJoining survey the join addresses again.
 func (g *Gossip) noteArrival(m Meta) {
 	switch {
 	case g.callbacks.Describe().Cluster != "":

@@ -9,7 +9,7 @@ import (
 
 const (
 	// foreignFor is how long a node of another cluster stays blocked after it was last announced.
-	// It spans several of memberlist's push/pull rounds.
+	// This time spans several of memberlist's push/pull rounds.
 	foreignFor = 2 * time.Minute
 	// maxForeign bounds the number of blocked nodes, because any program can announce made-up
 	// nodes.
@@ -17,7 +17,7 @@ const (
 )
 
 // checkCluster rejects a node that belongs to another cluster. A replica without a cluster accepts
-// the clusters that it has found at its own join addresses.
+// a node if the node's cluster was found at one of the replica's join addresses.
 func (g *Gossip) checkCluster(node string, m Meta) error {
 	own := g.callbacks.Describe().Cluster
 	if m.IsOf(own) || (own == "" && g.Survey().Clusters()[m.Cluster] > 0) {
@@ -32,15 +32,16 @@ func (g *Gossip) checkCluster(node string, m Meta) error {
 	}
 	g.foreign.add(node, m.Cluster)
 	if listed.Alive && (listed.Cluster == "" || own == "") {
-		// A listed node that had no cluster has now joined one. Accept it, because it may have
-		// bootstrapped that cluster together with this replica.
+		// A listed node that had no cluster has now joined one. Accept the node, because it may
+		// have bootstrapped that cluster together with this replica.
 		return nil
 	}
 	return rejection
 }
 
 // shuns reports whether a node belongs to another cluster, in which case nothing may be sent to it.
-// memberlist has no API to remove a node, but it declares a node dead once it cannot reach it.
+// memberlist has no API to remove a node. Dropping the traffic to a node makes it unreachable, so
+// memberlist declares it dead.
 func (g *Gossip) shuns(node string) bool {
 	cluster := g.members.node(node).Cluster
 	if cluster == "" {
@@ -53,8 +54,8 @@ func (g *Gossip) shuns(node string) bool {
 	return own != "" && own != cluster
 }
 
-// foreignNodes remembers the nodes of other clusters that were announced recently, by name. It is safe
-// for concurrent use, and the zero value is empty.
+// foreignNodes remembers recently announced nodes that belong to other clusters, by node name. It is
+// safe for concurrent use, and the zero value is empty.
 type foreignNodes struct {
 	mu    sync.Mutex
 	nodes map[string]foreignNode
@@ -77,7 +78,7 @@ func (f *foreignNodes) add(node, cluster string) {
 	}
 }
 
-// clusterOf returns the cluster of a node, or "" if it is not remembered.
+// clusterOf returns the cluster of a node, or "" if the node is not remembered.
 func (f *foreignNodes) clusterOf(node string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// seedTimeout bounds each exchange with a join address. It is short because shutdown waits for
-	// it.
+	// seedTimeout bounds each exchange with a join address. The timeout is short because shutdown
+	// waits for the exchange to finish.
 	seedTimeout = 2 * time.Second
 	// leaveWait bounds the wait for an update or a leave to be broadcast.
 	leaveWait = time.Second
@@ -47,7 +47,8 @@ type Gossip struct {
 	name string
 	// at is Address in parsed form.
 	at netip.AddrPort
-	// bound is the IP address that gossip listens on. It is the zero Addr if gossip listens on all.
+	// bound is the IP address that gossip listens on. It is the zero Addr if gossip listens on all
+	// interfaces.
 	bound netip.Addr
 
 	foreign  foreignNodes
@@ -61,7 +62,7 @@ type Gossip struct {
 	// wake carries the signal from JoinSoon to KeepJoining.
 	wake chan struct{}
 
-	// problem holds the result of JoinProblem. It is never nil.
+	// problem holds the result of JoinProblem. The stored pointer is never nil.
 	problem atomic.Pointer[string]
 
 	// updating serializes memberlist's UpdateNode. Concurrent calls could broadcast an older Meta
@@ -75,13 +76,13 @@ type Gossip struct {
 	mu sync.Mutex
 	// seeds are the addresses from -join.
 	seeds []string
-	// given holds the addresses from `lookupctl join`.
+	// The given field holds the addresses from `lookupctl join`.
 	given []string
 	// remembered holds the addresses that the cluster's members had before this replica started.
 	remembered []string
 
-	// contacts is the result of the last survey of the join addresses, and surveyed is when that
-	// survey began.
+	// contacts is the result of the last survey of the join addresses. The surveyed field is the
+	// time at which that survey began.
 	contacts []Contact
 	surveyed time.Time
 	// outdated is the last time that a known replica joined a cluster. Surveys that began earlier
@@ -95,7 +96,7 @@ type Config struct {
 	// Bind is the host:port to listen on. Port 0 picks a free one.
 	Bind string
 	// Advertise is the host or host:port at which other replicas reach this one. If it is empty,
-	// package cluster fills it in.
+	// the cluster package fills it in.
 	Advertise string
 	// Given is true if the operator configured Advertise explicitly. In that case Advertise is used
 	// even if it names a loopback address.
@@ -109,8 +110,8 @@ type Config struct {
 type Callbacks struct {
 	// Describe returns the metadata to announce.
 	Describe func() Meta
-	// Learn receives each new or changed member before Members lists it. It runs under memberlist's
-	// lock.
+	// Learn receives each new or changed member before Members lists that member. Learn runs under
+	// memberlist's lock.
 	Learn func(Member)
 	// Known returns the last known gossip address of a replica, or "".
 	Known func(id string) string
@@ -118,17 +119,18 @@ type Callbacks struct {
 	Keys *keys.Store
 	// Servers returns the IDs of Raft's servers. It runs under memberlist's lock, and may be nil.
 	Servers func() map[string]bool
-	// Diagnose is called when no replica responds at the join addresses. It describes the addresses
-	// that have the wrong port, or returns "". It may block for seconds.
+	// Diagnose is called when no replica responds at the join addresses. Diagnose returns a
+	// description of the addresses that have the wrong port, or "" if there are none. The call may
+	// block for seconds.
 	Diagnose func(ctx context.Context, addresses []string) string
 	// Migrating reports whether nsqlookupd instances run at the join addresses, which explains why
 	// no replica responds there. It may block for seconds, and may be nil.
 	Migrating func(ctx context.Context) bool
 }
 
-// Start listens for gossip, and keeps ms up to date with the replicas that it hears of. It does not
-// contact anyone; see KeepJoining. It may block on DNS lookups of the configured addresses. The
-// caller must call Close.
+// Start listens for gossip, and keeps the given Members up to date with the replicas that gossip
+// discovers. Start does not contact other replicas; KeepJoining does that. Start may block on DNS
+// lookups of the configured addresses. The caller must call Close.
 func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gossip, error) {
 	me := callbacks.Describe()
 	if _, err := me.encode(); err != nil {
@@ -208,7 +210,8 @@ func (g *Gossip) Update() {
 	}
 }
 
-// UpdateSoon calls Update in the background, unless such a call is still waiting for its turn.
+// UpdateSoon calls Update in the background. It does nothing if an earlier background call is still
+// waiting to run.
 func (g *Gossip) UpdateSoon() {
 	if !g.updateQueued.Swap(true) {
 		g.background.Go(g.Update)
@@ -228,8 +231,8 @@ func (g *Gossip) Close() error {
 	return g.list.Shutdown()
 }
 
-// Answers reports whether the replica with the given ID responds to a ping. It sends two in case
-// one is lost, and blocks until both have completed or timed out.
+// Answers reports whether the replica with the given ID responds to a ping. Answers sends two pings
+// in case one is lost, and blocks until both have completed or timed out.
 func (g *Gossip) Answers(id string) bool {
 	m, _ := g.members.Get(id)
 	address, err := netip.ParseAddrPort(m.Gossip)

@@ -25,7 +25,7 @@ const (
 )
 
 // guard wraps memberlist's transport, and passes on only what a replica could have sent. Without
-// it, a 30-byte message could make memberlist allocate 100 MB.
+// the guard, a 30-byte message could make memberlist allocate 100 MB.
 type guard struct {
 	transport
 	packets chan *memberlist.Packet
@@ -45,11 +45,12 @@ type guard struct {
 	running  sync.WaitGroup
 }
 
-// listen opens a guard on mc's bind address and installs it as mc.Transport. If the port is 0, it
-// stores the chosen port in mc. The caller must shut down either the guard or memberlist.
+// listen opens a guard on mc's bind address and installs it as mc.Transport. If the port is 0,
+// listen stores the chosen port in mc. The caller must shut down either the guard or memberlist.
 func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, log *slog.Logger) (*guard, error) {
 	inner, err := newTransport(h, mc)
-	// A port that was chosen because it is free for TCP may be taken for UDP, so try again.
+	// The port was chosen because it is free for TCP, but it may be in use for UDP. In that case,
+	// try again.
 	for range 9 {
 		if err == nil || mc.BindPort != 0 {
 			break
@@ -123,8 +124,8 @@ func (g *guard) pass(p *memberlist.Packet) {
 		g.reject("packet", p.From, err.Error())
 	}
 	for _, part := range parts {
-		// Copy the message, because the packet's buffer has 64 KiB and memberlist may queue 2,048
-		// packets.
+		// Copy the message. Without the copy, each queued message would keep the packet's 64 KiB
+		// buffer in memory, and memberlist may queue 2,048 packets.
 		b, err := memberlist.AddLabelHeaderToPacket(append([]byte(nil), part...), label)
 		if err != nil {
 			return

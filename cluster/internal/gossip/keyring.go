@@ -11,7 +11,7 @@ import (
 
 // Rekey installs the current gossip keys from Callbacks.Keys. Once there is a key, gossip is
 // encrypted and unencrypted gossip is ignored, until the replica restarts. Gossip calls Rekey
-// itself after each keys.Store.Update. Call it after the key file has changed.
+// itself after each keys.Store.Update. Other code must call Rekey after the key file has changed.
 func (g *Gossip) Rekey() {
 	g.rekeying.Lock()
 	defer g.rekeying.Unlock()
@@ -28,7 +28,7 @@ func (g *Gossip) ring() keys.Ring {
 	return g.callbacks.Keys.Gossip()
 }
 
-// install makes memberlist's keyring match r. An empty ring changes nothing.
+// install makes memberlist's keyring match the given ring. An empty ring changes nothing.
 func install(to *memberlist.Keyring, r keys.Ring) error {
 	if len(r.Keys) == 0 {
 		return nil
@@ -52,8 +52,9 @@ func install(to *memberlist.Keyring, r keys.Ring) error {
 	if first < 0 {
 		return nil
 	}
-	// RemoveKey modifies a slice that a concurrent decryption may be reading, unless it removes the
-	// last key. So remove keys from the end, and then add back the keys that are still needed.
+	// RemoveKey modifies a slice that a concurrent decryption may be reading. Only removing the
+	// last key leaves the slice's contents alone. So remove keys from the end, and then add back
+	// the keys that are still needed.
 	for _, key := range slices.Backward(have[first:]) {
 		if err := to.RemoveKey(key); err != nil {
 			return err

@@ -17,7 +17,8 @@ type logLimiter struct {
 	to    io.Writer
 	lines logging.Repeats
 
-	// undecrypted, if set, counts the lines about messages that could not be decrypted.
+	// If the undecrypted field is not nil, it counts the lines about messages that could not be
+	// decrypted.
 	undecrypted *atomic.Uint64
 	// sawUnsigned is set once a line about errUnsigned has been passed on.
 	sawUnsigned atomic.Bool
@@ -37,8 +38,8 @@ var aboutNode = regexp.MustCompile(`[Ii]gnoring (an )?alive message|Refuting an?
 var aboutSending = regexp.MustCompile(
 	`Failed to send( indirect)?( UDP)? \w+|Failed fallback TCP ping|Push/Pull with|Was able to connect to`)
 
-// aboutKey matches lines about messages with a wrong key or none (net.go in memberlist). memberlist
-// has no metric for those.
+// aboutKey matches lines about messages that were encrypted with a wrong key or not at all (net.go
+// in memberlist). memberlist has no metric for such messages.
 var aboutKey = regexp.MustCompile(`could decrypt the message|Decrypt packet failed|state is (not )?encrypted`)
 
 // aboutMixedEncryption matches lines about a message from a node that encrypts gossip while this one
@@ -65,12 +66,12 @@ func (l *logLimiter) Write(line []byte) (int, error) {
 		}
 	}
 	// Every new cluster sees one unsigned announcement, which was sent just before signatures
-	// became required. Warn only if it happens again.
+	// became required. Warn only from the second unsigned announcement on.
 	if bytes.Contains(line, []byte(errUnsigned.Error())) && !l.sawUnsigned.Swap(true) {
 		line = bytes.Replace(line, []byte("[WARN]"), []byte("[INFO]"), 1)
 	}
-	// The replicas of a new cluster with mTLS install their first gossip key a moment apart. Log an
-	// error only if it happens again.
+	// The replicas of a new cluster with mTLS install their first gossip key a moment apart, so one
+	// mismatch in encryption is normal. Log an error only from the second mismatch on.
 	if aboutMixedEncryption.Match(line) && !l.sawMixedEncryption.Swap(true) {
 		line = bytes.Replace(line, []byte("[ERR]"), []byte("[INFO]"), 1)
 	}

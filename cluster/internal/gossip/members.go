@@ -12,7 +12,7 @@ import (
 
 // Members lists the replicas that gossip knows, including this one. Dead servers stay listed for 24
 // hours, and other dead replicas for a minute. There is always room for the cluster's servers, but
-// only limited room for others; see checkRoom. Members is safe for concurrent use.
+// only limited room for other replicas; see checkRoom. Members is safe for concurrent use.
 type Members struct {
 	// Changed receives a value after each change. It supports only one receiver.
 	Changed chan struct{}
@@ -32,14 +32,15 @@ type Member struct {
 	Node string
 	// Gossip is the host:port of the replica's gossip.
 	Gossip string
-	// Alive is set unless memberlist has declared the node dead or it has left.
+	// Alive is true until memberlist declares the node dead or the node leaves.
 	Alive bool
 	// Gone is when Alive became false.
 	Gone time.Time
 }
 
-// IsOf reports whether the replica belongs to the given cluster or to none. Even a replica with a
-// known ID may belong to another cluster, because `raftlookupd recover` creates a new cluster.
+// IsOf reports whether the replica either belongs to the given cluster or has no cluster. Even a
+// replica with a known ID may belong to another cluster, because `raftlookupd recover` creates a
+// new cluster.
 func (m Meta) IsOf(cluster string) bool { return m.Cluster == "" || m.Cluster == cluster }
 
 // deadKept is how long dead servers stay listed.
@@ -59,7 +60,7 @@ func (ms *Members) setServers(servers func() map[string]bool) {
 	ms.servers = servers
 }
 
-// Put adds or replaces a member. It also removes the members that have been dead for deadKept.
+// Put adds or replaces a member. Put also removes the members that have been dead for deadKept.
 // Older incarnations of the same replica are removed sooner, after recentWindow.
 func (ms *Members) Put(m Member) {
 	ms.mu.Lock()
@@ -129,8 +130,8 @@ func (ms *Members) notify() {
 	}
 }
 
-// All returns one member per ID, sorted by name and ID. Among several incarnations it picks the
-// newest live one, or the newest if all are dead.
+// All returns one member per ID, sorted by name and ID. If an ID has several incarnations, All
+// picks the newest live one. If none is alive, it picks the newest dead one.
 func (ms *Members) All() []Member {
 	byID := make(map[string]Member)
 	ms.each(func(m Member) {
@@ -179,7 +180,7 @@ func (ms *Members) each(f func(Member)) {
 	}
 }
 
-// supersedes reports whether m describes its replica better than other does.
+// supersedes reports whether the receiver describes its replica better than the argument does.
 func (m Member) supersedes(other Member) bool {
 	return (m.Alive && !other.Alive) || (m.Alive == other.Alive && m.Incarnation > other.Incarnation)
 }

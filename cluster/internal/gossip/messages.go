@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// memberlist's message types, which it does not export (net.go). The type is a message's first
-// byte.
+// These are memberlist's message types (net.go), which memberlist does not export. The type is a
+// message's first byte.
 const (
 	pingMsg     = 0
 	suspectMsg  = 3
@@ -46,8 +46,8 @@ const (
 	maxStream = 512 << 10
 )
 
-// The parts of memberlist's messages that the guard inspects. The field names are part of the wire
-// format.
+// These types hold the parts of memberlist's messages that the guard inspects. The field names are
+// part of the wire format.
 type (
 	compressed struct {
 		// Algo is 0 for LZW, which is the only algorithm.
@@ -74,8 +74,8 @@ type (
 	}
 )
 
-// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time,
-// which is the Unix time in seconds. A node refutes a false claim about itself by announcing a
+// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time.
+// That limit is the Unix time in seconds. A node refutes a false claim about itself by announcing a
 // higher incarnation. Without a limit, a claim with the largest uint32 could never be refuted.
 // Because this limit keeps growing, any accepted claim can be refuted a second later.
 func newestIncarnation(now time.Time) uint32 {
@@ -88,8 +88,9 @@ func newestIncarnation(now time.Time) uint32 {
 var errForeign = errors.New("not a gossip message from a replica")
 
 // splitPacket unpacks a packet's checksum, compression and compound framing, and returns the
-// messages that memberlist may see. It also returns an error if the packet contains anything that a
-// replica would not send. An encrypted packet, which starts with 0 or 1, is returned unchanged.
+// messages that memberlist may see. splitPacket also returns an error if the packet contains
+// anything that a replica would not send. An encrypted packet, which starts with the byte 0 or 1,
+// is returned unchanged.
 func splitPacket(b []byte, now time.Time) ([][]byte, error) {
 	if len(b) > 5 && b[0] == crcMsg {
 		if crc32.ChecksumIEEE(b[5:]) != binary.BigEndian.Uint32(b[1:]) {
@@ -134,7 +135,7 @@ func splitCompound(b []byte) (parts [][]byte) {
 }
 
 // plausible reports whether a replica could have sent a message in a packet. Replicas send no user
-// messages, and never nest compressed or compound ones.
+// messages, and never nest compressed or compound messages.
 func plausible(message []byte, now time.Time) bool {
 	if len(message) == 0 {
 		return false
@@ -150,8 +151,8 @@ func plausible(message []byte, now time.Time) bool {
 	return true
 }
 
-// inflate decodes a compressed message, and returns a reader for its content that fails after limit
-// bytes.
+// inflate decodes a compressed message, and returns a reader for its content. The reader fails
+// after the number of bytes given in the limit argument.
 func inflate(dec *codec.Decoder, limit int64) (*bufio.Reader, error) {
 	var c compressed
 	if err := dec.Decode(&c); err != nil {
@@ -231,9 +232,9 @@ func copyState(out io.Writer, in io.Reader, now time.Time) error {
 	return err
 }
 
-// checkVersions returns an error unless a node speaks memberlist protocol 2, as all replicas do. v
-// holds the minimum, maximum and current version of memberlist's protocol, followed by the same for
-// the delegate.
+// checkVersions returns an error unless a node speaks memberlist protocol 2, as all replicas do.
+// The array holds the minimum, maximum and current version of memberlist's protocol, followed by
+// the same three numbers for the delegate's protocol.
 func checkVersions(v [6]uint8) error {
 	const spoken = memberlist.ProtocolVersion2Compatible
 	if v[0] < 1 || v[0] > spoken || v[1] < spoken || v[2] != spoken || v[3] != 0 || v[5] != 0 {

@@ -12,8 +12,8 @@ import (
 // MetaMaxSize.
 const maxMeta = 512
 
-// Meta is what a replica announces about itself. The JSON names are short so that it fits in
-// maxMeta bytes.
+// Meta is what a replica announces about itself. The JSON names are short so that the encoded form
+// fits in maxMeta bytes.
 type Meta struct {
 	ID string `json:"i"`
 	// Incarnation increases with each start. If two nodes have the same ID, the one with the higher
@@ -34,7 +34,7 @@ type Meta struct {
 	Host string `json:"h"`
 	TCP  int    `json:"t"`
 	HTTP int    `json:"p"`
-	// ClusterHost and ClusterPort are where other replicas reach its cluster port.
+	// ClusterHost and ClusterPort are where other replicas reach this replica's cluster port.
 	ClusterHost string `json:"k"`
 	ClusterPort int    `json:"l"`
 	// Format is the newest log entry format that the replica understands. It is 0 for release
@@ -54,9 +54,9 @@ type Meta struct {
 // maxUnsealed is the largest encoded Meta that leaves room for a signature.
 const maxUnsealed = maxMeta - sealLength
 
-// encode returns m as JSON. If that exceeds maxUnsealed, it omits Start, Nonce, InForce, Version
-// and TLS, which the handshake on the cluster port also carries. It returns an error if the rest
-// exceeds maxMeta.
+// encode returns m as JSON. If the JSON exceeds maxUnsealed, encode omits the fields Start, Nonce,
+// InForce, Version and TLS. The handshake on the cluster port carries those fields too. encode
+// returns an error if the remaining fields exceed maxMeta.
 func (m Meta) encode() ([]byte, error) {
 	b, err := json.Marshal(m)
 	if err == nil && len(b) > maxUnsealed {

@@ -20,9 +20,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 )
 
-// Joining with memberlist merges both member lists before either side can see whom it is talking to.
-// A peek is the same push/pull exchange with an empty list: it returns what the other side knows, and
-// changes nothing on either side. memberlist has no API for that, so this file speaks its stream format.
+// Joining with memberlist merges both member lists before either side can see whom it is talking to. A
+// peek is the same push/pull exchange with an empty list. A peek returns what the other side knows, and
+// changes nothing on either side. memberlist has no API for a peek, so this file implements memberlist's
+// stream format.
 
 // encryptionVersion is the format of encrypted messages in memberlist's protocol version 2: AES-GCM
 // with the nonce in front, and no padding.
@@ -65,8 +66,8 @@ func pullMembers(ctx context.Context, conn net.Conn, ring keys.Ring) ([]Member, 
 	return members, err
 }
 
-// emptyPushPull returns a push/pull request without nodes, encrypted with the ring's primary key if
-// it has one.
+// emptyPushPull returns a push/pull request without nodes. If the ring has a primary key, the
+// request is encrypted with that key.
 func emptyPushPull(ring keys.Ring) ([]byte, error) {
 	plain := bytes.NewBuffer([]byte{pushPullMsg})
 	if err := codec.NewEncoder(plain, new(codec.MsgpackHandle)).Encode(stateHeader{}); err != nil {
@@ -118,8 +119,8 @@ func newAEAD(key keys.Key) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-// errRejected means that memberlist responded with an error, which it does for a request that it
-// cannot decrypt.
+// errRejected means that memberlist responded with an error. memberlist does so when it cannot
+// decrypt a request.
 var errRejected = errors.New("it rejected the request")
 
 // decodeMembers decodes a push/pull response, and returns the valid nodes that are alive.

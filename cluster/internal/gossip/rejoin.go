@@ -15,15 +15,16 @@ const (
 	// responded, or while a Raft server is missing from gossip.
 	joinPauseMin = 200 * time.Millisecond
 	joinPauseMax = 10 * time.Second
-	// blankPauseMax replaces joinPauseMax while this replica has no cluster, because it needs recent
-	// results from its join addresses to decide whether to join or bootstrap one.
+	// blankPauseMax replaces joinPauseMax while this replica has no cluster. Such a replica needs
+	// recent results from its join addresses to decide whether to join a cluster or bootstrap a new
+	// one.
 	blankPauseMax = 2 * time.Second
 	// joinInterval is the pause between join attempts when no replica is missing. The attempts
-	// continue even then, because after a partition each side may see all the servers that it knows
-	// about.
+	// continue even then. After a partition, each side may see all the servers that it knows about,
+	// and so would never look for the other side.
 	joinInterval = 10 * time.Second
-	// startupGrace is how long after startup unresponsive join addresses cause no warning, because
-	// replicas that are started together come up a moment apart.
+	// startupGrace is the time after startup during which unresponsive join addresses cause no
+	// warning. Replicas that are started together come up a moment apart.
 	startupGrace = 5 * time.Second
 )
 
@@ -39,8 +40,8 @@ type joinState struct {
 	// tries counts the consecutive failed attempts.
 	tries int
 
-	// locked is the most recently logged explanation of which key or certificate is missing or
-	// wrong. See fetchKeys.
+	// The locked field holds the most recently logged message about a missing or wrong key or
+	// certificate. See fetchKeys.
 	locked string
 }
 
@@ -62,12 +63,13 @@ func (s joinState) next() (time.Duration, joinState) {
 }
 
 // KeyFetcher looks for newer keys when gossip fails at the given addresses, and reports whether it
-// found any. If it found none, its string result may explain which certificate or key is missing or
-// wrong. A KeyFetcher may block for seconds.
+// found any. If no newer keys were found, the string result may explain which certificate or key is
+// missing or wrong. A KeyFetcher may block for seconds.
 type KeyFetcher func(ctx context.Context, addresses []string) (found bool, why string)
 
 // KeepJoining joins the other replicas every 10 s until the context is canceled, and then returns nil.
-// It retries sooner while a replica is missing, or this one has no cluster. fetch may be nil.
+// KeepJoining retries sooner while a replica is missing, and while this replica has no cluster. The
+// fetch function may be nil.
 func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 	var state joinState
 	var nextDiagnosis time.Time
@@ -77,8 +79,8 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		contacts := g.joinRound(ctx)
 		state.found = g.hasFound(contacts)
 		state.missing = len(g.unseen()) > 0
-		// A replica without a cluster can be locked out even though it has found other such
-		// replicas, because it may be unable to decrypt the gossip of the cluster that it should
+		// A replica without a cluster may have found other replicas without a cluster, and still be
+		// locked out. That happens if it cannot decrypt the gossip of the cluster that it should
 		// join.
 		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
 		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
@@ -93,8 +95,8 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 			state.locked = ""
 			g.problem.Store(new(string))
 		case state.locked != "" || slices.ContainsFunc(contacts, Contact.encrypted):
-		// The warning is repeated because its reason changes: for example, a name that did not resolve
-		// may now resolve to a blocked address.
+		// The warning is repeated because its reason can change: for example, a name that did not
+		// resolve may now resolve to a blocked address.
 		case (state.blank || g.list.NumMembers() == 1) && !time.Now().Before(nextDiagnosis) && ctx.Err() == nil:
 			level := slog.LevelWarn
 			nextDiagnosis = time.Now().Add(time.Minute)
@@ -111,8 +113,8 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 	}
 }
 
-// hasFound reports whether this replica has reached another replica, or has no join address other than
-// its own.
+// hasFound reports whether this replica has reached another replica. It also returns true if the only
+// join address is this replica's own.
 func (g *Gossip) hasFound(contacts []Contact) bool {
 	count := make(map[ContactState]int)
 	own := g.callbacks.Describe().Cluster
@@ -174,7 +176,7 @@ func (g *Gossip) sleep(ctx context.Context, wait time.Duration, state *joinState
 }
 
 // JoinSoon makes KeepJoining try again within 0.2 s if a Raft server is missing, no replica has
-// responded, or this replica has no cluster. It does not block.
+// responded, or this replica has no cluster. The call does not block.
 func (g *Gossip) JoinSoon() {
 	select {
 	case g.wake <- struct{}{}:
@@ -183,7 +185,7 @@ func (g *Gossip) JoinSoon() {
 }
 
 // JoinProblem returns why joining fails: a wrong port, a missing key or certificate, or a host name
-// that does not resolve. It returns "" once a replica responds, and does not block.
+// that does not resolve. JoinProblem returns "" once a replica responds, and does not block.
 func (g *Gossip) JoinProblem() string { return *g.problem.Load() }
 
 // lacksKey is the fallback explanation for a failed join, used when the only known fact is that the
@@ -193,8 +195,8 @@ const lacksKey = "gossip at the -join addresses is encrypted with a key that thi
 	"the other replicas, or with -cluster-tls and a certificate from their CA"
 
 // lacksKeyAfter returns the number of failed attempts after which a replica reports lacksKey. When
-// a cluster turns on encryption, its members receive the key one by one, so a member waits about 13
-// s.
+// a cluster turns on encryption, its members receive the key one by one. A member may just not have
+// received the key yet, so it waits about 13 s before reporting.
 func lacksKeyAfter(member bool) int {
 	if member {
 		return 6
@@ -204,8 +206,8 @@ func lacksKeyAfter(member bool) int {
 	return 1
 }
 
-// fetchKeys calls fetch, and keeps its explanation for JoinProblem. It reports whether fetch found
-// newer keys.
+// fetchKeys calls the fetch function, and keeps that function's explanation for JoinProblem. The
+// result is true if newer keys were found.
 func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact, state *joinState) (newer bool) {
 	if fetch == nil {
 		return false
@@ -229,9 +231,9 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 }
 
 // refreshKeys looks for newer keys at the addresses whose gossip this replica cannot decrypt, and
-// reports whether it found any. It exists for replicas that were removed before a key rotation.
-// They can still gossip with each other, so they would not otherwise notice that their keys are
-// outdated. A failure is not reported, because such an address may belong to another cluster.
+// reports whether it found any. Replicas that were removed before a key rotation need this check.
+// They can still gossip with each other, so without the check they would not notice that their keys
+// are outdated. A failure is not reported, because such an address may belong to another cluster.
 func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
 	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
 		newer, _ = fetch(ctx, addressesOf(encrypted))
@@ -243,8 +245,8 @@ func encryptedOf(contacts []Contact) []Contact {
 	return slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool { return !c.encrypted() })
 }
 
-// unseen returns the IDs of the other Raft servers that gossip does not list as alive in this
-// cluster.
+// unseen returns the IDs of the missing Raft servers. Another server is missing if gossip does not
+// list it as alive in this cluster.
 func (g *Gossip) unseen() (ids []string) {
 	me := g.callbacks.Describe()
 	for id := range g.members.servers() {

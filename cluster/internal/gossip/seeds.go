@@ -20,8 +20,9 @@ func (g *Gossip) AddSeeds(addresses ...string) { g.add(&g.seeds, addresses) }
 // AddGiven adds addresses (host:port) from `lookupctl join`. They take precedence over -join.
 func (g *Gossip) AddGiven(addresses ...string) { g.add(&g.given, addresses) }
 
-// Remember adds addresses (host:port) where members of this replica's cluster were seen. They may
-// belong to any machine by now, so they only serve to find that cluster again.
+// Remember adds addresses (host:port) where members of this replica's cluster were seen. The
+// addresses may belong to any machine by now, so they are used only to find that same cluster
+// again.
 func (g *Gossip) Remember(addresses ...string) { g.add(&g.remembered, addresses) }
 
 func (g *Gossip) add(to *[]string, addresses []string) {
@@ -41,7 +42,7 @@ func appendNew(list []string, addresses ...string) []string {
 }
 
 // joinRound reads the member list at every address, joins the addresses where suitable replicas
-// respond, and returns what it has found.
+// respond, and returns what was found at each address.
 func (g *Gossip) joinRound(ctx context.Context) []Contact {
 	if cluster := g.callbacks.Describe().Cluster; cluster != "" {
 		return g.rejoin(ctx, cluster)
@@ -49,9 +50,9 @@ func (g *Gossip) joinRound(ctx context.Context) []Contact {
 	return g.joinAsBlank(ctx)
 }
 
-// joinAsBlank is joinRound for a replica that has no cluster. It surveys the join addresses, and
-// joins the clusters that it finds there. If it finds none, it joins the other replicas that have
-// no cluster.
+// joinAsBlank is joinRound for a replica that has no cluster. The replica surveys the join
+// addresses, and joins the clusters that it finds there. If it finds no cluster, it joins the other
+// replicas that have no cluster.
 func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
 	began := time.Now()
 	contacts := g.peekAll(ctx, g.Addresses(), func(Contact) {})
@@ -72,8 +73,9 @@ func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
 	return contacts
 }
 
-// rejoin joins the addresses where this replica's own cluster responds. It tries the join addresses,
-// the remembered ones, and the last known address of each server that gossip does not see.
+// rejoin joins the addresses where this replica's own cluster responds. The addresses tried are the
+// join addresses, the remembered addresses, and the last known address of each server that gossip
+// does not see.
 func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	g.mu.Lock()
 	seeds := slices.Clone(g.seeds)

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 )
 
-// The signature is appended to an encoded Meta as its last JSON field. It covers all preceding
-// bytes, including fields that the reader does not know.
+// The signature is appended to an encoded Meta as its last JSON field. The signature covers all
+// preceding bytes, including fields that the reader does not know.
 const (
 	sealStart, sealEnd = `,"g":"`, `"}`
 	signatureLength    = 20
@@ -32,7 +32,7 @@ func unseal(b []byte) (meta []byte, signature string) {
 	return append(b[:start:start], '}'), string(b[start+len(sealStart) : len(b)-len(sealEnd)])
 }
 
-// signed returns the strings that a node's signature covers: its name, its gossip address and its
+// signed returns the strings that a node's signature covers: the node's name, gossip address and
 // encoded Meta.
 func signed(node string, address netip.AddrPort, meta []byte) []string {
 	return []string{"gossip", node, address.String(), string(meta)}
@@ -43,9 +43,9 @@ var errUnsigned = errors.New("it claims to be a member but has no valid signatur
 
 // verify checks a node's signature. A valid signature is required if the node claims to belong to
 // this cluster, or if it has a server's ID but claims to have no cluster. Until all servers have
-// the keys, verify accepts every node. A server that claims to have moved to another cluster, as
-// after `raftlookupd recover`, needs no signature, because the handshake on the cluster port checks
-// that claim.
+// the keys, verify accepts every node. A server may also claim to have moved to another cluster, as
+// happens after `raftlookupd recover`. That claim needs no signature, because the handshake on the
+// cluster port checks it.
 func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte) error {
 	// An announcement that is already listed may still be circulating with a signature from before
 	// a key change.
@@ -63,9 +63,9 @@ func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte)
 	return nil
 }
 
-// asListed returns m as Members should list it. m may claim that one of this cluster's servers now
-// belongs to another cluster. Such a claim is unsigned and must not overwrite what is known about
-// that server, so asListed gives it a separate ID.
+// asListed returns the Meta in the form in which Members should list it. The Meta may claim that
+// one of this cluster's servers now belongs to another cluster. Such a claim is unsigned and must
+// not overwrite what is known about that server, so asListed gives the Meta a separate ID.
 func (g *Gossip) asListed(m Meta) Meta {
 	if g.callbacks.Keys == nil || g.callbacks.Servers == nil || m.Cluster == "" {
 		return m

@@ -18,8 +18,8 @@ import (
 const (
 	// resolveTimeout bounds the DNS lookup of one address.
 	resolveTimeout = 5 * time.Second
-	// balancerPeeks bounds the additional connections that look for a cluster behind a load
-	// balancer.
+	// balancerPeeks bounds the number of additional connections that are made to look for a cluster
+	// behind a load balancer.
 	balancerPeeks = 8
 )
 
@@ -27,7 +27,8 @@ const (
 type ContactState int
 
 const (
-	// Silent means that the machine or DNS did not respond, so anything may be there.
+	// Silent means that the machine or DNS did not respond, so it is unknown what runs at the
+	// address.
 	Silent ContactState = iota
 	// Absent means that no replica runs there, for example because the connection was refused or
 	// the name does not exist.
@@ -49,7 +50,7 @@ type Contact struct {
 	// Given is set if the address came from `lookupctl join`.
 	Given bool
 	State ContactState
-	// Cluster is the ID of the responding replica's cluster, or "" if it has none.
+	// Cluster is the ID of the responding replica's cluster, or "" if that replica has no cluster.
 	Cluster string
 	// Err is why no replica responded.
 	Err error
@@ -64,11 +65,12 @@ type Contact struct {
 // responds reports whether a replica is known to run at the address.
 func (c Contact) responds() bool { return c.State == Answered || c.State == Self || c.State == Locked }
 
-// encrypted reports whether the replica there uses a gossip key that this one lacks.
+// encrypted reports whether the replica at this address uses a gossip key that the local replica
+// lacks.
 func (c Contact) encrypted() bool { return errors.Is(c.Err, errEncrypted) }
 
-// responder returns the member that advertises the contacted address. If no member does, as behind a
-// NAT or a load balancer, it returns all members.
+// responder returns the member that advertises the contacted address. Behind a NAT or a load
+// balancer, no member may advertise that address. In that case responder returns all members.
 func (c Contact) responder() []Member {
 	var found []Member
 	for _, m := range c.members {
@@ -129,9 +131,9 @@ func (s Survey) MostReached() int {
 	return most
 }
 
-// NeedsKeys reports whether this replica may need new keys to find the right cluster. That is the
-// case if it cannot decrypt the gossip at some join addresses, and those addresses are at least as
-// many as lead to any one reachable cluster.
+// NeedsKeys reports whether this replica may need new keys to find the right cluster. It counts the
+// join addresses whose gossip this replica cannot decrypt. The result is true if that count is
+// positive, and no reachable cluster has more join addresses than that.
 func (s Survey) NeedsKeys() bool {
 	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()
@@ -168,13 +170,14 @@ func (g *Gossip) outdateSurvey() {
 }
 
 // Peek reads the member list at each IP address that a gossip address (host:port) resolves to,
-// using the given keys. It changes neither side's member list, and blocks for at most a few
+// using the given keys. Peek changes neither side's member list, and blocks for at most a few
 // seconds.
 func (g *Gossip) Peek(ctx context.Context, address string, ring keys.Ring) []Contact {
 	return g.peekEach(ctx, address, ring, func(Contact) {})
 }
 
-// peekEach is Peek. It also calls found concurrently for each IP address, as soon as its result is known.
+// peekEach works like Peek, but also calls the found function for each IP address as soon as the result
+// for that address is known. Those calls are concurrent.
 func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, found func(Contact)) []Contact {
 	ips, failure := g.resolve(ctx, address)
 	if len(ips) == 0 {
@@ -201,7 +204,8 @@ func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, f
 	})
 }
 
-// resolve returns the IP addresses of host:port. If there are none, failure says why.
+// resolve returns the IP addresses of host:port. If there are none, the failure result explains
+// why.
 func (g *Gossip) resolve(ctx context.Context, address string) (all []netip.AddrPort, failure Contact) {
 	failure = Contact{Address: address, State: Absent, Since: time.Now()}
 	host, port, err := SplitHostPort(address)
@@ -295,8 +299,8 @@ func (g *Gossip) listensAt(ip netip.AddrPort) bool {
 }
 
 // isLoopbackAlias reports whether an address is a loopback address with this replica's gossip port,
-// although gossip listens on a different interface. Many systems resolve their own hostname to
-// 127.0.1.1.
+// although gossip listens on a different interface. Such addresses occur because many systems
+// resolve their own hostname to 127.0.1.1.
 func (g *Gossip) isLoopbackAlias(ip netip.AddrPort) bool {
 	return int(ip.Port()) == g.Port && ip.Addr().IsLoopback() && !g.bound.IsLoopback()
 }

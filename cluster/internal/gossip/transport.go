@@ -37,7 +37,7 @@ func newTransport(h host.Host, mc *memberlist.Config) (transport, error) {
 }
 
 // hostTransport is the transport for a host.Host whose network has been replaced, as in a simulation.
-// Its channels must be drained until Shutdown returns.
+// The transport's channels must be drained until Shutdown returns.
 type hostTransport struct {
 	host    host.Host
 	tcp     net.Listener
@@ -91,7 +91,8 @@ func (t *hostTransport) readPackets() {
 // GetAutoBindPort implements transport.
 func (t *hostTransport) GetAutoBindPort() int { return t.tcp.Addr().(*net.TCPAddr).Port }
 
-// FinalAdvertiseAddr implements memberlist.Transport. It requires ip, which Start always configures.
+// FinalAdvertiseAddr implements memberlist.Transport. The ip argument must not be empty; Start
+// always configures one.
 func (*hostTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	parsed, err := netip.ParseAddr(ip)
 	return parsed.Unmap().AsSlice(), port, err

@@ -11,8 +11,9 @@ import "slices"
 // their commit.
 const MaxUnapplied = MaxInFlight * MaxBatchChanges
 
-// ackWindow holds the commands whose acknowledgement is waiting for the backlog to shrink, sorted
-// by the change that they wait for. A waiter that times out stays in the list until then.
+// ackWindow holds the commands that cannot be acknowledged until the backlog shrinks. The commands
+// are sorted by the change that they wait for. A waiter that times out stays in the list until its
+// change is applied.
 type ackWindow struct{ waiters []ackWaiter }
 
 // ackWaiter is one waiting command.
@@ -23,8 +24,8 @@ type ackWaiter struct {
 	reached chan struct{}
 }
 
-// ackable returns nil if the change with this number may be acknowledged now. Otherwise it returns
-// a channel that is closed when it may be.
+// ackable returns nil if the change with this number may be acknowledged now. If the change has to
+// wait, ackable returns a channel that is closed when the wait is over.
 func (j *Journal) ackable(number uint64) <-chan struct{} {
 	if number <= j.Applied.Load()+MaxUnapplied {
 		return nil
@@ -48,7 +49,7 @@ func (w *ackWindow) wait(number uint64) <-chan struct{} {
 	return a.reached
 }
 
-// release wakes the waiters with numbers up to last.
+// release wakes the waiters whose numbers are at most the given number.
 func (w *ackWindow) release(last uint64) {
 	n := 0
 	for ; n < len(w.waiters) && w.waiters[n].number <= last; n++ {

@@ -2,8 +2,9 @@ package journal
 
 import "time"
 
-// batchDelay is the minimum interval between partial batches, unless a client or a read is waiting
-// for one. Even the smallest batch costs the cluster about 2 ms of CPU time.
+// batchDelay is the minimum interval between partial batches. The delay does not apply if a client
+// or a read is waiting for the batch. Even the smallest batch costs the cluster about 2 ms of CPU
+// time.
 const batchDelay = 5 * time.Millisecond
 
 // MaxCommitWait bounds each wait for a commit.
@@ -17,7 +18,7 @@ type batching struct {
 	urgent uint64
 	// announce forces the next batch to be sent even if it is empty.
 	announce bool
-	// commits is the highest recent commit latency. It decays with each new measurement.
+	// commits is the highest recent commit latency. The value decays with each new measurement.
 	commits time.Duration
 }
 
@@ -29,17 +30,16 @@ func (j *Journal) NoteCommit(took time.Duration) {
 	j.batching.commits = max(min(took, MaxCommitWait), j.batching.commits*7/8)
 }
 
-// CommitWait returns how long to wait for a commit, which is at least minWait. On slow disks it
-// allows three times the recent commit latency, because a change may queue behind two other
-// batches.
+// CommitWait returns how long to wait for a commit. The result is at least minWait. On slow disks
+// it is three times the recent commit latency, because a change may queue behind two other batches.
 func (j *Journal) CommitWait(minWait time.Duration) time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return max(minWait, min(3*j.batching.commits, MaxCommitWait))
 }
 
-// Hurry marks the change with this number as urgent because a client or a read is waiting for it.
-// The Sender sends it as soon as no batch is in flight.
+// Hurry marks the change with this number as urgent. Call Hurry when a client or a read is waiting
+// for the change. The Sender sends an urgent change as soon as no batch is in flight.
 func (j *Journal) Hurry(number uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -54,8 +54,8 @@ func (j *Journal) hurry(number uint64) {
 	}
 }
 
-// minBatch returns how many changes must be waiting before the next batch is sent. busy reports
-// whether batches are in flight.
+// minBatch returns how many changes must be waiting before the next batch is sent. The busy
+// argument is true if batches are in flight.
 func (j *Journal) minBatch(busy bool) int {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -8,10 +8,10 @@
 //	Sender                    builds batches and hands them to a Proposer (local Raft or the leader)
 //	Journal.Observe           removes the changes that the registry has applied, and notifies owners
 //
-// A batch is sent immediately if it is full or if a client or a read is waiting for it. Otherwise
-// it is sent a few milliseconds after the previous one, so an nsqd that registers many topics in a
-// row produces few entries. If the outcome of a batch is unknown, the Sender resends it, and the
-// registry skips the numbers that it has already applied.
+// A batch is sent immediately if it is full or if a client or a read is waiting for it. Any other
+// batch is sent a few milliseconds after the previous one, so an nsqd that registers many topics in
+// a row produces few entries. If the outcome of a batch is unknown, the Sender resends the batch,
+// and the registry skips the numbers that it has already applied.
 //
 // A Session represents the connection of one nsqd, and Sessions tracks all of them. A command may
 // be acknowledged before it is committed, within two limits: Config.RegisterWindow per session and

@@ -14,8 +14,8 @@ type EndFacts struct {
 	Leader bool
 	// Contact is the time since the last contact with the leader.
 	Contact time.Duration
-	// Recent is the limit for Contact. Beyond it, a follower counts as unhealthy. See
-	// RecentContact.
+	// Recent is the limit for the Contact field. If Contact exceeds the limit, a follower counts as
+	// unhealthy. See RecentContact.
 	Recent time.Duration
 	// Isolated is set if this replica cannot reach a quorum.
 	Isolated bool
@@ -32,9 +32,9 @@ type EndFacts struct {
 }
 
 // EndOf decides how to end a session whose nsqd has closed the connection. It returns CloseSession
-// if this replica is healthy, and Detach otherwise. On an unhealthy replica, a load balancer may
-// have moved the connection, or the cluster may have orphaned the session, and the nsqd must stay
-// listed in both cases.
+// if this replica is healthy, and Detach if this replica is unhealthy. On an unhealthy replica, a
+// load balancer may have moved the connection, or the cluster may have orphaned the session. The
+// nsqd must stay listed in both cases.
 func EndOf(f EndFacts) fsm.Kind {
 	heard := f.Leads || (f.Leader && f.Contact <= f.Recent)
 	if !heard || f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {
@@ -43,7 +43,7 @@ func EndOf(f EndFacts) fsm.Kind {
 	return fsm.KindCloseSession
 }
 
-// RecentContact returns the value for EndFacts.Recent. It is twice the Raft timeout, by which time
-// a follower has started an election. The minimum is one second, because heartbeats run late on a
-// busy machine.
+// RecentContact returns the value for EndFacts.Recent. The value is twice the Raft timeout, because
+// a follower starts an election after at most that long without contact. The minimum is one second,
+// because heartbeats run late on a busy machine.
 func RecentContact(raftTimeout time.Duration) time.Duration { return max(2*raftTimeout, time.Second) }

@@ -19,13 +19,14 @@ const (
 	// log entry. Large batches matter under load, because every entry is synced to each disk.
 	MaxBatchChanges = 1024
 	MaxBatchBytes   = 128 << 10
-	// MaxChangeBytes bounds one encoded change. fsm rejects entries with longer strings, and a
-	// rejected change would block all later ones forever.
+	// MaxChangeBytes bounds one encoded change. The fsm package rejects entries with longer
+	// strings, and a rejected change would block all later changes forever.
 	MaxChangeBytes = 64 << 10
 	// maxHeaderBytes is the space that an entry needs in addition to its changes.
 	maxHeaderBytes = 128
-	// maxQueuedBytes bounds the size of the queue. Beyond it, new changes are rejected with
-	// ErrOverloaded. Session ends are always accepted, because there is at most one per connection.
+	// maxQueuedBytes bounds the size of the queue. When the queue is full, new changes are rejected
+	// with ErrOverloaded. Session ends are always accepted, because there is at most one per
+	// connection.
 	maxQueuedBytes = 64 << 20
 )
 
@@ -52,7 +53,7 @@ type Journal struct {
 	batching batching
 	// bytes is the total size of the queued changes.
 	bytes int
-	// httpBytes is the part of bytes that HTTP requests have queued; see shareOf.
+	// httpBytes is the total size of the queued changes that came from HTTP requests; see shareOf.
 	httpBytes int
 	// spare is the unused remainder of the current encoding buffer.
 	spare []byte
@@ -78,8 +79,8 @@ type queued struct {
 
 // Completer is the owner of a change and receives its result.
 type Completer interface {
-	// Complete is called once, when the change has been applied. result is nil or the registry's
-	// error. Complete must not block or call back into the journal.
+	// Complete is called once, when the change has been applied. The result argument is nil or the
+	// registry's error. Complete must not block or call back into the journal.
 	Complete(number uint64, result error)
 }
 
@@ -95,8 +96,8 @@ func New(id string, incarnation uint64) *Journal {
 	}
 }
 
-// add queues a change and returns its number. It rejects changes that the registry would find
-// malformed, because they would block all later ones.
+// add queues a change and returns its number. A change that the registry would find malformed is
+// rejected here, because it would block all later changes.
 func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -121,8 +122,8 @@ func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, 
 		*share += len(encoded)
 	}
 	if len(j.queue) == cap(j.queue) {
-		// Observe consumes the array from the front, so append's growth of a quarter would copy each
-		// change four times.
+		// Double the capacity. Observe consumes the array from the front, so with append's usual
+		// growth of 25% each change would be copied four times.
 		j.queue = slices.Grow(j.queue, len(j.queue))
 	}
 	j.queue = append(j.queue, queued{encoded, owner, scopeOf(c), fromClient})
@@ -137,8 +138,8 @@ func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, 
 	return number, nil
 }
 
-// encode encodes a change into a shared buffer, which becomes garbage once all changes in it have
-// been applied.
+// encode encodes a change into a shared buffer. The buffer can be garbage collected once all
+// changes in it have been applied.
 func (j *Journal) encode(c *fsm.Change) []byte {
 	const usual = 256 // A change that does not fit into the buffer gets its own allocation.
 	if cap(j.spare) < usual {
@@ -151,25 +152,27 @@ func (j *Journal) encode(c *fsm.Change) []byte {
 	return encoded[:len(encoded):len(encoded)]
 }
 
-// batch is a log entry that contains the changes numbered first to last.
+// batch is a log entry that contains a range of consecutive changes. The first and last fields are
+// the numbers at the ends of that range.
 type batch struct {
 	first, last uint64
 	entry       []byte
 }
 
-// next builds the next batch of unsent changes. It returns false if fewer than least changes are
-// waiting.
+// next builds the next batch of unsent changes. It returns false if fewer than minChanges changes
+// are waiting.
 //
-// The batch contains only kinds of change that known.Format supports. If that format predates
-// Detach, a Detach is held back until known is more recent than the Detach itself, because a
-// replica that was paused or partitioned may have missed a format upgrade.
-func (j *Journal) next(known FormatAt, least int) (batch, bool) {
+// The batch contains only kinds of change that the format in the known argument supports. If that
+// format predates Detach, a queued Detach is held back until the format has been confirmed again
+// after the Detach was queued. The reason is that a paused or partitioned replica may have missed a
+// format upgrade.
+func (j *Journal) next(known FormatAt, minChanges int) (batch, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.detachLate()
 	from := max(j.sent+1, j.first)
 	start := int(from - j.first)
-	if len(j.queue)-start < least && !j.batching.announce {
+	if len(j.queue)-start < minChanges && !j.batching.announce {
 		return batch{}, false
 	}
 	n, size := start, 0
@@ -209,7 +212,7 @@ func (j *Journal) IsLost() bool {
 }
 
 // SetLost records whether the registry has marked this replica as lost, meaning unreachable. A lost
-// replica sends a batch even if it has no changes, and retries until one is applied, because an
+// replica sends a batch even if it has no changes, and retries until a batch is applied, because an
 // applied batch proves to the cluster that the replica is alive.
 func (j *Journal) SetLost(lost bool) {
 	j.mu.Lock()
@@ -236,7 +239,7 @@ func (j *Journal) rewind() {
 	j.wake()
 }
 
-// Reopen changes the journal's incarnation. Once a change has been applied, it does nothing and
+// Reopen changes the journal's incarnation. Once a change has been applied, Reopen does nothing and
 // returns false.
 func (j *Journal) Reopen(incarnation uint64) bool {
 	j.mu.Lock()
@@ -262,8 +265,9 @@ func (j *Journal) Incarnation() uint64 {
 	return j.incarnation
 }
 
-// Observe removes the changes up to last, which the registry has applied, and notifies their
-// owners. result returns the registry's result for a change number.
+// Observe is called when the registry has applied all changes up to the given number. It removes
+// those changes and notifies their owners. The result function returns the registry's result for a
+// change number.
 func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	j.mu.Lock()
 	first := j.first
@@ -292,8 +296,8 @@ func (j *Journal) Observe(last uint64, result func(number uint64) error) {
 	clear(done)
 }
 
-// Ack records that the changes up to number were acknowledged to clients, so that reads wait until
-// those changes are applied.
+// Ack records that the changes up to the given number were acknowledged to clients, so that reads
+// wait until those changes are applied.
 func (j *Journal) Ack(number uint64) {
 	for {
 		old := j.Acked.Load()

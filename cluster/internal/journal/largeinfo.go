@@ -10,7 +10,7 @@ import (
 
 const (
 	// largeInfo is the size in bytes at which an IDENTIFY counts as large. A real nsqd sends about
-	// 200.
+	// 200 bytes.
 	largeInfo = 4 << 10
 	// maxLargeInfos bounds the total size of the large IDENTIFYs that this replica has accepted.
 	maxLargeInfos = 32 << 20
@@ -25,8 +25,9 @@ type infoBudget struct {
 	used int
 }
 
-// take reserves space for info and returns the number of bytes reserved, which is 0 unless the info
-// is large. It returns false if the budget is exhausted.
+// take reserves space for the info and returns the number of bytes reserved. Only a large info
+// needs space; for a small one the number is 0. The second result is false if the budget is
+// exhausted.
 func (b *infoBudget) take(info fsm.ProducerInfo) (int, bool) {
 	size := len(fsm.AppendChange(nil, new(fsm.OpenSession(info))))
 	if size < largeInfo {

@@ -11,8 +11,8 @@ import (
 const CloseAge = time.Second
 
 // LateClose decides when a queued CloseSession is sent as a Detach instead. During a long delay the
-// cluster may have declared this replica lost and orphaned its sessions, which must then stay
-// listed until their nsqds reconnect.
+// cluster may have declared this replica lost and orphaned its sessions. Those sessions must then
+// stay listed until their nsqds reconnect.
 type LateClose struct {
 	// After is how long a CloseSession may wait in the journal before it becomes a Detach.
 	After time.Duration
@@ -64,8 +64,9 @@ type FormatAt struct {
 }
 
 // outdated reports whether queue[n] is a Detach that must be held back until the log format is
-// confirmed again. That is the case if the known format does not support Detach, and that knowledge
-// is older than the Detach. The cluster may have upgraded the format in the meantime.
+// confirmed again. That is the case if the known format does not support Detach, and the format was
+// last confirmed before the Detach was queued. The cluster may have upgraded the format in the
+// meantime.
 func (j *Journal) outdated(n int, known FormatAt) bool {
 	if known.Format >= fsm.KindDetach.Format() || fsm.Kind(j.queue[n].change[0]) != fsm.KindDetach {
 		return false

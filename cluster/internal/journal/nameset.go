@@ -9,21 +9,23 @@ import (
 // nameSet is the set of topics and channels that one session has registered. The zero value is
 // empty.
 //
-// A replica holds one set for each connected nsqd. As maps of slices, these sets would be among the
-// largest items on the heap. A nameSet is therefore a hash table whose buckets pack the names into
-// byte slices, which the garbage collector does not have to scan.
+// A replica holds one set for each connected nsqd. If they were stored as maps of slices, these
+// sets would be among the largest items on the heap. A nameSet is therefore a hash table whose
+// buckets pack the names into byte slices, which the garbage collector does not have to scan.
 type nameSet struct {
-	// buckets is indexed by the hash of a topic's name. Its length is zero or a power of two.
+	// buckets is indexed by the hash of a topic's name. The number of buckets is zero or a power of
+	// two.
 	buckets  []bucket
 	topics   int
 	channels int
 }
 
-// topicsPerBucket is the average number of topics at which the table doubles.
+// topicsPerBucket is the average number of topics per bucket at which the table doubles in size.
 const topicsPerBucket = 16
 
 // bucket is a sequence of records. A record is a length byte followed by a name, and topicFlag in
-// the length byte marks a topic. The records of a topic's channels directly follow the topic's.
+// the length byte marks a topic. The records of a topic's channels directly follow the record of
+// the topic.
 type bucket []byte
 
 // topicFlag marks a topic in a record's length byte. No length sets this bit, because
@@ -36,7 +38,8 @@ func (b bucket) record(at int) (name []byte, isTopic bool, next int) {
 	return b[at+1 : next], b[at]&topicFlag != 0, next
 }
 
-// findTopic returns the offset of a topic's record, or len(b) and false.
+// findTopic returns the offset of a topic's record. If there is no such record, it returns len(b)
+// and false.
 func (b bucket) findTopic(topic string) (int, bool) {
 	for at := 0; at < len(b); {
 		name, isTopic, next := b.record(at)
@@ -65,7 +68,8 @@ func (b bucket) findChannel(topicAt int, channel string) (int, bool) {
 	return at, false
 }
 
-// channelsOf returns the channels of the topic at topicAt, and the offset at which they end.
+// channelsOf returns the channels of the topic at topicAt, and the offset at which their records
+// end.
 func (b bucket) channelsOf(topicAt int) (channels []string, end int) {
 	_, _, end = b.record(topicAt)
 	for end < len(b) && b[end]&topicFlag == 0 {
@@ -105,8 +109,8 @@ func (s *nameSet) has(topic, channel string) (hasTopic, hasChannel bool) {
 	return hasTopic, hasChannel
 }
 
-// add adds a topic and, unless channel is empty, a channel. Neither may be longer than
-// fsm.MaxNameLength.
+// add adds a topic. If the channel argument is not empty, it adds that channel too. Neither name
+// may be longer than fsm.MaxNameLength.
 func (s *nameSet) add(topic, channel string) {
 	b := s.bucketOf(topic)
 	at, found := b.findTopic(topic)
@@ -143,7 +147,8 @@ func (s *nameSet) grow() {
 	}
 }
 
-// remove removes a channel, or a topic with all its channels if channel is empty.
+// remove removes a channel. If the channel argument is empty, it removes the topic with all its
+// channels.
 func (s *nameSet) remove(topic, channel string) {
 	b := s.bucketOf(topic)
 	at, found := b.findTopic(topic)
@@ -161,8 +166,8 @@ func (s *nameSet) remove(topic, channel string) {
 	}
 }
 
-// all yields each topic with its sorted channels, in no particular order. The loop body may add
-// names that are already in the set, but must not change the set otherwise.
+// all yields each topic with its sorted channels. The topics come in no particular order. The loop
+// body may add names that are already in the set, but must not make any other change to the set.
 func (s *nameSet) all() iter.Seq2[string, []string] {
 	return func(yield func(string, []string) bool) {
 		for _, b := range s.buckets {

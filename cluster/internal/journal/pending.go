@@ -3,8 +3,8 @@ package journal
 import "github.com/raftlookupd/raftlookupd/fsm"
 
 // Pending returns all queued changes starting at the given number, encoded as entries for a local,
-// unreplicated registry. It returns false if some of those changes have already been applied and
-// left the journal.
+// unreplicated registry. The second result is false if some of those changes have already been
+// applied and left the journal.
 func (j *Journal) Pending(from uint64) (entries [][]byte, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -2,14 +2,15 @@ package journal
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// Resync repairs the registrations of connected nsqds. It registers again each topic and channel
-// that an nsqd has announced but that the given state lacks. Names go missing when they are deleted
-// in the registry but not on the nsqd, because an nsqd announces each name only once per
-// connection. Resync does not wait for the changes to be committed.
+// Resync repairs the registrations of connected nsqds. If an nsqd has announced a topic or channel
+// that the given state lacks, Resync registers that name again. A name goes missing when it is
+// deleted in the registry but not on the nsqd. The nsqd does not repair that itself, because it
+// announces each name only once per connection. Resync does not wait for the changes to be
+// committed.
 //
 // A non-ephemeral name that does not exist anywhere in the state stays deleted. However, when a
 // topic is registered again for an nsqd, all of that nsqd's channels in the topic are registered
-// too, because they were deleted along with the topic and may be newer than any backup.
+// too. Those channels were deleted along with the topic and may be newer than any backup.
 func (ss *Sessions) Resync(state *fsm.State) {
 	incarnation := ss.journal.Incarnation()
 	known := state.SessionsOf(ss.journal.id, incarnation)

@@ -18,7 +18,8 @@ const (
 
 var hashSeed = maphash.MakeSeed()
 
-// scopeOf returns the scope of a change. OpenSession does not list the nsqd in any topic.
+// scopeOf returns the scope of a change. An OpenSession affects no topic, because it does not list
+// the nsqd in any.
 func scopeOf(c *fsm.Change) scope {
 	switch c.Kind {
 	case fsm.KindRegister, fsm.KindUnregister:
@@ -31,13 +32,13 @@ func scopeOf(c *fsm.Change) scope {
 
 func hashOf(topic string) scope { return max(firstHash, scope(maphash.String(hashSeed, topic))) }
 
-// maxScan bounds the changes that AckedFor scans. The backlog is longer only while commits are
-// stalled.
+// maxScan bounds the changes that AckedFor scans. The backlog exceeds this bound only while commits
+// are stalled.
 const maxScan = 4 * MaxUnapplied
 
-// AckedFor returns the highest acknowledged change number that a read of topic must include. An
-// empty topic means all topics. If the read does not have to wait, the result is 0 or a number that
-// has already been applied.
+// AckedFor returns the highest acknowledged change number that a read of the given topic must
+// include. An empty topic means all topics. If the read does not have to wait, the result is 0 or a
+// number that has already been applied.
 func (j *Journal) AckedFor(topic string) uint64 {
 	acked := j.Acked.Load()
 	if topic == "" || acked <= j.Applied.Load() {

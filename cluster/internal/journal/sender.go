@@ -13,8 +13,8 @@ const (
 	// MaxInFlight bounds the batches in flight. Raft collects later batches while it syncs one to
 	// disk, and then syncs them together.
 	MaxInFlight = 4
-	// resendPause is the delay after a failure. It keeps a replica that cannot commit from
-	// spinning.
+	// resendPause is the delay after a failure. Without the delay, a replica that cannot commit
+	// would retry in a tight loop.
 	resendPause = 20 * time.Millisecond
 	// BatchWait is the minimum time to wait for a batch's result before resending it. See
 	// Journal.CommitWait.
@@ -24,18 +24,18 @@ const (
 // Proposer hands an entry to Raft.
 type Proposer interface {
 	// Propose may block until Raft or the leader has room for the entry. The returned function
-	// blocks until the outcome is known or its context is canceled. It returns nil if the entry was
-	// committed and applied, and an *fsm.IncarnationError if the registry knows a newer
-	// incarnation. After any other error, the entry may or may not be in the log.
+	// blocks until the outcome is known or its context is canceled. That function returns nil if
+	// the entry was committed and applied. It returns an *fsm.IncarnationError if the registry
+	// knows a newer incarnation. After any other error, the entry may or may not be in the log.
 	Propose(entry []byte) (wait func(context.Context) error)
 	// Changed returns a channel that is closed when the leader changes, which is a good time to
 	// retry.
 	Changed() <-chan struct{}
 }
 
-// Sender sends the changes in a Journal to a Proposer. After any failure it resends all unapplied
-// changes. The registry skips the numbers it has seen, so each change is applied exactly once and
-// in order.
+// Sender sends the changes in a Journal to a Proposer. After any failure the Sender resends all
+// unapplied changes. The registry skips the numbers it has seen, so each change is applied exactly
+// once and in order.
 type Sender struct {
 	journal *Journal
 	to      Proposer
@@ -59,8 +59,8 @@ type sentBatch struct {
 
 // NewSender returns a Sender that passes the changes in j to a Proposer. The format function
 // returns the current entry format. The fenced function is called when the registry knows a newer
-// incarnation of this replica. It must either start a new incarnation or return an error, which
-// stops the replica.
+// incarnation of this replica. That function must either start a new incarnation or return an
+// error, which stops the replica.
 func NewSender(j *Journal, to Proposer, format func() FormatAt, fenced func(*fsm.IncarnationError) error) *Sender {
 	return &Sender{
 		journal:  j,
@@ -120,8 +120,8 @@ func (s *Sender) drain(ctx context.Context) bool {
 	return true
 }
 
-// Collect waits for the outcome of each batch in order. It returns nil when ctx is canceled, or the
-// error from the fenced callback.
+// Collect waits for the outcome of each batch in order. Collect returns nil when ctx is canceled.
+// If the fenced callback fails, Collect returns the callback's error.
 func (s *Sender) Collect(ctx context.Context) error {
 	for {
 		select {
@@ -138,8 +138,8 @@ func (s *Sender) Collect(ctx context.Context) error {
 	}
 }
 
-// check waits for the outcome of a batch. After a failure it tells Send to restart from the first
-// unapplied change.
+// check waits for the outcome of a batch. If the batch failed, check tells Send to restart from the
+// first unapplied change.
 func (s *Sender) check(ctx context.Context, b sentBatch) error {
 	ctx, cancel := context.WithTimeout(ctx, s.journal.CommitWait(BatchWait))
 	defer cancel()

@@ -26,7 +26,8 @@ type Session struct {
 	names nameSet
 	// unapplied is the number of this session's unapplied changes.
 	unapplied int
-	// shrunk is closed when unapplied falls to RegisterWindow. It is nil if nothing is waiting.
+	// The shrunk channel is closed when the number of unapplied changes falls to RegisterWindow.
+	// The channel is nil if nothing is waiting.
 	shrunk chan struct{}
 	// lastPing is the time of the last PING, or of IDENTIFY if there has been no PING.
 	lastPing time.Time
@@ -34,7 +35,8 @@ type Session struct {
 	silence time.Duration
 	// active is the value of the last SetActive change that was sent to the registry.
 	active bool
-	// settled is set if the nsqd has sent a PING, so it has finished registering.
+	// settled is set once the nsqd has sent a PING, which shows that the nsqd has finished
+	// registering.
 	settled  bool
 	closed   bool
 	detached bool
@@ -43,23 +45,24 @@ type Session struct {
 	large int
 }
 
-// Register adds a topic and, unless channel is empty, a channel to the session. It may block for up
-// to the commit timeout. pending means that the change is queued but must not be acknowledged with
-// OK. If err is not nil, the change was not queued.
+// Register adds a topic to the session. If the channel argument is not empty, Register adds that
+// channel too. The call may block for up to the commit timeout. If the pending result is true, the
+// change is queued but must not be acknowledged with OK. If err is not nil, the change was not
+// queued.
 func (s *Session) Register(topic, channel string) (pending bool, err error) {
 	c := fsm.Register(0, topic, channel)
 	return s.change(&c)
 }
 
-// Unregister removes a channel, or the whole topic if channel is empty. It blocks and returns like
-// Register.
+// Unregister removes a channel, or the whole topic if the channel argument is empty. Unregister
+// blocks under the same conditions as Register, and its results have the same meaning.
 func (s *Session) Unregister(topic, channel string) (pending bool, err error) {
 	c := fsm.Unregister(0, topic, channel)
 	return s.change(&c)
 }
 
-// change queues a change and waits until it may be acknowledged. c is a pointer because copies of a
-// Change would grow each connection's stack to 8 KiB.
+// change queues a change and waits until the change may be acknowledged. The argument is a pointer
+// because copies of a Change would grow each connection's stack to 8 KiB.
 func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	if s.sessions.space.Full() != nil {
 		return false, api.ErrDiskFull
@@ -91,8 +94,8 @@ func (s *Session) append(c *fsm.Change) (uint64, error) {
 	return s.appendLocked(c, true)
 }
 
-// appendLocked queues a change. fromClient reports whether the client requested it. The caller must hold
-// s.mu.
+// appendLocked queues a change. The fromClient argument is true if the client requested the change. The
+// caller must hold s.mu.
 func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (uint64, error) {
 	c.Session = s.number
 	number, err := s.sessions.journal.add(c, s, fromClient)
@@ -109,8 +112,8 @@ func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (uint64, error) {
 	return number, nil
 }
 
-// admit checks a REGISTER with Config.Admit. It does so even if the session already holds the name,
-// because the registry may have deleted the name in the meantime.
+// admit checks a REGISTER with Config.Admit. The check runs even if the session already holds the
+// name, because the registry may have deleted the name in the meantime.
 func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 	if s.sessions.cfg.Admit == nil || c.Kind != fsm.KindRegister {
 		return func(uint64) {}, nil
@@ -132,9 +135,9 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 	return s.sessions.cfg.Admit(*c, after)
 }
 
-// reopen registers the session and all its topics again under a new session number. dropped is the
-// number of the session that the registry has dropped, and reopen does nothing if the session no
-// longer has that number. It does not block.
+// reopen registers the session and all its topics again under a new session number. The dropped
+// argument is the session number that the registry has dropped. If the session no longer has that
+// number, reopen does nothing. reopen does not block.
 func (s *Session) reopen(dropped uint64) {
 	s.mu.Lock()
 	err := s.reopenLocked(dropped)
@@ -178,10 +181,10 @@ func (s *Session) reopenLocked(dropped uint64) error {
 	return errors.Join(errs...)
 }
 
-// awaitWindow blocks until the change with this number may be acknowledged, which requires at most
-// RegisterWindow unapplied changes in the session and MaxUnapplied in the replica. It returns false
-// if the commit timeout, measured from began, expires first. Neither limit applies while
-// Config.ReadsPending returns true.
+// awaitWindow blocks until the change with this number may be acknowledged. That requires at most
+// RegisterWindow unapplied changes in the session, and at most MaxUnapplied in the replica. Neither
+// limit applies while Config.ReadsPending returns true. The result is false if the commit timeout
+// expires first. The timeout is measured from the time in the began argument.
 func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	room, below := s.sessions.journal.ackable(number), s.overWindow()
 	if (room == nil && below == nil) || (s.sessions.cfg.ReadsPending != nil && s.sessions.cfg.ReadsPending()) {
@@ -203,8 +206,8 @@ func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	return true
 }
 
-// overWindow returns nil if the session has at most RegisterWindow unapplied changes. Otherwise it
-// returns a channel that is closed when the caller should check again.
+// overWindow returns nil if the session has at most RegisterWindow unapplied changes. If the
+// session has more, overWindow returns a channel that is closed when the caller should check again.
 func (s *Session) overWindow() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -230,7 +233,7 @@ func (s *Session) Complete(uint64, error) {
 }
 
 // Ping records a PING. The first PING marks the session as settled (fully registered), because an
-// nsqd sends it only after registering all its topics. Ping does not block.
+// nsqd sends its first PING only after registering all its topics. Ping does not block.
 func (s *Session) Ping() {
 	s.mu.Lock()
 	s.resetSilence()
@@ -250,8 +253,8 @@ func (s *Session) Ping() {
 	}
 }
 
-// appendAcked queues a change and marks it as acknowledged, so that reads wait for it even though
-// no client is waiting for a response. The caller must hold s.mu.
+// appendAcked queues a change and marks it as acknowledged, so that reads wait for the change even
+// though no client is waiting for a response. The caller must hold s.mu.
 func (s *Session) appendAcked(c fsm.Change) error {
 	number, err := s.appendLocked(&c, false)
 	if err == nil {
@@ -260,15 +263,16 @@ func (s *Session) appendAcked(c fsm.Change) error {
 	return err
 }
 
-// resetSilence restarts the inactivity timer. The timer starts two ticks below zero, because the
-// current tick may have begun before the PING and an nsqd must never be marked inactive early. The
-// caller must hold s.mu or have the only reference to the session.
+// resetSilence restarts the inactivity timer. The timer starts two ticks below zero. The current
+// tick may have begun before the PING, and an nsqd must never be marked inactive early. The caller
+// must hold s.mu or have the only reference to the session.
 func (s *Session) resetSilence() {
 	s.lastPing = time.Now()
 	s.silence = -2 * await.Period(s.sessions.cfg.InactiveTimeout)
 }
 
-// addSilence advances the inactivity timer and marks the session inactive once it exceeds timeout.
+// addSilence advances the inactivity timer and marks the session inactive once the timer exceeds
+// the given timeout.
 func (s *Session) addSilence(step, timeout time.Duration) {
 	s.mu.Lock()
 	s.silence += step
@@ -283,8 +287,9 @@ func (s *Session) addSilence(step, timeout time.Duration) {
 	}
 }
 
-// Close ends the session after the nsqd has closed its connection. A healthy replica unlists the
-// nsqd immediately, and any other replica detaches the session. Close does not block.
+// Close ends the session after the nsqd has closed its connection. If this replica is healthy, the
+// nsqd is unlisted immediately. If this replica is unhealthy, the session is detached instead.
+// Close does not block.
 func (s *Session) Close() { s.End(s.sessions.endOf()) }
 
 // Detach ends the session after this replica has closed the connection or the connection broke. The
@@ -309,7 +314,7 @@ func (s *Session) End(how fsm.Kind) {
 }
 
 // Number returns the session's number in the registry, which is the number of its OpenSession
-// change. It changes when the session is reopened.
+// change. The number changes when the session is reopened.
 func (s *Session) Number() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -323,8 +328,8 @@ func (s *Session) Unapplied() int {
 	return s.unapplied
 }
 
-// Has returns the nsqd's info and reports whether the nsqd has registered topic on this connection.
-// The registry may have deleted the topic since.
+// Has returns the nsqd's info and reports whether the nsqd has registered the given topic on this
+// connection. The registry may have deleted the topic since.
 func (s *Session) Has(topic string) (info fsm.ProducerInfo, has bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

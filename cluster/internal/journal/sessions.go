@@ -36,27 +36,28 @@ type Config struct {
 	// InactiveTimeout is how long an nsqd may go without a PING before it is marked inactive.
 	InactiveTimeout time.Duration
 
-	// ReadsPending, if set, reports whether local reads include unapplied changes, in which case
-	// every change can be acknowledged immediately. It must not block.
+	// ReadsPending, if set, reports whether local reads include unapplied changes. If they do,
+	// every change can be acknowledged immediately. The function must not block.
 	ReadsPending func() bool
 
 	// Admit, if set, returns an error if a REGISTER must not be queued. The registrations argument
 	// is how many topics and channels the session would have afterwards, or 0 if the REGISTER adds
-	// none. The session then calls the returned function with the change's number, or with 0 if it
-	// could not queue the change. Admit may block briefly.
+	// none. If Admit succeeds, the session calls the returned function with the change's number, or
+	// with 0 if the change could not be queued. Admit may block briefly.
 	Admit func(c fsm.Change, registrations int) (queued func(number uint64), err error)
 }
 
-// NewSessions returns an empty set of sessions that append their changes to j. Sessions reject
-// registrations while space reports a full disk; a nil space is never full. endOf decides how to
-// end a session whose nsqd has closed the connection; see EndOf.
+// NewSessions returns an empty set of sessions that append their changes to the given journal.
+// Sessions reject registrations while the space argument reports a full disk; if that argument is
+// nil, the disk never counts as full. The endOf function decides how to end a session whose nsqd
+// has closed the connection; see EndOf.
 func NewSessions(cfg Config, j *Journal, space *storage.Space, endOf func() fsm.Kind) *Sessions {
 	return &Sessions{cfg: cfg, journal: j, space: space, endOf: endOf, byNumber: make(map[uint64]*Session)}
 }
 
-// Open starts a session for an nsqd. It blocks only if info is large (4 KiB or more), and then for
-// at most the commit timeout. evict closes the connection. It must be non-blocking, idempotent and
-// safe for concurrent use.
+// Open starts a session for an nsqd. The call blocks only if the info is large (4 KiB or more), and
+// then for at most the commit timeout. The evict function closes the connection, and must be
+// non-blocking, idempotent and safe for concurrent use.
 func (ss *Sessions) Open(info fsm.ProducerInfo, evict func()) (*Session, error) {
 	large, ok := ss.infos.take(info)
 	if !ok {
@@ -104,8 +105,8 @@ func (ss *Sessions) remove(number uint64) {
 	delete(ss.byNumber, number)
 }
 
-// Reopen registers a session again after the registry has dropped it while its connection was still
-// open. number identifies the session. Reopen does not block.
+// Reopen registers the session with the given number again. It is called when the registry has
+// dropped a session whose connection is still open. Reopen does not block.
 func (ss *Sessions) Reopen(number uint64) {
 	if s := ss.Get(number); s != nil {
 		s.reopen(number)

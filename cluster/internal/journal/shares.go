@@ -7,9 +7,9 @@ import "github.com/raftlookupd/raftlookupd/fsm"
 // others.
 const clientShare = 64
 
-// shareOf returns the counter of the bytes that a change's client has queued. A client is a session,
-// or else all HTTP requests together. Changes that no client requested, such as those of a reopened
-// session, are not counted. The caller must hold j.mu.
+// shareOf returns the counter of the bytes that a change's client has queued. Each session is one
+// client, and all HTTP requests together count as one more. Changes that no client requested, such
+// as those of a reopened session, are not counted. The caller must hold j.mu.
 func (j *Journal) shareOf(owner Completer) *int {
 	if s, ok := owner.(*Session); ok {
 		return &s.queuedBytes
@@ -20,15 +20,15 @@ func (j *Journal) shareOf(owner Completer) *int {
 // maxShare returns how many bytes one client may have queued. The caller must hold j.mu.
 func (j *Journal) maxShare() int { return (maxQueuedBytes - j.bytes) / clientShare }
 
-// AppendForClient queues a change that a client requested and returns its number. owner may be nil.
-// The error is api.ErrOverloaded if the client's share is exhausted, or api.ErrTooLarge,
-// api.ErrInvalid or api.ErrClosed.
+// AppendForClient queues a change that a client requested and returns its number. The owner may be
+// nil. The error is api.ErrOverloaded if the client's share is exhausted. The other possible errors
+// are api.ErrTooLarge, api.ErrInvalid and api.ErrClosed.
 func (j *Journal) AppendForClient(c fsm.Change, owner Completer) (uint64, error) {
 	return j.add(&c, owner, true)
 }
 
-// Append is like AppendForClient for a change that the replica makes on its own behalf, which is
-// not counted against any share.
+// Append queues a change that the replica makes on its own behalf. It works like AppendForClient,
+// except that the change is not counted against any share.
 func (j *Journal) Append(c fsm.Change, owner Completer) (uint64, error) {
 	return j.add(&c, owner, false)
 }

@@ -12,11 +12,12 @@ import (
 // ErrPlain means that gossip keys were withheld because the connection is not encrypted.
 var ErrPlain = errors.New("gossip keys are only sent over TLS: start every replica with -cluster-tls")
 
-// Change applies an action of `lookupctl keyring`, and reports the resulting keys. It blocks until they
-// are durable on this replica. The actions are:
+// Change applies an action of `lookupctl keyring`, and reports the resulting keys. The call blocks
+// until the keys are durable on this replica. The actions are:
 //   - "": change nothing.
 //   - "rotate": replace every key with a new one, in steps. This has no effect during a rotation.
-//   - "install": add a new gossip key. If it is the first, gossip starts using it immediately.
+//   - "install": add a new gossip key. If there was no gossip key before, gossip starts using the
+//     new key immediately.
 //   - "use": make the gossip key with the given fingerprint the primary key.
 //   - "remove": stop accepting the gossip key with the given fingerprint.
 //
@@ -39,7 +40,7 @@ func (d *Distributor) Change(action, fingerprint string) (api.Keyring, error) {
 	return d.describe(d.store.Get(cluster)), nil
 }
 
-// changed returns the keys after an action.
+// changed returns the keys that result from an action.
 func (d *Distributor) changed(now Keys, action, fingerprint string) (Keys, error) {
 	c := change{now: now, file: d.store.File(), encrypted: d.tls != certs.NoTLS}
 	for _, m := range d.describe(now).Waiting {
@@ -57,8 +58,8 @@ type change struct {
 	now Keys
 	// file holds the keys from -gossip-key-file.
 	file Ring
-	// encrypted is set if the cluster port supports TLS, without which gossip keys cannot be
-	// distributed.
+	// encrypted is set if the cluster port supports TLS. Gossip keys cannot be distributed without
+	// TLS.
 	encrypted bool
 	// waiting names the replicas that have not confirmed the current keys.
 	waiting []string
@@ -112,7 +113,8 @@ func (c change) decide(action, fingerprint string) (Keys, error) {
 	return next, nil
 }
 
-// describe reports the keys, and how many replicas have installed and are using each.
+// describe reports the keys. For each key, it reports how many replicas have installed the key and
+// how many are using it.
 func (d *Distributor) describe(now Keys) api.Keyring {
 	servers := d.cluster.OtherServers()
 	report := api.Keyring{

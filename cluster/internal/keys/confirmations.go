@@ -5,8 +5,8 @@ import "sync"
 // confirmations records which keys the other servers have confirmed to the current leader.
 type confirmations struct {
 	mu sync.Mutex
-	// Both maps are keyed by replica ID. confirmed holds the keys that each replica last confirmed.
-	// failed holds the error if the last attempt to send the keys failed.
+	// Both maps are keyed by replica ID. The confirmed map holds the keys that each replica last
+	// confirmed. The failed map holds the error if the last attempt to send the keys failed.
 	confirmed map[string]Keys
 	failed    map[string]error
 }
@@ -41,7 +41,7 @@ func (c *confirmations) all(ids []string) []Keys {
 	return all
 }
 
-// why explains why a replica has not confirmed the current keys.
+// The why method returns the reason that a replica has not confirmed the current keys.
 func (c *confirmations) why(id string) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

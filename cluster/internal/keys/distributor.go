@@ -21,7 +21,7 @@ const checkInterval = 200 * time.Millisecond
 const maxLostSteps = 16
 
 // Distributor creates a cluster's keys, sends them to every server, and rotates them. Every replica
-// has one, but only the leader runs it.
+// has a Distributor, but only the leader's is active.
 type Distributor struct {
 	store    *Store
 	cluster  Cluster
@@ -30,9 +30,9 @@ type Distributor struct {
 	tls           certs.Use
 	log           *slog.Logger
 	confirmations confirmations
-	// stepping is held while the keys change. It is also held from the time a joining replica is
-	// sent the keys until it has been added to the cluster. Otherwise a rotation could advance by
-	// two steps in between, and lock that replica out.
+	// The stepping lock is held while the keys change. The lock is also held from the time a
+	// joining replica is sent the keys until that replica has been added to the cluster. Without
+	// the lock, a rotation could advance by two steps in between, and shut that replica out.
 	stepping await.Mutex
 }
 
@@ -48,7 +48,7 @@ type Cluster interface {
 // Replicas sends keys to other replicas.
 type Replicas interface {
 	// GiveKeys asks a replica to store k, and returns once the replica has made its keys durable.
-	// It returns those keys, which are either k or newer.
+	// The result is the keys that the replica now holds, which are either k or newer than k.
 	GiveKeys(ctx context.Context, id string, k Keys) (has Keys, err error)
 }
 
@@ -60,8 +60,8 @@ func NewDistributor(s *Store, c Cluster, r Replicas, tls certs.Use, log *slog.Lo
 }
 
 // Distribute sends the cluster's keys to every server, and advances the keys by one step whenever
-// all servers have confirmed the current step. It creates the first keys if there are none. It runs
-// until ctx is canceled.
+// all servers have confirmed the current step. If the cluster has no keys yet, Distribute creates
+// them. Distribute runs until ctx is canceled.
 func (d *Distributor) Distribute(ctx context.Context) {
 	d.confirmations.reset()
 	repeats := logging.Repeats{Every: logging.RepeatEvery}
@@ -112,8 +112,8 @@ func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (agai
 }
 
 // next returns the keys of the next rotation step, to be used once every server has the current
-// keys. If TLS is required, every replica can safely receive a gossip key, so next also enables
-// gossip encryption.
+// keys. If TLS is required, every replica can safely receive a gossip key, so this method also
+// enables gossip encryption.
 func (d *Distributor) next(now Keys) (next Keys, more bool) {
 	next, more = now.Next()
 	if !more && len(now.Gossip.Keys) == 0 && d.tls == certs.RequiresTLS {
@@ -123,8 +123,8 @@ func (d *Distributor) next(now Keys) (next Keys, more bool) {
 	return next, more
 }
 
-// firstForGossip returns the cluster's first gossip keys: those of -gossip-key-file, or else a new
-// one.
+// firstForGossip returns the cluster's first gossip keys. These are the keys from -gossip-key-file
+// if there are any, and a newly generated key if there are not.
 func (d *Distributor) firstForGossip() Ring {
 	if r := d.store.File(); len(r.Keys) > 0 {
 		return r
@@ -132,8 +132,8 @@ func (d *Distributor) firstForGossip() Ring {
 	return Ring{}.With(New())
 }
 
-// Admit sends the keys to a replica that is about to join. The keys do not change until done is
-// called, which the caller must do even after an error.
+// Admit sends the keys to a replica that is about to join. The keys do not change until the
+// returned done function is called. The caller must call that function even after an error.
 func (d *Distributor) Admit(ctx context.Context, id string) (done func(), err error) {
 	d.stepping.Lock()
 	if cluster := d.cluster.ClusterID(); cluster != "" {
@@ -153,9 +153,9 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	// A previous leader sent newer keys to this server but not to all servers. Adopt those keys.
 	case slices.Contains(d.cluster.OtherServers(), id):
 		err = d.replace(now, has)
-	// A former leader began a step that reached nobody else, and was then removed. A replica outside
-	// the cluster must not choose the keys, so keep the current keys and give them a higher step
-	// number.
+	// A former leader began a step, sent the new keys to no other replica, and was then removed. A
+	// replica outside the cluster must not choose the keys, so keep the current keys and give them a
+	// higher step number.
 	case has.Step-now.Step <= maxLostSteps:
 		later := now
 		later.Step = has.Step + 1
@@ -169,8 +169,8 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	return err
 }
 
-// replace is a compare-and-swap on the stored keys. It stores the second argument unless the
-// cluster's keys have changed from the first.
+// replace is a compare-and-swap on the stored keys. It stores the second argument only if the
+// cluster's keys still equal the first argument.
 func (d *Distributor) replace(from, to Keys) error {
 	return d.store.Update(func(now Keys) (Keys, error) {
 		if now.Cluster == from.Cluster && !now.Equal(from) {

@@ -16,7 +16,7 @@ var ErrFile = errors.New("-gossip-key-file")
 
 // ReadFile loads the operator's gossip keys from path, and reports whether they have changed. An
 // empty path means no keys. These keys apply until the cluster has gossip keys of its own. ReadFile
-// logs an error if the cluster has already replaced them.
+// logs an error if the cluster has already replaced the operator's keys.
 func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error) {
 	given, err := readFile(path)
 	if err != nil {
@@ -31,8 +31,8 @@ func (s *Store) ReadFile(path string, log *slog.Logger) (changed bool, err error
 	return changed, nil
 }
 
-// readFile parses a file with one base64 key per line, of which the first is the primary key. Its
-// errors contain no secrets.
+// readFile parses a file with one base64 key per line. The first key is the primary key. The
+// returned errors contain no secrets.
 func readFile(path string) (Ring, error) {
 	var r Ring
 	if path == "" {

@@ -2,14 +2,14 @@ package keys
 
 import "log/slog"
 
-// Keys are the shared secrets of a cluster. Members authenticates replicas, and Gossip encrypts
-// gossip. The zero value holds no keys.
+// Keys are the shared secrets of a cluster. The Members ring authenticates replicas, and the Gossip
+// ring encrypts gossip. The zero value holds no keys.
 type Keys struct {
 	Cluster string `json:"cluster_id"`
 	// Step is a version number, which keeps a replica from reverting to older keys.
 	Step uint64 `json:"step"`
 	// Required is set once every server has a key from the Members ring. From then on, replicas
-	// without one are rejected.
+	// without such a key are rejected.
 	Required bool `json:"required,omitempty"`
 	Members  Ring `json:"members"`
 	Gossip   Ring `json:"gossip"`
@@ -28,8 +28,8 @@ func (k Keys) Next() (next Keys, more bool) {
 	return k.Changed(next)
 }
 
-// Changed returns the given keys as the step after k, by setting their step number. If their
-// content is the same as k's, it returns k and false.
+// Changed returns the given keys with their step number set to the step after k. If the given keys
+// have the same content as k, Changed returns k and false.
 func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	next.Step = k.Step
 	if next.Equal(k) {
@@ -39,8 +39,8 @@ func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	return next, true
 }
 
-// Rotated returns the first step of a rotation, which adds a new key to each ring. It leaves an
-// empty gossip ring empty.
+// Rotated returns the first step of a rotation, which adds a new key to each ring. An empty gossip
+// ring stays empty.
 func (k Keys) Rotated() Keys {
 	k.Members = rotated(k.Members)
 	if len(k.Gossip.Keys) > 0 {
@@ -59,7 +59,7 @@ func rotated(r Ring) Ring {
 // Rotating reports whether a rotation is in progress.
 func (k Keys) Rotating() bool { return k.Members.Sole+k.Gossip.Sole != "" }
 
-// Equal reports whether k and other are the same keys, of the same cluster and step.
+// Equal reports whether k and the argument hold the same keys, and have the same cluster and step.
 func (k Keys) Equal(other Keys) bool {
 	return k.Cluster == other.Cluster && k.Step == other.Step && k.Required == other.Required &&
 		k.Members.equal(other.Members) && k.Gossip.equal(other.Gossip)

@@ -13,7 +13,8 @@ import (
 // keyBytes is the length of generated keys, as AES-256 requires.
 const keyBytes = 32
 
-// Key is a secret. It prints and logs as its fingerprint, so that it cannot leak into a log.
+// Key is a secret. Printing or logging a Key shows only its fingerprint, so that the secret cannot
+// leak into a log.
 type Key []byte
 
 // New returns a random key.
@@ -91,8 +92,8 @@ func (r Ring) Without(i int) Ring {
 }
 
 // next returns the next step of a rotation. In the first step, the key named by the Sole field
-// becomes the primary key. In the second, it becomes the only key. Outside a rotation the ring is
-// unchanged.
+// becomes the primary key. In the second step, that key becomes the only key. Outside a rotation
+// the ring is unchanged.
 func (r Ring) next() Ring {
 	switch i := r.Find(r.Sole); {
 	case i > 0:

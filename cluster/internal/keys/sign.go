@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Sign returns a signature of the parts, made with the primary key of Members. It returns "" if
-// there is no such key.
+// Sign returns a signature of the parts, made with the primary key of the Members ring. It returns
+// "" if there is no such key.
 func (k Keys) Sign(parts ...string) string {
 	if len(k.Members.Keys) == 0 {
 		return ""
@@ -17,7 +17,8 @@ func (k Keys) Sign(parts ...string) string {
 	return mac(k.Members.Keys[0], parts)
 }
 
-// Verify reports whether signature is a signature of the parts by any key of Members.
+// Verify reports whether the given signature of the parts was made with any key of the Members
+// ring.
 func (k Keys) Verify(signature string, parts ...string) bool {
 	return slices.ContainsFunc(k.Members.Keys, func(key Key) bool {
 		return hmac.Equal([]byte(mac(key, parts)), []byte(signature))

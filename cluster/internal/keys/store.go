@@ -23,8 +23,8 @@ type Store struct {
 	subscribers []func()
 }
 
-// Open loads the keys from a data path. There are none yet if the replica is new, or was just
-// upgraded from a release without keys.
+// Open loads the keys from a data path. The data path holds no keys yet if the replica is new, or
+// was just upgraded from a release without keys.
 func Open(data *storage.DataPath) (*Store, error) {
 	s := &Store{data: data}
 	var k Keys
@@ -36,8 +36,8 @@ func Open(data *storage.DataPath) (*Store, error) {
 		return nil, err
 	}
 	if !hasChecksum {
-		// The file has no checksum and may not change for years, so rewrite it now to add one. If
-		// that fails, the next start tries again.
+		// The file has no checksum and may not change for years, so rewrite it now to add a
+		// checksum. If that fails, the next start tries again.
 		_ = s.save(k)
 	}
 	s.current.Store(&k)
@@ -82,9 +82,9 @@ func (s *Store) now() Keys {
 	return Keys{}
 }
 
-// Update replaces the keys with the result of the change function, and blocks until they are
-// durable. After an error the keys are unchanged. Calls to the function are serialized. Each call
-// receives the stored keys, which may belong to any cluster.
+// Update replaces the keys with the result of the change function, and blocks until the new keys
+// are durable. After an error the keys are unchanged. Calls to the function are serialized. Each
+// call receives the stored keys, which may belong to any cluster.
 func (s *Store) Update(change func(Keys) (Keys, error)) error {
 	changed, err := s.update(change)
 	if changed {
@@ -98,7 +98,8 @@ func (s *Store) Update(change func(Keys) (Keys, error)) error {
 	return err
 }
 
-// Subscribe makes Update call notify after each change, before it returns. notify must not block.
+// Subscribe registers a function that Update calls after each change, before Update returns. The
+// function must not block.
 func (s *Store) Subscribe(notify func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

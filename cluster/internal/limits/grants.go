@@ -17,19 +17,20 @@ const (
 	// GrantsPath is the RPC with which a follower asks the leader to check new names against the
 	// limits and reserve them.
 	GrantsPath = "/grants"
-	// maxGrantNames bounds the number of names in one request, and maxGrantBytes bounds its size.
+	// maxGrantNames bounds the number of names in one request, and maxGrantBytes bounds the size of
+	// the request.
 	maxGrantNames = 256
 	maxGrantBytes = 64 << 10
-	// grantTimeout bounds one RPC to GrantsPath. Together with changeWait in package cluster, it
-	// stays below nsqadmin's 5 s timeout.
+	// grantTimeout bounds one RPC to GrantsPath. The sum of this timeout and the cluster package's
+	// changeWait stays below nsqadmin's 5 s timeout.
 	grantTimeout = 1500 * time.Millisecond
 	// registerGrantTimeout is how long a REGISTER waits for the leader's response. The wait counts
 	// toward the commit timeout.
 	registerGrantTimeout = 200 * time.Millisecond
 )
 
-// grantRequest carries the follower's own limits, because each replica enforces its flags on its
-// clients. The response is a JSON array with a limitFlag for each name.
+// grantRequest carries the follower's own limits, because each replica applies its own flags to its
+// own clients. The response is a JSON array with a limitFlag for each name.
 type grantRequest struct {
 	Topics           int            `json:"max_topics"`
 	ChannelsPerTopic int            `json:"max_channels_per_topic"`
@@ -72,10 +73,10 @@ type pendingGrant struct {
 	abandoned <-chan struct{}
 }
 
-// ask asks the leader to reserve a name, and returns the limit that the name would exceed. It
-// returns withinLimits if the leader does not respond before ctx is done, or runs a release that
-// does not serve GrantsPath. An nsqd must be able to register during an election, so the local
-// check has to suffice then.
+// ask asks the leader to reserve a name, and returns the limit that the name would exceed. The
+// result is withinLimits if the leader does not respond before ctx is done, or if the leader runs a
+// release that does not serve GrantsPath. An nsqd must be able to register during an election, so
+// the local check has to suffice then.
 func (g *grantClient) ask(ctx context.Context, name registryName) limitFlag {
 	p := &pendingGrant{
 		name:      name,
@@ -102,8 +103,8 @@ func (g *grantClient) ask(ctx context.Context, name registryName) limitFlag {
 	}
 }
 
-// next dequeues the names for one RPC. If the queue is empty, it clears g.calling so that the next
-// call of ask starts a new goroutine.
+// next dequeues the names for one RPC. If the queue is empty, the method clears g.calling, so that
+// a later call of the ask method starts a new goroutine.
 func (g *grantClient) next() []*pendingGrant {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// grantLifetime is how long the leader keeps a name reserved for another replica. It matters
-	// only if the change never commits, because the reservation is dropped as soon as the name is
-	// in the registry.
+	// grantLifetime is how long the leader keeps a name reserved for another replica. The lifetime
+	// matters only if the change never commits, because the reservation is dropped as soon as the
+	// name is in the registry.
 	grantLifetime = 10 * time.Second
-	// recountInterval bounds how long a reservation for a follower is still counted after it has
-	// expired. It matters only while the log is idle.
+	// recountInterval bounds how long a reservation for a follower is still counted after the
+	// reservation has expired. The interval matters only while the log is idle.
 	recountInterval = time.Second
 )
 
@@ -24,7 +24,7 @@ type registryName struct {
 	Channel string `json:"channel,omitempty"`
 }
 
-// in reports whether the name exists in s.
+// The in method reports whether the name exists in the given state.
 func (n registryName) in(s *fsm.State) bool {
 	topic, channel, _ := s.Size(n.Topic, n.Channel)
 	return topic && (n.Channel == "" || channel)
@@ -45,8 +45,8 @@ type reservation struct {
 type ledgerSource func() (applied uint64, state *fsm.State)
 
 // ledger counts the topics and channels that are in the registry or on their way into it, so that
-// concurrent requests cannot all take the last free slot. The zero value is empty. It is safe for
-// concurrent use.
+// concurrent requests cannot all take the last free slot. The zero value is empty. A ledger is safe
+// for concurrent use.
 type ledger struct {
 	mu           sync.Mutex
 	reservations []*reservation
@@ -63,9 +63,11 @@ type ledger struct {
 }
 
 // reserve reserves a name for a change of this replica, and reports whether the name is missing
-// from the registry. The caller must pass the reservation to finish unless a limit is exceeded.
+// from the registry. If no limit is exceeded, the caller must pass the reservation to the finish
+// method.
 //
-// A name that exists is reserved too, because a deletion may be queued ahead of the change.
+// A name that already exists is reserved too, because a deletion of that name may be queued ahead
+// of the change. The change would then create the name again.
 func (l *ledger) reserve(source ledgerSource, limits Max, name registryName) (*reservation, bool, limitFlag) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,9 +105,9 @@ func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limit
 	return exceeded
 }
 
-// observe releases each reservation held for a follower once its name appears in the registry. It
-// must be called after every entry. Otherwise a name could be created and deleted again unnoticed,
-// and its reservation would keep occupying a slot.
+// observe releases each reservation held for a follower once the reserved name appears in the
+// registry. observe must be called after every entry. If entries were skipped, a name could be
+// created and deleted again unnoticed, and its reservation would keep occupying a slot.
 func (l *ledger) observe(source ledgerSource) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -160,8 +162,8 @@ func (l *ledger) refresh(source ledgerSource) *fsm.State {
 	return state
 }
 
-// count records the topic and the channel of a reserved name as new, unless state already contains
-// them. The caller holds the lock.
+// count records the topic and the channel of a reserved name as new, unless the given state already
+// contains them. The caller holds the lock.
 func (l *ledger) count(state *fsm.State, name registryName) {
 	hasTopic, hasChannel, _ := state.Size(name.Topic, name.Channel)
 	if !hasTopic {

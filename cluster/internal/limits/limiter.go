@@ -78,15 +78,15 @@ func New(cfg Config) *Limiter {
 	}
 }
 
-// Observe releases the reservations of followers whose names the latest entry has added to the
-// registry. It does not block.
+// Observe releases a reservation held for a follower if the latest entry has added the reserved
+// name to the registry. Observe does not block.
 func (l *Limiter) Observe() { l.ledger.observe(l.position) }
 
-// Admit checks a change against the limits. registrations is how many registrations the change's
-// nsqd would have afterwards, or 0 if the change adds none. Admit may block for a round trip to the
-// leader.
+// Admit checks a change against the limits. The registrations argument is how many registrations
+// the change's nsqd would have afterwards, or 0 if the change adds none. Admit may block for a
+// round trip to the leader.
 //
-// Unless Admit returns an error, the caller must call queued with the change's number in the
+// If Admit succeeds, the caller must call the returned function with the change's number in the
 // journal, or with 0 if the change was not queued.
 func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), err error) {
 	limits := l.max
@@ -119,8 +119,9 @@ func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), e
 	return func(number uint64) { l.ledger.finish(reserved, number) }, nil
 }
 
-// position is the Limiter's ledgerSource. It reads the journal first, because the registry
-// publishes a state before the journal learns that its changes are applied.
+// position is the Limiter's ledgerSource. It reads the journal before the registry. The registry
+// publishes a state before the journal learns that the changes are applied, so this order
+// guarantees that the state includes the last applied change.
 func (l *Limiter) position() (applied uint64, state *fsm.State) {
 	applied = l.journal.Applied.Load()
 	return applied, l.registry.Read()

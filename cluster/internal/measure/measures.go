@@ -14,13 +14,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// Measures holds the metrics that are recorded as events happen. Create it with New. It is safe for
-// concurrent use, and each wrapper is as safe as the value that it wraps.
+// Measures holds the metrics that are recorded as events happen. Create it with New. Measures is
+// safe for concurrent use, and each wrapper is as safe for concurrent use as the value that it
+// wraps.
 type Measures struct {
 	LeaderChanges prometheus.Counter
 
 	commit, apply, sync, snapshot prometheus.Histogram
-	// size and taken describe the newest snapshot.
+	// size and taken hold the size of the newest snapshot and the time at which it was taken.
 	size, taken prometheus.Gauge
 	installs    prometheus.Counter
 
@@ -112,8 +113,8 @@ func (p *timedProposer) Propose(entry []byte) func(context.Context) error {
 	}
 }
 
-// FSM wraps a state machine to measure applies and snapshots. newest describes the snapshot that
-// Raft restores at startup, and is nil if there is none.
+// FSM wraps a state machine to measure applies and snapshots. The newest argument describes the
+// snapshot that Raft restores at startup, and is nil if there is none.
 func (m *Measures) FSM(below raft.BatchingFSM, newest *raft.SnapshotMeta) raft.BatchingFSM {
 	f := &timedFSM{BatchingFSM: below, Measures: m, starting: newest != nil}
 	if newest != nil {

@@ -52,7 +52,7 @@ type Watcher interface {
 	MayFail() int
 	// Gone returns how many nsqds are offline without having been drained.
 	Gone() int
-	// LongestGone returns the longest time that any such nsqd has been offline.
+	// LongestGone returns the longest time for which any nsqd counted by Gone has been offline.
 	LongestGone() time.Duration
 }
 
@@ -137,9 +137,9 @@ func (r Replica) ofMembers() []metrics.Reading {
 	}
 }
 
-// showFindings emits one sample for each pair of a finding and an affected replica. For this
-// replica, it also emits 0 for every other kind of finding. The own argument is this replica's
-// name.
+// showFindings emits one sample for each pair of a finding and an affected replica. It also emits a
+// 0 for this replica for each kind of finding that does not affect this replica. The own argument
+// is this replica's name.
 func showFindings(own string, found []api.Finding, show metrics.Show) {
 	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
 	for _, kind := range findings.Kinds() {

@@ -20,8 +20,8 @@ import (
 const rememberInterval = 5 * time.Second
 
 // Remember keeps the gossip addresses of the other servers saved in the data path, until ctx is
-// canceled. A replica that joined through lookupctl instead of -join needs them to find its cluster
-// after a restart.
+// canceled. A replica that joined through lookupctl instead of -join needs these addresses to find
+// its cluster after a restart.
 func (m *Membership) Remember(ctx context.Context) error {
 	warned := false
 	await.Tick(ctx, rememberInterval, func(time.Duration) {
@@ -31,7 +31,8 @@ func (m *Membership) Remember(ctx context.Context) error {
 	return nil
 }
 
-// RememberPeers writes the gossip addresses of the other servers to the data path if they have changed.
+// RememberPeers writes the gossip addresses of the other servers to the data path if the addresses have
+// changed.
 func (m *Membership) RememberPeers() {
 	addresses := m.gossipAddresses()
 	if len(addresses) == 0 || slices.Equal(addresses, m.data.Identity().Peers) {
@@ -71,7 +72,7 @@ func gossipAddresses(own string, servers map[string]raft.Server, members []gossi
 }
 
 // warnOfLoopback logs a warning if this replica advertises a loopback address although another
-// replica runs on a different machine. It reports whether it logged the warning.
+// replica runs on a different machine. The result is true if the warning was logged.
 func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
 	me := m.meta()
 	wrong := loopbackFlags(map[string]string{"-gossip-advertise-address": m.gossip.Address,
@@ -96,8 +97,8 @@ func (m *Membership) warnOfLoopback(ctx context.Context) (warned bool) {
 	return false
 }
 
-// loopbackFlags takes host:port addresses by flag name, and returns the sorted names of the flags
-// that hold a loopback address.
+// loopbackFlags takes a map from flag names to host:port addresses, and returns the sorted names of
+// the flags that hold a loopback address.
 func loopbackFlags(addresses map[string]string) []string {
 	var flags []string
 	for flag, address := range addresses {
