@@ -11,9 +11,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 )
 
-// A replica without a cluster becomes a member in one of two ways, and must consent to either. A leader
-// can add it, in which case it consents by accepting that cluster's keys (MayJoin). Or a bootstrapping
-// replica can list it in the first configuration, in which case it consents by not objecting
+// A replica without a cluster becomes a member in one of two ways, and must consent to either. If a
+// leader adds the replica, the replica consents by accepting that cluster's keys (MayJoin). If it is
+// listed in the first configuration of a new cluster, the replica consents by not objecting
 // (Objection). Consent depends only on what the replica has found at its own join addresses, never on
 // who has contacted it.
 
@@ -23,15 +23,16 @@ const (
 	absentGrace = 10 * time.Second
 	// silentGrace is how long bootstrapping waits for a -join address that does not respond at all.
 	silentGrace = 30 * time.Second
-	// smallestHiddenCluster is how many unresponsive -join addresses could hide a whole cluster. If
-	// at least this many are unresponsive, bootstrapping waits indefinitely.
+	// smallestHiddenCluster is the number of unresponsive -join addresses that could be an entire
+	// cluster out of reach. If at least this many are unresponsive, bootstrapping waits
+	// indefinitely.
 	smallestHiddenCluster = 3
 )
 
 // MayJoin returns nil if this replica, which has no cluster, should join the given cluster. The
-// join addresses may lead to several clusters. The given cluster must then be found at more
-// addresses than each of the others, ignoring clusters that are known to have no leader. MayJoin
-// may block for one RPC to each other cluster.
+// join addresses may lead to several clusters. In that case, the given cluster must be found at
+// more addresses than any other cluster. Clusters that are known to have no leader are left out of
+// the comparison. MayJoin may block for one RPC to each other cluster.
 func (m *Membership) MayJoin(ctx context.Context, cluster string) error {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()
@@ -104,9 +105,10 @@ func clusterMayExist(survey gossip.Survey) string {
 // unconfirmedAddresses checks the join addresses at which no replica responds. It returns why they
 // delay the bootstrap, or "" if the bootstrap may proceed.
 //
-// Nothing can prove that such an address is unused, but -join may also name machines that do not
-// exist yet. Each such address therefore delays the bootstrap only for a grace period, unless
-// enough of them are unreachable to hide a whole cluster.
+// Nothing can prove that such an address is unused. Waiting forever is not an option either,
+// because -join may name machines that do not exist yet. Each such address therefore delays the
+// bootstrap for a grace period. The delay is unlimited only if enough addresses are unreachable to
+// hide a whole cluster.
 func unconfirmedAddresses(survey gossip.Survey, expect int, now time.Time) string {
 	var missing, silent []string
 	var answered bool

@@ -11,6 +11,6 @@
 // replica's data and gives it a new ID. storage.Phase defines the phases of a replica, and each transition
 // is durable before it takes effect.
 //
-// The caller runs Form and Remember. The leader's side of adding and removing replicas is in package
-// duties.
+// The caller runs Form and Remember. The leader's side of adding and removing replicas is in the
+// duties package.
 package membership

@@ -19,7 +19,7 @@ import (
 const (
 	// FormationPoll is how often Form checks whether this replica can become part of a cluster.
 	FormationPoll = 300 * time.Millisecond
-	// formationLog is how often to log again what this replica is waiting for.
+	// formationLog is the interval between log messages that say what this replica is waiting for.
 	formationLog = 10 * time.Second
 )
 
@@ -54,8 +54,8 @@ func (m *Membership) Form(ctx context.Context) error {
 	return nil
 }
 
-// tryForming bootstraps a cluster if that is this replica's job. It returns "" on success, and
-// otherwise what it is waiting for.
+// tryForming bootstraps a cluster if that is this replica's job. The result is "" on success.
+// Otherwise it describes what the replica is waiting for.
 func (m *Membership) tryForming(ctx context.Context) string {
 	m.deciding.Lock()
 	defer m.deciding.Unlock()
@@ -121,8 +121,8 @@ func (m *Membership) Bootstrap(servers []raft.Server) error {
 	return err
 }
 
-// Invited is called when a replica of the given cluster connects to this one. It makes this replica
-// a member of that cluster, or returns why it cannot be.
+// Invited is called when a replica of the given cluster connects to this one. Invited makes this
+// replica a member of that cluster, or returns an error that explains why it cannot join.
 func (m *Membership) Invited(cluster string) error {
 	m.forming.Lock()
 	defer m.forming.Unlock()
@@ -136,7 +136,7 @@ func (m *Membership) Invited(cluster string) error {
 // invitation holds the facts that decide whether this replica may join a cluster that has contacted
 // it.
 type invitation struct {
-	// from is the ID of the inviting cluster.
+	// The from field is the ID of the inviting cluster.
 	from string
 	// own is the ID of this replica's cluster, or "".
 	own string
@@ -144,8 +144,8 @@ type invitation struct {
 	left bool
 }
 
-// decide reports whether this replica should join the inviting cluster. If it is a member already,
-// decide returns false and no error.
+// decide reports whether this replica should join the inviting cluster. If the replica is a member
+// already, decide returns false and no error.
 func (i invitation) decide() (join bool, err error) {
 	switch {
 	case i.own == i.from:

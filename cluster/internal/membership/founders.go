@@ -14,8 +14,9 @@ import (
 )
 
 // findFounders decides whether this replica should bootstrap a cluster now. If so, it returns the
-// founders, including this replica. Otherwise it returns the reason. seeds are the gossip addresses
-// at which this replica looks for others, and members is gossip's complete list, sorted by name.
+// founders, including this replica. Otherwise it returns the reason. The seeds argument holds the
+// gossip addresses at which this replica looks for others. The members argument is gossip's
+// complete member list, sorted by name.
 //
 // Of the replicas that are waiting to form a cluster together, the one with the smallest ID
 // bootstraps it.
@@ -78,9 +79,9 @@ func expecting(me gossip.Meta, members []gossip.Member) (why string, with []goss
 }
 
 // firstVoters returns the initial configuration of a new cluster, in which every founder votes, or
-// the reason why it cannot be bootstrapped yet. id is this replica's ID. ask fetches the Stats of
-// another founder, and is called concurrently. Each founder must confirm that it has never belonged
-// to a cluster and has no objection.
+// the reason why it cannot be bootstrapped yet. id is this replica's ID. The ask function fetches
+// the Stats of another founder, and is called concurrently. Each founder must confirm that it has
+// never belonged to a cluster and has no objection.
 func firstVoters(
 	id string,
 	founders []gossip.Member,

@@ -17,8 +17,8 @@ import (
 )
 
 // Join makes this replica look for its cluster at a gossip address (host[:port]), now and after
-// every restart. The leader of that cluster then adds it. The member result is true if this replica
-// already belongs to that cluster.
+// every restart. The leader of that cluster then adds this replica. The member result is true if
+// this replica already belongs to that cluster.
 //
 // A replica that is alone in its own cluster and has an empty registry restarts in order to join;
 // see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent), nothing was

@@ -20,9 +20,9 @@ import (
 const fetchTimeout = 3 * time.Second
 
 // FetchKeys requests the cluster's keys from the replicas at the given gossip addresses. It uses
-// their cluster ports, because encrypted gossip does not work without the keys. It reports whether
-// it got newer keys. If it did not, the string result may hold a message for the operator about a
-// missing or wrong certificate or key. FetchKeys blocks for fetchTimeout at most.
+// their cluster ports, because encrypted gossip does not work without the keys. FetchKeys reports
+// whether it got newer keys. If it did not, the string result may hold a message for the operator
+// about a missing or wrong certificate or key. FetchKeys blocks for fetchTimeout at most.
 func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found bool, why string) {
 	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
@@ -69,7 +69,7 @@ func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []str
 //
 // The port is only a guess, and may belong to another cluster with the same CA. A replica without a
 // cluster therefore tests the keys at the given gossip addresses. The keys count as usable only if
-// they work at more than mostReached addresses.
+// the number of addresses at which they work exceeds the mostReached argument.
 func (m *Membership) askKeys(
 	ctx context.Context,
 	port string,
@@ -130,8 +130,8 @@ func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
 }
 
 // canFetchKeysAt reports whether the replica at a gossip address has its own gossip key and accepts this
-// replica's certificate. A member cannot fetch the keys of another cluster. This check tells it whether
-// it will be able to fetch them after it has left its own cluster.
+// replica's certificate. While this replica belongs to one cluster, it cannot fetch the keys of another.
+// This check predicts whether the fetch will succeed after the replica has left its own cluster.
 func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 	_, wanted, _ := net.SplitHostPort(address)
 	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
@@ -142,7 +142,8 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
 }
 
 // acceptKeys stores k if it is newer than the stored keys and belongs to this replica's cluster. A
-// replica without a cluster accepts the keys of any cluster. It reports whether it stored k.
+// replica without a cluster accepts the keys of any cluster. acceptKeys reports whether it stored
+// k.
 func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	own := m.data.Cluster()
 	err := m.keys.Update(func(now keys.Keys) (keys.Keys, error) {

@@ -6,10 +6,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Leave takes this replica out of its cluster. It stops accepting nsqds, transfers leadership if it
-// has it, and asks the leader to remove it. Its sessions become orphans, which stay listed for the
-// grace period while their nsqds move. With force, the leader first removes dead voters if the rest
-// would otherwise lack a quorum.
+// Leave takes this replica out of its cluster. The replica stops accepting nsqds, transfers
+// leadership if it is the leader, and asks the leader to remove it. The replica's sessions become
+// orphans, which stay listed for the grace period while their nsqds move. If force is true and the
+// remaining voters would lack a quorum, the leader first removes dead voters.
 //
 // The replica must then be closed and opened again; see Restart. It comes back with no data and a
 // new ID, and waits to be told to join a cluster.
@@ -30,7 +30,7 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	if err := d.check(); err != nil {
 		return err
 	}
-	// The replica would be unable to record that it has left.
+	// With a full disk, the replica could not record that it has left.
 	if m.space.Full() != nil {
 		return api.ErrDiskFull
 	}
@@ -66,7 +66,7 @@ func (m *Membership) knownToBeOut() bool {
 // departure holds the facts that decide whether a replica may leave its cluster.
 type departure struct {
 	name string
-	// in is true if the replica is in Raft's configuration.
+	// The in field is true if the replica is part of Raft's configuration.
 	in bool
 	// hasState is true if the replica has joined a cluster, even one that has since removed it.
 	hasState bool

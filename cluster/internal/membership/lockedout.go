@@ -16,9 +16,9 @@ import (
 // from joining another, and "" otherwise. address is the other replica's cluster port. The last two
 // arguments are the result of probing that port.
 func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello, probeErr error) string {
-	// A refused connection is not a TLS problem, so skip the TLS diagnosis. If the other replica
-	// has started in the meantime, the diagnosis would make it warn about an unexpected TLS
-	// handshake.
+	// A refused connection is not a TLS problem, so skip the TLS diagnosis. The diagnosis connects
+	// again. If the other replica has started in the meantime, it would then warn about an
+	// unexpected TLS handshake.
 	if platform.IsRefused(probeErr) {
 		return ""
 	}
@@ -47,7 +47,7 @@ func nameKey(fingerprint string) string {
 }
 
 // diagnoseLockoutAt returns the first diagnosis for the replicas on the host of a gossip address.
-// It blocks for fetchTimeout at most.
+// The call blocks for fetchTimeout at most.
 func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why string) {
 	m.anyClusterPort(ctx, address, m.peers.All(), func(ctx context.Context, port string) bool {
 		if gossipListensOnHost(ctx, m.host, port, []string{address}) {

@@ -27,8 +27,8 @@ type Leader interface {
 	TransferAway(context.Context) error
 	// CheckLeave returns the error with which a leader would reject RemoveSelf. It changes nothing.
 	CheckLeave(ctx context.Context, force bool) error
-	// RemoveSelf removes this replica from the cluster. With force, it first removes dead voters if
-	// the rest would otherwise lack a quorum.
+	// RemoveSelf removes this replica from the cluster. If force is true and the remaining voters
+	// would lack a quorum, RemoveSelf first removes dead voters.
 	RemoveSelf(ctx context.Context, force bool) error
 }
 
@@ -66,8 +66,8 @@ type Config struct {
 	JoinAddresses []string
 	// Meta returns what gossip advertises about this replica.
 	Meta func() gossip.Meta
-	// Left is the flag that Meta advertises as Meta.Left. Membership sets it while this replica is
-	// leaving or has left its cluster, so that no leader adds it again.
+	// Left is the flag that Meta advertises as Meta.Left. Membership sets the flag while this
+	// replica is leaving or has left its cluster, so that no leader adds the replica again.
 	Left *atomic.Bool
 
 	Data  *storage.DataPath
@@ -125,9 +125,11 @@ type Membership struct {
 	restart     chan struct{}
 	restartOnce sync.Once
 
-	// deciding is held by Join, and by Form while it may bootstrap, so that only one of them succeeds.
+	// The deciding lock keeps Join and a bootstrap from both succeeding. Join holds it, and so does
+	// Form while a bootstrap is possible.
 	deciding await.Mutex
-	// forming is held while this replica acquires a cluster ID, by bootstrapping or by invitation.
+	// The forming lock is held while this replica acquires a cluster ID, by bootstrapping or by
+	// invitation.
 	forming await.Mutex
 }
 

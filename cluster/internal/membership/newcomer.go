@@ -48,8 +48,9 @@ type admissionPoller struct {
 	last  waitReason
 }
 
-// ask returns the cluster's explanation of why it has not added this replica, which may be cached
-// for up to admissionPollInterval. If the cluster gives no explanation, ask returns the fallback.
+// ask returns the cluster's explanation of why it has not added this replica. The explanation may
+// be cached for up to admissionPollInterval. If the cluster gives no explanation, ask returns the
+// fallback.
 func (n *admissionPoller) ask(ctx context.Context, m *Membership, fallback string) waitReason {
 	if time.Since(n.asked) < admissionPollInterval {
 		return n.last

@@ -17,8 +17,8 @@ type Predecessors interface {
 }
 
 // isFirst reports whether this replica is the first to start in an in-place migration from
-// nsqlookupds. It then bootstraps the cluster alone, and the later replicas join it. Package
-// predecessor explains why two replicas cannot both be the first.
+// nsqlookupds. The first replica bootstraps the cluster alone, and later replicas join that
+// cluster. The predecessor package explains why two replicas cannot both be the first.
 func (m *Membership) isFirst(ctx context.Context) bool {
 	me := m.meta()
 	if m.predecessors == nil || me.Expect < 2 || me.Reader || me.Left || len(m.livingOthers()) > 0 {

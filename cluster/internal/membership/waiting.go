@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// WaitingFor returns why this replica is not in a cluster, or not in the one that it was told to
-// join. It returns "" if there is nothing to wait for. It does not block.
+// WaitingFor explains why this replica has no cluster, or why it has not joined the cluster that it
+// was told to join. The result is "" if there is nothing to wait for. WaitingFor does not block.
 func (m *Membership) WaitingFor() string {
 	if m.data.Cluster() == "" || m.data.Identity().Phase == storage.Forming {
 		return m.waiting.Load().reason
@@ -35,7 +35,7 @@ type situation struct {
 	// removed is true if the replica is not in its cluster's configuration.
 	removed bool
 	// catchingUp is true if the replica is missing from the configuration only because it has not
-	// received the entry that added it yet.
+	// yet received the log entry that adds it.
 	catchingUp bool
 	hasLeader  bool
 	// otherKeys is true if the other members use different keys.
@@ -122,8 +122,8 @@ func duplicateName(with []gossip.Member) string {
 	return ""
 }
 
-// nothingToJoin explains why a replica that never bootstraps has not found a cluster. addresses are
-// where it looks, and others are the live replicas that it sees.
+// nothingToJoin explains why a replica that never bootstraps has not found a cluster. The arguments
+// are the addresses at which the replica looks, and the other live replicas that it sees.
 func nothingToJoin(addresses []string, others []gossip.Member) string {
 	expecting := slices.ContainsFunc(others, func(m gossip.Member) bool { return m.Expect > 0 && !m.Reader })
 	switch {

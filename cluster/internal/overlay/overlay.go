@@ -42,10 +42,10 @@ type Overlay struct {
 	// mu guards the following fields.
 	mu     sync.Mutex
 	layers layers
-	// until is the number of the change that must be applied before the end method takes its next
-	// step. It is 0 while there is no leader.
+	// The until field is the number of the change that Overlay.end is waiting to see applied. The
+	// field is 0 while there is no leader.
 	until uint64
-	// rounds is 0 during the first of the end method's two waits, and 1 during the second.
+	// rounds is 0 during the first of the two waits in Overlay.end, and 1 during the second.
 	rounds int
 }
 
@@ -54,11 +54,11 @@ type layers struct {
 	committed *fsm.State
 	// copied is the private registry. It is nil until a copy is needed.
 	copied *fsm.Registry
-	// next is the number of the first change that has not been applied to copied.
+	// next is the number of the first change that has not been applied to the private registry.
 	next uint64
-	// top is the latest state of copied.
+	// top is the latest state of the private registry.
 	top *fsm.State
-	// both combines top with the committed state; see fsm.State.Over.
+	// The both field combines top with the committed state; see fsm.State.Over.
 	both *fsm.State
 }
 
@@ -91,8 +91,8 @@ func (o *Overlay) check(step time.Duration) {
 	}
 }
 
-// Start turns the Overlay on and returns a state that includes the pending changes. It returns nil
-// if the replica has not caught up since it started. It may block while the registry is copied.
+// Start turns the Overlay on and returns a state that includes the pending changes. The result is
+// nil if the replica has not caught up since startup. Start may block while the registry is copied.
 func (o *Overlay) Start() *fsm.State {
 	if o == nil || o.Journal.Applied.Load() == 0 {
 		return nil
@@ -107,8 +107,8 @@ func (o *Overlay) Start() *fsm.State {
 	return s
 }
 
-// State returns the latest state including all pending changes, or nil if the Overlay is off. It
-// may block like Start.
+// State returns the latest state including all pending changes, or nil if the Overlay is off. Like
+// Start, State may block while the registry is copied.
 func (o *Overlay) State() *fsm.State {
 	if !o.On() {
 		return nil
@@ -134,11 +134,11 @@ func (o *Overlay) renew() {
 	o.state()
 }
 
-// end turns the Overlay off once every change that clients may have seen is committed. It waits
-// twice: first until the journal's current backlog is applied, and then until the changes that were
-// queued in the meantime are applied. The second wait is needed because the cluster may have
-// dropped this replica's sessions. The changes that reopen those sessions are queued only during
-// the first wait.
+// The end method turns the Overlay off once every change that clients may have seen is committed.
+// It waits twice: first until the journal's current backlog is applied, and then until the changes
+// that were queued in the meantime are applied. The second wait is needed because the cluster may
+// have dropped this replica's sessions. The changes that reopen those sessions are queued only
+// during the first wait.
 func (o *Overlay) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -179,8 +179,8 @@ func (o *Overlay) state() *fsm.State {
 	return l.both
 }
 
-// extend applies the journal's new changes to the copy. It returns false if some of them have
-// already been committed and left the journal.
+// extend applies the journal's new changes to the copy. It returns false if some of those changes
+// are no longer in the journal because they have been committed.
 func (o *Overlay) extend() bool {
 	entries, ok := o.Journal.Pending(o.layers.next)
 	return ok && o.layers.apply(entries) == nil
@@ -209,8 +209,8 @@ func (o *Overlay) rebuild() error {
 	}
 }
 
-// copyOf returns a new registry with the contents of s, raised to the newest format so that it
-// accepts every kind of change.
+// copyOf returns a new registry with the contents of s. The new registry uses the newest format, so
+// that it accepts every kind of change.
 func copyOf(s *fsm.State) (*fsm.Registry, error) {
 	var snapshot bytes.Buffer
 	if _, err := s.WriteTo(&snapshot); err != nil {

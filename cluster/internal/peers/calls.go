@@ -12,7 +12,8 @@ const handshakeTrips = 6
 
 // Failed records that a call to a replica got no response. The begun argument is when the call
 // started. A timeout is ignored in two cases: the replica has responded to another call in the
-// meantime, or the timeout was too short for a handshake and a call on this link.
+// meantime, or the timeout was shorter than a handshake and a call take on the link to that
+// replica.
 func (t *Table) Failed(id string, begun time.Time, f Failure) {
 	if errors.Is(f.Err, context.Canceled) { // The caller did not wait for the response.
 		return
@@ -55,8 +56,8 @@ func (t *Table) ResetHeartbeats() {
 }
 
 // Unreachable returns the IDs of the replicas whose heartbeats have been failing for the duration
-// d. If this process was suspended, earlier failures do not count, because responses may have
-// arrived during the suspension.
+// d. Failures from before a suspension of this process do not count, because the replica may have
+// recovered during the suspension.
 func (t *Table) Unreachable(d time.Duration) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -121,12 +122,12 @@ func (t *Table) results(id string) callResults {
 	return known.calls
 }
 
-// roundTripSpan is the length of the window over which the smallest round trip is kept.
+// roundTripSpan is the length of one window in roundTrips.
 const roundTripSpan = 10 * time.Second
 
-// roundTrips holds the smallest round-trip time to a replica in each of two time windows: the two
-// most recent ones in which a call was made. Taking the minimum filters out the occasional response
-// that is delayed by a slow disk or a busy process.
+// roundTrips holds the smallest round-trip time to a replica for each of two time windows. These
+// are the two most recent windows in which a call was made. Taking the minimum filters out the
+// occasional response that is delayed by a slow disk or a busy process.
 type roundTrips struct {
 	// begun is the start of the newest window.
 	begun          time.Time
@@ -171,8 +172,9 @@ const defaultRaftTimeout = 300 * time.Millisecond
 // NeededRaftTimeout returns the -raft-timeout that links with the given round-trip time require, or
 // 0 if the default is enough.
 //
-// Within the timeout, a leader needs the response to a heartbeat, and a candidate needs its votes
-// before another replica starts an election. Three round trips leave room for both.
+// A leader must receive the response to a heartbeat within the timeout. A candidate must receive
+// its votes within the timeout too, or another replica starts an election. Three round trips leave
+// room for both.
 func NeededRaftTimeout(roundTrip time.Duration) time.Duration {
 	least := 3 * roundTrip
 	if least <= defaultRaftTimeout {

@@ -19,9 +19,9 @@ const probeTimeout = 400 * time.Millisecond
 // pingInterval is how long Probe waits before it repeats a gossip ping that failed.
 const pingInterval = 5 * time.Second
 
-// FailureDetector decides which replicas are alive, and collects their Stats. It combines the call
-// results in the Table, gossip, and what other replicas have observed. It is safe for concurrent
-// use.
+// FailureDetector decides which replicas are alive, and collects their Stats. The detector combines
+// the call results in the Table, gossip, and what other replicas have observed. It is safe for
+// concurrent use.
 type FailureDetector struct {
 	DetectorConfig
 	surveys surveys
@@ -52,8 +52,9 @@ type Local interface {
 // hundred milliseconds.
 type Pinger interface{ Answers(id string) bool }
 
-// Asker requests a replica's Stats. It also requests the Stats that the called replica has cached
-// for the IDs in the about argument. It records the outcome of the call in the Table.
+// Asker requests a replica's Stats, and records the outcome of the call in the Table. The about
+// argument lists the IDs of further replicas. The called replica includes the Stats that it has
+// cached for them.
 type Asker interface {
 	Stats(ctx context.Context, id string, about ...string) (Stats, error)
 }
@@ -68,10 +69,11 @@ type Seen struct {
 	Liveness
 	// Stats is zero unless the replica has reported recently, directly or through another replica.
 	Stats Stats
-	// Last holds the replica's most recent Stats, however old. Survey sets it when the replica did
-	// not respond.
+	// Last holds the replica's most recent Stats, however old. Survey sets this field when the
+	// replica did not respond.
 	Last Stats
-	// Overdue is true if calls to the replica are failing, and nobody has heard from it since they began to.
+	// Overdue is true if calls to the replica are failing, and no replica has heard from it since the first
+	// failure.
 	Overdue bool
 }
 
@@ -122,8 +124,8 @@ func (d *FailureDetector) unanswered() (ids []string) {
 	return ids
 }
 
-// Refusal returns why calls to a replica are failing although it may still be running. The result
-// is a value for findings.Report.Refused, or "" if calls succeed.
+// Refusal returns why calls are failing to a replica that may still be running. The result is a
+// value for findings.Report.Refused, or "" if calls succeed.
 func (d *FailureDetector) Refusal(id string) string {
 	calls := d.Table.results(id)
 	why := calls.refused(time.Now())

@@ -30,9 +30,10 @@ type fileContent struct {
 	Names map[string][]netip.Addr `json:"names,omitempty"`
 }
 
-// LoadTable reads the table of the given cluster from a data path. It ignores a file that belongs
-// to another cluster, as happens after a recovery. The table is usable even if there is an error,
-// which the caller only needs to log. If the file is missing or damaged, the table is empty.
+// LoadTable reads the table of the given cluster from a data path. LoadTable ignores a file that
+// belongs to another cluster, as happens after a recovery. The table is usable even if there is an
+// error, so the caller only needs to log the error. If the file is missing or damaged, the table is
+// empty.
 func LoadTable(d *storage.DataPath, cluster string, cfg TableConfig) (*Table, error) {
 	var c fileContent
 	_, err := d.ReadJSON(storage.PeersFile, &c)
@@ -90,8 +91,8 @@ func (t *Table) SaveLoop(ctx context.Context) error {
 	}
 }
 
-// Save writes the table to its data path if it has changed and this replica belongs to a cluster.
-// It blocks until the file is durable, and logs any error that it returns.
+// Save writes the table to its data path if the table has changed and this replica belongs to a
+// cluster. Save blocks until the file is durable, and logs any error that it returns.
 func (t *Table) Save() error {
 	err := t.save()
 	if err != nil {

@@ -24,7 +24,7 @@ type Hello struct {
 	Challenge string `json:"challenge,omitempty"`
 }
 
-// Checked returns h with its strings truncated to 512 bytes, because the table stores them. It
+// Checked returns h with its strings truncated to 512 bytes, because the table stores them. Checked
 // returns an error if the history of starts is malformed.
 func (h Hello) Checked() (Hello, error) {
 	for _, s := range []*string{&h.ID, &h.Name, &h.Version, &h.Address, &h.Gossip, &h.TCP, &h.HTTP, &h.Challenge} {

@@ -19,13 +19,13 @@ const gossipRejoinGrace = 5 * time.Second
 type callResults struct {
 	// heard is the time of the last response on the cluster port, or zero.
 	heard time.Time
-	// since is the time of the first failed call after the last response, or zero if none has
-	// failed.
+	// The since field is the time of the first failed call after the last response, or zero if no
+	// call has failed.
 	since time.Time
 	// absent is true if, at the latest failure, nothing was listening at any of the replica's
 	// addresses.
 	absent bool
-	// why classifies the latest failure, as in findings.Report.Refused.
+	// The why field classifies the latest failure, as in findings.Report.Refused.
 	why string
 	// pingFailed is the time of the last failed gossip ping. It is zero if none has failed since
 	// the last response.
@@ -65,7 +65,7 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 // may just be late.
 const refusedFor = time.Second
 
-// refused returns the reason why calls are failing. It returns "" if they have been failing for
+// refused returns the reason why calls are failing. The result is "" if calls have been failing for
 // less than refusedFor, or if the replica is known to have stopped.
 func (r callResults) refused(now time.Time) string {
 	if r.since.IsZero() || r.absent || now.Sub(r.since) < refusedFor {
@@ -131,10 +131,11 @@ type gossipState struct {
 // decideLiveness decides whether a replica is alive. The status, removals, dead-server cleanup,
 // promotions and format upgrades all rely on this one rule.
 //
-// A replica is dead if gossip has lost it and calls to it fail too, either because nothing is
-// listening at its addresses or because it has been silent for 10 s. A killed process refuses
-// connections immediately, whereas a paused or partitioned one is silent and may return at any
-// moment. Gossip alone is not enough, because it takes 5 to 15 s to notice a death.
+// A replica is dead if gossip has lost it and calls to it fail too. Failed calls count only if
+// nothing is listening at the replica's addresses, or if the replica has been silent for 10 s. A
+// killed process refuses connections immediately, whereas a paused or partitioned one is silent and
+// may return at any moment. Gossip alone is not enough, because it takes 5 to 15 s to notice a
+// death.
 func decideLiveness(now time.Time, v callResults, gossip gossipState) Liveness {
 	if v.since.IsZero() {
 		switch lately := !v.heard.IsZero() && now.Sub(v.heard) < deadAfterSilence; {
@@ -169,8 +170,8 @@ type failureStreak struct{ first, last time.Time }
 // HeartbeatTimeout bounds each Raft heartbeat.
 const HeartbeatTimeout = time.Second
 
-// stillFailing is how long a failureStreak counts as ongoing after its last failure. The next
-// heartbeat can take that long to fail.
+// stillFailing is how long a failureStreak counts as ongoing after its last failure. That much time
+// can pass before the next heartbeat fails.
 const stillFailing = 2 * HeartbeatTimeout
 
 // The "and" method returns a copy of f that includes another failed heartbeat. The still argument

@@ -8,16 +8,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// Verdict is the result of comparing a replica's Hello with the Record for its ID. It distinguishes
-// the real replica from a process that runs on a copy of its data path. In these comments, the
-// "start on record" is the most recent run of the replica's process that the table has accepted.
+// Verdict is the result of comparing a replica's Hello with the Record for its ID. The verdict
+// distinguishes the real replica from a process that runs on a copy of the replica's data path. In
+// these comments, the "start on record" is the most recent run of the replica's process that the
+// table has accepted.
 type Verdict int
 
 const (
 	// SameStart means that the Hello comes from the start on record, or cannot be compared with it.
 	SameStart Verdict = iota
 	// LaterStart means that the replica has restarted: the Hello's history includes the start on
-	// record, and that process has stopped responding.
+	// record, and the process of that start has stopped responding.
 	LaterStart
 	// OlderStart means that the Hello comes from an earlier start than the one on record.
 	OlderStart
@@ -26,8 +27,8 @@ const (
 	CopiedStart
 	// ShortLog means that the replica's log ends before the last entry that it has acknowledged.
 	ShortLog
-	// StillRuns means that the Hello's history includes the start on record, but that process is
-	// still responding.
+	// StillRuns means that the Hello's history includes the start on record, but the process of
+	// that start is still responding.
 	StillRuns
 )
 
@@ -36,8 +37,8 @@ type Meeting struct {
 	// Refusal explains why the replica is rejected and what to do. It is empty if the replica is
 	// accepted.
 	Refusal string
-	// IsNew is true if the replica is rejected, unless the previous rejection was for the same
-	// process.
+	// IsNew is true if the replica is rejected and the previous rejection, if any, was for a
+	// different process.
 	IsNew bool
 	// Changed is true if the table must be saved before the connection is used.
 	Changed bool
@@ -45,10 +46,10 @@ type Meeting struct {
 	Done func()
 }
 
-// Meet accepts or rejects a replica based on its Hello, and records the result. It accepts a newly
-// started process only if the previous process with that ID has stopped responding. So if a data
-// path was copied, the process that is already running stays and the other exits. The answers
-// callback checks whether the previous process still responds, and may block.
+// Meet accepts or rejects a replica based on its Hello, and records the result. Meet accepts a
+// newly started process only if the previous process with that ID has stopped responding. So if a
+// data path was copied, the process that is already running stays and the newer process exits. The
+// answers callback checks whether the previous process still responds, and may block.
 func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hello) bool) Meeting {
 	known, done := t.beginJudging(id, said.NewestStart())
 	m := Meeting{Done: done}
@@ -67,7 +68,7 @@ func (t *Table) Meet(id string, said Hello, answers func(known Record, said Hell
 	return m
 }
 
-// Judge compares a replica's Hello with its record, and returns the record and the verdict. It
+// Judge compares a replica's Hello with its record, and returns the record and the verdict. Judge
 // changes nothing.
 func (t *Table) Judge(id string, said Hello) (Record, Verdict) {
 	known := t.Get(id)
@@ -75,10 +76,10 @@ func (t *Table) Judge(id string, said Hello) (Record, Verdict) {
 	return known, judge(known, said, false)
 }
 
-// judge compares a replica's Hello with its record. It accepts only the start on record, or a later
-// start whose history includes it. It checks the last log index only for a new start, because a
-// running replica may have acknowledged more entries since it sent its Hello. The runs argument is
-// true if the process of the recorded start still responds.
+// judge compares a replica's Hello with its record. Only two kinds of start are accepted: the start
+// on record, and a later start whose history includes the start on record. The last log index is
+// checked only for a new start, because a running replica may have acknowledged more entries since
+// it sent its Hello. The runs argument is true if the process of the recorded start still responds.
 func judge(known Record, said Hello, runs bool) Verdict {
 	now := said.NewestStart()
 	if now != known.Start && slices.ContainsFunc(known.Refused, said.Includes) {
@@ -148,10 +149,11 @@ func (j Verdict) Explain(known Record, said Hello) string {
 }
 
 // beginJudging returns a replica's record. The now argument is the start that the replica presents.
-// If that differs from the start on record, beginJudging takes a per-replica lock, which done
-// releases. Each new start is therefore judged once, however many connections it opens. A handshake
-// for the start on record never takes the lock. The lock is held while the table is saved, so a
-// hung disk would otherwise make the running replica look unresponsive.
+// If that start differs from the start on record, beginJudging takes a per-replica lock, which the
+// returned function releases. Each new start is therefore judged once, however many connections it
+// opens. A handshake for the start on record never takes the lock. The lock is held while the table
+// is saved. If such a handshake waited for the lock, a hung disk would make the running replica
+// look unresponsive.
 func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -177,14 +179,15 @@ func (t *Table) beginJudging(id string, now storage.Start) (known Record, done f
 	}
 }
 
-// maxRefused bounds the length of Record.Refused. Keeping the newest entries is enough, because the
-// history of a restarted copy includes its most recently rejected start.
+// maxRefused bounds the length of Record.Refused. Keeping the newest entries is enough. When a
+// rejected copy restarts, its history includes the start that was rejected last, and that start
+// identifies the copy.
 const maxRefused = 8
 
-// refuse records that a start came from a copied data path. It returns false if that was already
-// recorded. Without the record, a service manager could restart the copy until its start history no
-// longer overlaps the original's. The copy would then be accepted whenever the original is paused.
-// The caller holds the lock.
+// refuse records that a start came from a copied data path. The result is false if the start was
+// already recorded. Without the record, a service manager could restart the copy until its start
+// history no longer overlaps the original's. The copy would then be accepted whenever the original
+// is paused. The caller holds the lock.
 func (t *Table) refuse(known *Record, start storage.Start) bool {
 	if slices.Contains(known.Refused, start) {
 		return false

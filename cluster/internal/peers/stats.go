@@ -46,8 +46,8 @@ type Stats struct {
 	Report findings.Report `json:"report"`
 	// AgeMS is the age of these Stats. It is set only in the values of About.
 	AgeMS int64 `json:"age_ms,omitempty"`
-	// About holds the Stats that this replica has recently received from the other replicas that
-	// the caller asked about, by ID.
+	// About maps replica IDs to the Stats that this replica has recently received from them. The
+	// map covers only the replicas that the caller asked about.
 	About map[string]Stats `json:"about,omitempty"`
 }
 

@@ -7,29 +7,30 @@ import (
 	"time"
 )
 
-// statsMaxAge is how long cached Stats count as current. It is longer than two status polls,
-// because Stats can be that old by the time another replica has relayed them.
+// statsMaxAge is how long cached Stats count as current. This limit is longer than two status
+// polls, because Stats can be that old by the time another replica has relayed them.
 const statsMaxAge = 3500 * time.Millisecond
 
 // statsCache holds the latest Stats of other replicas, received directly or relayed by a third
 // replica. Relaying keeps a replica visible when only its link to this one is down. The zero value
-// is ready for use, and it is safe for concurrent use.
+// is ready for use. A statsCache is safe for concurrent use.
 type statsCache struct {
 	mu sync.Mutex
-	// directly holds, by ID, the Stats that each replica sent itself.
+	// The directly map holds, by ID, the Stats that each replica sent itself.
 	directly map[string]cachedStats
-	// through holds, by ID, the Stats that other replicas relayed.
+	// The through map holds, by ID, the Stats that other replicas relayed.
 	through map[string]cachedStats
 }
 
 type cachedStats struct {
 	Stats
-	// at is when the replica produced the Stats.
+	// The at field is the time when the replica produced the Stats.
 	at time.Time
 }
 
-// note caches a replica's response. Of the Stats that the response relays, it caches only the ones
-// whose IDs are in the asked argument. It returns the response without the relayed Stats.
+// The note method caches a replica's response. The response may relay the Stats of other replicas,
+// which are cached only if their IDs are in the asked argument. The result is the response without
+// the relayed Stats.
 func (h *statsCache) note(id string, s Stats, asked []string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -63,7 +64,7 @@ func (h *statsCache) retain(ids []string) {
 	maps.DeleteFunc(h.through, unlisted)
 }
 
-// about returns the current Stats that the given replicas have sent directly.
+// The about method returns the current Stats that the given replicas have sent directly.
 func (h *statsCache) about(ids []string) map[string]Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -84,8 +85,8 @@ func (h *statsCache) last(id string) Stats {
 	return h.directly[id].Stats
 }
 
-// recent returns a replica's current Stats, direct or relayed, with the reported clock advanced by
-// the age of the Stats. It returns the zero value if there are none.
+// recent returns a replica's current Stats, direct or relayed. The clock reading in the result is
+// advanced by the age of the Stats. If there are no current Stats, the result is the zero value.
 func (h *statsCache) recent(id string) Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -21,15 +21,15 @@ import (
 const (
 	// MaxRecords bounds the size of a Table, and is far above the size of any real cluster.
 	// Replicas known only from gossip are evicted first, because any program can announce made-up
-	// replicas. After those, the least recently seen are evicted.
+	// replicas. After those, the least recently seen replicas are evicted.
 	MaxRecords = 64
 	// maxAddresses bounds the cluster addresses kept for one replica.
 	maxAddresses = 3
 )
 
-// Table holds what this replica knows about every other replica, by ID. It is saved to disk,
-// because gossip forgets members and lags by seconds. It is safe for concurrent use, and only Save
-// and Meet block.
+// Table holds what this replica knows about every other replica, by ID. The table is saved to disk,
+// because gossip forgets members and lags by seconds. A Table is safe for concurrent use, and only
+// Save and Meet block.
 type Table struct {
 	// NewStart is signaled when gossip reports that a replica has restarted and no handshake has
 	// confirmed that yet.
@@ -90,8 +90,8 @@ type Record struct {
 
 // gossipedHello is what gossip reports about a replica's current start.
 type gossipedHello struct {
-	// newer is true if gossip reports a later incarnation than any handshake has. Record.Hint then
-	// belongs to that incarnation.
+	// newer is true if gossip reports a later incarnation than any handshake has reported.
+	// Record.Hint then belongs to that incarnation.
 	newer bool
 	start storage.Start
 }
@@ -145,8 +145,8 @@ func newTable(cfg TableConfig, h host.Host, cached map[string][]netip.Addr) *Tab
 const quickTimeout = 500 * time.Millisecond
 
 // ScaleTimeout scales a timeout that was chosen for fast machines and links. A slower cluster needs
-// a longer -raft-timeout, and every timeout for talking to other replicas grows by the same factor,
-// so an inner timeout still expires before an outer one.
+// a longer -raft-timeout. Every timeout for talking to other replicas then grows by the same
+// factor, so an inner timeout still expires before an outer one.
 func (t *Table) ScaleTimeout(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * max(1, float64(t.RaftTimeout)/float64(quickTimeout)))
 }
@@ -175,8 +175,8 @@ func (t *Table) record(id string) *Record {
 	return known
 }
 
-// forgetOldest evicts the least important record. It never evicts the record passed as newest. The
-// caller holds the lock.
+// forgetOldest evicts the least important record. The record given as the argument is never
+// evicted. The caller holds the lock.
 func (t *Table) forgetOldest(newest *Record) {
 	others := slices.DeleteFunc(slices.Collect(maps.Values(t.records)), func(r *Record) bool { return r == newest })
 	oldest := slices.MinFunc(others, func(x, y *Record) int {
@@ -292,7 +292,8 @@ func (t *Table) NextAnswer(id string) <-chan struct{} {
 }
 
 // LearnGossip updates a record from gossip. It does not change Start, which only a handshake can
-// verify. It must not wait for the disk, because memberlist calls it while holding its own lock.
+// verify. LearnGossip must not wait for the disk, because memberlist calls it while holding its own
+// lock.
 func (t *Table) LearnGossip(m gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

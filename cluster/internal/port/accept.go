@@ -20,9 +20,9 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	if err != nil {
 		return req, err
 	}
-	// A server must authenticate, but it could pose as a joining replica by claiming to have no
-	// cluster. Only Raft's configuration tells the two apart, so such a handshake waits until Serve
-	// is called.
+	// A server must authenticate, but could avoid that by claiming to be a joining replica without
+	// a cluster. Only Raft's configuration tells a server from a joining replica. Such a handshake
+	// therefore waits for Serve to be called, when the configuration is available.
 	claimsNewcomer := req.from.Cluster == "" && req.kind == KindCall && p.requiresAuth("")
 	if (req.kind == KindRaft || req.kind == KindJournal || claimsNewcomer) && !p.awaitServing() {
 		return req, net.ErrClosed
@@ -35,8 +35,8 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	return req, c.SetDeadline(time.Time{})
 }
 
-// awaitServing waits for Serve to be called. It returns false after HandshakeTimeout or once the
-// port is closed.
+// awaitServing waits for Serve to be called. The result is false if HandshakeTimeout expires or the
+// port closes first.
 func (p *Port) awaitServing() bool {
 	t := time.NewTimer(p.peers.ScaleTimeout(HandshakeTimeout))
 	defer t.Stop()
@@ -49,8 +49,8 @@ func (p *Port) awaitServing() bool {
 	return false
 }
 
-// answer completes the handshake that a request began. It returns an error if either side rejects
-// the other.
+// The answer method completes the handshake that the given request began. The result is an error if
+// either side rejects the other.
 func (p *Port) answer(c *trackedConn, req request) error {
 	rejection := p.admit(req)
 	if rejection != nil {
@@ -88,8 +88,8 @@ func (p *Port) answer(c *trackedConn, req request) error {
 }
 
 // admit returns an error unless the request is addressed to this replica and its cluster. If a
-// cluster opens a Raft connection to a replica that has no cluster yet, admit joins that cluster
-// first; see Handlers.Invited.
+// cluster opens a Raft connection to a replica that has no cluster yet, admit first makes the
+// replica join that cluster; see Handlers.Invited.
 func (p *Port) admit(req request) error {
 	me, from := p.local.Self(), req.from
 	switch {
@@ -117,9 +117,9 @@ func (p *Port) admit(req request) error {
 }
 
 // noteMisdirected remembers a cluster member that dialed this address but expected a different
-// replica. That happens when this replica has lost its data, and it can then ask the member for the
-// gossip keys. noteMisdirected has an effect only for TLS connections, and only while this replica
-// has no cluster.
+// replica. That happens when this replica has lost its data. This replica can then ask the member
+// for the gossip keys. noteMisdirected has an effect only for TLS connections, and only while this
+// replica has no cluster.
 func (p *Port) noteMisdirected(c *trackedConn, req request) {
 	if p.local.Self().Cluster != "" || req.from.Cluster == "" || req.hello.Address == "" || !IsEncrypted(c) {
 		return
@@ -129,7 +129,7 @@ func (p *Port) noteMisdirected(c *trackedConn, req request) {
 	}
 }
 
-// reject sends the reason for a rejection to the dialer, and returns it.
+// reject sends the reason for a rejection to the dialer, and returns the rejection as an error.
 func (p *Port) reject(c net.Conn, req request, rejection error) error {
 	return errors.Join(rejection, sendReply(c, rejectionReply(rejection, p.local.Self(), req.from)))
 }

@@ -22,12 +22,12 @@ const (
 	probeTimeout = 500 * time.Millisecond
 )
 
-// Dial connects to the replica with the given ID. It tries every address in the peer table, and
-// returns the first connection on which that replica completes the handshake. It blocks for at most
-// HandshakeTimeout. Use IsAbsent and IsRejected to classify its error.
+// Dial connects to the replica with the given ID. Dial tries every address in the peer table, and
+// returns the first connection on which that replica completes the handshake. The call blocks for
+// at most HandshakeTimeout. Use IsAbsent and IsRejected to classify its error.
 //
-// For addresses that are host names, Dial first tries the IP addresses that they last resolved to,
-// so that it works during a DNS outage.
+// If an address is a host name, Dial first tries the IP addresses cached for that name, so that
+// dialing works during a DNS outage.
 func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error) {
 	addresses := p.peers.Addresses(id)
 	good := p.peers.LastIPs(addresses)
@@ -63,8 +63,8 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 }
 
 // race dials the addresses in order, starting each one dialStagger after the previous one, or as
-// soon as a dial fails. It returns the first connection and its address, once all other dials have
-// returned.
+// soon as a dial fails. The result is the first connection and its address, once all other dials
+// have returned.
 func race(
 	ctx context.Context,
 	addresses []string,

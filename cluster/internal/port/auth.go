@@ -8,7 +8,7 @@ import (
 )
 
 // unauthenticatedText starts the text of every authentication failure. Other replicas, including
-// those of older releases, match on it, so it must not change.
+// those of older releases, match on this text, so it must not change.
 const unauthenticatedText = "it does not prove that it is part of the cluster"
 
 // ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
@@ -45,7 +45,8 @@ func (req request) claim(accepter, challenge string) claim {
 	}
 }
 
-// The "by" method returns the strings that one side signs. They are part of the wire protocol.
+// The "by" method returns the strings that one side signs. These strings are part of the wire
+// protocol.
 func (c claim) by(side string) []string {
 	return []string{
 		"greeting", side, string(c.kind), c.cluster,
@@ -59,7 +60,7 @@ const (
 )
 
 // sign signs a claim on behalf of the dialer or the accepter, using the primary key of the dialer's
-// cluster. It returns "" if this replica has no such key.
+// cluster. The result is "" if this replica has no such key.
 func (p *Port) sign(c claim, side string) string { return p.keys.Get(c.cluster).Sign(c.by(side)...) }
 
 // isSigned reports whether signature is the given side's signature of the claim, made with a key of
@@ -125,8 +126,8 @@ func (p *Port) DropUnauthenticated() {
 	p.open.CloseIf(func(c *trackedConn) bool { return c.id != "" && !c.authenticated })
 }
 
-// Trusts reports whether the replica at the other end of a connection may act as a member. It may if it
-// has authenticated, or if the cluster does not require authentication yet.
+// Trusts reports whether the replica at the other end of a connection may act as a member. The replica
+// may do so if it has authenticated, or if the cluster does not require authentication yet.
 func (p *Port) Trusts(r Remote) bool { return r.Authenticated || !p.requiresAuth("") }
 
 // KeysDiffer reports whether the keys of the most recently dialed member differed from this

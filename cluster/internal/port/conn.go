@@ -58,8 +58,9 @@ func (c *trackedConn) setPeer(id string, start storage.Start, authenticated bool
 	c.authenticated = authenticated
 }
 
-// dropOtherStarts closes the connections to all superseded processes of a replica, so that they can
-// no longer vote or acknowledge entries. The now argument is the start of the current process.
+// dropOtherStarts closes the connections to all superseded processes of a replica, so that those
+// processes can no longer vote or acknowledge entries. The now argument is the start of the current
+// process.
 func (p *Port) dropOtherStarts(id string, now storage.Start) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,8 +99,8 @@ func IsEncrypted(c net.Conn) bool {
 // isPlain reports whether c is a plaintext connection to an identified replica. The caller must
 // hold Port.mu.
 func (c *trackedConn) isPlain() bool {
-	// Check the ID first, because the encrypt method may be replacing c.Conn as long as the ID is
-	// empty.
+	// Check the ID first. While the ID is empty, the encrypt method may be replacing c.Conn, so
+	// reading c.Conn would be a data race.
 	return c.id != "" && !IsEncrypted(c.Conn)
 }
 

@@ -135,10 +135,10 @@ func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error 
 }
 
 // errHungUp means that the other side closed the connection during the handshake. A replica that
-// requires TLS does so to plaintext dialers.
+// requires TLS hangs up on plaintext dialers.
 var errHungUp = errors.New("the other side closed the connection without replying")
 
-// hungUp wraps an I/O error from the handshake in errHungUp, unless it is a timeout.
+// hungUp wraps an I/O error from the handshake in errHungUp, unless the error is a timeout.
 func hungUp(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 		return err

@@ -15,9 +15,9 @@ func FailureOf(err error) peers.Failure {
 	return peers.Failure{Err: err, Absent: IsAbsent(err), Why: reasonOf(err)}
 }
 
-// reasonOf returns the reason for a failure, as findings.Report.Refused lists it. It has to match
-// on the text, because that is the only form in which replicas send each other the reason for a
-// rejection.
+// reasonOf returns the reason for a failure, as findings.Report.Refused lists it. reasonOf has to
+// match on the error's text, because replicas send each other the reason for a rejection only as
+// text.
 func reasonOf(err error) string {
 	var secure *tlsError
 	switch {
@@ -64,8 +64,8 @@ func isAbsentAt(err error) bool {
 	return platform.IsRefused(err) || errors.As(err, &another)
 }
 
-// IsRejected reports whether a dial failed because one side rejected the other in the handshake. It
-// also matches on the text, because hashicorp/raft does not always wrap errors.
+// IsRejected reports whether a dial failed because one side rejected the other in the handshake.
+// IsRejected also matches on the error's text, because hashicorp/raft does not always wrap errors.
 func IsRejected(err error) bool {
 	var history *historyError
 	return errors.As(err, &history) || (err != nil && strings.Contains(err.Error(), rejectedPrefix))

@@ -21,11 +21,13 @@ import (
 // Each side signs the other's challenge with the cluster's keys (see claim), and checks the other's
 // start history only after authenticating it (see checkHistory).
 //
-// The accepter rejects a dialer that expects a different replica or cluster, because addresses move
-// between machines and a Raft server obeys any message with a higher term. See hashicorp/raft issue
-// 643, and TestPlainRaftObeysAnotherCluster in package librarybugs.
+// The accepter rejects a dialer that expects a different replica or cluster. Addresses move between
+// machines, so a message can reach the wrong cluster, and a Raft server obeys any message with a
+// higher term. See hashicorp/raft issue 643, and TestPlainRaftObeysAnotherCluster in package
+// librarybugs.
 //
-// Release 0.1.0 sends version 1, which has no Hello. It is rejected with a plain string, as it expects.
+// Release 0.1.0 sends version 1, which has no Hello. The rejection of such a dialer is a plain string,
+// because that release expects one.
 const (
 	handshakeVersion byte = 2
 	legacyVersion    byte = 1
@@ -50,14 +52,14 @@ func (req request) encode() ([]byte, error) {
 }
 
 // errSilent means that a connection closed without sending anything. Health checks, port scans and
-// the TLS diagnostics of package certs do that.
+// the TLS diagnostics of the certs package do that.
 var errSilent = errors.New("connection closed without sending anything")
 
 // errLegacyVersion rejects a replica of release 0.1.0.
 var errLegacyVersion = errors.New(
 	"release 0.1.0 cannot be in a cluster with this version: upgrade it to 0.2.0 first")
 
-// readRequest reads the dialer's request. It does not read past its end.
+// readRequest reads the dialer's request. No bytes beyond the end of the request are consumed.
 func readRequest(r io.Reader) (req request, err error) {
 	var start [2]byte
 	if _, err := io.ReadFull(r, start[:]); errors.Is(err, io.EOF) {
@@ -91,15 +93,16 @@ func readRequest(r io.Reader) (req request, err error) {
 // maxMessage bounds the size of each JSON message in a handshake, in bytes.
 const maxMessage = 4096
 
-// reply is every message of a handshake after the first. It accepts or rejects the other side.
+// The reply type is the format of every handshake message after the first. A reply accepts or
+// rejects the other side.
 type reply struct {
-	// Reason says why the other side is rejected. It is empty if the other side is accepted.
+	// Reason says why the other side is rejected. Reason is empty if the other side is accepted.
 	Reason string `json:"reason,omitempty"`
 	// History is set if the other side is rejected because its data path is an outdated copy. That
 	// replica must then exit.
 	History bool `json:"history,omitempty"`
-	// Another is set if the dialer expected a different replica or a different cluster at this
-	// address.
+	// The Another field is set if the dialer expected a different replica or a different cluster at
+	// this address.
 	Another bool `json:"another,omitempty"`
 	// Hello describes the accepter in its first reply.
 	Hello *peers.Hello `json:"hello,omitempty"`
@@ -144,8 +147,8 @@ func (p *Port) checkReply(theirs reply, cluster string, from trust) error {
 // rejectedPrefix starts the text of an error that the other side sent in a handshake.
 const rejectedPrefix = "refused: "
 
-// rejectionReply returns the reply that rejects the other side with err. It sets History, which
-// makes the other side exit, only if both replicas belong to the same cluster.
+// rejectionReply returns the reply that rejects the other side with err. The History field makes
+// the other side exit, so the field is set only if both replicas belong to the same cluster.
 func rejectionReply(err error, me, other Peer) reply {
 	var h *historyError
 	var another *wrongTargetError
@@ -176,7 +179,8 @@ func appendMessage(b []byte, m any) ([]byte, error) {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(raw))), raw...), nil
 }
 
-// readMessage reads a message written by appendMessage. It does not read past its end.
+// readMessage reads a message written by appendMessage. No bytes beyond the end of the message are
+// consumed.
 func readMessage(r io.Reader, m any) error {
 	var length [2]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
@@ -202,7 +206,8 @@ func appendString(b []byte, s string) []byte {
 	return append(append(b, byte(len(s))), s...)
 }
 
-// readString reads a string written by appendString. It does not read past its end.
+// readString reads a string written by appendString. No bytes beyond the end of the string are
+// consumed.
 func readString(r io.Reader) (string, error) {
 	var buf [255]byte
 	if _, err := io.ReadFull(r, buf[:1]); err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // checkHistory rejects the replica at the other end of c if its Hello shows an outdated copy of its
-// data path; see peers.Table.Meet. It may block for probeTimeout and for a disk write.
+// data path; see peers.Table.Meet. The call may block for probeTimeout and for a disk write.
 func (p *Port) checkHistory(c *trackedConn, id string, hello peers.Hello, level trust) error {
 	m := p.peers.Meet(id, hello, p.stillRunning)
 	defer m.Done()

@@ -115,8 +115,8 @@ func (p *Port) dispatch(c net.Conn, req request) {
 }
 
 // logRejected logs the first rejected connection from each source, and then one summary per minute.
-// It does not log connections that sent nothing, or rejections for an outdated data path, which
-// checkHistory has already logged.
+// Connections that sent nothing are not logged. Rejections for an outdated data path are skipped
+// too, because checkHistory has already logged them.
 func (p *Port) logRejected(from net.Addr, id string, err error) {
 	var history *historyError
 	if errors.As(err, &history) || errors.Is(err, errSilent) {

@@ -27,8 +27,8 @@ const (
 	// KindCall carries HTTP; see rpc.Client.
 	KindCall byte = 'C'
 	// kindProbe only asks for the identity and start history of the listening replica. The accepter
-	// does not check the dialer's start history, because that check sends probes itself, and two
-	// replicas that probed each other would deadlock.
+	// does not check the dialer's start history. That check sends probes itself, so two replicas
+	// that probed each other would deadlock.
 	kindProbe byte = 'P'
 
 	// HandshakeTimeout bounds connecting plus the handshake, on both sides. Like the port's other
@@ -79,8 +79,8 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Handler serves a connection whose handshake has succeeded. It runs in its own goroutine, which
-// Port.Wait waits for, and it owns the connection.
+// Handler serves a connection whose handshake has succeeded. The handler owns the connection and
+// runs in its own goroutine, which Port.Wait waits for.
 type Handler func(c net.Conn, from Peer)
 
 // Handlers are the parts of a replica that start after its Port. All are optional. A connection of a
@@ -90,19 +90,20 @@ type Handlers struct {
 	Journal Handler
 	Call    Handler
 
-	// IsServer reports whether a replica is in Raft's configuration. If it is nil, the Port treats
-	// every replica as a possible server, which must authenticate.
+	// IsServer reports whether a replica is in Raft's configuration. If IsServer is nil, the Port
+	// treats every replica as a possible server, which must authenticate.
 	IsServer func(id string) bool
-	// Invited is called when a cluster opens a Raft connection to this replica while it belongs to no
-	// cluster. It either joins that cluster or returns the reason for not joining. It may wait for
-	// the disk.
+	// Invited is called when a cluster opens a Raft connection to this replica while the replica
+	// belongs to no cluster. The callback either makes the replica join that cluster, or returns the
+	// reason for not joining. The callback may wait for the disk.
 	Invited func(cluster string) error
-	// Connected is called for each new connection to or from a replica. It must not block.
+	// Connected is called for each new connection to or from a replica. The callback must not
+	// block.
 	Connected func(id string)
 }
 
 // Port is the cluster port. It accepts and dials connections, runs their handshakes, and passes each
-// accepted connection to the handler for its kind. It is safe for concurrent use.
+// accepted connection to the handler for its kind. A Port is safe for concurrent use.
 type Port struct {
 	host     host.Host
 	listener net.Listener
@@ -134,7 +135,7 @@ type Port struct {
 	keysDiffer atomic.Bool
 }
 
-// New returns a Port that is already accepting connections. It responds to probes and to the
+// New returns a Port that is already accepting connections. The Port responds to probes and to the
 // handshakes of RPC connections right away, because other replicas connect back to this one while
 // it is announcing its start. Everything else waits for Serve. The caller must call Close and then
 // Wait.
@@ -166,7 +167,7 @@ func (p *Port) Serve(h Handlers) {
 	close(p.serving)
 }
 
-// served returns the handlers, or none before Serve.
+// served returns the handlers, or the zero Handlers if Serve has not been called yet.
 func (p *Port) served() Handlers {
 	select {
 	case <-p.serving:
@@ -210,7 +211,7 @@ func (p *Port) Addr() net.Addr { return p.listener.Addr() }
 func (p *Port) IsClosed() bool { return p.running.Err() != nil }
 
 // Close closes the listener and every connection, including those in a TLS handshake, and makes
-// later dials fail. It does not wait for other replicas, and may be called more than once.
+// later dials fail. Close does not wait for other replicas, and may be called more than once.
 func (p *Port) Close() {
 	_ = p.listener.Close()
 	p.cancel()

@@ -13,7 +13,7 @@ import (
 // a second, which is too slow when a partition has just healed.
 const redialInterval = 300 * time.Millisecond
 
-// dialTCP connects to host:port with redial.
+// dialTCP connects to host:port, repeating the attempt as the redial function describes.
 func (p *Port) dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return redial(ctx, &p.wg, func(ctx context.Context) (net.Conn, error) {
 		return p.host.DialContext(ctx, "tcp", address)
@@ -42,9 +42,9 @@ func (p *Port) dialHost(ctx context.Context, address string) (net.Conn, error) {
 	return c, err
 }
 
-// redial calls dial every redialInterval until one attempt succeeds or all attempts in flight have
-// failed. dial must return when its context is canceled. Attempts may outlive the call; wg tracks
-// them.
+// redial calls the dial function every redialInterval until one attempt succeeds or all attempts in
+// flight have failed. The dial function must return when its context is canceled. Attempts may
+// outlive the call; wg tracks them.
 func redial(ctx context.Context, wg *await.Group, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	type outcome struct {
 		conn net.Conn

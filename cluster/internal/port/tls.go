@@ -41,9 +41,9 @@ func failureReason(err error) string {
 func (e *tlsError) Error() string { return "TLS: " + e.reason }
 
 // negotiateTLS calls dial with or without TLS, according to the TLS mode. If TLS is preferred but
-// not required, it falls back from one to the other, and starts with TLS if the replica is known to
-// support it. A replica with a bad certificate therefore stays in the cluster until TLS is
-// required.
+// not required, negotiateTLS tries one way and falls back to the other. TLS comes first if the
+// replica is known to support it. A replica with a bad certificate therefore stays in the cluster
+// until TLS is required.
 func negotiateTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, error) {
 	var failed *tlsError
 	switch {
@@ -74,8 +74,8 @@ func negotiateTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) 
 	return secure, tlsErr
 }
 
-// withTLS calls dial for a TLS connection. It logs why TLS failed, because the other side cannot
-// always tell.
+// withTLS calls dial for a TLS connection. If TLS fails, withTLS logs the reason, because the other
+// side cannot always tell what went wrong.
 func withTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, error) {
 	result, err := dial(true)
 	// In TLS 1.3 a client only learns after the handshake that its certificate was rejected.
@@ -110,7 +110,7 @@ func (c *trackedConn) encrypt(ctx context.Context, id, address string) error {
 		return nil
 	}
 	_ = c.Close()
-	// Do not blame TLS if this side aborted the handshake, as Port.Close may at any time.
+	// Do not blame TLS if this side aborted the handshake. Port.Close can do that at any time.
 	if ctx.Err() == nil && !c.port.IsClosed() && !errors.Is(err, net.ErrClosed) {
 		reason, begun := certs.ForReplicas.ExplainServer(err)
 		err = &tlsError{reason, begun, failureReason(err)}
@@ -145,8 +145,8 @@ func (p *Port) withoutTLS() map[string]bool {
 	return plain
 }
 
-// DropPlain closes the plaintext connections with replicas that support TLS. Call it after loading
-// new certificates, which may have made TLS possible.
+// DropPlain closes the plaintext connections with replicas that support TLS. Call DropPlain after
+// loading new certificates, which may have made TLS possible.
 func (p *Port) DropPlain() { p.dropPlain(func(string) bool { return true }) }
 
 // dropPlain is like DropPlain, but affects only the replicas for which the match function returns
@@ -159,9 +159,9 @@ func (p *Port) dropPlain(match func(id string) bool) {
 	})
 }
 
-// retryTLS probes a replica with TLS in the background, and closes the plaintext connections with
-// it once that works. Connections are long-lived, so one failed handshake would otherwise disable
-// TLS indefinitely.
+// retryTLS probes a replica with TLS in the background, and closes the plaintext connections to
+// that replica once a probe succeeds. Connections are long-lived, so one failed handshake would
+// otherwise disable TLS indefinitely.
 func (p *Port) retryTLS(id, address string) {
 	if _, inFlight := p.tlsRetries.LoadOrStore(id, true); inFlight {
 		return

@@ -23,10 +23,10 @@ const wrongPortTimeout = time.Second
 // defaultGossipHint is the advice to give when the replica's gossip address is unknown.
 const defaultGossipHint = "gossip is on port 4163 unless -gossip-address changes it"
 
-// WrongPort identifies the service at a join address (host:port). It is called when gossip gets no
-// response from that address. It returns a message that names the service and the address to join
-// instead, or "" if it does not recognize the service. It opens up to three connections and may
-// block for three seconds.
+// WrongPort identifies the service at a join address (host:port) from which gossip gets no
+// response. The result is a message that names the service and the address to join instead, or ""
+// if the service is not recognized. WrongPort opens up to three connections and may block for three
+// seconds.
 func (p *Port) WrongPort(ctx context.Context, address string) string {
 	kind, gossip := "", ""
 	if is, ok := p.httpAt(ctx, address); ok {
@@ -62,8 +62,8 @@ func (p *Port) WrongPorts(ctx context.Context, addresses []string) string {
 	return strings.Join(all, "; ")
 }
 
-// httpAt reports whether an HTTP server listens at an address. If that is a replica, httpAt also
-// returns its gossip address.
+// httpAt reports whether an HTTP server listens at an address. If the server is a replica, httpAt
+// also returns that replica's gossip address.
 func (p *Port) httpAt(ctx context.Context, address string) (gossip string, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortTimeout)
 	defer cancel()
@@ -103,7 +103,7 @@ func (p *Port) clusterPortAt(ctx context.Context, address string) (gossip string
 }
 
 // nsqAt identifies the NSQ service at an address by its response to a PING in nsqlookupd's TCP
-// protocol. It returns "" for any other service.
+// protocol. The result is "" for any other service.
 func (p *Port) nsqAt(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, wrongPortTimeout)
 	defer cancel()
@@ -130,7 +130,7 @@ func (p *Port) nsqAt(ctx context.Context, address string) string {
 }
 
 // describeForeign guesses from a connection's first two bytes what kind of client has reached the
-// cluster port by mistake. It returns "" for a handshake of any version.
+// cluster port by mistake. The result is "" for a handshake of any version.
 func describeForeign(kind, version byte) string {
 	const here = ", but this is the cluster port, which is only for replicas"
 	switch {

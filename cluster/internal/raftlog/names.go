@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
-// namePairs returns the arguments for a strings.Replacer that turns replica IDs into names. It
-// covers both the full ID and the shortened form that errors use.
+// namePairs returns the arguments for a strings.Replacer that turns replica IDs into names. The
+// pairs cover both the full ID and the shortened form that errors use.
 func namePairs(own *storage.DataPath, others *peers.Table) []string {
 	pairs := appendNames(nil, own.ID, own.Name)
 	for _, known := range others.All() {

@@ -17,7 +17,8 @@ const repeatPeriod = 10 * time.Second
 
 // repeatLogger rate-limits repeated failures. hashicorp/raft logs every failed heartbeat, call,
 // vote and campaign, up to 20 lines a second for each replica that is down. repeatLogger writes the
-// first line of each kind, and then one per repeatPeriod with the number of suppressed lines.
+// first line of each kind, and then one line per repeatPeriod that includes the number of
+// suppressed lines.
 type repeatLogger struct {
 	hclog.Logger
 	repeats logging.Repeats
@@ -58,7 +59,7 @@ func (l *repeatLogger) Error(msg string, args ...any) {
 	}
 }
 
-// pass reports whether to write a line, and returns its arguments.
+// The pass method reports whether to write a log line, and returns the line's arguments.
 func (l *repeatLogger) pass(msg string, args []any) ([]any, bool) {
 	for _, arg := range args {
 		if err, is := arg.(error); is && errors.Is(err, storage.ErrDiskFull) {
@@ -85,8 +86,8 @@ var campaignMessages = map[string]bool{
 	"Election timeout reached, restarting election":          true,
 }
 
-// failureKey returns the rate-limiting key for a failure, which consists of the message and the
-// replica concerned. ok is false for any other line.
+// failureKey returns the rate-limiting key for a log line that reports a failure. The key consists
+// of the message and the replica concerned. The ok result is false for any other line.
 func failureKey(msg string, args []any) (key string, ok bool) {
 	if campaignMessages[msg] {
 		return msg, true

@@ -13,8 +13,8 @@ const (
 	// maxResponse bounds the size of a Raft response in bytes, because the library would read any
 	// amount. Real responses have a few hundred bytes.
 	maxResponse = 64 << 10
-	// bulkBytes is the minimum size of a bulk request, whose deadline is extended while its data is
-	// moving. Heartbeats and votes are smaller, and keep their fixed deadline.
+	// bulkBytes is the minimum size of a bulk request. The deadline of a bulk request is extended
+	// while its data is moving. Heartbeats and votes are smaller, and keep their fixed deadline.
 	bulkBytes = 512
 	// maxBackoff bounds link.backoff.
 	maxBackoff = 6
@@ -28,9 +28,9 @@ var errResponseTooLong = errors.New("response is too large")
 // link holds the state of the bulk requests to one replica. The library sends these requests one at
 // a time.
 type link struct {
-	// backoff is the number of times that the timeout is doubled. It grows with each request that
-	// times out. Such a request may have been making progress that the sender cannot see: a proxy may
-	// have buffered it, or the replica may be writing it to a slow disk.
+	// backoff is the number of times that the timeout is doubled. The backoff grows with each request
+	// that times out. Such a request may have been making progress that the sender cannot see: a
+	// proxy may have buffered it, or the replica may be writing it to a slow disk.
 	backoff atomic.Int32
 	// delivered counts the bytes that have reached the replica.
 	delivered atomic.Int64
@@ -38,8 +38,9 @@ type link struct {
 
 // raftConn is an outbound connection in the library's pool.
 //
-// The library sets one deadline for a whole call, so a request that takes longer to cross the link
-// would fail every time. For bulk requests, raftConn restarts that timeout whenever data moves.
+// The library sets one deadline for a whole call, so a request that needs more than that time to
+// cross the link would fail every time. For bulk requests, raftConn restarts that timeout whenever
+// data moves.
 type raftConn struct {
 	flow.ProgressConn
 	stream *stream
@@ -114,7 +115,7 @@ func (c *raftConn) extend(p flow.Progress) {
 	_ = c.Conn.SetDeadline(p.MovedAt.Add(c.timeout << backoff))
 }
 
-// answered records the response to a bulk request. It reduces the backoff if the response arrived
+// answered records the response to a bulk request. The backoff is reduced if the response arrived
 // within a quarter of the current timeout.
 func (c *raftConn) answered() {
 	c.count(c.size)

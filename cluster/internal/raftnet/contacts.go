@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// contacts records when each replica last confirmed this leader. The time recorded is the send time
-// of the newest request that the replica acknowledged in the leader's term. The replica cannot have
+// contacts records when each replica last confirmed this leader. Each record holds the send time of
+// the newest request that the replica acknowledged in the leader's term. The replica cannot have
 // voted in a later term before that time. So once a quorum has responded, no other leader can have
 // been elected before the earliest of those times.
 type contacts struct {
@@ -22,7 +22,8 @@ type contact struct {
 	sent time.Time
 }
 
-// answered records that a replica responded, in the given term, to a request of that term.
+// The answered method records that a replica responded to a request of the given term, and was
+// itself in that term.
 func (c *contacts) answered(id string, term uint64, sent time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -33,8 +34,8 @@ func (c *contacts) answered(id string, term uint64, sent time.Time) {
 	if c.newest == nil {
 		c.newest = make(map[string]contact)
 	}
-	// A new replica often replaces one that is gone for good, so this is the time to drop contacts
-	// that are over an hour old.
+	// Drop contacts that are over an hour old. The first contact with a new replica is a good time
+	// for that, because a new replica often replaces one that is gone for good.
 	if was == (contact{}) {
 		maps.DeleteFunc(c.newest, func(_ string, old contact) bool { return sent.Sub(old.sent) > time.Hour })
 	}

@@ -16,7 +16,7 @@ const busyPoll = 10 * time.Millisecond
 // This works around hashicorp/raft issue 695. The handler can change the term while the main loop
 // is writing entries of the old term. The follower then acknowledges those entries to the old
 // leader although it already follows a new one, and the logs can diverge permanently.
-// TestPlainHeartbeatOvertakesAWrite in package librarybugs demonstrates the bug.
+// TestPlainHeartbeatOvertakesAWrite in the librarybugs package demonstrates the bug.
 func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // isHeartbeat reports whether a request is one of the library's heartbeats.

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// pieceBytes bounds the total size of the entries in one AppendEntries. The library only limits
-	// their number, which allows 256 entries of 512 KiB each, and the receiver holds a whole
-	// request in memory.
+	// pieceBytes bounds the total size of the entries in one AppendEntries. The bound is needed
+	// because the receiver holds a whole request in memory. The library limits only the number of
+	// entries, which allows 256 entries of 512 KiB each.
 	pieceBytes = 1 << 20
 	// shortenAfter is how long a failed AppendEntries must have taken for the retry to carry fewer
 	// entries. A follower of release 0.3.0 drops any request that takes more than 5 s to arrive.
@@ -23,7 +23,7 @@ const (
 var errCompacted = errors.New("the entries were compacted while they were being read")
 
 // appendInPieces splits a request into pieces of at most pieceBytes, and sends them in order until
-// the follower rejects one. resp receives the response to the last piece sent.
+// the follower rejects one. resp receives the response to the last piece that was sent.
 func (t *Transport) appendInPieces(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if storage.HasAnchor(req.Entries) {

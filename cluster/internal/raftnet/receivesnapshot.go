@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// snapshotStall is how long the receiver waits for the next byte of a snapshot. It outlasts
-	// several TCP retransmissions, because the next attempt has to start from the beginning.
+	// snapshotStall is how long the receiver waits for the next byte of a snapshot. The wait
+	// outlasts several TCP retransmissions, because giving up is costly: the next attempt has to
+	// start from the beginning.
 	snapshotStall = 10 * time.Second
 	// maxIncoming bounds the snapshots that are received concurrently. A leader sends only one at a
 	// time.
@@ -45,8 +46,8 @@ type incoming struct {
 	mu sync.Mutex
 	// count numbers the snapshots in the order in which they began to arrive.
 	count uint64
-	// newest is the number of the only snapshot that may be installed, and term is its sender's
-	// term.
+	// The newest field is the sequence number of the only snapshot that may be installed. The term
+	// field is the term of that snapshot's sender.
 	newest uint64
 	term   uint64
 }
@@ -113,9 +114,9 @@ func (t *Transport) receive(request *raft.InstallSnapshotRequest, id string, fro
 	return t.deliver(request, file)
 }
 
-// spool copies a snapshot to a file, and returns the file positioned at its start. It validates the
-// data on the way, because Raft's store keeps only the newest two snapshots, and a corrupt one
-// would prevent every later start.
+// spool copies a snapshot to a file, and returns the file positioned at its start. The data is
+// validated during the copy. Raft's store keeps only the newest two snapshots, so a corrupt
+// snapshot in the store would prevent every later start.
 func (i *incoming) spool(from io.Reader, request *raft.InstallSnapshotRequest) (*os.File, error) {
 	file, err := os.CreateTemp(i.dir, storage.IncomingPattern)
 	if err != nil {

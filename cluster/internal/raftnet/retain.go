@@ -44,9 +44,9 @@ func (c *catchUps) advance(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// deletable limits a compaction of the log from index first to index last. It returns the highest
-// index that can be deleted without losing entries that a follower still needs to catch up. It also
-// stops tracking any follower for which the valid callback returns false.
+// deletable limits a compaction of the log from index first to index last. The result is the
+// highest index that can be deleted without losing entries that a follower still needs to catch up.
+// The method also stops tracking any follower for which the valid callback returns false.
 func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint64) bool) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,10 +62,10 @@ func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint6
 	return last
 }
 
-// Retaining wraps log so that the entries after a snapshot are kept until the snapshot's recipient
-// has caught up. On a slow link, the library would otherwise compact those entries during the
-// transfer, and would never stop sending snapshots. The limits of storage.CountedLog still bound
-// the log.
+// Retaining wraps the log store so that the entries after a snapshot are kept until the snapshot's
+// recipient has caught up. On a slow link, the library would otherwise compact those entries during
+// the transfer. The follower would then need another snapshot, and the cycle would never end. The
+// limits of storage.CountedLog still bound the log.
 func (t *Transport) Retaining(log raft.LogStore) raft.LogStore {
 	return &retainingLog{LogStore: log, transport: t}
 }

@@ -19,8 +19,8 @@ const (
 	MaxRetryDelay = 200 * time.Millisecond
 	// retrySpacing is the minimum time between two attempts, regardless of signs of life.
 	retrySpacing = 20 * time.Millisecond
-	// rejectedRetryDelay is the pause after the other replica has rejected a handshake. It is also
-	// the longest pause after errNotStored.
+	// rejectedRetryDelay is the pause after the other replica has rejected a handshake. The same
+	// value is the longest pause after errNotStored.
 	rejectedRetryDelay = time.Second
 	// snapshotRetryDelay and maxSnapshotRetryDelay are the first and the longest pause before a
 	// snapshot is sent again.
@@ -39,8 +39,8 @@ var errNotStored = errors.New("the follower could not store the entries")
 // Retrying works around the backoff in hashicorp/raft (replicateTo in replication.go). The library
 // sleeps after each failed AppendEntries, eventually for 10.24 s, and neither a successful
 // heartbeat nor a new entry wakes it. A follower that was partitioned for 25 s would not catch up
-// until ten seconds after the partition healed. TestPlainReplicationPausesAfterFailures in package
-// librarybugs demonstrates this.
+// until ten seconds after the partition healed. TestPlainReplicationPausesAfterFailures in the
+// librarybugs package demonstrates this.
 //
 // A failed AppendEntries is retried every 100 to 200 ms, and at each sign of life from the replica.
 // That is safe because the leader of a term may repeat a request of that term at any time. Raft
@@ -48,7 +48,7 @@ var errNotStored = errors.New("the follower could not store the entries")
 // the configuration, or the transport has closed.
 //
 // The library also backs off when a follower cannot write the entries. Such a request may be 1 MiB
-// in size, so it is retried at intervals that grow to a second.
+// in size, so it is retried at intervals that grow to one second.
 //
 // Heartbeats are not retried, because the library's backoff for them is at most half the heartbeat
 // timeout.
@@ -61,7 +61,7 @@ type retrier struct {
 	lastErrors map[string]error
 }
 
-// markBusy makes Transport.Busy return true for a replica until release is called.
+// markBusy makes Transport.Busy return true for a replica until the returned function is called.
 func (r *retrier) markBusy(id string) (release func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,8 +135,8 @@ func (t *Transport) stillValid(id raft.ServerID, term uint64) bool {
 	return false
 }
 
-// AppendEntries implements raft.Transport. It retries everything except heartbeats, so it may block
-// for as long as this replica is the leader.
+// AppendEntries implements raft.Transport. Every request except a heartbeat is retried, so the call
+// may block for as long as this replica is the leader.
 func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(req) {
@@ -150,12 +150,12 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *
 }
 
 // appendWithRetries sends a request until it gets a usable response or stillValid returns false.
-// After a slow attempt it shortens req; see shortenAfter.
+// After a slow attempt the request is shortened; see shortenAfter.
 func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	retries := retryLog{t: t, id: string(id), start: time.Now()}
 	for {
-		// Subscribe before the attempt, so that a sign of life during it is not missed.
+		// Subscribe before the attempt, so that a sign of life during the attempt is not missed.
 		alive := t.peers.NextAnswer(string(id))
 		var answer raft.AppendEntriesResponse
 		sent := time.Now()
@@ -207,8 +207,8 @@ func notStored(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse)
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= req.Term
 }
 
-// pause blocks until the wait duration has passed or the alive channel is closed, but for at least
-// retrySpacing. It returns false if the transport closes.
+// pause blocks until the wait duration has passed or the alive channel is closed, but always for at
+// least retrySpacing. The result is false if the transport closes.
 func (t *Transport) pause(alive <-chan struct{}, wait time.Duration) bool {
 	spaced := time.NewTimer(retrySpacing)
 	defer spaced.Stop()

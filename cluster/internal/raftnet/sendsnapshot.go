@@ -14,8 +14,8 @@ import (
 // leader.
 //
 // An attempt consumes the snapshot's reader, so InstallSnapshot first retries a heartbeat until it
-// has a working connection. If the transfer still fails, it reopens the snapshot and tries again,
-// for as long as the snapshot exists.
+// has a working connection. If the transfer still fails, InstallSnapshot reopens the snapshot and
+// tries again, for as long as the snapshot exists.
 func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	defer t.retrier.markBusy(string(id))()

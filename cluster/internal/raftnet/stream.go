@@ -14,8 +14,8 @@ import (
 )
 
 // stream is the raft.StreamLayer of the library's transport, and is used only for outbound
-// connections. A server's Raft address is its replica ID, which the Dialer resolves on each dial, so
-// replicas can change their network addresses.
+// connections. A server's Raft address is its replica ID. The Dialer resolves the ID on each dial,
+// so replicas can change their network addresses.
 type stream struct {
 	id     string
 	dialer Dialer

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// Timeout is how long a Raft request may go without progress; see raftConn. It is short because
-	// a leader that transfers leadership to a hung replica commits nothing for that long.
+	// Timeout is how long a Raft request may go without progress; see raftConn. The value is small
+	// because a leader that transfers leadership to a hung replica commits nothing for that long.
 	Timeout = peers.HeartbeatTimeout
 	// maxIdleConns is the number of idle connections that Raft keeps per replica.
 	maxIdleConns = 4
@@ -38,7 +38,7 @@ const (
 //
 // This works around hashicorp/raft issue 612. With pipelining, a single rejected AppendEntries can
 // stop replication to a follower until the leader restarts, while heartbeats continue.
-// TestPlainPipelineStrandsAFollower in package librarybugs demonstrates the bug.
+// TestPlainPipelineStrandsAFollower in the librarybugs package demonstrates the bug.
 const maxInFlight = 1
 
 // Dialer connects to a replica by its ID. *port.Port implements it.
@@ -66,7 +66,7 @@ type Config struct {
 	Disk *storage.DiskWatch
 	// Snapshots is used to reopen a snapshot whose transfer has failed.
 	Snapshots raft.SnapshotStore
-	// Dir is where inbound snapshots are spooled. It defaults to the temporary directory.
+	// Dir is where inbound snapshots are spooled. The default is the temporary directory.
 	Dir string
 
 	Log *slog.Logger
@@ -74,11 +74,11 @@ type Config struct {
 	RaftLog hclog.Logger
 }
 
-// library lets Transport embed the library's transport without exporting the field.
+// The library alias lets Transport embed the library's transport without exporting the field.
 type library = raft.NetworkTransport
 
 // Transport implements raft.Transport on the cluster port. It sends through the library's transport,
-// but reads and validates inbound requests itself. It is safe for concurrent use.
+// but reads and validates inbound requests itself. A Transport is safe for concurrent use.
 type Transport struct {
 	*library
 	stream  *stream
@@ -221,8 +221,8 @@ func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req 
 
 var errAbstaining = errors.New("not sent: this replica has just stepped aside as leader")
 
-// Abstain keeps this replica from starting an election for the duration d. It still votes, and it
-// still campaigns if a leader transfers leadership to it.
+// Abstain keeps this replica from starting an election for the duration d. The replica still votes,
+// and it still campaigns if a leader transfers leadership to it.
 func (t *Transport) Abstain(d time.Duration) {
 	until := time.Now().Add(d)
 	t.abstainUntil.Store(&until)
@@ -268,7 +268,8 @@ func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raf
 //
 // hashicorp/raft steps down on such a response but stays in its term (handleStaleTerm in
 // replication.go), and learns later terms only from voters. A non-voter that is n terms ahead would
-// therefore depose n leaders in a row. A heartbeat that names no leader changes nothing but the term.
+// therefore depose n leaders in a row. To prevent that, adoptTerm hands Raft a heartbeat that names
+// no leader. Such a heartbeat changes nothing but the term.
 func (t *Transport) adoptTerm(term uint64) {
 	if server := t.raft(); server == nil || server.CurrentTerm() >= term || t.adopting.Swap(true) {
 		return
@@ -289,10 +290,10 @@ func ackedBy(req *raft.AppendEntriesRequest) uint64 {
 	return min(matched, req.LeaderCommitIndex)
 }
 
-// call runs f, which sends one request to a replica, and records the result in the peer table.
-// After a failure it closes the idle connections to that replica, because a request on any of them
-// would probably hang too, until TCP retransmits. The library's pool may still hand out such a
-// closed connection, in which case call runs f again immediately.
+// The call method runs f, which sends one request to a replica, and records the result in the peer
+// table. After a failure, the method closes the idle connections to that replica, because a request
+// on any of them would probably hang too, until TCP retransmits. The library's pool may still hand
+// out such a closed connection. In that case f runs again immediately.
 func (t *Transport) call(id raft.ServerID, f func() error) error {
 	begun := time.Now()
 	var err error
@@ -310,14 +311,15 @@ func (t *Transport) call(id raft.ServerID, f func() error) error {
 	return err
 }
 
-// closedLocally reports whether a request failed because this side had closed the connection. It
-// also matches on the text, because the library's encoder does not always wrap errors.
+// closedLocally reports whether a request failed because this side had closed the connection. The
+// check also matches on the error's text, because the library's encoder does not always wrap
+// errors.
 func closedLocally(err error) bool {
 	return errors.Is(err, net.ErrClosed) || strings.Contains(err.Error(), net.ErrClosed.Error())
 }
 
-// IsTimeout reports whether a Raft request timed out. It also matches on the text, because the
-// library's decoder does not always wrap errors.
+// IsTimeout reports whether a Raft request timed out. The check also matches on the error's text,
+// because the library's decoder does not always wrap errors.
 func IsTimeout(err error) bool {
 	deadline := os.ErrDeadlineExceeded
 	return err != nil && (errors.Is(err, deadline) || strings.Contains(err.Error(), deadline.Error()))

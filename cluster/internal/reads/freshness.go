@@ -29,22 +29,23 @@ const (
 //
 // Heartbeats do not prove freshness, because a follower receives them even when it is thousands of
 // entries behind. Each replica therefore requests the leader's read index every freshPeriod. Once
-// it has applied that index, it is fresh as of the time of the request.
+// the replica has applied that index, the replica is fresh as of the time of the request.
 //
-// The leader itself only knows what was committed as of its last contact with a majority. It
-// includes the age of that contact in its response, and the follower subtracts it.
+// The leader itself only knows what was committed as of its last contact with a majority. The
+// leader includes the age of that contact in its response, and the follower subtracts that age from
+// the time of the request.
 type Freshness struct {
 	// Started is a time before this replica queued its first change.
 	Started time.Time
 	// asOf is the latest time at which this replica is known to have been fresh, based on the
-	// leader's responses. It is nil until the first response.
+	// leader's responses. The field is nil until the first response.
 	asOf atomic.Pointer[time.Time]
 	// answered is the send time of the latest request that the leader responded to.
 	answered atomic.Pointer[time.Time]
 	// majority caches the result of lastMajority.
 	majority atomic.Pointer[majorityContact]
-	// commits is used only on the leader. It holds a commit index that was seen before it had been
-	// applied, and the time when it was seen. See appliedAsOf.
+	// The commits field is used only on the leader. The field holds a commit index that had not
+	// been applied yet when the leader read it, and the time of that reading. See appliedAsOf.
 	commits atomic.Pointer[freshTarget]
 
 	// target is the read index that this replica is catching up to, or zero. Only KeepFresh uses
@@ -61,8 +62,8 @@ type freshTarget struct {
 	asOf  time.Time
 }
 
-// pending reports whether the target is still worth waiting for. It expires after targetTimeout,
-// because an index from a deposed leader may never be reached.
+// pending reports whether the target is still worth waiting for. A target expires after
+// targetTimeout, because an index from a deposed leader may never be reached.
 func (t freshTarget) pending(now time.Time) bool {
 	return t.index != 0 && now.Sub(t.asOf) < targetTimeout
 }
@@ -118,7 +119,7 @@ func (r *Reads) refresh(ctx context.Context) {
 
 // leaderAnswer is the outcome of one request for the leader's read index.
 type leaderAnswer struct {
-	// asked is a time just before the request was sent.
+	// The asked field is a time just before the request was sent.
 	asked time.Time
 	index uint64
 	// age is the time since the leader's last contact with a majority.
@@ -145,7 +146,7 @@ func (a leaderAnswer) target() freshTarget { return freshTarget{a.index, a.asked
 
 // isNextTarget reports whether this response should become the target that the replica catches up
 // to. The response must be a success from a leader that recently heard from a majority. A pending
-// target is never replaced, because its index is lower and will be reached sooner.
+// target is never replaced, because the pending target's index is lower and will be reached sooner.
 func (a leaderAnswer) isNextTarget(present freshTarget) bool {
 	return !present.pending(a.asked) && a.err == nil && a.age <= rpc.MaxAge
 }
@@ -198,8 +199,8 @@ func (m majorityContact) holds(term uint64, now time.Time) bool {
 }
 
 // FreshAsOf returns the latest time t such that this replica has applied every entry committed
-// before t. A state read from the registry after the call is at least that fresh. It returns the
-// zero time if this replica has not caught up since it started. It does not block.
+// before t. Any read of the registry after the call includes those entries. The result is the zero
+// time if this replica has not caught up since it started. FreshAsOf does not block.
 func (r *Reads) FreshAsOf() time.Time { return r.freshAsOf(time.Now()) }
 
 func (r *Reads) freshAsOf(now time.Time) time.Time {
@@ -233,8 +234,8 @@ func (c *Freshness) appliedAsOf(now time.Time, committed, applied uint64) time.T
 	return loadTime(&c.asOf)
 }
 
-// Age returns how stale this replica may be. It is 0 on the leader, and negative if this replica
-// has not caught up since it started.
+// Age returns how stale this replica may be. The result is 0 on the leader, and negative if this
+// replica has not caught up since it started.
 func (r *Reads) Age() time.Duration {
 	now := time.Now()
 	return ageOf(now, r.freshAsOf(now))
@@ -243,7 +244,7 @@ func (r *Reads) Age() time.Duration {
 // freshFacts holds the inputs of freshAsOf.
 type freshFacts struct {
 	// leads is true if this replica is the leader and has committed an entry in its term. The next
-	// three fields matter only then.
+	// three fields matter only if leads is true.
 	leads bool
 	// applied is the result of appliedAsOf.
 	applied time.Time

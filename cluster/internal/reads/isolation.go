@@ -10,14 +10,15 @@ import (
 )
 
 // WatchIsolation marks this replica as isolated once it has been without a leader for the isolation
-// timeout. It then disconnects its nsqds so that they register elsewhere, unless the overlay is
-// serving their changes. It runs until ctx is canceled.
+// timeout. The replica then disconnects its nsqds so that they register elsewhere, unless the
+// overlay is serving their changes. WatchIsolation runs until ctx is canceled.
 func (r *Reads) WatchIsolation(ctx context.Context, sessions *journal.Sessions, o *overlay.Overlay) error {
 	period := await.Period(r.isolationTimeout)
 	await.Tick(ctx, period, func(step time.Duration) {
 		if r.ConnectedToLeader() {
 			// Reset the counter to a negative value instead of zero. The next tick adds a whole
-			// interval, even if the leader was lost only just before that tick.
+			// interval, even if the leader was lost only just before that tick. Starting from zero
+			// would therefore overstate the time without a leader.
 			r.Leaderless.Store(int64(-2 * period))
 			if r.Isolated.Swap(false) {
 				r.log.Info("reconnected to a leader: accepting nsqds")

@@ -23,8 +23,8 @@ const (
 	roundWait  = 500 * time.Millisecond
 	roundRetry = 10 * time.Millisecond
 	// slowAnswer is how long a leader tries to get a read index before it responds with an error.
-	// It is below rpc.CallTimeout, because a follower that gets no response at all treats the
-	// leader as lost.
+	// The value is below rpc.CallTimeout, because a follower that gets no response at all treats
+	// the leader as lost.
 	slowAnswer = rpc.CallTimeout * 4 / 5
 
 	termPath = "/term"
@@ -33,8 +33,8 @@ const (
 // ReadWait is how long Read waits for acknowledged changes to be applied.
 const ReadWait = 250 * time.Millisecond
 
-// Read returns this replica's newest committed state. It first waits, for ReadWait at most, until
-// the changes to topic that this replica has acknowledged to its clients are applied. An empty
+// Read returns this replica's newest committed state. If this replica has acknowledged changes to
+// the topic that are not applied yet, Read first waits for them, for ReadWait at most. An empty
 // topic stands for all topics. Read returns api.ErrNotReady if this replica has not caught up since
 // it started.
 func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
@@ -50,7 +50,7 @@ func (r *Reads) Read(ctx context.Context, topic string) (*fsm.State, error) {
 }
 
 // ReadFresh is like Read, but first waits until this replica has applied everything that a read at
-// the given consistency level must see. It gives up after a second, with api.ErrNoLeader or
+// the given consistency level must see. ReadFresh gives up after a second, with api.ErrNoLeader or
 // api.ErrNotConfirmed.
 func (r *Reads) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
 	if level == consistency.Local {
@@ -128,10 +128,10 @@ func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64,
 	return r.registry.Head().Index(), nil
 }
 
-// mustConfirm reports whether the leader must confirm its leadership before it serves a read.
-// contact is the time since it last heard from a majority. Once the lease has expired, another
-// leader may have been elected without this one noticing, because Raft's main loop stalls while the
-// disk hangs.
+// mustConfirm reports whether the leader must confirm its leadership before it serves a read. The
+// contact argument is the time since the leader last heard from a majority. Once the lease has
+// expired, another leader may have been elected without this one noticing. Raft's main loop would
+// normally make this leader step down, but that loop stalls while the disk hangs.
 func mustConfirm(level consistency.Level, contact, lease time.Duration) bool {
 	return level == consistency.Linearizable || contact > lease
 }
@@ -167,13 +167,13 @@ func (r *Reads) confirmLeadership(ctx context.Context, term uint64) error {
 
 // tally counts the voters that confirm a leader.
 type tally struct {
-	// needed is the number of confirmations still required.
+	// The needed field is the number of confirmations that are still required.
 	needed int
-	// open is the number of voters that have not responded yet.
+	// The open field is the number of voters that have not responded yet.
 	open int
 }
 
-// after returns the tally after one more response.
+// The after method returns the tally that results from one more response.
 func (t tally) after(agrees bool) tally {
 	t.open--
 	if agrees {
@@ -198,10 +198,10 @@ func answersNeeded(voters map[string]bool, leader string) int {
 	return need
 }
 
-// askTerm requests a voter's term in the background, and passes the result to the callback answered
-// within rpc.CallTimeout. It does nothing and returns false if a request to that voter is still in
-// flight. The request runs to completion even if the read no longer needs it, because canceling it
-// would close the connection.
+// askTerm requests a voter's term in the background, and passes the result to the callback within
+// rpc.CallTimeout. If an earlier request to that voter is still in flight, askTerm does nothing and
+// returns false. The request runs to completion even if the read no longer needs the result,
+// because canceling the request would close the connection.
 func (r *Reads) askTerm(id string, answered func(term uint64, err error)) bool {
 	if _, busy := r.unanswered.LoadOrStore(id, true); busy {
 		return false
@@ -226,7 +226,8 @@ func (r *Reads) RegisterHandlers(mux *http.ServeMux) {
 		if req.URL.Query().Get("level") == consistency.Leader.String() {
 			rounds = r.LeaderIndex
 		}
-		// Do not forward the request, because two replicas could bounce it between them forever.
+		// Do not forward the request, because two replicas could bounce the request between them
+		// forever.
 		if !r.leadership.Term().Own {
 			http.Error(w, errNotLeading.Error(), http.StatusServiceUnavailable)
 			return

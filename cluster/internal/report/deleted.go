@@ -16,12 +16,12 @@ import (
 
 const (
 	// deletionSettles is the delay before a topic is reported as deleted from the registry but
-	// still present on nsqds. It gives the client time to delete the topic on the nsqds too.
+	// still present on nsqds. The delay gives the client time to delete the topic on the nsqds too.
 	deletionSettles = 3 * time.Second
 	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
 	deletionsSeen = 100
 	// topicsTold is the maximum number of topics in a report, and nsqdsTold is the maximum number
-	// of nsqds per topic. They keep peers.Stats small.
+	// of nsqds per topic. These limits keep peers.Stats small.
 	topicsTold = 10
 	nsqdsTold  = 3
 )
@@ -34,7 +34,7 @@ type deletedTopics struct {
 	index uint64
 }
 
-// look recomputes d.found. It skips the work if the state is unchanged and nothing was found last
+// look recomputes d.found. The work is skipped if the state is unchanged and nothing was found last
 // time.
 func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now time.Time) {
 	if d.index == state.Index() && len(d.found) == 0 {
@@ -70,7 +70,7 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 }
 
 // stillWith returns the first few nsqds, by name, that still have a topic although the registry
-// does not list it for them.
+// does not list that topic for them.
 func stillWith(topic string, state *fsm.State, connected []*journal.Session) (still []findings.Deleted) {
 	for _, s := range connected {
 		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {

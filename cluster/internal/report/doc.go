@@ -1,4 +1,4 @@
-// Package report collects the facts from which package findings diagnoses problems.
+// Package report collects the facts from which the findings package diagnoses problems.
 //
 // Reporter gathers what this replica reports to the other replicas: its own state, any replicas
 // that keep restarting, and any former peers that now run in another cluster. Watcher combines the

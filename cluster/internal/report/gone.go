@@ -11,10 +11,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/hostaddr"
 )
 
-// goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back. It
-// omits nsqds that an operator has drained. The connected argument lists the current nsqds, and the
-// idle argument lists the topics that no nsqd has registered. The second result is true if the
-// history is full, in which case the list may be incomplete.
+// goneNsqds returns the nsqds that disconnected within findings.GoneFor and have not come back. The
+// result omits nsqds that an operator has drained. The connected argument lists the current nsqds,
+// and the idle argument lists the topics that no nsqd has registered. The second result is true if
+// the history is full, in which case the list may be incomplete.
 func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bool, now time.Time) (
 	gone []findings.GoneNsqd, more bool,
 ) {
@@ -71,8 +71,8 @@ func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bo
 	return gone, more
 }
 
-// retirements returns the log index at which each nsqd was last drained. It omits nsqds that were
-// undrained afterwards.
+// retirements returns the log index at which each nsqd was last drained. The result omits nsqds
+// that were undrained afterwards.
 func retirements(state *fsm.State) map[history.Producer]uint64 {
 	drained := make(map[history.Producer]uint64)
 	for _, r := range state.History(history.Filter{Kind: history.NsqdDrained}) {
@@ -91,8 +91,8 @@ type tenure struct {
 	hostname string
 	// arrived is the index at which the nsqd first connected from this address.
 	arrived uint64
-	// fading is the index at which the nsqd first went silent or lost a connection. It is reset to
-	// 0 when the nsqd connects again.
+	// fading is the index at which the nsqd first went silent or lost a connection. The field is
+	// reset to 0 when the nsqd connects again.
 	fading uint64
 	// returned is the index of the latest reconnection that put this address back into lookups, or
 	// 0.
@@ -102,9 +102,9 @@ type tenure struct {
 	unlisted bool
 }
 
-// succeeds reports whether the nsqd that t describes has replaced the old nsqd. That is true in two
-// cases. Either t first connected after the old nsqd began to disconnect, or t reconnected after
-// that point and was absent the whole time that the old nsqd was running.
+// succeeds reports whether the nsqd that t describes has replaced the old nsqd. That is true if t's
+// nsqd first connected after the old nsqd began to disconnect. It is also true if t's nsqd
+// reconnected after that point, having been absent the whole time that the old nsqd was running.
 func (t tenure) succeeds(old tenure) bool {
 	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }

@@ -15,7 +15,8 @@ import (
 func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	var found findings.Registry
 	nsqds, _ := state.FindProducers(fsm.Search{Limit: math.MaxInt})
-	using, several := make(map[string]bool), false // using holds the names of the replicas that have nsqds.
+	// The using map holds the names of the replicas that have nsqds.
+	using, several := make(map[string]bool), false
 	for _, n := range nsqds {
 		name := n.Producer().String()
 		live, local := 0, true

@@ -33,7 +33,8 @@ type ReporterConfig struct {
 	Started time.Time
 	// Temporary is true if the data path is deleted when the process exits.
 	Temporary bool
-	// Needs lists the hosts, with or without a port, that this replica must be able to resolve.
+	// The Needs field lists the hosts, with or without a port, that this replica must be able to
+	// resolve.
 	Needs []string
 	// Describe, if set, adds information about the client ports to a report.
 	Describe func(*findings.Report)
@@ -109,7 +110,7 @@ type Reporter struct {
 	strays  []findings.Stray
 }
 
-// Report returns this replica's report, except for its Fault. It does not block.
+// Report returns this replica's report, leaving the Fault field unset. The call does not block.
 func (p *Reporter) Report() findings.Report {
 	now := time.Now()
 	s := findings.Report{
@@ -139,7 +140,8 @@ func (p *Reporter) Report() findings.Report {
 	return s
 }
 
-// absolute makes a path absolute, because the operator who reads it is in another directory.
+// absolute makes a path absolute, because the operator who reads the report does not share this
+// process's working directory.
 func absolute(path string) string {
 	if whole, err := filepath.Abs(path); err == nil {
 		return whole
@@ -156,7 +158,7 @@ func lasted(now, since time.Time) int64 {
 }
 
 // Refresh updates two kinds of data in the report: data that is slow to compute, and data that
-// compares one observation with the next. It blocks for a few seconds at most, and must not be
+// compares one observation with the next. Refresh blocks for a few seconds at most, and must not be
 // called concurrently.
 func (p *Reporter) Refresh(ctx context.Context) {
 	silent := p.dnsIsDown(ctx)
@@ -190,8 +192,8 @@ func sinceWhen(was, now time.Time, holds bool) time.Time {
 	return was
 }
 
-// dnsIsDown looks up one name that this replica needs, and reports whether DNS fails to respond. It
-// returns false if the replica uses only IP addresses.
+// dnsIsDown looks up one name that this replica needs, and reports whether DNS fails to respond.
+// The result is false if the replica uses only IP addresses.
 func (p *Reporter) dnsIsDown(ctx context.Context) bool {
 	for _, address := range p.needs {
 		host, _, err := net.SplitHostPort(address)

@@ -43,8 +43,9 @@ func restartLoop(restarts []restart, now time.Time) (findings.RestartLoop, bool)
 	}, true
 }
 
-// restartTracker watches the start numbers that other replicas present in their handshakes. It
-// therefore also notices a replica that dies before it commits anything.
+// restartTracker watches the start numbers that other replicas present in their handshakes. Because
+// it relies on handshakes and not on the log, the tracker also notices a replica that dies before
+// it commits anything.
 type restartTracker struct {
 	numbers  map[string]uint64
 	restarts map[string][]restart
@@ -82,8 +83,8 @@ func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
 	return restarts
 }
 
-// findRestartLoops returns the replicas that keep restarting, by id. It also passes the start numbers to
-// ReporterConfig.Errors.
+// findRestartLoops returns the replicas that keep restarting, by id. The method also passes the start
+// numbers to ReporterConfig.Errors.
 func (p *Reporter) findRestartLoops(now time.Time) map[string]findings.RestartLoop {
 	numbers := make(map[string]uint64)
 	for id := range p.servers.ServerIDs() {

@@ -27,9 +27,9 @@ const (
 	replaced
 )
 
-// findStrays returns the known replicas that now run in another cluster. It probes the servers that
-// do not respond. If this replica was recovered, it also probes the peers of its former cluster. It
-// forgets a former peer once its addresses belong to other replicas.
+// findStrays returns the known replicas that now run in another cluster. To find them, it probes
+// the servers that do not respond. If this replica was recovered, the peers from its former cluster
+// are probed too. A former peer is forgotten once that peer's addresses belong to other replicas.
 func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 	if p.data.Cluster() == "" {
 		return nil

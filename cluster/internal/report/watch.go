@@ -21,16 +21,17 @@ const (
 	period = 2 * time.Second
 	// longestPause is the longest interval between scans of a large registry that keeps changing.
 	longestPause = 10 * time.Second
-	// enrolledBy is how long nsqds get to connect to a replica after it was started, paused or
-	// partitioned. After that, a replica without nsqds is reported. nsqds try to reconnect every 15
-	// s.
+	// enrolledBy is how long nsqds get to connect to a replica after that replica was started,
+	// paused or partitioned. After that, a replica without nsqds is reported. nsqds try to
+	// reconnect every 15 s.
 	enrolledBy = time.Minute
 	// leaderSilence is how long a replica may be out of contact before it counts as leaderless.
 	leaderSilence = 3 * time.Second
 )
 
 // NewWatcher returns the Watcher of the replica with the given name. If other replicas cannot
-// connect to this one, the "closed" argument gives the reason. Otherwise it is empty.
+// connect to this one, the "closed" argument gives the reason. The argument is empty if they can
+// connect.
 func NewWatcher(name, closed string, c *servers.Configuration, l *servers.Leadership, d *servers.Directory) *Watcher {
 	return &Watcher{name: name, closed: closed, servers: c, leadership: l, directory: d}
 }
@@ -51,10 +52,12 @@ type Watcher struct {
 	registry findings.Registry
 	// index is the log index of the state from which the registry field was computed.
 	index uint64
-	// at is when the registry field was computed, and took is the duration of that computation.
+	// The at field is the time when the registry field was computed. The took field is the duration
+	// of that computation.
 	at   time.Time
 	took time.Duration
-	// unused maps the name of each replica without nsqds to the time when that was first seen.
+	// unused maps the name of each replica without nsqds to the time when it was first seen without
+	// any.
 	unused map[string]time.Time
 }
 
@@ -118,9 +121,9 @@ func (w *Watcher) LongestGone() time.Duration {
 	return max(0, time.Since(gone[len(gone)-1].At))
 }
 
-// registryOf returns the facts about the nsqds and topics in a state, and caches them. It rescans a
-// changed registry at most once a second. A scan of 100,000 topics takes 0.1 s, so large registries
-// are scanned less often, to spend about 2% of the time on scans.
+// registryOf returns the facts about the nsqds and topics in a state, and caches them. A changed
+// registry is rescanned at most once a second. A scan of 100,000 topics takes 0.1 s, so large
+// registries are scanned less often. That keeps scans to about 2% of the time.
 func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -145,8 +148,8 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 }
 
 // Run periodically calls the look callback, which must call Judge. This keeps the metrics current
-// and records when each finding first appeared. Run logs the findings that concern this replica, or
-// all findings on the leader. It returns nil when ctx is canceled.
+// and records when each finding first appeared. The leader logs all findings, and any other replica
+// logs only the findings that concern it. Run returns nil when ctx is canceled.
 func (w *Watcher) Run(ctx context.Context, look func(context.Context), log *slog.Logger) error {
 	concerns := func(f api.Finding) bool { return w.leadership.Term().Own || slices.Contains(f.Where, w.name) }
 	await.Tick(ctx, period, func(time.Duration) {

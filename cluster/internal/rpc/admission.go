@@ -10,9 +10,10 @@ type AdmissionAnswer struct {
 	// none.
 	Leader string `json:"leader"`
 	Name   string `json:"name"`
-	// Refused is the reason why the leader rejects the joining replica, if it does.
+	// Refused is the reason why the leader rejects the joining replica. The field is empty if the
+	// replica is not rejected.
 	Refused string `json:"refused,omitempty"`
-	// Delayed describes what the leader is waiting for before it adds the joining replica, if
-	// anything.
+	// Delayed describes what the leader is waiting for before it adds the joining replica. The
+	// field is empty if there is no delay.
 	Delayed string `json:"delayed,omitempty"`
 }

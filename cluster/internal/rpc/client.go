@@ -23,8 +23,8 @@ import (
 const (
 	// StatsPath serves a replica's peers.Stats.
 	StatsPath = "/standing"
-	// CallTimeout bounds how long Client.Get, and the methods built on it, block. It is scaled by
-	// peers.Table.ScaleTimeout.
+	// CallTimeout bounds the duration of Client.Get and of the methods that use Get. The timeout is
+	// scaled by peers.Table.ScaleTimeout.
 	CallTimeout = 500 * time.Millisecond
 	// requestTimeout bounds a request that continues after its caller has stopped waiting.
 	requestTimeout = 3 * time.Second
@@ -34,19 +34,19 @@ const (
 	maxIdleConns = 4
 )
 
-// Client calls other replicas, which its methods identify by ID. It records in the peer table whether
-// they respond. It is safe for concurrent use.
+// Client calls other replicas, identified by ID, and records in the peer table whether they respond.
+// A Client is safe for concurrent use.
 type Client struct {
 	port  *port.Port
 	peers *peers.Table
-	// bounded is an HTTP client that times out after requestTimeout, and unbounded is one without a
-	// timeout. They share a connection pool.
+	// The bounded client times out after requestTimeout, and the unbounded client has no timeout.
+	// The two share a connection pool.
 	bounded   *http.Client
 	unbounded *http.Client
 	wg        await.Group
 
-	// batchLost is the last time that a forwarded batch failed to reach the leader. It is reset to
-	// nil when the result of a later batch arrives.
+	// batchLost is the last time that a forwarded batch failed to reach the leader. The field is
+	// reset to nil when the result of a later batch arrives.
 	batchLost atomic.Pointer[time.Time]
 }
 
@@ -66,7 +66,8 @@ func NewClient(p *port.Port, table *peers.Table) *Client {
 }
 
 // NewClientWithTransport returns a Client that sends its HTTP requests through rt, with the replica's
-// ID as the host. It has no cluster port, so DialLeader, GiveKeys and AskKeys must not be called.
+// ID as the host. Such a Client has no cluster port, so DialLeader, GiveKeys and AskKeys must not be
+// called.
 func NewClientWithTransport(rt http.RoundTripper, table *peers.Table) *Client {
 	return newClient(nil, table, rt)
 }
@@ -155,7 +156,8 @@ func (c *Client) Get(ctx context.Context, id, path string) ([]byte, error) {
 	return a.body, a.err(id)
 }
 
-// response is an HTTP response whose Body has been read into body and closed.
+// response is an HTTP response whose body has been read into the body field. The original Body is
+// closed.
 type response struct {
 	*http.Response
 	body []byte
@@ -169,9 +171,9 @@ func (a response) err(id string) error {
 	return fmt.Errorf("call replica %.8s…: %s", id, a.Status)
 }
 
-// call sends a GET to a replica, and records in the peer table whether it responds. It waits at
-// most CallTimeout, but lets the request continue after that. Canceling the request would close the
-// connection, and the next call would again need four round trips.
+// call sends a GET to a replica, and records in the peer table whether the replica responds. The
+// caller waits at most CallTimeout, but the request continues after that. Canceling the request
+// would close the connection, and the next call would again need four round trips.
 func (c *Client) call(ctx context.Context, id, path string) (a response, err error) {
 	begun := time.Now()
 	done := make(chan struct{})
@@ -220,8 +222,8 @@ func (c *Client) request(id, path string) (response, error) {
 // peer table, excluding the time to connect.
 func withRoundTripTimer(ctx context.Context, b *peers.Table, id string) context.Context {
 	begun := time.Now()
-	// connected is how long the connection took to become ready. It is atomic because the hooks run
-	// on different goroutines.
+	// connected is how long the connection took to become ready. The variable is atomic because the
+	// hooks run on different goroutines.
 	var connected atomic.Int64
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:              func(httptrace.GotConnInfo) { connected.Store(int64(time.Since(begun))) },

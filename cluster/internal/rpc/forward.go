@@ -48,8 +48,8 @@ const (
 	// batchStall is how long the leader waits for the next byte of a batch. The sender gives up
 	// sooner, after forwardTimeout.
 	batchStall = 5 * time.Second
-	// lostBatchAge is how long LosesBatches remembers a lost batch. It leaves enough time for the
-	// next attempt to time out as well.
+	// lostBatchAge is how long LosesBatches remembers a lost batch. The value leaves enough time
+	// for the next attempt to time out as well.
 	lostBatchAge = outcomeTimeout + 2*forwardTimeout
 )
 
@@ -103,7 +103,7 @@ func decodeResult(a [resultLength]byte) error {
 }
 
 // Forwarder sends batches to one leader over one connection. Any failure closes the connection,
-// after which the caller must dial again. It is safe for concurrent use.
+// after which the caller must dial again. A Forwarder is safe for concurrent use.
 type Forwarder struct {
 	done chan struct{}
 	conn *flow.ProgressConn
@@ -112,7 +112,8 @@ type Forwarder struct {
 	// queue holds a channel for each batch that is waiting for its result.
 	queue chan chan error
 
-	// lost is where the Forwarder records that a batch did not arrive; see Client.LosesBatches.
+	// The lost field points to where the Forwarder records that a batch did not arrive; see
+	// Client.LosesBatches.
 	lost *atomic.Pointer[time.Time]
 }
 
@@ -164,7 +165,7 @@ func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 	return func(ctx context.Context) error { return f.await(ctx, result) }
 }
 
-// write sends a frame. It fails when no data has moved for forwardTimeout.
+// write sends a frame. The write fails when no data has moved for forwardTimeout.
 func (f *Forwarder) write(frame []byte) error {
 	due := time.Now().Add(forwardTimeout)
 	_ = f.conn.SetWriteDeadline(due)

@@ -15,9 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// ServeJournal is the leader's end of a Forwarder. It proposes each batch that arrives and sends
-// back the results in the same order, until the connection closes. It rejects any batch that it
-// cannot decode, because such an entry would crash every replica that applied it.
+// ServeJournal is the leader's end of a Forwarder. ServeJournal proposes each batch that arrives
+// and sends back the results in the same order, until the connection closes. A batch that cannot be
+// decoded is rejected, because such an entry would crash every replica that applied it.
 func ServeJournal(c net.Conn, from port.Peer, propose func(fsm.Header, []byte) func(context.Context) error) {
 	waits := make(chan func(context.Context) error, maxForwarded)
 	var wg sync.WaitGroup
@@ -47,7 +47,7 @@ func ServeJournal(c net.Conn, from port.Peer, propose func(fsm.Header, []byte) f
 	}
 }
 
-// readBatch reads one batch. It checks the length before allocating memory.
+// readBatch reads one batch. The length is checked before any memory is allocated.
 func readBatch(r io.Reader) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
@@ -62,7 +62,7 @@ func readBatch(r io.Reader) ([]byte, error) {
 	return entry, err
 }
 
-// sendResults waits for the outcome of each batch in turn, and sends it.
+// sendResults waits for the outcome of each batch in turn, and sends the outcome back.
 func sendResults(c net.Conn, waits <-chan func(context.Context) error) {
 	for wait := range waits {
 		ctx, cancel := context.WithTimeout(context.Background(), outcomeTimeout)

@@ -28,8 +28,8 @@ const (
 // keysTimeout bounds GiveKeys. The other replica writes the keys to its disk, which may be slow.
 const keysTimeout = 5 * time.Second
 
-// GiveKeys implements keys.Replicas. It opens a dedicated connection, because it has to know that
-// the connection is encrypted before it sends gossip keys.
+// GiveKeys implements keys.Replicas. GiveKeys opens a dedicated connection, because it has to know
+// that the connection is encrypted before it sends gossip keys.
 func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys.Keys, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.peers.ScaleTimeout(keysTimeout))
 	defer cancel()

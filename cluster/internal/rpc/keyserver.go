@@ -14,8 +14,8 @@ import (
 )
 
 // reservationTime is how long a joining replica stays reserved for the cluster whose keys it has
-// received. During that time it rejects the keys of any other cluster. Otherwise two clusters that
-// discover the replica simultaneously could both add it.
+// received. During that time the replica rejects the keys of any other cluster. Otherwise two
+// clusters that discover the replica simultaneously could both add it.
 const reservationTime = 10 * time.Second
 
 // keyServer serves KeysPath.
@@ -30,8 +30,9 @@ type keyServer struct {
 }
 
 // ServeKeys returns the handler for KeysPath. The leader callback returns the ID of the current
-// leader, or "". The mayJoin callback is called only while this replica has no cluster. It returns
-// an error if this replica must not join the given cluster, and may block for a second.
+// leader, or "". The mayJoin callback is called only while this replica has no cluster. That
+// callback returns an error if this replica must not join the given cluster, and may block for a
+// second.
 func ServeKeys(
 	p *port.Port,
 	store *keys.Store,
@@ -45,8 +46,8 @@ func ServeKeys(
 	return mux
 }
 
-// receive stores the keys that a leader sends. If this replica already has newer ones, it responds
-// with those instead.
+// receive stores the keys that a leader sends. If this replica already has newer keys, it keeps
+// them and returns them in the response.
 func (s *keyServer) receive(w http.ResponseWriter, req *http.Request) {
 	var k keys.Keys
 	err := json.NewDecoder(io.LimitReader(req.Body, MaxKeys)).Decode(&k)
@@ -123,7 +124,7 @@ type keySender struct {
 	port.Remote
 	// cluster is the cluster that the keys belong to.
 	cluster string
-	// own is this replica's cluster, or "".
+	// The own field is the ID of this replica's cluster, or "".
 	own string
 	// reserved is the cluster that is about to add this replica, or "".
 	reserved string
@@ -135,7 +136,7 @@ type keySender struct {
 }
 
 // check returns an error unless the keys come from the leader of this replica's cluster, or from
-// the cluster that is about to add it.
+// the cluster that is about to add this replica.
 func (s keySender) check() error {
 	switch {
 	case s.own != "" && s.own != s.cluster:

@@ -15,14 +15,14 @@ const (
 	// trip.
 	MinProbe = 10 << 10
 	// MaxProbe is the size of the largest probe. A replica of release 0.3.0 does not know ProbePath,
-	// but the probe still works up to 256 KiB, because its HTTP server reads that much of a body
-	// before it responds with 404.
+	// but a probe of up to 256 KiB still works, because that replica's HTTP server reads that much
+	// of a body before it responds with 404.
 	MaxProbe = 192 << 10
 )
 
-// Probe checks that the link to a replica can carry a request of size bytes, and full-size packets
-// in the response. Unlike other calls, it does not affect whether the replica counts as alive. It
-// blocks until the response has arrived or the context is canceled.
+// Probe checks that the link to a replica can carry a request of the given size in bytes, and
+// full-size packets in the response. Unlike other calls, a probe does not affect whether the
+// replica counts as alive. Probe blocks until the response has arrived or the context is canceled.
 func (c *Client) Probe(ctx context.Context, id string, size int) error {
 	body := bytes.NewReader(make([]byte, size))
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+ProbePath, body)

@@ -57,7 +57,8 @@ func (s *Server) ServeConn(c net.Conn, _ port.Peer) {
 	}
 }
 
-// Close closes the Server's connections, and any that arrive later. It does not wait for handlers.
+// Close closes the Server's connections, and any that arrive later. Close does not wait for
+// handlers.
 func (s *Server) Close() {
 	_ = s.queue.Close()
 	_ = s.http.Close()

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 )
 
-// Configuration provides queries on Raft's latest configuration, which may not be committed yet.
-// Only the methods that take a context block.
+// Configuration provides queries on Raft's latest configuration, which may not be committed yet. A
+// method blocks only if it takes a context.
 type Configuration struct {
 	// own is this replica's ID.
 	own  string
@@ -77,8 +77,8 @@ func (c *Configuration) OtherVoters() []string {
 // Removed reports whether this replica was removed from its cluster, as far as it knows.
 func (c *Configuration) Removed() bool { return isRemoved(c.own, c.All()) }
 
-// isRemoved reports whether the given ID is missing from a configuration. It returns false for an
-// empty configuration, which means that the replica has not joined a cluster yet.
+// isRemoved reports whether the given ID is missing from a configuration. The result is false for
+// an empty configuration, because that means that the replica has not joined a cluster yet.
 func isRemoved(id string, servers map[string]raft.Server) bool {
 	_, in := servers[id]
 	return !in && len(servers) > 0

@@ -59,8 +59,8 @@ func (d *Directory) NameOf(id string) string {
 	return d.peers.Name(id)
 }
 
-// IDOf returns the ID of the Raft server with the given name. It returns an error from package api
-// unless exactly one server has that name.
+// IDOf returns the ID of the Raft server with the given name. If no server or more than one server
+// has that name, the result is an error from the api package.
 func (d *Directory) IDOf(name string) (string, error) {
 	var found []string
 	for id := range d.servers.All() {

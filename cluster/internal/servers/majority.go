@@ -12,8 +12,8 @@ import (
 // Quorum returns how many of the given number of voters form a majority.
 func Quorum(voters int) int { return voters/2 + 1 }
 
-// CheckQuorumWithout returns an error unless the cluster could commit without the given server. It
-// probes the other voters, as CheckMajority does.
+// CheckQuorumWithout returns an error unless the cluster could commit without the given server. The
+// check probes the other voters, as CheckMajority does.
 func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error {
 	rest := c.Voters()
 	delete(rest, id)
@@ -21,8 +21,8 @@ func (c *Configuration) CheckQuorumWithout(ctx context.Context, id string) error
 	return err
 }
 
-// CheckMajority probes the given voters, and returns the IDs of the ones that respond. It returns
-// an error if fewer than a majority respond. It blocks until every probe has returned.
+// CheckMajority probes the given voters, and returns the IDs of the ones that respond. The error is
+// set if fewer than a majority respond. CheckMajority blocks until every probe has returned.
 func (c *Configuration) CheckMajority(
 	ctx context.Context,
 	voters map[string]bool,

@@ -18,9 +18,9 @@ type Term struct {
 	Number uint64
 	// Own is true if this replica is the leader.
 	Own bool
-	// Since is when this replica noticed the start of the period.
+	// The Since field is the time when this replica noticed the start of the period.
 	Since time.Time
-	// Over is closed when the leader or Raft's term changes.
+	// The Over channel is closed when the leader or Raft's term changes.
 	Over <-chan struct{}
 
 	over chan struct{}
@@ -39,7 +39,7 @@ func (t *Term) Led() uint64 {
 	return t.Number
 }
 
-// Lasts blocks until the term has lasted for d. It returns false if the term ends or ctx is
+// Lasts blocks until the term has lasted for d. The result is false if the term ends or ctx is
 // canceled first.
 func (t *Term) Lasts(ctx context.Context, d time.Duration) bool {
 	due := time.NewTimer(d - time.Since(t.Since))
@@ -73,8 +73,8 @@ func (t *Term) Establish() {
 	t.established.Store(&now)
 }
 
-// Established returns the time since Establish was called. ok is false if it has not been called in
-// this term.
+// Established returns the time since Establish was called. The ok result is false if Establish has
+// not been called in this term.
 func (t *Term) Established() (lasts time.Duration, ok bool) {
 	since := t.established.Load()
 	if since == nil {
@@ -84,7 +84,7 @@ func (t *Term) Established() (lasts time.Duration, ok bool) {
 }
 
 // Suspend stops this replica from serving reads as the leader, because another leader may be
-// elected at any moment. Calling resume undoes that.
+// elected at any moment. Calling the returned function allows reads again.
 func (t *Term) Suspend() (resume func()) {
 	was := t.established.Swap(nil)
 	return func() { t.established.CompareAndSwap(nil, was) }
@@ -127,7 +127,7 @@ func (l *Leadership) begin(leader string, number uint64) *Term {
 	}
 }
 
-// Term returns the current Term. It queries Raft on every call, so the result is never stale. It
+// Term returns the current Term. Every call queries Raft, so the result is never stale. The call
 // does not block.
 func (l *Leadership) Term() *Term {
 	if now := l.now.Load(); l.isPresent(now) {
@@ -151,8 +151,8 @@ func (l *Leadership) isPresent(t *Term) bool {
 }
 
 // ask returns a consistent pair of leader ID and term number. Raft clears the leader before it
-// changes the term, and sets the next leader only afterwards, so the pair is consistent if the term
-// is the same before and after the leader is read.
+// changes the term, and sets the next leader only afterwards. The pair is therefore consistent if
+// the term is the same before and after the leader is read.
 func (l *Leadership) ask() (leader string, number uint64) {
 	for {
 		before := l.raft.CurrentTerm()
@@ -166,8 +166,8 @@ func (l *Leadership) ask() (leader string, number uint64) {
 	}
 }
 
-// Await blocks until the wanted callback returns true for the current Term, and returns that Term.
-// ok is false if ctx is canceled first.
+// Await blocks until the given callback returns true for the current Term, and returns that Term.
+// The ok result is false if ctx is canceled first.
 func (l *Leadership) Await(ctx context.Context, wanted func(*Term) bool) (t *Term, ok bool) {
 	for {
 		t := l.Term()
@@ -187,8 +187,8 @@ func (l *Leadership) Await(ctx context.Context, wanted func(*Term) bool) (t *Ter
 // observed is the capacity of the channel for Raft's observations.
 const observed = 64
 
-// Follow closes Term.Over as soon as Raft reports a change of leader. It returns nil when ctx is
-// canceled.
+// Follow closes Term.Over as soon as Raft reports a change of leader. Follow returns nil when ctx
+// is canceled.
 //
 // Raft drops observations when the channel is full. That is harmless, because Follow queries Raft
 // itself after each observation that it does receive.

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 )
 
-// Abandon marks a closed data path so that the replica starts with no data next time. It first
-// copies the data to a subdirectory, which is itself a valid data path, and returns that
-// subdirectory.
+// Abandon marks a closed data path so that the replica starts with no data next time. Abandon first
+// copies the data to a subdirectory, and returns that subdirectory. The copy is itself a valid data
+// path.
 func Abandon(dir string) (kept string, err error) {
 	d, err := OpenDataPath(dir, "", false)
 	if err != nil {
@@ -29,7 +29,7 @@ func Abandon(dir string) (kept string, err error) {
 }
 
 // copyTo makes a durable copy of the identity, the log and the newest snapshot in the named
-// subdirectory. It replaces anything that was there.
+// subdirectory. The copy replaces anything that was there.
 func (d *DataPath) copyTo(name string) error {
 	files := []string{IdentityFile, StartsFile, KeysFile, LogFile, VotesFile}
 	dirs := []string{"."}
@@ -59,7 +59,7 @@ func (d *DataPath) copyTo(name string) error {
 	return err
 }
 
-// copyFile copies and syncs a file, unless it does not exist.
+// copyFile copies a file and syncs the copy. If the source does not exist, copyFile does nothing.
 func (d *DataPath) copyFile(from, to string) error {
 	source, err := os.Open(from)
 	if errors.Is(err, fs.ErrNotExist) {

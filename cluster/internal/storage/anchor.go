@@ -11,12 +11,12 @@ import (
 // AnchoredLog keeps the log free of holes, and serves a placeholder (the anchor) for the last entry
 // of the newest snapshot.
 //
-// It works around issue 697 of hashicorp/raft, which keeps no log entry for the end of an installed
-// snapshot. Suppose that a follower has entries after the snapshot, and that a new leader lacks
-// them. The leader then probes the snapshot's last entry. The library knows the term of that entry
-// only while no other entry follows it (raft.go, appendEntries). The follower therefore rejects the
-// probe and is sent the snapshot again, in an endless loop. TestPlainFollowerLoopsOnSnapshots in
-// package librarybugs reproduces the bug.
+// This works around issue 697 of hashicorp/raft. The library keeps no log entry for the end of an
+// installed snapshot. Suppose that a follower has entries after the snapshot, and that a new leader
+// lacks them. The leader then probes the snapshot's last entry. The library knows the term of that
+// entry only while no other entry follows it (raft.go, appendEntries). The follower therefore
+// rejects the probe and is sent the snapshot again, in an endless loop.
+// TestPlainFollowerLoopsOnSnapshots in the librarybugs package reproduces the bug.
 type AnchoredLog struct {
 	raft.LogStore
 	// Newest returns the last entry of the newest complete, durable snapshot.
@@ -33,9 +33,9 @@ func HasAnchor(entries []*raft.Log) bool {
 }
 
 // GetLog implements raft.LogStore. For the last entry of the newest snapshot it returns an anchor,
-// which has a term but no content. A leader normally cannot send an anchor, because it first reads
-// the preceding entry, which is missing. If the log is compacted between those two reads, the
-// leader does get an anchor, so the transport also checks HasAnchor.
+// which has a term but no content. A leader normally cannot send an anchor, because the leader
+// first reads the preceding entry, and that read fails. If the log is compacted between those two
+// reads, the leader does get an anchor, so the transport also checks HasAnchor.
 func (l *AnchoredLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if !errors.Is(err, raft.ErrLogNotFound) {
@@ -53,9 +53,9 @@ func (l *AnchoredLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// LastIndex implements raft.LogStore. While the log is empty it returns the last index of the
+// LastIndex implements raft.LogStore. While the log is empty, the result is the last index of the
 // newest snapshot. The library subtracts the snapshot's index from this value (snapshot.go,
-// shouldSnapshot), and an underflow would make it take a snapshot at every interval.
+// shouldSnapshot), and an underflow would make the library take a snapshot at every interval.
 func (l *AnchoredLog) LastIndex() (uint64, error) {
 	last, err := l.LogStore.LastIndex()
 	if err != nil || last > 0 {
@@ -68,8 +68,8 @@ func (l *AnchoredLog) LastIndex() (uint64, error) {
 }
 
 // StoreLogs implements raft.LogStore. New entries may leave a hole in the log only if the snapshot
-// covers that hole, and they then replace the whole log. Any other hole is an error. A crash during
-// the replacement leaves the snapshot and an empty log.
+// covers that hole. In that case the new entries replace the whole log. Any other hole is an error.
+// A crash during the replacement leaves the snapshot and an empty log.
 func (l *AnchoredLog) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil

@@ -20,8 +20,8 @@ type ballot struct {
 }
 
 const (
-	// slotSize is the size of each of the two records in VotesFile. They are written alternately,
-	// so a torn write damages at most one.
+	// slotSize is the size of each of the two records in VotesFile. The records are written
+	// alternately, so a torn write damages at most one.
 	slotSize = 4096
 	// ballotFormat is the format version of a record. All numbers are big endian:
 	//

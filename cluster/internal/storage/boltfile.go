@@ -119,10 +119,10 @@ func checkFallback(valid boltMeta, invalid []byte) error {
 }
 
 // boltFile checks the structure of a bbolt file without the library. bbolt trusts page headers, so
-// one flipped bit can make it allocate without bound, or panic in a goroutine of its own.
+// one flipped bit can make the library allocate without bound, or panic in a goroutine of its own.
 //
-// Every page is read at most once and every length is compared with the file first, so time and
-// memory are bounded by the size of the file.
+// Every page is read at most once and every length is compared with the file's size before it is
+// used, so time and memory are bounded by the size of the file.
 type boltFile struct {
 	file io.ReaderAt
 	meta boltMeta
@@ -130,8 +130,9 @@ type boltFile struct {
 	used []bool
 }
 
-// walkBoltFile verifies every page that is in use. It calls visit for each key of each bucket, in
-// order, and returns the names of the buckets. Like raft-boltdb, it supports no nested buckets.
+// walkBoltFile verifies every page that is in use. The walk calls the visit function for each key
+// of each bucket, in order, and returns the names of the buckets. Nested buckets are not supported,
+// and raft-boltdb does not create any.
 func walkBoltFile(file io.ReaderAt, size int64, visit func(bucket string, key []byte) error) ([]string, error) {
 	meta, err := readMeta(file, size)
 	if err != nil {
@@ -188,8 +189,8 @@ func (f *boltFile) walkBucket(bucket boltElement, visit func(boltElement) error)
 // keyRange holds the constraints that a branch page puts on the keys of a child. A nil bound is no
 // constraint.
 type keyRange struct {
-	// first is the key that the child must start with. bbolt uses it to locate the child in its
-	// parent.
+	// The first field is the key that the child must start with. bbolt uses that key to locate the
+	// child in its parent.
 	first []byte
 	// limit is greater than all of the child's keys.
 	limit []byte
@@ -291,7 +292,7 @@ func (f *boltFile) checkFreelist() error {
 	return nil
 }
 
-// boltPage is a page with its header. It is at least pageHeaderSize long.
+// boltPage is a page, including its header. A boltPage is at least pageHeaderSize bytes long.
 type boltPage []byte
 
 func (p boltPage) id() uint64       { return native.Uint64(p) }

@@ -23,8 +23,8 @@ func CheckEntry(entry *raft.Log) error {
 	return nil
 }
 
-// DecodeConfiguration decodes a Raft configuration. It returns an error for any configuration that
-// hashicorp/raft would panic on or would never write.
+// DecodeConfiguration decodes a Raft configuration. The result is an error for any configuration
+// that hashicorp/raft would panic on or would never write.
 func DecodeConfiguration(data []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -47,16 +47,17 @@ func verifyJSON(raw []byte) (hasChecksum bool, err error) {
 
 func hexChecksum(data []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(data, castagnoli)) }
 
-// checksummedLog stores a checksum in the Extensions of each entry, and hides it from Raft. Without
-// it a damaged term or configuration would be replicated to healthy replicas.
+// checksummedLog stores a checksum in the Extensions of each entry, and hides the checksum from
+// Raft. Without checksums, a damaged term or configuration would be replicated to healthy replicas.
 //
 // After a rollback, a leader that runs an earlier release replicates the checksums along with the
 // entries. The checksums are valid on any replica, because they cover only the fields that Raft
 // keeps identical.
 type checksummedLog struct{ raft.LogStore }
 
-// entryChecksum covers the fields that nothing else protects. It omits the index, which is checked
-// against the entry's key, and the data of a command, which carries its own checksum.
+// entryChecksum covers the fields that nothing else protects. The index is omitted, because it is
+// checked against the entry's key. The data of a command is omitted, because it carries its own
+// checksum.
 func entryChecksum(entry *raft.Log) []byte {
 	covered := append(binary.BigEndian.AppendUint64(nil, entry.Term), byte(entry.Type))
 	if entry.Type != raft.LogCommand {
@@ -67,7 +68,8 @@ func entryChecksum(entry *raft.Log) []byte {
 
 // GetLog implements raft.LogStore.
 func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
-	// The decoder would keep the old values of fields that the stored entry omits.
+	// Clear the entry first. Otherwise the decoder would keep the old values of fields that the
+	// stored entry omits.
 	*entry = raft.Log{}
 	if err := l.LogStore.GetLog(index, entry); err != nil {
 		return err

@@ -9,7 +9,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// Contents is the verified log and newest snapshot of a data path. Reading it writes nothing.
+// Contents is the verified log and newest snapshot of a data path. Reading the Contents writes
+// nothing to disk.
 type Contents struct {
 	LogState
 
@@ -18,8 +19,8 @@ type Contents struct {
 	snapshot *snapshotFiles
 }
 
-// Replay calls restore with the newest snapshot, if there is one, and then apply with each later
-// entry.
+// Replay calls the restore function with the newest snapshot, if there is one. Replay then calls
+// the apply function with each later entry.
 func (c *Contents) Replay(restore func(raft.SnapshotMeta, io.Reader) error, apply func(*raft.Log) error) (err error) {
 	if s := c.snapshot; s != nil {
 		if err := s.readState(func(state io.Reader) error { return restore(s.SnapshotMeta, state) }); err != nil {

@@ -45,8 +45,8 @@ const moveAway = "move the data path away and restart; a cluster member recovers
 // intact.
 const CheckDisk = "check the disk and the file permissions, or choose another -data-path"
 
-// DataPath is a replica's data directory, locked against other processes. It is safe for concurrent
-// use, except for CountStart and Close.
+// DataPath is a replica's data directory, locked against other processes. A DataPath is safe for
+// concurrent use, except for CountStart and Close.
 type DataPath struct {
 	// Dir is the directory as it was configured.
 	Dir  string
@@ -55,7 +55,7 @@ type DataPath struct {
 	// open.
 	ID, Name string
 
-	// Host is the machine that the directory is on. Every sync goes through it.
+	// Host is the machine that the directory is on. Every sync goes through the Host.
 	Host host.Host
 
 	// mu guards current.
@@ -114,8 +114,8 @@ func OpenDataPathOn(h host.Host, dir, name string, nameGiven bool) (*DataPath, e
 }
 
 // OpenUnchanged locks an existing data path and reads its Identity, without writing or creating
-// anything. It works on a read-only file system. Errors wrap ErrData, and also fs.ErrNotExist if
-// dir holds no replica.
+// anything. OpenUnchanged therefore works on a read-only file system. Errors wrap ErrData, and also
+// fs.ErrNotExist if dir holds no replica.
 func OpenUnchanged(dir string) (*DataPath, error) {
 	d := &DataPath{Dir: dir, fsync: platform.Sync}
 	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR, 0) // NFS locks only files that are open for writing.
@@ -141,7 +141,7 @@ func OpenUnchanged(dir string) (*DataPath, error) {
 	return d, nil
 }
 
-// takeLock locks the open LockFile until Close. It closes the file if it fails.
+// takeLock locks the open LockFile until Close. If locking fails, takeLock closes the file.
 func (d *DataPath) takeLock(f *os.File) error {
 	err := platform.Lock(f)
 	if err == nil {
@@ -156,8 +156,8 @@ func (d *DataPath) takeLock(f *os.File) error {
 }
 
 // RemoveLeftovers deletes incomplete and partly deleted snapshots, which hashicorp/raft never
-// cleans up. It must run after OpenStores, which verifies that the newest snapshot is not among
-// them.
+// cleans up. The caller must run RemoveLeftovers after OpenStores, which verifies that the newest
+// snapshot is not one of the leftovers.
 func (d *DataPath) RemoveLeftovers() error {
 	incoming, _ := filepath.Glob(d.Path(IncomingPattern))
 	for _, path := range incoming {

@@ -1,10 +1,10 @@
 // Package storage holds a replica's persistent state: its identity, the Raft log, the term and vote,
 // and snapshots.
 //
-// A DataPath is the locked data directory of one replica. It holds the Identity and the start
-// history, and replaces small files atomically. OpenStores verifies the log and the newest snapshot
-// and opens them as Stores; nothing is written until both have passed. OpenUnchanged and Verify
-// inspect a data path without writing to it.
+// A DataPath is the locked data directory of one replica. The DataPath holds the Identity and the
+// start history, and replaces small files atomically. OpenStores verifies the log and the newest
+// snapshot and opens them as Stores; nothing is written until both have passed verification.
+// OpenUnchanged and Verify inspect a data path without writing to it.
 //
 // An entry that Raft appends passes through these layers, outermost first:
 //
@@ -22,5 +22,6 @@
 // upstream issue.
 //
 // The package starts no goroutines, other than the timers of DiskWatch, and knows nothing about the
-// network or other replicas. It uses fsm only to check that entries and snapshots can be decoded.
+// network or other replicas. The fsm package is used only to check that entries and snapshots can
+// be decoded.
 package storage

@@ -4,7 +4,7 @@ import "slices"
 
 // EntrySizes holds the size in bytes of each entry of a log without holes.
 type EntrySizes struct {
-	// first is the index of the first entry.
+	// The first field is the index of the first entry.
 	first uint64
 	// bytes holds the size of each entry, in index order.
 	bytes []uint32
@@ -16,8 +16,8 @@ type EntrySizes struct {
 // index of the next entry.
 func (s *EntrySizes) Last() uint64 { return s.first + uint64(len(s.bytes)) - 1 }
 
-// add records the size of an entry, which replaces all entries at or after its index. An entry that
-// would leave a hole replaces the whole log.
+// add records the size of an entry. The new entry replaces all entries at or after its index. An
+// entry that would leave a hole replaces the whole log.
 func (s *EntrySizes) add(index uint64, size int) {
 	if index < s.first || index > s.Last()+1 {
 		*s = EntrySizes{bytes: s.bytes[:0]}
@@ -47,7 +47,7 @@ func (s *EntrySizes) remove(first, last uint64) {
 	}
 }
 
-// after returns the total size of the entries after index.
+// The after method returns the total size of the entries that follow the given index.
 func (s *EntrySizes) after(index uint64) int {
 	sum := 0
 	for i := len(s.bytes) - 1; i >= 0 && s.first+uint64(i) > index; i-- {
@@ -56,8 +56,8 @@ func (s *EntrySizes) after(index uint64) int {
 	return sum
 }
 
-// beyond returns the index up to which the log must be trimmed to fit in the given size, or 0 if it
-// fits already. The last entry is always kept.
+// The beyond method returns the index up to which the log must be trimmed to fit in the given size,
+// or 0 if it fits already. The last entry is always kept.
 func (s *EntrySizes) beyond(bytes int) uint64 {
 	sum := 0
 	for i := len(s.bytes) - 1; i >= 0; i-- {

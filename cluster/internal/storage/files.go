@@ -19,15 +19,15 @@ import (
 const maxJSONSize = 1 << 20
 
 // ReadJSON verifies a file that WriteJSON or an earlier release wrote, and decodes it into value.
-// It reports whether the file has a checksum. Errors wrap ErrData, and also fs.ErrNotExist if the
-// file is missing.
+// ReadJSON reports whether the file has a checksum. Errors wrap ErrData, and also fs.ErrNotExist if
+// the file is missing.
 func (d *DataPath) ReadJSON(file string, value any) (hasChecksum bool, err error) {
 	hasChecksum, err = readJSON(d.Path(file), value)
 	return hasChecksum, d.unusable(file, err)
 }
 
-// readJSON reads a JSON file into value. It decodes the file even if the checksum does not match,
-// so that callers can check its format version.
+// readJSON reads a JSON file into value. The file is decoded even if the checksum does not match,
+// so that callers can check the file's format version.
 func readJSON(path string, value any) (hasChecksum bool, err error) {
 	raw, err := readSmallFile(path)
 	if err != nil {
@@ -37,7 +37,8 @@ func readJSON(path string, value any) (hasChecksum bool, err error) {
 	return hasChecksum, cmp.Or(err, json.Unmarshal(raw, value))
 }
 
-// unusable adds the file's name and advice to an error from readJSON. It returns nil if err is nil.
+// unusable adds the file's name and advice to an error from readJSON. The result is nil if err is
+// nil.
 func (d *DataPath) unusable(file string, err error) error {
 	var system *fs.PathError
 	switch {
@@ -76,7 +77,8 @@ func readSmallFile(path string) ([]byte, error) {
 	return raw, err
 }
 
-// WriteJSON replaces a file with the JSON object value and its checksum.
+// WriteJSON replaces a file with the JSON encoding of the value argument, plus a checksum. The
+// value must encode as a JSON object.
 func (d *DataPath) WriteJSON(file string, value any) error {
 	var indented bytes.Buffer
 	raw, err := json.Marshal(value)
@@ -89,8 +91,8 @@ func (d *DataPath) WriteJSON(file string, value any) error {
 	return d.Replace(file, indented.Bytes())
 }
 
-// Replace writes a file atomically and durably: after a crash it has either the old or the new
-// content. The file keeps its owner and permissions, and if it is a symbolic link, the link's
+// Replace writes a file atomically and durably: after a crash the file has either the old or the
+// new content. The file keeps its owner and permissions, and if it is a symbolic link, the link's
 // target is replaced instead.
 func (d *DataPath) Replace(file string, content []byte) error {
 	path, err := platform.FollowLinks(d.Path(file))
@@ -116,14 +118,14 @@ func (d *DataPath) writeReplacement(path string, content []byte) error {
 		return err
 	}
 	// Ignore the error. An unprivileged user cannot preserve another user's ownership, for example
-	// when a container gets a new UID and shares the volume through its group, and the replica must
+	// when a container gets a new UID and shares the volume through its group. The replica must
 	// still be able to save its state.
 	_ = platform.CopyOwnerAndMode(f, path)
 	return d.writeSynced(f, content)
 }
 
-// createReplacement creates the temporary file that is to replace path. Only its owner may read it,
-// because some files hold secrets.
+// createReplacement creates the temporary file that is to replace path. Only the file's owner may
+// read it, because some files hold secrets.
 func (d *DataPath) createReplacement(path string) (*os.File, error) {
 	temp := path + tempSuffix
 	// A temporary file left by a crash may belong to another user or be a link, so it is never
@@ -158,9 +160,10 @@ func (d *DataPath) sync(dir string) error {
 	return nil
 }
 
-// adopt gives files that root has created to the owner of IdentityFile. The service user can then
-// still start the replica after root has run or recovered it. adopt does not follow symbolic links.
-// It ignores failures, because some file systems and containers do not let root change owners.
+// adopt takes files that root has created, and makes them belong to the owner of IdentityFile. The
+// service user can then still start the replica after root has run or recovered it. Symbolic links
+// are not followed. Failures are ignored, because some file systems and containers do not let root
+// change owners.
 func (d *DataPath) adopt(paths ...string) {
 	if os.Geteuid() != 0 {
 		return

@@ -7,15 +7,15 @@ import (
 )
 
 // CloseGap deletes the entries that the newest snapshot makes obsolete, and returns the last
-// deleted index, or 0. It must run before Raft starts.
+// deleted index, or 0. CloseGap must run before Raft starts.
 //
 // hashicorp/raft only compacts a log that is long (snapshot.go, compactLogs). After a snapshot from
 // the leader is installed, the log can therefore consist of old entries, a hole, and new entries.
-// That is legal, but the entries before the hole are useless. DropObsolete deletes them before the
-// first new entry is appended, and CloseGap handles data paths that already have a hole.
+// That is legal, but the entries before the hole are useless. DropObsolete deletes those entries
+// before the first new entry is appended, and CloseGap handles data paths that already have a hole.
 //
-// The stores deliberately do not implement raft.MonotonicLogStore. With it the library would clear
-// the whole log, which loses acknowledged entries if a snapshot arrives late.
+// The stores deliberately do not implement raft.MonotonicLogStore. With that interface, the library
+// would clear the whole log, which loses acknowledged entries if a snapshot arrives late.
 func (s *Stores) CloseGap() (upTo uint64, err error) {
 	upTo = s.Found.Obsolete()
 	if upTo == 0 {
@@ -30,10 +30,10 @@ func (s *Stores) CloseGap() (upTo uint64, err error) {
 	return upTo, nil
 }
 
-// DropObsolete deletes the entries that an installed snapshot makes obsolete. It is called while
-// Raft is running, after the snapshot has been restored. Entries after the snapshot are kept,
-// because the library caches their last index and truncates them itself if the leader sends
-// conflicting ones.
+// DropObsolete deletes the entries that an installed snapshot makes obsolete. DropObsolete is
+// called while Raft is running, after the snapshot has been restored. Entries after the snapshot
+// are kept, because the library caches their last index and truncates them itself if the leader
+// sends conflicting ones.
 func (s *Stores) DropObsolete() error {
 	if s.RaftLog == nil {
 		return nil
@@ -47,7 +47,8 @@ func (s *Stores) DropObsolete() error {
 }
 
 // aroundSnapshot summarizes a log without holes as a single span, for LogState.Obsolete. The at
-// argument is the snapshot's index. The span gets the term of the entry closest to that index.
+// argument is the snapshot's index. The span gets the term of the entry that is closest to that
+// index.
 func aroundSnapshot(log raft.LogStore, at uint64) ([]span, error) {
 	first, err := log.FirstIndex()
 	if err != nil {

@@ -24,13 +24,14 @@ type Identity struct {
 	Incarnation uint64 `json:"incarnation"`
 	// Cluster is the ID of the cluster that the log belongs to, or empty.
 	Cluster string `json:"cluster_id"`
-	// Given holds the gossip addresses (host:port) that this replica was told to join.
+	// The Given field holds the gossip addresses (host:port) that this replica was told to join.
 	Given []string `json:"given,omitempty"`
 	// Peers holds the gossip addresses (host:port) of the cluster's replicas. After a restart, the
 	// replica contacts these addresses, the ones in the Given field, and the ones in -join.
 	Peers []string `json:"peers,omitempty"`
-	// Former lists the other replicas of the cluster that this one was recovered from. The replica
-	// probes them, and reports a split brain if one of them still runs with its old data.
+	// Former lists the other replicas of the cluster that this replica belonged to before a
+	// recovery. The replica probes them, and reports a split brain if one of them still runs with
+	// its old data.
 	Former []FormerPeer `json:"former,omitempty"`
 	// Phase is the replica's membership state. Only DataPath.Enter changes it.
 	Phase Phase `json:"-"`
@@ -51,7 +52,7 @@ func (i Identity) isBlank() bool { return i.Phase == New || i.Phase == Joining |
 func (i Identity) HasLeft() bool { return i.Phase == Joining && len(i.Given) == 0 }
 
 // Expects returns how many replicas, including this one, are needed to bootstrap a cluster, or 0 if
-// this replica may only join one. The expect argument is the configured number.
+// this replica may only join an existing cluster. The expect argument is the configured number.
 func (i Identity) Expects(expect int) int {
 	if i.Phase == Joining && expect == 1 {
 		// A replica that has left a cluster, or was told to join one, must not bootstrap on its
@@ -101,8 +102,8 @@ func (d *DataPath) load(name string, nameGiven bool) (err error) {
 	return nil
 }
 
-// create writes the identity of a new data path. It rejects a directory that holds Raft data but no
-// identity.
+// create writes the identity of a new data path. A directory that holds Raft data but no identity
+// is rejected.
 func (d *DataPath) create(name string) error {
 	for _, file := range []string{LogFile, SnapshotDir} {
 		if _, err := os.Stat(d.Path(file)); err == nil {
@@ -113,8 +114,8 @@ func (d *DataPath) create(name string) error {
 	return d.assign(Identity{Format: identityFormat, ID: RandomID(), Name: name})
 }
 
-// reset completes the Leaving phase. It deletes everything except the replica's name and its join
-// addresses, and assigns a new ID. If it is interrupted by a crash, the next OpenDataPath repeats
+// reset completes the Leaving phase: it deletes everything except the replica's name and join
+// addresses, and assigns a new ID. If a crash interrupts the reset, the next OpenDataPath repeats
 // it.
 func (d *DataPath) reset() error {
 	for _, file := range []string{LogFile, VotesFile, SnapshotDir, PeersFile, StartsFile, KeysFile} {
@@ -157,9 +158,9 @@ func (d *DataPath) Identity() Identity {
 	return d.current
 }
 
-// Cluster returns the ID of the cluster that the log belongs to. It is empty if there is none, or
-// if this replica is bootstrapping and has not yet written the first entry. It does not block on
-// the disk.
+// Cluster returns the ID of the cluster that the log belongs to. The result is empty if there is no
+// such cluster, or if this replica is bootstrapping and has not yet written the first entry. The
+// call does not block on the disk.
 func (d *DataPath) Cluster() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,8 +10,8 @@ const (
 	// maxIncarnation is the largest incarnation. Reaching it takes at least a billion starts.
 	maxIncarnation = 1 << 62
 	// maxIncarnationStep bounds how far an incarnation may be ahead of the last one that the
-	// registry knows. It allows for 65,536 consecutive starts during which the replica commits
-	// nothing.
+	// registry knows. The bound allows for 65,536 consecutive starts during which the replica
+	// commits nothing.
 	maxIncarnationStep = 1 << 48
 )
 
@@ -39,8 +39,7 @@ func LaterIncarnation(incarnation, step uint64) (uint64, error) {
 }
 
 // CanFollow reports whether an incarnation is a plausible successor of the replica's last
-// incarnation in the registry. That last incarnation is the known argument, which is 0 if there is
-// none.
+// incarnation in the registry. The first argument is that last incarnation, or 0 if there is none.
 func CanFollow(known, incarnation uint64) bool {
 	return incarnation <= maxIncarnation && (incarnation <= known || incarnation-known <= maxIncarnationStep)
 }

@@ -13,8 +13,8 @@ const (
 	// recentBytes bounds the in-memory cache of the newest entries, which serves the state machine
 	// and followers that are up to date.
 	recentBytes = 512 << 10
-	// maxRecent bounds the number of cached entries. It is four times the most that one
-	// AppendEntries request can carry.
+	// maxRecent bounds the number of cached entries. The bound is four times the number of entries
+	// that one AppendEntries request can carry.
 	maxRecent = 1024
 	// entryOverhead approximates the bytes that an entry occupies in addition to its data.
 	entryOverhead = 64
@@ -46,11 +46,12 @@ type CountedLog struct {
 	sizes EntrySizes
 	// recent caches the newest entries, in index order.
 	recent []*raft.Log
-	// held is the total size of recent.
+	// The held field is the total size of the cached entries.
 	held int
 }
 
-// newCountedLog wraps the log below, whose existing entries have the given sizes.
+// newCountedLog wraps the given log store. The sizes argument describes the entries that the store
+// already holds.
 func newCountedLog(below raft.LogStore, sizes EntrySizes) *CountedLog {
 	return &CountedLog{
 		LogStore: below,
@@ -137,8 +138,9 @@ func (c *CountedLog) forget() {
 	c.held = 0
 }
 
-// Excess compares the log with its limits, given the last index of the newest snapshot. It reports
-// whether another snapshot is due, and the index up to which the log should be compacted, or 0.
+// Excess compares the log with its limits, given the last index of the newest snapshot. The first
+// result reports whether another snapshot is due. The second is the index up to which the log
+// should be compacted, or 0 if no compaction is needed.
 func (c *CountedLog) Excess(snapshot uint64) (due bool, upTo uint64) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -12,9 +12,9 @@ import (
 // detect missing entries. bbolt leaves old versions of pages in the file, so a damaged page number
 // can lead to a valid tree that lacks the newest entries.
 //
-// The value is the ID of the transaction that wrote it, followed by the index. Any later
-// transaction makes the value obsolete. The key therefore never has to be deleted, and it does no
-// harm that earlier releases ignore it.
+// The value under this key is the ID of the transaction that wrote the value, followed by the
+// index. Any later transaction makes the value obsolete. The key therefore never has to be deleted,
+// and it does no harm that earlier releases ignore the key.
 var logEndKey = []byte("LogEnd")
 
 // recordLogEnd writes logEndKey. Nothing else may write to LogFile meanwhile.
@@ -30,7 +30,8 @@ func (s *Stores) recordLogEnd() error {
 	return s.Bolt.Set(logEndKey, append(encodeNumber(meta.transaction+1), encodeNumber(last)...))
 }
 
-// recordedLogEnd returns the index under logEndKey, or 0 if that is missing, damaged or outdated.
+// recordedLogEnd returns the index under logEndKey, or 0 if that value is missing, damaged or
+// outdated.
 func recordedLogEnd(path string, store raft.StableStore) (uint64, error) {
 	meta, err := readMetaOf(path)
 	if err != nil {

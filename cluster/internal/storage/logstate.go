@@ -29,7 +29,7 @@ type LogState struct {
 	Snapshot Entry
 	// term is the current term.
 	term uint64
-	// bootstrapped is set if the log has ever held an entry. See Phase.
+	// The bootstrapped field is set if the log has ever held an entry. See Phase.
 	bootstrapped bool
 	// recordedEnd is the last index at the last clean shutdown, or 0 if unknown. See logEndKey.
 	recordedEnd uint64
@@ -37,8 +37,8 @@ type LogState struct {
 	Sizes EntrySizes
 }
 
-// check returns an error that describes any corruption. It accepts every state that Raft or a crash
-// can leave behind, as listed under "States of a data path" in DESIGN.md.
+// check returns an error that describes any corruption. The check accepts every state that Raft or
+// a crash can leave behind, as listed under "States of a data path" in DESIGN.md.
 func (s LogState) check() error {
 	// Every entry up to this index is in the log or in the snapshot.
 	last := uint64(0)
@@ -70,8 +70,8 @@ func (s LogState) check() error {
 // Empty reports whether neither the log nor a snapshot has an entry.
 func (s LogState) Empty() bool { return len(s.Spans) == 0 && s.Snapshot.Index == 0 }
 
-// newestTerm returns the highest term of any entry. That never exceeds the current term, because
-// Raft stores a term before the term's first entry.
+// newestTerm returns the highest term of any entry. The result never exceeds the current term,
+// because Raft stores a term before the term's first entry.
 func (s LogState) newestTerm() uint64 {
 	newest := s.Snapshot.Term
 	for _, p := range s.Spans {
@@ -81,8 +81,8 @@ func (s LogState) newestTerm() uint64 {
 }
 
 // Obsolete returns the last index of the entries that the newest snapshot has made obsolete, or 0.
-// s must have passed check. Entries after the snapshot are kept if they are consistent with it
-// (Raft paper, figure 13), because this replica may have acknowledged them.
+// LogState.check must have accepted s. Entries after the snapshot are kept if they are consistent
+// with it (Raft paper, figure 13), because this replica may have acknowledged them.
 func (s LogState) Obsolete() uint64 {
 	if len(s.Spans) == 0 || s.Snapshot.Index == 0 {
 		return 0

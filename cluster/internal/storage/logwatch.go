@@ -28,11 +28,11 @@ const (
 
 // DiskWatch shuts the replica down when its disk hangs or keeps failing.
 //
-// It works around issues 503, 614 and 666 of hashicorp/raft. A leader with a hung disk keeps
-// sending heartbeats from other goroutines, so no other replica takes over, and a leader with a
-// failing disk steps down only to be reelected. A hung write cannot be turned into an error,
-// because it might still reach the disk in a later term. TestPlainLeaderWithAHungLogGoesOnLeading
-// and TestPlainLogFailsInSilence in package librarybugs reproduce the bugs.
+// DiskWatch works around issues 503, 614 and 666 of hashicorp/raft. A leader with a hung disk keeps
+// sending heartbeats from other goroutines, so no other replica takes over. A leader with a failing
+// disk steps down only to be reelected. A hung write cannot be turned into an error, because it
+// might still reach the disk in a later term. TestPlainLeaderWithAHungLogGoesOnLeading and
+// TestPlainLogFailsInSilence in the librarybugs package reproduce the bugs.
 //
 // Once a write has taken stallLimit, the transport stops sending heartbeats (see Stalled), and the
 // other replicas elect a new leader. When the write completes, this replica sees the newer term and
@@ -40,25 +40,26 @@ const (
 type DiskWatch struct {
 	// Dir is the data path, which appears in error messages.
 	Dir string
-	// Failed is called once with the reason for shutting down. It must not block.
+	// Failed is called once with the reason for shutting down. The callback must not block.
 	Failed func(error)
 	// Limit is the longest that a single write may take.
 	Limit time.Duration
-	// Space is told when a write fails because the disk is full. If it is nil, such a write counts
-	// like any other failure.
+	// Space is told when a write fails because the disk is full. If Space is nil, such a write
+	// counts like any other failure.
 	Space *Space
-	// SoleVoter reports whether this replica is the only voter. It may be nil.
+	// SoleVoter reports whether this replica is the only voter. The callback may be nil.
 	SoleVoter func() bool
 
-	// began is when the current append or truncation started, or nil if none is in progress.
+	// The began field is the time when the current append or truncation started, or nil if none is
+	// in progress.
 	began atomic.Pointer[time.Time]
-	// took holds the durations of the last two appends or truncations, newest first.
+	// The took field holds the durations of the last two appends or truncations, newest first.
 	took [2]atomic.Int64
 
 	mu sync.Mutex
 	// failures holds the time of each failed write within the last failureSpan.
 	failures []time.Time
-	// fatal is the error passed to Failed.
+	// fatal is the error that was passed to the Failed callback.
 	fatal error
 }
 
@@ -107,7 +108,7 @@ func (w *DiskWatch) Stalled() error {
 
 // Writing returns the start time of the append or truncation that Raft's main loop is waiting for.
 // Two calls return the same pointer if they see the same write. Writing returns nil if there is no
-// such write or if it has stalled. It does not block.
+// such write or if it has stalled. The call does not block.
 func (w *DiskWatch) Writing() *time.Time {
 	if w == nil || w.Stalled() != nil {
 		return nil
@@ -127,8 +128,8 @@ func (w *DiskWatch) DiskFull() error {
 // makeRoom is the advice that is appended to an error about a failed write.
 const makeRoom = "free up space or replace the disk, then restart"
 
-// count records the error of a write, and returns the number of failures within failureSpan. It returns 0 if err
-// is nil.
+// count records the error of a write, and returns the number of failures within failureSpan. The result is 0 if
+// err is nil.
 func (w *DiskWatch) count(err error) int {
 	if err == nil {
 		return 0
@@ -151,7 +152,7 @@ func (w *DiskWatch) fail(err error) {
 	}
 }
 
-// failure returns the error passed to Failed, or nil.
+// failure returns the error that was passed to the Failed callback, or nil.
 func (w *DiskWatch) failure() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -186,14 +187,15 @@ func (w *WatchedLog) StoreLogs(logs []*raft.Log) error {
 		w.failedAt = logs[0].Index
 	}
 	if err != nil && logs[0].Index == 1 {
-		// Bootstrapping has already stored its term, so a retry would wrongly conclude that the
-		// cluster exists. Shut down instead.
+		// Bootstrapping has already stored its term, and a retry would mistake that term for an
+		// existing cluster. Shut down instead of retrying.
 		w.fail(fmt.Errorf("cannot write the first entry (%w): %s", err, makeRoom))
 	}
 	return err
 }
 
-// begin records that Raft's main loop is waiting for a write, until end is called.
+// begin records that Raft's main loop is waiting for a write, until the returned function is
+// called.
 func (w *DiskWatch) begin() (end func()) {
 	now := time.Now()
 	w.began.Store(&now)
@@ -256,7 +258,7 @@ type WatchedStable struct {
 	raft.StableStore
 	*DiskWatch
 	// Voted, if not nil, is called after each vote with the candidate and the time that it took to
-	// store the vote. It must not block.
+	// store the vote. The callback must not block.
 	Voted func(candidate string, took time.Duration)
 }
 
@@ -270,8 +272,8 @@ func (w *WatchedStable) Set(key, value []byte) error {
 	return err
 }
 
-// GetUint64 implements raft.StableStore. It fails once the replica is shutting down. That prevents
-// both voting and another bootstrap attempt, because each begins with a read.
+// GetUint64 implements raft.StableStore. The read fails once the replica is shutting down. That
+// prevents both voting and another bootstrap attempt, because each begins with a read.
 func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	if err := w.failure(); err != nil {
 		return 0, err

@@ -8,10 +8,11 @@ import (
 )
 
 // Limiter bounds the number of connections per replica. When a replica exceeds the limit, its
-// longest-idle connection is closed, so that dead connections cannot lock it out. A Limiter is safe
-// for concurrent use.
+// longest-idle connection is closed, so that dead connections cannot lock the replica out. A
+// Limiter is safe for concurrent use.
 type Limiter struct {
-	// Max is the limit per replica. It must exceed the number that a healthy replica keeps open.
+	// Max is the limit per replica. Max must exceed the number of connections that a healthy
+	// replica keeps open.
 	Max int
 	// Known reports whether a replica is a member of the cluster. Non-members share a single limit.
 	// If Known is nil, all connections share that limit.
@@ -32,7 +33,7 @@ type group struct {
 // LimitedConn is a connection that counts against a Limiter until it is closed or released.
 type LimitedConn struct {
 	net.Conn
-	// ID identifies the replica at the other end. It is empty if that is not known.
+	// ID identifies the replica at the other end. ID is empty if the replica is unknown.
 	ID string
 
 	limiter *Limiter
@@ -46,8 +47,8 @@ type LimitedConn struct {
 	large bool
 }
 
-// Admit starts counting a connection. It may close another connection of the same replica to make
-// room.
+// Admit starts counting a connection. Admit may close another connection of the same replica to
+// make room.
 func (l *Limiter) Admit(conn net.Conn, id string) *LimitedConn {
 	c := &LimitedConn{Conn: conn, ID: id, limiter: l, begun: time.Now()}
 	if l.Known != nil && l.Known(id) {
@@ -59,7 +60,7 @@ func (l *Limiter) Admit(conn net.Conn, id string) *LimitedConn {
 	return c
 }
 
-// add registers c, and returns the connection to evict for it, or nil.
+// add registers c. The result is the connection that must be evicted to make room for c, or nil.
 func (l *Limiter) add(c *LimitedConn) (idlest *LimitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,8 +127,8 @@ func (c *LimitedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Release stops counting the connection without closing it. It returns false if the connection has
-// already been evicted.
+// Release stops counting the connection without closing it. The result is false if the connection
+// has already been evicted.
 func (c *LimitedConn) Release() bool {
 	l := c.limiter
 	l.mu.Lock()

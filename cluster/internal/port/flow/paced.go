@@ -11,11 +11,13 @@ import (
 const MinRate = 1 << 10
 
 // PacedReader reads messages from a connection with a deadline on progress instead of on the whole
-// message, so that a message of any size can cross a slow link. Between messages it has no deadline.
+// message, so that a message of any size can cross a slow link. Between messages the reader has no
+// deadline.
 type PacedReader struct {
 	conn net.Conn
 
-	// stall is the longest silence within the current message, or zero between messages.
+	// stall is the longest silence allowed within the current message. The field is zero between
+	// messages.
 	stall    time.Duration
 	begun    time.Time
 	received int64

@@ -17,7 +17,7 @@ const (
 )
 
 // ProgressConn tracks whether the data written to a connection is reaching the peer. A write returns
-// as soon as the kernel has buffered the data, which on a narrow link is long before it arrives, so
+// as soon as the kernel has buffered the data. On a slow link the data arrives much later, so
 // ProgressConn also watches TCP's acknowledgements.
 type ProgressConn struct {
 	net.Conn
@@ -29,7 +29,7 @@ type ProgressConn struct {
 // Progress is the state of the data written to a ProgressConn.
 type Progress struct {
 	Written int
-	// Unacked is how many of the written bytes are known not to have arrived yet.
+	// Unacked is the number of written bytes that are known to be still on their way to the peer.
 	Unacked int
 	// MovedAt is when a write last completed or Unacked last changed.
 	MovedAt time.Time
@@ -80,7 +80,8 @@ func (c *ProgressConn) Poll() Progress {
 }
 
 // Watch calls the report callback with the progress every PollInterval. The callback must not
-// block. Once stop has returned, the callback is not running and is never called again.
+// block. Once the stop function has returned, the callback is not running and is never called
+// again.
 func (c *ProgressConn) Watch(report func(Progress)) (stop func()) {
 	var (
 		mu      sync.Mutex

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// maxTermJump bounds how far a term may be ahead of this replica's. Each election adds one, so
-	// a replica would have to miss an election every second for three years to fall this far
-	// behind. Without the bound, a single message could exhaust the terms and make elections
-	// impossible.
+	// maxTermJump bounds how far a term may be ahead of this replica's. Each election increases the
+	// term by one, so a replica would have to miss an election every second for three years to fall
+	// this far behind. Without the bound, a single message could exhaust the terms and make
+	// elections impossible.
 	maxTermJump = 100_000_000
-	// maxFirstTerm is the largest term that a replica with an empty log accepts. It is low enough
-	// that later increases of up to maxTermJump cannot overflow the term in practice.
+	// maxFirstTerm is the largest term that a replica with an empty log accepts. The limit is low
+	// enough that later increases of up to maxTermJump cannot overflow the term in practice.
 	maxFirstTerm = 1 << 62
 	// MaxSnapshot bounds the size of a snapshot, in bytes. A registry with a million registrations
 	// needs about 2% of that.
@@ -42,7 +42,7 @@ type State interface {
 // sender's ID according to the handshake, or "" if that is unknown.
 //
 // An entry of a type that only newer releases understand is also rejected, with fsm.ErrTooNew. Once
-// stored, it would crash this replica now and on every restart.
+// stored, such an entry would crash this replica now and on every restart.
 func Check(request any, from string, s State) error {
 	header := request.(raft.WithRPCHeader).GetRPCHeader()
 	if from == "" {
@@ -145,8 +145,8 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkCommitted returns an error if the entries conflict with committed ones. Raft would otherwise
-// truncate entries that have already been applied.
+// checkCommitted returns an error if the entries conflict with committed ones. Without this check,
+// Raft would truncate entries that have already been applied.
 func checkCommitted(entries []*raft.Log, s State) error {
 	committed := s.AppliedIndex()
 	for _, entry := range entries {

@@ -49,7 +49,7 @@ func newRequest(kind byte) any {
 	return nil
 }
 
-// Conn is an inbound Raft connection. It replaces the library's reader (handleConn in
+// Conn is an inbound Raft connection. Conn replaces the library's reader (handleConn in
 // net_transport.go), which enforces no limits.
 type Conn struct {
 	*flow.LimitedConn
@@ -61,8 +61,8 @@ type Conn struct {
 	encoder *codec.Encoder
 }
 
-// NewConn returns a Conn that reads from g. It is not safe for concurrent use, except that g may be
-// closed at any time.
+// NewConn returns a Conn that reads from g. The Conn is not safe for concurrent use, except that g
+// may be closed at any time.
 func NewConn(g *flow.LimitedConn) *Conn {
 	paced := flow.NewPacedReader(g)
 	in, out := bufio.NewReaderSize(paced, readStep), bufio.NewWriter(g)
@@ -84,7 +84,7 @@ func msgpack() *codec.MsgpackHandle {
 	return h
 }
 
-// Next blocks until the next request has arrived, and returns it. It returns io.EOF if the
+// Next blocks until the next request has arrived, and returns it. The error is io.EOF if the
 // connection was closed between two requests. After any error the caller must call Conn.Close.
 func (c *Conn) Next() (request any, err error) {
 	// Raft has finished with the previous request.
@@ -112,8 +112,8 @@ func (c *Conn) Next() (request any, err error) {
 	return request, nil
 }
 
-// Close closes the connection. It also releases the permission to read a large request, so that
-// another connection from the same replica can take it.
+// Close closes the connection. Closing also releases the permission to read a large request, so
+// that another connection from the same replica can take that permission.
 func (c *Conn) Close() error {
 	c.ReleaseLarge()
 	return c.LimitedConn.Close()

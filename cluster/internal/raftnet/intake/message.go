@@ -25,13 +25,13 @@ const (
 
 var errMalformed = errors.New("not a Raft request")
 
-// msgpackReader buffers one MessagePack value at a time from a connection. It parses only enough to
-// find the value's end, so that limits apply before the real decoder runs.
+// msgpackReader buffers one MessagePack value at a time from a connection. The reader parses only
+// enough to find the value's end, so that limits apply before the real decoder runs.
 type msgpackReader struct {
 	from *bufio.Reader
 	buf  []byte
-	// large is called once, just before buf outgrows largeMessage. It may block, and returns false
-	// to reject the request.
+	// The large callback is called once, just before buf outgrows largeMessage. The callback may
+	// block, and returns false to reject the request.
 	large func() bool
 }
 
@@ -83,11 +83,11 @@ func (m *msgpackReader) next() (inside uint64, err error) {
 type format struct {
 	// length is the size in bytes of the length field, which comes first.
 	length int
-	// inside is the number of nested values per unit of the length.
+	// The inside field is the number of nested values per unit of the length.
 	inside uint64
 	// bytes is the number of data bytes per unit of the length.
 	bytes uint64
-	// more is the number of data bytes that are present regardless of the length.
+	// The more field is the number of data bytes that are present regardless of the length.
 	more    uint64
 	unknown bool
 }
