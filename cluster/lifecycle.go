@@ -26,7 +26,8 @@ type lifecycle struct {
 	acquired []func() error
 	// started is true once Open can no longer fail.
 	started bool
-	// running is the context of the tasks. It is canceled by stop, or when a task fails.
+	// running is the context of the tasks. It is canceled by the stop function, or when a task
+	// fails.
 	running context.Context
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup
@@ -47,7 +48,7 @@ func newLifecycle() *lifecycle {
 	return &lifecycle{running: running, stop: stop, failure: make(chan error, 1)}
 }
 
-// run starts a task. An error from it is fatal, and stops the other tasks.
+// run starts a task. An error from the task is fatal and stops the other tasks.
 func (l *lifecycle) run(task func(context.Context) error) {
 	l.tasks.Go(func() {
 		if err := task(l.running); err != nil {
@@ -75,8 +76,8 @@ func (l *lifecycle) failed() error {
 	}
 }
 
-// abort releases what a failed Open has acquired. It returns the cause even if the release hangs, for
-// example on a dead disk.
+// abort releases what a failed Open has acquired. abort returns the cause argument even if the
+// release hangs, for example on a dead disk.
 func (l *lifecycle) abort(cause error) error {
 	return errors.Join(cause, runWithin(closeWait, l.release))
 }
@@ -137,10 +138,10 @@ func (r *Replica) startTasks() {
 // Failed returns a channel that receives the first fatal error. The caller must then call Close.
 func (r *Replica) Failed() <-chan error { return r.lifecycle.failure }
 
-// Close stops the replica. It first waits up to 2 s for acknowledged changes to commit, and
-// transfers leadership. It blocks for 20 s at most. The sessions stay in the registry, and become
-// orphans when the replica restarts or is declared lost. Later calls return the result of the
-// first.
+// Close stops the replica. Close first waits up to 2 s for acknowledged changes to commit, and
+// transfers leadership. Close blocks for 20 s at most. The sessions stay in the registry, and
+// become orphans when the replica restarts or is declared lost. Later calls return the result of
+// the first call.
 func (r *Replica) Close() error {
 	r.lifecycle.close.Do(func() { r.lifecycle.closeErr = runWithin(closeLimit, r.shutdown) })
 	return r.lifecycle.closeErr
@@ -148,8 +149,8 @@ func (r *Replica) Close() error {
 
 var errCloseTimeout = errors.New("close replica: not done")
 
-// runWithin returns the result of f, or an error once the limit has passed. In that case f keeps
-// running.
+// runWithin returns the result of f, or an error if f has not returned within the time limit. After
+// a timeout, f keeps running.
 func runWithin(limit time.Duration, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -163,12 +164,12 @@ func runWithin(limit time.Duration, f func() error) error {
 	}
 }
 
-// shutdown implements Close, without the time limit. It skips the flush and the leadership transfer
-// if the cluster has removed or rejected this replica.
+// shutdown implements Close, without the time limit. shutdown skips the flush and the leadership
+// transfer if the cluster has removed or rejected this replica.
 func (r *Replica) shutdown() error {
 	r.journal.Close()
-	// A leader that has hit a fatal error also skips the flush and the transfer, because they would
-	// only delay the next election.
+	// A leader that has hit a fatal error also skips the flush and the transfer, because those
+	// steps would only delay the next election.
 	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own
 	if !r.servers.Removed() && !r.port.IsClosed() && !failedLeader {
 		r.journal.Flush(r.log)
@@ -176,8 +177,9 @@ func (r *Replica) shutdown() error {
 		r.leader.GiveUpSurplusVote()
 	}
 	r.lifecycle.stop()
-	// Close the connections before waiting for the tasks, which may be stuck on a hung disk. A
-	// leader with such a disk would keep its lease for as long as it sends heartbeats.
+	// Close the connections before waiting for the tasks, which may be stuck on a hung disk. While
+	// the connections are open, a leader with a hung disk still sends heartbeats and therefore
+	// keeps its lease.
 	_ = r.transport.Close()
 	r.port.Close()
 	late := runWithin(closeWait, func() error {

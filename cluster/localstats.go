@@ -73,10 +73,10 @@ func (l *localStats) appliedIndex() uint64 {
 	return appliedIndex(l.raft.AppliedIndex(), l.applied.Load(), l.log.GetLog)
 }
 
-// appliedIndex computes the applied index to report. queued is the last index that Raft has
-// dispatched, and applied is the last index that the FSM has seen. Raft's internal entries never
-// reach the FSM, so the result is queued if only such entries follow applied, and applied
-// otherwise.
+// appliedIndex computes the applied index to report. The queued argument is the last index that
+// Raft has dispatched, and the applied argument is the last index that the FSM has seen. Raft's
+// internal entries never reach the FSM. If every entry between the two indexes is internal, the
+// function returns the queued index. If not, it returns the applied index.
 func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
 	for i := queued; i > applied; i-- {
 		var entry raft.Log
@@ -87,7 +87,7 @@ func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Lo
 	return max(queued, applied)
 }
 
-// stats returns the complete Stats that this replica sends to others, including its report.
+// stats returns the complete Stats that this replica sends to other replicas, including its report.
 func (r *Replica) stats() peers.Stats {
 	s := r.local.Stats()
 	ready, fault, reason := r.readiness()

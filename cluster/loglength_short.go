@@ -4,8 +4,8 @@ package cluster
 
 import "time"
 
-// These values are for e2e/torture. They make a replica that was away for a few seconds need a
-// snapshot.
+// These values are for e2e/torture. They keep the log so short that a replica needs a snapshot
+// after only a few seconds offline.
 const (
 	snapshotInterval  = time.Second
 	snapshotThreshold = 32

@@ -14,8 +14,8 @@ import (
 // same value to Open.
 func (r *Replica) Migration() *predecessor.Migration { return r.cfg.Clients.Migration }
 
-// runMigration runs the migration from nsqlookupds until ctx is canceled. It requests a restart if
-// the data path is from an attempt that was rolled back.
+// runMigration runs the migration from nsqlookupds until ctx is canceled. If the data path is left
+// over from a migration attempt that was rolled back, runMigration requests a restart.
 func (r *Replica) runMigration(ctx context.Context) error {
 	if r.Migration().Run(ctx, migratingCluster{r}) {
 		r.membership.RequestRestart()
@@ -23,9 +23,9 @@ func (r *Replica) runMigration(ctx context.Context) error {
 	return nil
 }
 
-// PrepareRestart makes the changes to the data path that the migration requires for a restart. Call
-// it after Close and before the next Open. If the process exits before the call, the migration
-// requests the same changes at the next start.
+// PrepareRestart changes the data path as the migration requires before a restart. Call it after
+// Close and before the next Open. If the process exits before the call, the migration requests the
+// same changes at the next start.
 func (r *Replica) PrepareRestart() error {
 	switch r.Migration().TakeVerdict() {
 	case predecessor.Recover:
@@ -84,8 +84,8 @@ func gossipIP(address string) netip.Addr {
 	return parsed.Addr()
 }
 
-// createIfValid creates a topic, or one of its channels if channel is not empty. It skips names
-// that nsqlookupd accepts but nsqd does not.
+// createIfValid creates a topic, or a channel of that topic if the channel argument is not empty.
+// createIfValid skips names that nsqlookupd accepts but nsqd does not.
 func (r *Replica) createIfValid(ctx context.Context, topic, channel string) error {
 	switch {
 	case !fsm.ValidName(topic) || channel != "" && !fsm.ValidName(channel):

@@ -15,21 +15,22 @@ type Network struct {
 	// Listener accepts connections to the cluster port. The replica closes it.
 	Listener net.Listener
 	// ClusterAdvertise is the host or host:port at which other replicas reach the cluster port. If
-	// it is empty, Open detects it.
+	// the field is empty, Open detects the address.
 	ClusterAdvertise string
 	// TLS configures TLS on the cluster port. If it is nil, all connections are plaintext.
 	TLS     *certs.Peers
 	Clients ClientPorts
 	Gossip  GossipConfig
 	Without Without
-	// GossipKeyFile, if set, names a file of gossip keys for a cluster that has none of its own.
+	// GossipKeyFile, if set, names a file of gossip keys for a cluster that has no keys of its own.
 	// See keys.Store.ReadFile.
 	GossipKeyFile string
 }
 
 // Without describes the facilities that a standalone replica lacks.
 type Without struct {
-	// Ports explains why other replicas cannot connect to this one. It is empty if they can.
+	// Ports explains why other replicas cannot connect to this one. Ports is empty if they can
+	// connect.
 	Ports string
 	// Disk is true if the data path is deleted when the process exits.
 	Disk bool
@@ -39,8 +40,8 @@ type Without struct {
 type ClientPorts struct {
 	Host      string
 	TCP, HTTP int // TCP and HTTP are port numbers.
-	// Describe, if set, adds information about the client ports to this replica's report. It must
-	// not block.
+	// Describe, if set, adds information about the client ports to this replica's report. The
+	// function must not block.
 	Describe func(*findings.Report)
 	// Migration tracks the nsqlookupds that this cluster replaces. It may be nil.
 	Migration *predecessor.Migration
@@ -51,7 +52,7 @@ var ErrKeyFile = keys.ErrFile
 
 // Reload rereads the files of Network.TLS and Network.GossipKeyFile, and reports whether they have
 // changed. New certificates apply to new connections, and plaintext connections are reopened with
-// them. If a file cannot be read, its previous content stays in use.
+// the new certificates. If a file cannot be read, its previous content stays in use.
 func (r *Replica) Reload() (changed bool, err error) {
 	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
 	if newKeys {

@@ -17,9 +17,9 @@ import (
 // meanwhile.
 const notifyRetry = 100 * time.Millisecond
 
-// commitNotifier tells followers about a commit immediately. Raft alone would tell them with the
-// next entries or its next idle message, and more frequent idle messages would burn CPU all the
-// time.
+// commitNotifier tells followers about a commit immediately. Raft alone would tell them only when
+// it sends the next entries or its next idle message. Sending idle messages more often would
+// shorten that delay, but would use CPU all the time.
 //
 // After the leader applies an entry, commitNotifier sends each follower an empty AppendEntries with
 // the commit index, one request at a time. Raft could send the same message, so followers need no
@@ -34,7 +34,7 @@ type commitNotifier struct {
 	peers      *peers.Table
 	applied    *await.Progress
 
-	// followers is used only by run.
+	// followers is used only by the run method.
 	followers map[raft.ServerID]notifiedFollower
 }
 
@@ -52,8 +52,9 @@ func (n *commitNotifier) run(ctx context.Context) error {
 	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
 		applied = n.applied.Load()
 		if term := n.leadership.Term(); !term.Own {
-			// Record that the leader has every applied entry. A follower can infer this because
-			// Raft elects only a leader that has all committed entries.
+			// This replica is not the leader. Record that the leader has every entry that was
+			// applied here. That is safe to infer, because Raft elects only a leader that has all
+			// committed entries.
 			if term.HasLeader() {
 				n.peers.SetAcked(term.Leader, applied)
 			}
@@ -94,7 +95,7 @@ func (n *commitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.S
 	}
 }
 
-// serve notifies one follower each time wake is signaled, until ctx is canceled.
+// serve notifies one follower each time the wake channel is signaled, until ctx is canceled.
 func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-chan struct{}) {
 	for {
 		select {
@@ -108,8 +109,9 @@ func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-cha
 	}
 }
 
-// notifyFollower sends one notification. If the follower does not have the committed entry yet, it
-// retries for a few milliseconds, because the notification may have arrived before the entry.
+// notifyFollower sends one notification. If the follower does not have the committed entry yet,
+// notifyFollower retries for a few milliseconds, because the notification may have arrived before
+// the entry.
 func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) error {
 	for wait := 2 * time.Millisecond; wait <= 16*time.Millisecond; wait *= 2 {
 		if known, err := n.send(id); known || err != nil {
@@ -121,9 +123,10 @@ func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) e
 	return nil
 }
 
-// send sends a follower the index of the last applied entry. It returns true if the follower has
-// that entry, or if this replica is not the leader. Only the leader of the term in the message may
-// send it, so send checks that the term has not changed while it read the entry.
+// send sends a follower the index of the last applied entry. send returns true if the follower has
+// that entry, or if this replica is not the leader. The message carries a term, and only the leader
+// of that term may send it. send therefore checks that the term did not change while the entry was
+// being read.
 func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
 	term := n.leadership.Term()
 	index := n.applied.Load()

@@ -26,8 +26,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
-// Open starts the replica whose data is in cfg.DataPath. It may block for seconds, because it reads
-// the whole log and the newest snapshot. The caller must call Close.
+// Open starts the replica whose data is in cfg.DataPath. Open may block for seconds, because it
+// reads the whole log and the newest snapshot. The caller must call Close.
 //
 // If Open fails, it releases everything that it has acquired, and closes cfg.Listener unless cfg is
 // invalid. An error that wraps ErrData describes what is wrong with the data path.
@@ -37,7 +37,8 @@ func Open(cfg Config) (*Replica, error) {
 	}
 	life := newLifecycle()
 	life.atRelease(func() error {
-		_ = cfg.Listener.Close() // The port, if there is one, has closed it already.
+		// The cluster port, if it was created, has already closed the listener.
+		_ = cfg.Listener.Close()
 		return nil
 	})
 	r, err := assemble(cfg, life)
@@ -56,7 +57,8 @@ func Open(cfg Config) (*Replica, error) {
 }
 
 // assemble builds the components of a replica in dependency order, and registers their cleanup
-// functions with life. Components that need Raft before it has started get a lateRaft.
+// functions with the given lifecycle. Components that are built before Raft starts are given a
+// lateRaft.
 func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	log := cfg.Logger
 
@@ -81,7 +83,8 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	table := loadPeers(cfg, data, stores.Space)
 	cfg.findAddress(cfg.Host, seeds(cfg, data), table.Resolver.LookUpOwn)
 
-	// Every message carries the incarnation, so it must be durable before the port opens.
+	// Every message carries the incarnation, so the incarnation must be durable before the port
+	// opens.
 	start, err := beginStart(data, stores.Stores)
 	if err != nil {
 		return nil, err
@@ -129,7 +132,8 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		return nil
 	})
 
-	// Announce this start before Raft runs, because a copied data path must never vote.
+	// Announce this start before Raft runs, because a replica that runs from a copied data path
+	// must never vote.
 	announcer := &announcer{data: data, port: clusterPort, peers: table, members: members}
 	announcer.announce()
 	if err := life.failed(); err != nil {

@@ -48,14 +48,16 @@ type raftParts struct {
 	transport raft.Transport
 }
 
-// startRaft restores the newest snapshot and starts Raft. All its errors wrap ErrData.
+// startRaft restores the newest snapshot and starts Raft. Every error that startRaft returns wraps
+// ErrData.
 func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (node *raft.Raft, err error) {
 	data := stores.data
 	if err := stores.votes.Wait(); err != nil {
 		return nil, storage.DataError(data.Dir, "cannot write the votes file: %w: %s", err, storage.CheckDisk)
 	}
 	defer func() {
-		// The library panics if it cannot read an entry, which can happen even after OpenStores has read it.
+		// The library panics if it cannot read an entry. That can happen even though OpenStores has already
+		// read the entry.
 		if cause := recover(); cause != nil {
 			err = storage.DataError(data.Dir, "cannot be read (%v): %s", cause, storage.CheckDisk)
 		}
@@ -80,7 +82,8 @@ func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (nod
 // format returns the cluster's current log entry format, according to the entries that this replica
 // has applied.
 func (r *Replica) format() journal.FormatAt {
-	// Read the time first, so that the format cannot be older than the time reported with it.
+	// Read the time first, so that the format cannot be older than the time that is reported
+	// alongside it.
 	at := r.reads.FreshAsOf()
 	return journal.FormatAt{Format: r.registry.Head().Format(), At: at}
 }

@@ -17,7 +17,7 @@ import (
 // The callbacks must not block.
 type raftFSM struct {
 	registry *fsm.Registry
-	// progress is the index of the last entry that was applied or that changed the configuration.
+	// progress is the index of the last applied entry, counting configuration changes as applied.
 	progress *await.Progress
 
 	// observe, which may be nil, is called before each entry is applied.
@@ -32,7 +32,7 @@ type raftFSM struct {
 	started func()
 	once    sync.Once
 
-	// stopped is true once failed has been called.
+	// stopped is true once the failed callback has been called.
 	stopped bool
 	// err is the result of the last Restore.
 	err error
@@ -53,11 +53,11 @@ func newRaftFSM(registry *fsm.Registry, applied *await.Progress, d *dispatcher) 
 // entry.
 func (m *raftFSM) Apply(entry *raft.Log) any { return m.ApplyBatch([]*raft.Log{entry})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. It returns what Apply would for each entry.
+// ApplyBatch implements raft.BatchingFSM. For each entry, the result holds what Apply would return.
 //
-// The library passes configuration changes only to a BatchingFSM. They must count as applied,
-// because the library takes no snapshot while a configuration change is newer than the last applied
-// entry.
+// The library passes configuration changes only to a BatchingFSM. Those changes must count as
+// applied, because the library takes no snapshot while a configuration change is newer than the
+// last applied entry.
 func (m *raftFSM) ApplyBatch(entries []*raft.Log) []any {
 	results := make([]any, len(entries))
 	for i, entry := range entries {

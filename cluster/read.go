@@ -15,15 +15,16 @@ import (
 )
 
 // Read returns this replica's newest committed state. If this replica has acknowledged changes to
-// the topic that are not applied yet, Read first waits up to 250 ms for them. An empty topic stands
-// for all topics. Read returns api.ErrNotReady if this replica has not caught up since it started.
+// the topic but has not applied them yet, Read first waits up to 250 ms for those changes. An empty
+// topic stands for all topics. Read returns api.ErrNotReady if this replica has not caught up since
+// it started.
 func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	return r.reads.Read(ctx, topic)
 }
 
 // ReadFresh is like Read, but first waits until this replica has applied everything that a read at
-// the given consistency level must see. It blocks for a second at most, and returns api.ErrNoLeader
-// or api.ErrNotConfirmed if it cannot get a read index in time.
+// the given consistency level must see. ReadFresh blocks for a second at most, and returns
+// api.ErrNoLeader or api.ErrNotConfirmed if it cannot get a read index in time.
 //
 // With Limits.Overlay, a local read also includes acknowledged changes that a quorum has failed to
 // commit in time.
@@ -47,16 +48,17 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 }
 
 // FreshAsOf returns the time up to which this replica is known to be current: it has applied every
-// entry committed before that time. A state read after the call is at least that fresh. It returns
-// the zero time if this replica has not caught up since it started. It does not block.
+// entry committed before that time. A state read after the call is at least that fresh. FreshAsOf
+// returns the zero time if this replica has not caught up since it started. FreshAsOf does not
+// block.
 func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
 
 // indexWait is how long Fingerprint waits for an index.
 const indexWait = time.Second
 
 // Fingerprint returns the registry's fingerprint at a log index, along with that index. Index 0
-// means the newest entry. If the index is not applied within a second, it returns
-// api.ErrNotReached. If the fingerprint has been discarded, it returns fsm.ErrIndexTooOld.
+// means the newest entry. If the index is not applied within a second, the error is
+// api.ErrNotReached. If the fingerprint has been discarded, the error is fsm.ErrIndexTooOld.
 func (r *Replica) Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm.Fingerprint, err error) {
 	if index == 0 {
 		s := r.registry.Head()
@@ -73,8 +75,8 @@ func (r *Replica) Fingerprint(ctx context.Context, index uint64) (at uint64, fp 
 	return index, fp, err
 }
 
-// Watch returns a Watcher for changes to parts of the registry. See fsm.Registry.Watch. It does not
-// block.
+// Watch returns a Watcher for changes to parts of the registry. See fsm.Registry.Watch. Watch does
+// not block.
 func (r *Replica) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return r.registry.Watch(keys...) }
 
 // newOverlay returns nil unless cfg enables the overlay.

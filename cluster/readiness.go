@@ -13,8 +13,8 @@ import (
 
 // Ready reports whether this replica should get traffic. It does not block.
 //
-// reason is set if the replica is not ready, or if it is serving without a quorum. It is worded to
-// follow the replica's name in a sentence.
+// The reason result is set if the replica is not ready, or if it is serving without a quorum. The
+// reason is worded so that it can follow the replica's name in a sentence.
 func (r *Replica) Ready() (ok bool, reason string) {
 	ok, _, reason = r.readiness()
 	return ok, reason
@@ -57,12 +57,12 @@ func (r *Replica) readinessFacts() readiness {
 
 // readiness holds the facts that decide whether a replica should get traffic.
 type readiness struct {
-	// caughtUp is true once the replica's first change since it started has been applied, which
-	// shows that the replica has caught up with the log.
+	// caughtUp is true once the replica has applied the first change that it proposed after
+	// starting. Applying that change shows that the replica has caught up with the log.
 	caughtUp bool
 	// left is true if the replica has left its cluster and discarded its data.
 	left bool
-	// refused is true if the cluster that the replica wants to join has rejected it.
+	// refused is true if the replica asked to join a cluster and was rejected.
 	refused bool
 	// removed is true if the replica's cluster has removed it.
 	removed bool
@@ -75,7 +75,7 @@ type readiness struct {
 	// stopped is true if Raft has shut down.
 	stopped bool
 	// closed is the error from new connections to the leader, or nil if they succeed. Changes
-	// cannot reach the leader while it is set.
+	// cannot reach the leader while this error is set.
 	closed error
 	// overlay is true while reads include uncommitted changes.
 	overlay bool
@@ -91,7 +91,8 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 	case f.left:
 		return false, findings.NotReady, "has left its cluster"
 	case f.refused:
-		// Do not change this text. lookupctl join matches on it, including in older releases.
+		// Do not change this text. lookupctl join matches on the text, and so do its older
+		// releases.
 		return false, findings.NoCluster, "is refused by the cluster that it is to join"
 	case !f.caughtUp || f.age < 0:
 		return false, findings.NoLeader, "has not caught up since its start"

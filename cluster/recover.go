@@ -38,9 +38,9 @@ type Server struct {
 }
 
 // Recover rewrites a data path so that its replica becomes the only member of a new cluster, with
-// the same registry. It returns what the data path contains. It is the last resort for a cluster
-// that has permanently lost its quorum. In a dry run it writes nothing. The replica must not be
-// running.
+// the same registry. The result describes the contents of the data path. Recover is the last resort
+// for a cluster that has permanently lost its quorum. If dry is true, nothing is written. The
+// replica must not be running.
 //
 // Every entry in the log is treated as committed, and entries that this replica never received are
 // lost. The new cluster gets a new ID, so that the other replicas of the old cluster cannot rejoin
@@ -139,10 +139,12 @@ func (r *replay) apply(entry *raft.Log) (err error) {
 	return err
 }
 
-// writeNewCluster writes the new cluster's ID, and then its configuration. After a crash in
-// between, Recover can run again, and the replicas of the old cluster already reject this one.
+// writeNewCluster writes the new cluster's ID, and then its configuration. If the process crashes
+// between the two writes, Recover can be run again. Meanwhile the replicas of the old cluster
+// already reject this replica because of the new ID.
 func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
-	// If Recover has run on this data path before, keep the former peers that it recorded.
+	// If Recover has run on this data path before, keep the former peers that the earlier run
+	// recorded.
 	former := slices.Clone(d.Identity().Former)
 	// Ignore the error, because a damaged file just yields an empty table.
 	table, _ := peers.LoadTable(d, d.Identity().Cluster, peers.TableConfig{})

@@ -69,7 +69,8 @@ type Replica struct {
 	journal  *journal.Journal
 	router   *router
 	registry *fsm.Registry
-	// applied is the index of the last entry that the registry applied or that changed the configuration.
+	// applied is the index of the last entry that the registry applied, counting configuration changes as
+	// applied.
 	applied    *await.Progress
 	dispatcher *dispatcher
 	notifier   *commitNotifier
@@ -111,12 +112,12 @@ func (r *Replica) Tombstone(id uint64) (since, until time.Time) {
 }
 
 // Join makes this replica look for its cluster at a gossip address (host[:port]), now and after
-// every restart. The leader of that cluster then adds it. The member result is true if this replica
-// already belongs to that cluster.
+// every restart. The leader of that cluster then adds this replica. The member result is true if
+// this replica already belongs to that cluster.
 //
-// A replica that is alone in its own cluster and has an empty registry restarts in order to join;
-// see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent), nothing was
-// changed.
+// A replica that is alone in its own cluster and has an empty registry must restart in order to
+// join; see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent),
+// nothing was changed.
 func (r *Replica) Join(ctx context.Context, address string) (member bool, err error) {
 	if err := r.cfg.checkPorts([]string{address}); err != nil {
 		return false, api.Errorf(api.ErrRefused, "%v", err)
@@ -124,48 +125,51 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 	return r.membership.Join(ctx, address)
 }
 
-// Leave removes this replica from its cluster. It stops accepting nsqds and transfers leadership.
-// Its sessions become orphans, which stay listed for the grace period while their nsqds connect to
-// other replicas. The replica must then restart; see Restart. It comes back with no data and a new
-// ID, and waits for Join.
+// Leave removes this replica from its cluster. The replica stops accepting nsqds and transfers
+// leadership. Its sessions become orphans, which stay listed for the grace period while their nsqds
+// connect to other replicas. The replica must then restart; see Restart. It comes back with no data
+// and a new ID, and waits for Join.
 //
-// Leave first checks that the rest of the cluster keeps its quorum. With force, it removes dead
-// voters if that is necessary. It may block for seconds, even after ctx is canceled. If the error
-// is permanent (api.AsPermanent), nothing was changed.
+// Leave first checks that the rest of the cluster keeps its quorum. If force is true, Leave removes
+// dead voters when that is necessary to keep the quorum. Leave may block for seconds, even after
+// ctx is canceled. If the error is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Leave(ctx context.Context, force bool) error {
 	return r.membership.Leave(ctx, r.leader, force)
 }
 
-// Remove removes a dead replica from the cluster and returns its ID. id may be empty if the name is
-// unambiguous. The last argument, force, has no effect, because a dead replica can always be
-// removed on its own. Remove may block for seconds. If the error is permanent (api.AsPermanent),
-// nothing was changed.
+// Remove removes a dead replica from the cluster and returns its ID. The id argument may be empty
+// if the name is unambiguous. The last argument, force, has no effect, because a dead replica can
+// always be removed on its own. Remove may block for seconds. If the error is permanent
+// (api.AsPermanent), nothing was changed.
 func (r *Replica) Remove(ctx context.Context, name, id string, _ bool) (removed string, err error) {
 	return r.leader.Remove(ctx, name, id)
 }
 
-// Transfer transfers leadership to the replica with the given name, or to the one with the longest
-// log if name is empty. It returns the name of the new leader, and may block for seconds. If the
-// error is permanent (api.AsPermanent), nothing was changed.
+// Transfer transfers leadership to the replica with the given name, or to the replica with the
+// longest log if name is empty. Transfer returns the name of the new leader, and may block for
+// seconds. If the error is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Transfer(ctx context.Context, name string) (leader string, err error) {
 	return r.leader.Transfer(ctx, name)
 }
 
-// Keyring changes the keys that the replicas share, and returns their fingerprints. action is
-// rotate, install, use or remove, as in 'lookupctl keyring', or empty to change nothing. Keyring
-// may block for seconds. If the error is permanent (api.AsPermanent), nothing was changed.
+// Keyring changes the keys that the replicas share, and returns their fingerprints. The action
+// argument is rotate, install, use or remove, as in 'lookupctl keyring', or is empty to change
+// nothing. Keyring may block for seconds. If the error is permanent (api.AsPermanent), nothing was
+// changed.
 func (r *Replica) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
 	return r.leader.Keyring(ctx, action, fingerprint)
 }
 
-// Restart returns a channel that is closed when this replica must be closed and opened again,
-// because it has left its cluster or is about to join another one with empty state.
+// Restart returns a channel that is closed when this replica must be closed and opened again. That
+// happens when the replica has left its cluster, or is about to join another cluster with empty
+// state.
 func (r *Replica) Restart() <-chan struct{} { return r.membership.Restart() }
 
 // HasLeft reports whether this replica has left its cluster and has not been told to join another.
 // The caller must pass the result to the next Open as Config.Left.
 func (r *Replica) HasLeft() bool { return r.membership.HasLeft() }
 
-// WaitingFor returns why this replica is not in a cluster, or not in the one that it was told to
-// join. It returns "" if there is nothing to wait for. It does not block.
+// WaitingFor explains why this replica has not joined any cluster, or why it has not joined the
+// cluster that it was told to join. The result is "" if there is nothing to wait for. WaitingFor
+// does not block.
 func (r *Replica) WaitingFor() string { return r.membership.WaitingFor() }

@@ -26,8 +26,8 @@ const (
 )
 
 // RestoreBackup replaces the registry's topics and channels with the ones in a file that Backup wrote.
-// Its changes go through the log like any others, and the history attributes them to the given
-// requester.
+// The restore's changes go through the log like any other changes, and the history attributes them to
+// the given requester.
 //
 // Topics and channels that nsqds have registered are kept even if the file lacks them. The file's
 // sessions, producers, tombstones and ephemeral names are ignored. Instead, every replica registers
@@ -37,15 +37,15 @@ const (
 // result exceeds.
 //
 // RestoreBackup first reads and validates the whole file. Up to that point nothing is changed, and the
-// error is either one from body or one of these from package api:
+// error is either a read error from the body or one of these errors from the api package:
 //
 //	ErrBadBackup      the file is damaged, is not a backup, or is from a newer version
 //	ErrForeignBackup  the file is from another cluster, and foreign is false
 //	ErrRestoring      another restore is in progress on this replica
 //	ErrNotReady       this replica has not caught up since it started, or has left its cluster
 //
-// It then blocks until all changes are applied on this replica. After any other error the restore may
-// be partly applied, and it is safe to repeat.
+// RestoreBackup then blocks until all changes are applied on this replica. After any other error the
+// restore may be partly applied, and repeating the restore is safe.
 func (r *Replica) RestoreBackup(
 	ctx context.Context, by fsm.Requester, body io.Reader, foreign bool,
 ) (api.RestoreReport, error) {
@@ -57,8 +57,9 @@ func (r *Replica) RestoreBackup(
 	if err != nil {
 		return api.RestoreReport{}, err
 	}
-	// Use a no-op change as a barrier (no topic has an empty name). Once it is applied here, so are
-	// all earlier commits and any changes that an interrupted restore left in the journal.
+	// Use a no-op change as a barrier (no topic has an empty name). Once this replica has applied
+	// the barrier, it has also applied all earlier commits and any changes that an interrupted
+	// restore left in the journal.
 	if err := r.Change(ctx, fsm.Prune("")); err != nil {
 		return api.RestoreReport{}, err
 	}
@@ -169,8 +170,9 @@ func (p *restoration) run(ctx context.Context, changes iter.Seq[fsm.Change]) err
 	return nil
 }
 
-// awaitJournal blocks until the changes that are in the journal now are applied. After a Resync, they
-// include the registrations of this replica's nsqds. It waits for at most restoreWait without progress.
+// awaitJournal blocks until every change currently in the journal has been applied. After a Resync,
+// those changes include the registrations of this replica's nsqds. awaitJournal gives up if restoreWait
+// passes without progress.
 func (p *restoration) awaitJournal(ctx context.Context) error {
 	for last := p.journal.Newest(); p.journal.Applied.Load() < last; {
 		ctx, cancel := context.WithTimeout(ctx, restoreWait)
@@ -274,8 +276,8 @@ func findTopic(in []topicContents, name string) (t topicContents, found bool) {
 	return in[i], true
 }
 
-// yieldMissing yields the changes that create a missing topic and its missing channels. It returns
-// false as soon as yield does.
+// yieldMissing yields the changes that create a missing topic and its missing channels. It stops
+// and returns false as soon as yield returns false.
 func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bool {
 	exists := present.exists
 	if wanted.exists && !exists && !fsm.IsEphemeral(wanted.name) {
@@ -300,7 +302,7 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 }
 
 // yieldSurplus yields the changes that remove a topic's unwanted channels, and also the topic
-// itself if isWanted is false. It returns false as soon as yield does.
+// itself if isWanted is false. It stops and returns false as soon as yield returns false.
 //
 // The channels are removed individually, because the topic stays if a session has registered it.
 func yieldSurplus(present, wanted topicContents, isWanted bool, yield func(fsm.Change) bool) bool {

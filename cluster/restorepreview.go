@@ -14,8 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// PreviewRestore reports what RestoreBackup would do now, and changes nothing. It rejects the same
-// files, and counts as a restore in progress because it needs as much memory.
+// PreviewRestore reports what RestoreBackup would do now, and changes nothing. PreviewRestore
+// rejects the same files as RestoreBackup. A preview counts as a restore in progress, because it
+// needs as much memory as a restore.
 func (r *Replica) PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error) {
 	if !r.restoring.CompareAndSwap(false, true) {
 		return api.RestoreReport{}, api.ErrRestoring
@@ -40,8 +41,8 @@ func (r *Replica) PreviewRestore(ctx context.Context, body io.Reader, foreign bo
 	return p.done, nil
 }
 
-// simulate applies changes to a private copy of state, passes each result to count, and returns
-// the final state of the copy.
+// simulate applies changes to a private copy of state, passes each result to the count callback,
+// and returns the final state of the copy.
 func simulate(state *fsm.State, changes iter.Seq[fsm.Change], count func(restoredChange) error) (*fsm.State, error) {
 	var snapshot bytes.Buffer
 	if _, err := state.WriteTo(&snapshot); err != nil {
@@ -82,8 +83,8 @@ func simulate(state *fsm.State, changes iter.Seq[fsm.Change], count func(restore
 	return scratch.State(), nil
 }
 
-// inBatches groups changes into log entries. It reuses one slice, because all the changes of a large
-// restore together would take several times the memory of the registry.
+// inBatches groups changes into log entries. It reuses one slice, because holding all the changes of
+// a large restore at once would take several times the memory of the registry.
 func inBatches(changes iter.Seq[fsm.Change]) iter.Seq[[]fsm.Change] {
 	return func(yield func([]fsm.Change) bool) {
 		var batch []fsm.Change

@@ -43,8 +43,8 @@ func (r *router) Propose(entry []byte) func(context.Context) error {
 	return f.Propose(entry)
 }
 
-// connect returns a connection to the leader of a term, dialing if necessary. It abandons the dial
-// when the term ends, because the old leader may be suspended.
+// connect returns a connection to the leader of a term, dialing if necessary. connect abandons the
+// dial when the term ends, because the old leader may be suspended.
 func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,8 +67,8 @@ func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 }
 
 // closeAfter closes a connection when its term ends, so that its pending batches fail and are sent
-// again. It does so even before a new leader is known, because the connection might otherwise hang
-// until TCP retransmits.
+// again. closeAfter does not wait for a new leader to be known, because a connection that is left
+// open might hang until TCP retransmits.
 func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 	select {
 	case <-term.Over:

@@ -36,14 +36,14 @@ func newSessions(
 	return journal.NewSessions(settings, j, space, func() fsm.Kind { return journal.EndOf(endings.facts()) })
 }
 
-// OpenSession starts the session of an nsqd that has connected to this replica. It does not wait
-// for a commit unless the info is 4 KiB or larger, in which case it blocks for the commit timeout
-// at most. evict must close the nsqd's connection without blocking. It may be called concurrently
-// and more than once.
+// OpenSession starts the session of an nsqd that has connected to this replica. OpenSession waits
+// for a commit only if the producer info is 4 KiB or larger, and then for no longer than the commit
+// timeout. The evict callback must close the nsqd's connection without blocking. The callback may
+// be called concurrently and more than once.
 //
 // If Admits is false, the error is api.ErrDiskFull, api.ErrLeft, api.ErrIsolated or
-// api.ErrUnanswered. Any other error means that this info is invalid, or that there is no room for
-// another session.
+// api.ErrUnanswered. Any other error means that the producer info is invalid, or that there is no
+// room for another session.
 func (r *Replica) OpenSession(info fsm.ProducerInfo, evict func()) (*journal.Session, error) {
 	if err := r.refusesNsqds(); err != nil {
 		return nil, err
@@ -93,8 +93,8 @@ type nsqdFacts struct {
 }
 
 // refusal returns why the replica rejects nsqds, or nil if it accepts them. A live connection to
-// the leader overrides isolated, because WatchIsolation may take several hundred milliseconds to
-// notice the connection.
+// the leader overrides the isolated field, because WatchIsolation may take several hundred
+// milliseconds to notice the connection.
 func (f nsqdFacts) refusal() error {
 	switch {
 	case f.diskFull:
@@ -109,8 +109,8 @@ func (f nsqdFacts) refusal() error {
 	return api.ErrIsolated
 }
 
-// sessionEndings gathers the facts from which journal.EndOf decides whether a session whose nsqd has
-// disconnected ends immediately or becomes an orphan.
+// sessionEndings gathers the facts that journal.EndOf needs when an nsqd disconnects. EndOf uses
+// them to decide whether the session ends immediately or becomes an orphan.
 type sessionEndings struct {
 	raftTimeout time.Duration
 	paused      func(since time.Time) bool
@@ -121,7 +121,8 @@ type sessionEndings struct {
 	journal     *journal.Journal
 	left        *atomic.Bool
 
-	// lastUnready is when Ready last returned false after this replica had caught up, or nil.
+	// lastUnready is the last time that Ready returned false after this replica had caught up. It
+	// is nil if that has never happened.
 	lastUnready atomic.Pointer[time.Time]
 }
 

@@ -13,11 +13,11 @@ import (
 
 // stopRaft shuts Raft down, and waits for closeWait at most.
 //
-// It works around hashicorp/raft issue 611: the future of Shutdown never resolves if a replication
-// goroutine hangs, which would hang Close too. After the timeout the stores stay open, because Raft
-// panics if they are closed underneath it, and bbolt does not need a clean Close.
-// TestPlainPipelineStrandsAFollower demonstrates the issue, and TestCloseWhenTheLogHangs covers a
-// hung disk, which has the same effect.
+// stopRaft works around hashicorp/raft issue 611: the future of Shutdown never resolves if a
+// replication goroutine hangs, which would hang Close too. After the timeout the stores stay open,
+// because Raft panics if they are closed underneath it. Leaving them open is safe, because bbolt
+// does not need a clean Close. TestPlainPipelineStrandsAFollower demonstrates the issue, and
+// TestCloseWhenTheLogHangs covers a hung disk, which has the same effect.
 func stopRaft(node *raft.Raft, transport *raftnet.Transport, p *port.Port, stores *raftStores) error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()

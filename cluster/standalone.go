@@ -12,8 +12,9 @@ import (
 // standalonePoll is how often AwaitStandalone checks whether the replica is ready.
 const standalonePoll = 2 * time.Millisecond
 
-// AwaitStandalone blocks until a replica that runs without others is ready, or ctx is done. It
-// returns immediately if readiness depends on other replicas, or on a disk that is full.
+// AwaitStandalone blocks until a replica that is the only member of its cluster is ready, or until
+// ctx is done. AwaitStandalone returns immediately if readiness depends on other replicas, or on a
+// disk that is full.
 //
 // Raft waits for a heartbeat timeout before its first election, but a sole server will never
 // receive a heartbeat. AwaitStandalone therefore starts the election immediately.
@@ -29,8 +30,8 @@ func (r *Replica) AwaitStandalone(ctx context.Context) {
 		}
 		if !elected && r.servers.SoleServer() && r.raft.State() == raft.Follower {
 			elected = true
-			// Call Elect in the background, because it blocks while Raft waits for the disk. If it
-			// fails, Raft's own timeout starts the election.
+			// Call Elect in the background, because it blocks while Raft waits for the disk. If
+			// Elect fails, Raft's own timeout starts the election.
 			r.lifecycle.background.Go(func() { _ = r.transport.Elect() })
 		}
 		if !await.Sleep(ctx, standalonePoll) {

@@ -15,12 +15,13 @@ import (
 // start identifies one run of a replica.
 type start struct {
 	at time.Time
-	// took is how long beginStart's disk writes took. It is the first estimate of the disk's speed.
+	// took is how long beginStart's disk writes took. This duration is the first estimate of the
+	// disk's speed.
 	took        time.Duration
 	incarnation uint64
 	// starts is the history of starts, up to and including this one.
 	starts storage.Starts
-	// lastIndex is the last log index that was on disk.
+	// lastIndex is the last log index that was on disk at startup.
 	lastIndex uint64
 }
 
@@ -44,7 +45,7 @@ func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err er
 
 // openJournal creates the journal for this run of the replica. The journal's first change records
 // the new incarnation in the registry. Once that change is applied, the replica has also applied
-// everything that was committed before it started.
+// everything that was committed before the replica started.
 func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal, error) {
 	j := journal.New(data.ID, s.incarnation)
 	j.NoteCommit(2 * s.took) // A commit is two writes in sequence: the leader's, then a follower's.
@@ -53,9 +54,10 @@ func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal,
 	return j, err
 }
 
-// replaceIncarnation moves to a new incarnation when the registry knows a higher one for this
-// replica. That happens if the identity file is older than the log, for example after the files
-// were restored. It returns an error if another process is using this replica's ID.
+// replaceIncarnation moves to a new incarnation when the registry records a higher incarnation for
+// this replica. That happens if the identity file is older than the log, for example after the
+// files were restored. replaceIncarnation returns an error if another process is using this
+// replica's ID.
 func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 	now := r.data.Identity().Incarnation
 	if known.Known <= now {

@@ -13,12 +13,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// Status returns the status of this replica and its cluster. It probes the other replicas, and
+// Status returns the status of this replica and its cluster. Status probes the other replicas, and
 // blocks until they respond, ctx is canceled, or half a second has passed. Concurrent calls share
 // the probes. If Registry.Pending is 0, the result reflects every change that was submitted to this
 // replica before the call.
 func (r *Replica) Status(ctx context.Context) api.Status {
-	// Read the journal first, so that the registry state is at least as recent.
+	// Read the journal before the registry, so that the registry state is at least as recent as the
+	// count of pending changes.
 	pending := r.journal.Length()
 	ready, reason := r.Ready()
 	if pending > 0 && r.data.Cluster() == "" {
@@ -74,8 +75,8 @@ func (r *Replica) Addresses() api.Addresses {
 }
 
 // Position returns the last applied index, the cluster ID and the leader's name. The strings are
-// empty if unknown. lastContact is how stale this replica may be, and is negative if it has not
-// caught up since it started. Position does not block.
+// empty if unknown. The lastContact result is how stale this replica may be, and is negative if the
+// replica has not caught up since it started. Position does not block.
 func (r *Replica) Position() (applied uint64, cluster, leader string, lastContact time.Duration) {
 	if term := r.leadership.Term(); term.HasLeader() {
 		leader = r.directory.NameOf(term.Leader)
@@ -107,9 +108,9 @@ func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
 	return all
 }
 
-// isOver reports whether to omit a replica from the status, because it has been removed or died
-// without ever joining. added is true if the replica has ever been a member. Gossip may list a
-// removed replica as alive for a few more seconds.
+// isOver reports whether to omit a replica from the status. A replica is omitted if it has been
+// removed, or if it died without ever joining. The added argument is true if the replica has ever
+// been a member. Gossip may list a removed replica as alive for a few more seconds.
 func isOver(m api.Member, seen peers.Liveness, added bool) bool {
 	return m.Role == api.RoleNone && seen.State != peers.Alive &&
 		(added || seen.State == peers.Dead && m.Health == seen.Health)

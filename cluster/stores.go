@@ -19,7 +19,7 @@ import (
 type raftStores struct {
 	*storage.Stores
 	data *storage.DataPath
-	// votes prepares the vote file in the background. Raft must not start before it is done.
+	// votes prepares the vote file in the background. Raft must not start before that work is done.
 	votes errgroup.Group
 	// inUse is set if Raft failed to stop and may still use the stores.
 	inUse bool
@@ -105,8 +105,8 @@ func loadPeers(cfg Config, data *storage.DataPath, space *storage.Space) *peers.
 	return table
 }
 
-// closeGap deletes the obsolete entries before a hole in the log. It must run before Raft starts.
-// See storage.Stores.CloseGap.
+// closeGap deletes the obsolete entries before a hole in the log. closeGap must run before Raft
+// starts. See storage.Stores.CloseGap.
 func closeGap(data *storage.DataPath, stores *storage.Stores, log *slog.Logger) error {
 	upTo, err := stores.CloseGap()
 	if err != nil {

@@ -31,25 +31,26 @@ type Consumer interface {
 // Config configures a Discovery or a Publishers. A zero duration selects the default.
 type Config struct {
 	// Addresses are the HTTP addresses of the replicas, or of stock nsqlookupds, as host, host:port
-	// or a URL. Without a scheme, an address means https if TLS is set and http otherwise, and its
-	// port defaults to 4161. A URL without a port means port 80 or 443. The address of a load
-	// balancer in front of several replicas is enough.
+	// or a URL. An address without a scheme uses https if the TLS field is set, and http if it is
+	// not. The port of such an address defaults to 4161. A URL without a port means port 80 or 443.
+	// The address of a load balancer in front of several replicas is enough.
 	Addresses []string
 	// Topic is the topic to discover. It is required by New and optional for NewPublishers.
 	Topic string
 
 	// AlreadyConnected should be set to nsq.ErrAlreadyConnected, so that Run can recognize that
-	// error without importing go-nsq. If it is nil, an existing connection counts as a failed
-	// attempt and logs one warning.
+	// error without importing go-nsq. If the field is nil, an existing connection counts as a
+	// failed attempt and logs one warning.
 	AlreadyConnected error
 	// Token, if not empty, is sent as a bearer token. Use it only with https, because plain HTTP
-	// exposes it to the network.
+	// exposes the token to the network.
 	Token string
-	// TLS names the certificate files for connecting to the replicas. If it is zero, https
+	// TLS names the certificate files for connecting to the replicas. If the field is zero, https
 	// addresses are verified against the system's CAs.
 	TLS Files
-	// Client, if not nil, sends all requests, for example through a proxy. It cannot be combined
-	// with TLS. Its Timeout must be zero, because a timeout would cut off the event stream.
+	// Client, if not nil, sends all requests, for example through a proxy. Client cannot be
+	// combined with the TLS field. The client's Timeout must be zero, because a timeout would cut
+	// off the event stream.
 	Client *http.Client
 	// Logger receives connection events and errors. If it is nil, nothing is logged.
 	Logger *slog.Logger
@@ -65,8 +66,8 @@ type Config struct {
 	// release 0.1.0 always send a heartbeat every 10 s, so for them the limit is at least 30 s.
 	Silence time.Duration
 	// PollInterval is how often Run polls a server that does not support /watch, such as
-	// nsqlookupd. The default is 15 s. It is jittered by 10%, so that consumers do not all poll at
-	// the same time.
+	// nsqlookupd. The default is 15 s. The interval is jittered by 10%, so that consumers do not
+	// all poll at the same time.
 	PollInterval time.Duration
 }
 
@@ -92,8 +93,8 @@ func New(cfg Config) (*Discovery, error) {
 	return newDiscovery(cfg)
 }
 
-// newDiscovery is like New, but accepts an empty topic. errs holds problems that the caller has
-// already found.
+// newDiscovery is like New, but accepts an empty topic. The errs argument holds problems that the
+// caller has already found.
 func newDiscovery(cfg Config, errs ...error) (*Discovery, error) {
 	d := &Discovery{cfg: cfg, log: cfg.Logger}
 	if len(cfg.Addresses) == 0 {
@@ -165,9 +166,9 @@ func baseURL(address string, secure bool) (string, error) {
 }
 
 // Run keeps the consumer connected to the topic's producers until ctx is canceled, and returns
-// context.Cause(ctx). It can be called concurrently for several consumers.
+// context.Cause(ctx). Run can be called concurrently for several consumers.
 //
-// Run waits for any ConnectToNSQD calls in progress before it returns. It leaves the connections
+// Run waits for any ConnectToNSQD calls in progress before it returns. Run leaves the connections
 // open; stop the consumer to close them.
 func (d *Discovery) Run(ctx context.Context, consumer Consumer) error {
 	views := make(chan view)

@@ -9,7 +9,7 @@ import (
 
 const (
 	// maxConnecting is the maximum number of concurrent connection attempts. A hung nsqd occupies
-	// one of them for the consumer's ReadTimeout.
+	// one of these slots for the consumer's ReadTimeout.
 	maxConnecting = 64
 	// A failed connection is retried with exponential backoff from firstRetry to lastRetry.
 	firstRetry = 250 * time.Millisecond
@@ -18,23 +18,26 @@ const (
 
 // view is a list of the topic's producers at one moment.
 type view struct {
-	// producers holds the addresses, as host:port, in the response that has just arrived.
+	// producers holds the host:port addresses from the response that has just arrived.
 	producers []string
 	// listedEarlier holds the addresses from the most recent responses of the other polled servers.
 	// These producers do not count as missing. The consumer does not connect to them either,
-	// because that could recreate a topic that has since been deleted.
+	// because connecting could recreate a topic that has since been deleted.
 	listedEarlier []string
-	// complete is true if the two lists together cover all listed producers. If it is false, a
-	// producer that is in neither list may or may not still be listed.
+	// complete is true if the producers and listedEarlier fields together cover every listed
+	// producer. If complete is false, a producer that is in neither field may still be listed by a
+	// server.
 	complete bool
-	// since is the time of the previous poll. A producer that is missing for the first time was
-	// unlisted after that time. since is zero for a stream, which reports changes as they happen.
+	// The since field is the time of the previous poll. A producer that is missing for the first
+	// time was unlisted after that time. The field is zero for a stream, which reports changes as
+	// they happen.
 	since time.Time
 }
 
 // producer is the state of one nsqd that the consumer is, or should be, connected to.
 type producer struct {
-	// expires is when to disconnect from the producer. It is zero while the producer is listed.
+	// expires is when to disconnect from the producer. The time is zero while the producer is
+	// listed.
 	expires time.Time
 	// queued is set while the producer is in connector.queue.
 	queued bool
@@ -56,7 +59,7 @@ type outcome struct {
 }
 
 // connector keeps a consumer connected to the producers in the latest view. Its fields belong to
-// the goroutine that calls run.
+// the goroutine that calls the run method.
 type connector struct {
 	d         *Discovery
 	consumer  Consumer
@@ -112,7 +115,7 @@ func (c *connector) run(ctx context.Context, views <-chan view) {
 
 // update queues a connection attempt for every producer that a view lists. That includes connected
 // producers, because a connection may have been lost without notice. If the view is complete,
-// update also starts the Linger period of each producer that has just disappeared from it.
+// update also starts the Linger period of each producer that has just disappeared from the view.
 func (c *connector) update(v view, now time.Time) {
 	c.setPaused(!v.complete, now)
 	listed := make(map[string]bool, len(v.producers))
@@ -145,8 +148,8 @@ func (c *connector) update(v view, now time.Time) {
 	}
 }
 
-// setPaused pauses or resumes the Linger countdown. The countdown is not restarted, because an
-// ordinary failover could then delay the disconnect until go-nsq has reconnected on its own.
+// setPaused pauses or resumes the Linger countdown. Resuming does not restart the countdown. If it
+// did, an ordinary failover could delay the disconnect until go-nsq has reconnected on its own.
 func (c *connector) setPaused(paused bool, now time.Time) {
 	switch wasPaused := !c.pausedAt.IsZero(); {
 	case paused && !wasPaused:
@@ -189,8 +192,9 @@ func (c *connector) enqueue(address string, p *producer) {
 	}
 }
 
-// disconnect disconnects the consumer from an nsqd. It must not be called while ConnectToNSQD is in
-// progress for that address, because that is a data race in go-nsq.
+// disconnect disconnects the consumer from an nsqd. The method must not be called while
+// ConnectToNSQD is in progress for that address, because calling both at once is a data race in
+// go-nsq.
 func (c *connector) disconnect(address string) {
 	delete(c.producers, address)
 	if err := c.consumer.DisconnectFromNSQD(address); err != nil {

@@ -1,7 +1,7 @@
 // Package discovery connects an NSQ consumer to the nsqds that have its topic, within milliseconds
-// of their registration. Instead of polling /lookup once a minute, it streams changes from a
-// raftlookupd replica's /watch endpoint, and fails over to another replica when that one is lost.
-// It also works with nsqlookupd, which it polls.
+// of their registration. Instead of polling /lookup once a minute, the package streams changes from
+// a raftlookupd replica's /watch endpoint, and fails over to another replica when the current
+// replica is lost. The package also works with nsqlookupd, by polling it.
 //
 // The package does not consume messages and does not import go-nsq. It only tells an nsq.Consumer
 // (go-nsq v1.1.0) when to connect and disconnect. Create a [Discovery] with [New], and call
@@ -13,14 +13,14 @@
 // # Goroutines
 //
 // Discovery.Run uses one goroutine to follow a replica, and one per address while it is searching
-// for a replica. It also starts one for each ConnectToNSQD call in progress, up to 64. It waits for
-// all of them before it returns. Publishers starts no goroutines.
+// for a replica. Run also starts a goroutine for each ConnectToNSQD call in progress, up to 64. Run
+// waits for all of these goroutines before it returns. Publishers starts no goroutines.
 //
 // # Guarantees
 //
 //   - The consumer is told to connect to each listed producer immediately, and again every few
 //     seconds, which restores lost connections.
-//   - The consumer is told to disconnect from a producer once it has been unlisted for
+//   - The consumer is told to disconnect from a producer once that producer has been unlisted for
 //     [Config.Linger]. Time during which replicas do not respond is not counted. Connections
 //     therefore stay open when a replica restarts, when all replicas are lost, and when an nsqd has
 //     to register again.

@@ -38,7 +38,7 @@ func newEventReader(r io.Reader) *eventReader {
 	return &eventReader{lines: lines}
 }
 
-// next blocks until the next event arrives. It returns an empty event for a comment line.
+// next blocks until the next event arrives. A comment line yields an empty event.
 func (r *eventReader) next() (event, error) {
 	e := event{}
 	r.data = r.data[:0]
@@ -64,8 +64,8 @@ func (r *eventReader) next() (event, error) {
 	return event{}, cmp.Or(r.lines.Err(), io.EOF)
 }
 
-// addressesIn returns the producers' TCP addresses from a /lookup response or a topic event. It
-// skips invalid addresses.
+// addressesIn returns the producers' TCP addresses from a /lookup response or a topic event.
+// Invalid addresses are skipped.
 func addressesIn(data []byte) ([]string, error) {
 	var answer struct {
 		Producers []struct {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// poll returns one server's /lookup response, or an empty view on error. It logs only the first in
-// a series of errors.
+// poll returns one server's /lookup response, or an empty view on error. Only the first in a series
+// of errors is logged.
 func (s *source) poll(ctx context.Context, srv *server) view {
 	a, err := s.lookup(ctx, srv.base)
 	if err != nil && !srv.failing && ctx.Err() == nil {

@@ -24,8 +24,8 @@ const (
 	publishersPause = time.Second
 	// publishersStale is the maximum staleness of a response.
 	publishersStale = 5 * time.Second
-	// A failed nsqd is tried last for a while. That period starts at firstAbsence and doubles with
-	// each failure, up to lastAbsence.
+	// After an nsqd fails, it is placed last in the order for a period. That period starts at
+	// firstAbsence and doubles with each failure, up to lastAbsence.
 	firstAbsence = time.Second
 	lastAbsence  = time.Minute
 )
@@ -34,7 +34,8 @@ const (
 var ErrNoPublisher = errors.New("discovery: no nsqd accepts messages")
 
 // Publishers tracks the nsqds that a program can publish to, which are the ones that are alive and
-// not drained. Create one with NewPublishers and start Run. It is safe for concurrent use.
+// not drained. Create one with NewPublishers and start Run. A Publishers is safe for concurrent
+// use.
 type Publishers struct {
 	source *source
 	// replica is the index in source.order of the replica that Run is polling.
@@ -43,7 +44,7 @@ type Publishers struct {
 	mu sync.Mutex
 	// known is closed after the first response.
 	known chan struct{}
-	// having holds the TCP addresses of the nsqds that have the topic.
+	// The having field holds the TCP addresses of the nsqds that have the topic.
 	having []string
 	others []string
 	// absent holds the backoff of each nsqd that recently failed.
@@ -58,11 +59,11 @@ type absence struct {
 	until  time.Time
 }
 
-// NewPublishers returns a Publishers, or an error that lists every problem with cfg. It uses the
-// Addresses, Topic, Token, TLS, Client and Logger fields, and starts no goroutines.
+// NewPublishers returns a Publishers, or an error that lists every problem with cfg. NewPublishers
+// uses the Addresses, Topic, Token, TLS, Client and Logger fields, and starts no goroutines.
 //
 // If Topic is set, nsqds that already have the topic are preferred, because consumers are already
-// connected to them. Otherwise all nsqds are treated equally.
+// connected to them. If Topic is empty, all nsqds are treated equally.
 func NewPublishers(cfg Config) (*Publishers, error) {
 	d, err := newDiscovery(cfg)
 	if err != nil {
@@ -83,7 +84,7 @@ func (p *Publishers) Run(ctx context.Context) error {
 	if p.source.d.cfg.Client == nil {
 		defer p.source.client.CloseIdleConnections()
 	}
-	// after holds the query parameters that turn the next request into a long poll.
+	// The after variable holds the query parameters that turn the next request into a long poll.
 	after := ""
 	for failed := 0; ctx.Err() == nil; {
 		from := p.source.order[p.replica]
@@ -108,8 +109,8 @@ func (p *Publishers) Run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// ask fetches the list from a replica. It returns the query parameters that wait for the next
-// change.
+// ask fetches the list from a replica. The result holds the query parameters that make the next
+// request wait for the next change.
 func (p *Publishers) ask(ctx context.Context, base, after string) (next string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, publishersWait+requestTimeout)
 	defer cancel()
@@ -218,11 +219,12 @@ func (p *Publishers) Worked(address string) {
 }
 
 // Publish calls the send function with each address from Addresses in turn, until a call succeeds
-// or ctx is canceled. If no call succeeds, it returns all of the errors joined, or ErrNoPublisher
-// if there are no nsqds. If no replica has responded yet, Publish waits for the first response.
+// or ctx is canceled. If no call succeeds, Publish returns all of the errors joined, or
+// ErrNoPublisher if there are no nsqds. If no replica has responded yet, Publish waits for the
+// first response.
 //
-// An nsqd can accept a message even though send returns an error, so consumers may receive
-// duplicates.
+// An nsqd can accept a message even though the send function returns an error, so consumers may
+// receive duplicates.
 func (p *Publishers) Publish(ctx context.Context, send func(address string) error) error {
 	select {
 	case <-p.known:

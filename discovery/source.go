@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// minStreamLife is how long a stream must last to count as a success. This applies backoff to a
-	// server that accepts streams and closes them right away.
+	// minStreamLife is how long a stream must last to count as a success. The minimum ensures that
+	// backoff applies to a server that accepts streams and closes them right away.
 	minStreamLife = 10 * time.Second
 	// reconnectSpread is the maximum random delay after a stream is lost, so that a failed
 	// replica's clients do not all reconnect at once.
@@ -35,7 +35,8 @@ var (
 )
 
 // source follows one replica at a time and sends views of the producers. Its fields belong to the
-// goroutine that calls run, except that each tryServer goroutine owns its server while it runs.
+// goroutine that calls the run method. The exception is that each running tryServer goroutine owns
+// the server that it is trying.
 type source struct {
 	d      *Discovery
 	views  chan<- view
@@ -105,7 +106,8 @@ func (s *source) moveToEnd(from *server, life time.Duration) {
 	}
 }
 
-// failed doubles the server's backoff, up to limit, and schedules the next attempt with jitter.
+// failed doubles the server's backoff, up to the given limit, and schedules the next attempt with
+// jitter.
 func (srv *server) failed(limit time.Duration) {
 	srv.delay = min(max(firstDelay, 2*srv.delay), limit)
 	srv.next = time.Now().Add(srv.delay - srv.delay/10 + rand.N(srv.delay/5+1))
@@ -118,10 +120,10 @@ type result struct {
 	answer view
 }
 
-// find returns the first stream that delivers the topic's state, or nil if ctx is canceled. It
-// tries the servers in order, and adds the next one as soon as an earlier one fails or has not
-// responded within attemptDelay. It keeps retrying all of them. In the meantime, it sends views
-// built from their /lookup responses.
+// find returns the first stream that delivers the topic's state, or nil if ctx is canceled. The
+// servers are tried in order. The attempt on the next server starts as soon as an earlier server
+// fails or has not responded within attemptDelay. find keeps retrying all of the servers. In the
+// meantime, it sends views built from their /lookup responses.
 func (s *source) find(ctx context.Context) *stream {
 	searching, stop := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -153,8 +155,8 @@ func (s *source) find(ctx context.Context) *stream {
 	}
 }
 
-// pollResults holds each server's last response to /lookup. A producer is missing only if none of
-// them lists it, because stock nsqlookupds do not know each other's producers.
+// pollResults holds each server's last response to /lookup. A producer counts as missing only if no
+// server lists it, because stock nsqlookupds do not know each other's producers.
 type pollResults map[*server]pollResult
 
 type pollResult struct {
@@ -178,9 +180,9 @@ func (r pollResults) add(from *server, response view, servers int, now time.Time
 	return v
 }
 
-// tryServer keeps trying to open a stream from one server, and polls /lookup after each failure. It
-// returns when it succeeds or when the searching context is canceled. The stream itself lives until
-// ctx is canceled.
+// tryServer keeps trying to open a stream from one server, and polls /lookup after each failure.
+// tryServer returns when a stream opens or when the searching context is canceled. The stream
+// itself lives until ctx is canceled.
 func (s *source) tryServer(ctx, searching context.Context, srv *server, results chan<- result) {
 	for {
 		sleep(searching, time.Until(srv.next))

@@ -11,7 +11,7 @@ import (
 
 const (
 	// maxStale is the value of the max_stale parameter. A replica rejects or closes the stream once
-	// it has been without a leader for longer than this.
+	// the replica has been without a leader for longer than this.
 	maxStale = "2s"
 	// oldReplicaTimeout replaces Silence for replicas of release 0.1.0, which always send a heartbeat every 10 s.
 	oldReplicaTimeout = 30 * time.Second
@@ -93,8 +93,8 @@ func (s *source) begin(t *stream) error {
 	return nil
 }
 
-// next reads an event and updates the stream's current view. It reports whether the event was about
-// the topic.
+// next reads an event and updates the stream's current view. The first result reports whether the
+// event was about the topic.
 func (t *stream) next() (news bool, err error) {
 	e, err := t.events.next()
 	switch {
@@ -135,7 +135,7 @@ func cause(ctx context.Context, err error) error {
 }
 
 // timeoutReader resets the silence timer on each Read, so that the stream is closed if no data
-// arrives within limit.
+// arrives within the time limit.
 type timeoutReader struct {
 	from    io.Reader
 	silence *time.Timer

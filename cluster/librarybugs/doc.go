@@ -3,6 +3,6 @@
 // has been fixed and the workaround can be removed.
 //
 // The tests are skipped unless LIBRARY_PROOFS=1, because only a new version of the library can
-// change their results. `make library-proofs` runs them, and CI does so nightly and when go.mod
+// change their results. `make library-proofs` runs them, and CI runs them nightly and when go.mod
 // changes.
 package librarybugs

@@ -1,9 +1,9 @@
 // Command lookupctl inspects and manages a raftlookupd cluster. Run `lookupctl help` for its
 // commands.
 //
-// All of the logic is in package ctl, so that tests can run it without starting a process. The
-// first SIGINT or SIGTERM cancels the command. A second one kills the process, in case the command
-// hangs.
+// All of the logic is in the ctl package, so that tests can run lookupctl without starting a
+// process. The first SIGINT or SIGTERM cancels the command. A second signal kills the process, in
+// case the command hangs.
 package main
 
 import (

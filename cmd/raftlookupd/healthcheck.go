@@ -35,8 +35,8 @@ same way. For a path that needs a token, use -token-file FILE.
 `
 
 // healthcheck runs "raftlookupd healthcheck". The command exists because the container image has no
-// shell or HTTP client. It validates no unrelated settings, so that a typo in the configuration
-// file cannot make a running replica look unhealthy.
+// shell or HTTP client. The command does not validate unrelated settings, so that a typo in the
+// configuration file cannot make a running replica look unhealthy.
 func healthcheck(args, environ []string, out io.Writer) error {
 	h, err := config.ParseHealth(args, environ)
 	if errors.Is(err, flag.ErrHelp) {
@@ -57,7 +57,7 @@ func healthcheck(args, environ []string, out io.Writer) error {
 	return nil
 }
 
-// ready returns an error unless the replica responds with 200. It ignores HTTP proxy settings,
+// ready returns an error unless the replica responds with 200. HTTP proxy settings are ignored,
 // because the replica is on the local network.
 func ready(h config.Health) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)

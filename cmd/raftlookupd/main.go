@@ -2,11 +2,11 @@
 // replicates its registry with Raft. Run it with -help for its flags and subcommands.
 //
 // This package holds only what concerns the process: arguments, signals, memory limits and exit
-// codes. The replica itself is in package daemon, so that tests can run it in-process.
+// codes. The replica itself is in the daemon package, so that tests can run it in-process.
 //
 // A fatal error is printed as one line on stderr at any log level. Stderr is written through a
 // logging.Buffer, so a slow reader cannot block the replica; only the Go runtime's crash output
-// bypasses it.
+// bypasses the buffer.
 package main
 
 import (
@@ -25,8 +25,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// Exit codes. -settings-exit-code replaces exitUsage, and also exitFailed if a configured file is
-// invalid.
+// These are the exit codes. The value of -settings-exit-code replaces exitUsage. If a configured
+// file is invalid, that value also replaces exitFailed.
 const (
 	exitFailed = 1
 	exitUsage  = 2
@@ -83,7 +83,7 @@ func run(args []string, stderr *logging.Buffer) int {
 	return code
 }
 
-// subcommand runs the named subcommand. known is false if there is no such subcommand.
+// subcommand runs the named subcommand. The known result is false if there is no such subcommand.
 func subcommand(name string, args []string, stderr io.Writer) (err error, known bool) {
 	switch name {
 	case "config":

@@ -15,8 +15,8 @@ import (
 // memory-mapped Raft log and for the program itself.
 const heapPercent = 85
 
-// limitHeap sets Go's soft memory limit below the cgroup's limit, unless GOMEMLIMIT is set.
-// Otherwise Go would let the heap grow to twice its live size, regardless of the cgroup.
+// limitHeap sets Go's soft memory limit below the cgroup's limit, unless GOMEMLIMIT is set. Without
+// a soft limit, Go would let the heap grow to twice its live size, regardless of the cgroup.
 func limitHeap(log *slog.Logger) {
 	if _, set := os.LookupEnv("GOMEMLIMIT"); set {
 		return
@@ -32,15 +32,17 @@ const (
 	// minHeadroom is how much the heap may always grow between two collections. With Go's default, a
 	// replica with a small registry and many lookups collects dozens of times per second.
 	minHeadroom = 6 << 20
-	// growthPercent is how much a larger heap may grow. It is below Go's default of 100 because most
-	// of such a heap is the registry, and applying entries produces little garbage.
+	// growthPercent is how much a larger heap may grow. The value is below Go's default of 100
+	// because most of such a heap is the registry, and applying entries produces little garbage.
 	growthPercent = 60
-	// maxSaving bounds the memory that growthPercent saves over Go's default. Marking gets much slower
-	// once the heap outgrows the CPU's caches, so the largest heaps need their full headroom.
+	// maxSaving bounds the memory that growthPercent saves compared with Go's default. Marking gets
+	// much slower once the heap outgrows the CPU's caches, so the largest heaps need their full
+	// headroom.
 	maxSaving = 32 << 20
 	// maxGCPercent keeps Go's minimum heap size, which is 4 MiB times GOGC, near minHeadroom.
 	maxGCPercent = 200
-	// gcPercentStep is the granularity of GOGC, which keeps it from changing at every collection.
+	// gcPercentStep is the granularity of GOGC. Rounding to this step keeps GOGC from changing at
+	// every collection.
 	gcPercentStep = 5
 )
 
@@ -59,8 +61,8 @@ func paceCollector() {
 	}
 }
 
-// adjustGCPercent replaces the current GOGC value if necessary, which briefly stops the world, and
-// schedules itself to run after the next collection.
+// adjustGCPercent replaces the current GOGC value if necessary, and schedules itself to run after
+// the next collection. Replacing the value briefly stops the world.
 func adjustGCPercent(current int) {
 	samples := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"},

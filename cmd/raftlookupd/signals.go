@@ -9,8 +9,8 @@ import (
 
 // untilSignal returns a context that is canceled by the first SIGINT or SIGTERM. A second signal
 // exits the process immediately, because a graceful shutdown can wait up to 23 s for a disk or the
-// network. A wrapper that forwards signals must therefore send each signal only once. Calling stop
-// restores the default handling.
+// network. A wrapper that forwards signals must therefore send each signal only once. Calling the
+// returned function restores the default handling.
 func untilSignal() (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
@@ -36,7 +36,7 @@ func untilSignal() (ctx context.Context, stop func()) {
 	}
 }
 
-// onHangup calls reload for every SIGHUP, until stop is called.
+// onHangup calls the reload callback for every SIGHUP, until the returned function is called.
 func onHangup(reload func()) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGHUP)

@@ -57,8 +57,8 @@ func (r Release) zip(w io.Writer, top string, folders []string) error {
 	return errors.Join(err, archive.Close())
 }
 
-// eachFile calls add for each file in the directories, sorted by name, with a mode that does not
-// depend on the umask.
+// eachFile calls the add callback for each file in the directories, sorted by name. The mode passed
+// to the callback does not depend on the umask.
 func eachFile(folders []string, add func(name string, mode int64, content []byte) error) error {
 	for _, folder := range folders {
 		err := fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error {

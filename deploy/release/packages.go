@@ -12,7 +12,7 @@ import (
 )
 
 // pack builds a deb or rpm package, as defined by nfpm.yaml, from the files that Make has staged in
-// work.
+// the work directory.
 func (r Release) pack(work, arch, format string) error {
 	here := filepath.Join(r.Root, "deploy/release")
 	values := map[string]string{

@@ -93,8 +93,8 @@ func atOnce(tasks []func() error) error {
 	return errors.Join(errs...)
 }
 
-// stage writes the files that accompany the programs: common ones to work/common, those for Linux
-// to work/linux, and those for packages to work/packaged. It also writes the SBOM.
+// stage writes the files that accompany the programs. Common files go to work/common, Linux files
+// to work/linux, and files for packages to work/packaged. stage also writes the SBOM.
 func (r Release) stage(work string) error {
 	modules, err := r.modules()
 	if err != nil {
@@ -132,8 +132,8 @@ func (r Release) stage(work string) error {
 		r.stageDocuments(work), r.stageCompletions(work))
 }
 
-// stageDocuments stages the documentation for archives with the common files, and the documentation
-// for packages in work/packaged/documents.
+// stageDocuments stages two copies of the documentation. The copy for archives goes with the common
+// files, and the copy for packages goes to work/packaged/documents.
 func (r Release) stageDocuments(work string) error {
 	archived, archivedErr := documents.Archived(r.Root)
 	installed, installedErr := documents.Installed(r.Root)
@@ -166,7 +166,7 @@ func (r Release) stageCompletions(work string) error {
 	return nil
 }
 
-// goBuild builds static programs for a target into the directory out. The zero Target is this
+// goBuild builds static programs for a target into the output directory. The zero Target means this
 // machine.
 func (r Release) goBuild(t Target, out, packages string) error {
 	if err := os.MkdirAll(out, 0o755); err != nil {
@@ -177,8 +177,8 @@ func (r Release) goBuild(t Target, out, packages string) error {
 	return err
 }
 
-// command returns a go command for a target. It ignores local settings that would change the
-// binaries.
+// command returns a go command for a target. The command ignores local settings that would change
+// the binaries.
 func (r Release) command(t Target, args ...string) *exec.Cmd {
 	cmd := exec.Command("go", args...)
 	cmd.Dir = r.Root
@@ -187,7 +187,8 @@ func (r Release) command(t Target, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// output runs a command and returns what it prints. An error contains what it printed to stderr.
+// output runs a command and returns what it prints. If the command fails, the error contains what
+// the command printed to stderr.
 func output(cmd *exec.Cmd) ([]byte, error) {
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

@@ -12,8 +12,8 @@ type Phase uint8
 const (
 	// New means that the replica belongs to no cluster.
 	New Phase = iota
-	// Joining is like New, but the replica has left a cluster or was told to join one, so it never
-	// bootstraps a cluster on its own.
+	// Joining is like New, but the replica has left a cluster or was told to join one. A replica in
+	// this phase never bootstraps a cluster on its own.
 	Joining
 	// Forming means that the replica may have written the first entry of a new cluster.
 	Forming
@@ -45,7 +45,7 @@ func (p Phase) String() string {
 }
 
 // Enter moves the replica to phase p and applies the change function to the identity, in one
-// durable write. It returns an error if p may not follow the current phase.
+// durable write. Enter returns an error if p may not follow the current phase.
 func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	return d.update(func(me *Identity) error {
 		if !slices.Contains(next[me.Phase], p) {
@@ -57,8 +57,8 @@ func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	})
 }
 
-// phaseFlags encodes a Phase in IdentityFile. It uses the fields of release 0.1.0, so that the file
-// can still be read after a rollback.
+// phaseFlags encodes a Phase in IdentityFile. The fields are the same as in release 0.1.0, so that
+// release can still read the file after a rollback.
 type phaseFlags struct {
 	Forming      bool `json:"forming,omitempty"`
 	Bootstrapped bool `json:"bootstrapped"`

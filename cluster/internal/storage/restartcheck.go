@@ -11,8 +11,8 @@ import (
 )
 
 // restartCheck detects changes to the files of a running replica that would make its next start
-// fail. The replica would not otherwise notice, because it keeps the files open or their content in
-// memory.
+// fail. Without this check the replica would not notice such changes, because it holds each file
+// open or has already read it into memory.
 type restartCheck struct {
 	data *DataPath
 	// log describes LogFile as it was when it was opened.
@@ -21,20 +21,20 @@ type restartCheck struct {
 	mu sync.Mutex
 	// seen holds the JSON files that have existed at some point since startup.
 	seen map[string]bool
-	// verified describes the state file of the last snapshot that passed verification.
+	// verified describes the state file of the most recently verified snapshot.
 	verified fs.FileInfo
 }
 
 func newRestartCheck(d *DataPath) *restartCheck {
-	// If Stat fails, checkLog reports that later.
+	// If Stat fails, checkLog reports the problem later.
 	log, _ := os.Stat(d.Path(LogFile))
 	return &restartCheck{data: d, log: log, seen: make(map[string]bool)}
 }
 
-// CheckRestart returns a one-line error if a restart from this data path would fail. It reads the
-// small files each time, but reads a snapshot only if it has changed. It does not verify the pages
-// of LogFile, because they change while they are being read. It is safe for concurrent use, and
-// blocks if the disk hangs.
+// CheckRestart returns a one-line error if a restart from this data path would fail. CheckRestart
+// reads the small files on every call, but reads a snapshot only if the snapshot has changed. The
+// pages of LogFile are not verified, because they may change while they are being read.
+// CheckRestart is safe for concurrent use, and blocks if the disk hangs.
 func (s *Stores) CheckRestart() error {
 	c := s.restart
 	if c == nil {

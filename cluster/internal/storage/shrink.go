@@ -11,12 +11,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// isLoose reports whether LogFile has enough free pages to be worth compacting at startup.
+// isLoose reports whether LogFile has enough free pages to be worth compacting at startup. The
+// entries argument is the total size of the log's entries in bytes.
 func isLoose(size int64, entries int) bool { return size >= 32<<20 && size >= 4*int64(entries) }
 
 // shrink compacts LogFile if it consists mostly of free pages, which bbolt reuses but never
-// releases. The argument is the total size of the log's entries in bytes. The file keeps its owner,
-// permissions and location. An error or a crash leaves the old file in place.
+// releases. The entries argument is the total size of the log's entries in bytes. The file keeps
+// its owner, permissions and location. An error or a crash leaves the old file in place.
 func (d *DataPath) shrink(entries int) error {
 	path, err := platform.FollowLinks(d.Path(LogFile))
 	if err != nil {

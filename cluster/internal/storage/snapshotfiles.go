@@ -14,8 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The files of a snapshot. The names and formats are hashicorp/raft's. They are read here without
-// the library, because opening its store writes to the directory.
+// These constants name the files of a snapshot. hashicorp/raft defines the names and the formats.
+// This package reads the files directly, because opening the library's snapshot store writes to the
+// directory.
 const (
 	snapshotMeta  = "meta.json"
 	snapshotState = "state.bin"
@@ -31,7 +32,7 @@ type snapshotFiles struct {
 	rawMeta []byte
 }
 
-// readSnapshotMeta parses the metadata of the snapshot in dir. It verifies no checksum.
+// readSnapshotMeta parses the metadata of the snapshot in dir. No checksum is verified.
 func readSnapshotMeta(dir string) (*snapshotFiles, error) {
 	raw, err := readSmallFile(filepath.Join(dir, snapshotMeta))
 	if err != nil {
@@ -55,8 +56,8 @@ func (s *snapshotFiles) verifyMeta() error {
 	return nil
 }
 
-// readState verifies the checksum and the size of the state. It then passes the state to the read
-// callback, which may be nil.
+// readState verifies the checksum and the size of the state. readState then passes the state to the
+// read callback, which may be nil.
 func (s *snapshotFiles) readState(read func(io.Reader) error) error {
 	f, err := os.Open(filepath.Join(s.dir, snapshotState))
 	if err != nil {
@@ -78,8 +79,8 @@ func (s *snapshotFiles) readState(read func(io.Reader) error) error {
 	return read(bufio.NewReader(io.NewSectionReader(f, 0, size)))
 }
 
-// finishSnapshot adds a checksum to the metadata that the library has written, and transfers the
-// snapshot to the owner of the data path.
+// finishSnapshot adds a checksum to the metadata that the library has written, and gives the
+// snapshot's files the same owner as the data path.
 func (d *DataPath) finishSnapshot(id string) error {
 	dir := filepath.Join(d.Path(SnapshotDir), id)
 	d.adopt(dir, filepath.Join(dir, snapshotMeta), filepath.Join(dir, snapshotState))

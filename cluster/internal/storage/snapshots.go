@@ -22,9 +22,9 @@ type SnapshotStore struct {
 	raft.SnapshotStore
 	host host.Host
 	dir  string
-	// cover is VoteStore.cover. It may be nil.
+	// cover is set to the VoteStore.cover method, or is nil.
 	cover func(term uint64) error
-	// finish is DataPath.finishSnapshot. It may be nil.
+	// finish is set to the DataPath.finishSnapshot method, or is nil.
 	finish func(id string) error
 
 	mu sync.Mutex
@@ -79,8 +79,8 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 
 // Create implements raft.SnapshotStore. It rejects a snapshot that is older than the newest one,
 // which can happen when a transfer is delayed. Restoring such a snapshot would roll the registry
-// back to before the start of the log. After the rejection, the leader probes this replica's log
-// and continues after the newest snapshot.
+// back to a point before the first entry in the log. After the rejection, the leader probes this
+// replica's log and continues after the newest snapshot.
 func (s *SnapshotStore) Create(
 	version raft.SnapshotVersion,
 	index, term uint64,
@@ -110,13 +110,14 @@ type snapshotSink struct {
 	// end is the last entry that the snapshot covers.
 	end    Entry
 	closed bool
-	// err is the result of the first Close. The library returns nil from later calls.
+	// err is the result of the first call to Close. It is saved because the library's Close returns
+	// nil on later calls.
 	err error
 }
 
-// Close implements raft.SnapshotSink. When it returns nil the snapshot survives a power failure,
-// which matters because the log is compacted next. The library syncs the parent directory, but not
-// the snapshot's own.
+// Close implements raft.SnapshotSink. If Close returns nil, the snapshot will survive a power
+// failure. That guarantee matters because Raft compacts the log next. The library syncs only the
+// parent directory, so Close also syncs the snapshot's own directory.
 func (s *snapshotSink) Close() error {
 	if !s.closed {
 		s.closed = true
@@ -127,8 +128,8 @@ func (s *snapshotSink) Close() error {
 
 // finish closes and syncs the snapshot, and makes it the newest one.
 func (s *snapshotSink) finish() error {
-	// The library's Close also deletes older snapshots, which fails on Windows while one is being
-	// sent to another replica.
+	// The library's Close also deletes older snapshots. On Windows, that deletion fails while an
+	// older snapshot is being sent to another replica.
 	deleted := s.SnapshotSink.Close()
 	if deleted != nil && !platform.IsInUse(deleted) {
 		return deleted
@@ -150,8 +151,8 @@ func (s *snapshotSink) finish() error {
 	return nil
 }
 
-// removeRemains deletes the directories of partly deleted snapshots. Any that are still in use are
-// retried after the next snapshot.
+// removeRemains deletes the directories of partly deleted snapshots. If a directory is still in
+// use, its deletion is retried after the next snapshot.
 func (s *SnapshotStore) removeRemains() {
 	dirs, _ := filepath.Glob(filepath.Join(s.dir, "*"))
 	for _, path := range dirs {

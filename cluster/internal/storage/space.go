@@ -12,12 +12,12 @@ import (
 )
 
 // SpaceNeeded is how many bytes must be writable before a replica whose disk was full resumes
-// writing. It is larger than any entry.
+// writing. The value is larger than any log entry.
 //
 // A replica with a full disk keeps running, because it can still serve lookups and because all
-// replicas may run out of space together. Until a write of this size succeeds, it is not ready,
-// accepts no changes and does not campaign. A smaller write would prove nothing, since the entry
-// written after an election often fits when larger ones do not.
+// replicas may run out of space together. Until a write of this size succeeds, the replica is not
+// ready, accepts no changes and does not campaign. A smaller write would prove nothing, because the
+// small entry that follows an election often fits even when larger entries do not.
 const SpaceNeeded = 1 << 20
 
 // ErrDiskFull is returned by writes of the log while the disk is full.
@@ -56,8 +56,8 @@ type Space struct {
 }
 
 // WarnOfWrite logs a failed write to the data path, except when the cause is a disk that is already
-// known to be full. A full disk is logged once elsewhere, whereas such writes are retried every few
-// seconds.
+// known to be full. The full disk has already been logged once. Logging each failure would repeat
+// that message every few seconds, as the write is retried.
 func (s *Space) WarnOfWrite(log *slog.Logger, what string, err error) {
 	if s.Full() == nil || !IsDiskFull(err) {
 		log.Warn(what, "error", err)
@@ -113,7 +113,7 @@ func (s *Space) Close() {
 }
 
 // await blocks until there is space, and returns false if the replica is shutting down. Only Raft's
-// main loop calls it, so this replica looks paused to the other replicas while it waits.
+// main loop calls await, so this replica looks paused to the other replicas during the wait.
 func (s *Space) await() bool {
 	if s == nil {
 		return false

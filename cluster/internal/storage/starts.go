@@ -16,8 +16,8 @@ const (
 )
 
 // Start identifies one run of a replica's process. A copy of the data path would start with the
-// same number, so the nonce tells the two apart. Replicas of release 0.1.0 do not count their
-// starts and report the zero Start.
+// same number, so the nonce tells the copy and the original apart. Replicas of release 0.1.0 do not
+// count their starts and report the zero Start.
 type Start struct {
 	// Number counts the starts, beginning at 1.
 	Number uint64 `json:"start"`
@@ -63,16 +63,17 @@ func (s Starts) Next() Starts {
 	return Starts{s.Count + 1, all[max(0, len(all)-MaxStarts):]}
 }
 
-// startsContent is the content of StartsFile. It is separate from IdentityFile because release
-// 0.1.0 drops unknown fields when it rewrites that file, so a rollback would reset the count.
+// startsContent is the content of StartsFile. The history is not stored in IdentityFile, because
+// release 0.1.0 drops unknown fields when it rewrites that file. A rollback to that release would
+// then reset the count.
 type startsContent struct {
 	Format int    `json:"format"`
 	ID     string `json:"id"`
 	Starts
 }
 
-// CountStart durably records this start and returns the history. It must be called before anything
-// is sent to another replica.
+// CountStart durably records this start and returns the history. CountStart must be called before
+// anything is sent to another replica.
 func (d *DataPath) CountStart() (Starts, error) {
 	var known startsContent
 	_, err := readJSON(d.Path(StartsFile), &known)

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// RetainSnapshots is the number of snapshots kept on disk. Raft uses only the newest; the other is
-// for operators.
+// RetainSnapshots is the number of snapshots kept on disk. Raft uses only the newest; the older
+// snapshot is kept for operators.
 const RetainSnapshots = 2
 
 // Stores holds the log, the term, the votes and the snapshots of an open data path.
@@ -30,8 +30,8 @@ type Stores struct {
 	Space *Space
 	// Found is the state of the data path when it was opened.
 	Found LogState
-	// RaftLog is the monitored view of Log that Raft writes to. The owner sets it when it starts
-	// Raft.
+	// RaftLog is the monitored view of Log that Raft writes to. The owner of Stores sets this field
+	// when starting Raft.
 	RaftLog raft.LogStore
 
 	synced  *syncedBolt
@@ -39,9 +39,10 @@ type Stores struct {
 	restart *restartCheck
 }
 
-// OpenStores verifies the log and the newest snapshot of a data path, and opens them. It reads both
-// in full, which can take seconds, and writes nothing until both have passed. The caller must call
-// Close. Errors about the content wrap ErrData and end with advice for the operator.
+// OpenStores verifies the log and the newest snapshot of a data path, and opens them. OpenStores
+// reads both in full, which can take seconds, and writes nothing until both have passed
+// verification. The caller must call Close. Errors about the content wrap ErrData and end with
+// advice for the operator.
 func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 	contents, err := d.Verify()
 	if err != nil {
@@ -73,7 +74,7 @@ func OpenStores(d *DataPath, logger hclog.Logger) (*Stores, error) {
 
 // Close closes the files. Raft must not use them afterwards.
 func (s *Stores) Close() error {
-	// Ignore the error, because the record is optional and the disk may be full.
+	// Ignore the error, because recording the end of the log is optional and the disk may be full.
 	_ = s.recordLogEnd()
 	return errors.Join(s.Stable.close(), s.Bolt.Close())
 }

@@ -10,7 +10,7 @@ import (
 // TruncationWatch shuts the replica down if its log was truncated to make way for a new leader's
 // entries and those entries cannot be written.
 //
-// hashicorp/raft still believes in that case that its log holds the truncated entries (raft.go,
+// In that case, hashicorp/raft still believes that its log holds the truncated entries (raft.go,
 // appendEntries). As a follower, the replica would reject every leader from then on. As a leader,
 // it would leave a hole in its log and could never start again. A restart reloads the library's
 // state from disk.
@@ -20,8 +20,8 @@ type TruncationWatch struct {
 	Dir string
 	// Failed is called with the reason for shutting down. It must not block.
 	Failed func(error)
-	// Space is used to wait for free space when the disk is full. If it is nil, a full disk is
-	// fatal too.
+	// Space is used to wait for free space when the disk is full. If it is nil, a full disk is as
+	// fatal as any other write error.
 	Space *Space
 	// truncated is true between a truncation and the next successful append.
 	truncated atomic.Bool

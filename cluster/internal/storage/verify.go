@@ -19,9 +19,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// Verify reads and checks the whole log and the newest snapshot, without writing. It runs before
-// anything is opened for writing, because the libraries would panic on a corrupt file or silently
-// skip part of it. Errors wrap ErrData.
+// Verify reads and checks the whole log and the newest snapshot, without writing. Verify runs
+// before anything is opened for writing, because the libraries would panic on a corrupt file or
+// silently skip part of the file. Errors wrap ErrData.
 func (d *DataPath) Verify() (*Contents, error) {
 	snapshot, err := d.verifySnapshots()
 	if err != nil {
@@ -45,7 +45,7 @@ func (d *DataPath) Verify() (*Contents, error) {
 }
 
 // verifyLog reads every entry, the term and the vote. bbolt maps the file into memory, so an I/O
-// error is a memory fault, which verifyLog turns into an error.
+// error surfaces as a memory fault. verifyLog turns that fault into an error.
 func (d *DataPath) verifyLog() (state LogState, err error) {
 	path := d.Path(LogFile)
 	info, err := os.Stat(path)
@@ -65,7 +65,7 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 		}
 	}()
 	pages, err := verifyPages(path, info.Size())
-	// A file without buckets is left by a first start that was interrupted.
+	// An interrupted first start leaves a file without buckets.
 	if err != nil || (len(pages.buckets) == 0 && d.current.Phase != Member) {
 		return LogState{}, err
 	}
@@ -116,7 +116,7 @@ func unreachable(err error) bool {
 func readOnly() *bbolt.Options { return &bbolt.Options{ReadOnly: true, Timeout: lockTimeout} }
 
 // lockTimeout bounds the wait for bbolt's own file lock. No other replica can hold that lock,
-// because the data path is locked.
+// because this process has already locked the whole data path.
 const lockTimeout = time.Second
 
 // verifyPages verifies the structure of the file before bbolt opens it.
@@ -150,7 +150,7 @@ const (
 // pages is the result of verifyPages.
 type pages struct {
 	buckets []string
-	// entries holds the index ranges of the entries. The terms are not set.
+	// entries holds the index ranges of the entries. The terms in these spans are not set.
 	entries []span
 }
 

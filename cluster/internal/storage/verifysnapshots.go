@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// verifySnapshots verifies the checksums and the content of the newest snapshot, and returns it. It
-// returns nil if there is none.
+// verifySnapshots verifies the checksums and the content of the newest snapshot, and returns that
+// snapshot. The result is nil if there is no snapshot.
 func (d *DataPath) verifySnapshots() (*snapshotFiles, error) {
 	newest, err := d.newestSnapshot()
 	if err != nil || newest == nil {
@@ -31,8 +31,9 @@ func (d *DataPath) verifySnapshots() (*snapshotFiles, error) {
 	return newest, nil
 }
 
-// newestSnapshot returns the snapshot that the library will restore, or nil if there is none. It
-// returns an error if damaged metadata would make the library choose the wrong one.
+// newestSnapshot returns the snapshot that the library will restore, or nil if there is none.
+// newestSnapshot returns an error if damaged metadata would make the library choose the wrong
+// snapshot.
 func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 	dirs, err := d.snapshotDirs()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -70,7 +71,7 @@ func (d *DataPath) newestSnapshot() (*snapshotFiles, error) {
 }
 
 // CheckSnapshot reads a snapshot to its end, and returns an error unless the registry can be
-// restored from it. The end argument is the index of the last entry that it covers.
+// restored from it. The end argument is the index of the last entry that the snapshot covers.
 func CheckSnapshot(from io.Reader, end uint64) error {
 	registry := fsm.New()
 	if err := registry.Restore(from); err != nil {
@@ -97,7 +98,8 @@ func (d *DataPath) snapshotDirs() ([]string, error) {
 	return names, nil
 }
 
-// snapshotName is the parsed name of a snapshot's directory, by which the library orders snapshots.
+// snapshotName is the parsed name of a snapshot's directory. The library orders snapshots by these
+// fields.
 type snapshotName struct{ term, index, made uint64 }
 
 // parseSnapshotName parses a directory name, and returns false unless it names a complete snapshot.

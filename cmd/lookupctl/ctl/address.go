@@ -13,7 +13,7 @@ import (
 const defaultPort = "4161"
 
 // parseAddrs converts comma-separated lists of addresses to distinct base URLs without a trailing
-// slash. scheme is the default scheme.
+// slash. The scheme argument applies to addresses that have no scheme.
 func parseAddrs(lists []string, scheme string) ([]string, error) {
 	var bases []string
 	for _, list := range lists {

@@ -151,9 +151,10 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	return topology.Plan(declared, present, holders, o), nil
 }
 
-// applyChanges performs the creations and deletions in changes. If the server does not support
-// applyPath, as with nsqlookupd, it sends one request per change. If it cannot create a channel on
-// an nsqd, it continues. The first result is the last such failure.
+// applyChanges performs the given creations and deletions. If the server does not support
+// applyPath, as with nsqlookupd, applyChanges sends one request per change. A failure to create a
+// channel on an nsqd does not stop the remaining changes. The first result is the last such
+// failure.
 func (p *program) applyChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete
@@ -210,7 +211,8 @@ func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) 
 			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
 			var r *responseError
 			if step.action == topology.Delete && errors.As(err, &r) && r.status == http.StatusNotFound {
-				return nil // Someone else has already deleted it.
+				// Someone else has already deleted the topic or channel.
+				return nil
 			}
 			return err
 		})

@@ -46,8 +46,8 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 				return made, err
 			}
 		}
-		// The retry period starts after the first attempt, because a stalled attempt could use all
-		// of it.
+		// The retry period starts after the first attempt, because a stalled attempt could use up
+		// the whole period.
 		send := func() error { return c.postBody(ctx, applyPath, body.Bytes()) }
 		if err = send(); canRetry(err) {
 			err = p.retryUntilLeader(ctx, send)
@@ -81,8 +81,8 @@ func (p *program) post(ctx context.Context, path string, e entry) error {
 	})
 }
 
-// retryUntilLeader calls send, and retries transient failures such as a missing leader for up to one
-// request timeout.
+// retryUntilLeader calls the send function. After a transient failure, such as a missing leader, it
+// retries for up to one request timeout.
 func (p *program) retryUntilLeader(ctx context.Context, send func() error) error {
 	limit := time.Now().Add(p.client.timeout)
 	for {

@@ -81,7 +81,7 @@ func describeRestartable(r doctor.Restart) string {
 }
 
 // awaitRestartable repeats the check until it passes or check.wait is over, and returns the last
-// result. It prints what it is waiting for whenever that changes.
+// result. The reason for waiting is printed whenever it changes.
 func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doctor.Restart, error) {
 	deadline := time.Now().Add(check.wait)
 	var shown string

@@ -17,7 +17,7 @@ import (
 )
 
 // findNsqlookupd returns the HTTP address of the nsqlookupd on the named machine, if an in-place
-// migration is about to replace that nsqlookupd. Otherwise it returns "".
+// migration is about to replace that nsqlookupd. If there is no such nsqlookupd, the result is "".
 func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string) string {
 	isReplica := slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Alive })
 	if isReplica || len(s.Replaces) == 0 {
@@ -35,10 +35,10 @@ func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string
 	return ""
 }
 
-// checkReplacement returns why the nsqlookupd at address must not be stopped yet. It compares the
-// nsqlookupd's data with the cluster's, instead of relying on the replicas' reports of what they
-// have copied. The cheap checks run first, because reading all channels can take an nsqlookupd a
-// minute.
+// checkReplacement returns why the nsqlookupd at address must not be stopped yet. checkReplacement
+// compares the nsqlookupd's data with the cluster's data, instead of relying on the replicas'
+// reports of what they have copied. The cheap checks run first, because reading all channels can
+// take an nsqlookupd a minute.
 func (p *program) checkReplacement(ctx context.Context, s *api.Status, address string, single bool) ([]string, error) {
 	if reasons := doctor.Unsettled(s); len(reasons) > 0 {
 		return reasons, nil
@@ -95,8 +95,8 @@ func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) 
 	return doctor.NotConnected(listed, nsqds), err
 }
 
-// countMissing describes what the nsqlookupd has and the cluster lacks, such as "3 topics". It
-// compares channels only if no topic is missing. It returns "" if the cluster lacks nothing.
+// countMissing describes what the nsqlookupd has and the cluster lacks, such as "3 topics".
+// Channels are compared only if no topic is missing. The result is "" if the cluster lacks nothing.
 func (p *program) countMissing(ctx context.Context, old *client) (string, error) {
 	var list struct{ Topics []string }
 	if err := old.get(ctx, "/topics", nil, &list); err != nil {

@@ -103,7 +103,7 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 }
 
 // resolveNode translates the name that the user gave for an nsqd to its node in the registry
-// (broadcast_address:http_port). The nsqd must have the topic, unless topic is "*".
+// (broadcast_address:http_port). The nsqd must have the topic, unless the topic argument is "*".
 func (p *program) resolveNode(ctx context.Context, topic, name string) (string, error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
@@ -130,8 +130,8 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 const maxNsqdsListed = 5
 
 // stillOnNsqdsWarning returns the lines of a warning that a deleted topic or channel still exists on
-// nsqds. It returns nil if no nsqd has it, or if the replica cannot tell. Call it before the deletion,
-// because the deletion also removes the registrations.
+// nsqds. The result is nil if no nsqd has the topic or channel, or if the replica cannot tell. Call
+// this method before the deletion, because the deletion also removes the registrations.
 func (p *program) stillOnNsqdsWarning(ctx context.Context, topic, channel string) []string {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
@@ -144,7 +144,8 @@ func (p *program) stillOnNsqdsWarning(ctx context.Context, topic, channel string
 	kind, name, exists, effect := "topic", topic, "still exists", "consumers no longer find its messages"
 	if channel != "" && len(nsqds) > 0 {
 		kind, name, effect = "channel", channel, "other nsqds no longer create it with the topic"
-		// Only /debug tells which nsqds have a channel, and the caller may lack the permission.
+		// Only /debug tells which nsqds have a channel, and the caller may lack permission to read
+		// /debug.
 		if holders, err := p.client.holders(ctx); err == nil {
 			nsqds = holders(topic, channel)
 		} else {

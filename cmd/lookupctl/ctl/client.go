@@ -95,8 +95,8 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 	return c.do(ctx, http.MethodGet, path, query, into)
 }
 
-// do sends a request, failing over as described at tryEach. It decodes the JSON response into the
-// last argument, unless that is nil.
+// do sends a request, failing over as described at tryEach. The JSON response is decoded into the
+// last argument, unless that argument is nil.
 func (c *client) do(ctx context.Context, method, path string, query url.Values, into any) error {
 	return c.tryEach(ctx, method, path, func(base string) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
@@ -105,9 +105,10 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 	})
 }
 
-// tryEach calls the ask callback with each replica's base URL until one call succeeds. It fails
-// over if a replica does not respond or is unavailable. A POST under /cluster/ is not idempotent,
-// so it fails over only if the replica has certainly not started the operation.
+// tryEach calls the ask callback with each replica's base URL until one call succeeds. tryEach
+// fails over if a replica does not respond or is unavailable. A POST under /cluster/ is not
+// idempotent, so such a request fails over only if the replica has certainly not started the
+// operation.
 func (c *client) tryEach(ctx context.Context, method, path string, ask func(base string) error) error {
 	mayContinue := canRetry
 	if method == http.MethodPost {
@@ -176,8 +177,9 @@ func (c *client) exchange(
 	return nil
 }
 
-// open sends one request to one replica. If prepare is not nil, it can modify the request first.
-// Any status other than 200 is returned as an error. The caller must close the response body.
+// open sends one request to one replica. The prepare callback, if not nil, can modify the request
+// before it is sent. Any status other than 200 is returned as an error. The caller must close the
+// response body.
 func (c *client) open(
 	ctx context.Context,
 	method, base, path string,
@@ -212,8 +214,8 @@ func (c *client) open(
 // anyField marks a path whose response has no mandatory field.
 const anyField = "*"
 
-// mandatoryField maps a path to a field that its response always contains. For other paths, that field is
-// "message".
+// mandatoryField maps a path to a field that its response always contains. For paths that are not listed,
+// the mandatory field is "message".
 var mandatoryField = map[string]string{
 	debugPath:              anyField,
 	keyringPath:            "keys",
@@ -227,8 +229,8 @@ var mandatoryField = map[string]string{
 	"/cluster/fingerprint": "fingerprint",
 }
 
-// decode unmarshals a response. It returns an error if the response lacks the path's mandatory
-// field, which indicates that the server is not a lookupd.
+// decode unmarshals a response. decode returns an error if the response lacks the path's mandatory
+// field. A missing field indicates that the server is not a lookupd.
 func decode(path string, body []byte, into any) error {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(body, &fields); err != nil {
@@ -244,8 +246,8 @@ func decode(path string, body []byte, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// params builds a query from alternating names and values. It omits parameters whose value is
-// empty.
+// params builds a query from alternating names and values. Parameters with an empty value are
+// omitted.
 func params(pairs ...string) url.Values {
 	query := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {

@@ -84,9 +84,9 @@ func adviceOnUnknownOutcome(path string) string {
 		"' before retrying"
 }
 
-// pending returns a suffix for the error message if the write may still be applied, and "" if it
-// certainly failed. Without a leader, a replica queues a registry write for the next leader, but it
-// drops a membership change.
+// pending returns a suffix for the error message if the write may still be applied, and "" if the
+// write certainly failed. Without a leader, a replica queues a registry write for the next leader,
+// but it drops a membership change.
 func (r *responseError) pending() string {
 	if !r.dropped && (r.code == "NOT_COMMITTED" || r.code == "NO_LEADER" && commandToCheck[r.path] != "") {
 		return "; " + adviceOnUnknownOutcome(r.path)
@@ -176,8 +176,8 @@ func brief(base string, err error) string {
 // explainWait limits how long explain waits for the replica's status.
 const explainWait = 2 * time.Second
 
-// explain adds a reason to a NO_LEADER or NOT_READY error that has none. It gets the reason from
-// the status of the replica that sent the error, and leaves other errors unchanged.
+// explain adds a reason to a NO_LEADER or NOT_READY error that lacks a reason. The reason comes
+// from the status of the replica that sent the error. Other errors are left unchanged.
 func (c *client) explain(ctx context.Context, err error) {
 	var r *responseError
 	if !errors.As(err, &r) || r.reason != "" || r.path == statusPath || r.code != "NO_LEADER" && r.code != "NOT_READY" {
@@ -194,8 +194,8 @@ func (c *client) explain(ctx context.Context, err error) {
 	}
 }
 
-// notInCluster describes what a replica that is not in a cluster is waiting for. It returns "" for
-// a member.
+// notInCluster describes what a replica is waiting for before it can join a cluster. The result is
+// "" if the replica is already a member.
 func notInCluster(s *api.Status) string {
 	if s.Role != api.RoleNone || s.WaitingFor == "" {
 		return ""
@@ -203,8 +203,8 @@ func notInCluster(s *api.Status) string {
 	return s.Name + " is not in a cluster: " + s.WaitingFor
 }
 
-// whyReadOnly explains why the cluster cannot accept writes and how to fix that. It returns "" if there
-// is a leader or no known cause.
+// whyReadOnly explains why the cluster cannot accept writes and how to fix that. The result is "" if
+// there is a leader, or if the cause is unknown.
 func whyReadOnly(s *api.Status) string {
 	if s.Leader != "" || len(findings.WithoutNotes(s.Findings)) == 0 {
 		return ""

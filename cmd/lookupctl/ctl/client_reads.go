@@ -43,7 +43,7 @@ func (c *client) status(ctx context.Context) (*api.Status, error) {
 	if s.Summary.Title == "" {
 		if s.Leader == "" {
 			// The status does not say how long the cluster has been leaderless, so assume that it
-			// is longer than an election takes.
+			// has been leaderless for longer than an election takes.
 			s.LeaderlessMS = time.Minute.Milliseconds()
 		}
 		f := findings.Facts{Status: *s, Now: c.clock()}
@@ -67,9 +67,9 @@ func (c *client) channels(ctx context.Context, topic, consistency string) ([]str
 	return t.Channels, err
 }
 
-// channelsOf returns the channels of each topic that the wanted callback accepts. It needs a single
-// request with raftlookupd, and one per topic with nsqlookupd. The where argument is the server's
-// name in progress messages.
+// channelsOf returns the channels of each topic for which the wanted callback returns true. This
+// takes a single request to raftlookupd, or one request per topic to nsqlookupd. The where argument
+// is the server's name in progress messages.
 func (p *program) channelsOf(
 	ctx context.Context,
 	c *client,

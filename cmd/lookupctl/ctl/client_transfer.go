@@ -16,7 +16,7 @@ import (
 // A snapshot can be arbitrarily large, so transfers have an idle timeout instead of a deadline.
 
 // withIdleTimeout returns a context with an idle timeout, and a function that reports progress. The
-// context is canceled if that function is not called for the idle duration.
+// context is canceled if the idle duration passes without a call to that function.
 func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context, moved func(), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(idle, func() { cancel(fmt.Errorf("no progress for %s", idle)) })
@@ -26,8 +26,8 @@ func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context
 	}
 }
 
-// progressReader counts the bytes read in n, and calls the moved callback after each read that
-// returns data.
+// progressReader adds the number of bytes read to the n field, and calls the moved callback after
+// each read that returns data.
 type progressReader struct {
 	io.Reader
 	n     *atomic.Int64
@@ -48,7 +48,8 @@ func (r *progressReader) Read(b []byte) (int, error) {
 }
 
 // download requests path and passes the response body to the take callback. Once a response has
-// started, download does not fail over, because the callback may already have consumed part of it.
+// started, download does not fail over, because the callback may already have consumed part of the
+// body.
 func (c *client) download(ctx context.Context, path string, n *atomic.Int64, take func(io.Reader) error) error {
 	var taken error
 	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
@@ -69,8 +70,8 @@ func (c *client) download(ctx context.Context, path string, n *atomic.Int64, tak
 	return cmp.Or(err, taken)
 }
 
-// upload POSTs the named file and decodes the response. It counts the uploaded bytes in the sent
-// argument. It fails if the transfer makes no progress for c.timeout.
+// upload POSTs the named file and decodes the response. The number of bytes uploaded is added to
+// the sent argument. The upload fails if the transfer makes no progress for c.timeout.
 func (c *client) upload(
 	ctx context.Context,
 	path string,
@@ -93,7 +94,7 @@ func (c *client) upload(
 		}
 		sent.Store(0)
 		return c.exchange(ctx, http.MethodPost, base, path, query, func(r *http.Request) {
-			// The deferred call above closes the file, so the transport must not.
+			// The deferred call above closes the file, so the transport must not close it.
 			r.Body = io.NopCloser(&progressReader{Reader: file, n: sent, moved: moved})
 			r.ContentLength = info.Size()
 			r.Header.Set("Content-Type", "application/octet-stream")

@@ -84,8 +84,8 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 	}
 }
 
-// safeCompletions filters completion candidates, which shells print verbatim. It drops names that are too
-// long or contain control characters.
+// safeCompletions filters completion candidates, which shells print verbatim. Names that are too long or
+// contain control characters are dropped.
 func safeCompletions(names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return sanitize(name) != name })
 }

@@ -20,7 +20,7 @@ func forEach[T any](ctx context.Context, p *program, stage string, items []T, do
 }
 
 // concurrently calls the given function for each item, with at most maxConcurrent calls running at a time.
-// The first error cancels the rest.
+// The first error cancels the remaining calls.
 func concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrent)

@@ -23,7 +23,8 @@ func (e entry) kind() string {
 
 // String describes the entry, as in "channel archive of greetings".
 func (e entry) String() string {
-	name := e.channel + e.node // At most one of them is set.
+	// At most one of the two fields is set.
+	name := e.channel + e.node
 	if name == "" || e.topic == "" {
 		return e.kind() + " " + name + e.topic
 	}
@@ -33,8 +34,8 @@ func (e entry) String() string {
 // contents is the set of entries in a registry. The value is true for a tombstoned registration.
 type contents map[entry]bool
 
-// add merges topics, channels and nodes into c. A registration that is added twice is tombstoned if
-// either copy is.
+// add merges topics, channels and nodes into c. If a registration is added twice, a tombstone on
+// either copy marks it as tombstoned.
 func (c contents) add(topics map[string][]string, nodes []Node) {
 	for topic, channels := range topics {
 		c[entry{topic: topic}] = false
@@ -58,9 +59,10 @@ func (c contents) sorted() []entry {
 	})
 }
 
-// compareKind compares the entries of one kind in an import's source (the found argument) with this
-// cluster's (the here argument). It returns the counts, and the entries that this cluster lacks.
-// For producers, only tombstoned registrations count.
+// compareKind compares an import's source with this cluster, for entries of one kind. The found
+// argument holds the source's entries, and the here argument holds this cluster's. The results are
+// the counts and the entries that this cluster lacks. For producers, only tombstoned registrations
+// count.
 func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
 	counts.Skipped = make(map[string]int)
 	for _, e := range found.sorted() {

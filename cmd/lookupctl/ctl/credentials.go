@@ -30,7 +30,8 @@ func (a *credentialFlags) add(f *pflag.FlagSet) {
 type credentials struct {
 	tls   *tls.Config // nil unless --cacert or --cert is set
 	token string      // empty if there is no token
-	files certs.Files // the files that tls was loaded from
+	// the files from which the tls field was loaded
+	files certs.Files
 }
 
 // scheme returns the default scheme for addresses that do not specify one.
@@ -94,8 +95,8 @@ func (a *authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return a.Transport.RoundTrip(r)
 }
 
-// adviceOnTLS returns a suffix for an error message that explains how to fix a TLS mismatch. It
-// returns "" for other errors.
+// adviceOnTLS returns advice on how to fix a TLS mismatch, to be appended to the error message. For
+// any other error, the result is "".
 func adviceOnTLS(err error) string {
 	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError

@@ -3,6 +3,7 @@
 // names the problem and the next step.
 //
 // The package makes no decisions about the cluster: the replicas decide whether a leave, a removal
-// or a restore is safe. It keeps no state between runs, and no goroutine outlives Run. The JSON
-// output is a stable interface, defined by the exported types of this package and of package api.
+// or a restore is safe. The package keeps no state between runs, and no goroutine outlives Run. The
+// JSON output is a stable interface, defined by the exported types of this package and of the api
+// package.
 package ctl

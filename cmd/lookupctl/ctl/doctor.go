@@ -77,13 +77,13 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 	return p.showReport(c.Examine(ctx, doctorLimit))
 }
 
-// nsqdReconnectTime is how long an nsqd may take to reconnect to a restarted replica. It notices
-// the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
+// nsqdReconnectTime is how long an nsqd may take to reconnect to a restarted replica. The nsqd
+// notices the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
 const nsqdReconnectTime = time.Minute
 
 // connectionsLostSince reports whether nsqds may have lost a connection to a replica after the
-// given time. The history records a lost connection only if the nsqd had no other connection, so
-// replica restarts count too.
+// given time. The history records a lost connection only if the nsqd had no other connection. The
+// history alone can therefore miss a loss, so a replica restart also counts as one.
 func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool {
 	kinds := []history.Kind{history.NsqdCut, history.ReplicaStarted, history.ReplicaBack}
 	return slices.ContainsFunc(kinds, func(kind history.Kind) bool {

@@ -36,13 +36,15 @@ type Joined struct {
 	Role      string `json:"role"` // leader, voter or reader
 	ClusterID string `json:"cluster_id"`
 	Leader    string `json:"leader"`
-	Already   bool   `json:"already"` // true if it was already a member
+	// true if the replica was already a member
+	Already bool `json:"already"`
 }
 
 // Left is what `leave` prints.
 type Left struct {
-	Name    string       `json:"name"`
-	ID      string       `json:"id"`       // its former ID in the cluster
+	Name string `json:"name"`
+	// the replica's former ID in the cluster
+	ID      string       `json:"id"`
 	Remain  []api.Member `json:"remain"`   // sorted by name and ID
 	SeenOut bool         `json:"seen_out"` // true if a remaining replica confirmed the leave
 
@@ -69,12 +71,15 @@ type Verified struct {
 
 // Fingerprint is the result of verify for one replica.
 type Fingerprint struct {
-	Name        string `json:"name"`
-	ID          string `json:"id"`
-	HTTP        string `json:"http"`
-	Index       uint64 `json:"index"`       // 0 if it did not respond
-	Fingerprint string `json:"fingerprint"` // empty if it did not respond
-	Verdict     string `json:"verdict"`     // same, differs, gone, or why it did not respond
+	Name string `json:"name"`
+	ID   string `json:"id"`
+	HTTP string `json:"http"`
+	// 0 if the replica did not respond
+	Index uint64 `json:"index"`
+	// empty if the replica did not respond
+	Fingerprint string `json:"fingerprint"`
+	// same, differs, gone, or why the replica did not respond
+	Verdict string `json:"verdict"`
 
 	// down is true if the cluster considers the replica to be down.
 	down bool
@@ -100,7 +105,8 @@ type Lookup struct {
 
 // Producer is an nsqd.
 type Producer struct {
-	Node             string `json:"node"` // broadcast_address:http_port, as `topic tombstone` takes it
+	// broadcast_address:http_port, the form that `topic tombstone` accepts
+	Node             string `json:"node"`
 	RemoteAddress    string `json:"remote_address"`
 	Hostname         string `json:"hostname"`
 	BroadcastAddress string `json:"broadcast_address"`
@@ -147,7 +153,8 @@ type Draining struct {
 
 // Event is a line of `watch`.
 type Event struct {
-	Time time.Time `json:"time"` // when lookupctl noticed it
+	// when lookupctl noticed the event
+	Time time.Time `json:"time"`
 	// Event is one of topic_created, topic_deleted, channel_created, channel_deleted,
 	// producer_added, producer_removed, tombstoned and tombstone_cleared. A producer event with an
 	// empty Topic refers to the nsqd as a whole.
@@ -250,7 +257,8 @@ type ReplicaTLS struct {
 	Name string `json:"name"`
 	ID   string `json:"id"`
 	api.ClusterTLS
-	// HTTPS is off, optional or required. It is off without -tls-cert, and for releases before 0.4.0.
+	// HTTPS is off, optional or required. The value is off without -tls-cert, and for releases before
+	// 0.4.0.
 	HTTPS string `json:"https"`
 	Lacks string `json:"lacks"` // what to do before requiring TLS, if anything
 }

@@ -89,8 +89,8 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	})
 }
 
-// resolveDrained returns the node value for the nsqd that the user calls name. It also matches
-// drained nsqds that have disconnected.
+// resolveDrained translates the name that the user gave for an nsqd to its node in the registry.
+// Drained nsqds match even if they have disconnected.
 func (p *program) resolveDrained(ctx context.Context, name string) (string, error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
@@ -109,8 +109,9 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 	return "", absentf("unknown nsqd %s; nsqds: %s", name, p.listNodes(nodeNames(nodes)))
 }
 
-// awaitEmpty polls the nsqd until it is safe to stop, and prints the remaining messages whenever
-// they change. It gives up if the nsqd does not respond for the duration of --timeout.
+// awaitEmpty polls the nsqd until the nsqd is safe to stop, and prints a summary of the remaining
+// messages whenever that summary changes. awaitEmpty gives up if the nsqd does not respond for the
+// duration of --timeout.
 func (p *program) awaitEmpty(ctx context.Context, node string) error {
 	client := p.nsqdAPI().HTTP
 	defer client.CloseIdleConnections()

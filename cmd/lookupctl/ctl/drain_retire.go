@@ -13,9 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// retire tells the cluster that an nsqd was stopped on purpose. It applies to an nsqd that is
-// neither connected nor drained, and returns the notFound argument if the history has no nsqd of
-// that name.
+// retire tells the cluster that an nsqd was stopped on purpose. The method is for an nsqd that is
+// neither connected nor drained. If the history has no nsqd of that name, retire returns the
+// notFound argument.
 func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
 	candidates := matchDeparted(p.client.departed(ctx), name)
 	switch {
@@ -53,7 +53,8 @@ func (c *client) departed(ctx context.Context) []history.Producer {
 }
 
 // matchDeparted returns the nodes that match a name, which is a URL, host:port or host. The history
-// lists only TCP ports, so the replica decides whether another port is the HTTP port of an nsqd.
+// lists only TCP ports. If the name has a different port, the replica decides whether that is the
+// nsqd's HTTP port.
 func matchDeparted(departed []history.Producer, name string) []string {
 	if _, rest, found := strings.Cut(name, "://"); found {
 		name, _, _ = strings.Cut(rest, "/")

@@ -45,7 +45,7 @@ use its HTTP address (host:port).`,
 	return cmd
 }
 
-// enroll reconfigures the named nsqds, or all registered nsqds if names is empty.
+// enroll reconfigures the named nsqds, or all registered nsqds if no names are given.
 func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	s, err := p.client.status(ctx)
 	if err != nil {
@@ -122,8 +122,8 @@ func (p *program) writeEnrolled(pg *page, e Enrolled, keep bool) {
 	pg.line("%s", strings.Join(e.Flags, " "))
 }
 
-// nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if names
-// is empty.
+// nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if no
+// names are given.
 func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses []string, err error) {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {

@@ -32,8 +32,8 @@ func (p *program) writeFinding(pg *page, f api.Finding) {
 // clause matches text up to the next semicolon that is not part of a command in backticks.
 var clause = regexp.MustCompile("(?:`[^`]*`|[^;])+;?")
 
-// clauses adds the Why or the Do field of a finding to the page. On a terminal, each clause starts
-// a new line.
+// The clauses method adds a finding's Why field or Do field to the page. On a terminal, each clause
+// starts a new line.
 func (pg *page) clauses(title, text string) {
 	if pg.width == 0 {
 		pg.fact(title, plain, "%s", text)
@@ -45,8 +45,8 @@ func (pg *page) clauses(title, text string) {
 	}
 }
 
-// withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in text, so that
-// the command works when pasted. Settings from the environment carry over without flags.
+// withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in the given
+// text, so that the command works when pasted. Settings from the environment carry over without flags.
 func (p *program) withConnectionFlags(text string) string {
 	var flags []string
 	for _, f := range []struct{ name, value string }{

@@ -7,12 +7,13 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// normalizeFlags rewrites long flags that have one dash, such as -addr, to the two dashes that cobra
-// expects. Every NSQ program accepts the single-dash form. Shorthands such as -o, -ojson and -fojson,
-// flag values, and everything after "--" are left alone.
+// normalizeFlags rewrites long flags that have one dash, such as -addr, to the two-dash form that
+// cobra expects. Every NSQ program accepts the single-dash form. Shorthands such as -o, -ojson and
+// -fojson, flag values, and everything after "--" are left alone.
 func normalizeFlags(root *cobra.Command, args []string) []string {
 	root.InitDefaultVersionFlag()
-	// The global flags must be recognized first, or cobra would mistake their values for commands.
+	// The global flags must be recognized first, because otherwise cobra would mistake their values
+	// for commands.
 	cmd, _, err := root.Find(addDashes(root, args))
 	if err != nil {
 		cmd = root
@@ -50,7 +51,8 @@ func takesNextArg(flags *pflag.FlagSet, arg string) bool {
 		f := flags.Lookup(name)
 		return f != nil && f.NoOptDefVal == ""
 	}
-	// In a group of shorthands, the first one that needs a value takes the rest of the group.
+	// In a group of shorthands, the first shorthand that needs a value takes the rest of the group
+	// as that value.
 	for i := 1; i < len(arg); i++ {
 		if f := flags.ShorthandLookup(arg[i : i+1]); f == nil || f.NoOptDefVal == "" {
 			return f != nil && i == len(arg)-1

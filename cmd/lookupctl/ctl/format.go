@@ -52,8 +52,8 @@ func compactDuration(d time.Duration) string {
 	return d.String()
 }
 
-// abbreviate joins a list of names. If the list is longer than the given limit, it shows the first
-// names and the number of the remaining ones.
+// abbreviate joins a list of names. If the list is longer than the given limit, the result shows
+// the first names and a count of the remaining names.
 func abbreviate(names []string, most int) string {
 	text := strings.Join(names[:min(len(names), most)], ", ")
 	if more := len(names) - most; more > 0 {
@@ -62,7 +62,7 @@ func abbreviate(names []string, most int) string {
 	return text
 }
 
-// wrap breaks text at spaces into lines of at most width characters. It never breaks a word or a
+// wrap breaks text at spaces into lines of at most width characters. wrap never breaks a word or a
 // command in backquotes, so that commands can be copied. A line may therefore exceed the width.
 func wrap(text string, width int) []string {
 	var lines []string

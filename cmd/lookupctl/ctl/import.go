@@ -101,8 +101,8 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 }
 
 // read fetches the contents of one server and merges them into the last argument. If the "only"
-// argument is not nil, read fetches the channels of just those topics. The "where" argument is the
-// server's name in progress messages.
+// argument is not nil, channels are fetched just for the topics that it lists. The "where" argument
+// is the server's name in progress messages.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]
@@ -123,9 +123,9 @@ const (
 	skipRefused   = "refused"        // the name is invalid
 )
 
-// create creates the missing entries and updates counts. It skips entries with invalid names.
-// Topics and channels are sent in batches if possible, and otherwise one at a time to the given
-// path.
+// create creates the missing entries and updates the counts. Entries with invalid names are
+// skipped. Topics and channels are sent in batches if possible. If batching is not possible, they
+// are sent one at a time to the given path.
 func (p *program) create(ctx context.Context, name, path string, missing []entry, counts *ImportCounts) error {
 	if path != "/topic/tombstone" {
 		var changes []topology.Change

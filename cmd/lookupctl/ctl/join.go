@@ -77,16 +77,17 @@ func (p *program) join(ctx context.Context, args []string) error {
 // joinRun holds the state of the join command.
 type joinRun struct {
 	*program
-	before  *api.Status // status before the join request
-	already bool        // it was already a member, possibly a non-voter
+	before *api.Status // status before the join request
+	// the replica was already a member, possibly a non-voter
+	already bool
 
 	said       map[string]bool // lines already printed on stderr
 	progressAt time.Time       // when the last "catching up" line was printed
 	accepted   time.Time       // last time that the cluster was not rejecting the replica
 }
 
-// reasonRefused is the value of reason in /cluster/status while the cluster rejects the replica's
-// join.
+// reasonRefused is the value of the reason field in /cluster/status while the cluster rejects the
+// replica's join.
 const reasonRefused = "is refused by the cluster that it is to join"
 
 // done reports whether the replica has joined. The role alone is not enough, because a replica that
@@ -98,8 +99,8 @@ func (j *joinRun) done(s *api.Status) bool {
 	return s.Role == api.RoleVoter || s.Role == api.RoleLeader || s.Role == api.RoleReader && s.Reader && s.Ready
 }
 
-// lacks describes what is still outstanding before the replica has joined, and prints progress. It
-// returns an error once the cluster has rejected the replica for rejectionGrace.
+// lacks describes what is still outstanding before the replica has joined, and prints progress. The
+// method returns an error once the cluster has kept rejecting the replica for rejectionGrace.
 func (j *joinRun) lacks(s *api.Status) (string, error) {
 	if s.Reason != reasonRefused {
 		j.accepted = time.Now()

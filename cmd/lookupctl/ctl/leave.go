@@ -78,8 +78,8 @@ const (
 	remainWait = 2 * time.Second
 )
 
-// remainingMembers polls the other members until one confirms that the replica has left. If none
-// does, it returns the other members as they were before the leave, and false.
+// remainingMembers polls the other members until one confirms that the replica has left. If no
+// member confirms that, the results are the other members as they were before the leave, and false.
 func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]api.Member, bool) {
 	isOut := func(m api.Member) bool { return m.ID == before.ID || m.Role == api.RoleNone }
 	remain := slices.DeleteFunc(before.Members, isOut)

@@ -27,8 +27,8 @@ type adminResponse struct {
 	Removed []api.RemovedReplica `json:"removed"`
 }
 
-// changeMembership tells the replica at --addr to join or leave a cluster, depending on verb. It returns the
-// replica's status from before the request, and the response to the request.
+// changeMembership tells the replica at --addr to join or leave a cluster, depending on the verb argument.
+// The results are the replica's status from before the request, and the response to the request.
 func (p *program) changeMembership(
 	ctx context.Context, verb string, query url.Values,
 ) (before *api.Status, answer adminResponse, err error) {
@@ -46,8 +46,8 @@ func (p *program) changeMembership(
 }
 
 // pollUntil polls the replica's status until the lacks callback returns "" or an error. Any other
-// result describes what is still outstanding. The done argument is the verb in the timeout error,
-// such as "joined" in "r1 has not joined".
+// string from the callback describes what is still outstanding. The done argument is the verb in
+// the timeout error, such as "joined" in "r1 has not joined".
 func (p *program) pollUntil(
 	ctx context.Context,
 	done string,

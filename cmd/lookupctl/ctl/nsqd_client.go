@@ -7,13 +7,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// nsqdAPI returns a client for nsqds. It never sends the token, which is meant for replicas only.
+// nsqdAPI returns a client for nsqds. The client never sends the token, which is meant for replicas
+// only.
 func (p *program) nsqdAPI() nsqdapi.Client {
 	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.host, p.creds.files, p.client.timeout)}
 }
 
-// adviceOnNsqd returns a suffix for an error message with the next step after a failed request to
-// an nsqd.
+// adviceOnNsqd returns the next step after a failed request to an nsqd, to be appended to the error
+// message.
 func adviceOnNsqd(err error) string {
 	if errors.As(err, new(*nsqdapi.Error)) {
 		return "; check the nsqd's log"

@@ -14,11 +14,12 @@ import (
 )
 
 // An nsqd has two names. The HTTP API and the JSON output identify it by its node, which is
-// broadcast_address:http_port. Text for people uses its display name, broadcast_address:tcp_port,
-// as the history, the findings and the console do. Every command accepts both.
+// broadcast_address:http_port. Human-readable output uses its display name, which is
+// broadcast_address:tcp_port. The history, the findings and the console also use the display name.
+// Every command accepts both names.
 
-// displayNames maps the nodes and HTTP addresses of the nsqds that lookupctl has seen in responses to
-// their display names. It is safe for concurrent use.
+// displayNames maps an nsqd's node and HTTP address to its display name. It covers the nsqds that
+// lookupctl has seen in responses, and is safe for concurrent use.
 type displayNames struct{ byAddress sync.Map }
 
 // learn records the display name of an nsqd.
@@ -27,8 +28,8 @@ func (d *displayNames) learn(p Producer) {
 	d.byAddress.Store(p.httpAddress(), p.displayName())
 }
 
-// The "of" method returns the display name for a node or an HTTP address. It returns an unknown
-// address unchanged.
+// The "of" method returns the display name for a node or an HTTP address. An unknown address is
+// returned unchanged.
 func (d *displayNames) of(address string) string {
 	if name, known := d.byAddress.Load(address); known {
 		return name.(string)
@@ -56,7 +57,8 @@ func drainedProducer(d api.Drained) Producer {
 	return p
 }
 
-// cutPort splits host:port where an IPv6 host has no brackets. The port is 0 if it is malformed.
+// cutPort splits a host:port address in which an IPv6 host is written without brackets. A malformed
+// port is returned as 0.
 func cutPort(address string) (string, int) {
 	colon := strings.LastIndexByte(address, ':')
 	port, _ := strconv.Atoi(address[colon+1:])
@@ -71,8 +73,8 @@ func (p *program) listNodes(nodes []string) string {
 // node returns the value that identifies the producer in the node parameter of the HTTP API.
 func (p Producer) node() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.HTTPPort) }
 
-// httpAddress returns the address of the producer's HTTP API. Unlike node, it puts an IPv6 address
-// in brackets.
+// httpAddress returns the address of the producer's HTTP API. Unlike the node method, httpAddress
+// puts an IPv6 address in brackets.
 func (p Producer) httpAddress() string {
 	return net.JoinHostPort(strings.Trim(p.BroadcastAddress, "[]"), strconv.Itoa(p.HTTPPort))
 }
@@ -82,8 +84,8 @@ func (p Producer) compare(q Producer) int {
 		strings.Compare(p.RemoteAddress, q.RemoteAddress))
 }
 
-// onlyNode returns the node that matches name, or "" if none does. It returns an error if name is
-// ambiguous.
+// onlyNode returns the node that matches the given name, or "" if no node matches. An ambiguous
+// name is an error.
 func (p *program) onlyNode(nodes []Node, name string) (string, error) {
 	switch found := matchNodes(nodes, name); len(found) {
 	case 0:
@@ -106,8 +108,8 @@ func nodeNames(nodes []Node) []string {
 }
 
 // matchNodes returns the nodes that match a name, which may be a URL, host:port or host. An exact
-// match wins. Otherwise the host may be an nsqd's broadcast address, hostname or remote IP, and the
-// port may be its HTTP or TCP port.
+// match wins. If there is no exact match, the host may be an nsqd's broadcast address, hostname or
+// remote IP, and the port may be its HTTP or TCP port.
 func matchNodes(nodes []Node, name string) []string {
 	if _, rest, found := strings.Cut(name, "://"); found {
 		name, _, _ = strings.Cut(rest, "/")

@@ -18,8 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// show prints the result of a command. With -o json it prints document as one line of JSON.
-// Otherwise it prints the text that the table callback writes.
+// show prints the result of a command. With -o json, the document argument is printed as one line
+// of JSON. Without that option, show prints the text that the table callback writes.
 func (p *program) show(document any, table func(*page)) error {
 	pg := p.newPage()
 	if p.flags.output != "json" {
@@ -45,7 +45,7 @@ func (p *program) print(b []byte) error {
 }
 
 // progress starts a goroutine that calls the line callback every progressEvery, and prints the
-// result on stderr. Calling stop ends the goroutine and waits for it.
+// result on stderr. The returned function stops the goroutine and waits for it to exit.
 func (p *program) progress(line func() string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var routine sync.WaitGroup
@@ -142,7 +142,7 @@ func (pg *page) render(c cell) string {
 // maxLine is the length in bytes at which sanitize truncates a string.
 const maxLine = 2000
 
-// sanitize makes an untrusted string safe to print on a terminal. It replaces line breaks and
+// sanitize makes an untrusted string safe to print on a terminal. sanitize replaces line breaks and
 // control characters, and truncates the string to maxLine.
 func sanitize(text string) string {
 	cut := len(text) > maxLine

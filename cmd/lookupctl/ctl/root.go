@@ -107,7 +107,7 @@ func (p *program) addCommands(root *cobra.Command) {
 	root.SetHelpCommand(helpCommand(root))
 }
 
-// action is the body of a command. args holds the positional arguments.
+// action is the body of a command. The args parameter holds the positional arguments.
 type action func(ctx context.Context, args []string) error
 
 // online returns the RunE of a command that sends requests to replicas.

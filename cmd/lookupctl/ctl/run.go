@@ -22,10 +22,10 @@ const (
 	exitDiffers = 3
 )
 
-// Run executes the command line in args, which excludes the program name. It returns the exit code:
-// 0 for success, 1 for a failure, 2 for a usage error, and 3 if apply --dry-run found differences.
-// env has the format of os.Environ. An error is printed as one line on stderr. Run returns when the
-// command finishes, or soon after ctx is canceled.
+// Run executes the command line in args, which excludes the program name. Run returns the exit
+// code: 0 for success, 1 for a failure, 2 for a usage error, and 3 if apply --dry-run found
+// differences. The env argument has the format of os.Environ. An error is printed as one line on
+// stderr. Run returns when the command finishes, or soon after ctx is canceled.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return RunOn(ctx, host.Host{}, args, env, stdin, stdout, stderr)
 }
@@ -38,7 +38,7 @@ func RunOn(ctx context.Context, h host.Host, args, env []string, stdin io.Reader
 	return p.run(ctx, args)
 }
 
-// New returns the command tree. The reference and the man page are generated from it.
+// New returns the command tree. The reference and the man page are generated from this tree.
 func New() *cobra.Command {
 	return newProgram(nil, strings.NewReader(""), io.Discard, io.Discard).root()
 }
@@ -54,14 +54,14 @@ type program struct {
 
 	flags flags
 	names displayNames
-	// client is nil for offline commands, and until the action starts.
+	// client is nil until the action starts, and stays nil for offline commands.
 	client *client
-	// creds holds the credentials that client presents.
+	// creds holds the credentials that the client presents.
 	creds credentials
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
 
-	// unknown is set if --help was given for an unknown command.
+	// The unknown field is set if --help was given for an unknown command.
 	unknown error
 
 	settings
@@ -95,8 +95,8 @@ type flags struct {
 	longTimeout time.Duration
 }
 
-// maxResponse limits the size of a response, in bytes. It has room for /nodes with a million
-// registrations.
+// maxResponse limits the size of a response, in bytes. The limit leaves room for a /nodes response
+// with a million registrations.
 const maxResponse = 256 << 20
 
 func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *program {

@@ -161,7 +161,8 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Answers, error) 
 			a[fact] = true
 		}
 	}
-	var mu sync.Mutex // guards a
+	// guards the variable a
+	var mu sync.Mutex
 	return a, concurrently(ctx, topics, func(ctx context.Context, topic string) error {
 		channels, err := c.channels(ctx, topic, "")
 		if err != nil {
@@ -216,7 +217,7 @@ func (s *shadowRun) noteFailure(err error) {
 	s.failing = err != nil
 }
 
-// report prints the result. complete is false if the comparison was interrupted.
+// report prints the result. The complete argument is false if the comparison was interrupted.
 func (s *shadowRun) report(elapsed time.Duration, complete bool) error {
 	differences := s.Differences()
 	safe := complete && len(differences) == 0 && s.Conclusive()

@@ -13,8 +13,9 @@ import (
 // sort chronologically.
 const backupNameLayout = "registry-20060102T150405Z.snap"
 
-// saveAndPrune saves a snapshot in dir under a timestamped name, and then deletes the oldest such
-// files. The keep argument is the number of files that remain. A failed save deletes nothing.
+// saveAndPrune saves a snapshot in dir under a timestamped name, and then deletes the oldest files
+// with such names. The keep argument is the number of files that remain. A failed save deletes
+// nothing.
 func (p *program) saveAndPrune(ctx context.Context, dir string, keep int, force bool) error {
 	if keep < 1 {
 		return usagef("--keep must be at least 1, not %d", keep)
@@ -35,8 +36,8 @@ func (p *program) saveAndPrune(ctx context.Context, dir string, keep int, force 
 }
 
 // pruneBackups deletes the oldest backups in dir. The keep argument is the number of backups that
-// remain. The current backup always remains, even if the clock was set back and others appear to be
-// newer.
+// remain. The current backup always remains, even if the clock was set back and other backups
+// appear to be newer.
 func (p *program) pruneBackups(dir, current string, keep int) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -61,6 +62,7 @@ func (p *program) pruneBackups(dir, current string, keep int) error {
 
 func isBackupName(name string) bool {
 	taken, err := time.Parse(backupNameLayout, name)
-	// Parse also accepts fractional seconds, which the layout never produces.
+	// time.Parse also accepts fractional seconds, which the layout never produces. Formatting the
+	// time again rules out such names.
 	return err == nil && taken.Format(backupNameLayout) == name
 }

@@ -111,7 +111,8 @@ func syncDir(dir string) error {
 	return errors.Join(platform.Sync(d), d.Close())
 }
 
-// fetch downloads a snapshot to w and verifies it as it arrives. path is only used in the result.
+// fetch downloads a snapshot to w and verifies it as it arrives. The path argument is used only in
+// the result.
 func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, error) {
 	saved := Saved{File: path}
 	var n atomic.Int64

@@ -11,8 +11,8 @@ import (
 const maxSuggestions = 10
 
 // suggestNames returns a hint for an error about an unknown name. If the name looks like a typo,
-// the hint suggests the closest of the known names. Otherwise it lists the first few known names
-// after the given label.
+// the hint suggests the closest of the known names. If not, the hint lists the first few known
+// names after the given label.
 func suggestNames(name, label string, names []string) string {
 	if closest := closestNames(name, names); len(closest) > 0 {
 		return "did you mean " + strings.Join(closest[:min(len(closest), maxSuggestions)], " or ") + "?"
@@ -20,8 +20,8 @@ func suggestNames(name, label string, names []string) string {
 	return label + ": " + cmp.Or(abbreviate(names, maxSuggestions), "none")
 }
 
-// closestNames returns the names with the smallest edit distance to name, ignoring case. It allows
-// one edit for every three characters, up to three.
+// closestNames returns the names with the smallest edit distance to the given name, ignoring case.
+// One edit is allowed for every three characters, up to a maximum of three edits.
 func closestNames(name string, names []string) []string {
 	name = strings.ToLower(name)
 	best := min(len(name)/3, 3)

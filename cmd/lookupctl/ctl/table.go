@@ -34,9 +34,10 @@ func styled(look style, texts []string) []cell {
 
 // table adds rows with aligned columns. The first row is the header.
 //
-// On a terminal, table omits empty columns and fits the rest into the available width. It wraps
-// cells at spaces, and if that is not enough, hides the optional columns, in the order given. A
-// table that is still too wide is printed as one block per row. No value is ever truncated to fit.
+// On a terminal, table omits empty columns and fits the other columns into the available width.
+// Cells are wrapped at spaces. If that is not enough, the optional columns are hidden, in the order
+// given. A table that is still too wide is printed as one block per row. No value is ever truncated
+// to fit.
 func (pg *page) table(rows [][]cell, optional ...string) {
 	if pg.width == 0 {
 		pg.grid(rows)
@@ -64,7 +65,7 @@ func (pg *page) table(rows [][]cell, optional ...string) {
 	}
 }
 
-// grid adds rows as they are, padding each cell to the width of its column.
+// grid adds rows without wrapping them, and pads each cell to the width of its column.
 func (pg *page) grid(rows [][]cell) {
 	var widths []int
 	for _, row := range rows {
@@ -88,7 +89,8 @@ func (pg *page) grid(rows [][]cell) {
 	}
 }
 
-// blocks adds each row as a list of labeled values, with the labels taken from the header.
+// The blocks method adds each row as a list of labeled values, with the labels taken from the
+// header.
 func (pg *page) blocks(rows [][]cell) {
 	for n, row := range rows[1:] {
 		if n > 0 {
@@ -102,7 +104,7 @@ func (pg *page) blocks(rows [][]cell) {
 	}
 }
 
-// pairs adds rows that consist of a label and a value. On a terminal, the values wrap.
+// The pairs method adds rows that consist of a label and a value. On a terminal, the values wrap.
 func (pg *page) pairs(rows [][]cell) {
 	if pg.width > 0 {
 		labelWidth := 0
@@ -114,7 +116,8 @@ func (pg *page) pairs(rows [][]cell) {
 	pg.grid(rows)
 }
 
-// dropColumns returns a copy of rows without the columns for which drop returns true.
+// dropColumns returns a copy of the rows without the columns for which the drop callback returns
+// true.
 func dropColumns(rows [][]cell, drop func(column int) bool) [][]cell {
 	kept := make([][]cell, len(rows))
 	for i := range rows[0] {
@@ -127,7 +130,8 @@ func dropColumns(rows [][]cell, drop func(column int) bool) [][]cell {
 	return kept
 }
 
-// minWrapWidth is the narrowest that a column is wrapped to. Anything less is hard to read.
+// minWrapWidth is the minimum width to which a column is wrapped. A narrower column is hard to
+// read.
 const minWrapWidth = 20
 
 // fitColumns chooses a width for each column by narrowing the widest ones first. It reports whether

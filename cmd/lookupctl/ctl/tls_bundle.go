@@ -17,7 +17,8 @@ const (
 	// bundleDir is the only directory in a bundle. Operators unpack bundles in /etc.
 	bundleDir = "raftlookupd/"
 
-	// serviceGroup is the group that the systemd unit runs with. It must be able to read the key.
+	// serviceGroup is the group that the systemd unit runs with. This group must be able to read
+	// the key.
 	serviceGroup = "raftlookupd"
 )
 
@@ -43,8 +44,8 @@ RAFTLOOKUPD_AUTH_FILE=/etc/raftlookupd/auth.toml
 `
 )
 
-// exampleAuthFile is not bundled as auth.toml, so that unpacking a renewed bundle cannot overwrite
-// the permissions that are in use.
+// exampleAuthFile is deliberately not named auth.toml in the bundle. Under that name, unpacking a
+// renewed bundle would overwrite the permissions that are in use.
 const exampleAuthFile = `# Everyone may read. nsqds need this, because they cannot authenticate.
 [[entry]]
 name = "anonymous"
@@ -62,7 +63,8 @@ type bundleFile struct {
 	content []byte
 }
 
-// writeBundle packs what one replica's machine needs into dir/name.tar. It never includes the CA's key.
+// writeBundle packs what one replica's machine needs into dir/name.tar. The bundle never includes the
+// CA's key.
 func writeBundle(dir, name, cluster string, now time.Time) error {
 	files := []bundleFile{
 		{name: "accept-tls.env", content: fmt.Appendf(nil, acceptTLSSettings, cluster)},
@@ -125,7 +127,7 @@ func packBundle(files []bundleFile, now time.Time) ([]byte, error) {
 
 // clusterOf returns the -cluster-tls-name that a certificate was issued for, or false if it is not
 // a replica certificate. "tls init" lists the DNS name replica.CLUSTER directly after localhost.
-// That position distinguishes it from an ordinary hostname such as replica.example.com.
+// That position distinguishes the name from an ordinary hostname such as replica.example.com.
 func clusterOf(leaf certs.Leaf) (string, bool) {
 	for _, host := range leaf.Hosts[slices.Index(leaf.Hosts, "localhost")+1:] {
 		if cluster, ok := strings.CutPrefix(host, certs.RoleOf("")); ok {

@@ -55,8 +55,8 @@ func checkFileName(name string) error {
 	return nil
 }
 
-// writePair atomically replaces the key and then the certificate. A replica that reloads in between
-// sees a mismatched pair and keeps using the old one.
+// writePair atomically replaces the key and then the certificate. A replica that reloads between
+// the two writes sees a mismatched pair and keeps using the old pair.
 func writePair(dir, name string, pair certs.Pair) error {
 	if err := replaceFile(filepath.Join(dir, name+"-key.pem"), pair.Key, 0o600); err != nil {
 		return err
@@ -64,7 +64,7 @@ func writePair(dir, name string, pair certs.Pair) error {
 	return replaceFile(filepath.Join(dir, name+".pem"), pair.Cert, 0o644)
 }
 
-// replaceFile writes a file atomically. A new file gets the given mode. An existing one keeps its
+// replaceFile writes a file atomically. A new file gets the given mode. An existing file keeps its
 // owner, its mode and any symbolic link to it, so that the service can still read a key that root
 // has renewed.
 func replaceFile(path string, content []byte, mode fs.FileMode) error {

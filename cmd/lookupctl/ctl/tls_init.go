@@ -87,7 +87,8 @@ func withLocalhost(hosts []string) []string {
 	return append(append([]string(nil), hosts...), "localhost", "127.0.0.1", "::1")
 }
 
-// openAuthority loads the CA in dir. If there is none, it creates the directory and a new CA.
+// openAuthority loads the CA in dir. If there is no CA, openAuthority creates the directory and a
+// new CA.
 func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 	ca, err := readAuthority(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -106,8 +107,8 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 	return ca, writePair(dir, "ca", pair)
 }
 
-// issueNew issues a certificate. It does nothing if a certificate with that name exists and already
-// covers all of the hosts. A reissued certificate also keeps its previous hosts.
+// issueNew issues a certificate, unless a certificate with that name exists and already covers all
+// of the hosts. A reissued certificate also keeps its previous hosts.
 func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
 	if err := checkFileName(l.Name); err != nil {
 		return err

@@ -17,9 +17,9 @@ import (
 const (
 	defaultPlainWindow = 10 * time.Minute
 
-	// consumerPollTime is how long a replica must run before all of its plain HTTP clients can be
-	// assumed to have contacted it. Consumers poll once a minute by default, plus up to 30% of
-	// jitter.
+	// consumerPollTime is how long a replica must run before lookupctl assumes that every plain
+	// HTTP client has contacted the replica. Consumers poll once a minute by default, plus up to
+	// 30% of jitter.
 	consumerPollTime = 80 * time.Second
 )
 
@@ -108,8 +108,8 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 }
 
 // clusterTLSProblem returns what must be fixed on a replica before setting -cluster-tls=require, or
-// "". withoutTLS is the number of replicas without a certificate. Plaintext connections to those
-// replicas are expected, and do not count as a problem.
+// "" if nothing needs fixing. The withoutTLS argument is the number of replicas without a
+// certificate. Plaintext connections to those replicas are expected, and do not count as a problem.
 func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 	switch {
 	case m.ClusterTLS.Mode == api.TLSOff:

@@ -48,7 +48,7 @@ func commandName(cmd *cobra.Command) string {
 	return strings.TrimPrefix(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()), " ")
 }
 
-// commonGuesses maps a command to the names that people try for it, usually from experience with
+// commonGuesses maps a command to the names that people type instead, usually from experience with
 // other tools. Misspellings are not listed, because cobra finds those.
 var commonGuesses = map[string][]string{
 	"topics":                       {"topic list", "topic ls", "topics list", "topics ls", "list", "ls"},
@@ -75,8 +75,8 @@ var commonGuesses = map[string][]string{
 	"tls init":                     {"cert", "certs", "tls create"},
 }
 
-// intendedCommand looks up what the user typed in commonGuesses. It returns the command that was
-// probably meant, or "".
+// intendedCommand looks up what the user typed in commonGuesses. The function returns the command
+// that was probably meant, or "".
 func intendedCommand(typed string) string {
 	for command, guesses := range commonGuesses {
 		if slices.Contains(guesses, typed) {
@@ -86,8 +86,8 @@ func intendedCommand(typed string) string {
 	return ""
 }
 
-// unknownCommand returns the usage error for a subcommand of cmd that does not exist, with a
-// suggestion if there is one.
+// unknownCommand returns the usage error for an unknown subcommand of cmd, with a suggestion if
+// there is one.
 func unknownCommand(cmd *cobra.Command, arg string) error {
 	typed := strings.TrimSpace(commandName(cmd) + " " + arg)
 	text := fmt.Sprintf("unknown command %q", typed)
@@ -99,8 +99,8 @@ func unknownCommand(cmd *cobra.Command, arg string) error {
 	return usageError{text}
 }
 
-// flagError wraps a flag parsing error. If the command is unknown, flagError reports that instead,
-// because an unknown command makes all of its flags unknown too.
+// flagError wraps a flag parsing error. If the command is unknown, flagError reports the command
+// instead, because an unknown command makes all of its flags unknown too.
 func flagError(cmd *cobra.Command, err error) error {
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		return unknownCommand(cmd, cmd.Flags().Arg(0))
@@ -108,8 +108,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	return usageError{err.Error()}
 }
 
-// takes returns a validator for the number of positional arguments, given their names in the usage
-// line. A name in brackets is optional, and a name with "…" may be repeated.
+// The takes function returns a validator for the number of positional arguments, given their names
+// in the usage line. A name in brackets is optional, and a name with "…" may be repeated.
 func takes(names ...string) cobra.PositionalArgs {
 	least, most := 0, len(names)
 	for _, name := range names {

@@ -22,8 +22,8 @@ import (
 const (
 	verdictSame    = "same"
 	verdictDiffers = "differs"
-	// unreached prefixes the verdict for a replica that its peers can reach but this machine
-	// cannot.
+	// unreached prefixes the verdict for a replica that is reachable from its peers but not from
+	// this machine.
 	unreached = "cannot be reached from here: "
 )
 
@@ -105,8 +105,8 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 }
 
 // fingerprintOf fetches the fingerprint of one member. If the member is the replica that sent the
-// status s, fingerprintOf reuses the address of that request, unless the address may belong to a
-// load balancer.
+// given status, fingerprintOf reuses the address of that request, unless the address may belong to
+// a load balancer.
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {
@@ -145,8 +145,8 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 	return f
 }
 
-// dialingHost returns a copy of an HTTP client from newClient that connects to host regardless of
-// the host in the URL. Certificates are still verified against the URL.
+// dialingHost copies an HTTP client that newClient created. The copy connects to the given host,
+// regardless of the host in the URL. Certificates are still verified against the URL.
 func dialingHost(original *http.Client, host string) *http.Client {
 	auth := *original.Transport.(*authorizer)
 	dial := auth.DialContext
@@ -178,8 +178,8 @@ func writeVerified(pg *page, v Verified) {
 	pg.table(rows)
 }
 
-// err returns nil if all replicas agree. Otherwise the error names the replicas that differ or
-// could not be compared.
+// err returns nil if all replicas agree. If they do not, the error names the replicas that differ
+// or could not be compared.
 func (v *Verified) err() error {
 	if v.Agree {
 		return nil

@@ -23,9 +23,9 @@ import (
 
 const (
 	watchPath = "/watch"
-	// watchHeartbeat is the heartbeat parameter of /watch requests. Setting it makes the replica
-	// include the cluster ID in event IDs, so that a failover to a different cluster triggers a
-	// full resync.
+	// watchHeartbeat is the heartbeat parameter of /watch requests. Setting the parameter makes the
+	// replica include the cluster ID in event IDs, so that a failover to a different cluster
+	// triggers a full resync.
 	watchHeartbeat = "10s"
 )
 
@@ -88,8 +88,8 @@ func (w *watchRun) run(ctx context.Context) error {
 	return nil
 }
 
-// noteReplica reports the start of an outage once, and reports which replica took over after an
-// outage or a failover.
+// noteReplica reports the start of an outage, once per outage. After an outage or a failover, it
+// reports which replica took over.
 func (w *watchRun) noteReplica(ctx context.Context, err error) {
 	base := w.client.serving()
 	switch {
@@ -122,8 +122,8 @@ func (w *watchRun) poll(ctx context.Context) error {
 	return w.printChanges(before, w.last)
 }
 
-// read fetches the changes from one replica. It updates w only if all requests succeed, so that w
-// never mixes the views of two replicas.
+// read fetches the changes from one replica. The watchRun is updated only if all requests succeed,
+// so that its state never mixes the views of two replicas.
 func (w *watchRun) read(ctx context.Context, base string) error {
 	id, topics, err := w.readTopics(ctx, base)
 	if err != nil || id == w.id && w.last != nil {
@@ -143,7 +143,7 @@ func (w *watchRun) read(ctx context.Context, base string) error {
 	return nil
 }
 
-// added and removed map the kind of an entry to the name of its event.
+// The added and removed variables map the kind of an entry to the name of its event.
 var (
 	added   = map[string]string{"topic": "topic_created", "channel": "channel_created", "producer": "producer_added"}
 	removed = map[string]string{"topic": "topic_deleted", "channel": "channel_deleted", "producer": "producer_removed"}
@@ -184,9 +184,9 @@ func (w *watchRun) describe(e entry) string {
 	return e.String()
 }
 
-// readTopics reads the changes since event w.id from a replica's /watch stream. It returns the ID
-// of the last event and the resulting channels of each topic. It closes the stream at the "ready"
-// event, which marks the end of the backlog.
+// readTopics reads the changes since event w.id from a replica's /watch stream. The results are the
+// ID of the last event and the resulting channels of each topic. readTopics closes the stream at
+// the "ready" event, which marks the end of the backlog.
 func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topics map[string][]string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.client.timeout, fmt.Errorf("timed out after %s", w.client.timeout))
 	defer cancel()

@@ -16,8 +16,8 @@ import (
 )
 
 // checkAdmission looks for a certificate, a gossip key or a firewall that would keep this replica
-// from joining a peer. The seed argument is the peer's -join entry, and address is the ip:port that
-// the entry resolves to. That address is known to accept TCP connections.
+// from joining a peer. The seed argument is the peer's -join entry, and the address argument is the
+// ip:port that the entry resolves to. That address is known to accept TCP connections.
 func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) []Finding {
 	const why = "this replica cannot join its cluster"
 	secured := m.ClusterTLS.Mode != api.TLSOff
@@ -69,8 +69,9 @@ func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) [
 	return []Finding{f}
 }
 
-// tlsProblem attempts a TLS handshake with a peer's cluster port. The port is not known, so it
-// tries our own cluster port number and the port just below the peer's gossip port.
+// tlsProblem attempts a TLS handshake with a peer's cluster port. The peer's port number is not
+// known, so tlsProblem tries this replica's own cluster port number and the port just below the
+// peer's gossip port.
 func (m machine) tlsProblem(ctx context.Context, ip, address string) certs.TLSProblem {
 	var own *certs.Peers
 	if c := m.ClusterTLS; c.Mode != api.TLSOff {
@@ -111,7 +112,8 @@ func (m machine) ping() ([]byte, error) {
 	}
 	packet := make([]byte, 1+gcm.NonceSize())
 	packet[0] = 1
-	_, _ = rand.Read(packet[1:]) // It never fails.
+	// rand.Read never fails.
+	_, _ = rand.Read(packet[1:])
 	return gcm.Seal(packet, packet[1:], []byte(ping), nil), nil
 }
 

@@ -15,7 +15,8 @@ const (
 	stepNames    = "names on this machine"
 )
 
-// The values of Finding.Check for a running cluster. Scripts select findings by them.
+// These are the values of Finding.Check for a running cluster. Scripts select findings by these
+// values.
 const (
 	checkMembers      = "members"
 	checkVoters       = "voters"
@@ -28,7 +29,7 @@ const (
 	checkNames        = "names"
 )
 
-// classify sets the check of each finding about a running cluster, and lists those checks.
+// classify sets the Check field of each finding about a running cluster, and lists those checks.
 func (r *Report) classify() {
 	for i := range r.Findings {
 		r.Findings[i].Check = checkOf(r.Findings[i])
@@ -49,8 +50,8 @@ func checkOf(f Finding) string {
 	case findings.Address:
 		return checkAddresses
 	case findings.Certificate:
-		// Client and cluster certificates share one kind of finding, so only the text tells them
-		// apart.
+		// Client and cluster certificates share one kind of finding, so only the text tells the two
+		// certificates apart.
 		if strings.Contains(f.What, findings.ForClients) && !strings.Contains(f.What, findings.ForReplicas) {
 			return checkHTTP
 		}

@@ -21,7 +21,7 @@ const maxConcurrentLookups = 16
 type Cluster struct {
 	Status api.Status
 	Nsqds  []api.Nsqd
-	// Reconnecting reports that nsqds recently lost their connection to a replica, and may not have
+	// Reconnecting is true if nsqds recently lost their connection to a replica, and may not have
 	// reconnected yet.
 	Reconnecting bool
 	Now          time.Time
@@ -133,7 +133,7 @@ func (c *Cluster) hasFinding(m api.Member, kind string) bool {
 }
 
 // checkExpiry returns a finding if a certificate has expired or is due for renewal. The last
-// argument names the certificate. If the expiry time is zero, there is no certificate.
+// argument names the certificate. A zero expiry time means that there is no certificate.
 func checkExpiry(now, from, until time.Time, what string) []Finding {
 	const do = "renew the certificate, for example with: `lookupctl tls renew`; " +
 		"the replica loads the new certificate without a restart"

@@ -17,7 +17,8 @@ const (
 )
 
 // checkDeployment notes mismatches between the nsqds' lists of lookupds and the replicas' settings.
-// It infers those lists from the sessions, so it runs only when the cluster is stable.
+// Those lists are inferred from the nsqds' sessions. The sessions match the lists only while the
+// cluster is stable, so the check runs only then.
 func (c *Cluster) checkDeployment() []Finding {
 	voters := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
 		return !m.Role.Votes()
@@ -88,7 +89,7 @@ func connectedTo(n api.Nsqd, m api.Member) bool {
 	return slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return s.Replica == m.Name })
 }
 
-// namesWith returns the names of the members with the given -without-quorum.
+// namesWith returns the names of the members whose -without-quorum option has the given value.
 func namesWith(members []api.Member, withoutQuorum api.WithoutQuorum) []string {
 	var names []string
 	for _, m := range members {

@@ -95,7 +95,8 @@ func unwritable(dir string, err error) []Finding {
 	}}
 }
 
-// checkFreeSpace returns a finding if free, in bytes, is too little for a data path.
+// checkFreeSpace returns a finding if there is too little free space for a data path. The free
+// argument is in bytes.
 func checkFreeSpace(dir string, free int64) []Finding {
 	if free >= minFreeSpace {
 		return nil

@@ -27,7 +27,7 @@ type Report struct {
 	// NotChecked describes the checks that were skipped, and why.
 	NotChecked []string `json:"not_checked"`
 
-	// Steps lists the checks that ran, for display. It is a subset of Checks.
+	// Steps lists the checks that ran, for display. The list is a subset of Checks.
 	Steps []string `json:"-"`
 }
 
@@ -38,7 +38,8 @@ type Check struct {
 	Run func(context.Context) []Finding
 }
 
-// Examine runs all checks concurrently, each for at most limit, and collects their findings.
+// Examine runs all checks concurrently and collects their findings. The limit argument bounds the
+// duration of each check.
 func Examine(ctx context.Context, limit time.Duration, checks []Check) Report {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

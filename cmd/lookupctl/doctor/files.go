@@ -29,7 +29,7 @@ func (m machine) checkFiles() (found []Finding) {
 	return append(found, expiring...)
 }
 
-// Files loads the files that a configuration names, as a starting replica does. It returns the
+// Files loads the files that a configuration names, as a starting replica does. The results are the
 // errors that would prevent the start, and findings about certificates that are due for renewal.
 func Files(m config.Config) (errs []error, expiring []Finding) {
 	now := time.Now()

@@ -179,7 +179,7 @@ func checkBroadcastAddress(
 	return nil
 }
 
-// isOwn reports whether address (ip:port) is this replica's own gossip address.
+// isOwn reports whether the given address (ip:port) is this replica's own gossip address.
 func (m machine) isOwn(address string) bool {
 	at, err := netip.ParseAddrPort(address)
 	_, port, _ := net.SplitHostPort(m.GossipAddress)

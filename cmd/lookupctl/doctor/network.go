@@ -115,7 +115,7 @@ func (m machine) dial(ctx context.Context, address string) (net.Conn, error) {
 // followed by {"SeqNo": 1, "Node": ""} in MessagePack.
 const ping = "\x00\x82\xa5SeqNo\x01\xa4Node\xa0"
 
-// answersPing reports whether the gossip port at address responds to a UDP ping packet.
+// answersPing reports whether the gossip port at the given address responds to a UDP ping packet.
 func (m machine) answersPing(ctx context.Context, address string, packet []byte) bool {
 	c, err := m.host.DialContext(ctx, "udp", address)
 	if err != nil {

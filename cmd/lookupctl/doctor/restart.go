@@ -15,16 +15,16 @@ import (
 type Restart struct {
 	Name string `json:"name"`
 	Can  bool   `json:"can"`
-	// Leads reports that the replica is the leader. Transferring leadership first avoids an election.
+	// Leads is true if the replica is the leader. Transferring leadership first avoids an election.
 	Leads bool `json:"leads"`
 	// Reasons explains why the replica must not be stopped.
 	Reasons []string `json:"reasons"`
 }
 
 // CanRestart checks whether the named replica can be stopped. The remaining voters must form a
-// quorum that could elect a leader in time, and every nsqd must be connected to another replica.
-// The single argument means that the nsqds are configured with one address that the replicas share.
-// A connection to any replica is then enough.
+// quorum that could elect a leader in time, and every nsqd must be connected to another replica. If
+// single is true, the nsqds are configured with one address that the replicas share. A connection
+// to any replica is then enough.
 func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Restart, error) {
 	r := Restart{Name: name, Leads: s.Leader == name, Reasons: []string{}}
 	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Name == name && m.Role != api.RoleNone })
@@ -103,9 +103,9 @@ func StillJoining(s *api.Status) (reasons []string) {
 	return reasons
 }
 
-// Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. It ignores
-// voters that are down, because the nsqlookupd may be running in place of such a voter after a
-// rollback.
+// Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. Voters
+// that are down are ignored, because after a rollback the nsqlookupd may be running in place of
+// such a voter.
 func Unsettled(s *api.Status) []string {
 	switch {
 	case s.WaitingFor != "":
@@ -122,7 +122,8 @@ func Unsettled(s *api.Status) []string {
 	return reasons
 }
 
-// NotConnected returns a reason if some of the listed nsqds (host:tcp_port) are connected to no replica.
+// NotConnected returns a reason if some of the listed nsqds (host:tcp_port) are not connected to any
+// replica.
 func NotConnected(listed []string, nsqds []api.Nsqd) []string {
 	connected := make(map[string]bool)
 	for _, n := range nsqds {

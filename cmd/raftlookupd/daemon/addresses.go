@@ -44,8 +44,8 @@ func (d *Daemon) network() cluster.Network {
 	return n
 }
 
-// migration returns the migration from nsqlookupd. There is one per process, so it continues when
-// the replica restarts.
+// migration returns the migration from nsqlookupd. The process has a single migration, so that the
+// migration continues when the replica restarts.
 func (d *Daemon) migration() *predecessor.Migration {
 	if d.replica != nil {
 		return d.replica.Migration()

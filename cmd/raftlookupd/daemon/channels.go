@@ -10,13 +10,13 @@ import (
 )
 
 // sharesHTTPAddress reports whether other replicas announce the same HTTP address as this one, as they do
-// behind a load balancer. It blocks for up to half a second.
+// behind a load balancer. The call blocks for up to half a second.
 func (d *Daemon) sharesHTTPAddress() bool {
 	status := d.replica.Status(context.Background())
 	return status.SharesHTTPAddress(status.ID)
 }
 
-// nsqds maps the IP address of each connected nsqd to its HTTP address.
+// nsqds maps the IP address of each connected nsqd to that nsqd's HTTP address.
 func (d *Daemon) nsqds() map[netip.Addr]string {
 	names := make(map[netip.Addr]string)
 	state, err := d.replica.ReadFresh(context.Background(), consistency.Local, "")
@@ -31,9 +31,9 @@ func (d *Daemon) nsqds() map[netip.Addr]string {
 	return names
 }
 
-// channelsOf returns the callback with which package channelcheck reads a topic's channels. It
-// returns nil if creating channels on nsqds is disabled. The read is linearizable, so that a
-// deleted channel is never created again.
+// channelsOf returns the callback that the channelcheck package uses to read a topic's channels.
+// The result is nil if creating channels on nsqds is disabled. The read is linearizable, because a
+// stale read could list a deleted channel, which would then be created again.
 func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string) []string, err error) {
 	if !d.cfg.Nsqds.CreateChannels {
 		return nil

@@ -36,7 +36,7 @@ const stopLimit = 22 * time.Second
 
 // Daemon is one raftlookupd process: a replica and its servers.
 type Daemon struct {
-	// Instruments may be set before Run, by a simulation.
+	// A simulation may set Instruments before it calls Run.
 	Instruments cluster.Instruments
 
 	cfg       config.Config
@@ -64,8 +64,8 @@ type Daemon struct {
 	// conditions holds the faults that this replica reports to the cluster as findings.
 	conditions findings.Conditions
 	errorLog   findings.ErrorLog
-	// rereadConfig parses the configuration again. It is nil if there is no configuration file; see
-	// WatchConfig.
+	// rereadConfig parses the configuration again. The field is nil if there is no configuration
+	// file; see WatchConfig.
 	rereadConfig func() (config.Config, error)
 	// tlsClients remembers the clients that use plain HTTP or fail the TLS handshake.
 	tlsClients tlsclients.Tracker
@@ -77,7 +77,7 @@ type Daemon struct {
 	channels atomic.Pointer[channelcheck.Check]
 }
 
-// New returns a daemon for a valid configuration. It starts nothing.
+// New returns a daemon for a valid configuration. Nothing is started until Run is called.
 func New(cfg config.Config, log *slog.Logger) *Daemon { return NewOn(host.Host{}, cfg, log) }
 
 // NewOn is like New for a daemon that runs on h, which may be a simulated machine.
@@ -93,11 +93,11 @@ func NewOn(h host.Host, cfg config.Config, log *slog.Logger) *Daemon {
 	return d
 }
 
-// Addresses returns the addresses at which the daemon can be reached. They are empty until the
-// replica has opened.
+// Addresses returns the addresses at which the daemon can be reached. The addresses are empty until
+// the replica has opened.
 func (d *Daemon) Addresses() api.Addresses { return *d.addresses.Load() }
 
-// Run starts the daemon and blocks until ctx is canceled or the daemon fails. It returns nil after
+// Run starts the daemon and blocks until ctx is canceled or the daemon fails. Run returns nil after
 // a clean shutdown. If the shutdown takes longer than stopLimit, Run returns an error without
 // waiting for the stuck goroutines. Run must be called only once.
 func (d *Daemon) Run(ctx context.Context) error {
@@ -152,7 +152,7 @@ func (d *Daemon) run(ctx context.Context) error {
 	}
 }
 
-// watchPauses runs the pause detector until end is called.
+// watchPauses runs the pause detector until the returned function is called.
 func (d *Daemon) watchPauses() (end func()) {
 	d.pauses = pause.New(d.host, func(gap time.Duration) {
 		d.log.Warn("this process was paused; nsqds that disconnect now stay listed for -replica-grace", "for", gap)
@@ -169,7 +169,7 @@ func (d *Daemon) watchPauses() (end func()) {
 // errRestart means that the replica has left or joined a cluster and must be opened again.
 var errRestart = errors.New("the replica must restart")
 
-// runOnce opens the replica and serves until ctx is canceled or something fails. It returns
+// runOnce opens the replica and serves until ctx is canceled or something fails. runOnce returns
 // errRestart if the replica must restart.
 func (d *Daemon) runOnce(ctx context.Context, hostname string) (err error) {
 	if err := d.listen(); err != nil {

@@ -22,14 +22,14 @@ const (
 	handoverCheck = 20 * time.Millisecond
 )
 
-// standalone reports whether the replica is configured to run alone: it joins nobody and waits for
-// nobody.
+// standalone reports whether the replica is configured to run alone: it neither joins nor waits for
+// other replicas.
 func (d *Daemon) standalone() bool {
 	return len(d.cfg.Join) == 0 && d.cfg.BootstrapExpect == 1 && !d.cfg.Reader
 }
 
-// chooseDataPath picks a data path if -data-path is not set. The caller must call remove, which
-// releases the directory, or deletes it if it is temporary.
+// chooseDataPath picks a data path if -data-path is not set. The caller must call the returned
+// function, which releases the directory. If the directory is temporary, the function deletes it.
 func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) {
 	remove = func() {}
 	if d.isSet("data-path", d.cfg.DataPath, config.Default("").DataPath) {

@@ -17,8 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
-// loadFiles reads the certificates, the auth file and the networks file, as far as they are
-// configured.
+// loadFiles reads the certificates, the auth file and the networks file. Files that are not
+// configured are skipped.
 func (d *Daemon) loadFiles() (err error) {
 	if c := d.cfg.ClusterTLS; c.Mode == api.TLSPrefer || c.Mode == api.TLSRequire {
 		if d.peers, err = certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name); err != nil {
@@ -81,8 +81,8 @@ func minVersion(name string) uint16 {
 	}[name]
 }
 
-// Reload makes the daemon reread its certificates, gossip keys, auth file and networks file. It
-// does not wait, and is safe for concurrent use.
+// Reload makes the daemon reread its certificates, gossip keys, auth file and networks file. Reload
+// does not wait for the files to be read, and is safe for concurrent use.
 func (d *Daemon) Reload() {
 	select {
 	case d.reload <- struct{}{}:
@@ -120,7 +120,7 @@ func (c clientCertificate) Reload() (changed bool, err error) {
 // publishCAFile tells the console which CA file lookupctl needs in order to trust this replica.
 func (d *Daemon) publishCAFile() {
 	if d.certs != nil {
-		// The certificate itself is a candidate, because it is its own CA if it is self-signed.
+		// The certificate itself is a candidate, because a self-signed certificate is its own CA.
 		file := d.certs.CAFile(d.cfg.Security.CA, d.cfg.ClusterTLS.CA, d.cfg.Security.Cert)
 		d.http.CAFile.Store(&file)
 	}

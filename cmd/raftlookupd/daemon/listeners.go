@@ -17,8 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
 
-// handshakeTimeout bounds the wait for a connection's first byte, and its TLS handshake. It equals
-// the timeout for an nsqd's protocol magic.
+// handshakeTimeout bounds the wait for a connection's first byte and for its TLS handshake. The
+// value equals the timeout for an nsqd's protocol magic.
 const handshakeTimeout = 5 * time.Second
 
 // loopback is where a standalone replica listens when its default cluster ports are in use.
@@ -67,9 +67,9 @@ func (l listeners) close() error {
 }
 
 // fallBackToLoopback takes the result of listening on the cluster port, and normally returns it
-// unchanged. A standalone replica with default cluster and gossip addresses needs neither port,
-// however. If one of them is in use, it listens on a free loopback port instead, and sets
-// whyUnreachable.
+// unchanged. However, a standalone replica with default addresses needs neither the cluster port
+// nor the gossip port. If either port is in use, fallBackToLoopback listens on a free loopback port
+// instead, and sets whyUnreachable.
 func (d *Daemon) fallBackToLoopback(made net.Listener, err error) (net.Listener, error) {
 	preset := config.Default("")
 	if !d.standalone() || d.isSet("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) ||
@@ -100,8 +100,8 @@ func (d *Daemon) checkGossipPort(address string) error {
 	return errors.Join(err, stream.Close())
 }
 
-// keepPorts writes the actual ports into the configuration, so that a port of 0 does not change
-// when the replica restarts.
+// keepPorts writes the actual ports into the configuration, so that a port that was configured as 0
+// keeps its number when the replica restarts.
 func (d *Daemon) keepPorts() {
 	d.cfg.TCPAddress = withPort(d.cfg.TCPAddress, portOf(d.tcpPort))
 	d.cfg.HTTPAddress = withPort(d.cfg.HTTPAddress, portOf(d.httpPort))
@@ -140,8 +140,8 @@ func (d *Daemon) tcpListener() net.Listener {
 	})
 }
 
-// httpListener wraps the HTTP port with its limits and TLS, and with an error response for nsqds
-// that connect to it by mistake.
+// httpListener wraps the HTTP port with its limits and TLS. The listener also sends an error
+// response to nsqds that connect to this port by mistake.
 func (d *Daemon) httpListener() net.Listener {
 	nsqds := d.Addresses().TCP
 	limited := d.withLimits(rawtcp.Listener(d.httpPort), gate.Config{Name: "HTTP"})
@@ -151,8 +151,9 @@ func (d *Daemon) httpListener() net.Listener {
 	return d.withTLS(l, dualport.Config{Name: "HTTP"})
 }
 
-// withLimits returns a listener that enforces the connection limits. It sits below TLS and the
-// PROXY protocol, so that a connection counts before it has sent anything.
+// withLimits returns a listener that enforces the connection limits. That listener sits below TLS
+// and the PROXY protocol, so that a connection counts against the limits before it has sent
+// anything.
 func (d *Daemon) withLimits(l net.Listener, c gate.Config) net.Listener {
 	c.Max = d.cfg.Security.MaxConnections
 	c.MaxPerAddress = d.cfg.Security.MaxConnectionsPerAddress
@@ -162,7 +163,7 @@ func (d *Daemon) withLimits(l net.Listener, c gate.Config) net.Listener {
 }
 
 // withTLS returns a listener that accepts both TLS and plain connections, and the PROXY protocol.
-// It returns l if neither is configured.
+// If neither TLS nor the PROXY protocol is configured, l is returned unchanged.
 func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 	if d.certs == nil && len(c.ProxyFrom) == 0 {
 		return l
@@ -181,7 +182,7 @@ func (d *Daemon) withTLS(l net.Listener, c dualport.Config) net.Listener {
 	return dualport.New(l, c)
 }
 
-// prefixes parses networks that package config has already validated.
+// prefixes parses networks that the config package has already validated.
 func prefixes(networks []string) gate.Networks {
 	var all gate.Networks
 	for _, network := range networks {

@@ -6,7 +6,7 @@ import (
 )
 
 // registerMetrics registers the metrics of the replica and the expiry times of its certificates.
-// The servers register their own.
+// The servers register their own metrics.
 //
 //nolint:forbidigo // Prometheus uses Unix time.
 func (d *Daemon) registerMetrics() {

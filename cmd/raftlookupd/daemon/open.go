@@ -21,7 +21,7 @@ const openLimit = 10 * time.Second
 
 // open opens the replica. If ctx is canceled meanwhile, open waits up to openLimit. If that time
 // runs out, open closes the cluster port itself, because a hung disk may keep the process and its
-// sockets alive. If the replica opens after that, it is closed immediately.
+// sockets alive. If the replica opens after that, the replica is closed immediately.
 func (d *Daemon) open(ctx context.Context) error {
 	type opened struct {
 		replica *cluster.Replica
@@ -69,8 +69,8 @@ func (d *Daemon) open(ctx context.Context) error {
 // daemon serves them anyway, so that its status can report the problem.
 const standaloneLimit = 5 * time.Second
 
-// delayClients keeps a standalone replica from accepting connections until it is ready. Scripts
-// written for nsqlookupd expect the server to work as soon as /ping responds.
+// delayClients keeps a standalone replica from accepting connections until the replica is ready.
+// Scripts written for nsqlookupd expect the server to work as soon as /ping responds.
 func (d *Daemon) delayClients(ctx context.Context) {
 	replica := d.replica
 	// These variables act as a sync.Once. They use await.Mutex because the first caller holds the
@@ -108,7 +108,8 @@ func (l *delayedListener) Accept() (net.Conn, error) {
 }
 
 func (d *Daemon) clusterConfig() cluster.Config {
-	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // Package config has validated it.
+	// The config package has validated the value.
+	level, _ := consistency.Parse(d.cfg.Reads.Consistency)
 	return cluster.Config{
 		Name:      d.cfg.Name,
 		NameGiven: d.cfg.Given("name"),
@@ -138,8 +139,8 @@ func (d *Daemon) clusterConfig() cluster.Config {
 	}
 }
 
-// describe adds two things to the replica's report that only the daemon knows: the state of TLS on
-// the client ports, and the nsqds that lack channels.
+// describe extends the replica's report with two things that only the daemon knows: the state of
+// TLS on the client ports, and the nsqds that lack channels.
 func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
 	if d.certs != nil {

@@ -31,8 +31,8 @@ const recoveredText = `Replica %s is now the only member of a new cluster. Next:
      usual. It joins as a new member.
 `
 
-// Recover writes a summary of a data path to out. If the yes argument is true, it also makes that
-// replica the only member of a new cluster.
+// Recover writes a summary of a data path to out. If the yes argument is true, Recover also makes
+// the data path's replica the only member of a new cluster.
 func Recover(out io.Writer, dataPath string, yes bool, log *slog.Logger) error {
 	s, err := cluster.Recover(dataPath, !yes, log)
 	if err != nil {

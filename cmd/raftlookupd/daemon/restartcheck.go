@@ -23,8 +23,9 @@ const (
 	restartRecheck = time.Second
 )
 
-// WatchConfig makes the daemon report a finding when its configuration file becomes invalid. args
-// and environ are what config.Parse was given. Call it before Run.
+// WatchConfig makes the daemon report a finding when its configuration file becomes invalid. The
+// args and environ arguments must be the ones that were passed to config.Parse. Call WatchConfig
+// before Run.
 func (d *Daemon) WatchConfig(args, environ []string) {
 	if config.CanReread(args, environ) {
 		d.rereadConfig = func() (config.Config, error) {
@@ -71,8 +72,8 @@ func (d *Daemon) checkSettings(cfg config.Config) error {
 		}
 	}
 	if err := New(cfg, slog.New(slog.DiscardHandler)).loadFiles(); err != nil {
-		// Hide the details of an auth file error. It may quote a token, and it would be visible to
-		// anyone who can read the status.
+		// Hide the details of an auth file error. The error may quote a token, which would then be
+		// visible to anyone who can read the status.
 		if file := cfg.Security.AuthFile; file != "" {
 			if _, authErr := auth.Open(file); authErr != nil {
 				return fmt.Errorf("the auth file %s is invalid or unreadable", file)

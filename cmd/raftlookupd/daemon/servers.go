@@ -53,7 +53,8 @@ func (d *Daemon) buildServers(hostname string) {
 		Logger:     d.log,
 		Counters:   &d.counters,
 	}))
-	level, _ := consistency.Parse(d.cfg.Reads.Consistency) // Package config has validated it.
+	// The config package has validated the value.
+	level, _ := consistency.Parse(d.cfg.Reads.Consistency)
 	d.http = httpapi.New(httpapi.Config{
 		Consistency: level,
 		Auth:        d.auth,
@@ -77,9 +78,9 @@ func (d *Daemon) buildServers(hostname string) {
 	d.publishCAFile()
 }
 
-// plainRequestRecorder returns the function that records clients that use plain HTTP. It returns
-// nil without a certificate, because every client is plain then, and recording them would only slow
-// down lookups.
+// plainRequestRecorder returns a function that records which clients use plain HTTP. The result is
+// nil if the replica has no certificate. In that case every client uses plain HTTP, and recording
+// the clients would only slow down lookups.
 func (d *Daemon) plainRequestRecorder() func(*http.Request) {
 	if d.certs == nil {
 		return nil
@@ -87,8 +88,8 @@ func (d *Daemon) plainRequestRecorder() func(*http.Request) {
 	return d.tlsClients.RecordPlain
 }
 
-// serve runs the servers until ctx is canceled or something fails, and then stops them. It
-// disconnects nsqds first, so that no more changes arrive.
+// serve runs the servers until ctx is canceled or something fails, and then stops the servers. The
+// nsqds are disconnected first, so that no more changes arrive.
 func (d *Daemon) serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.tcp.Serve(d.tcpListener()) })

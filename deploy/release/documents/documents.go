@@ -1,8 +1,8 @@
-// Package documents collects the user documentation: pages, images and example files. It rewrites
-// links so that they work in the installed layout, and turns links to other files of the repository
-// into URLs.
+// Package documents collects the user documentation: pages, images and example files. The package
+// rewrites links so that they work in the installed layout, and turns links to other files of the
+// repository into URLs.
 //
-// It uses only the standard library, so that `make install` downloads no modules.
+// The package uses only the standard library, so that `make install` downloads no modules.
 package documents
 
 import (
@@ -24,8 +24,8 @@ var sources = []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference
 	"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json", "deploy/secure/auth.toml",
 	"deploy/secure/systemd.conf"}
 
-// Installed returns the contents of /usr/share/doc/raftlookupd, keyed by relative path. root is the
-// repository's directory.
+// Installed returns the contents of /usr/share/doc/raftlookupd, keyed by relative path. The root
+// argument is the repository's directory.
 func Installed(root string) (map[string][]byte, error) {
 	return collect(root, func(source string) string {
 		if source == "docs/README.md" {

@@ -24,7 +24,8 @@ func RewriteLog(t testing.TB, dir string, change func(raw []byte) []byte) {
 	Overwrite(t, path, change(raw))
 }
 
-// Overwrite is os.WriteFile without truncating the file first, because ext4 would then sync it.
+// Overwrite is like os.WriteFile, but does not truncate the file first. Truncation would make ext4
+// sync the file.
 func Overwrite(t testing.TB, path string, content []byte) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
@@ -37,7 +38,7 @@ func Overwrite(t testing.TB, path string, content []byte) {
 	}
 }
 
-// WithLog opens the log of a closed data path. It uses the same options as a replica, because
+// WithLog opens the log of a closed data path. WithLog uses the same options as a replica, because
 // different options would change the format of the file.
 func WithLog(t testing.TB, dir string, use func(*raftboltdb.BoltStore)) {
 	t.Helper()
@@ -52,7 +53,7 @@ func WithLog(t testing.TB, dir string, use func(*raftboltdb.BoltStore)) {
 	}
 }
 
-// Store writes an entry to the log of a closed data path. It replaces the entry with the same index, if there is one.
+// Store writes an entry to the log of a closed data path. Any existing entry with the same index is replaced.
 func Store(t testing.TB, dir string, entry raft.Log) {
 	t.Helper()
 	WithLog(t, dir, func(store *raftboltdb.BoltStore) {

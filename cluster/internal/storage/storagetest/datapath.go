@@ -88,7 +88,7 @@ func Append(t testing.TB, dir string, changes ...fsm.Change) {
 }
 
 // Snapshot takes a snapshot at the end of the log of a data path created by New, and then compacts
-// the log. The keep argument is the number of entries that remain.
+// the log. The keep argument is the number of entries that remain in the log.
 func Snapshot(t testing.TB, dir string, keep uint64) {
 	t.Helper()
 	use(t, dir, func(d *storage.DataPath, s *storage.Stores) error {

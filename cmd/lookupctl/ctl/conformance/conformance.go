@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/host"
 )
 
-// These are the values of Result.Needs. It is empty for a read-only check.
+// These are the values of Result.Needs. The field is empty for a read-only check.
 const (
 	NeedsWrite = "write" // The check creates topics or registers an nsqd.
 	NeedsSlow  = "slow"  // The check also waits for a tombstone to expire.
@@ -30,15 +30,16 @@ const (
 
 // Result describes a check and its outcome.
 type Result struct {
-	ID         string `json:"id"` // stable across releases
-	Expected   string `json:"expected"`
-	Source     string `json:"source"`     // file and function in nsqio/nsq
-	Needs      string `json:"needs"`      // "", write or slow
-	Difference string `json:"difference"` // which servers are known to differ, and how; empty if required
-	Outcome    string `json:"outcome"`    // pass, fail, differs or not_run
-	At         string `json:"at"`         // the command or request that got an unexpected response
-	Want       string `json:"want"`       // the expected response
-	Seen       string `json:"seen"`       // the actual response
+	ID       string `json:"id"` // stable across releases
+	Expected string `json:"expected"`
+	Source   string `json:"source"` // file and function in nsqio/nsq
+	Needs    string `json:"needs"`  // "", write or slow
+	// how some servers are known to differ; empty for a required check
+	Difference string `json:"difference"`
+	Outcome    string `json:"outcome"` // pass, fail, differs or not_run
+	At         string `json:"at"`      // the command or request that got an unexpected response
+	Want       string `json:"want"`    // the expected response
+	Seen       string `json:"seen"`    // the actual response
 }
 
 // Verdict is the result of all checks.
@@ -76,7 +77,8 @@ const (
 
 // Options selects the checks to run.
 type Options struct {
-	Write, Slow bool     // enable the checks that need them; Slow requires Write
+	// enable the checks that write and the slow checks; Slow requires Write
+	Write, Slow bool
 	Only        []string // check IDs, or empty for all checks
 }
 
@@ -104,8 +106,8 @@ func selected(o Options) ([]check, error) {
 	return slices.DeleteFunc(all, func(c check) bool { return len(o.Only) > 0 && !slices.Contains(o.Only, c.ID) }), nil
 }
 
-// Run runs the selected checks in order. It returns an error if the server is unreachable or ctx is
-// canceled. The verdict then holds the results so far.
+// Run runs the selected checks in order. Run returns an error if the server is unreachable or ctx
+// is canceled. The verdict then holds the results so far.
 func Run(ctx context.Context, target Target, o Options) (Verdict, error) {
 	target.patience = cmp.Or(target.patience, defaultPatience)
 	target.lifetime = cmp.Or(target.lifetime, longestLifetime)
@@ -196,7 +198,8 @@ func (u *unexpected) Error() string {
 	return fmt.Sprintf("%s: %s, want %s", u.at, u.seen, u.want)
 }
 
-// compare returns an error unless a response matches want. The at argument describes the request.
+// compare returns an error unless a response matches the want argument. The at argument describes
+// the request.
 func compare(at, want, seen string) error {
 	if want == seen {
 		return nil

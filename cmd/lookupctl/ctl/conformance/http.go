@@ -45,8 +45,8 @@ func (r *run) request(method, target string) (answer, error) {
 	return answer{resp.StatusCode, resp.Header, body}, err
 }
 
-// asks sends a request and passes the response to the check callback. A GET is retried until the
-// callback accepts the response.
+// The asks method sends a request and passes the response to the check callback. A GET is retried
+// until the callback accepts the response.
 func (r *run) asks(method, target string, check func(at string, a answer) error) error {
 	target = r.expand(target)
 	if u, err := url.Parse(target); err == nil {
@@ -65,7 +65,7 @@ func (r *run) asks(method, target string, check func(at string, a answer) error)
 	})
 }
 
-// ask sends a request and expects the given status and body.
+// ask returns a step that sends a request and expects the given status and body.
 func ask(method, target string, status int, body string) step {
 	return func(r *run) error {
 		return r.asks(method, target, func(at string, a answer) error {
@@ -82,13 +82,13 @@ func post(target string, status int, body string) step {
 	return ask(http.MethodPost, target, status, body)
 }
 
-// The does step sends a POST and expects it to succeed.
+// does returns a step that sends a POST and expects it to succeed.
 func does(target string) step { return post(target, http.StatusOK, "") }
 
 // message returns the response body for an error code.
 func message(code string) string { return fmt.Sprintf(`{"message":%q}`, code) }
 
-// header expects a response header to have the given value.
+// header returns a step that expects a response header to have the given value.
 func header(method, target, name, want string) step {
 	return func(r *run) error {
 		return r.asks(method, target, func(at string, a answer) error {
@@ -97,7 +97,7 @@ func header(method, target, name, want string) step {
 	}
 }
 
-// accept sets the Accept header of subsequent requests.
+// accept returns a step that sets the Accept header of subsequent requests.
 func accept(kind string) step {
 	return func(r *run) error {
 		r.header = http.Header{"Accept": {kind}}
@@ -105,7 +105,7 @@ func accept(kind string) step {
 	}
 }
 
-// object expects the response to be a JSON object with the given fields.
+// object returns a step that expects the response to be a JSON object with the given fields.
 func object(target string, fields ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {
@@ -148,8 +148,8 @@ type producer struct {
 	Tombstones       []bool   `json:"tombstones"`
 }
 
-// shows expects a listing to contain exactly the values in want, in any order. The pick function
-// extracts the values from the listing.
+// shows returns a step that expects a listing to contain exactly the given values, in any order.
+// The pick function extracts the values from the listing.
 func shows(target string, pick func(*run, listing) []string, want ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {
@@ -169,7 +169,8 @@ func set(names []string) string {
 	return strings.Join(slices.Sorted(slices.Values(names)), ", ")
 }
 
-// topics expects the check's own topics in /topics to be exactly want.
+// topics returns a step that expects /topics to list exactly the given topics. Only the check's own
+// topics are compared.
 func topics(want ...string) step {
 	return shows("/topics", func(r *run, l listing) []string {
 		return slices.DeleteFunc(l.Topics, func(topic string) bool {
@@ -179,22 +180,24 @@ func topics(want ...string) step {
 	}, want...)
 }
 
-// channels expects the channels of a topic to be exactly want.
+// channels returns a step that expects a topic to have exactly the given channels.
 func channels(topic string, want ...string) step {
 	return shows("/channels?topic="+topic, func(_ *run, l listing) []string { return l.Channels }, want...)
 }
 
-// producers expects the nsqds in /lookup for a topic to be exactly want.
+// producers returns a step that expects /lookup to list exactly the given nsqds for a topic.
 func producers(topic string, want ...string) step {
 	return shows("/lookup?topic="+topic, func(r *run, l listing) []string { return r.names(l.Producers) }, want...)
 }
 
-// nodes expects the check's own nsqds in /nodes to be exactly want.
+// nodes returns a step that expects /nodes to list exactly the given nsqds. Only the check's own
+// nsqds are compared.
 func nodes(want ...string) step {
 	return shows("/nodes", func(r *run, l listing) []string { return r.names(r.own(l.Producers)) }, want...)
 }
 
-// tombstones expects the tombstoned topics of the check's nsqds to be exactly want.
+// tombstones returns a step that expects exactly the given topics to be tombstoned on the check's
+// nsqds.
 func tombstones(want ...string) step {
 	return shows("/nodes", func(r *run, l listing) (marked []string) {
 		for _, p := range r.own(l.Producers) {
@@ -208,7 +211,8 @@ func tombstones(want ...string) step {
 	}, want...)
 }
 
-// debugRows expects the /debug keys that list the check's nsqds to be exactly want.
+// debugRows returns a step that expects the check's nsqds to appear under exactly the given keys of
+// /debug.
 func debugRows(want ...string) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, "/debug", func(at string, a answer) error {
@@ -240,7 +244,7 @@ func (r *run) names(producers []producer) (names []string) {
 	return names
 }
 
-// statusOf expects the given status and ignores the body.
+// statusOf returns a step that expects the given status and ignores the body.
 func statusOf(target string, want int) step {
 	return func(r *run) error {
 		return r.asks(http.MethodGet, target, func(at string, a answer) error {

@@ -45,16 +45,16 @@ const longestName = 64
 
 const ephemeral = "#ephemeral"
 
-// expand replaces the placeholders in text. $ is the run's name, and $MAX is that name padded to
-// the maximum length. $OVER is one byte longer than $MAX, and $EPHMAX leaves room for the
-// #ephemeral suffix.
+// expand replaces the placeholders in a string. The placeholder $ stands for the run's name, and
+// $MAX for that name padded to the maximum length. $OVER is one byte longer than $MAX, and $EPHMAX
+// leaves room for the #ephemeral suffix.
 func (r *run) expand(text string) string {
 	long := func(n int) string { return r.name + strings.Repeat("x", n-len(r.name)) }
 	return strings.NewReplacer("$MAX", long(longestName), "$OVER", long(longestName+1), "$EPHMAX",
 		long(longestName-len(ephemeral)), "$", r.name).Replace(text)
 }
 
-// note schedules a topic for cleanup if it belongs to this check.
+// note schedules a topic for cleanup if the topic belongs to this check.
 func (r *run) note(topic string) {
 	if !r.writes || !strings.HasPrefix(topic, r.name) {
 		return
@@ -69,7 +69,7 @@ func (r *run) note(topic string) {
 func (r *run) host(nsqd string) string { return nsqd + "." + r.name + ".invalid" }
 
 // cleanup disconnects the fake nsqds and deletes the check's topics, even if the context is
-// canceled. It returns the topics that it could not delete.
+// canceled. The method returns the topics that it could not delete.
 func (r *run) cleanup() []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), cleanupTimeout)
 	defer cancel()
@@ -88,9 +88,9 @@ func (r *run) cleanup() []string {
 	return left
 }
 
-// until calls the ask function repeatedly, until it succeeds or the time limit has passed. Retrying
-// is necessary because a server may take a moment to expose a change or to notice a closed
-// connection.
+// The until method calls the ask function repeatedly. It stops when a call succeeds or the time
+// limit has passed. Retrying is necessary because a server may take a moment to expose a change or
+// to notice a closed connection.
 func (r *run) until(limit time.Duration, ask func() error) error {
 	pause := 5 * time.Millisecond
 	for start := time.Now(); ; pause = min(2*pause, time.Second) {
@@ -102,7 +102,8 @@ func (r *run) until(limit time.Duration, ask func() error) error {
 	}
 }
 
-// afterLifetime retries steps until they succeed, for up to the longest tombstone lifetime.
+// afterLifetime returns a step that retries the given steps until they succeed, for up to the
+// longest tombstone lifetime.
 func afterLifetime(steps ...step) step {
 	return func(r *run) error {
 		return r.until(r.lifetime, func() error { return r.play(steps) })

@@ -48,8 +48,8 @@ func (c *conn) send(text string) error {
 	return err
 }
 
-// answer reads one response, which is a four-byte length followed by the payload. It returns the
-// constant "closed" if the server has closed the connection.
+// answer reads one response, which is a four-byte length followed by the payload. The method
+// returns the constant "closed" if the server has closed the connection.
 func (c *conn) answer() (string, error) {
 	if err := c.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 		return "", err
@@ -68,8 +68,8 @@ func (c *conn) answer() (string, error) {
 	return string(text), nil
 }
 
-// ending converts a read error to a description of the connection's state, if it is EOF, a reset or
-// a timeout.
+// ending converts an EOF, a reset or a timeout from a read to a description of the connection's
+// state.
 func ending(err error) (string, error) {
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), platform.IsReset(err):
@@ -80,8 +80,8 @@ func ending(err error) (string, error) {
 	return "", err
 }
 
-// hangUp closes the connection gracefully. It drains pending responses first, because closing with
-// unread data sends a reset, which the server would treat as a failure.
+// hangUp closes the connection gracefully. Pending responses are drained first, because closing a
+// connection with unread data sends a reset. The server would treat that reset as a failure.
 func (c *conn) hangUp() {
 	if tcp, ok := c.Conn.(host.TCPConn); ok {
 		_ = tcp.CloseWrite()
@@ -132,7 +132,7 @@ func pause(r *run) error {
 // halfClose shuts down the sending side of the connection.
 func halfClose(r *run) error { return r.conn.Conn.(host.TCPConn).CloseWrite() }
 
-// answers expects the given responses, in order.
+// answers returns a step that expects the given responses, in order.
 func answers(at string, want ...string) step {
 	return func(r *run) error {
 		for _, w := range want {
@@ -148,13 +148,13 @@ func answers(at string, want ...string) step {
 	}
 }
 
-// say sends a command, and expects OK.
+// say returns a step that sends a command and expects OK.
 func say(line string) step {
 	return func(r *run) error { return r.play([]step{sendNamed(line + "\n"), answers(line, "OK")}) }
 }
 
-// refused expects an error with the given code, followed by the server closing the connection. It
-// ignores the text after the code.
+// refused returns a step that expects an error with the given code, and then expects the server to
+// close the connection. The text after the code is ignored.
 func refused(at, code string) step {
 	return func(r *run) error {
 		at := r.expand(at)
@@ -175,7 +175,7 @@ func refused(at, code string) step {
 	}
 }
 
-// invalid sends a command on a new connection, and expects E_INVALID.
+// invalid returns a step that sends a command on a new connection and expects E_INVALID.
 func invalid(line string) step {
 	return func(r *run) error {
 		return r.play([]step{connect, sendNamed(line + "\n"), refused(cmp.Or(line, "an empty line"), "E_INVALID")})
@@ -193,7 +193,7 @@ func (r *run) identity(nsqd string, tcpPort int) string {
 		r.host(nsqd), nsqd, tcpPort)
 }
 
-// identified expects a successful response to IDENTIFY.
+// identified is a step that expects a successful response to IDENTIFY.
 func identified(r *run) error {
 	seen, err := r.conn.answer()
 	if err != nil {
@@ -202,22 +202,25 @@ func identified(r *run) error {
 	return hasFields("IDENTIFY", seen, "tcp_port", "http_port", "version", "hostname", "broadcast_address")
 }
 
-// identifies sends IDENTIFY with this body on a new connection, and expects it to be accepted.
+// identifies returns a step that sends IDENTIFY with the given body on a new connection, and
+// expects the server to accept it.
 func identifies(body string) step {
 	return func(r *run) error { return r.play([]step{connect, send(framed(r.expand(body))), identified}) }
 }
 
-// refusesBody sends IDENTIFY with this body on a new connection, and expects E_BAD_BODY.
+// refusesBody returns a step that sends IDENTIFY with the given body on a new connection, and
+// expects E_BAD_BODY.
 func refusesBody(body string) step {
 	return func(r *run) error {
 		return r.play([]step{connect, send(framed(r.expand(body))), refused("IDENTIFY "+body, "E_BAD_BODY")})
 	}
 }
 
-// nsqd connects a fake nsqd with the given name, and registers its topics and channels.
+// The nsqd function returns a step that connects a fake nsqd with the given name, and registers its
+// topics and channels.
 func nsqd(name string, registrations ...string) step { return nsqdAt(name, 4150, registrations...) }
 
-// nsqdAt is like nsqd, but advertises the given TCP port.
+// nsqdAt is like the nsqd function, but advertises the given TCP port.
 func nsqdAt(name string, port int, registrations ...string) step {
 	return func(r *run) error {
 		if err := identifies(r.identity(name, port))(r); err != nil {

@@ -98,10 +98,10 @@ func (s stats) left() (l Left) {
 // maxStats limits the size of a /stats response, in bytes. Each channel takes about 400 bytes.
 const maxStats = 256 << 20
 
-// Ask fetches the remaining messages of the nsqd at node, which has the form
+// Ask fetches a summary of the messages that remain on an nsqd. The node argument has the form
 // broadcast_address:http_port.
 func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
-	// An IPv6 address in node has no brackets, so net.SplitHostPort cannot parse it.
+	// An IPv6 address in the node argument has no brackets, so net.SplitHostPort cannot parse it.
 	colon := strings.LastIndexByte(node, ':')
 	if colon < 0 {
 		return Left{}, fmt.Errorf("%q has no HTTP port", node)
@@ -134,7 +134,8 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 }
 
 // quietLooks is the number of consecutive polls that must find the nsqd empty and without new
-// messages. The delay allows for clients that have not polled /publishers again yet.
+// messages before it is considered safe to stop. The delay allows for clients that have not polled
+// /publishers again yet.
 const quietLooks = 3
 
 // Watch decides when an nsqd is safe to stop. The zero value is ready to use.

@@ -1,5 +1,5 @@
-// Package enroll reconfigures a running nsqd to register with every replica of a cluster. It
-// removes the nsqd's old lookupd addresses only after the nsqd has connected to every replica, so
+// Package enroll reconfigures a running nsqd to register with every replica of a cluster. The
+// nsqd's old lookupd addresses are removed only after the nsqd has connected to every replica, so
 // the nsqd never drops out of lookups.
 package enroll
 
@@ -52,12 +52,13 @@ type Cluster struct {
 
 // Nsqd holds an nsqd's lookupd addresses before and after enrollment.
 type Nsqd struct {
-	Node   string   `json:"node"`   // its HTTP address
+	// the nsqd's HTTP address
+	Node   string   `json:"node"`
 	Before []string `json:"before"` // in the nsqd's own order
 	After  []string `json:"after"`
 }
 
-// Enroll reconfigures the nsqd whose HTTP address is node. If the nsqd does not connect to every
+// Enroll reconfigures the nsqd at the given HTTP address. If the nsqd does not connect to every
 // live replica in time, Enroll leaves both the old and the new addresses in place and returns an
 // error.
 func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
@@ -106,7 +107,8 @@ func (c Cluster) checkDistinct() error {
 	return nil
 }
 
-// lists returns the transitional address list, which includes the old addresses, and the final one.
+// The lists method returns two address lists: a transitional list that still includes the old
+// addresses, and the final list.
 func (c Cluster) lists(before []string) (all, last []string) {
 	all = slices.Clone(before)
 	for _, r := range c.Replicas {

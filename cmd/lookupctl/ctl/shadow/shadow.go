@@ -40,10 +40,12 @@ func (f Fact) String() string {
 }
 
 // Tombstoned is the Detail of an nsqd that is tombstoned for a topic. Tombstones are short-lived
-// and local to each server, so that nsqd is excluded from the comparison for that topic.
+// and local to each server. A tombstoned nsqd is therefore excluded from the comparison for that
+// topic.
 const Tombstoned = "tombstoned"
 
-// Answers is the set of facts in one side's responses. For several nsqlookupds, it is the union.
+// Answers is the set of facts in one side's responses. For several nsqlookupds, the set is the
+// union of their facts.
 type Answers map[Fact]bool
 
 // These are the two sides of a comparison.
@@ -55,8 +57,10 @@ const (
 // Difference is a fact that only one side has.
 type Difference struct {
 	Fact
-	Only  string    `json:"only"`  // the side that has it: nsqlookupd or raftlookupd
-	Since time.Time `json:"since"` // time of the first poll that found it
+	// the side that has the fact: nsqlookupd or raftlookupd
+	Only string `json:"only"`
+	// time of the first poll that found the difference
+	Since time.Time `json:"since"`
 	// Until is the time of the first poll that no longer found the difference. It is zero while the
 	// difference persists.
 	Until time.Time `json:"until"`
@@ -84,7 +88,7 @@ type Comparison struct {
 
 // Add compares the responses of one poll. A difference counts once it has persisted for several
 // polls (see patience). Add returns the differences that began to count with this poll, and the
-// counted differences that ended with it.
+// counted differences that ended with this poll.
 func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, over []Difference) {
 	c.Polls++
 	now := make(map[key]open)
@@ -125,7 +129,8 @@ func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, ove
 	return sorted(begun), sorted(over)
 }
 
-// Undecided reports whether some difference is too recent to tell whether it will persist.
+// Undecided reports whether some difference appeared so recently that it is not yet known whether
+// it will persist.
 func (c *Comparison) Undecided() bool {
 	for _, o := range c.open {
 		if o.polls < patience {
@@ -155,5 +160,5 @@ func sorted(all []Difference) []Difference {
 	return all
 }
 
-// Unite adds the facts of another nsqlookupd to a.
+// Unite adds the facts of another nsqlookupd to this set.
 func (a Answers) Unite(other Answers) { maps.Copy(a, other) }

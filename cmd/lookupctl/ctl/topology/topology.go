@@ -77,7 +77,8 @@ func checkName(add func(string, ...any), kind, name string) {
 	}
 }
 
-// Lasting returns a copy of t without ephemeral topics and channels, and with the channels sorted.
+// Lasting returns a copy of the topics that omits ephemeral topics and channels. The channels are
+// sorted.
 func (t Topics) Lasting() Topics {
 	lasting := Topics{}
 	for name, channels := range t {
@@ -119,7 +120,8 @@ const (
 	Create     = "create"
 	Delete     = "delete"
 	Undeclared = "undeclared" // not in the file, and kept because Prune is off
-	Held       = "held"       // not in the file, but kept because nsqds have it
+	// not in the file, but kept because nsqds have the topic or channel
+	Held = "held"
 )
 
 // Change is a difference between a file and a registry.
@@ -127,8 +129,8 @@ type Change struct {
 	Action  string `json:"action"`
 	Topic   string `json:"topic"`
 	Channel string `json:"channel"` // "" for the topic itself
-	// Nsqds lists the nsqds that lack the channel, for a Create. For Held, it lists the nsqds that
-	// have the topic or channel.
+	// If Action is Create, Nsqds lists the nsqds that lack the channel. If Action is Held, Nsqds
+	// lists the nsqds that have the topic or channel.
 	Nsqds []string `json:"nsqds"`
 }
 
@@ -151,17 +153,17 @@ func (c Change) String() string {
 	return "  " + name + " is not in the file"
 }
 
-// Holders returns the nsqds on which a channel exists, or on which the topic exists if channel is
-// "".
+// Holders returns the nsqds on which a channel exists. If the channel argument is "", it returns
+// the nsqds on which the topic exists.
 type Holders func(topic, channel string) []string
 
 // Options controls what a plan includes.
 type Options struct {
 	// Prune deletes topics and channels that are not declared.
 	Prune bool
-	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. They are
-	// included by default because an nsqd fetches a topic's channels only when it creates the
-	// topic.
+	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. Such
+	// channels are included by default, because an nsqd fetches a topic's channels only when it
+	// creates the topic. The nsqd would not learn of a channel that is added to the registry later.
 	SkipNsqds bool
 }
 
@@ -174,7 +176,8 @@ func Plan(declared, present Topics, holders Holders, o Options) []Change {
 		if o.Prune {
 			c.Action = Delete
 			if c.Nsqds = append(c.Nsqds, holders(topic, channel)...); len(c.Nsqds) > 0 {
-				c.Action = Held // An nsqd would register it again.
+				// An nsqd would register the topic or channel again.
+				c.Action = Held
 			}
 		}
 		changes = append(changes, c)
@@ -209,7 +212,7 @@ func Plan(declared, present Topics, holders Holders, o Options) []Change {
 	return changes
 }
 
-// lacking returns the nsqds that have the topic without the channel.
+// lacking returns the nsqds that have the topic but not the channel.
 func (h Holders) lacking(topic, channel string) []string {
 	having := h(topic, channel)
 	lacking := []string{}

@@ -48,7 +48,7 @@ func run() error {
 	return release.Release{Root: root, Out: out, Version: version.Binary, Time: at, Targets: targets}.Make()
 }
 
-// choose returns the targets with the given names, or all.
+// choose returns the targets with the given names, or all targets if no names are given.
 func choose(names string) ([]release.Target, error) {
 	all := release.Targets()
 	if names == "" {
