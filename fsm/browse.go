@@ -8,16 +8,17 @@ type Search struct {
 	Text string
 	// Skip is the number of matching rows to omit, and Limit is the size of the page.
 	Skip, Limit int
-	// Visible reports whether the client may see a topic. If it is nil, all topics are visible.
+	// Visible reports whether the client may see a topic. If the function is nil, all topics are
+	// visible.
 	Visible func(topic string) bool
 }
 
-// matches reports whether text contains q.Text, which must already be in lower case.
+// matches reports whether the given string contains q.Text. q.Text must already be in lower case.
 func (q Search) matches(text string) bool {
 	return q.Text == "" || strings.Contains(strings.ToLower(text), q.Text)
 }
 
-// has reports whether the row with this zero-based number is on the page.
+// The has method reports whether the row with this zero-based number is on the page.
 func (q Search) has(row int) bool { return row >= q.Skip && row < q.Skip+q.Limit }
 
 // TopicRow summarizes one topic.
@@ -84,8 +85,8 @@ type SessionRow struct {
 	Orphan   bool   `json:"orphan"`
 }
 
-// FindProducers returns a page of nsqds in address order, and the total number of matches. It
-// searches the address, hostname, version, zone and region.
+// FindProducers returns a page of nsqds in address order, and the total number of matches. The
+// search covers the address, hostname, version, zone and region.
 func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
 	rows = []ProducerRow{}
 	q.Text = strings.ToLower(q.Text)
@@ -132,8 +133,8 @@ func (s *State) producerRow(p *producer) ProducerRow {
 	return row
 }
 
-// ProducersOf returns the producers that have registered at least one topic that the visible
-// callback accepts. It returns nil if the callback is nil.
+// ProducersOf returns the producers that have registered at least one visible topic. The callback
+// decides which topics are visible. If the callback is nil, the result is nil.
 func (s *State) ProducersOf(visible func(topic string) bool) map[ProducerKey]bool {
 	if visible == nil {
 		return nil

@@ -83,22 +83,23 @@ type Change struct {
 	// ID is a tombstone ID for ClearTombstone, a log index for Checkpoint and ExpireOrphans, and a
 	// format for RaiseFormat.
 	ID uint64
-	// Fingerprint is used by Checkpoint. It is the leader's fingerprint at the log index that the
-	// ID field holds.
+	// Fingerprint is used by Checkpoint. It is the leader's fingerprint at the log index in the ID
+	// field.
 	Fingerprint Fingerprint
-	// By is the client that requested the change. It is optional, and only changes from a journal
-	// can have it.
+	// The By field identifies the client that requested the change. The field is optional, and only
+	// changes from a journal can have it.
 	By Requester
 }
 
 // OpenReplica starts a new incarnation of the replica that sends the batch, and orphans the
-// sessions of earlier incarnations. It must be change number 1.
+// sessions of earlier incarnations. OpenReplica must be change number 1 in the replica's journal.
 func OpenReplica(name string) Change { return Change{Kind: KindOpenReplica, Name: name} }
 
 // OpenSession starts a session. The number of this change becomes the session's number.
 func OpenSession(info ProducerInfo) Change { return Change{Kind: KindOpenSession, Info: info} }
 
-// Register adds a topic to the session's registrations, and a channel of the topic unless channel is "".
+// Register adds a topic to the session's registrations. If the channel argument is not empty, Register
+// adds that channel too.
 func Register(session uint64, topic, channel string) Change {
 	return Change{Kind: KindRegister, Session: session, Topic: topic, Channel: channel}
 }
@@ -119,9 +120,9 @@ func Settle(session uint64) Change { return Change{Kind: KindSettle, Session: se
 // CloseSession ends a session and its registrations.
 func CloseSession(session uint64) Change { return Change{Kind: KindCloseSession, Session: session} }
 
-// Detach records that a session's connection has ended, possibly through the fault of a replica.
-// The session becomes an orphan instead of ending. The encoding differs from CloseSession only in
-// the kind byte.
+// Detach records that a session's connection has ended, possibly because of a replica failure. The
+// session becomes an orphan instead of ending. The encoding differs from CloseSession only in the
+// kind byte.
 func Detach(session uint64) Change { return Change{Kind: KindDetach, Session: session} }
 
 // CreateTopic creates a topic without producers.
@@ -130,7 +131,7 @@ func CreateTopic(topic string) Change { return Change{Kind: KindCreateTopic, Top
 // DeleteTopic removes a topic, its channels and all registrations of them. AllTopics is allowed.
 func DeleteTopic(topic string) Change { return Change{Kind: KindDeleteTopic, Topic: topic} }
 
-// CreateChannel creates a channel, and its topic if that does not exist, without producers.
+// CreateChannel creates a channel without producers. It also creates the topic if necessary.
 func CreateChannel(topic, channel string) Change {
 	return Change{Kind: KindCreateChannel, Topic: topic, Channel: channel}
 }
@@ -140,15 +141,15 @@ func DeleteChannel(topic, channel string) Change {
 	return Change{Kind: KindDeleteChannel, Topic: topic, Channel: channel}
 }
 
-// Tombstone hides a node's producers from lookups of a topic. node is broadcast_address:http_port,
-// and topic may be AllTopics.
+// Tombstone hides a node's producers from lookups of a topic. The node argument is
+// broadcast_address:http_port, and the topic may be AllTopics.
 func Tombstone(topic, node string) Change {
 	return Change{Kind: KindTombstone, Topic: topic, Name: node}
 }
 
-// Drain excludes the nsqds at node (broadcast_address:http_port) from State.Publishers until
-// Undrain. Lookups still list them. If an nsqd is already drained, an empty reason keeps the
-// existing reason.
+// Drain excludes the nsqds at the given address (broadcast_address:http_port) from State.Publishers
+// until Undrain. Lookups still list them. If an nsqd is already drained and the reason argument is
+// empty, the existing reason is kept.
 func Drain(node, reason string) Change { return Change{Kind: KindDrain, Name: node, Reason: reason} }
 
 // Undrain reverses Drain.
@@ -159,12 +160,12 @@ func ClearTombstone(topic string, producer ProducerKey, id uint64) Change {
 	return Change{Kind: KindClearTombstone, Topic: topic, Producer: producer, ID: id}
 }
 
-// Prune removes a topic and its channels if no session has registered the topic. Otherwise it changes
-// nothing, and the result is ErrHeld. AllTopics is not allowed.
+// Prune removes a topic and its channels. If any session has registered the topic, nothing changes
+// and the result is ErrHeld. AllTopics is not allowed.
 func Prune(topic string) Change { return Change{Kind: KindPrune, Topic: topic} }
 
-// PruneChannel removes a channel if no session has registered it. Otherwise the result is ErrHeld.
-// If channel is empty, it is the same as Prune.
+// PruneChannel removes a channel. If any session has registered the channel, nothing changes and
+// the result is ErrHeld. With an empty channel name, PruneChannel is the same as Prune.
 func PruneChannel(topic, channel string) Change {
 	return Change{Kind: KindPrune, Topic: topic, Channel: channel}
 }
@@ -173,7 +174,7 @@ func PruneChannel(topic, channel string) Change {
 const resyncMarker = "resync"
 
 // Resync emits a ResyncRequested event on every replica, which makes the replica register its
-// nsqds' topics and channels again. It does not change the registry. It is encoded as a
+// nsqds' topics and channels again. The change does not modify the registry. It is encoded as a
 // PruneChannel for a topic that cannot exist, so it needs no new format and older releases ignore
 // it.
 func Resync() Change { return PruneChannel("", resyncMarker) }
@@ -183,7 +184,8 @@ func LoseReplica(id string, incarnation uint64) Change {
 	return Change{Kind: KindLoseReplica, Replica: id, Incarnation: incarnation}
 }
 
-// ExpireReplica drops the orphans of the given incarnation of a replica and of all earlier ones.
+// ExpireReplica drops a replica's orphans from the given incarnation and from all earlier
+// incarnations.
 func ExpireReplica(id string, incarnation uint64) Change {
 	return Change{Kind: KindExpireReplica, Replica: id, Incarnation: incarnation}
 }
@@ -193,12 +195,13 @@ func ExpireOrphans(g OrphanGroup) Change {
 	return Change{Kind: KindExpireOrphans, Replica: g.Replica, Incarnation: g.Incarnation, ID: g.Since}
 }
 
-// RaiseFormat switches the registry to a newer entry format. It has no effect if the format is not
-// newer. The leader may propose it only when every replica supports the format, because a replica
-// without that support would stop at this entry.
+// RaiseFormat switches the registry to a newer entry format. The change has no effect unless the
+// given format is newer than the active one. The leader may propose the change only when every
+// replica supports the format, because a replica without that support would stop at this entry.
 func RaiseFormat(format uint64) Change { return Change{Kind: KindRaiseFormat, ID: format} }
 
-// Checkpoint carries the leader's fingerprint at an index. Every replica compares it with its own.
+// Checkpoint carries the leader's fingerprint at an index. Every replica compares that fingerprint
+// with its own at the same index.
 func Checkpoint(index uint64, fp Fingerprint) Change {
 	return Change{Kind: KindCheckpoint, ID: index, Fingerprint: fp}
 }

@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// Conflict is a producer address that is announced by nsqds on several machines. Listings merge
-// these nsqds into one.
+// Conflict describes nsqds on several machines that announce the same producer address. Listings
+// merge these nsqds into one.
 type Conflict struct {
 	Producer ProducerKey
 	// Claims holds one session for each machine, oldest first.
@@ -33,7 +33,8 @@ func (s *State) Conflicts() []Conflict {
 	return found
 }
 
-// claims returns each machine's oldest session that is active, fully registered and not an orphan.
+// claims returns one session for each machine: the oldest session that is active, fully registered
+// and not an orphan.
 func (p *producer) claims() []Claim {
 	var claims []Claim
 	for _, s := range p.sessions {
@@ -45,9 +46,10 @@ func (p *producer) claims() []Claim {
 	return claims
 }
 
-// sameMachine reports whether two sessions could come from one machine. An nsqd opens one
-// connection per replica, so two sessions at the same replica must come from different machines if
-// their IP addresses differ. That holds even if they share a hostname, as clones and containers do.
+// sameMachine reports whether two sessions could come from one machine. An nsqd opens only one
+// connection per replica. Two sessions at the same replica with different IP addresses therefore
+// come from different machines. That holds even if the machines share a hostname, as clones and
+// containers do.
 func (c Claim) sameMachine(o Claim) bool {
 	return c.Info.Hostname == o.Info.Hostname && (c.Session.Replica != o.Session.Replica || c.Info.ip() == o.Info.ip())
 }

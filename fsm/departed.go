@@ -6,13 +6,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// retire records that an nsqd which is no longer in the registry was stopped on purpose. It reports
-// whether the history contains such an nsqd. name is the nsqd's broadcast address with its HTTP or
-// TCP port.
+// retire records that a departed nsqd was stopped on purpose, and reports whether the history
+// contains that nsqd. An nsqd has departed if it is no longer in the registry. The name argument is
+// the nsqd's broadcast address with its HTTP or TCP port.
 //
 // retire changes only the history, which the fingerprint does not cover. Fingerprints therefore
-// stay equal even if some replica rejects this change. It also means that a new nsqd at the same
-// address does not start out drained.
+// stay equal even if some replica rejects this change. Because no drain is stored, a new nsqd at
+// the same address does not start out drained.
 func (r *Registry) retire(name string) bool {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		records := r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})
@@ -33,12 +33,13 @@ func (r *Registry) retire(name string) bool {
 	return false
 }
 
-// detailsKind marks an extra record in a snapshot that belongs to the preceding record. Its
-// Producer field carries that record's history.NsqdDetails. Releases that do not know this kind
-// skip it.
+// detailsKind marks a snapshot record that extends the preceding record. The extra record's
+// Producer field carries the history.NsqdDetails of the preceding record. Releases that do not know
+// this kind skip the extra record.
 const detailsKind history.Kind = 255
 
-// usualDetails returns the details of an nsqd with default settings, which snapshots omit.
+// usualDetails returns the details of an nsqd with default settings. Snapshots omit details that
+// equal these.
 func usualDetails(p history.Producer) history.NsqdDetails {
 	return history.NsqdDetails{Hostname: p.Address, HTTPPort: p.Port + 1}
 }

@@ -1,8 +1,8 @@
 // Package fsm implements the registry of topics, channels, sessions, producers and tombstones as a
 // deterministic state machine that the Raft log drives.
 //
-// This package is exported for use within raftlookupd and may change in any release. Package
-// discovery is the only supported Go API.
+// This package is exported for use within raftlookupd and may change in any release. The discovery
+// package is the only supported Go API.
 //
 // Header.AppendEntry and EncodeCommands encode Changes as log entries, and Registry.Apply applies
 // them. A State serves reads, either as cached JSON bodies or as typed values, and a Head is a
@@ -10,8 +10,9 @@
 //
 // The package does not use the clock, the network, the disk or Raft, and it does not log. Callers
 // decide when an nsqd is inactive, a tombstone has expired or a replica is lost, and submit that
-// decision as an entry. Callers also validate names with ValidName, and number, queue and retry the
-// changes in a journal. Effects that the rest of the program must act on are reported as Events.
+// decision as an entry. Callers also validate names with ValidName. The caller's journal numbers,
+// queues and retries the changes. Effects that the rest of the program must act on are reported as
+// Events.
 //
 // # Concurrency
 //
@@ -31,12 +32,12 @@
 //   - A State is immutable and contains each entry either completely or not at all.
 //   - A session ends only when its nsqd closes it, when another session of the same producer
 //     replaces it, or when the leader expires its group of orphans. A detached session stays listed
-//     until then, whatever happens to its replica.
+//     until it ends in one of these ways, whatever happens to its replica.
 //   - In entry format 0, all results are identical to those of release 0.1.0.
 //   - Each journal change is applied exactly once and in order, however often it is delivered. A
 //     rejected entry changes only the index.
-//   - No entry or snapshot causes a panic or an allocation much larger than itself. Apply fails
-//     only with ErrCorrupt or ErrTooNew, and Restore with those or its reader's error. The registry
-//     is unchanged after an error.
+//   - No entry or snapshot causes a panic, or an allocation much larger than the input. Apply fails
+//     only with ErrCorrupt or ErrTooNew. Restore fails only with those errors or with its reader's
+//     error. The registry is unchanged after an error.
 //   - A client that calls Watch and then reads the state misses no change.
 package fsm

@@ -21,8 +21,8 @@ func findDrained(in []Drained, k ProducerKey) (int, bool) {
 	return slices.BinarySearchFunc(in, k, func(d Drained, k ProducerKey) int { return d.Producer.compare(k) })
 }
 
-// drain applies Drain and Undrain to the matching nsqds that are connected or already drained. If
-// there are none, a Drain falls back to retire.
+// drain applies Drain and Undrain to the matching nsqds that are connected or already drained. If a
+// Drain matches no such nsqd, it is passed on to the retire method.
 func (r *Registry) drain(c *Change) error {
 	var found []ProducerKey
 	for _, d := range r.drained {
@@ -51,7 +51,7 @@ func (r *Registry) drain(c *Change) error {
 // setDrained drains or undrains one nsqd, depending on the kind of c.
 func (r *Registry) setDrained(k ProducerKey, c *Change) {
 	i, was := findDrained(r.drained, k)
-	// before and after each hold at most one element.
+	// Each of these slices holds at most one element.
 	var before, after []Drained
 	if was {
 		before = r.drained[i : i+1]
@@ -89,8 +89,8 @@ type Publisher struct {
 
 // Publishers returns the nsqds that accept new messages for a topic, sorted by producer. The topic
 // does not have to exist, and an empty name means any topic. The result is the set of nsqds in
-// Nodes, minus the drained ones and the ones with a tombstone on the topic. Whenever it changes,
-// the Modified index of the nodes advances.
+// Nodes, minus the drained ones and the ones with a tombstone on the topic. Whenever the result
+// changes, the Modified index of the nodes advances.
 func (s *State) Publishers(topic string) []Publisher {
 	having := make(map[ProducerKey]bool)
 	t, exists := s.topics.Get(topic)

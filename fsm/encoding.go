@@ -39,7 +39,7 @@ const (
 
 var (
 	// ErrTooNew means that an entry or snapshot was written by a newer version. The replica must
-	// stop, because skipping the data would make it diverge from the others.
+	// stop, because skipping the data would make it diverge from the other replicas.
 	ErrTooNew = errors.New("written by a newer version of raftlookupd: upgrade this replica")
 	// ErrCorrupt means that an entry or snapshot is damaged.
 	ErrCorrupt = errors.New("corrupt data")
@@ -50,7 +50,7 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Header identifies the journal that an entry comes from and the entry's position in it.
+// Header identifies the journal that an entry comes from and the entry's position in that journal.
 type Header struct {
 	// Replica is the replica ID.
 	Replica     string
@@ -59,7 +59,8 @@ type Header struct {
 	First uint64
 }
 
-// AppendEntry appends an entry to b. changes holds count changes, encoded by AppendChange.
+// AppendEntry appends an entry to b. The changes argument holds the output of AppendChange, and the
+// count argument is the number of changes in it.
 func (h Header) AppendEntry(b []byte, count int, changes []byte) []byte {
 	start := len(b)
 	b = append(b, encodingVersion, originJournal)
@@ -119,11 +120,12 @@ type entry struct {
 	changes []Change
 	// format is the format that the registry must have reached before it can apply this entry.
 	format uint64
-	// highest is the newest format of any change in the entry, including RaiseFormat.
+	// The highest field is the newest format of any change in the entry, including RaiseFormat.
 	highest uint64
 }
 
-// decode fills e from data, reusing e's memory. If all is false, it only validates the changes.
+// decode fills e from the data, reusing e's memory. If the argument named "all" is false, the
+// changes are only validated, not stored.
 func (e *entry) decode(data []byte, all bool) error {
 	*e = entry{changes: e.changes[:0]}
 	if err := CheckEntry(data); err != nil {
@@ -174,7 +176,7 @@ func (e *entry) isQuick() bool {
 
 // EntryFormat returns the newest format of any change in an entry. The leader must not propose the
 // entry before the registry has reached that format. RaiseFormat counts too, because older releases
-// do not know it.
+// do not know that kind.
 func EntryFormat(data []byte) (uint64, error) {
 	var e entry
 	err := e.decode(data, false)

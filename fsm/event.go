@@ -9,8 +9,8 @@ const (
 	TombstoneSet EventKind = 1 + iota
 	// TombstoneGone reports a removed tombstone. It sets the ID, Topic and Producer fields.
 	TombstoneGone
-	// SessionDropped reports a session that ended although its replica did not close it. It sets
-	// the Session field.
+	// SessionDropped reports a session that ended without being closed by its replica. It sets the
+	// Session field.
 	SessionDropped
 	// ReplicaOpened reports that a replica has started. It sets the Replica and Incarnation fields.
 	ReplicaOpened

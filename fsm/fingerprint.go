@@ -9,7 +9,8 @@ import (
 )
 
 // Fingerprint is a 128-bit hash of the registry's contents: the sum, modulo 2^128, of the hashes of its
-// elements. Equal registries have equal fingerprints, in whatever order their elements were added.
+// elements. Equal registries have equal fingerprints, regardless of the order in which their elements
+// were added.
 type Fingerprint struct{ hi, lo uint64 }
 
 // String returns 32 hex digits.

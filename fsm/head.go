@@ -14,9 +14,9 @@ type Head struct {
 	counts      Counts
 	ephemeral   int
 	// replicas is sorted by ID. Heads share this slice, so the Last field may be stale for replicas
-	// that are not lost. See live.
+	// that are not lost. The live field holds their current records.
 	replicas []Replica
-	// live holds the up-to-date records of the replicas that are not lost, sorted by ID.
+	// The live field holds the up-to-date records of the replicas that are not lost, sorted by ID.
 	live []Replica
 	// drained is sorted by producer.
 	drained []Drained
@@ -34,11 +34,11 @@ type Counts struct {
 }
 
 // roster lets consecutive Heads share the records of lost replicas, which accumulate as replicas
-// are replaced. It is reset whenever a replica is added, becomes lost or comes back.
+// are replaced. The roster is reset whenever a replica is added, becomes lost or comes back.
 type roster struct {
-	// all is an immutable copy of the registry's records, or nil after a reset.
+	// This slice is an immutable copy of the registry's records, or nil after a reset.
 	all []Replica
-	// live holds the positions of the replicas that are not lost.
+	// The live field holds the positions of the replicas that are not lost.
 	live []int
 }
 

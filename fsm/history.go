@@ -11,11 +11,11 @@ import (
 // This file records the history that operators see. History records do not affect the registry and
 // are not covered by the fingerprint.
 
-// notes holds the history. It also holds the facts about the current entry that its history records
-// need.
+// The notes type holds the history, and the facts about the current entry that are needed to write
+// its history records.
 type notes struct {
 	log history.Log
-	// from is the index after which history records are included in snapshots. See raiseFormat.
+	// Snapshots include only the history records after this index. See raiseFormat.
 	from uint64
 	// millis is the Unix time at which the leader wrote the entry.
 	millis int64
@@ -24,7 +24,7 @@ type notes struct {
 	// change is the current change, or nil for a leader command.
 	change *Change
 	entry  []history.Record
-	// idle is the number of noteIdle calls in this entry.
+	// The idle field counts the noteIdle calls in this entry.
 	idle int
 }
 
@@ -43,8 +43,8 @@ func (c Change) AskedBy(by Requester) Change {
 	return c
 }
 
-// InFormat adapts an encoded change to an entry format. For format 0 it strips the requester. The
-// result shares memory with the argument.
+// InFormat adapts an encoded change to an entry format. For format 0, InFormat strips the
+// requester. The result shares memory with the argument.
 func InFormat(encoded []byte, format uint64) []byte {
 	if format >= KindAskedBy.Format() || Kind(encoded[0]) != KindAskedBy {
 		return encoded
@@ -58,7 +58,8 @@ func appendRequester(b []byte, by Requester) []byte {
 	return appendString(appendString(b, by.Address), by.Caller)
 }
 
-// requester decodes a Requester. An empty one is invalid, because AppendChange never writes it.
+// requester decodes a Requester. An empty Requester is invalid, because AppendChange never writes
+// one.
 func (d *decoder) requester() Requester {
 	by := Requester{Address: d.text(maxID), Caller: d.text(maxID)}
 	if by == (Requester{}) {
@@ -102,7 +103,7 @@ func (r *Registry) noteSession(kind history.Kind, s *session) {
 	record.Unlisted = p == nil || !p.active()
 }
 
-// noteIdle records in the history that a topic has lost its last session. It stops after
+// noteIdle records in the history that a topic has lost its last session. It adds at most
 // history.Kept records per entry, because the history could not retain more.
 func (r *Registry) noteIdle(topic string, s *session) {
 	if r.notes.idle++; r.notes.idle > history.Kept {
@@ -133,9 +134,9 @@ func (r *Registry) flushNotes() {
 	r.notes.idle = 0
 }
 
-// History returns the records that match the filter up to this state, oldest first. The oldest
-// records may have been evicted since the state was built. The filter may name a producer by its
-// TCP or its HTTP port.
+// History returns the records that match the filter, oldest first. Records newer than this state
+// are omitted. The oldest records may have been evicted since the state was built. The filter may
+// name a producer by its TCP or its HTTP port.
 func (s *State) History(f history.Filter) []history.Record {
 	// UpTo must be at least 1, because 0 means no limit.
 	f.UpTo = max(1, s.index)
@@ -144,7 +145,7 @@ func (s *State) History(f history.Filter) []history.Record {
 }
 
 // producerNamed translates an nsqd's broadcast_address:http_port to broadcast_address:tcp_port, which
-// is how the history identifies it. It returns the name unchanged in three cases: the name has no
+// is how the history identifies nsqds. The name is returned unchanged in three cases: the name has no
 // port, it is already a TCP address in the history, or it matches no current or former nsqd.
 func (s *State) producerNamed(name string) string {
 	var named history.Producer
@@ -170,8 +171,8 @@ func (s *State) producerNamed(name string) string {
 	return name
 }
 
-// appendRecords encodes the history for a snapshot. It adds a checksum, because the fingerprint
-// does not cover the history.
+// appendRecords encodes the history for a snapshot. The encoding includes a checksum, because the
+// fingerprint does not cover the history.
 func appendRecords(b []byte, records []history.Record) []byte {
 	records = withDetails(records)
 	b = binary.AppendUvarint(b, uint64(len(records)))

@@ -20,8 +20,8 @@ func (m sessionMask) slots(yield func(int) bool) {
 }
 
 // cohort groups the sessions of one producer so that they can share their registrations. An nsqd
-// that is connected to three replicas has three sessions that register the same names, and the
-// second and third only set a bit in the holder that the first one created.
+// that is connected to three replicas has three sessions that register the same names. The first
+// session creates a holder for each name, and the other two only set a bit in that holder.
 //
 // A producer needs more than one cohort only if it has more than cohortSize sessions. Cohorts and
 // slots are local to a registry, and affect neither fingerprints nor snapshots.
@@ -35,14 +35,15 @@ type cohort struct {
 
 	// members is indexed by slot. A free slot is nil.
 	members []*identity
-	// topics is the reverse index of the topics that the members hold. It may contain duplicates
-	// and topics that they have released. Registry.topicsOf removes both.
+	// topics is the reverse index of the topics that the members hold. The index may contain
+	// duplicates, and topics that the members have already released. Registry.topicsOf removes
+	// both.
 	topics []string
-	// held is the number of topics that the members hold.
+	// The held field counts the topics that the members hold.
 	held int
 }
 
-// before reports whether c sorts before o.
+// The before method reports whether c sorts before o.
 func (c *cohort) before(o *cohort) bool {
 	if order := c.producer.compare(o.producer); order != 0 {
 		return order < 0
@@ -73,18 +74,19 @@ type holder struct {
 }
 
 // holderSet is the set of sessions that have registered one topic or channel. The zero value is
-// empty. Copying a holderSet is cheap, because a longer list is shared until it is modified.
+// empty. Copying a holderSet is cheap, because a single holder is stored inline, and a list of
+// several holders is shared until it is modified.
 type holderSet struct {
-	// single stores the holder inline while shared is nil, because many names are registered by
-	// only one producer.
+	// This array stores the holder inline while the shared field is nil. It saves an allocation for
+	// the many names that only one producer registers.
 	single [1]holder
 	shared *holderList
 }
 
-// holderList stores the holders of a holderSet that has had more than one. It is immutable once a
-// State contains it.
+// holderList stores the holders of a holderSet that has had more than one holder. A list is
+// immutable once a State contains it.
 type holderList struct {
-	// created is the index of the entry that allocated the list.
+	// The created field is the index of the entry that allocated the list.
 	created uint64
 	// holders is sorted by cohort.
 	holders []holder
@@ -94,12 +96,12 @@ type holderList struct {
 type epoch struct {
 	// index is the index of the entry being applied.
 	index uint64
-	// published is the index of the latest State. Values created after it are not shared with
-	// readers.
+	// The published field is the index of the latest State. Values created after that index are not
+	// shared with readers.
 	published uint64
 }
 
-// all returns the holders, sorted by producer. The caller must not modify them.
+// The all method returns the holders, sorted by producer. The caller must not modify them.
 func (s *holderSet) all() []holder {
 	switch {
 	case s.shared != nil:
@@ -112,8 +114,8 @@ func (s *holderSet) all() []holder {
 
 func (s *holderSet) empty() bool { return len(s.all()) == 0 }
 
-// find returns the position of the cohort's holder, or the position at which to insert it, and the
-// cohort's sessions that are in the set.
+// find returns the position of the cohort's holder, and the cohort's sessions that are in the set.
+// If the cohort has no holder, the position is where to insert one.
 func (s *holderSet) find(c *cohort) (int, sessionMask) {
 	all := s.all()
 	// Unlike slices.BinarySearchFunc, this loop stops at a match and calls no closure.
@@ -146,9 +148,9 @@ func (s *holderSet) hasProducer(k ProducerKey) bool {
 	return found
 }
 
-// set replaces the sessions of the holder at position i, as returned by find. It inserts or removes
-// the holder as needed. The set must belong to a topic that Registry.own has returned for the
-// current entry.
+// The set method replaces the sessions of the holder at position i, as returned by find. It inserts
+// or removes the holder as needed. The holderSet must belong to a topic that Registry.own has
+// returned for the current entry.
 func (s *holderSet) set(i int, h holder, e epoch) {
 	all := s.all()
 	present := i < len(all) && all[i].cohort == h.cohort

@@ -9,7 +9,7 @@ import (
 
 // ProducerInfo holds what an nsqd sends in IDENTIFY, in the form that listings show. Field names
 // and order match nsqlookupd (nsqio/nsq, nsqlookupd/registration_db.go). The topology fields come
-// from its master branch and are omitted if the nsqd did not send them.
+// from NSQ's master branch. They are omitted if the nsqd did not send them.
 type ProducerInfo struct {
 	// RemoteAddress is the host:port from which the nsqd connected.
 	RemoteAddress    string `json:"remote_address"`
@@ -70,7 +70,7 @@ func (k ProducerKey) compare(o ProducerKey) int {
 }
 
 // SessionKey identifies a session by the replica that accepted it, that replica's incarnation, and the
-// number of the change that opened it.
+// number of the change that opened the session.
 type SessionKey struct {
 	Replica     string
 	Incarnation uint64

@@ -9,7 +9,7 @@ const MaxNameLength = 64
 const ephemeralSuffix = "#ephemeral"
 
 // AllTopics is a wildcard for every topic. nsqlookupd accepts it in /lookup, /channels,
-// /topic/delete and /topic/tombstone. It is not a valid name.
+// /topic/delete and /topic/tombstone. The wildcard is not a valid name.
 const AllTopics = "*"
 
 // ValidName reports whether name is a valid topic or channel name: 1 to 64 bytes of [.a-zA-Z0-9_-]

@@ -13,7 +13,7 @@ type identity struct {
 	serial   uint64
 	producer ProducerKey
 	info     ProducerInfo
-	// rendered is info encoded as JSON.
+	// The rendered field is the session's ProducerInfo, encoded as JSON.
 	rendered []byte
 	// cohort and slot determine which bit represents the session in a holder.
 	cohort *cohort
@@ -38,11 +38,11 @@ type session struct {
 	settled bool
 	// orphan is set if the session's replica was lost or restarted, or if the session is detached.
 	orphan bool
-	// detached means that the connection has ended, possibly through the fault of a replica. A
+	// detached is set if the connection has ended, possibly because of a replica failure. A
 	// detached session is an orphan that can never become live again.
 	detached bool
-	// since is the index of the entry that orphaned the session. It is 0 for a live session. In
-	// entry format 0 it is always 0.
+	// The since field is the index of the entry that orphaned the session. The field is 0 for a
+	// live session, and always 0 in entry format 0.
 	since uint64
 }
 
@@ -76,7 +76,8 @@ func (p *producer) cohorts() []*cohort {
 	return cohorts
 }
 
-// with returns a copy of p that contains s, replacing any session with the same serial.
+// The with method returns a copy of p that contains s. Any session with the same serial is
+// replaced.
 func (p *producer) with(s *session) *producer {
 	sessions := slices.Clone(p.sessions)
 	for i := range sessions {
@@ -88,7 +89,8 @@ func (p *producer) with(s *session) *producer {
 	return &producer{key: p.key, sessions: append(sessions, s)} // A new session has the highest serial.
 }
 
-// without returns a copy of p without the given session, or nil if no session would remain.
+// The without method returns a copy of p that lacks the given session, or nil if no session would
+// remain.
 func (p *producer) without(serial uint64) *producer {
 	if len(p.sessions) == 1 {
 		return nil
@@ -99,7 +101,7 @@ func (p *producer) without(serial uint64) *producer {
 	return &producer{key: p.key, sessions: sessions}
 }
 
-// primary returns the session whose info appears in listings. It prefers active sessions to
+// primary returns the session whose info appears in listings. The choice prefers active sessions to
 // inactive ones, then live sessions to orphans, then newer sessions to older ones.
 func (p *producer) primary() *session {
 	var best *session
@@ -129,8 +131,8 @@ func (p *producer) live() bool {
 	return slices.ContainsFunc(p.sessions, func(s *session) bool { return !s.orphan })
 }
 
-// superseded reports whether the producer has a session that is live, active and fully registered,
-// which makes its orphaned sessions redundant.
+// superseded reports whether the producer has a session that is live, active and fully registered.
+// Such a session makes the producer's orphaned sessions redundant.
 func (p *producer) superseded() bool {
 	return slices.ContainsFunc(p.sessions, func(s *session) bool {
 		return !s.orphan && s.settled && s.active

@@ -16,7 +16,7 @@ type LookupResult struct {
 }
 
 // LookupResult returns the channels and the listed producers of a topic, which may be AllTopics.
-// It returns false if the topic does not exist.
+// The second result is false if the topic does not exist.
 func (s *State) LookupResult(name string) (LookupResult, bool) {
 	var listed []*session
 	if name == AllTopics {
@@ -50,7 +50,8 @@ func (s *State) TopicNames() []string {
 	return names
 }
 
-// ChannelNames returns the names that /channels lists for a topic, which may be AllTopics, sorted.
+// ChannelNames returns the sorted names that /channels lists for a topic. The topic may be
+// AllTopics.
 func (s *State) ChannelNames(name string) []string {
 	var channels []channel
 	if name == AllTopics {
@@ -173,7 +174,8 @@ func (s *State) Producer(k ProducerKey) (ProducerRow, bool) {
 	return s.producerRow(p), true
 }
 
-// DrainReason returns the reason for draining an nsqd, connected or not, or false if it is not drained.
+// DrainReason returns the reason why an nsqd was drained, or false if the nsqd is not drained. The nsqd
+// does not have to be connected.
 func (s *State) DrainReason(k ProducerKey) (string, bool) {
 	i, drained := findDrained(s.drained, k)
 	if !drained {
@@ -182,8 +184,8 @@ func (s *State) DrainReason(k ProducerKey) (string, bool) {
 	return s.drained[i].Reason, true
 }
 
-// TopicsOf yields each topic that one of the given nsqds holds, together with that nsqd, in topic
-// order. It scans all topics once, however many nsqds are given.
+// TopicsOf yields a (topic, nsqd) pair for each topic that one of the given nsqds holds, in topic
+// order. All topics are scanned only once, however many nsqds are given.
 func (s *State) TopicsOf(nsqds map[ProducerKey]bool) iter.Seq2[string, ProducerKey] {
 	return func(yield func(string, ProducerKey) bool) {
 		if len(nsqds) == 0 {

@@ -15,18 +15,18 @@ import (
 // goroutine at a time. All other methods are safe for concurrent use.
 //
 // Entries never modify a value that a State contains; they modify a copy. States are built on
-// demand, so nothing is copied while nobody reads.
+// demand. While nobody reads, no new State is built, and so a value is not copied again.
 type Registry struct {
 	// head describes the last applied entry.
 	head atomic.Pointer[Head]
-	// latest is the most recently built State.
+	// The latest field is the most recently built State.
 	latest atomic.Pointer[State]
-	// eager is the number of upcoming entries after which a State is built immediately. See
-	// maxEager.
+	// The eager field counts how many of the next entries will build a State as soon as they are
+	// applied. See maxEager.
 	eager atomic.Int32
 	// fingerprints holds the fingerprint after each recent entry.
 	fingerprints ring[Fingerprint]
-	// modified holds the names of recently modified topics.
+	// The modified ring holds the names of recently modified topics.
 	modified ring[string]
 	watchers watchers
 
@@ -37,7 +37,7 @@ type Registry struct {
 
 	// The remaining fields are scratch space for the entry being applied.
 	entry entry
-	// touched holds the topics that the entry has created, modified or deleted.
+	// The touched slice holds the topics that the entry has created, modified or deleted.
 	touched []string
 	notes   notes
 	outcome *Outcome
@@ -97,8 +97,9 @@ func New() *Registry {
 }
 
 // maxEager bounds Registry.eager. Each Read adds one to the number of upcoming entries that build a
-// State as soon as they are applied. Frequent readers therefore never wait for the lock, and an
-// occasional reader causes little copying.
+// State as soon as they are applied. Frequent readers therefore find the State already built, and
+// never wait for the lock. An occasional reader causes only a few extra States, and so little
+// copying.
 const maxEager = 64
 
 // Head returns a summary of the registry after the last applied entry. It does not block.
@@ -111,8 +112,8 @@ func newRegistry() *Registry {
 	return r
 }
 
-// Read is State for callers that serve clients. It also makes one more upcoming entry build its
-// State eagerly, so that frequent callers do not block.
+// Read is like the State method, but is meant for callers that serve clients. Each call also makes
+// one more upcoming entry build its State eagerly, so that frequent callers do not block.
 func (r *Registry) Read() *State {
 	if r.eager.Load() < maxEager {
 		r.eager.Add(1)
@@ -120,9 +121,10 @@ func (r *Registry) Read() *State {
 	return r.State()
 }
 
-// State returns the registry after the last applied entry. It may block for a few milliseconds
-// while entries are being applied. Later entries must copy whatever they change in the result, so
-// periodic tasks should first check the Head for work to do.
+// State returns the registry after the last applied entry. The call may block for a few
+// milliseconds while entries are being applied. It also has a cost for later entries, which must
+// copy any part of the returned State that they change. Periodic tasks should therefore first check
+// the Head for work to do.
 func (r *Registry) State() *State {
 	h := r.head.Load()
 	if s := r.latest.Load(); s.index >= h.index {
@@ -175,7 +177,7 @@ func (r *Registry) deleted(topic, channel string) {
 	r.outcome.Deleted = append(r.outcome.Deleted, Deletion{topic, channel})
 }
 
-// Result returns the result of one change. number must be between First and Last.
+// Result returns the result of one change. The change's number must be between First and Last.
 func (o *Outcome) Result(number uint64) error {
 	if o.Results == nil {
 		return nil
@@ -262,7 +264,8 @@ func (r *Registry) applyCommands(changes []Change) {
 	}
 }
 
-// expired returns the groups of the ExpireOrphans commands at the beginning of changes.
+// The expired function returns the orphan groups of the ExpireOrphans commands at the start of the
+// slice.
 func expired(changes []Change) (groups []OrphanGroup) {
 	for i := range changes {
 		c := &changes[i]

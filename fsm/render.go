@@ -15,7 +15,7 @@ func (s *State) Lookup(name string) ([]byte, bool) {
 }
 
 // Modified returns the index of the last entry that changed the resource identified by key. For a
-// topic that does not exist, it returns the index of the last change to the list of topics.
+// topic that does not exist, Modified returns the index of the last change to the list of topics.
 func (s *State) Modified(key WatchKey) uint64 {
 	s = s.Committed()
 	switch {
@@ -77,8 +77,9 @@ func renderLookup(channels []byte, producers []*session) []byte {
 	return append(b, `]}`...)
 }
 
-// visible returns the primary session of each producer that /lookup lists for t. A producer is
-// listed if it has an active session that holds the topic, and is not tombstoned for the topic.
+// The visible method returns the primary session of each producer that /lookup lists for t. A
+// producer is listed if it has an active session that holds the topic, and is not tombstoned for
+// the topic.
 func (s *State) visible(t *topic) []*session {
 	var found []*session
 	for k, holders := range t.holders.byProducer() {
@@ -219,7 +220,7 @@ func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, t
 		active sessionMask
 	}
 	cohorts := make(map[*cohort]placement, s.counts.Producers)
-	// last holds, for each node, the topic that was most recently added to it.
+	// For each node, this slice holds the topic that was most recently added to the node.
 	var last []*topic
 	s.producers.Scan(func(p *producer) bool {
 		if !p.active() {
@@ -242,8 +243,8 @@ func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, t
 	})
 }
 
-// holdings calls f for each holder of each topic, in the order of topic names. It loads 32 topics
-// before it visits them, so that the CPU can overlap the cache misses.
+// holdings calls f for each holder of each topic, in the order of topic names. Topics are loaded in
+// batches of 32 before they are visited, so that the CPU can overlap the cache misses.
 func (s *State) holdings(f func(*topic, holder)) {
 	var topics [32]*topic
 	var holders [32][]holder

@@ -17,8 +17,8 @@ type Replica struct {
 	Lost bool
 }
 
-// ErrNotOpen rejects a batch from an unknown incarnation that does not start with OpenReplica as
-// change number 1.
+// ErrNotOpen rejects a batch from an unknown incarnation, unless the batch starts with OpenReplica
+// as change number 1.
 var ErrNotOpen = errors.New("incarnation has not begun: OpenReplica must come first")
 
 // GapError rejects a batch because earlier changes are missing.
@@ -61,7 +61,8 @@ func (r *Registry) applyBatch(h Header, changes []Change) {
 }
 
 // acceptBatch validates a batch's position in its journal and returns the number of leading changes
-// that were already applied. If the batch opens a new incarnation, acceptBatch starts it.
+// that were already applied. If the batch opens a new incarnation, acceptBatch starts that
+// incarnation.
 func (r *Registry) acceptBatch(h Header, changes []Change) (skip int, err error) {
 	for i := range changes {
 		if changes[i].Kind == KindOpenReplica && h.First+uint64(i) != 1 {
@@ -102,8 +103,8 @@ func (r *Registry) record(number uint64, err error) {
 // sessions are not affected.
 //
 // In format 1 and later, the grace period of these sessions starts at this entry, even if the
-// replica was declared lost earlier. An nsqd that is configured with only this replica could not
-// have reconnected while the replica was down.
+// replica was declared lost earlier. The reason is that an nsqd may be configured with only this
+// replica. Such an nsqd could not have reconnected while the replica was down.
 func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	i, known := r.findReplica(id)
 	if known {
@@ -126,8 +127,8 @@ func (r *Registry) openReplica(id string, incarnation uint64, name string) {
 	r.event(Event{Kind: ReplicaOpened, Replica: rep.ID, Incarnation: incarnation})
 }
 
-// orphan turns the sessions into orphans. It drops a session instead if its nsqd already has a live
-// session that replaces it.
+// orphan turns the sessions into orphans. A session is dropped instead if its nsqd already has a
+// live replacement session.
 func (r *Registry) orphan(sessions []*liveSession) {
 	for _, s := range sessions {
 		r.makeOrphan(s, false)
@@ -137,8 +138,8 @@ func (r *Registry) orphan(sessions []*liveSession) {
 	}
 }
 
-// markFound clears a replica's Lost flag. Its remaining sessions become live again, unless they are
-// detached.
+// markFound clears a replica's Lost flag. The replica's remaining sessions become live again,
+// unless they are detached.
 func (r *Registry) markFound(rep *Replica) {
 	if !rep.Lost {
 		return
@@ -204,8 +205,8 @@ func (r *Registry) raiseFormat(format uint64) {
 	r.event(Event{Kind: FormatRaised, ID: format})
 }
 
-// checkpoint compares the local fingerprint at an index with the leader's. It does nothing if that
-// fingerprint has been evicted.
+// checkpoint compares the local fingerprint at an index with the leader's. It does nothing if the
+// local fingerprint has been evicted.
 func (r *Registry) checkpoint(index uint64, want Fingerprint) {
 	have, err := r.FingerprintAt(index)
 	if err == nil && have != want {

@@ -261,7 +261,7 @@ func (b *builder) heldChannels(t *topic, s *identity, d *decoder) error {
 	return nil
 }
 
-// add adds a session to a set and reports whether it is the first one from its cohort.
+// add adds a session to a set, and reports whether the set had no other session of the same cohort.
 func (b *builder) add(set *holderSet, s *identity) bool {
 	i, held := set.find(s.cohort)
 	set.set(i, holder{s.cohort, held | s.bit()}, b.r.epoch)

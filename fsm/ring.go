@@ -18,7 +18,8 @@ const (
 // ErrIndexTooOld means that the registry no longer remembers the fingerprint at that index.
 var ErrIndexTooOld = errors.New("index is too old")
 
-// ring holds the most recent size values, each tagged with the index of its entry.
+// ring holds the most recent values, up to a fixed number. Each value is tagged with the index of
+// its entry.
 type ring[T any] struct {
 	size int
 	mu   sync.RWMutex
@@ -69,9 +70,9 @@ func (r *ring[T]) newestFirst(yield func(uint64, T) bool) {
 	}
 }
 
-// FingerprintAt returns the fingerprint after all entries up to index, or ErrIndexTooOld if it has
-// been evicted. For an index beyond the last applied entry it returns the current fingerprint, so
-// callers must check the index themselves.
+// FingerprintAt returns the fingerprint after all entries up to the given index, or ErrIndexTooOld
+// if that fingerprint has been evicted. For an index beyond the last applied entry, the result is
+// the current fingerprint, so callers must check the index themselves.
 func (r *Registry) FingerprintAt(index uint64) (Fingerprint, error) {
 	for at, f := range r.fingerprints.newestFirst {
 		if at <= index {
@@ -84,13 +85,13 @@ func (r *Registry) FingerprintAt(index uint64) (Fingerprint, error) {
 // ChangedSince returns the sorted names of the topics whose Lookup may have changed after index.
 // The result can include topics that were deleted, or created and deleted, in the meantime.
 //
-// The known result is false if the registry does not remember that far back. The caller can then
+// The second result is false if the registry does not remember that far back. The caller can then
 // fall back to ModifiedSince, which does not report deletions. A topic can have been deleted only
 // if Modified(WatchKey{Topics: true}) is greater than index.
 func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 	for at, name := range s.modified.newestFirst {
 		if at <= index {
-			// The ring reaches back far enough, so no later change has been evicted.
+			// The ring reaches back to the requested index, so no later change has been evicted.
 			known = true
 			break
 		}
@@ -103,7 +104,7 @@ func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 }
 
 // ModifiedSince returns the sorted names of the existing topics that were modified after index.
-// Index 0 selects all topics. It scans every topic.
+// Index 0 selects all topics. The call scans every topic.
 func (s *State) ModifiedSince(index uint64) []string {
 	var names []string
 	s.topics.Scan(func(name string, t *topic) bool {

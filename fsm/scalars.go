@@ -12,7 +12,7 @@ import (
 // zigzag-encoded if signed, and strings are length-prefixed.
 
 // decoder reads scalars from a string. After the first failure every read returns a zero value, and
-// end reports the error.
+// the end method reports the error.
 type decoder struct {
 	rest   string
 	failed bool
@@ -83,7 +83,8 @@ func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// text reads a string of at most limit bytes. The string shares the decoder's memory.
+// The text method reads a string whose length in bytes is at most the given limit. The string
+// shares the decoder's memory.
 func (d *decoder) text(limit int) string {
 	n := d.number()
 	if n > uint64(limit) || n > uint64(len(d.rest)) {
@@ -140,11 +141,11 @@ func (d *decoder) fingerprint() Fingerprint {
 // keep returns a copy of s that shares no memory with the entry that contained it.
 func keep(s string) string { return strings.Clone(s) }
 
-// nameCache interns channel names, because most topics use the same few. It is a direct-mapped
-// cache indexed by the hash of the name.
+// nameCache interns channel names, because most topics use the same few names. The cache is
+// direct-mapped, and is indexed by the hash of the name.
 type nameCache [256]string
 
-// internChannel is like keep, but it returns the cached copy of the name if there is one.
+// internChannel is like the keep function, but returns the cached copy of the name if there is one.
 func (n *nameCache) internChannel(name string) string {
 	known := &n[xxh3.HashString(name)%uint64(len(n))]
 	if *known != name {

@@ -33,7 +33,8 @@ func (r *Registry) openSession(key SessionKey, info ProducerInfo) {
 	r.noteSession(history.NsqdConnected, s)
 }
 
-// insert adds a session to the registry and to a cohort. The caller must add it to its producer.
+// insert adds a session to the registry and to a cohort. The caller must add the session to its
+// producer.
 func (r *Registry) insert(s *session) *liveSession {
 	p := r.producer(s.producer)
 	if p == nil || !slices.ContainsFunc(p.cohorts(), func(c *cohort) bool { return c.join(s.identity) }) {
@@ -172,7 +173,7 @@ func (r *Registry) detach(s *liveSession) {
 	r.noteSession(history.NsqdCut, s.session)
 }
 
-// supersede drops the producer's orphans if one of its sessions replaces them.
+// supersede drops the producer's orphans if one of its sessions has made them redundant.
 func (r *Registry) supersede(k ProducerKey) {
 	if p := r.producer(k); p != nil && p.superseded() {
 		r.dropOrphans(p, anyOrphan)
@@ -242,12 +243,12 @@ func (r *Registry) expire(orphans []*liveSession) {
 	}
 }
 
-// sessionsOf returns the sessions of a replica that the pass callback accepts, oldest first.
+// sessionsOf returns the sessions of a replica for which the callback returns true, oldest first.
 func (r *Registry) sessionsOf(id string, pass func(*liveSession) bool) []*liveSession {
 	return r.sessionsWhere(func(s *liveSession) bool { return s.key.Replica == id && pass(s) })
 }
 
-// sessionsWhere returns the sessions that the pass callback accepts, oldest first.
+// sessionsWhere returns the sessions for which the callback returns true, oldest first.
 func (r *Registry) sessionsWhere(pass func(*liveSession) bool) []*liveSession {
 	var found []*liveSession
 	for _, s := range r.sessions { // order does not matter: sorted below

@@ -19,9 +19,9 @@ const (
 	// snapshotVersion is written in entry format 0. It is the only version that release 0.1.0
 	// reads.
 	snapshotVersion = 1
-	// historyVersion is written in entry format 1. Its header adds the entry format and the number
-	// of history frames, although early snapshots omit that number. Each session gains two fields,
-	// "since" and "detached".
+	// historyVersion is written in entry format 1. In this version, the header adds the entry
+	// format and the number of history frames, although early snapshots omit that number. Each
+	// session gains two fields, "since" and "detached".
 	historyVersion = 2
 	// drainVersion is written in format 2. It adds the number of drained nsqds to the header.
 	drainVersion = 3
@@ -197,7 +197,7 @@ func (d *decoder) drained() Drained {
 }
 
 // topicEncoder encodes the topics of one State. A snapshot lists every session of a topic separately,
-// with the channels that it holds.
+// with the channels that the session holds.
 type topicEncoder struct {
 	index cohortIndex
 	// position holds each session's position in the snapshot.

@@ -20,13 +20,14 @@ type State struct {
 	producers *btree.BTreeG[*producer]
 	allTopics *listing
 	allNodes  *listing
-	// modified and history are shared with the registry, which keeps evicting their oldest items.
+	// The modified and history fields are shared with the registry, which keeps evicting their
+	// oldest items.
 	modified *ring[string]
 	history  *history.Log
 	// historyFrom is the index after which history records are written to snapshots.
 	historyFrom uint64
-	// committed is the replicated state underneath this one, or nil if this state is itself
-	// replicated. See Over.
+	// If this state is a result of Over, the committed field is the replicated state that it was
+	// derived from. The field is nil for a replicated state.
 	committed *State
 }
 
@@ -46,8 +47,8 @@ func (s *State) Over(committed *State) *State {
 	return &both
 }
 
-// Committed returns the replicated state underneath a result of Over. For any other state it
-// returns s.
+// Committed returns the replicated state that was passed to Over. If s is not a result of Over,
+// Committed returns s.
 func (s *State) Committed() *State {
 	if s.committed != nil {
 		return s.committed
@@ -58,13 +59,13 @@ func (s *State) Committed() *State {
 // listing caches the body of /topics or /nodes, which is rendered on first use. Consecutive states
 // share a listing until its contents change.
 type listing struct {
-	// modified is the index of the last entry that changed the body.
+	// The modified field is the index of the last entry that changed the body.
 	modified uint64
 	body     atomic.Pointer[[]byte]
 }
 
-// state builds the State for head h. It reuses the unchanged parts of the previous State, which is
-// the second argument and may be nil.
+// The state method builds the State for head h. It reuses the unchanged parts of the previous
+// State, which is the second argument and may be nil.
 func (r *Registry) state(h *Head, before *State) *State {
 	s := &State{
 		Head:        h,
@@ -105,8 +106,8 @@ func (s *State) Holds(topic string, k ProducerKey) bool {
 	return t != nil && t.holders.hasProducer(k)
 }
 
-// Registered reports whether the given session of an nsqd has registered a topic and, unless
-// channel is empty, that channel.
+// Registered reports whether the given session of an nsqd has registered a topic. If the channel
+// argument is not empty, the session must have registered that channel too.
 func (s *State) Registered(k ProducerKey, key SessionKey, topic, channel string) bool {
 	p := s.producer(k)
 	t, _ := s.topics.Get(topic)
@@ -154,7 +155,8 @@ type OrphanGroup struct {
 	// Replica is the replica ID.
 	Replica     string
 	Incarnation uint64
-	// Since is the index of the entry that orphaned the sessions. It is 0 in entry format 0.
+	// The Since field is the index of the entry that orphaned the sessions. It is 0 in entry format
+	// 0.
 	Since uint64
 }
 

@@ -6,19 +6,19 @@ import (
 	"sync/atomic"
 )
 
-// topic is one version of a topic. It is immutable once a State contains it, which makes it safe to
-// cache rendered responses in it. The fields that full scans read come first, so that they share a
-// cache line.
+// topic is one version of a topic. A version is immutable once a State contains it, so rendered
+// responses can safely be cached in the struct. The fields that full scans read come first, so that
+// they share a cache line.
 type topic struct {
 	holders holderSet
 	// tombstones is sorted by producer. Only a producer that has registered the topic can have one.
 	tombstones []tombstone
 	name       string
-	// registered reports whether the topic exists. Channels can outlive their topic, because
-	// nsqlookupd removes an ephemeral topic with its last producer but keeps the channels.
+	// The registered field reports whether the topic exists. Channels can outlive their topic,
+	// because nsqlookupd removes an ephemeral topic with its last producer but keeps the channels.
 	registered bool
 	released   stamp
-	// modified is the index of the last entry that modified the topic.
+	// The modified field is the index of the last entry that modified the topic.
 	modified uint64
 	// channels is sorted by name.
 	channels []channel
@@ -40,7 +40,7 @@ type responseCache struct {
 	channels atomic.Pointer[[]byte]
 }
 
-// channel is one channel of a topic. Every session that holds it also holds the topic.
+// channel is one channel of a topic. Every session that holds the channel also holds the topic.
 type channel struct {
 	name     string
 	holders  holderSet

@@ -6,11 +6,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// This file applies changes to topics and channels. A topic may be modified only after own has
-// returned it.
+// This file applies changes to topics and channels. A topic may be modified only after Registry.own
+// has returned it.
 
-// own returns a version of t that the current entry may modify, and marks the topic as modified. It
-// clones t if a State contains it.
+// The own method returns a version of t that the current entry may modify, and marks the topic as
+// modified. If a State contains t, the returned version is a clone.
 func (r *Registry) own(t *topic) *topic {
 	switch {
 	case t.modified == r.index:
@@ -29,8 +29,8 @@ func (r *Registry) put(t *topic) *topic {
 	return t
 }
 
-// createTopic returns the named topic, creating it if necessary. Call own before modifying the
-// result.
+// createTopic returns the named topic, creating it if necessary. Call Registry.own before modifying
+// the result.
 func (r *Registry) createTopic(name string) *topic {
 	t := r.topics.byName[name]
 	if t == nil {
@@ -88,12 +88,13 @@ func (r *Registry) dropTopic(t *topic) {
 // forget deletes the record of a removed topic once it has no channels.
 func (r *Registry) forget(t *topic) {
 	if !t.registered && len(t.channels) == 0 {
-		// Deleting an unregistered topic gets here twice: for its last channel and for itself.
+		// Deleting an unregistered topic calls this function twice: once for the topic's last
+		// channel, and once for the topic itself.
 		if r.topics.byName[t.name] != nil {
 			r.countEphemeral(t.name, -1)
 		}
 		r.topics.remove(t.name)
-		// Advance the index only after format 0, which must match release 0.1.0.
+		// Do not advance the index in format 0, where results must match release 0.1.0.
 		if r.format > 0 {
 			r.listed.topics = r.index // State.Modified reports this index for missing topics.
 		}
@@ -185,7 +186,8 @@ func (r *Registry) prune(name, channelName string) error {
 	return nil
 }
 
-// register adds a topic and, unless channelName is empty, a channel to the session's registrations.
+// register adds a topic to the session's registrations. If channelName is not empty, it adds that
+// channel too.
 func (r *Registry) register(s *liveSession, name, channelName string) {
 	t := r.createTopic(name)
 	if i, held := t.holders.find(s.cohort); held&s.bit() == 0 {
@@ -208,9 +210,9 @@ func (r *Registry) register(s *liveSession, name, channelName string) {
 	}
 }
 
-// unregister removes a channel, or the whole topic if channelName is empty, from the session. It
-// also removes the registration from the producer's orphans, which receive no commands of their
-// own.
+// unregister removes a channel from the session's registrations. If channelName is empty, it
+// removes the whole topic. The registration is also removed from the producer's orphans, which
+// receive no commands of their own.
 //
 // An ephemeral channel or topic is deleted with its last holder, and the channels of a deleted
 // topic remain. Both rules come from nsqlookupd (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go,
@@ -292,7 +294,8 @@ func (r *Registry) releaseChannel(t *topic, c int, s *identity) {
 }
 
 // releaseTopic removes a session from a topic that it holds, and from the topic's channels. If no
-// other session of the producer holds the topic, it also removes the producer's tombstone.
+// other session of the producer holds the topic, releaseTopic also removes the producer's
+// tombstone.
 func (r *Registry) releaseTopic(t *topic, s *identity) {
 	for c := range t.channels {
 		r.releaseChannel(t, c, s)
@@ -310,8 +313,8 @@ func (r *Registry) releaseTopic(t *topic, s *identity) {
 	}
 }
 
-// setTombstone hides the producers named node from lookups of a topic. A new tombstone replaces an
-// existing one, which restarts its lifetime, as in nsqlookupd.
+// setTombstone hides the producers with the given node name from lookups of a topic. A new
+// tombstone replaces an existing one, so the lifetime starts again, as in nsqlookupd.
 func (r *Registry) setTombstone(name, node string) {
 	var hidden *producer
 	r.eachTopic(name, func(t *topic) {

@@ -10,16 +10,16 @@ import (
 const maxUnsorted = 8192
 
 // topicSet holds the topics of a registry. Entries find topics in a map, whereas States need a
-// sorted copy-on-write tree. Updates to the tree are deferred until a State needs it, because
-// inserting them in sorted batches is several times faster.
+// sorted copy-on-write tree. Updates to the tree are deferred until a State needs the tree, because
+// inserting topics in sorted batches is several times faster.
 type topicSet struct {
 	byName map[string]*topic
-	// tree is stale for the names in unsorted.
+	// The tree is stale for the names that the unsorted field lists.
 	tree *btree.Map[string, *topic]
-	// unsorted holds the names that have changed since the tree was updated. It may contain
-	// duplicates.
+	// The unsorted field holds the names that have changed since the tree was updated. It may
+	// contain duplicates.
 	unsorted []string
-	// copied is the copy of the tree that States share. It is nil after a change.
+	// The copied field is the copy of the tree that States share. It is nil after a change.
 	copied *btree.Map[string, *topic]
 }
 

@@ -6,8 +6,8 @@ type Name struct {
 	Channel string
 }
 
-// stamp identifies a log entry: the one that created a topic or channel, or that most recently
-// removed one of its holders. It is the low 32 bits of the entry's index, so that it fits into the
+// stamp identifies the log entry that created a topic or channel, or that most recently removed one
+// of its holders. A stamp is only the low 32 bits of the entry's index, so that it fits into the
 // padding of the topic and channel structs. Stamps are neither hashed nor stored in snapshots, so
 // they are 0 after a Restore.
 type stamp uint32
@@ -21,8 +21,9 @@ type Vacancy struct {
 }
 
 // Vacancies calls yield, in name order, for every ephemeral topic and channel that no session has
-// registered. Registrations of orphaned and inactive sessions count. An ephemeral topic that was
-// unregistered is included as long as it has leftover channels. Vacancies scans all topics.
+// registered. Even an orphaned or inactive session counts as having registered a name. An ephemeral
+// topic that was unregistered is included as long as it has leftover channels. Vacancies scans all
+// topics.
 func (s *State) Vacancies(yield func(Vacancy) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() && IsEphemeral(name) && !yield(Vacancy{Name{Topic: name}, t.released}) {
@@ -38,10 +39,10 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 }
 
 // UnheldChannels calls yield, in name order, for every channel that no nsqd has registered although
-// some nsqd has its topic. Ephemeral channels are skipped. A channel in this state was either
-// deleted on the nsqds, or created in the registry after the nsqds had created the topic. Any nsqd
-// that creates the topic from now on also creates the channel. Registrations of orphaned and
-// inactive sessions count. UnheldChannels scans all topics.
+// some nsqd has registered its topic. Ephemeral channels are skipped. A channel in this state was
+// either deleted on the nsqds, or created in the registry after the nsqds had created the topic.
+// Any nsqd that creates the topic from now on also creates the channel. Registrations of orphaned
+// and inactive sessions count. UnheldChannels scans all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() {

@@ -19,19 +19,20 @@ type WatchKey struct {
 	All bool
 }
 
-// Watcher is notified when one of its keys changes. Other changes do not wake it.
+// Watcher is notified when one of its keys changes. Other changes do not wake the Watcher.
 type Watcher struct {
 	// C receives a value after a change. Spurious wakeups are possible, so read the state again.
 	C chan struct{}
 
 	registry *Registry
 	keys     []WatchKey
-	// changed holds the topics that have changed since the last Take. nil means all topics.
+	// The changed field holds the topics that have changed since the last Take. A nil map means all
+	// topics.
 	changed map[string]struct{}
 }
 
-// watchers indexes Watchers by key. Entries wake them while holding the registry's lock, which lets
-// Take return a state together with exactly the changes that led to it.
+// watchers indexes Watchers by key. Watchers are woken while the registry's lock is held. Take can
+// therefore return a state together with exactly the changes that led to it.
 type watchers struct {
 	mu    sync.Mutex
 	byKey map[WatchKey]map[*Watcher]struct{}

@@ -42,9 +42,10 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	err := s.cfg.Replica.Leave(r.Context(), force)
 	left := api.Left{Message: "LEFT"}
 	if force {
-		// Find the forced removals by comparing the members before and after, which works even if
-		// the leader's response was lost. This replica's log contains every such removal, because a
-		// dead voter is removed only when the quorum depends on this replica.
+		// Find the forced removals by comparing the members before and after the operation. That
+		// works even if the leader's response was lost. A dead voter is removed only when the
+		// quorum depends on this replica. The removal therefore cannot commit without this replica,
+		// so it is in this replica's log.
 		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
 	}
 	if err != nil && len(left.Removed) > 0 {
@@ -116,8 +117,8 @@ func parseFlag(text string, given bool) (value, ok bool) {
 	return value, err == nil
 }
 
-// adminResponse encodes the result of a cluster operation, or err if it is not nil. If err is the
-// generic api.ErrRefused, the refused argument is used as the error code.
+// adminResponse encodes the result of a cluster operation, or its error if there is one. If the
+// error is the generic api.ErrRefused, the argument named "refused" supplies the error code.
 func (s *Server) adminResponse(w http.ResponseWriter, r *http.Request, refused string, err error, result any) response {
 	s.renewWrite(w)
 	if err == nil {

@@ -18,10 +18,11 @@ import (
 
 const (
 	applyPath = "/topics/apply"
-	// maxApplyBytes is the largest body of applyPath. It fits 100,000 changes with the longest names.
+	// maxApplyBytes limits the body of a request to applyPath. The limit allows 100,000 changes with
+	// the longest names.
 	maxApplyBytes = 32 << 20
-	// maxApplyObjectBytes is the largest JSON object in that body, with the white space before it.
-	// Decoding an object takes several times its size.
+	// maxApplyObjectBytes limits the size of one JSON object in the body, including the white space
+	// before the object. Decoding an object takes several times its size in memory.
 	maxApplyObjectBytes = 1 << 20
 	// maxApplying bounds the uncommitted changes of all apply requests together. The limit is high
 	// because a whole batch commits as fast as a single change.
@@ -40,7 +41,7 @@ type registryChange struct {
 	Channel string `json:"channel"`
 }
 
-// validate returns the response to an invalid change, or nil.
+// validate returns an error response if the change is invalid, and nil if it is valid.
 func (c registryChange) validate() *response {
 	switch {
 	case !fsm.ValidName(c.Topic):
@@ -111,8 +112,9 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) response {
 	}
 }
 
-// applyLines proposes the change for each line of a changeSet. After an error it proposes no more,
-// but waits for those in flight, so that the registry has settled when the client sees the error.
+// applyLines proposes the change for each line of a changeSet. After an error, it proposes no
+// further changes but waits for the changes in flight, so that the registry has settled when the
+// client sees the error.
 func (s *Server) applyLines(r *http.Request, lines string, change func(topic, channel string) fsm.Change) error {
 	by := requesterOf(r)
 	g, untilError := errgroup.WithContext(r.Context())
@@ -129,8 +131,8 @@ func (s *Server) applyLines(r *http.Request, lines string, change func(topic, ch
 	return cmp.Or(g.Wait(), r.Context().Err())
 }
 
-// applyOne applies one change. Deleting a missing channel is not an error, because it may have been
-// deleted with its topic or by another request.
+// applyOne applies one change. Deleting a missing channel is not an error, because the channel may
+// have been deleted with its topic or by another request.
 func (s *Server) applyOne(ctx context.Context, c fsm.Change) error {
 	if err := s.cfg.Replica.Change(ctx, c); !errors.Is(err, fsm.ErrChannelNotFound) {
 		return err
@@ -138,7 +140,8 @@ func (s *Server) applyOne(ctx context.Context, c fsm.Change) error {
 	return nil
 }
 
-// readChanges returns the changes in a request's body. If problem is not nil, it is the response.
+// readChanges returns the changes in a request's body. If the problem result is not nil, the caller
+// must send it as the response.
 func readChanges(w http.ResponseWriter, r *http.Request) (changes *changeSet, problem *response) {
 	caller, authorized := r.Context().Value(callerKey{}).(auth.Caller)
 	changes = &changeSet{}

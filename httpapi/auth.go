@@ -19,8 +19,8 @@ import (
 // callerKey is the key of the auth.Caller in a request's context.
 type callerKey struct{}
 
-// authorize wraps next to reject clients that lack the route's permission. Without an auth file
-// everything is allowed, as in nsqlookupd.
+// authorize wraps a handler so that it rejects clients that lack the route's permission. Without an
+// auth file, everything is allowed, as in nsqlookupd.
 func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 	if s.cfg.Auth == nil || openToAll[e.Path] {
 		return next
@@ -57,8 +57,8 @@ func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 }
 
 // audited wraps h to write an audit record for every write and admin request, with the caller, the
-// request, the status and the applied index. Without an auth file callers are anonymous, so it
-// returns h unchanged.
+// request, the status and the applied index. Without an auth file, callers are anonymous and there
+// is nobody to record, so h is returned unchanged.
 func (s *Server) audited(e entry, h handlerFunc) handlerFunc {
 	if s.cfg.Auth == nil || e.Kind != Write && e.Kind != Admin {
 		return h
@@ -73,9 +73,9 @@ func (s *Server) audited(e entry, h handlerFunc) handlerFunc {
 	}
 }
 
-// authError returns 401 for a client without a valid token or certificate, and 403 otherwise. An
-// nsqd has no credentials, so it always gets 401. That matters because nsqd would mistake a 403 for
-// a redirect to HTTPS on port 0.
+// authError returns 401 for a client without a valid token or certificate, and 403 for an
+// authenticated client that lacks permission. An nsqd has no credentials, so it always gets 401.
+// That matters because nsqd would mistake a 403 for a redirect to HTTPS on port 0.
 func authError(w http.ResponseWriter, shown auth.Credentials, err error) response {
 	code, word := http.StatusForbidden, "FORBIDDEN"
 	if errors.As(err, new(*auth.UnauthorizedError)) || shown.Token == "" && shown.Certificate == nil {
@@ -103,7 +103,8 @@ func credentialsOf(r *http.Request) auth.Credentials {
 	return c
 }
 
-// visibleTopics returns a function that reports whether the client may read a topic, or nil if it may read all.
+// visibleTopics returns a function that reports whether the client may read a topic. The result is nil if the
+// client may read all topics.
 func visibleTopics(r *http.Request) func(topic string) bool {
 	caller, authorized := r.Context().Value(callerKey{}).(auth.Caller)
 	if !authorized {

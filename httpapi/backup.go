@@ -28,9 +28,10 @@ type Backups interface {
 	// Backup blocks for at most 250 ms, and the returned function blocks only on its writer.
 	Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error)
 	// RestoreBackup replaces the registry's topics and channels with the ones in a backup. If the
-	// foreign argument is true, it accepts a backup of another cluster. It reads all of body before
-	// it changes anything, and wraps any read error. It blocks until the restore is complete or ctx
-	// is canceled. The history attributes the changes to the given requester.
+	// foreign argument is true, the backup may come from another cluster. The method reads the
+	// whole body before it changes anything, and wraps any read error. The call blocks until the
+	// restore is complete or ctx is canceled. The history attributes the changes to the given
+	// requester.
 	RestoreBackup(ctx context.Context, by fsm.Requester, body io.Reader, foreign bool) (api.RestoreReport, error)
 	// PreviewRestore reports what RestoreBackup would do, and changes nothing.
 	PreviewRestore(ctx context.Context, body io.Reader, foreign bool) (api.RestoreReport, error)
@@ -46,8 +47,8 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request, _ query) respo
 	h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="raftlookupd-%d.snapshot"`, index))
 	if err := write(chunkWriter{s, w}); err != nil {
 		s.log.Warn("HTTP: failed to send a snapshot", "to", r.RemoteAddr, "error", err)
-		// A deadline in the past keeps net/http from terminating the body, so the client sees an
-		// error instead of a truncated file.
+		// Set a deadline in the past, so that net/http cannot write the final chunk of the body.
+		// The client then sees an error, instead of mistaking a truncated file for a complete one.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Unix(1, 0))
 	}
 	return response{code: http.StatusOK, form: formSent}

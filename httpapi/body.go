@@ -21,8 +21,8 @@ const (
 	symbolPath = "/debug/pprof/symbol"
 )
 
-// These are the errors from reading a body. The reason that is attached to them names the exceeded
-// limit.
+// These are the errors from reading a body. Each error is returned with a reason that names the
+// exceeded limit.
 var (
 	errBadBody      = &api.Error{Code: http.StatusBadRequest, Message: "INVALID_REQUEST"}
 	errBodyTooLarge = &api.Error{Code: http.StatusRequestEntityTooLarge, Message: "TOO_LARGE"}
@@ -31,11 +31,13 @@ var (
 // bodyRule holds the limits of a route's request body.
 type bodyRule struct {
 	maxBytes int64
-	// large marks a route that expects a large body. Its timeout applies to each bodyChunk instead
-	// of the whole body, and exceeding maxBytes returns 413 instead of nsqlookupd's 400.
+	// The large field is true for a route that expects a large body. The timeout then applies to
+	// each bodyChunk instead of the whole body, and exceeding maxBytes returns 413 instead of
+	// nsqlookupd's 400.
 	large bool
-	// buffered marks a route whose memory grows with the body, which is therefore counted against
-	// maxBufferedBytes. The restore routes are exempt, because only one restore runs at a time.
+	// The buffered field is true for a route whose memory use grows with the body. Such a body
+	// counts against maxBufferedBytes. The restore routes are exempt, because only one restore runs
+	// at a time.
 	buffered bool
 }
 
@@ -82,7 +84,7 @@ type limitedBody struct {
 	server *Server
 	w      http.ResponseWriter
 	rule   bodyRule
-	// declared is the Content-Length, or -1.
+	// The declared field is the Content-Length, or -1 if the length is unknown.
 	declared int64
 
 	chunkLeft int
@@ -159,15 +161,15 @@ func bodyResponse(err error) *response {
 	return &a
 }
 
-// bodyBudget counts bytes against maxBufferedBytes. It never blocks: requests that each hold a part
-// of the budget could wait for one another forever.
+// bodyBudget counts bytes against maxBufferedBytes. A request never waits for budget, because
+// requests that each hold a part of it could wait for one another forever.
 type bodyBudget struct {
 	mu   sync.Mutex
 	used int64
 }
 
-// grow adds n bytes to a request's share. If they do not fit, it releases the whole share in the same
-// step, so that the remaining requests can finish.
+// grow adds n bytes to a request's share. If the bytes do not fit into the budget, grow releases the
+// whole share in the same step, so that the remaining requests can finish.
 func (b *bodyBudget) grow(share *int64, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

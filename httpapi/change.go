@@ -43,8 +43,9 @@ func (s *Server) tombstone(w http.ResponseWriter, r *http.Request, q query, topi
 	return s.change(w, r, fsm.Tombstone(topic, announced))
 }
 
-// announced translates a node back to the address that the nsqd announced. nsqadmin sends the
-// address that it saw in a listing, which a networks file may have rewritten.
+// The announced method translates a node's address back to the address that the nsqd announced.
+// nsqadmin sends the address that it saw in a listing, and a networks file may have rewritten that
+// address.
 func (s *Server) announced(r *http.Request, node string) (announced string, err error) {
 	announced = s.Networks.Announced(r.RemoteAddr, node, func(yield func(fsm.ProducerInfo) bool) {
 		var state *fsm.State
@@ -99,8 +100,8 @@ func (s *Server) drain(w http.ResponseWriter, r *http.Request, q query) response
 }
 
 // plainNode converts [::1]:4151, which nsqadmin sends, to ::1:4151, which is how the registry names
-// the producer. nsqlookupd does not convert it, so its tombstones miss IPv6 nodes (nsqio/nsq,
-// nsqlookupd/http.go).
+// the producer. nsqlookupd does not convert the address, so its tombstones miss IPv6 nodes
+// (nsqio/nsq, nsqlookupd/http.go).
 func plainNode(node string) string {
 	if host, port, err := net.SplitHostPort(node); err == nil && strings.Contains(host, ":") {
 		return host + ":" + port
@@ -116,8 +117,8 @@ const maxNodeLength = 4 << 10
 // and /topic/tombstone accept any name, but nothing is proposed for a topic that cannot exist.
 func mayExist(topic string) bool { return topic == fsm.AllTopics || fsm.ValidName(topic) }
 
-// withChannel returns a handler that applies a change to a channel. It validates the topic first,
-// as nsqlookupd does (nsqio/nsq, internal/http_api/topic_channel_args.go).
+// withChannel returns a handler that applies a change to a channel. The handler validates the topic
+// first, as nsqlookupd does (nsqio/nsq, internal/http_api/topic_channel_args.go).
 func withChannel(change func(topic, channel string) fsm.Change) handlerFunc {
 	return withTopic(func(s *Server, w http.ResponseWriter, r *http.Request, q query, topic string) response {
 		channel, ok := q.get("channel")

@@ -73,15 +73,15 @@ const (
 )
 
 // clientConn ensures that a client learns which limit it has exceeded. net/http has no hooks for
-// this, and falls short in three ways. It closes the connection without a response after a header
-// timeout, its 431 response does not name the limit, and it resets the connection if the client is
-// still sending.
+// this, and falls short in three ways. net/http closes the connection without a response after a
+// header timeout, its 431 response does not name the limit, and it resets the connection if the
+// client is still sending.
 type clientConn struct {
 	net.Conn
 	server *Server
 	phase  atomic.Int32
-	// unread is set if the client may still be sending its request although the response has been
-	// written.
+	// The unread field is set if the client may still be sending its request although the response
+	// has been written.
 	unread atomic.Bool
 }
 
@@ -139,8 +139,8 @@ func (c *clientConn) reject(code int, message, reason string) {
 func (c *clientConn) CloseWrite() error { return gate.CloseWrite(c.Conn) }
 
 // Close implements net.Conn. If the client may still be sending, Close first discards its input.
-// Otherwise the kernel would reset the connection, and a client that reads only after it has sent
-// everything would never see the response (RFC 9112, 9.6).
+// With unread input, the kernel would reset the connection, and a client that reads only after it
+// has sent everything would never see the response (RFC 9112, 9.6).
 func (c *clientConn) Close() error {
 	if lingering := &c.server.conns.lingering; c.unread.Swap(false) && lingering.Add(c.Conn) {
 		defer lingering.Remove(c.Conn)
@@ -168,8 +168,8 @@ type tlsClientConn struct {
 }
 
 // ConnectionState returns the result of the TLS handshake, and first runs the handshake if the
-// listener has not done so. net/http calls it once, before the first Read. If the handshake failed,
-// that Read returns the error.
+// listener has not done so. net/http calls this method once, before the first Read. If the
+// handshake failed, that Read returns the error.
 func (c tlsClientConn) ConnectionState() tls.ConnectionState {
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.ReadHeaderTimeout)
 	defer cancel()

@@ -17,7 +17,8 @@ import (
 
 // Info is the body of /info.
 type Info struct {
-	// Version is the version of nsqlookupd whose API is served. Clients choose their routes by it.
+	// Version is the version of nsqlookupd whose API is served. Clients use the version to decide
+	// which routes to call.
 	Version     string `json:"version"`
 	Raftlookupd string `json:"raftlookupd_version,omitempty"`
 	Name        string `json:"name,omitempty"`
@@ -46,8 +47,8 @@ type Config struct {
 	Watches *gate.Watches
 	// Counters, if not nil, counts rejected requests.
 	Counters *counters.Set
-	// Metrics is the registry that the Server adds its metrics to and serves at /metrics. If it is
-	// nil, a new one is created.
+	// Metrics is the Prometheus registry that the Server adds its metrics to and serves at
+	// /metrics. If the field is nil, the Server creates a new registry.
 	Metrics *prometheus.Registry
 	// Channels, if not nil, records whether each nsqd could fetch the channels of a new topic.
 	Channels *channelcheck.Check
@@ -63,19 +64,20 @@ type Config struct {
 	// Watch configures the streams of /watch.
 	Watch WatchConfig
 
-	// ReadHeaderTimeout bounds the time to receive a request line and header. It starts at accept
-	// for a connection's first request, and at the first byte for each later one.
+	// ReadHeaderTimeout bounds the time to receive a request line and header. For a connection's
+	// first request, the timeout starts when the connection is accepted. For each later request, it
+	// starts at the first byte.
 	ReadHeaderTimeout time.Duration
 	// BodyTimeout bounds the time to receive a request body.
 	BodyTimeout time.Duration
-	// WriteTimeout bounds the time to send a response. It restarts after slow steps, such as
-	// waiting for a commit, encoding a large body or running a profile.
+	// WriteTimeout bounds the time to send a response. The timeout restarts after slow steps, such
+	// as waiting for a commit, encoding a large body or running a profile.
 	WriteTimeout time.Duration
 	// IdleTimeout is how long a connection may be idle between two requests.
 	IdleTimeout time.Duration
-	// LingerTimeout is how long the server waits for each further 64 KiB of a rejected request. It
-	// discards that data before it closes the connection, so that the client can finish sending and
-	// read the response.
+	// LingerTimeout is how long the server waits for each further 64 KiB of a rejected request. The
+	// server discards that data before it closes the connection, so that the client can finish
+	// sending and read the response.
 	LingerTimeout time.Duration
 	// StopTimeout is how long Close waits for handlers to return after it has closed their
 	// connections and canceled their contexts.

@@ -14,16 +14,16 @@ import (
 // not wait for the goroutines of the connections that it closes.
 type conns struct {
 	all connset.Set[net.Conn]
-	// unused holds the connections that have not sent a request yet.
+	// The unused set holds the connections that have not sent a request yet.
 	unused connset.Set[net.Conn]
 
-	// lingering holds the sockets whose input clientConn.Close is discarding.
+	// The lingering set holds the sockets on which clientConn.Close is still discarding input.
 	lingering connset.Set[net.Conn]
 }
 
 // onState is the http.Server.ConnState callback. net/http reports StateNew from the accept loop,
 // and StateClosed as the connection's goroutine exits. A hijacked connection belongs to a longPoll,
-// which removes it itself.
+// and the longPoll removes the connection from this tracker.
 func (c *conns) onState(conn net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:

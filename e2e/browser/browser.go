@@ -1,7 +1,8 @@
 // Package browser drives the console in a real Chromium.
 //
-// The package's own tests use the real HTTP API on a scripted registry, which can have a past and
-// faults that a test cluster cannot. Package features tests the console against a cluster.
+// The package's own tests use the real HTTP API on a scripted registry. Unlike a test cluster, that
+// registry can be given any history and any fault. The features package tests the console against a
+// cluster.
 package browser
 
 import (
@@ -32,7 +33,8 @@ type Page struct {
 	console []string
 }
 
-// Open opens url. It skips the test if Chromium is not installed, or fails it if E2E_STRICT is 1.
+// Open opens url. If Chromium is not installed, Open skips the test, or fails the test if
+// E2E_STRICT is 1.
 func Open(t testing.TB, url string, width, height int64) *Page {
 	t.Helper()
 	program, err := exec.LookPath("chromium")
@@ -103,13 +105,13 @@ func (p *Page) Text(selector string) string {
 	return p.Eval(fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector))
 }
 
-// Shows waits until the element's text contains all of want.
+// Shows waits until the element's text contains every string in the want argument.
 func (p *Page) Shows(selector string, want ...string) {
 	p.t.Helper()
 	p.until(selector, true, want)
 }
 
-// Hides waits until the element's text contains none of unwanted.
+// Hides waits until the element's text contains none of the given strings.
 func (p *Page) Hides(selector string, unwanted ...string) {
 	p.t.Helper()
 	p.until(selector, false, unwanted)
@@ -144,8 +146,8 @@ func (p *Page) Picture(path string) {
 func (p *Page) Press(keys string) {
 	p.t.Helper()
 	for _, key := range keys {
-		// chromedp sends the character as an event of its own, which the page cannot prevent. A real
-		// keyboard sends it as part of the key press.
+		// chromedp sends the character as a separate event, which the page cannot cancel. A real
+		// keyboard sends the character as part of the key press.
 		events := kb.Encode(key)
 		down, up := *events[0], *events[len(events)-1]
 		down.Text = events[1].Text
@@ -175,8 +177,9 @@ func (p *Page) Await(condition string) {
 	})
 }
 
-// locateScript scrolls to the first visible element that matches a selector and contains a text,
-// and returns its position. It finds nothing while the view for the current URL is still loading.
+// locateScript scrolls to the first visible element that matches a selector and contains the given
+// text, and returns the element's position. The script finds nothing while the view for the current
+// URL is still loading.
 const locateScript = `((selector, text) => {
 	if (document.querySelector("main").dataset.route != (location.hash || "#/")) return "";
 	const element = [...document.querySelectorAll(selector)]

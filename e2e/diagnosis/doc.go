@@ -1,5 +1,5 @@
 // Package diagnosis tests that every replica reports a fault anywhere in its cluster, and that the
 // advice in the finding fixes it. Each test injects a fault into real programs on a real network
-// (see package fleet), compares what the replicas report, runs the advised command, and waits for
-// the finding to clear.
+// (see the fleet package), compares what the replicas report, runs the advised command, and waits
+// for the finding to clear.
 package diagnosis

@@ -34,8 +34,8 @@ type Disk struct {
 	using sync.Mutex
 }
 
-// script runs commands on the image $0, which is mounted at $1. It ignores terminal signals,
-// because a file system that is left frozen can never be unmounted.
+// script runs commands on the image $0, which is mounted at $1. The script ignores terminal
+// signals, because a file system that is left frozen can never be unmounted.
 const script = `
 trap '' INT TERM HUP
 while read -r command; do eval "$command" 2>&1 && echo done || echo failed; done

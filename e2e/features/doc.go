@@ -1,3 +1,4 @@
-// Package features tests what raftlookupd adds to nsqlookupd, such as drains, zones, restores, package
-// discovery, metrics and the console, and how it works with load balancers and containers.
+// Package features tests what raftlookupd adds to nsqlookupd, such as drains, zones, restores, the
+// discovery package, metrics and the console. It also tests how raftlookupd works with load balancers
+// and containers.
 package features

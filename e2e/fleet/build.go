@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// Built names the environment variable that points to a directory of prebuilt programs, so that
-// each suite does not have to build them again.
+// Built is the name of the environment variable that points to a directory of prebuilt programs.
+// With that directory, the suites do not each have to build the programs.
 const Built = "E2E_PROGRAMS"
 
 // Build puts raftlookupd, lookupctl and NSQ's programs into dir. The working directory must be

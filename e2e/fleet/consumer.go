@@ -14,7 +14,7 @@ import (
 )
 
 // Consumer is an nsq_to_file process that consumes one channel and discovers its nsqds through
-// lookupds. Topic is the first of its topics.
+// lookupds. The Topic field is the first of its topics.
 type Consumer struct {
 	*netlab.Node
 	Process        *netlab.Process
@@ -40,8 +40,8 @@ func (f *Fleet) NewConsumer(name, channel string, topics, addresses []string) (*
 	c := &Consumer{Node: node, Topic: topics[0], Channel: channel}
 	args := []string{"-channel", channel, "-output-dir", c.dir(), "-sync-interval", "1s",
 		"-consumer-opt", "lookupd_poll_interval,5s",
-		// Shorten the timeout, because by default a kept-alive connection to a machine that lost power
-		// blocks polling for a minute.
+		// Shorten the timeout. With the default, an idle connection to a machine that has lost power
+		// would block polling for a minute.
 		"-consumer-opt", "lookupd_poll_timeout,3s"}
 	for _, topic := range topics {
 		args = append(args, "-topic", topic)
@@ -68,7 +68,8 @@ func (c *Consumer) Messages() ([]string, error) {
 	return all, err
 }
 
-// Publish publishes a message, which must not contain whitespace because Messages splits on it.
+// Publish publishes a message. The message must not contain whitespace, because Consumer.Messages
+// treats whitespace as a separator.
 func (n *Nsqd) Publish(ctx context.Context, topic, message string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
 		"http://"+n.IP+":"+nsqdHTTP+"/pub?topic="+url.QueryEscape(topic), strings.NewReader(message))

@@ -166,7 +166,7 @@ func (f *Fleet) replica(name string) (*Replica, error) {
 	return nil, fmt.Errorf("there is no replica %q", name)
 }
 
-// Lead transfers leadership to r and waits until all replicas report it.
+// Lead transfers leadership to r and waits until all replicas report r as the leader.
 func (f *Fleet) Lead(ctx context.Context, r *Replica) error {
 	_, err := Until(ctx, formTimeout, func() error {
 		leader, err := f.Leader(ctx)
@@ -198,7 +198,8 @@ func Nodes(replicas ...*Replica) []*netlab.Node {
 	return nodes
 }
 
-// Isolate returns the links between r and the other replicas. Its links to nsqds are not included.
+// Isolate returns the links between r and the other replicas. The links between r and the nsqds are
+// not included.
 func (f *Fleet) Isolate(r *Replica) netlab.Links {
 	return netlab.Around(r.Node, Nodes(f.Replicas...)...)
 }

@@ -16,8 +16,8 @@ const (
 	nsqdHTTP = "4151"
 )
 
-// Nsqd is a real nsqd. Unless it comes from PrepareNsqd, it has the topic Common and one topic of
-// its own.
+// Nsqd is a real nsqd. It starts with two topics, Common and a topic of its own, except that an
+// Nsqd from PrepareNsqd has none.
 type Nsqd struct {
 	*netlab.Node
 	Process *netlab.Process
@@ -35,14 +35,14 @@ func (n *Nsqd) Key() string { return fmt.Sprintf("%s:%d", n.PeerIP(), nsqdTCP) }
 // Own returns the topic that only this nsqd has.
 func (n *Nsqd) Own() string { return "of-" + n.Node.Name }
 
-// Create creates a topic on the nsqd, which registers it with its replicas. It blocks while the
-// nsqd queries them for the topic's channels.
+// Create creates a topic on the nsqd, and the nsqd registers the topic with its replicas. The call
+// blocks while the nsqd queries the replicas for the topic's channels.
 func (n *Nsqd) Create(ctx context.Context, topic string) error {
 	return n.Post(ctx, "/topic/create?topic="+url.QueryEscape(topic))
 }
 
-// AddNsqd starts an nsqd that connects to the given replicas, creates its topics, and adds it to
-// the fleet. It does not wait until the nsqd is listed.
+// AddNsqd starts an nsqd that connects to the given replicas. It creates the nsqd's topics and adds
+// the nsqd to the fleet, but does not wait until the replicas list the nsqd.
 func (f *Fleet) AddNsqd(ctx context.Context, replicas ...*Replica) (*Nsqd, error) {
 	var addresses []string
 	for _, r := range replicas {

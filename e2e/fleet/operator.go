@@ -14,8 +14,8 @@ func (r *Replica) Lookupctl(ctx context.Context, args ...string) ([]byte, error)
 	return r.fleet.Lab.Run(ctx, r.fleet.programs.Lookupctl, append(access, args...)...)
 }
 
-// Lack checks that the replica with the given name is absent from the Raft configuration of each of
-// the given replicas.
+// Lack checks that none of the given replicas has a member with the given name in its Raft
+// configuration.
 func Lack(ctx context.Context, name string, replicas ...*Replica) error {
 	for _, r := range replicas {
 		s, err := r.Status(ctx)
@@ -34,8 +34,8 @@ func Lack(ctx context.Context, name string, replicas ...*Replica) error {
 // SpareName returns the name that the next call of Spare will use.
 func (f *Fleet) SpareName() string { return fmt.Sprint("r", len(f.Replicas)+1) }
 
-// Spare prepares one more replica, without starting it or adding it to the fleet. Once started, it
-// runs as its own cluster until it is told to join another.
+// Spare prepares one more replica, without starting it or adding it to the fleet. Once started, the
+// replica runs as its own cluster until it is told to join another.
 func (f *Fleet) Spare() (*Replica, error) {
 	node, err := f.Lab.Add(f.SpareName())
 	if err != nil {

@@ -27,7 +27,7 @@ const (
 	GossipPort = 4163
 )
 
-// Replica is one raftlookupd, or an nsqlookupd if it comes from Stock.
+// Replica is one raftlookupd. A Replica returned by Fleet.Stock is an nsqlookupd instead.
 type Replica struct {
 	*netlab.Node
 	// Process is the process from the most recent start.
@@ -37,7 +37,7 @@ type Replica struct {
 
 	fleet *Fleet
 	args  []string
-	// at holds the flags that contain addresses.
+	// The at field holds the flags that contain addresses.
 	at []string
 
 	// secured is set if the running process requires TLS.
@@ -68,7 +68,7 @@ func (r *Replica) StartAs(program string, more ...string) (err error) {
 }
 
 // Readdress rewrites the replica's -broadcast-address and -join flags with the current addresses.
-// The change takes effect at the next start. It does nothing if the fleet uses DNS names.
+// The change takes effect at the next start. Readdress does nothing if the fleet uses DNS names.
 func (r *Replica) Readdress() {
 	if r.fleet.named {
 		return
@@ -105,8 +105,8 @@ func ask(ctx context.Context, client *http.Client, method, base, path string) (A
 	return Answer{Status: resp.StatusCode, Header: resp.Header, Body: body}, err
 }
 
-// succeed sends a request and returns an error unless the status is 200. It decodes the body into
-// out, unless out is nil.
+// succeed sends a request and returns an error unless the status is 200. If the out argument is not
+// nil, succeed decodes the body into it.
 func (f *Fleet) succeed(ctx context.Context, method, base, path string, out any) error {
 	a, err := ask(ctx, f.client, method, base, path)
 	switch {
@@ -204,7 +204,8 @@ type Status struct {
 	Registry     struct {
 		Index       uint64
 		Fingerprint string
-		// LogLevel is the active log format, under the name that older releases also report.
+		// LogLevel is the active log format. The field uses the JSON name that older releases also
+		// report.
 		LogLevel uint64 `json:"log_level"`
 	}
 	Members []struct {

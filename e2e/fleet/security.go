@@ -48,8 +48,8 @@ type Credentials struct {
 }
 
 // Security holds the secrets of a fleet whose replicas require TLS and a token. Clients always
-// trust both CAs, because NSQ's programs read their CAs only at startup. It is safe for concurrent
-// use.
+// trust both CAs, because NSQ's programs read their CAs only at startup. A Security is safe for
+// concurrent use.
 type Security struct {
 	fleet *Fleet
 	// dir holds the clients' files.
@@ -63,7 +63,7 @@ type Security struct {
 	credentials Credentials
 	// token is the token that clients send.
 	token string
-	// former is the token that clients sent before the current one.
+	// The former field is the token that clients sent before the current one.
 	former string
 	issued map[*Replica]certificates
 }
@@ -76,8 +76,8 @@ type authority struct {
 // certificates are the ones most recently issued to a replica.
 type certificates struct{ server, peer certs.Pair }
 
-// Secure makes the replicas require TLS and tokens, and all clients use them. Call it before the
-// first replica starts.
+// Secure makes the replicas require TLS and tokens, and configures all clients to match. Call it
+// before the first replica starts.
 func (f *Fleet) Secure() error {
 	s := &Security{
 		fleet:  f,
@@ -111,7 +111,7 @@ func (f *Fleet) Secure() error {
 func (s *Security) caFile() string    { return filepath.Join(s.dir, "ca.pem") }
 func (s *Security) tokenFile() string { return filepath.Join(s.dir, "token") }
 
-// NewToken returns a random token, and registers it with logscan as a secret.
+// NewToken returns a random token, and tells the logscan package that the token is a secret.
 func NewToken() string {
 	token := "rl_" + strings.ToLower(rand.Text())
 	logscan.Keep(token)
@@ -121,7 +121,7 @@ func NewToken() string {
 // sharedKey matches the keys in a replica's keys.json.
 var sharedKey = regexp.MustCompile(`"([A-Za-z0-9+/]{43}=)"`)
 
-// KeepKeys registers the replica's current shared keys with logscan as secrets.
+// KeepKeys tells the logscan package that the replica's current shared keys are secrets.
 func (r *Replica) KeepKeys() {
 	// Ignore the error, because a new replica has no keys yet.
 	text, _ := os.ReadFile(filepath.Join(r.DataPath(), "keys.json"))
@@ -138,7 +138,7 @@ func (s *Security) Use(token string) error {
 	return replaceFile(s.tokenFile(), []byte(token+"\n"))
 }
 
-// authorizer adds the current token to HTTPS requests that have none.
+// authorizer adds the current token to HTTPS requests that do not already carry a token.
 type authorizer struct {
 	*http.Transport
 	security *Security
@@ -233,7 +233,7 @@ func (s *Security) Corrupt(r *Replica, file string) error {
 	return replaceFile(filepath.Join(r.Dir, file), []byte("[broken\n"))
 }
 
-// Reload sends SIGHUP to make the replicas reread their files. It skips replicas that do not
+// Reload sends SIGHUP to make the replicas reread their files. Reload skips replicas that do not
 // respond, because SIGHUP can kill a process that is still starting.
 func (s *Security) Reload(ctx context.Context) {
 	for _, r := range s.equipped() {

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// UseNames starts a DNS server, and makes the replicas use DNS names instead of IP addresses from
-// their next start on.
+// UseNames starts a DNS server. From its next start, each replica uses DNS names instead of IP
+// addresses.
 func (f *Fleet) UseNames() (*netlab.NameServer, error) {
 	var names []string
 	for _, r := range f.Replicas {

@@ -21,8 +21,8 @@ func Hold(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Until polls check until it returns nil, and returns how long that took. If the timeout expires
-// first, Until also returns check's last error.
+// Until calls the check function repeatedly until it returns nil, and returns how long that took.
+// If the timeout expires first, Until also returns the last error from the check function.
 func Until(ctx context.Context, within time.Duration, check func() error) (time.Duration, error) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, within)

@@ -24,11 +24,11 @@ type Watcher struct {
 	stop  func()
 
 	mu sync.Mutex
-	// since holds the time from which each nsqd is expected to be listed.
+	// The since field holds the time from which each nsqd is expected to be listed.
 	since map[*Nsqd]time.Time
-	// ended holds the time from which each nsqd is no longer expected.
+	// The ended field holds the time from which each nsqd is no longer expected.
 	ended map[*Nsqd]time.Time
-	// seen holds the time when a replica last listed each nsqd.
+	// The seen field holds the time when a replica last listed each nsqd.
 	seen     map[*Nsqd]time.Time
 	gaps     map[place]*gap
 	absences []Absence
@@ -107,9 +107,9 @@ func (w *Watcher) LastSeen(n *Nsqd) time.Time {
 	return w.seen[n]
 }
 
-// follow polls one replica. While the topic does not change, each /lookup is a long poll, which
-// reveals a change as promptly as constant polling would at a fraction of the CPU time. After a
-// failure, the next request is not a long poll, because a long poll could hide that the replica has
+// follow polls one replica. While the topic does not change, each /lookup is a long poll. A long
+// poll reveals a change as promptly as constant polling, and uses far less CPU time. After a
+// failure, the next request is an ordinary one, because a long poll could hide that the replica has
 // lost state.
 func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	tick := time.NewTicker(Interval)
@@ -134,8 +134,8 @@ func (w *Watcher) follow(ctx context.Context, r *Replica) {
 	}
 }
 
-// look sends one request and records the response. It returns the index header of a 200 response,
-// or "" if there is no index, as with nsqlookupd.
+// look sends one request and records the response. If the status is 200, look returns the index
+// header. It returns "" if there is no index, as with nsqlookupd.
 func (w *Watcher) look(ctx context.Context, r *Replica, listing, path string) (index string) {
 	asked := time.Now()
 	a, err := r.Get(ctx, path)
@@ -162,7 +162,8 @@ type listed struct {
 	} `json:"producers"`
 }
 
-// has reports whether the nsqd is listed. In /nodes it must have both of its topics.
+// The has method reports whether the nsqd is listed. In /nodes, the nsqd counts only if both of its
+// topics are listed.
 func (l listed) has(n *Nsqd, listing string) bool {
 	for _, p := range l.Producers {
 		if fmt.Sprintf("%s:%d", p.BroadcastAddress, p.TCPPort) == n.Key() {

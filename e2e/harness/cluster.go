@@ -38,13 +38,14 @@ func NewCluster(t testing.TB, n int, args ...string) *Cluster {
 		r.Launch(t)
 	}
 	c.WaitForLeader(t)
-	// Until the newest log format is active, a replica's failure may unlist its nsqds.
+	// Until the newest log format is active, the nsqds of a failed replica may disappear from
+	// lookups.
 	Eventually(t, ClusterTimeout, func() error { return c.HasFormat(NewestFormat) })
 	return c
 }
 
-// PrepareCluster is like NewCluster, but does not start the replicas. Both shorten -replica-grace
-// and -isolation-timeout unless args override them.
+// PrepareCluster is like NewCluster, but does not start the replicas. Both functions shorten
+// -replica-grace and -isolation-timeout unless args override them.
 func PrepareCluster(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
 	SkipForNsqlookupd(t)
@@ -91,8 +92,8 @@ func (c *Cluster) Running() []*Replica {
 	})
 }
 
-// Leader returns the leader, provided that it is running and that all running replicas are ready
-// and agree on it.
+// Leader returns the leader. It returns an error unless the leader is running, and all running
+// replicas are ready and agree on that leader.
 func (c *Cluster) Leader() (*Replica, error) {
 	var leader string
 	for _, r := range c.Running() {
@@ -212,7 +213,7 @@ func (c *Cluster) sameListings() error {
 	return nil
 }
 
-// CheckAll runs check on every running replica and returns the first error.
+// CheckAll calls the given function for every running replica and returns the first error.
 func (c *Cluster) CheckAll(check func(*Lookupd) error) error {
 	for _, r := range c.Running() {
 		if err := check(r.Lookupd); err != nil {
@@ -243,7 +244,7 @@ func (c *Cluster) HasRole(name, role string) error {
 	return nil
 }
 
-// DefaultTimeouts restores the default values of the flags that PrepareCluster shortens.
+// DefaultTimeouts holds flags that restore the default timeouts, which PrepareCluster shortens.
 var DefaultTimeouts = []string{"-replica-grace", "60s", "-isolation-timeout", "30s"}
 
 // CreateTopics creates the topics through every running replica.
@@ -268,8 +269,8 @@ func (c *Cluster) StopAll(t *testing.T, replicas ...*Replica) {
 	}
 }
 
-// StartAll starts the given replicas and waits for the cluster to converge. It fails the test if
-// one of them exits or does not become ready.
+// StartAll starts the given replicas and waits for the cluster to converge. StartAll fails the test
+// if one of the replicas exits or does not become ready.
 func (c *Cluster) StartAll(t *testing.T, replicas ...*Replica) {
 	t.Helper()
 	for _, r := range replicas {

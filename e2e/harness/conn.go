@@ -106,8 +106,8 @@ func IdentifyCommand(body string) string {
 	return string(binary.BigEndian.AppendUint32([]byte("IDENTIFY\n"), uint32(len(body)))) + body
 }
 
-// WaitClosed reports whether the server closes the connection in time. Receiving data instead is an
-// error.
+// WaitClosed reports whether the server closes the connection in time. It returns an error if the
+// server sends data instead.
 func (c *Conn) WaitClosed(within time.Duration) (bool, error) {
 	if err := c.SetReadDeadline(time.Now().Add(within)); err != nil {
 		return false, err

@@ -35,7 +35,7 @@ func (a *Arrivals) HandleMessage(m *nsq.Message) error {
 	return nil
 }
 
-// TimeOf returns when message arrived, or an error if it has not.
+// TimeOf returns when the given message arrived, or an error if it has not arrived.
 func (a *Arrivals) TimeOf(message string) (time.Time, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -46,15 +46,16 @@ func (a *Arrivals) TimeOf(message string) (time.Time, error) {
 	return at, nil
 }
 
-// NewConsumer returns an unconnected consumer with go-nsq's default polling intervals. It is
-// stopped when the test ends.
+// NewConsumer returns an unconnected consumer with go-nsq's default polling intervals. The consumer
+// is stopped when the test ends.
 func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals) {
 	t.Helper()
 	config := nsq.NewConfig()
-	// With fewer than 2,500 messages in flight per nsqd, go-nsq sometimes takes 5 s to give a new
-	// nsqd its share (consumer.go, updateRDY).
+	// If MaxInFlight allows fewer than 2,500 messages per nsqd, go-nsq sometimes takes 5 s to start
+	// reading from a new nsqd (consumer.go, updateRDY).
 	config.MaxInFlight = 10_000
-	// Use the shortest buffer timeout that nsqd allows. By default it buffers messages for 250 ms.
+	// Use the shortest buffer timeout that nsqd allows. By default, nsqd buffers messages for 250
+	// ms.
 	config.OutputBufferTimeout = 25 * time.Millisecond
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {
@@ -70,8 +71,8 @@ func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals)
 	return c, in
 }
 
-// Discover connects a new consumer through package discovery until the test ends. It returns the
-// consumer's messages and the Discovery's log.
+// Discover starts a consumer that finds its nsqds through the discovery package and runs until the
+// test ends. Discover returns the consumer's messages and the Discovery's log.
 func Discover(t *testing.T, topic, channel string, lookupds ...*Lookupd) (*Arrivals, *Output) {
 	t.Helper()
 	c, in := NewConsumer(t, topic, channel)
@@ -105,7 +106,7 @@ func Discover(t *testing.T, topic, channel string, lookupds ...*Lookupd) (*Arriv
 }
 
 // ConsumeInto starts a consumer that polls the lookupds at the given addresses and delivers its
-// messages to the Inbox. It runs until the returned function is called or the test ends.
+// messages to the Inbox. The consumer runs until the returned function is called or the test ends.
 func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *Inbox) (stop func()) {
 	t.Helper()
 	config := nsq.NewConfig()

@@ -45,8 +45,8 @@ func (w *Deployment) allReconnected() error {
 }
 
 // WatchLookups looks up the topic on all replicas every 10 ms, until the returned function is
-// called. That function fails the test if any response differed from the wanted producers, or if no
-// replica responded in some round.
+// called. The returned function fails the test if any response did not list exactly the wanted
+// producers, or if there was a round in which no replica responded.
 func (w *Deployment) WatchLookups(t *testing.T, topic string, want ...string) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -13,7 +13,7 @@
 // and data path. Every program is killed when the test that started it finishes, and the test fails
 // if a replica has logged a panic, a data race or a secret.
 //
-// Functions that take a *testing.T fail the test themselves and must be called from its goroutine.
-// Checks return an error that describes the mismatch instead, so that they can be passed to
-// [Eventually] and [Throughout].
+// Functions that take a *testing.T fail the test themselves and must be called from the test's
+// goroutine. Functions that check a condition return an error that describes the mismatch, so that
+// they can be passed to [Eventually] and [Throughout].
 package harness

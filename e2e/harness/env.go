@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	// UpdateEnv names the environment variable that, when set to 1, makes tests rewrite the documents
-	// that they otherwise compare their results with.
+	// UpdateEnv is the name of an environment variable. Tests normally compare their results with
+	// stored documents. If the variable is 1, they rewrite those documents instead.
 	UpdateEnv = "E2E_UPDATE"
 
-	// StrictEnv names the environment variable that, when set to 1, turns a missing prerequisite from
-	// a skip into a failure.
+	// StrictEnv is the name of an environment variable. If the variable is 1, a test with a missing
+	// prerequisite fails instead of being skipped.
 	StrictEnv = "E2E_STRICT"
 )
 
@@ -24,8 +24,8 @@ func Long(t *testing.T) {
 	}
 }
 
-// Needs skips the test if err, the result of checking a prerequisite, is not nil. With E2E_STRICT=1
-// it fails the test instead.
+// Needs takes the result of checking a prerequisite, and skips the test if that result is an error.
+// With E2E_STRICT=1, Needs fails the test instead.
 func Needs(t *testing.T, err error) {
 	t.Helper()
 	if err == nil {

@@ -25,7 +25,7 @@ type FakeNsqd struct {
 
 	mu            sync.Mutex
 	Registrations []string
-	// sent is the number of registrations sent on the current connection.
+	// The sent field counts the registrations sent on the current connection.
 	sent int
 	// registeredAt is the lookupd's address, once registration is complete.
 	registeredAt string
@@ -111,7 +111,7 @@ func (c *FakeNsqd) markRegistered(address string) {
 }
 
 // ConnectedTo returns the address at which the nsqd has completed its registration, or an error if
-// it has not.
+// the registration is incomplete.
 func (c *FakeNsqd) ConnectedTo() (string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,11 +13,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// checkLab reports why network namespaces cannot be created here, or nil.
+// checkLab returns an error if network namespaces cannot be created on this machine.
 var checkLab = sync.OnceValue(netlab.Check)
 
 // NewFleet prepares n replicas with the given flags in a network lab of their own, without starting
-// them. It marks the test as parallel, and skips it where network namespaces are unavailable.
+// them. NewFleet marks the test as parallel, and skips the test if network namespaces are
+// unavailable.
 func NewFleet(t *testing.T, n int, args ...string) *fleet.Fleet {
 	t.Helper()
 	t.Parallel()
@@ -49,7 +50,7 @@ func NewFleet(t *testing.T, n int, args ...string) *fleet.Fleet {
 }
 
 // closeFleet stops the fleet and fails the test if a replica has logged a forbidden line. If the
-// test has failed, it prints the end of each log.
+// test has failed, closeFleet also prints the end of each log.
 func closeFleet(t *testing.T, f *fleet.Fleet) {
 	f.Close()
 	for _, r := range f.Replicas {

@@ -13,8 +13,8 @@ import (
 type Ledger struct {
 	mu        sync.Mutex
 	must, may map[string]bool
-	// uncertain holds the names with a change whose outcome is unknown. Such a change may take
-	// effect at any later time.
+	// The uncertain field holds each name for which the outcome of a change is unknown. Such a
+	// change may take effect at any later time.
 	uncertain map[string]bool
 	// unexpected is the last error passed to Fail.
 	unexpected error
@@ -25,7 +25,8 @@ func NewLedger() *Ledger {
 	return &Ledger{must: map[string]bool{}, may: map[string]bool{}, uncertain: map[string]bool{}}
 }
 
-// Attempted records that a request for name is about to be sent, so that the name may exist.
+// Attempted records that a request for the name is about to be sent. From then on, the name may
+// exist.
 func (l *Ledger) Attempted(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,7 +35,8 @@ func (l *Ledger) Attempted(name string) {
 	l.may[name] = true
 }
 
-// Acknowledged records that the creation of name has been acknowledged, so that it must exist.
+// Acknowledged records that the creation of the name has been acknowledged. From then on, the name
+// must exist.
 func (l *Ledger) Acknowledged(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,8 +90,8 @@ func (l *Ledger) Fail(err error) {
 	l.unexpected = err
 }
 
-// Compare checks a topic's list of channels against the ledger, and rejects duplicates. If topic is
-// empty, it checks a list of topics instead.
+// Compare checks a topic's list of channels against the ledger, and rejects duplicates. If the
+// topic argument is empty, Compare checks a list of topics instead.
 func (l *Ledger) Compare(topic string, got []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -30,8 +30,8 @@ type linkKey struct{ from, to string }
 type Link struct {
 	mu        sync.Mutex
 	rejecting bool
-	// passes is closed while data may pass. Silence replaces it with an open channel, which blocks
-	// the data.
+	// The passes channel is closed while the link forwards data. Silence replaces it with an open
+	// channel, which blocks the data.
 	passes     chan struct{}
 	ctx        context.Context
 	closeConns context.CancelFunc
@@ -103,7 +103,7 @@ func (w *links) link(from, to string) *Link {
 	return w.byKey[k]
 }
 
-// used returns the number of links that have carried a connection.
+// The used method returns the number of links that have carried a connection.
 func (w *links) used() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -111,8 +111,8 @@ func (w *links) used() int {
 }
 
 // readHandshake reads the start of a connection between replicas: two bytes, followed by three
-// strings with one-byte lengths. The last string is the dialing replica's ID, which is the only way
-// to tell replicas on one machine apart.
+// strings with one-byte lengths. The last string is the dialing replica's ID. The proxy needs the
+// ID because all replicas connect from the same machine.
 func readHandshake(conn net.Conn) (raw []byte, from string, err error) {
 	if err := conn.SetReadDeadline(time.Now().Add(ResponseTimeout)); err != nil {
 		return nil, "", err
@@ -184,8 +184,8 @@ func (w *Link) passing() <-chan struct{} {
 	return w.passes
 }
 
-// linkConn is the proxy's connection to the dialing replica. While its link is silenced it passes
-// nothing on, not even a close.
+// linkConn is the proxy's connection to the dialing replica. While its link is silenced, a linkConn
+// forwards neither data nor the closing of the connection.
 type linkConn struct {
 	net.Conn
 	head *bytes.Reader
@@ -241,8 +241,8 @@ type ProxiedCluster struct {
 // NewProxiedCluster starts three replicas behind proxies and waits for a leader.
 func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 	t.Helper()
-	// Tests make partitions both shorter and longer than this isolation timeout, so that some nsqds
-	// stay on their replica and others have to move.
+	// Some tests use partitions that are shorter than this isolation timeout, so that nsqds stay on
+	// their replica. Others use longer partitions, which force the nsqds to move.
 	c := PrepareCluster(t, 3, "-replica-grace", "3s", "-isolation-timeout", "2s", "-tombstone-lifetime", "1s")
 	w := &ProxiedCluster{c, newLinks(t), map[string]string{}, map[string]string{}}
 	for _, r := range w.Replicas {
@@ -252,7 +252,7 @@ func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 	}
 	w.WaitForLeader(t)
 	for _, r := range w.Replicas {
-		// Serving the status makes r contact the others, which opens all of its links.
+		// To serve its status, r contacts the other replicas, and so opens all of its links.
 		s, err := r.Status()
 		if err != nil {
 			t.Fatal(err)

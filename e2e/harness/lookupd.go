@@ -19,7 +19,7 @@ type Lookupd struct {
 	// TCP and HTTP are the listen addresses, as host:port.
 	TCP, HTTP string
 	Client    *http.Client
-	// ReadyPath returns 200 once the server is ready.
+	// ReadyPath is the HTTP path that returns 200 once the server is ready.
 	ReadyPath string
 }
 
@@ -32,7 +32,7 @@ func StartNsqlookupd(t *testing.T, args ...string) *Lookupd {
 }
 
 // StartRaftlookupd starts a single-replica cluster and waits until it is ready. With
-// E2E_BIN=nsqlookupd it starts that program instead.
+// E2E_BIN=nsqlookupd, the function starts an nsqlookupd instead.
 func StartRaftlookupd(t *testing.T, args ...string) *Lookupd {
 	t.Helper()
 	l := NewRaftlookupd(t, args...)
@@ -128,7 +128,8 @@ type LookupResponse struct {
 	Producers []Producer `json:"producers"`
 }
 
-// Get requests path, which must return 200, and decodes the body into out unless out is nil.
+// Get requests the path, which must return 200. If the out argument is not nil, Get decodes the
+// body into it.
 func (l *Lookupd) Get(path string, out any) error {
 	return Call(l.Client, http.MethodGet, "http://"+l.HTTP+path, "", out)
 }
@@ -218,7 +219,7 @@ func SameSet(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// HasAllTopics checks that l lists every topic in want, with a single request.
+// HasAllTopics uses a single request to check that l lists all of the given topics.
 func HasAllTopics(l *Lookupd, want []string) error {
 	topics, err := l.Topics()
 	if err != nil {
@@ -242,8 +243,8 @@ func (l *Lookupd) HasTopic(topic string) error {
 	return err
 }
 
-// TopicsAndChannels returns the sorted union of the lookupds' topics and channels, the latter as
-// topic:channel.
+// TopicsAndChannels returns the sorted union of the lookupds' topics and channels. Channels have
+// the form topic:channel.
 func TopicsAndChannels(all ...*Lookupd) ([]string, error) {
 	var names []string
 	for _, l := range all {
@@ -275,8 +276,8 @@ func HTTPAddresses(all []*Lookupd) []string {
 	return addresses
 }
 
-// HasChannel checks that the topic has exactly one channel, with the wanted name. If that name is
-// empty, it checks that the topic has no channels.
+// HasChannel checks that the topic has exactly one channel, with the wanted name. If the want
+// argument is empty, HasChannel checks that the topic has no channels.
 func (l *Lookupd) HasChannel(topic, want string) error {
 	channels, err := l.Channels(topic)
 	if err == nil && (want == "" && len(channels) > 0 || want != "" && !SameSet(channels, []string{want})) {

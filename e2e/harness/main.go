@@ -15,9 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/parallel"
 )
 
-// Main builds the programs, runs a suite's tests and returns the exit code for TestMain. At most
-// parallelism tests run at a time, unless -parallel is given. The suite fails if it leaks a
-// goroutine.
+// Main builds the programs, runs a suite's tests and returns the exit code for TestMain. The
+// parallelism argument limits how many tests run at a time, unless -parallel is given. The suite
+// fails if it leaks a goroutine.
 func Main(m *testing.M, parallelism int) int {
 	parallel.Limit(parallelism)
 	if err := runSuite(m); err != nil {
@@ -51,8 +51,9 @@ func runSuite(m *testing.M) error {
 	return goleak.Find(goleak.IgnoreAnyFunction("github.com/nsqio/go-nsq.(*Consumer).onConnClose.func1"))
 }
 
-// cleanUpOnSignal removes this process's network namespaces and dir if the suite is interrupted, and
-// then kills the process. The returned function stops the signal handler and is idempotent.
+// cleanUpOnSignal installs a signal handler. If the suite is interrupted, the handler removes the
+// given directory and this process's network namespaces, and then kills the process. The returned
+// function stops the handler and is idempotent.
 func cleanUpOnSignal(dir string) (stop func()) {
 	signals, done := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

@@ -36,8 +36,8 @@ func StartNsqadminBinary(t *testing.T, bin string, lookupds ...*Lookupd) *Nsqadm
 	return a
 }
 
-// Do sends a request to nsqadmin, which must succeed without a warning, and decodes the response
-// into out unless out is nil.
+// Do sends a request to nsqadmin. The request must succeed without a warning. If the out argument
+// is not nil, Do decodes the response into it.
 func (a *Nsqadmin) Do(method, path, body string, out *AdminResponse) error {
 	if out == nil {
 		out = &AdminResponse{}
@@ -55,7 +55,7 @@ func (a *Nsqadmin) Do(method, path, body string, out *AdminResponse) error {
 // AdminResponse holds the fields of nsqadmin's API responses that tests read.
 type AdminResponse struct {
 	Message string `json:"message"`
-	// Topics is a list of names, or a list of objects in a response about one node.
+	// Topics is normally a list of names. In a response about one node, it is a list of objects.
 	Topics json.RawMessage `json:"topics"`
 	Nodes  []AdminNode     `json:"nodes"`
 	// The remaining fields appear only in /api/topics/NAME.

@@ -49,7 +49,8 @@ func LaunchNsqd(t *testing.T, bin string, addresses ...string) *Nsqd {
 	return n
 }
 
-// Get requests path, which must return 200, and decodes the body into out unless out is nil.
+// Get requests the path, which must return 200. If the out argument is not nil, Get decodes the
+// body into it.
 func (n *Nsqd) Get(path string, out any) error {
 	return Call(n.Client, http.MethodGet, "http://"+n.HTTP+path, "", out)
 }

@@ -32,9 +32,9 @@ func pauseAfter(began time.Time) {
 	Sleep(context.Background(), min(max(5*time.Since(began), pollInterval), maxPollInterval))
 }
 
-// Poll calls check until it returns nil, or returns check's last error after the timeout. The final
-// check always starts after the deadline, so a test does not fail merely because it was not
-// scheduled for a while.
+// Poll calls the check function repeatedly until it returns nil. After the timeout, Poll returns
+// the function's last error. The final check always starts after the deadline, so a test does not
+// fail merely because it was not scheduled for a while.
 func Poll(within time.Duration, check func() error) error {
 	for deadline := time.Now().Add(within); ; {
 		began := time.Now()
@@ -57,8 +57,8 @@ func Eventually(t testing.TB, within time.Duration, check func() error) {
 	}
 }
 
-// Throughout calls check repeatedly for d, and fails the test on its first error. It calls check at
-// least once.
+// Throughout calls the check function repeatedly for the duration d, and at least once. The first
+// error fails the test.
 func Throughout(t testing.TB, d time.Duration, check func() error) {
 	t.Helper()
 	for start := time.Now(); ; {

@@ -55,8 +55,8 @@ type Process struct {
 	Stdout, Stderr Output
 }
 
-// StartProcess starts bin in a temporary directory and captures its output. name identifies it in
-// failure messages.
+// StartProcess starts bin in a temporary directory and captures its output. The name argument
+// identifies the process in failure messages.
 func StartProcess(t testing.TB, name, bin string, args ...string) *Process {
 	t.Helper()
 	return StartProcessEnv(t, nil, name, bin, args...)
@@ -68,7 +68,8 @@ func StartProcessEnv(t testing.TB, env []string, name, bin string, args ...strin
 	return StartProcessTo(t, nil, env, name, bin, args...)
 }
 
-// StartProcessTo is like StartProcessEnv, but sends standard error to a file, unless stderr is nil.
+// StartProcessTo is like StartProcessEnv, but sends standard error to the given file if that file
+// is not nil.
 func StartProcessTo(t testing.TB, stderr *os.File, env []string, name, bin string, args ...string) *Process {
 	t.Helper()
 	p := &Process{}

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// StartProxy starts a TCP proxy that spreads connections over addresses round-robin, and returns
-// its address.
+// StartProxy starts a TCP proxy that spreads connections round-robin over the given addresses. It
+// returns the proxy's own address.
 func StartProxy(t *testing.T, addresses ...string) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

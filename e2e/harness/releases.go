@@ -17,8 +17,9 @@ const (
 // ReleasesFile is the path of the file that maps release tags to commits.
 const ReleasesFile = repoRoot + "/releases"
 
-// Release returns the path of an earlier release's raftlookupd, with its lookupctl in the same
-// directory. It is built from the git history on first use and kept in the user's cache.
+// Release returns the path of an earlier release's raftlookupd. The lookupctl of that release is in
+// the same directory. Both programs are built from the git history on first use and kept in the
+// user's cache.
 func Release(t testing.TB, tag string) string {
 	t.Helper()
 	SkipForNsqlookupd(t)
@@ -29,8 +30,8 @@ func Release(t testing.TB, tag string) string {
 	return bin
 }
 
-// OlderNSQ returns the path of nsqlookupd, nsqd or nsqadmin from an earlier version of NSQ. It is
-// cached in the same way as a Release.
+// OlderNSQ returns the path of nsqlookupd, nsqd or nsqadmin from an earlier version of NSQ. The
+// program is cached in the same way as a Release.
 func OlderNSQ(t testing.TB, version, program string) string {
 	t.Helper()
 	dir, err := releases.BuildNSQ(repoRoot, releases.Cache(), version)

@@ -33,8 +33,8 @@ func NewReplica(t testing.TB, name string, args ...string) *Replica {
 	return r
 }
 
-// AssignAddresses gives a stopped replica new listen addresses. It rebuilds Args from them and
-// CommonArgs.
+// AssignAddresses gives a stopped replica new listen addresses, and rebuilds the Args field from
+// those addresses and CommonArgs.
 func (r *Replica) AssignAddresses(t testing.TB, name string) {
 	t.Helper()
 	r.Gossip = FreeAddress(t)
@@ -118,8 +118,8 @@ func (r *Replica) Unavailable(path, message string) error {
 	return nil
 }
 
-// Lookupctl runs lookupctl against the replica and returns its standard output. It fails the test
-// on an error.
+// Lookupctl runs lookupctl against the replica and returns its standard output. The test fails if
+// lookupctl does.
 func (r *Replica) Lookupctl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := r.TryLookupctl(t, args...)

@@ -1,6 +1,5 @@
-// Package logscan searches replica logs for what they must never contain: panics, data races and
-// secrets. Tests register the secrets that they create, and every replica's log is searched for all
-// of them.
+// Package logscan searches replica logs for forbidden content: panics, data races and secrets.
+// Tests register the secrets that they create, and every replica's log is searched for all of them.
 package logscan
 
 import (
@@ -14,7 +13,8 @@ import (
 
 var (
 	failure = regexp.MustCompile(`panic: |fatal error: |WARNING: DATA RACE`)
-	// secret matches lookupctl tokens and private keys even if no test has registered them.
+	// The secret pattern matches lookupctl tokens and private keys even if no test has registered
+	// them.
 	secret = regexp.MustCompile(`PRIVATE KEY-----|\brl_[a-z2-7]{26}`)
 )
 
@@ -26,8 +26,9 @@ var secrets struct {
 	all []string
 }
 
-// Keep registers each line of text, such as a token, a gossip key or a private key file, as a
-// secret. Find then looks for it verbatim, in hex, in base64 and URL-escaped.
+// Keep registers each line of the text as a secret. The text may be a token, a gossip key or a
+// private key file, for example. Find then looks for each secret verbatim, in hex, in base64 and
+// URL-escaped.
 func Keep(text string) {
 	secrets.Lock()
 	defer secrets.Unlock()
@@ -52,8 +53,8 @@ func IsFailure(line string) bool { return failure.MatchString(line) }
 func Find(log string) (found []string) {
 	secrets.Lock()
 	defer secrets.Unlock()
-	// First find which secrets occur anywhere in the log. Usually none do, which saves checking
-	// each line.
+	// First find which secrets occur anywhere in the log. Usually none do, and then the lines need
+	// not be searched for them one by one.
 	var present []string
 	for _, secret := range secrets.all {
 		if strings.Contains(log, secret) {

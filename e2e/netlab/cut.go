@@ -49,8 +49,8 @@ func Among(nodes ...*Node) Links {
 	return links
 }
 
-// Only narrows the links to one protocol and destination port. "" means all protocols, and 0 all
-// ports.
+// Only narrows the links to one protocol and destination port. An empty protocol means all
+// protocols, and port 0 means all ports.
 func (links Links) Only(protocol string, port int) Links {
 	part := slices.Clone(links)
 	for i := range part {

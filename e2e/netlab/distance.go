@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Distance delays every packet to and from the node by the given one-way delay. A round trip
-// between two delayed nodes therefore takes four times that delay. Call Distance before starting
-// programs on the node.
+// Distance delays every packet to and from the node by the given one-way delay. Between two delayed
+// nodes, a packet is delayed once at each end, so a round trip takes four times that delay. Call
+// Distance before starting programs on the node.
 func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	port := "port" + strings.TrimPrefix(n.IP, subnet)
 	// Deleting one end of a veth pair deletes the other too.
@@ -37,9 +37,10 @@ type frame struct {
 // relay forwards frames after a delay, until one of the interfaces is closed.
 func relay(from, to *os.File, after time.Duration) {
 	const (
-		// largest is the size of the read buffer, which exceeds the MTU of 1500.
+		// The largest constant is the size of the read buffer. It exceeds the MTU of 1500.
 		largest = 2048
-		// most is the maximum queue length. Further frames are dropped, as in a router.
+		// The most constant is the maximum queue length. Further frames are dropped, as in a
+		// router.
 		most = 4096
 	)
 	frames := make(chan frame, most)

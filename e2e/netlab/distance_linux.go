@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tap creates a TAP interface in a namespace. Its frames are read and written through the file, and
-// closing the file removes it.
+// tap creates a TAP interface in a namespace. The interface's frames are read and written through
+// the returned file. Closing the file removes the interface.
 func tap(namespace, name string) (*os.File, error) {
 	request, err := unix.NewIfreq(name)
 	if err != nil {

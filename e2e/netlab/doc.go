@@ -7,6 +7,6 @@
 // reaches the nodes through Lab.Client, which keeps working when links between nodes are cut.
 //
 // The package needs root, ip and tc (iproute2) and nft (nftables); Check reports what is missing.
-// It knows nothing about raftlookupd or NSQ, which is the job of package fleet. It owns goroutines
-// for each running process and for each node with a Distance, and Lab.Close stops them all.
+// Everything specific to raftlookupd or NSQ is left to the fleet package. A Lab owns goroutines for
+// each running process and for each node with a Distance, and Lab.Close stops them all.
 package netlab

@@ -1,6 +1,7 @@
 package netlab
 
-// etc is the directory whose files `ip netns exec` mounts over those in /etc.
+// etc is the directory for per-namespace files, which `ip netns exec` mounts over the files in
+// /etc.
 const etc = "/etc/netns"
 
 // SetHosts sets the content of /etc/hosts for the programs that are started from now on. Those

@@ -37,10 +37,10 @@ type Lab struct {
 	nodes []*Node
 	// links holds the active cuts, keyed by number.
 	links map[int]Links
-	// cuts is the number of cuts made so far.
+	// The cuts field counts the cuts made so far.
 	cuts  int
 	moves int
-	// names is nil until ServeNames is called.
+	// The names field is nil until ServeNames is called.
 	names *NameServer
 }
 
@@ -103,7 +103,7 @@ func (l *Lab) Add(name string) (*Node, error) {
 	return n, errors.Join(err, n.wire(l.hub, fmt.Sprint("port", number)))
 }
 
-// Close kills all programs and removes the namespaces. It leaves the files.
+// Close kills all programs and removes the namespaces. The nodes' files are kept.
 func (l *Lab) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // groups is the mount point of the cgroup v1 memory controller.
 const groups = "/sys/fs/cgroup/memory"
 
-// CheckMemory reports why LimitMemory cannot work on this host, or nil.
+// CheckMemory returns an error if LimitMemory cannot work on this host.
 func CheckMemory() error {
 	_, err := ownGroup()
 	return err
@@ -46,7 +46,7 @@ func (p *Process) LimitMemory(size int64) (end func() error, err error) {
 	return end, errors.Join(limit, move(group))
 }
 
-// ownGroup returns the memory cgroup of this process, which its children inherit.
+// ownGroup returns the memory cgroup of this process. Child processes inherit that cgroup.
 func ownGroup() (string, error) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {

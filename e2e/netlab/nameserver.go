@@ -25,15 +25,15 @@ const (
 	NamesSwapped
 )
 
-// NameServer is a DNS server that resolves node names. It is the only one that the nodes' programs
-// use.
+// NameServer is a DNS server that resolves node names. The nodes' programs use no other DNS server.
 type NameServer struct {
 	lab    *Lab
 	socket net.PacketConn
 	fault  atomic.Int32
 }
 
-// ServeNames starts a DNS server for the programs started from now on. It stops with the lab.
+// ServeNames starts a DNS server for the programs started from now on. The server stops when the
+// lab is closed.
 func (l *Lab) ServeNames() (*NameServer, error) {
 	s := &NameServer{lab: l}
 	var err error
@@ -78,8 +78,8 @@ func (s *NameServer) serve() {
 	}
 }
 
-// answer returns the response to a query with one question (RFC 1035, section 4), or nil if message
-// is malformed.
+// The answer method returns the response to a query with one question (RFC 1035, section 4), or nil
+// if the query is malformed.
 func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 	const header, address, internet, noSuchName = 12, 1, 1, 3
 	var labels []string
@@ -118,8 +118,8 @@ func (s *NameServer) answer(message []byte, fault NameFault) []byte {
 	return out
 }
 
-// addressOf returns the address that the server reports for the named node: its peer address,
-// unless the fault changes the response.
+// addressOf returns the address that the server reports for the named node. That is the node's peer
+// address, unless the given fault changes the response.
 func (s *NameServer) addressOf(name string, fault NameFault) (ip netip.Addr, known bool) {
 	s.lab.mu.Lock()
 	defer s.lab.mu.Unlock()

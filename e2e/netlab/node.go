@@ -18,7 +18,7 @@ type Node struct {
 
 	namespace string
 	mac       string
-	// moved is the address assigned by Move.
+	// The moved field is the address that Move assigned.
 	moved string
 	named bool
 	ahead time.Duration
@@ -50,8 +50,8 @@ func (n *Node) connect(hub, port string) error {
 		ip("-n", n.namespace, "route", "add", peers+".0.0/16", "dev", "eth0"))
 }
 
-// LogTo sends the output of programs started from now on to f instead of their log files. nil
-// restores the default.
+// LogTo sends the output of programs started from now on to f instead of their log files. Passing
+// nil restores the default.
 func (n *Node) LogTo(f *os.File) { n.log = f }
 
 // command returns a command that runs in the node. `ip netns exec` execs the program, so the

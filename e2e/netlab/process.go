@@ -15,12 +15,12 @@ type Process struct {
 	*subprocess.Process
 
 	mu sync.Mutex
-	// pauses is the number of active pauses.
+	// The pauses field counts the active pauses.
 	pauses int
 }
 
-// Start starts a program that logs to <name>.log in the node's directory. It is killed when the lab
-// is closed or the calling process exits.
+// Start starts a program that logs to <name>.log in the node's directory. The program is killed
+// when the lab is closed or the calling process exits.
 func (n *Node) Start(name, program string, args ...string) (*Process, error) {
 	program, args = n.withUptime(n.withHostname(program, args))
 	cmd := n.command(program, args...)

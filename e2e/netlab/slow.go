@@ -9,9 +9,9 @@ import (
 )
 
 // Slow limits the node's bandwidth to the given rate in bytes per second, until the returned
-// function is called. The limit applies only to traffic for addresses that Move has assigned.
-// Packets that would exceed the given queueing delay are dropped. If calls overlap, the first
-// call's limit applies until all of them have been undone.
+// function is called. The limit applies only to traffic for addresses that Move has assigned. A
+// packet is dropped if it would be queued for longer than the given duration. If calls overlap, the
+// first call's limit applies until all of them have been undone.
 func (n *Node) Slow(rate int, most time.Duration) (end func() error, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -14,9 +14,9 @@ import (
 // namespaces is the directory in which ip keeps named namespaces.
 const namespaces = "/run/netns"
 
-// Check reports why labs cannot be created on this host, or nil. The error wraps ErrNotPermitted if
-// the user or kernel does not allow it; otherwise a program is missing. Check must not be called
-// concurrently within a process.
+// Check returns an error if labs cannot be created on this host. The error wraps ErrNotPermitted if
+// the user lacks the privileges or the kernel does not allow it. Any other error means that a
+// program is missing. Check must not be called concurrently within a process.
 func Check() error {
 	var missing []error
 	for program, pkg := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
@@ -59,7 +59,8 @@ func (p process) prefix() string { return fmt.Sprintf("%s-%d-%s-", mark, p.pid, 
 
 func self() (process, error) { return running(os.Getpid()) }
 
-// running identifies the process that currently has the given PID, from /proc/PID/stat (proc(5)).
+// The running function reads /proc/PID/stat (proc(5)) to identify the process that currently has
+// the given PID.
 func running(pid int) (process, error) {
 	// startTime is the field's number, counted from the end of the process name.
 	const startTime = 20
@@ -85,12 +86,13 @@ func owner(name string) (process, bool) {
 	return process{pid: pid, start: parts[2]}, err == nil
 }
 
-// TempDir creates a directory for this process's labs. The caller should remove it; if the process
-// is killed first, a later Sweep does.
+// TempDir creates a directory for this process's labs. The caller should remove the directory. If
+// the process is killed first, a later Sweep removes it.
 func TempDir() (string, error) {
 	me, err := self()
 	if err != nil {
-		// Sweep cannot recognize this name, but without /proc there are no labs either.
+		// Sweep cannot recognize a directory with this name. That is acceptable, because labs
+		// cannot run on a host without /proc.
 		return os.MkdirTemp("", mark)
 	}
 	return os.MkdirTemp("", me.prefix())
@@ -108,7 +110,7 @@ func Sweep() error {
 	return errors.Join(append(errs, remove(abandoned))...)
 }
 
-// abandoned reports whether the process that created name has exited.
+// abandoned reports whether the process that created the named resource has exited.
 func abandoned(name string) bool {
 	made, ok := owner(name)
 	if !ok {
@@ -118,7 +120,7 @@ func abandoned(name string) bool {
 	return errors.Is(err, fs.ErrNotExist) || err == nil && now != made
 }
 
-// RemoveOwn removes all of this process's namespaces. It is meant for signal handlers.
+// RemoveOwn removes all of this process's namespaces. The function is meant for signal handlers.
 func RemoveOwn() error {
 	me, err := self()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 type syncs struct {
 	mu sync.Mutex
 	by time.Duration
-	// changed is closed when the delay changes.
+	// The changed channel is closed when the delay changes.
 	changed chan struct{}
 }
 
@@ -26,7 +26,8 @@ func (n *Node) MaySlowSyncs() error {
 }
 
 // SlowSyncs adds a delay to each fsync and fdatasync of the node's programs, until the returned
-// function is called. Overlapping delays add up. It has no effect without MaySlowSyncs.
+// function is called. Overlapping delays add up. SlowSyncs has no effect unless MaySlowSyncs has
+// been called.
 func (n *Node) SlowSyncs(by time.Duration) (end func()) {
 	if n.syncs == nil {
 		return func() {}

@@ -35,7 +35,7 @@ type reply struct {
 	flags uint32
 }
 
-// checkSyncs reports why syncs cannot be delayed on this host, or nil.
+// checkSyncs returns an error if syncs cannot be delayed on this host.
 func checkSyncs() error {
 	failed := make(chan error)
 	onOwnThread(func() {
@@ -73,8 +73,8 @@ func (s *syncs) start(launch func() (*subprocess.Process, error)) (p *subprocess
 	return p, err
 }
 
-// onOwnThread runs f on a dedicated thread that exits when f returns. It picks a thread that has no
-// child processes, because they would be killed when the thread exits. It does not wait for f.
+// onOwnThread runs f on a dedicated thread that exits when f returns. The thread must have no child
+// processes, because they would be killed when it exits. onOwnThread does not wait for f.
 func onOwnThread(f func()) {
 	found := make(chan struct{})
 	go func() {
@@ -92,8 +92,8 @@ func onOwnThread(f func()) {
 	<-found
 }
 
-// filterSyncs installs a seccomp filter that blocks the syncs of this thread and its future
-// children until they are released through the returned file.
+// filterSyncs installs a seccomp filter on this thread and its future children. The filter blocks
+// each sync call until the call is released through the returned file.
 func filterSyncs() (*os.File, error) {
 	filter := []unix.SockFilter{
 		// Load the system call number.

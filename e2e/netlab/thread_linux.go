@@ -8,17 +8,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// within runs f on a thread that has entered a network namespace. A socket stays in the namespace
-// in which it was created, whichever thread uses it later. f must not create sockets from other
-// goroutines.
+// The within function runs f on a thread that has entered a network namespace. A socket stays in
+// the namespace in which it was created, whichever thread uses the socket later. f must not create
+// sockets from other goroutines.
 func within(namespace string, f func()) error {
 	there, err := os.Open(namespaces + "/" + namespace)
 	if err != nil {
 		return err
 	}
 	defer there.Close()
-	// Any thread can open the original namespace, because a thread leaves it only while running
-	// this function.
+	// A thread leaves the original namespace only while running this function, so the current
+	// thread is still in the original namespace.
 	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err

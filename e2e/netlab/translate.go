@@ -7,8 +7,9 @@ import (
 )
 
 // Translate puts each of the nodes behind a 1:1 NAT, as is common in clouds, and returns their
-// outer addresses. From then on these nodes reach each other only at their outer addresses, which
-// are not configured on any of their interfaces. Other nodes and Lab.Client still use Node.IP.
+// outer addresses. From then on these nodes reach each other only at their outer addresses, and
+// those addresses are not configured on any of the nodes' interfaces. Other nodes and Lab.Client
+// still use Node.IP.
 func (l *Lab) Translate(nodes ...*Node) (outer []string, err error) {
 	var in, out, inner bytes.Buffer
 	for _, n := range nodes {

@@ -14,7 +14,7 @@ import (
 )
 
 // readClock is machine code that replaces the vDSO's clock_gettime, through which Go and libc read
-// clocks. It makes the real system call and adds an offset to the wall clock.
+// clocks. The replacement makes the real system call and adds an offset to the wall clock.
 var readClock = []byte{
 	0xb8, 228, 0, 0, 0, // mov eax, SYS_clock_gettime
 	0x0f, 0x05, // syscall
@@ -85,8 +85,8 @@ func (p *Process) clockCode(memory *os.File) (begin, end uint64, err error) {
 	return 0, 0, errors.New("the process has no vDSO")
 }
 
-// outside checks that all threads of a paused process have stopped, and that none is executing in
-// the given address range.
+// The outside method checks that all threads of a paused process have stopped, and that no thread
+// is executing in the given address range.
 func (p *Process) outside(begin, end uint64) error {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.Pid()))
 	for _, thread := range threads {

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Cache returns the default directory for cached binaries. It is in the user's cache directory if
-// there is one, and in the temporary directory otherwise.
+// Cache returns the default directory for cached binaries. That directory is in the user's cache
+// directory, or in the temporary directory if the user has no cache directory.
 func Cache() string {
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -20,8 +20,8 @@ func Cache() string {
 }
 
 // cached returns the cache directory for the given key and the current toolchain. If the directory
-// does not exist yet, it calls the build function to fill it. An entry appears atomically, and a
-// lock on the cache keeps concurrent tests and processes from building the same entry twice.
+// does not exist yet, cached calls the build function to fill it. An entry appears atomically, and
+// a lock on the cache keeps concurrent tests and processes from building the same entry twice.
 func cached(cache, key string, build func(output string) error) (string, error) {
 	entry := filepath.Join(cache, fmt.Sprintf("%s-%s-%s-%s-all", key, runtime.Version(), runtime.GOOS, runtime.GOARCH))
 	if _, err := os.Stat(entry); err == nil {
@@ -52,7 +52,8 @@ func cached(cache, key string, build func(output string) error) (string, error) 
 	return entry, os.Rename(output, entry)
 }
 
-// goBuild builds packages of the module in dir into the directory output.
+// goBuild builds packages of the module in dir, and writes the binaries to the given output
+// directory.
 func goBuild(dir, output string, packages ...string) error {
 	cmd := exec.Command("go", append([]string{"build", "-buildvcs=false", "-o", output}, packages...)...)
 	cmd.Dir = dir

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// First is the release whose handshake and gossip carry no protocol version.
+	// First is the oldest release. Its handshake and gossip carry no protocol version.
 	First = "v0.1.0"
 	// Second is the only release that can share a cluster with First.
 	Second = "v0.2.0"

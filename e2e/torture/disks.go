@@ -20,8 +20,8 @@ const diskSize = 1 << 30
 // disks maps each replica's name to the disk that holds its data.
 type disks map[string]*disk.Disk
 
-// makeDisks gives each replica its own disk. If the host cannot do that, it logs which faults are
-// affected.
+// makeDisks gives each replica its own disk. If the host cannot create disks, makeDisks logs which
+// faults are affected.
 func (c *Config) makeDisks(f *fleet.Fleet) disks {
 	if err := netlab.CheckMemory(); err != nil {
 		c.Log.Warn("cannot limit memory, so f15 will not", "error", err)
@@ -44,7 +44,7 @@ func (c *Config) makeDisks(f *fleet.Fleet) disks {
 	return all
 }
 
-// add gives a replica that has not started yet its own disk.
+// add creates a separate disk for a replica. The replica must not have started yet.
 func (all disks) add(r *fleet.Replica) error {
 	d, err := disk.New(filepath.Join(r.Dir, "disk"), diskSize)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package torture runs a cluster under traffic while injecting faults. It writes what happened to a
-// result directory, which package check then verifies.
+// Package torture runs a cluster under traffic while injecting faults. A run records what happened
+// in a result directory, and the check package then verifies that record.
 //
 // Run owns everything that it starts, and returns only when all of it has stopped.
 package torture

@@ -18,8 +18,8 @@ import (
 
 const stopTimeout = 30 * time.Second
 
-// noteLogs stops all replicas and records the contents of their Raft logs. They must already have
-// applied the same entries.
+// noteLogs stops all replicas and records the contents of their Raft logs. The replicas must
+// already have applied the same entries.
 func (r *run) noteLogs(ctx context.Context) error {
 	status, err := r.scene.Replicas[0].Status(ctx)
 	if err != nil {
@@ -46,7 +46,8 @@ func (r *run) noteLogs(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// installed returns the number of snapshots that a replica has received from its peers.
+// The installed function returns the number of snapshots that a replica has received from its
+// peers.
 func installed(replica *fleet.Replica) int {
 	return strings.Count(replica.Process.Tail(math.MaxInt), "Installed remote snapshot")
 }

@@ -12,8 +12,8 @@ import (
 func (r *run) addConsumers(ctx context.Context) ([]*fleet.Consumer, error) {
 	var all []*fleet.Consumer
 	for _, channel := range []string{"archive", "metrics"} {
-		// Create the channel first. An nsqd then creates it together with the topic, so no message
-		// misses it.
+		// Create the channel first. Each nsqd then creates the channel together with the topic, so
+		// the channel receives every message.
 		_, err := fleet.Until(ctx, recoverTimeout, func() error {
 			return r.scene.Replicas[0].Post(ctx, "/channel/create?topic="+fleet.Common+"&channel="+channel)
 		})

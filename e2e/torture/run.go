@@ -51,12 +51,12 @@ const (
 	// majorityTimeout is how long a commit may take while a majority of the replicas is unaffected
 	// by faults.
 	majorityTimeout = 20 * time.Second
-	// A run alternates between periods with faults, which last quietAfter, and pauses without
-	// faults. The quiet constant is the length of a pause. It is long enough for dead nsqds to
-	// expire (invariant i7) and for live ones to reconnect (i6). Short runs have no pause.
+	// A run alternates between periods with faults, which last for quietAfter, and pauses without
+	// faults. The quiet constant is the length of a pause. A pause is long enough for dead nsqds to
+	// expire (invariant i7) and for live nsqds to reconnect (i6). Short runs have no pause.
 	quiet      = 75 * time.Second
 	quietAfter = 150 * time.Second
-	// minRate is the minimum number of completed operations per second. A run with fewer proves
+	// minRate is the minimum number of completed operations per second. A slower run proves
 	// nothing.
 	minRate = 5
 )
@@ -73,19 +73,19 @@ type run struct {
 	groups  int
 	traffic *traffic.Traffic
 	watcher *fleet.Watcher
-	// knows holds the replicas that each nsqd connects to.
+	// The knows field holds the replicas that each nsqd connects to.
 	knows map[string][]string
-	// shared is the nsqd whose broadcast address a simulated nsqd also uses.
+	// The shared field names the real nsqd that shares its broadcast address with a simulated nsqd.
 	shared string
 }
 
 // extraKind is a kind of fault that is injected in addition to a group's regular faults.
 type extraKind struct {
 	kind string
-	// chance is a separate random source for this kind, so that enabling the kind does not change
-	// which regular faults a seed produces.
+	// The chance field is a separate random source for this kind. Enabling the kind therefore does
+	// not change which regular faults a seed produces.
 	chance *rand.Rand
-	// every is the number of fault groups from one injection of this kind to the next.
+	// The "every" field is the interval between injections of this kind, counted in fault groups.
 	every int
 }
 
@@ -97,8 +97,8 @@ func newExtraKinds(seed uint64) []extraKind {
 }
 
 // Run starts a cluster, injects faults for the configured time, heals them, and writes the records.
-// An error means that the run itself failed. Whether the replicas behaved is for package check to
-// decide.
+// An error means that the run itself failed. The check package decides whether the replicas behaved
+// correctly.
 func Run(ctx context.Context, c Config) (err error) {
 	script, err := find(c.Scenario)
 	if err != nil {
@@ -194,7 +194,7 @@ func (c *Config) choose(f *fleet.Fleet, script scenario) error {
 }
 
 // separate gives the replicas peer addresses that clients do not use, so that faults can change
-// them.
+// those addresses.
 func separate(f *fleet.Fleet) error {
 	var errs []error
 	for _, r := range f.Replicas {
@@ -241,8 +241,8 @@ func (r *run) rest(ctx context.Context, length time.Duration) error {
 	return nil
 }
 
-// group injects up to maxConcurrent faults and any extra ones that are due. They begin within a
-// second of each other and end independently.
+// The group method injects up to maxConcurrent regular faults, and any extra faults that are due.
+// The faults begin within a second of each other and end independently.
 func (r *run) group(ctx context.Context) error {
 	var all sync.WaitGroup
 	errs := make([]error, maxConcurrent+len(r.extraKinds))
@@ -308,8 +308,9 @@ func (r *run) recover(ctx context.Context) error {
 	return err
 }
 
-// commits waits until each of the replicas can commit a change and read it back, and records how
-// long that took. The broken argument describes the faults that are still active, if any.
+// The commits method waits until each of the replicas can commit a change and read it back, and
+// records how long that took. The broken argument describes the faults that are still active, if
+// any.
 func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Replica) error {
 	record := history.Recovery{Start: time.Since(r.begin), Broken: broken}
 	timeout := recoverTimeout
@@ -352,7 +353,8 @@ func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Rep
 	return err
 }
 
-// waitForVoters waits until all replicas are voters again, if one has lost its data.
+// waitForVoters waits until all replicas are voters again. It waits only if a replica has lost its
+// data.
 func (r *run) waitForVoters(ctx context.Context) error {
 	if !r.scene.Wiped() {
 		return nil

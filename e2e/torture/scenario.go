@@ -18,7 +18,7 @@ type scenario struct {
 	// flags are passed to every replica.
 	flags []string
 	play  func(*run, context.Context) error
-	// older makes the replicas start with the last release.
+	// If the older field is true, the replicas start with the last release.
 	older bool
 }
 
@@ -91,7 +91,8 @@ func find(name string) (scenario, error) {
 	return scenario{}, fmt.Errorf("unknown scenario %q; choose from %s", name, strings.Join(names, ", "))
 }
 
-// step begins a fault, calls meanwhile, ends the fault, and waits until the cluster has recovered.
+// step begins a fault, calls the given function, ends the fault, and waits until the cluster has
+// recovered.
 func (r *run) step(ctx context.Context, f fault.Fault, meanwhile func() error) error {
 	if err := r.during(ctx, f, meanwhile); err != nil {
 		return err
@@ -102,7 +103,7 @@ func (r *run) step(ctx context.Context, f fault.Fault, meanwhile func() error) e
 	return r.traffic.Measure(ctx)
 }
 
-// during begins a fault, calls meanwhile, and ends the fault.
+// The during method begins a fault, calls the given function, and ends the fault.
 func (r *run) during(ctx context.Context, f fault.Fault, meanwhile func() error) error {
 	begin := f.Begin
 	f.Begin = func(ctx context.Context) (func() error, error) {
@@ -115,8 +116,8 @@ func (r *run) during(ctx context.Context, f fault.Fault, meanwhile func() error)
 	return r.inject(ctx, f)
 }
 
-// expectCommits returns a function that checks that the given replicas can commit. They must form a
-// majority that f does not affect. A failure is recorded rather than returned.
+// expectCommits returns a function that checks that the given replicas can commit. Those replicas
+// must form a majority that the fault does not affect. A failure is recorded rather than returned.
 func (r *run) expectCommits(ctx context.Context, f fault.Fault, replicas ...*fleet.Replica) func() error {
 	return func() error {
 		r.commits(ctx, f.What, replicas...)

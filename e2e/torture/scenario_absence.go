@@ -23,9 +23,9 @@ const (
 	truncateTimeout = 2 * time.Minute
 )
 
-// stayAway runs the scenario in which a replica misses longAbsence entries. It appends the entries
-// directly to the logs while all replicas are down, because committing them would take many minutes
-// on a busy machine.
+// stayAway runs the scenario in which a replica misses longAbsence entries. The scenario appends
+// the entries directly to the logs while all replicas are down, because committing them would take
+// many minutes on a busy machine.
 func stayAway(r *run, ctx context.Context) error {
 	victim := r.scene.Replicas[2]
 	others := r.scene.Others(victim)
@@ -36,7 +36,7 @@ func stayAway(r *run, ctx context.Context) error {
 	lengthen := func() error { return raftlog.Lengthen(longAbsence, logs...) }
 	f := fault.Kill(r.scene, victim)
 	err := r.step(ctx, f, func() error {
-		// Commit something first, so that the victim's log is behind the others.
+		// Commit something first, so that the victim's log is behind the other replicas' logs.
 		if err := r.commits(ctx, f.What, others...); err != nil {
 			return err
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
 )
 
-// blockLog blocks the leader's log output and then kills a follower, which Raft's main loop tries
-// to log.
+// blockLog blocks the leader's log output and then kills a follower. Raft's main loop then tries to
+// log the follower's failure.
 func blockLog(r *run, ctx context.Context) error {
 	leader, follower := r.scene.Replicas[0], r.scene.Replicas[2]
 	return r.step(ctx, fault.BlockLog(r.scene, leader), func() error {

@@ -25,8 +25,8 @@ func main() {
 	flag.Parse()
 
 	config := nsq.NewConfig()
-	// Keep this above what one nsqd can have in flight, so that a new nsqd gets its share
-	// immediately.
+	// MaxInFlight must exceed the number of messages that one nsqd can have in flight. The consumer
+	// then has spare capacity, and can read from a new nsqd immediately.
 	config.MaxInFlight = 10_000
 	consumer, err := nsq.NewConsumer(*topic, *channel, config)
 	if err != nil {

@@ -1,9 +1,9 @@
 // Package console serves the web console, which a browser gets at GET / of any replica.
 //
 // The console is a set of static files that are embedded in the binary: one HTML document, one
-// style sheet and ES modules that need no build step. It is read-only, and gets all its data by
-// polling /cluster/overview. Package views builds that data, and package sampler records the part
-// that the registry does not keep.
+// style sheet and ES modules that need no build step. The console is read-only, and gets all its
+// data by polling /cluster/overview. The views package builds that data, and the sampler package
+// records the part that the registry does not keep.
 //
 // Data from the network, such as the names of topics and hosts, is only ever inserted as text. The
 // Content-Security-Policy enforces this with Trusted Types, and allows no other origin.

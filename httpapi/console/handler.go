@@ -25,7 +25,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types 'none'"
 
-// contentTypes is used instead of package mime, whose results depend on the machine.
+// contentTypes is used instead of the mime package, whose results depend on the machine.
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".css":  "text/css; charset=utf-8",
@@ -33,8 +33,8 @@ var contentTypes = map[string]string{
 }
 
 // Handler serves the console's document at / and its other files under /console/, and passes every
-// other request to next. Only a client that accepts text/html gets the document, so that API
-// clients still get nsqlookupd's 404 for /.
+// other request to the wrapped handler. Only a client that accepts text/html gets the document, so
+// that API clients still get nsqlookupd's 404 for /.
 func Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f := fileFor(r); f != nil {
@@ -78,7 +78,7 @@ type file struct {
 	contentType string
 	plain       []byte
 	compressed  []byte
-	// tag is a weak ETag, because both encodings share it (RFC 9110, 8.8.1).
+	// tag is the file's ETag. The ETag is weak, because both encodings share it (RFC 9110, 8.8.1).
 	tag string
 }
 

@@ -3,8 +3,9 @@
 //
 //	go run ./cmd/prepare DIR
 //
-// It writes this tree's programs and NSQ's to DIR, which the suites then take from E2E_PROGRAMS, and
-// builds the earlier releases of both into the user's cache.
+// The command writes this tree's programs and NSQ's programs to DIR. The suites use them if
+// E2E_PROGRAMS points to DIR. The command also builds the earlier releases of both projects into the
+// user's cache.
 package main
 
 import (

@@ -133,7 +133,7 @@ func run(ctx context.Context, args []string) int {
 // prepare creates the result directory.
 func (o *options) prepare() (dir string, err error) {
 	if there, _ := os.ReadDir(o.keep); len(there) > 0 {
-		// Otherwise the records of two runs would be mixed.
+		// Reusing the directory would mix the records of two runs.
 		return "", fmt.Errorf("-keep: %s is not empty", o.keep)
 	}
 	if err := netlab.Check(); err != nil {

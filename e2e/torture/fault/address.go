@@ -9,9 +9,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// move changes the peer addresses of some replicas and restarts them with the new ones. The
-// addresses change either while the replicas run or after they were killed, and are either new or
-// swapped among the victims. The addresses that clients use stay the same.
+// move changes the peer addresses of some replicas and restarts those replicas with the new
+// addresses. The change happens either while the replicas run or after they have been killed. The
+// victims either get unused addresses or swap addresses among themselves. The addresses that
+// clients use stay the same.
 func move(s *Scene, r *rand.Rand) Fault {
 	victims, running, swap := some(s, r), r.IntN(2) == 0, r.IntN(3) == 0
 	what := strings.Join(names(victims), ", ") + " move"

@@ -17,7 +17,7 @@ import (
 // busy.
 const jumpTimeout = 10 * time.Second
 
-// jump steps a replica's wall clock forward or back until the fault ends. Alternatively, it
+// jump steps a replica's wall clock forward or back until the fault ends. Alternatively, the fault
 // restarts the replica with a different monotonic clock, as if on another machine.
 func jump(s *Scene, r *rand.Rand) Fault {
 	// The clock jumps by up to a year.
@@ -39,8 +39,9 @@ func jump(s *Scene, r *rand.Rand) Fault {
 }
 
 // skewClocks offsets each replica's wall clock by up to 12 hours until the fault ends. Clock skew
-// must have no visible effect, so all invariants still apply. In secured runs all clocks are set
-// ahead, because the certificates are valid only from an hour before the run.
+// must have no visible effect, so all invariants still apply. In secured runs, clocks are only set
+// ahead. The certificates become valid an hour before the run, so a clock that is further behind
+// would reject them.
 func skewClocks(s *Scene, r *rand.Rand) Fault {
 	const most = 12 * time.Hour
 	f := Fault{What: "the clocks are off by", Replicas: []string{"clocks"}}

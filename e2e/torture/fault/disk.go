@@ -33,9 +33,9 @@ func wipe(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// startAnew restarts a replica without data. It also updates the replica's -join addresses, as an
-// operator must: an empty replica can find its cluster only through -join, and the other replicas
-// may have changed their addresses.
+// startAnew restarts a replica without data. The function also updates the replica's -join
+// addresses, as an operator must: an empty replica can find its cluster only through -join, and the
+// other replicas may have changed their addresses.
 func startAnew(s *Scene, r *fleet.Replica) error {
 	err := s.atRest(r, func(dataPath string) error {
 		r.Readdress()
@@ -95,7 +95,8 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 }
 
 // flip flips one bit at each of the given positions in a file. A position is a fraction of the
-// file's size. If another fault has filled the disk, flip skips positions in holes of the file.
+// file's size. If another fault has filled the disk, flip skips any position that falls in a sparse
+// region of the file.
 func flip(path string, places []float64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

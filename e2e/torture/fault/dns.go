@@ -10,8 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// breakDNS makes the DNS server stop responding or return wrong answers. Usually it also restarts
-// some replicas, which then have to find each other without DNS.
+// breakDNS makes the DNS server stop responding or return wrong answers. Usually the fault also
+// restarts some replicas, which then have to find each other without DNS.
 func breakDNS(s *Scene, r *rand.Rand) Fault {
 	how := []struct {
 		fault netlab.NameFault

@@ -38,14 +38,15 @@ type Scene struct {
 	Longest time.Duration
 	// Names is nil unless the replicas use DNS names.
 	Names *netlab.NameServer
-	// Disks holds, by replica name, the disks of the replicas that have their own.
+	// Disks maps a replica's name to its disk, for each replica that has a disk of its own.
 	Disks map[string]*disk.Disk
 
 	// mayEnd holds the names of the replicas that may have exited because of a fault.
 	mayEnd sync.Map
-	// starting is held while a process starts or its data is changed.
+	// The starting mutex is held while a process starts or its data is changed.
 	starting sync.Mutex
-	// wiped is set if a replica has lost its data and is not yet known to be a voter again.
+	// The wiped flag is set if a replica has lost its data and is not yet known to be a voter
+	// again.
 	wiped atomic.Bool
 	// spare is an extra replica. It is created on first use, by a fault that has set the wiped
 	// flag.
@@ -56,7 +57,7 @@ type Scene struct {
 	stock *fleet.Replica
 }
 
-// All returns the fleet's replicas, and the spare one if it has ever run. It must not be called
+// All returns the fleet's replicas, plus the spare replica if that has ever run. Do not call All
 // while a fault is active.
 func (s *Scene) All() []*fleet.Replica {
 	if s.spare == nil || s.spare.Process == nil {
@@ -167,7 +168,7 @@ func length(r *rand.Rand, longest time.Duration) time.Duration {
 	return min(longest, base+time.Duration(r.Int64N(int64(base))))
 }
 
-// some picks one random replica, or sometimes several.
+// The some function picks one random replica, or sometimes several.
 func some(s *Scene, r *rand.Rand) []*fleet.Replica {
 	all := slices.Clone(s.Replicas)
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

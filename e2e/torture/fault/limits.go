@@ -27,8 +27,8 @@ func exhaust(s *Scene, r *rand.Rand) Fault {
 				return nil, err
 			}
 			few := unix.Rlimit{Cur: uint64(len(open)), Max: before.Max}
-			// Afterwards, restore the soft limit to the hard limit, as Go sets it at startup. The
-			// current soft limit may come from an overlapping fault.
+			// When the fault ends, set the soft limit to the hard limit, as Go does at startup. Do
+			// not restore the current soft limit, because an overlapping fault may have lowered it.
 			before.Cur = before.Max
 			return func() error {
 				// Prlimit fails only if the process has exited.

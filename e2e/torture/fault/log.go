@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// BlockLog makes victim the leader and sends its log output to a full pipe that nobody reads.
+// BlockLog makes the victim the leader and sends its log output to a full pipe that nobody reads.
 func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 	return Fault{
 		What:     "a blocked log of " + victim.Name(),
@@ -47,8 +47,8 @@ func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 
 // fillPipe writes to a pipe until it is full.
 func fillPipe(pipe *os.File) error {
-	// The replica shares this descriptor's file status flags, so reopen the pipe to make it
-	// nonblocking.
+	// Making this descriptor nonblocking would also affect the replica, which shares its file
+	// status flags. Reopen the pipe to get independent flags.
 	own, err := unix.Open(fmt.Sprintf("/proc/self/fd/%d", pipe.Fd()), unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return err
@@ -63,8 +63,8 @@ func fillPipe(pipe *os.File) error {
 	return err
 }
 
-// HangDisk makes victim the leader, with its data and its log file on one disk, and then freezes
-// that disk.
+// HangDisk makes the victim the leader, with its data and its log file on one disk, and then
+// freezes that disk.
 func HangDisk(s *Scene, victim *fleet.Replica) Fault {
 	return Fault{
 		What:     "hung disk with the data and the log of " + victim.Name(),

@@ -38,8 +38,8 @@ func enlarge(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// replace kills a replica and replaces it with the spare one. At the end the victim returns without
-// data, and the spare one leaves.
+// replace kills a replica and replaces it with the spare replica. When the fault ends, the victim
+// returns without data, and the spare replica leaves.
 func replace(s *Scene, r *rand.Rand) Fault {
 	s.wiped.Store(true)
 	victim := one(s, r)
@@ -101,8 +101,8 @@ func (s *Scene) killAndRemove() error {
 	return s.remove(context.Background(), s.spare)
 }
 
-// remove removes a dead replica from the cluster. It kills the replica before each attempt, because
-// another fault may have restarted it.
+// remove removes a dead replica from the cluster. Another fault may restart the replica meanwhile,
+// so the replica is killed again before each attempt.
 func (s *Scene) remove(ctx context.Context, dead *fleet.Replica) error {
 	tries, others := 0, s.Others(dead)
 	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// squeeze limits a replica's memory. The kernel may kill it as a result.
+// squeeze limits a replica's memory. The kernel may kill the replica as a result.
 func squeeze(s *Scene, r *rand.Rand) Fault {
 	if netlab.CheckMemory() != nil {
 		return exhaust(s, r)

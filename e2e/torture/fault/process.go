@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/fleet"
 )
 
-// kill is Kill for random replicas.
+// kill calls Kill with randomly chosen replicas.
 func kill(s *Scene, r *rand.Rand) Fault { return Kill(s, some(s, r)...) }
 
 // Kill kills the victims with SIGKILL, and restarts them when the fault ends.
@@ -53,7 +53,7 @@ func start(s *Scene, replicas []*fleet.Replica) error {
 
 // exitsOnItsOwn reports whether a replica that has just been started exits because of its data. To
 // count as running, the replica must still respond after detectTime. Merely being alive is not
-// enough, because another fault may have paused it.
+// enough, because another fault may have paused the process before it could exit.
 func (s *Scene) exitsOnItsOwn(ctx context.Context, r *fleet.Replica) bool {
 	begin, ended := time.Now(), false
 	_, _ = fleet.Until(ctx, s.Longest+detectTime, func() error {
@@ -76,7 +76,7 @@ func (s *Scene) Revive() error {
 	}))
 }
 
-// pause is Pause for random replicas.
+// pause calls Pause with randomly chosen replicas.
 func pause(s *Scene, r *rand.Rand) Fault { return Pause(some(s, r)...) }
 
 // Pause suspends the victims with SIGSTOP until the fault ends.

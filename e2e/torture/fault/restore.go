@@ -17,8 +17,8 @@ func restoreOrImport(s *Scene, r *rand.Rand) Fault {
 	return restore(s, r)
 }
 
-// restore saves a backup and restores it when the fault ends, undoing the changes in between. It
-// tries each replica in turn, because faulty ones reject the request.
+// restore saves a backup and restores it when the fault ends, undoing the changes in between. Both
+// steps try each replica in turn, because a faulty replica may reject the request.
 func restore(s *Scene, r *rand.Rand) Fault {
 	first := r.IntN(len(s.Replicas))
 	return Fault{

@@ -17,8 +17,8 @@ const requestsEnd = 7 * time.Second
 
 // replaceSecrets rotates the CA, the token or the shared keys as docs/rotation.md describes, or
 // corrupts one of a replica's security files, while other faults are active. Clients must not be
-// affected by any of these, so all invariants still apply. Alternatively, it lets a replica's
-// certificate expire, which is allowed to disrupt that replica.
+// affected by any of these, so all invariants still apply. Alternatively, the fault lets a
+// replica's certificate expire. Only in that case may the replica be disrupted.
 func replaceSecrets(s *Scene, r *rand.Rand) Fault {
 	o := rotator{s, r.IntN(2) == 0}
 	first := r.IntN(len(s.Replicas))
@@ -47,14 +47,14 @@ func replaceSecrets(s *Scene, r *rand.Rand) Fault {
 	return f
 }
 
-// rotator changes the replicas' security files. If sighup is set it signals them; otherwise they
-// notice within five seconds.
+// rotator changes the replicas' security files. If the sighup field is true, the rotator then sends
+// SIGHUP to the replicas. If not, they notice the change themselves within five seconds.
 type rotator struct {
 	*Scene
 	sighup bool
 }
 
-// step changes the credentials and waits until every running replica uses them, which may take
+// step changes the credentials and waits until every running replica uses them. That wait may last
 // until other faults have ended.
 func (o rotator) step(ctx context.Context, change func(*fleet.Credentials)) error {
 	if err := o.Security.Reissue(change); err != nil {
@@ -67,8 +67,8 @@ func (o rotator) step(ctx context.Context, change func(*fleet.Credentials)) erro
 	return err
 }
 
-// replaceCA makes the replicas trust both CAs, then present certificates from the new one, and then
-// trust only the new one.
+// replaceCA rotates the CA in three steps: the replicas trust both CAs, then present certificates
+// from the new CA, and finally trust only the new CA.
 func (o rotator) replaceCA(ctx context.Context) error {
 	next := 1 - o.Security.Credentials().Signer
 	for _, change := range []func(*fleet.Credentials){
@@ -130,8 +130,8 @@ func (o rotator) corruptFile(victim *fleet.Replica, r *rand.Rand) Fault {
 				o.Security.Reload(ctx)
 			}
 			_, err := fleet.Until(ctx, o.Longest+changeTimeout, func() error {
-				// If the process has exited, it will never complain, because a restart rewrites the
-				// files.
+				// Stop waiting if the process has exited. A restart rewrites the files, so the
+				// replica would never log the error.
 				if p.HasExited() || complaints() > before {
 					return nil
 				}
@@ -142,8 +142,8 @@ func (o rotator) corruptFile(victim *fleet.Replica, r *rand.Rand) Fault {
 	}
 }
 
-// expire restarts a replica with an expired peer certificate. The others reject it until it gets a
-// new one.
+// expire restarts a replica with an expired peer certificate. The other replicas reject the victim
+// until it gets a new certificate.
 func (o rotator) expire(victim *fleet.Replica) Fault {
 	certify := func(expired string) func(*fleet.Credentials) {
 		return func(p *fleet.Credentials) { p.Expired = expired }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// slowDown slows the disks of some replicas, even across restarts. It lasts longer than the average
-// fault, to leave time for elections.
+// slowDown slows the disks of some replicas, even across restarts. This fault lasts longer than
+// average, to leave time for elections.
 func slowDown(s *Scene, r *rand.Rand) Fault {
 	const shortest, longest = 50 * time.Millisecond, 800 * time.Millisecond
 	victims := some(s, r)

@@ -15,9 +15,9 @@ import (
 
 const stopTimeout = 30 * time.Second
 
-// downgrade starts release 0.1.0 on a data path whose log it cannot read (docs/upgrading.md). It
-// must exit and say why. The current version then starts on that data path, and nothing may be
-// lost.
+// downgrade starts release 0.1.0 on a data path whose log that release cannot read
+// (docs/upgrading.md). The old release must exit and log the reason. The current version then
+// starts on the same data path, and no data may be lost.
 func downgrade(s *Scene, r *rand.Rand) Fault {
 	victim := one(s, r)
 	// Build the release before the fault begins.
@@ -59,8 +59,8 @@ func Replace(s *Scene, victim *fleet.Replica, program string) Fault {
 	}
 }
 
-// expectTooOld checks that an older binary exits promptly on a replica's data path, and logs the
-// reason.
+// expectTooOld starts an older binary on a replica's data path, and checks that the binary exits
+// promptly and logs the reason.
 func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older string) error {
 	// Keep other faults from starting the current version.
 	s.starting.Lock()
@@ -72,8 +72,8 @@ func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older s
 	}
 	defer victim.Process.Kill()
 	if !s.exitsOnItsOwn(ctx, victim) {
-		// Without a leader, the old release never reads its log and so does not exit. It must not
-		// be ready, though.
+		// Without a leader, the old release never reads its log and so does not exit. In that case,
+		// the replica must not report that it is ready.
 		if a, err := victim.Get(ctx, "/readyz"); err == nil && a.Status != http.StatusOK {
 			return nil
 		}

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// topicsAtOnce and topicLife limit the number of operations on one topic, because package check
-	// has to linearize them.
+	// topicsAtOnce and topicLife limit the number of operations on one topic, because the check
+	// package has to linearize those operations.
 	topicsAtOnce = 4
 	topicLife    = 8 * time.Second
 	// operationTimeout is longer than a replica takes to fail a change or a read.
@@ -20,10 +20,10 @@ const (
 	prefix           = "t"
 )
 
-// change keeps changing and reading the current topics through random replicas, until ctx is
-// canceled.
+// The change method keeps changing and reading the current topics through random replicas, until
+// ctx is canceled.
 func (t *Traffic) change(ctx context.Context, client string, r *rand.Rand) {
-	// known holds the newest index that the client has seen for each topic.
+	// This map holds the newest index that the client has seen for each topic.
 	known := map[string]uint64{}
 	for ctx.Err() == nil {
 		topic := t.topic(r)

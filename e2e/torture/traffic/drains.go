@@ -21,7 +21,8 @@ const (
 )
 
 // drain keeps draining simulated nsqds, and records any later /publishers response that lists one
-// of them. It picks the short-lived nsqds that visit creates, because their names are never reused.
+// of them. Only the short-lived nsqds from the visit method are drained, because their names are
+// never reused.
 func (t *Traffic) drain(ctx context.Context, r *rand.Rand) {
 	drained := map[string]history.Moment{}
 	for ctx.Err() == nil {

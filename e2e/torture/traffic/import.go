@@ -14,9 +14,9 @@ import (
 // history.ChannelsOfTopic, so that a topic can also have channels that the import does not touch.
 const importedChannels = 2
 
-// Import creates the current topics on the given nsqlookupd, and imports them with lookupctl. It
-// records the import as one create per name. That includes names that the import skipped because
-// they already existed, since creating an existing name has no effect.
+// Import creates the current topics on the given nsqlookupd, and imports them with lookupctl. The
+// import is recorded as one create per name, even for names that lookupctl skipped because they
+// already existed. Those extra records are harmless, since creating an existing name has no effect.
 func (t *Traffic) Import(ctx context.Context, replica, from *fleet.Replica) error {
 	o := history.Operation{Client: "importer", Replica: replica.Name(), Status: http.StatusOK}
 	var made []history.Operation

@@ -16,8 +16,8 @@ const (
 	deliveryWait = 60 * time.Second
 )
 
-// Publish sends unique messages to a real nsqd until the traffic stops. Each must reach every
-// consumer.
+// Publish sends unique messages to a real nsqd until the traffic stops. Each message must reach
+// every consumer.
 func (t *Traffic) Publish(n *fleet.Nsqd) {
 	t.loops.Go(func() { t.publish(t.active, n) })
 }
@@ -69,11 +69,11 @@ func (t *Traffic) deliver(ctx context.Context, consumers []*fleet.Consumer) erro
 	if records == nil {
 		return err
 	}
-	// Missing messages are not an error here, because package check reports them.
+	// Missing messages are not an error here, because the check package reports them.
 	return nil
 }
 
-// without returns the elements of the first slice that are not in the second.
+// The without function returns the elements of the first slice that are not in the second.
 func without(all, others []string) []string {
 	there := make(map[string]bool, len(others))
 	for _, o := range others {

@@ -24,7 +24,7 @@ const (
 )
 
 // simulate acts as an nsqd that randomly registers and unregisters the topics, and reconnects to a
-// random replica whenever it loses its connection. It runs until ctx is canceled.
+// random replica whenever it loses its connection. The simulation runs until ctx is canceled.
 func (t *Traffic) simulate(ctx context.Context, name string, topics []string, r *rand.Rand) {
 	for ctx.Err() == nil {
 		replica := pick(r, t.fleet.Replicas)
@@ -82,7 +82,7 @@ func drawCommand(topics []string, r *rand.Rand) string {
 	return "UNREGISTER " + pick(r, topics) + "\n"
 }
 
-// several returns twenty topic names.
+// The several function returns twenty topic names.
 func several(prefix string) []string {
 	var all []string
 	for i := range 20 {

@@ -65,8 +65,8 @@ func (t *Traffic) administer(ctx context.Context, replica *fleet.Replica, o hist
 	t.out.Add(o)
 }
 
-// absent matches lookupctl's errors for a topic or channel that does not exist. They do not count
-// as failures.
+// absent matches lookupctl's errors for a topic or channel that does not exist. These errors do not
+// count as failures.
 var absent = regexp.MustCompile(`there is no topic|topic \S+ does not exist|topic \S+ has no channel|_NOT_FOUND`)
 
 // command runs lookupctl, records the invocation, and returns the error text, if any.

@@ -17,8 +17,8 @@ const (
 	convergeTimeout = 30 * time.Second
 )
 
-// examine keeps recording every replica's status, and its fingerprint at an index that all have
-// applied, until ctx is canceled.
+// examine repeatedly records every replica's status and fingerprint, until ctx is canceled. The
+// fingerprints are taken at an index that all replicas have applied.
 func (t *Traffic) examine(ctx context.Context) {
 	for ctx.Err() == nil {
 		t.compare(ctx, t.askAll(ctx, false))

@@ -14,10 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// Restore restores a file written by `lookupctl snapshot save`. It records the restore as
-// individual creates and deletes, because that is how a restore is applied. Names that needed no
-// change are recorded too. The restore skipped them, but the recorded operation has no effect on
-// them either.
+// Restore restores a file written by `lookupctl snapshot save`. The cluster applies a restore as
+// individual creates and deletes, so that is how the restore is recorded. Names that needed no
+// change are recorded too. Those extra records are harmless, because the operations would have had
+// no effect.
 func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file string) error {
 	saved, err := contents(file)
 	if err != nil {

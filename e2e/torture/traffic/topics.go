@@ -12,8 +12,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// retireAfter is a topic's lifetime, which keeps the registry small in a long run. In a short run
-// all topics remain, and each /watch client must know all of them at the end.
+// retireAfter is a topic's lifetime. Deleting old topics keeps the registry small in a long run. In
+// a short run no topic is deleted, and each /watch client must know all topics at the end.
 const retireAfter = 3 * time.Minute
 
 type usedTopic struct {
@@ -67,8 +67,8 @@ func (t *Traffic) due(number int) (topic string, due bool) {
 	return t.topics[number].name, t.now()-t.topics[number].since > retireAfter
 }
 
-// readLast does the final read of a topic that is no longer being changed, and reports whether it
-// succeeded.
+// readLast does the final read of a topic that is no longer being changed, and reports whether the
+// read succeeded.
 func (t *Traffic) readLast(ctx context.Context, o *history.Operation) bool {
 	o.Action = history.Lookup
 	o.Level = "linearizable"
@@ -78,7 +78,7 @@ func (t *Traffic) readLast(ctx context.Context, o *history.Operation) bool {
 	return o.Answer != nil
 }
 
-// deleteLast deletes the topic that was just read, and reports whether it is gone.
+// deleteLast deletes the topic that was just read, and reports whether the topic is gone.
 func (t *Traffic) deleteLast(ctx context.Context, read history.Operation) bool {
 	o := history.Operation{Client: read.Client, Replica: read.Replica, Topic: read.Topic, Action: history.DeleteTopic}
 	t.perform(ctx, &o)

@@ -23,7 +23,8 @@ const (
 
 const (
 	// pauseBetween is a client's longest pause between two requests. In runs longer than
-	// pausesGrowAfter it grows in proportion, so that the records stay small enough to check.
+	// pausesGrowAfter the pause grows in proportion to the length of the run, so that the records
+	// stay small enough to check.
 	pauseBetween    = 60 * time.Millisecond
 	pausesGrowAfter = time.Hour
 )
@@ -40,7 +41,7 @@ type Traffic struct {
 	loops sync.WaitGroup
 	// active is the context of the clients that make changes, read and publish.
 	active context.Context
-	// end cancels active.
+	// The end function cancels the active context.
 	end context.CancelFunc
 	// endRest stops the clients that only observe.
 	endRest context.CancelFunc
@@ -50,10 +51,10 @@ type Traffic struct {
 	// topics is in order of first use.
 	topics []usedTopic
 	ghosts map[sighting]*history.Ghost
-	// ended holds the time when each departed nsqd stopped.
+	// The ended field holds the time when each departed nsqd stopped.
 	ended  map[string]history.Moment
 	marked map[string]string
-	// done is the number of operations that got a response.
+	// The done field counts the operations that got a response.
 	done int
 
 	// published holds the messages that real nsqds have acknowledged.
@@ -112,8 +113,8 @@ func (t *Traffic) random(client int) *rand.Rand { return rand.New(rand.NewPCG(t.
 
 func (t *Traffic) now() history.Moment { return time.Since(t.begin) }
 
-// Restarted records that a replica is being restarted, so that the resource use of its processes is
-// tracked separately.
+// Restarted records that a replica is being restarted, so that resource use is tracked separately
+// for the old process and the new one.
 func (t *Traffic) Restarted(replica string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,8 +134,8 @@ func (t *Traffic) Answered() int {
 	return t.done
 }
 
-// Stop stops the changes, waits until the /watch streams have delivered the last one, and records
-// the final state. All faults must have ended.
+// Stop stops the changes, waits until the /watch streams have delivered the last change, and
+// records the final state. All faults must have ended.
 func (t *Traffic) Stop(ctx context.Context, consumers []*fleet.Consumer) error {
 	t.end()
 	err := t.mark(ctx)

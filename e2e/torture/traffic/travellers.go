@@ -18,14 +18,15 @@ const (
 	stopTimeout = 30 * time.Second
 )
 
-// Share adds a simulated nsqd with the same broadcast address as a real one. It registers and
-// unregisters the real one's topics, which must nevertheless stay listed.
+// Share adds a simulated nsqd with the same broadcast address as a real nsqd. The simulated nsqd
+// registers and unregisters the real nsqd's topics. The real nsqd must nevertheless stay listed for
+// those topics.
 func (t *Traffic) Share(n *fleet.Nsqd) {
 	t.loops.Go(func() { t.simulate(t.active, n.PeerIP(), []string{fleet.Common, n.Own()}, t.random(600)) })
 }
 
 // Travel repeatedly moves a real nsqd to a new address. Its old addresses must be unlisted, and its
-// messages must reach the consumers from the new ones.
+// messages must reach the consumers from each new address.
 func (t *Traffic) Travel(n *fleet.Nsqd) {
 	t.move(n, t.random(601), t.publish, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
@@ -35,8 +36,8 @@ func (t *Traffic) Travel(n *fleet.Nsqd) {
 	})
 }
 
-// Perish is like Travel, but kills the nsqd each time. Nothing is published to it, because it would
-// lose messages.
+// Perish is like Travel, but kills the nsqd each time. Nothing is published to this nsqd, because a
+// kill would lose messages.
 func (t *Traffic) Perish(n *fleet.Nsqd) {
 	rest := func(ctx context.Context, _ *fleet.Nsqd) { <-ctx.Done() }
 	t.move(n, t.random(602), rest, func() error { n.Process.Kill(); return nil })

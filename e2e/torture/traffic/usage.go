@@ -49,8 +49,8 @@ func (t *Traffic) measure(ctx context.Context, r *fleet.Replica) error {
 	return err
 }
 
-// held returns the number of open descriptors and the anonymous memory, in bytes, of a replica's
-// process (proc(5)).
+// The held function returns the number of open descriptors and the anonymous memory, in bytes, of a
+// replica's process (proc(5)).
 func held(r *fleet.Replica) (descriptors int, memory int64, err error) {
 	proc := fmt.Sprintf("/proc/%d", r.Process.Pid())
 	open, err := os.ReadDir(proc + "/fd")

@@ -29,8 +29,8 @@ func (t *Traffic) watch(ctx context.Context, client string, r *rand.Rand) {
 	}
 }
 
-// follow reads one stream to its end. The last argument holds the event ID to resume from, and is
-// updated as events arrive.
+// follow reads one stream to its end. The argument named "last" holds the event ID to resume from,
+// and is updated as events arrive.
 func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.Event, last *string) {
 	ctx, cancel := context.WithTimeout(ctx, streamLife)
 	defer cancel()
@@ -56,7 +56,8 @@ func (t *Traffic) follow(ctx context.Context, replica *fleet.Replica, e history.
 	})
 }
 
-// saw records that a client has received a topic. The mark method waits for these records.
+// The saw method records that a client has received a topic. The mark method waits for these
+// records.
 func (t *Traffic) saw(e history.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -66,13 +66,15 @@ func (c *Cluster) apply(entry []byte) {
 	}
 }
 
-// Request commits a change that an HTTP client at 10.0.0.9 requested as caller.
+// Request commits a change as if an HTTP client at 10.0.0.9 had requested it under the given caller
+// name.
 func (c *Cluster) Request(caller string, change fsm.Change) {
 	c.t.Helper()
 	c.Apply(Replicas[0], change.AskedBy(fsm.Requester{Address: "10.0.0.9", Caller: caller}))
 }
 
-// Elect makes a replica the leader of a new term. An empty name leaves the cluster without one.
+// Elect makes a replica the leader of a new term. An empty name leaves the cluster without a
+// leader.
 func (c *Cluster) Elect(leader string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -27,8 +27,9 @@ type holdings struct {
 	ended    []Holding // oldest first
 }
 
-// advance looks up in the previous state what the departures and deletions since then have removed.
-// It scans the topics only if an nsqd has left.
+// advance records the registrations that were removed by departures and deletions since the
+// previous state. It finds those registrations in the previous state, and scans the topics only if
+// an nsqd has left.
 func (h *holdings) advance(state *fsm.State) {
 	before := h.previous
 	h.previous = state

@@ -15,8 +15,9 @@ type Replica interface {
 	// Applied returns the newest committed state that the replica has applied, or nil if the
 	// replica has not caught up since it started.
 	Applied() *fsm.State
-	// Leadership returns the leader's name, its term and when the replica learned of it. While there
-	// is no leader, it returns an empty name, term 0 and the time at which the last leader was lost.
+	// Leadership returns the leader's name, its term and when the replica learned of that leader.
+	// While there is no leader, Leadership returns an empty name, term 0 and the time at which the
+	// last leader was lost.
 	Leadership() (leader string, term uint64, since time.Time)
 }
 
@@ -32,8 +33,8 @@ type Sampler struct {
 	holdings holdings
 }
 
-// New returns a Sampler that has not started. lookups returns how many lookups the replica has
-// served so far.
+// New returns a Sampler that has not started. The lookups function must return how many lookups the
+// replica has served so far.
 func New(replica Replica, lookups func() uint64) *Sampler {
 	return &Sampler{replica: replica, lookups: lookups}
 }
@@ -71,8 +72,8 @@ func (s *Sampler) sample() {
 }
 
 // observe records the changes of leadership and holdings since the last call, and returns the
-// current state. It returns nil while the replica is still replaying its log, whose entries would
-// count as new activity.
+// current state. While the replica is still replaying its log, observe returns nil so that the old
+// entries do not count as new activity.
 func (s *Sampler) observe() *fsm.State {
 	s.series.noteLeader(s.replica.Leadership())
 	state := s.replica.Applied()
@@ -90,8 +91,8 @@ func (s *Sampler) Activity() Activity {
 	return s.series.activity()
 }
 
-// Ended returns the holdings that have ended up to now and that match accepts, oldest first. It
-// misses those that began and ended between two samples.
+// Ended returns the ended holdings for which the callback returns true, oldest first. Holdings that
+// both began and ended between two samples are not included.
 func (s *Sampler) Ended(match func(Holding) bool) []Holding {
 	s.mu.Lock()
 	defer s.mu.Unlock()
