@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// clusterDigits is how many digits of the cluster ID a cursor holds, which is enough to distinguish
-// the clusters that one client may have seen.
+// clusterDigits is how many digits of the cluster ID a cursor holds. That many digits are enough to
+// distinguish the clusters that one client may have seen.
 const clusterDigits = 8
 
 // cursor is a position in the log of a particular cluster. An index alone is ambiguous, because a

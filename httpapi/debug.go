@@ -11,7 +11,8 @@ import (
 )
 
 // debugRow is one registration of one session. The fields are in alphabetical order, because
-// nsqlookupd encodes a map (nsqio/nsq, nsqlookupd/http.go).
+// nsqlookupd encodes each row from a map, whose keys encoding/json sorts (nsqio/nsq,
+// nsqlookupd/http.go).
 type debugRow struct {
 	BroadcastAddress string `json:"broadcast_address"`
 	Hostname         string `json:"hostname"`
@@ -69,7 +70,8 @@ func newDebugRow(h fsm.Held, replica Replica) debugRow {
 	}
 }
 
-// nsqds lists the nsqds and their sessions, limited to nsqds with a topic that the client may read.
+// nsqds lists the nsqds and their sessions. The list is limited to nsqds that hold a topic that the
+// client may read.
 func (s *Server) nsqds(w http.ResponseWriter, r *http.Request) response {
 	state, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, "")
 	if err != nil {

@@ -47,7 +47,7 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request, q query) respon
 }
 
 // findHistory returns the records that match the filter. If the client passed an index and nothing
-// matches yet, it blocks until something does or the wait expires.
+// matches yet, findHistory blocks until a record matches or the wait expires.
 func (s *Server) findHistory(r *http.Request, o readOptions, f history.Filter) (found api.History, err error) {
 	change := s.cfg.Replica.Watch(fsm.WatchKey{All: true})
 	defer change.Stop()

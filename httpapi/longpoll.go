@@ -29,9 +29,9 @@ type longPoll struct {
 	route *metrics.Route
 }
 
-// startLongPoll hijacks the connection of a request and completes the read in the background, after
-// which it releases the slot in Config.Watches. It returns false if the connection cannot be
-// hijacked.
+// startLongPoll hijacks the connection of a request and completes the read in the background. When
+// the read is complete, its slot in Config.Watches is released. startLongPoll returns false if the
+// connection cannot be hijacked.
 func (s *Server) startLongPoll(w http.ResponseWriter, r *http.Request, read *waitingRead) bool {
 	if r.ProtoMajor != 1 {
 		return false
@@ -79,8 +79,8 @@ func (p *longPoll) run() {
 	}
 }
 
-// respond sends the response if it is ready, and reports whether it did. It is a separate function
-// to keep the stack small while the read waits.
+// respond sends the response if the response is ready, and reports whether it was sent. Keeping
+// this in a separate function keeps the stack small while the read waits.
 func (p *longPoll) respond(over bool) bool {
 	a, err := p.read.check(p.s.base, over)
 	if err != nil {
@@ -100,7 +100,7 @@ func (p *longPoll) respond(over bool) bool {
 
 // drain discards input until the client closes its side of the connection. Discarding is safe
 // because the response closes the connection, so the client must repeat any pipelined requests (RFC
-// 9112, 9.3.2). It returns false if the connection fails or the client sends more than
+// 9112, 9.3.2). drain returns false if the connection fails or the client sends more than
 // MaxHeaderBytes.
 func (p *longPoll) drain() (ended bool) {
 	var some [128]byte

@@ -19,12 +19,14 @@ const (
 	overviewRows = 20 // the maximum length of each list
 )
 
-// overview is the body of /cluster/overview. It holds either one view of the console or, without the
-// view parameter, the four lists. It holds neither until the replica has a registry to serve.
+// overview is the body of /cluster/overview. It holds one view of the console if the request has the
+// view parameter, and the four lists if not. Both are omitted until the replica has a registry to
+// serve.
 type overview struct {
-	Status  api.Status             `json:"status"`
-	CAFile  string                 `json:"cacert"` // see Server.CAFile
-	Auth    bool                   `json:"auth"`   // whether there is an auth file, so that lookupctl may need a token
+	Status api.Status `json:"status"`
+	CAFile string     `json:"cacert"` // see Server.CAFile
+	// Auth is true if there is an auth file, in which case lookupctl may need a token.
+	Auth    bool                   `json:"auth"`
 	Topics  *listing[fsm.TopicRow] `json:"topics"`
 	Nsqds   *listing[nsqdRow]      `json:"nsqds"`
 	Hidden  *listing[hiddenRow]    `json:"hidden"`  // ordered by expiry
@@ -102,7 +104,7 @@ func (s *Server) overview(w http.ResponseWriter, r *http.Request) response {
 	return s.encode(w, o)
 }
 
-// addLists adds the lists that a request without the view parameter gets.
+// addLists adds the lists that are returned when a request has no view parameter.
 func (s *Server) addLists(o *overview, state *fsm.State, q query, visible func(topic string) bool) {
 	topics := fsm.Search{Limit: overviewRows, Visible: visible}
 	nsqds := topics

@@ -11,19 +11,19 @@ import (
 const (
 	// maxPairs is the maximum number of parameters that url.ParseQuery accepts.
 	maxPairs = 10_000
-	// maxPlainPairs is the largest number of parameters for which get scans the raw query instead
-	// of parsing it.
+	// maxPlainPairs is the largest number of parameters for which the get method scans the raw
+	// query instead of parsing it.
 	maxPlainPairs = 64
 )
 
 var responseTooManyPairs = errorWithReason(http.StatusBadRequest, "INVALID_REQUEST",
 	fmt.Sprintf("the query exceeds the limit of %d parameters", maxPairs))
 
-// query is a parsed query string. Nearly all queries contain no escapes; those are kept as a string
-// that get searches, which avoids allocations.
+// query is a parsed query string. Nearly all queries contain no escapes; such a query is kept as a
+// string, which the get method searches without allocating.
 type query struct {
 	raw string
-	// values is set instead of raw if the query had to be parsed.
+	// The values field is set instead of the raw field if the query had to be parsed.
 	values url.Values
 }
 
@@ -79,7 +79,8 @@ func params(r *http.Request) (q query, problem *response) {
 	return q, nil
 }
 
-// withQuery returns a handler that calls h with the query, unless params fails.
+// withQuery returns a handler that parses the query with the params function and, on success,
+// passes it to h.
 func withQuery(h func(*Server, http.ResponseWriter, *http.Request, query) response) handlerFunc {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
 		q, problem := params(r)

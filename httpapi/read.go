@@ -11,8 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
-// maxWait is the upper limit of ?wait=, and defaultWait applies if a request has ?index= without
-// it.
+// maxWait is the upper limit of ?wait=, and defaultWait applies if a request has ?index= but no
+// ?wait=.
 const (
 	maxWait     = 10 * time.Minute
 	defaultWait = 30 * time.Second
@@ -83,23 +83,23 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, q query, res resou
 type readOptions struct {
 	resource
 	level consistency.Level
-	// given is set if the client chose the level.
+	// given is true if the client specified the consistency level.
 	given bool
 	// maxStale is the staleness that the client accepts, or negative for any.
 	maxStale time.Duration
-	// after is the log position that the client has seen. If its index is not 0, the read waits for
-	// a later change.
+	// The after field is the log position that the client has seen. If its index is not 0, the read
+	// waits for a later change.
 	after cursor
 	// wait is the longest that the read may wait for a change.
 	wait time.Duration
-	// asked is when the request arrived. By that time, the client had already seen the log position
-	// that it sent.
+	// The asked field is when the request arrived. By that time, the client had already seen the
+	// log position that it sent.
 	asked time.Time
 	// tags holds the If-None-Match header.
 	tags   []string
 	client networks.Client
-	// visible reports whether the client may read a topic. It is nil if the client may read all
-	// topics.
+	// visible reports whether the client may read a topic. The function is nil if the client may
+	// read all topics.
 	visible func(topic string) bool
 }
 

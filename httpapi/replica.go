@@ -18,9 +18,9 @@ type Replica interface {
 	Operations
 
 	// ReadFresh returns a state that satisfies the consistency level for the given topic, or for
-	// all topics if topic is empty. It blocks for at most 250 ms at consistency.Local, and one
-	// second at the other levels. A local state may include uncommitted changes; its Committed
-	// method returns the state without them.
+	// all topics if topic is empty. ReadFresh blocks for at most 250 ms at consistency.Local, and
+	// one second at the other levels. A local state may include uncommitted changes; its Committed
+	// method returns the state without those changes.
 	ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error)
 	// Change proposes c and blocks until it is applied on this replica, ctx is canceled, or the
 	// commit timeout expires. After an error, the change may still be committed.
@@ -32,31 +32,32 @@ type Replica interface {
 	// half a second for them.
 	Status(ctx context.Context) api.Status
 
-	// Ready reports whether this replica should receive traffic. reason explains a false result,
-	// and may qualify a true one.
+	// Ready reports whether this replica should receive traffic. If ok is false, reason explains
+	// why. If ok is true, reason may contain a caveat.
 	Ready() (ok bool, reason string)
-	// WaitingFor explains why this replica has not yet joined a cluster, or the one it was told to
-	// join. It returns "" otherwise.
+	// WaitingFor explains why this replica has not yet joined any cluster, or has not yet joined
+	// the cluster that it was told to join. The result is "" if the replica is not waiting to join.
 	WaitingFor() string
 	// FreshAsOf returns a time t such that any state read afterwards contains everything that was
 	// committed by t. It returns the zero time if no such time is known.
 	FreshAsOf() time.Time
 	// Position returns the applied index, the cluster ID and the leader's name, which is empty if
 	// there is no leader. lastContact is the time since this replica was last caught up with the
-	// leader: 0 on the leader, and negative if it never was.
+	// leader: 0 on the leader, and negative if the replica has never caught up.
 	Position() (applied uint64, cluster, leader string, lastContact time.Duration)
 	// Applied returns the newest committed state that this replica has applied, or nil if it has not
 	// caught up since it started.
 	Applied() *fsm.State
-	// Leadership returns the leader's name, its term and when this replica learned of it. While there
-	// is no leader, it returns an empty name, term 0 and the time at which the last leader was lost.
+	// Leadership returns the leader's name, its term and when this replica learned of that leader.
+	// While there is no leader, Leadership returns an empty name, term 0 and the time at which the
+	// last leader was lost.
 	Leadership() (leader string, term uint64, since time.Time)
 	// Watch returns a Watcher for changes to the given keys.
 	Watch(keys ...fsm.WatchKey) *fsm.Watcher
 	// LastUpdate returns when the session last sent something, or the zero time for a session of another replica.
 	LastUpdate(session fsm.SessionKey) time.Time
 	// Tombstone returns when this replica applied the given tombstone, and when it expires. Both
-	// are the zero time if it does not exist.
+	// are the zero time if the tombstone does not exist.
 	Tombstone(id uint64) (since, until time.Time)
 }
 
@@ -72,8 +73,8 @@ type Operations interface {
 	Leave(ctx context.Context, force bool) error
 	// Remove removes the dead replica with the given name or ID, and returns its ID.
 	Remove(ctx context.Context, name, id string, force bool) (removed string, err error)
-	// Transfer transfers leadership to the named replica, or to any if name is empty, and returns
-	// the new leader's name.
+	// Transfer transfers leadership to the named replica and returns the new leader's name. If name
+	// is empty, any other replica may be chosen.
 	Transfer(ctx context.Context, name string) (leader string, err error)
 	// Keyring applies action to the cluster's shared keys, and returns their state afterwards. An
 	// empty action changes nothing.

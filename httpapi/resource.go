@@ -25,9 +25,9 @@ func (r resource) waitsFor() string {
 	return r.Topic
 }
 
-// modified returns the index of the resource's last change. It is at least 1, because a client that
-// sends index=0 would not wait. Index 1 is safe to use, because that entry is always Raft's initial
-// configuration, never a change.
+// modified returns the index of the resource's last change. The result is at least 1, because the
+// client sends it back as ?index=, and a read with index=0 does not wait. Index 1 is safe to use,
+// because that entry is always Raft's initial configuration, never a change.
 func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.WatchKey)) }
 
 // bodyFor returns the body as this client should see it, and the index of the resource's last
@@ -84,8 +84,8 @@ func renderContents(s *fsm.State, visible func(topic string) bool) []byte {
 }
 
 // visibleNodes returns the rows of /nodes for the client with the given remote address. If the
-// visible callback is not nil, the rows omit the topics that the client may not read, and any nsqd
-// that has no other topics.
+// visible callback is not nil, the rows omit the topics that the client may not read. An nsqd that
+// has no readable topics is omitted entirely.
 func (s *Server) visibleNodes(remote string, state *fsm.State, visible func(topic string) bool) []fsm.Node {
 	nodes := s.Networks.NodeList(remote, state).Producers
 	if visible == nil {

@@ -51,7 +51,7 @@ var (
 	nsqContentType  = []string{"nsq; version=1.0"}
 )
 
-// These responses are constant. The status and error codes match nsqlookupd's, except for the last
+// These responses are constant. Their status and error codes match nsqlookupd's, except in the last
 // group of variables.
 var (
 	responseOK   = response{code: http.StatusOK, form: formPlain, body: []byte("OK")}
@@ -174,7 +174,7 @@ var ownParameters = []string{"consistency", "max_stale", "index", "cluster", "wa
 // forClient adapts an error response to the client of a listing. Some clients ignore the status and
 // treat any JSON object without a list as an empty list, which makes them disconnect from all nsqds
 // or crash. Errors that nsqlookupd never returns are therefore sent as plain text. Only clients
-// that are known to handle errors get them as JSON. Status 500 counts as such an error, because
+// that are known to handle errors get them as JSON. Status 500 is also sent as plain text, because
 // nsqlookupd returns it only after a panic.
 //
 // The text begins with the upper-case error code. It must not be empty or begin like a JSON value,
@@ -195,7 +195,7 @@ func (a response) forClient(r *http.Request) response {
 
 // understandsErrors reports whether the client of a listing checks the status before the body. That
 // is true of all clients that request NSQ's media type: go-nsq, nsqd, nsqadmin, pynsq, lookupctl
-// and package discovery.
+// and the discovery package.
 func understandsErrors(r *http.Request) bool {
 	accept := strings.Join(r.Header["Accept"], ",")
 	if strings.Contains(accept, "application/vnd.nsq") || strings.Contains(accept, "application/json") {

@@ -49,8 +49,8 @@ type Route struct {
 // formSent.
 type handlerFunc func(s *Server, w http.ResponseWriter, r *http.Request) response
 
-// entry is a Route with its handler, which is either respond or raw. A raw handler writes the
-// response itself, and its requests are not logged.
+// entry is a Route with its handler, which is in either the respond field or the raw field. A raw
+// handler writes the response itself, and its requests are not logged.
 type entry struct {
 	Route
 	respond handlerFunc

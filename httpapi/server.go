@@ -44,7 +44,7 @@ type Server struct {
 	// stopping is closed when Close begins, which ends long polls and streams.
 	stopping chan struct{}
 
-	// buffered and applying bound the memory of all large requests together.
+	// The buffered and applying budgets together bound the memory used by all large requests.
 	buffered bodyBudget
 	applying *semaphore.Weighted
 
@@ -75,7 +75,7 @@ func New(cfg Config) *Server {
 	} else if cfg.OnPlainRequest != nil {
 		s.handler = reportPlain(s.handler, cfg.OnPlainRequest)
 	}
-	// The guard goes outermost, because redirected requests have bodies too.
+	// The guard must be the outermost handler, because redirected requests have bodies too.
 	s.handler = s.guard(s.handler)
 	s.http = &http.Server{
 		Handler:           s.handler,
@@ -112,8 +112,9 @@ func (s *Server) Serve(l net.Listener) error {
 // requests finish until ctx is canceled. It then closes their connections and cancels their
 // contexts.
 //
-// Close returns once all connection goroutines have exited, or with ErrStuck after StopTimeout.
-// Later calls wait for the first and return the same result.
+// Close returns once all connection goroutines have exited. If some are still running after
+// StopTimeout, Close returns ErrStuck. Later calls wait for the first call and return the same
+// result.
 func (s *Server) Close(ctx context.Context) error {
 	s.closing.Do(func() { s.closeErr = s.stop(ctx) })
 	return s.closeErr
@@ -129,7 +130,8 @@ func (s *Server) stop(ctx context.Context) error {
 	s.cancel()
 	if err != nil {
 		s.log.Warn("HTTP: aborting unfinished requests", "reason", err)
-		_ = s.http.Close() // It can only fail to close the listeners, which are already closed.
+		// Close can fail only while closing the listeners, and they are already closed.
+		_ = s.http.Close()
 	}
 	if n := s.conns.forceClose(s.cfg.StopTimeout); n > 0 {
 		return fmt.Errorf("close HTTP server: %d connections: %w", n, ErrStuck)

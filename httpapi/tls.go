@@ -14,7 +14,8 @@ var openToAll = map[string]bool{"/ping": true, "/livez": true, "/readyz": true}
 
 // requireTLS redirects plaintext requests to HTTPS on the same address. It uses status 308, which
 // NSQ's programs and client libraries follow with the original method and headers. nsqd itself
-// responds with 403 and an https_port field instead, but not all of those clients understand that.
+// responds with 403 and an https_port field instead, but not all of those clients understand that
+// response.
 func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil || openToAll[r.URL.Path] {
@@ -46,8 +47,8 @@ func requireTLS(next http.Handler, channels *channelcheck.Check) http.Handler {
 	})
 }
 
-// reportPlain calls the report callback for each request that requireTLS would redirect, and then
-// serves it.
+// reportPlain serves plaintext requests instead of redirecting them. It first calls the report
+// callback for each request that requireTLS would redirect.
 func reportPlain(next http.Handler, report func(*http.Request)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil && !openToAll[r.URL.Path] {

@@ -19,7 +19,7 @@ const (
 	// consumer subscribes.
 	channelsWait = 500 * time.Millisecond
 	// leaseWait is how long a read on the leader may wait for committed entries to be applied. The
-	// read waits only if the state is less than leaseWait away from the client's max_stale; see
+	// read waits only if the state's age is within leaseWait of the client's max_stale; see
 	// currentView.
 	leaseWait = 250 * time.Millisecond
 )
@@ -31,8 +31,8 @@ var (
 
 // readNow serves a read immediately, at the requested consistency.
 func (s *Server) readNow(r *http.Request, o *readOptions) response {
-	// Use the server's context, because the request's is canceled when the client half-closes the
-	// connection, and such a client can still read the response.
+	// Use the server's context rather than the request's. The request's context is canceled when
+	// the client half-closes the connection, but such a client can still read the response.
 	v, err := s.view(s.base, o)
 	if err != nil {
 		return s.requestError(r, err)
@@ -105,7 +105,8 @@ func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
 	v = view{level: level, maxStale: o.maxStale, asOf: s.cfg.Replica.FreshAsOf()}
 	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
-	// The read may have waited for an election, after which the replica is fresher.
+	// The read may have waited for an election, so the replica may be fresher now than when the
+	// read began.
 	if err == nil && level == consistency.Leader && v.tooStale() {
 		v.asOf = s.cfg.Replica.FreshAsOf()
 		v.state, err = s.cfg.Replica.ReadFresh(ctx, consistency.Local, o.waitsFor())
@@ -126,10 +127,10 @@ func (s *Server) leads() bool {
 	return leader != "" && leader == s.cfg.Info.Name
 }
 
-// currentView returns a view that includes everything committed so far. It is for a client whose
-// max_stale is so small that v could become too stale while the response is built. Only a leader
-// that holds its lease can provide such a view without a round trip, so on any other replica
-// currentView returns v.
+// currentView returns a view that includes everything committed so far. currentView is needed for a
+// client whose max_stale is so small that v could become too stale while the response is built.
+// Only a leader that holds its lease can provide such a view without a round trip, so on any other
+// replica currentView returns v.
 func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
 	ctx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
@@ -173,8 +174,8 @@ func (s *Server) responseFrom(v view, o *readOptions) response {
 	switch {
 	case body == nil:
 		a = responseTopicNotFound
-	// A body that includes uncommitted changes or omits topics gets no ETag, because the same tag
-	// would identify different bodies.
+	// A body that includes uncommitted changes or omits topics gets no ETag, because it can differ
+	// from another body at the same index, which would have the same tag.
 	case !fresh.overlay && !o.leavesOut():
 		fresh.tag = entityTag(cluster, fresh.index, seen)
 	}

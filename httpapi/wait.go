@@ -16,9 +16,9 @@ const (
 	// behindWait is how long a long poll waits for this replica to reach the client's index, before
 	// it tells the client to try another replica.
 	behindWait = 5 * time.Second
-	// behindPeriod applies to a long poll whose client is ahead of this replica. It is how often
-	// the poll checks whether the client's index comes from entries that the cluster has lost, as
-	// in a recovery.
+	// behindPeriod applies to a long poll whose client is ahead of this replica. At this interval,
+	// the poll checks whether the client's index refers to entries that the cluster has lost, for
+	// example in a recovery.
 	behindPeriod = 100 * time.Millisecond
 	// confirmPeriod is how often a long poll repeats its consistency check, if its level is
 	// stronger than local.
@@ -32,7 +32,7 @@ var responseBehind = message(http.StatusServiceUnavailable, "INDEX_NOT_REACHED")
 
 // waitFacts holds everything that determines whether a long poll keeps waiting.
 type waitFacts struct {
-	// after is the index that the client has seen.
+	// The after field is the index that the client has seen.
 	after uint64
 	// modified is the index of the resource's last applied change.
 	modified uint64
@@ -42,7 +42,7 @@ type waitFacts struct {
 	foreign bool
 	// caughtUp is set if everything committed before the request is applied.
 	caughtUp bool
-	// over is set if the wait has expired.
+	// The over field is true if the wait has expired.
 	over bool
 	// late is set if behindWait has expired.
 	late bool
@@ -84,7 +84,7 @@ func (f waitFacts) decide() waitResult {
 type waitingRead struct {
 	s       *Server
 	options readOptions
-	// change is created before each check, so that no change is missed.
+	// The change watcher is created before each check, so that no change is missed.
 	change *fsm.Watcher
 	// recheck is the time until the next check if nothing changes.
 	recheck time.Duration
@@ -169,7 +169,7 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 			r.change.Stop()
 		}
 	}()
-	// Read the position first, so that the state is at least as new.
+	// Read the position before the state, so that the state is at least as new as the position.
 	applied, cluster, _, _ := r.s.cfg.Replica.Position()
 	v, err := r.s.view(ctx, &r.options)
 	if err != nil {
@@ -197,7 +197,7 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 
 // lasts returns how long a long poll can rely on the view before it must check again, even if
 // nothing changes. A waiting client assumes that nothing has changed. The poll must therefore end
-// once this replica can no longer guarantee that at the requested consistency.
+// once this replica can no longer guarantee this assumption at the requested consistency.
 func (v view) lasts(behind bool) time.Duration {
 	switch {
 	case behind:

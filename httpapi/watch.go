@@ -40,8 +40,8 @@ const (
 	// maxWatched is the maximum number of topics in one request. A client that needs more should
 	// watch all topics.
 	maxWatched = 1000
-	// watchPage is how many topics are sent from one state before switching to the newest, so that
-	// a slow client does not keep an old state in memory.
+	// watchPage is how many topics are sent from one state before switching to the newest state, so
+	// that a slow client does not keep an old state in memory.
 	watchPage = 1000
 	// minHeartbeat and maxHeartbeat bound the heartbeat interval that a client may request.
 	minHeartbeat = 500 * time.Millisecond
@@ -120,7 +120,7 @@ type watchQuery struct {
 	// modern is set if the client sent a parameter that release 0.1.0 did not have.
 	modern  bool
 	resumes bool
-	// last is the Last-Event-ID. It is valid only if the resumes field is true.
+	// The last field holds the Last-Event-ID. It is valid only if the resumes field is true.
 	last cursor
 }
 

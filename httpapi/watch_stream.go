@@ -145,8 +145,8 @@ func (c *watcher) sendChanges(ctx context.Context, first bool) error {
 			if state, err = c.s.cfg.Replica.ReadFresh(ctx, consistency.Local, ""); err != nil {
 				return err
 			}
-			// Send only committed changes, because a resuming client would never learn that an
-			// uncommitted one was lost.
+			// Send only committed changes. If an uncommitted change were sent and then lost, a
+			// client that resumes the stream would never learn of the loss.
 			state = state.Committed()
 		}
 		id := c.sentIndex
@@ -188,8 +188,8 @@ func (c *watcher) names(state *fsm.State, changed []string) ([]string, error) {
 	if c.all {
 		return state.ModifiedSince(0), nil
 	}
-	// The changed argument already lists every requested topic, because it comes from the first
-	// Take, or from the first Take after a restore.
+	// The changed argument already lists every requested topic. It comes from the first call to
+	// Watcher.Take, or from the first call after a restore.
 	return changed, nil
 }
 
@@ -223,7 +223,7 @@ func (c *watcher) changedTopics(state *fsm.State, changed []string) (names []str
 }
 
 // resync tells the client to discard its state. Event IDs are 0 until everything has been sent
-// again, so that a client that resumes in between starts over.
+// again, so that a client that reconnects before then starts over.
 func (c *watcher) resync() error {
 	c.sentIndex = 0
 	c.resyncs = false
@@ -259,13 +259,13 @@ func appendIndex(b []byte, index uint64) []byte {
 	return strconv.AppendUint(append(b, `"index":`...), index, 10)
 }
 
-// staleRecheck is the delay before a stream confirms that its replica is stale. The process may
-// only have been paused, and catch up a moment later.
+// staleRecheck is how long a stream waits before it checks a stale replica again. The process may
+// only have been paused, in which case the replica catches up a moment later.
 const staleRecheck = 250 * time.Millisecond
 
 // staleness decides when a stream must end because its replica is stale. If the replica was already
-// stale when the stream started, the stream continues, unless the client set a limit. Ending it
-// would make clients reconnect in a loop while no replica is fresh.
+// stale when the stream started, the stream continues, unless the client set a limit. Ending such a
+// stream would make clients reconnect in a loop while no replica is fresh.
 type staleness struct {
 	limit time.Duration
 	// requested is set if the client chose the limit.

@@ -2,7 +2,7 @@
 // nearest nsqds first and translates their addresses for clients behind a NAT. It starts no
 // goroutines.
 //
-// It is configured by a networks file, which is TOML with one table per network:
+// The package is configured by a networks file, which is TOML with one table per network:
 //
 //	["10.1.0.0/16"]                           # clients and nsqds in this network
 //	zone = "a"

@@ -21,11 +21,11 @@ type Network struct {
 	Zone   string `toml:"zone"`
 	Region string `toml:"region"`
 	// Addresses maps the addresses that nsqds announce to the addresses at which clients in this
-	// network reach them. Key and value are either both host:port or both bare hosts.
+	// network reach them. A key and its value must both be host:port, or both be bare hosts.
 	Addresses map[string]string `toml:"addresses"`
 
 	prefix netip.Prefix
-	// reach is Addresses in parsed form.
+	// The reach field holds the Addresses map in parsed form.
 	reach map[endpoint]endpoint
 
 	// ignored describes the entries that have no effect because they repeat this network, or one of its

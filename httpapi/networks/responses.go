@@ -20,8 +20,8 @@ type Response struct {
 }
 
 // Lookup returns the response to /lookup for a client: the nearest nsqds first, at the addresses
-// that the client can reach. The Body is nil if the topic does not exist. modified is the index of
-// the topic's last change.
+// that the client can reach. The Body is nil if the topic does not exist. The modified result is
+// the index of the topic's last change.
 func (f *File) Lookup(c Client, state *fsm.State, topic string) (r Response, modified uint64) {
 	return f.lookup(f.view(c), state, topic)
 }
@@ -59,7 +59,8 @@ func (v view) nodeList(state *fsm.State) fsm.NodeList {
 	return list
 }
 
-// Publishers returns the response to /publishers for a client. It modifies publishers.
+// Publishers returns the response to /publishers for a client. It modifies the slice that is passed
+// in.
 func (f *File) Publishers(c Client, publishers []fsm.Publisher) Response {
 	v := f.view(c)
 	publishers = arrange(v, publishers, func(p *fsm.Publisher) *fsm.ProducerInfo { return &p.ProducerInfo })

@@ -20,7 +20,7 @@ type Client struct {
 	// its network is used.
 	Zone, Region string
 	// Nearest, if not 0, is the number of nsqds that the client needs. More distant nsqds are
-	// omitted, provided that at least this many nearer ones remain.
+	// omitted, provided that at least this many nearer nsqds remain.
 	Nearest int
 }
 
@@ -49,10 +49,10 @@ func (p place) distance(o place) int {
 type view struct {
 	from    place
 	nearest int
-	// all holds the networks, which are used to locate nsqds. It is nil if the client's location is
+	// The all field holds every network, for locating nsqds. It is nil if the client's location is
 	// unknown.
 	all *[]Network
-	// through is the network whose address translations apply, or nil.
+	// The through field is the network whose address translations apply, or nil.
 	through *Network
 }
 
@@ -162,7 +162,8 @@ func arrange[T any](v view, all []T, nsqd func(*T) *fsm.ProducerInfo) []T {
 
 // Announced reverses the address translation for /topic/tombstone. The remote argument is the
 // client's address, and node is the name that the client saw in a listing. The result is the name
-// that the nsqd announced. It iterates over nsqds only if the client's network has translations.
+// that the nsqd announced. Announced iterates over nsqds only if the client's network has
+// translations.
 func (f *File) Announced(remote, node string, nsqds iter.Seq[fsm.ProducerInfo]) string {
 	through := find(f.Current(), remote).translates()
 	if through == nil {

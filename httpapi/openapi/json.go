@@ -19,8 +19,8 @@ import (
 var source string
 
 // JSON returns the description as JSON, with this build's version and absolute links. The first call
-// converts it, so a replica that is never asked for it does not spend the time or the memory. The
-// result is shared and must not be modified.
+// does the conversion, so a replica spends no time or memory on it until a client asks for the
+// description. The result is shared and must not be modified.
 func JSON() ([]byte, error) { return converted() }
 
 var converted = sync.OnceValues(func() ([]byte, error) { return convert(source, version.Binary) })
@@ -74,7 +74,8 @@ func (e *encoder) encode(n *yaml.Node) error {
 	return e.scalar(n)
 }
 
-// collection writes an object, whose items alternate between keys and values, or an array.
+// collection writes an object or an array. For an object, the items alternate between keys and
+// values.
 func (e *encoder) collection(items []*yaml.Node, opening, closing byte) error {
 	e.out.WriteByte(opening)
 	for i, item := range items {

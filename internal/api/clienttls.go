@@ -11,9 +11,9 @@ type ClientTLS struct {
 	CertificateRequired bool `json:"certificate_required"`
 	// ObservedMS is how long the replica has been recording its clients.
 	ObservedMS int64 `json:"observed_ms"`
-	// Plain lists the clients that were last served over plain HTTP, most recent first.
+	// Plain lists the clients whose latest request used plain HTTP, most recent first.
 	Plain []PlainClient `json:"plain_clients,omitempty"`
-	// Failed lists the clients with the most failed handshakes in the last minutes.
+	// Failed lists the clients with the most failed handshakes in the last few minutes.
 	Failed []FailedHandshakes `json:"failed_handshakes,omitempty"`
 }
 

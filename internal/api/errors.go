@@ -32,8 +32,8 @@ func Errorf(kind *Error, format string, args ...any) error {
 	return &Error{kind.Code, kind.Message, fmt.Sprintf(format, args...)}
 }
 
-// AsPermanent returns the Error that err wraps, and reports whether it is permanent. Every status
-// code except 503 is permanent, which means that retrying is pointless.
+// AsPermanent returns the Error that err wraps, and reports whether it is permanent. A permanent
+// error is not worth retrying. Only errors with status 503 are temporary.
 func AsPermanent(err error) (*Error, bool) {
 	e, ok := errors.AsType[*Error](err)
 	return e, ok && e.Code != http.StatusServiceUnavailable
@@ -75,7 +75,8 @@ var (
 
 // These errors are returned when restoring a backup.
 var (
-	// ErrBadBackup means that the file is invalid. It accompanies an error from package snapfile or fsm.
+	// ErrBadBackup means that the file is invalid. ErrBadBackup accompanies an error from the snapfile
+	// or fsm package.
 	ErrBadBackup = &Error{http.StatusBadRequest, "BAD_SNAPSHOT", "nothing was restored"}
 	// ErrForeignBackup means that the file was saved from another cluster.
 	ErrForeignBackup = &Error{http.StatusConflict, "FOREIGN_SNAPSHOT",

@@ -5,8 +5,8 @@ type Keyring struct {
 	Keys []SharedKey `json:"keys"`
 	// Replicas is the number of replicas that should hold the keys.
 	Replicas int `json:"replicas"`
-	// Replacing reports that a rotation is in progress. It ends when every replica holds only the
-	// newest keys.
+	// Replacing is true while a key rotation is in progress. The rotation ends when every replica
+	// holds only the newest keys.
 	Replacing bool `json:"replacing"`
 	// Waiting lists the replicas that must confirm the keys before the rotation can continue.
 	Waiting []KeysMissing `json:"waiting"`
@@ -19,7 +19,7 @@ type SharedKey struct {
 	Fingerprint string `json:"fingerprint"`
 	// InUse reports that the leader uses this key. Other keys are only accepted.
 	InUse bool `json:"in_use"`
-	// Installed and UsedBy count the replicas that hold the key and that use it.
+	// Installed counts the replicas that hold the key, and UsedBy counts the replicas that use it.
 	Installed int `json:"installed"`
 	UsedBy    int `json:"used_by"`
 }

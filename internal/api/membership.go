@@ -6,8 +6,8 @@ const AwaitsPromotion = "is waiting to be promoted to voter"
 // Left is the response of /cluster/leave.
 type Left struct {
 	Message string `json:"message"`
-	// Removed lists the dead voters that were removed before the replica left. That happens only in
-	// a forced request.
+	// Removed lists the dead voters that were removed before the replica left. Only a forced
+	// request removes dead voters.
 	Removed []RemovedReplica `json:"removed,omitempty"`
 }
 

@@ -4,11 +4,11 @@ package api
 // the counts.
 type RestoreReport struct {
 	Restored
-	// DryRun reports that nothing was changed. The other fields describe what a restore would do,
-	// and Index is the registry index with which the file was compared.
+	// DryRun reports that nothing was changed. In that case, the other fields describe what a
+	// restore would do, and Index is the registry index with which the file was compared.
 	DryRun bool `json:"dry_run,omitempty"`
-	// Removed lists the topics and channels that the restore removed, sorted by topic. The channels
-	// of a removed topic precede it.
+	// Removed lists the topics and channels that the restore removed, sorted by topic. A removed
+	// topic is listed after its channels.
 	Removed []RegistryName `json:"removed,omitempty"`
 	// OverLimits describes each limit of the replica that the restored registry exceeds.
 	OverLimits []string `json:"over_limits,omitempty"`

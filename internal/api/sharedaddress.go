@@ -3,8 +3,7 @@ package api
 import "slices"
 
 // SharesHTTPAddress reports whether another member advertises the same HTTP address as the member
-// with this ID. That is the case behind a load balancer, where the address may lead to any of the
-// replicas.
+// with this ID. This happens behind a load balancer, whose address may lead to any of the replicas.
 func (s *Status) SharesHTTPAddress(id string) bool {
 	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })
 	if i < 0 || s.Members[i].Addresses.HTTP == "" {

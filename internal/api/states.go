@@ -30,9 +30,11 @@ const (
 	HealthHealthy Health = "healthy"
 	// HealthNotInGossip means that the member responds on its cluster port, but not to gossip.
 	HealthNotInGossip Health = "not in gossip"
-	// HealthNotSeen means that this replica has had no contact with the member since it started.
+	// HealthNotSeen means that this replica has not had contact with the member since this replica
+	// started.
 	HealthNotSeen Health = "not seen"
-	// HealthUnresponsive means that calls to the member fail, but it is not yet considered dead.
+	// HealthUnresponsive means that calls to the member fail, but the member is not yet considered
+	// dead.
 	HealthUnresponsive Health = "does not answer"
 	// HealthGone means that the member responds neither to calls nor to gossip.
 	HealthGone Health = "gone"
@@ -54,7 +56,8 @@ const (
 // Enabled reports whether the mode uses TLS at all.
 func (m TLSMode) Enabled() bool { return m == TLSPrefer || m == TLSRequire }
 
-// WithoutQuorum is a value of -without-quorum: what lookups return while nothing can be committed.
+// WithoutQuorum is a value of -without-quorum, which selects what lookups return while nothing can
+// be committed.
 type WithoutQuorum string
 
 const (
@@ -72,8 +75,8 @@ const (
 	Problem Severity = "problem"
 	// Warning means that the cluster works, but less well or less safely than it could.
 	Warning Severity = "warning"
-	// Note is information about a state that may well be intended. It is not highlighted or logged,
-	// raises no alert and does not change the exit code of lookupctl doctor.
+	// Note is information about a state that may well be intended. A note is not highlighted or
+	// logged, raises no alert and does not change the exit code of lookupctl doctor.
 	Note Severity = "note"
 )
 

@@ -12,8 +12,8 @@ type Restored struct {
 	ChannelsCreated int `json:"channels_created"`
 	TopicsRemoved   int `json:"topics_removed"`
 	ChannelsRemoved int `json:"channels_removed"`
-	// TopicsKept and ChannelsKept count what is missing from the backup, but was kept because a
-	// live nsqd holds it.
+	// TopicsKept and ChannelsKept count the topics and channels that are missing from the backup
+	// but were kept because a live nsqd holds them.
 	TopicsKept   int `json:"topics_kept"`
 	ChannelsKept int `json:"channels_kept"`
 	// Index is the registry index at which the restore was complete.
@@ -53,13 +53,13 @@ type Status struct {
 	Addresses   Addresses      `json:"addresses"`
 	Registry    RegistryStatus `json:"registry"`
 	Members     []Member       `json:"members"`
-	// Replaces lists the HTTP addresses of the nsqlookupds that still run on -join machines which
-	// have not joined the cluster yet.
+	// Replaces lists the HTTP addresses of nsqlookupds that are still running. Each is on a machine
+	// that is named in -join but has not joined the cluster yet.
 	Replaces []string `json:"replaces,omitempty"`
 	Verdict
 }
 
-// Verdict is the assessment of the cluster that package findings produces.
+// Verdict is the assessment of the cluster, as produced by the findings package.
 type Verdict struct {
 	// Findings is sorted by severity, the most severe first.
 	Findings []Finding `json:"findings"`
@@ -78,13 +78,13 @@ type Voting struct {
 	Needed int `json:"needed"`
 	// MayFail is how many voters can fail, in any combination, without losing quorum.
 	MayFail int `json:"may_fail"`
-	// Critical names the voters whose failure would lose quorum.
+	// Critical names each voter whose failure would cost the cluster its quorum.
 	Critical []string `json:"critical"`
 }
 
 // Summary is the banner that describes the cluster's overall state.
 type Summary struct {
-	// Severity is that of the worst problem or warning, or empty if there is none.
+	// Severity is the severity of the worst problem or warning, or empty if there is none.
 	Severity Severity `json:"severity"`
 	Title    string   `json:"title"`
 	Text     string   `json:"text"`
@@ -103,16 +103,17 @@ type Progress struct {
 // status.
 type Finding struct {
 	Severity Severity `json:"severity"`
-	// Check names the check of lookupctl doctor that reported the finding. It is empty in a status.
+	// Check names the lookupctl doctor check that reported the finding. The field is empty in
+	// /cluster/status.
 	Check string `json:"check,omitempty"`
 	// Kind identifies the type of fault, such as "slow_disk".
 	Kind string `json:"kind"`
 	// Where names the affected replicas.
 	Where []string `json:"where"`
-	// Topics lists the topics that the text names. Only clients that may read all of them see the
-	// finding.
+	// Topics lists the topics mentioned in the finding's text. A client sees the finding only if it
+	// may read all of them.
 	Topics []string `json:"topics"`
-	// Since is when the finding first appeared. It is set only in a status.
+	// Since is when the finding first appeared. It is set only in /cluster/status.
 	Since time.Time `json:"since,omitzero"`
 	// What is a short headline, optionally followed by a colon and details.
 	What string `json:"what"`
@@ -150,15 +151,16 @@ type RegistryStatus struct {
 	// release 0.2.0, which knows the field only by that name.
 	EntryFormat uint64 `json:"entry_format,omitzero"`
 	LogLevel    uint64 `json:"log_level"`
-	// WithoutChannels counts the nsqds that failed to fetch the channels of their latest new topic
-	// from this replica, because they could not follow a redirect to HTTPS or lack read permission.
+	// WithoutChannels counts the nsqds whose latest request to this replica for a new topic's
+	// channels failed. Such a request fails if the nsqd cannot follow a redirect to HTTPS or lacks
+	// read permission.
 	WithoutChannels int `json:"nsqds_without_channels"`
-	// Conflicts lists the addresses that nsqds on several machines advertise. Consumers reach only
-	// one nsqd per address.
+	// Conflicts lists each address that is advertised by nsqds on more than one machine. Consumers
+	// reach only one nsqd per address.
 	Conflicts []Conflict `json:"conflicts"`
 }
 
-// Conflict is a producer address that nsqds on several machines advertise.
+// Conflict is a producer address that is advertised by nsqds on more than one machine.
 type Conflict struct {
 	Producer string `json:"producer"` // broadcast_address:tcp_port
 	// Claims has one element per machine.
@@ -181,8 +183,8 @@ type Member struct {
 	Alive        bool   `json:"alive"`
 	Health       Health `json:"health"`
 	AppliedIndex uint64 `json:"applied_index"`
-	// Lag is how many log entries the member is behind the newest known one. It is also 0 if the
-	// member does not respond.
+	// Lag is the number of log entries between the member's position and the newest known entry.
+	// Lag is 0 if the member does not respond.
 	Lag uint64 `json:"lag"`
 	// LastContactMS is the time since the member was last known to be caught up. It is 0 on the
 	// leader, and -1 if it is unknown.
@@ -192,7 +194,7 @@ type Member struct {
 	Divergences int64  `json:"divergences"`
 	Version     string `json:"version"`
 	// EntryFormat is the newest log entry format that the member is known to support. LogLevel
-	// holds the same value under its name in release 0.2.0.
+	// holds the same value under the field name that release 0.2.0 uses.
 	EntryFormat uint64 `json:"entry_format,omitzero"`
 	LogLevel    uint64 `json:"log_level"`
 	// GoneMS is how long the member has been unresponsive, or 0 if it is alive.
@@ -206,11 +208,11 @@ type Member struct {
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 
-	// CommitMS is the median time that the member's latest changes took to commit, from its proposal
-	// to the leader's response. It is 0 if that is unknown.
+	// CommitMS is the median commit time of the member's latest changes, measured from the proposal
+	// to the leader's response. It is 0 if unknown.
 	CommitMS float64 `json:"commit_ms,omitzero"`
 
-	// LedMS is how long the member has been the leader, or 0 if it is not.
+	// LedMS is how long the member has been the leader, or 0 if the member is not the leader.
 	LedMS      int64      `json:"led_ms"`
 	ClusterTLS ClusterTLS `json:"cluster_tls"`
 	ClientTLS  ClientTLS  `json:"client_tls,omitzero"`
@@ -239,6 +241,6 @@ type ClusterTLS struct {
 	Cert   string    `json:"certificate"`
 	Issuer string    `json:"issuer"`
 	Until  time.Time `json:"not_after"`
-	// Plain counts the replicas with which this one has an unencrypted connection.
+	// Plain counts the peers to which this replica has an unencrypted connection.
 	Plain int `json:"plain"`
 }

@@ -127,9 +127,9 @@ func (e *Entry) rank() int {
 	return 3
 }
 
-// May returns nil if the caller has the permission for all of the given topics, and a
-// ForbiddenError otherwise. It returns an UnauthorizedError instead if the caller lacks the
-// permission altogether and has presented no known token or certificate.
+// May returns nil if the caller has the permission for all of the given topics. If not, the error
+// is normally a ForbiddenError. It is an UnauthorizedError if the caller lacks the permission
+// altogether and has presented no known token or certificate.
 func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
 		text := fmt.Sprintf("%s lacks the %s permission", c, permission)
@@ -148,8 +148,8 @@ func (c Caller) May(permission string, topics ...string) error {
 	return nil
 }
 
-// Visible returns a function that reports whether the caller has the permission for a topic. It
-// returns nil if the caller has it for all topics.
+// Visible returns a function that reports whether the caller has the permission for a topic. The
+// function is nil if the caller has the permission for all topics.
 func (c Caller) Visible(permission string) func(topic string) bool {
 	var patterns []string
 	for _, e := range c.entries {

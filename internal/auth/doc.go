@@ -1,5 +1,5 @@
-// Package auth authenticates clients and checks their permissions against an auth file. It is
-// independent of HTTP and starts no goroutines.
+// Package auth authenticates clients and checks their permissions against an auth file. The package
+// is independent of HTTP and starts no goroutines.
 //
 // The file is TOML, with one [[entry]] for each group of clients:
 //

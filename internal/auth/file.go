@@ -120,8 +120,8 @@ func Parse(text string) ([]Entry, error) {
 	return file.Entries, found.Err()
 }
 
-// item matches one item of a comma- or space-separated string. It does not split a character class
-// such as [a,b].
+// item matches one item of a comma- or space-separated string. The expression does not split a
+// character class such as [a,b].
 var item = regexp.MustCompile(`(?:\[[^\]]*\]|[^\s,])+`)
 
 // items flattens a list whose elements may themselves be comma- or space-separated, such as "read,
@@ -197,9 +197,9 @@ func (e *Entry) prepare() (problems []string) {
 	return problems
 }
 
-// patterns is like items, but for topic patterns. An element that cannot match any topic is kept
-// unchanged: splitting "{a,b,c}-*" would grant topic b, and dropping "" could leave an empty list,
-// which grants all topics.
+// patterns is like the items function, but for topic patterns. An element that cannot match any
+// topic is kept unchanged, because changing it could grant access. Splitting "{a,b,c}-*" would
+// grant topic b, and dropping "" could leave an empty list, which grants all topics.
 func patterns(topics []string) []string {
 	var all []string
 	for _, text := range topics {
@@ -212,8 +212,8 @@ func patterns(topics []string) []string {
 	return all
 }
 
-// hasForeignSyntax reports whether a pattern uses the syntax of a shell or a regular expression, which
-// no topic name contains. Inside a character class such characters are harmless.
+// hasForeignSyntax reports whether a pattern uses the syntax of a shell or a regular expression. No
+// topic name contains those characters. They are harmless inside a character class.
 func hasForeignSyntax(pattern string) bool {
 	return strings.ContainsAny(pattern, "{}|()$%/") && !strings.Contains(pattern, "[")
 }

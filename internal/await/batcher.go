@@ -14,7 +14,7 @@ type Batcher[T any] struct {
 	wake chan struct{}
 
 	mu sync.Mutex
-	// next is the call that has been requested but not started, or nil.
+	// The next field is the call that has been requested but not started, or nil.
 	next *Call[T]
 }
 

@@ -7,7 +7,7 @@ import "sync"
 type Group struct {
 	mu    sync.Mutex
 	count int
-	// none is closed when count drops to 0. It is nil if no goroutine is waiting.
+	// The none channel is closed when count drops to 0. It is nil if no goroutine is waiting.
 	none chan struct{}
 }
 

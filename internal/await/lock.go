@@ -8,8 +8,8 @@ import (
 // Mutex is a mutual exclusion lock for critical sections that sleep or wait for I/O. The zero value
 // is unlocked. A Mutex must not be copied after first use.
 //
-// It is built on a channel, which gives it two properties that sync.Mutex lacks: a waiter can give
-// up when its context is canceled, and testing/synctest counts a waiter as durably blocked, so
+// Mutex is built on a channel, which gives it two properties that sync.Mutex lacks: a waiter can
+// give up when its context is canceled, and testing/synctest counts a waiter as durably blocked, so
 // virtual time advances while the holder sleeps. Use sync.Mutex for short critical sections.
 type Mutex struct {
 	once sync.Once

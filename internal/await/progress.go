@@ -12,7 +12,7 @@ type Progress struct {
 	at atomic.Uint64
 
 	mu sync.Mutex
-	// grown is closed by the next Set. It is nil if no goroutine is waiting.
+	// The grown channel is closed by the next call to Set. It is nil if no goroutine is waiting.
 	grown chan struct{}
 }
 
@@ -46,8 +46,8 @@ func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	}
 }
 
-// until returns nil if the value has reached the target. Otherwise it returns a channel that the
-// next Set closes.
+// until returns nil if the value has reached the target. If it has not, until returns a channel
+// that is closed by the next call to Set.
 func (p *Progress) until(at uint64) <-chan struct{} {
 	if p.Load() >= at {
 		return nil

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Tick calls f every period with the time since the previous call, until ctx is canceled. That time
-// is capped at two periods. No message can arrive while the process is paused, so a pause must not
-// expire the caller's timeouts.
+// Tick calls f every period until ctx is canceled, and passes it the time since the previous call.
+// That time is capped at two periods, so that a pause of this process does not expire the caller's
+// timeouts. Silence during a pause means nothing, because no message can arrive then.
 func Tick(ctx context.Context, period time.Duration, f func(step time.Duration)) {
 	t := time.NewTicker(period)
 	defer t.Stop()

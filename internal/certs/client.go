@@ -8,9 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/files/pemfile"
 )
 
-// Client loads the files and returns a configuration for tls.Client. It verifies servers against
-// CA, or against the system's CAs if CA is empty. It presents Cert to servers that ask for a client
-// certificate.
+// Client loads the files and returns a configuration for tls.Client. The configuration verifies
+// servers against the CA file, or against the system's CAs if the CA field is empty. It presents
+// the Cert file to servers that ask for a client certificate.
 func (f Files) Client() (*tls.Config, error) {
 	read, _, err := f.read()
 	if err != nil {

@@ -42,7 +42,7 @@ const (
 
 // Diagnose attempts a handshake with the cluster port at address and diagnoses any failure. It
 // returns the zero value if the handshake succeeds, or if the server is not a replica that uses
-// TLS. p is nil if this replica has no certificate. Diagnose can block for two seconds.
+// TLS. The receiver is nil if this replica has no certificate. Diagnose can block for two seconds.
 func (p *Peers) Diagnose(ctx context.Context, h host.Host, address string) TLSProblem {
 	ctx, cancel := context.WithTimeout(ctx, diagnoseWait)
 	defer cancel()
@@ -88,8 +88,8 @@ func (p *Peers) diagnoseRejection(address string, refused *tls.CertificateVerifi
 		address, Describe(leaf)), ForReplicas.rule(refused.Err)}
 }
 
-// handshake opens a TLS connection and waits for the server's verdict on the client certificate,
-// which in TLS 1.3 arrives after the handshake.
+// handshake opens a TLS connection and waits for the server's verdict on the client certificate. In
+// TLS 1.3, that verdict arrives after the handshake.
 func handshake(ctx context.Context, h host.Host, address string, with *tls.Config) error {
 	c, err := h.DialTLS(ctx, "tcp", address, with)
 	if err != nil {
@@ -98,8 +98,8 @@ func handshake(ctx context.Context, h host.Host, address string, with *tls.Confi
 	defer func() { _ = c.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	if secure, ok := c.(*tls.Conn); ok {
-		// After a half-close, the server closes the connection unless it has already sent an alert,
-		// so the read below does not hang.
+		// The half-close keeps the read below from hanging: the server has either sent an alert
+		// already, or now closes the connection.
 		_ = secure.CloseWrite()
 	}
 	_, err = io.ReadFull(c, make([]byte, 1))

@@ -9,8 +9,8 @@ import (
 // nanosecond, stands for the expiry itself.
 var warnBefore = []time.Duration{1, 24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
-// Expiry produces one warning each at 30 days, 7 days and one day before a certificate expires, and
-// one when it has expired. The zero value is ready to use.
+// Expiry produces a warning 30 days, 7 days and one day before a certificate expires, and a last
+// warning once the certificate has expired. The zero value is ready to use.
 type Expiry struct {
 	// end is the expiry time of the certificate being tracked.
 	end time.Time

@@ -14,8 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// FlagNames holds the flag names and advice that explanations of failed handshakes use for one kind
-// of port.
+// FlagNames holds the flag names and advice for one kind of port. They are used to explain failed
+// handshakes.
 type FlagNames struct {
 	// CA is the flag for the CAs that sign the other side's certificates.
 	CA string
@@ -86,8 +86,8 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 	}
 }
 
-// ExplainServer describes in one line why a handshake with a server failed and how to fix it.
-// speaksTLS is false if the server never started a handshake.
+// ExplainServer describes in one line why a handshake with a server failed and how to fix it. The
+// speaksTLS result is false if the server never started a handshake.
 func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	var bad *tls.CertificateVerificationError
 	var record tls.RecordHeaderError

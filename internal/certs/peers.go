@@ -26,7 +26,7 @@ type Peers struct {
 	role  string
 
 	reloading sync.Mutex
-	// sum is the checksum of the files that current was built from.
+	// sum is the checksum of the files from which the current settings were built.
 	sum     [sha256.Size]byte
 	current atomic.Pointer[tls.Config]
 }
@@ -61,8 +61,8 @@ func (p *Peers) Use() Use {
 	return PrefersTLS
 }
 
-// RoleOf returns the DNS name that marks a certificate as belonging to a replica. cluster is the
-// value of -cluster-tls-name.
+// RoleOf returns the DNS name that marks a certificate as belonging to a replica. The cluster
+// argument is the value of -cluster-tls-name.
 func RoleOf(cluster string) string { return "replica." + cluster }
 
 // NewPeers loads a replica's certificate, key and CA. All three files are required.
@@ -91,8 +91,8 @@ func (p *Peers) Client() *tls.Config {
 		RootCAs:    now.ClientCAs,
 		ServerName: p.role,
 		// Use a callback instead of the Certificates field. With the field, crypto/tls sends no
-		// certificate unless the server trusts its CA, and the server then cannot report what is
-		// wrong with the certificate.
+		// certificate unless the server trusts the certificate's CA, and the server then cannot
+		// report what is wrong with the certificate.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &now.Certificates[0], nil
 		},
@@ -136,8 +136,8 @@ func (p *Peers) checkRole(c tls.ConnectionState) error {
 	return nil
 }
 
-// check returns an error if replicas with the same CAs would reject the certificate. It ignores
-// expiry, which the Expiry type reports instead.
+// check returns an error if replicas with the same CAs would reject the certificate. An expired
+// certificate passes this check; the Expiry type reports it instead.
 func (p *Peers) check(l *loaded) error {
 	between := x509.NewCertPool()
 	for _, der := range l.pair.Certificate[1:] {

@@ -42,7 +42,7 @@ type Server struct {
 	minVersion uint16
 
 	reloading sync.Mutex
-	// sum is the checksum of the files that current was built from.
+	// sum is the checksum of the files from which the current settings were built.
 	sum     [sha256.Size]byte
 	current atomic.Pointer[tls.Config]
 }
@@ -129,8 +129,8 @@ type loaded struct {
 	sum [sha256.Size]byte
 }
 
-// load reads and parses the files. It returns a nil result after an error, and also if the files
-// still have the given checksum.
+// load reads and parses the files. The result is nil if there is an error, or if the files still
+// have the given checksum.
 func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 	c, sum, err := f.read()
 	if err != nil || sum == former {

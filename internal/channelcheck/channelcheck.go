@@ -1,9 +1,9 @@
 // Package channelcheck makes sure that nsqds learn the channels of new topics.
 //
-// When an nsqd creates a topic, it fetches the topic's channels from a lookupd over plain HTTP. If
-// that request fails (the lookupd is down or not yet connected, rejects the request, or redirects
-// to HTTPS with a certificate that the nsqd does not trust), the nsqd creates the topic without
-// them, and those channels miss the first messages.
+// When an nsqd creates a topic, it fetches the topic's channels from a lookupd over plain HTTP.
+// That request fails if the lookupd is down or not yet connected, rejects the request, or redirects
+// to HTTPS with a certificate that the nsqd does not trust. The nsqd then creates the topic without
+// its channels, and those channels miss the first messages.
 //
 // The package warns about nsqds whose requests fail, and can optionally create the missing channels
 // on the nsqd.
@@ -33,17 +33,19 @@ const (
 
 // Config configures a Check. SharedName, Registry, TLS and Host are optional.
 type Config struct {
-	// Nsqds returns the names of the identified nsqds by IP address. It may take a few
+	// Nsqds returns the names of the identified nsqds by IP address. The call may take a few
 	// milliseconds.
 	Nsqds    func() map[netip.Addr]string
 	Logger   *slog.Logger
 	Counters *counters.Set
 
-	// SharedName reports whether other replicas announce the same address as this one. It may block.
+	// SharedName reports whether other replicas announce the same address as this one. The call may
+	// block.
 	SharedName func() bool
 
-	// Registry returns a function that lists a topic's channels. The lists are at least as recent
-	// as the call to Registry. If Registry is nil, no channels are created on nsqds.
+	// Registry returns a function that lists a topic's channels. The lists reflect the registry at
+	// the time of the call to Registry, or later. If Registry is nil, no channels are created on
+	// nsqds.
 	Registry func(context.Context) (channels func(topic string) []string, err error)
 	// TLS holds the files for connecting to nsqds that require TLS. See nsqdapi.NewHTTP.
 	TLS  certs.Files
@@ -91,7 +93,7 @@ func New(cfg Config) *Check {
 	}
 }
 
-// Redirected records a request that was redirected to HTTPS. client is host:port.
+// Redirected records a request that was redirected to HTTPS. The client argument is host:port.
 func (c *Check) Redirected(client string) { c.note(client, notFollowed) }
 
 // Refused records a request that was denied by the auth file.
@@ -120,9 +122,9 @@ func (c *Check) note(client string, p *problem) {
 	}
 }
 
-// Run logs a warning for each nsqd that cannot fetch channels, and does not repeat it until that
-// nsqd has succeeded. When ctx is canceled, Run stops the goroutines that create channels and
-// returns.
+// Run logs a warning for each nsqd that cannot fetch channels, and does not repeat the warning
+// until a request from that nsqd has succeeded. When ctx is canceled, Run stops the goroutines that
+// create channels and returns.
 func (c *Check) Run(ctx context.Context) error {
 	defer c.creator.close()
 	t := time.NewTicker(followTime / 2)
@@ -140,8 +142,8 @@ func (c *Check) Run(ctx context.Context) error {
 func (c *Check) check(now time.Time) {
 	due := c.takeDue(now)
 	if len(due) > 0 && c.cfg.SharedName != nil && c.cfg.SharedName() {
-		// Behind a load balancer, a client may have followed the redirect to another replica. So do
-		// not report redirects that seem not to have been followed.
+		// Behind a load balancer, a client may have followed the redirect to another replica, which
+		// this replica cannot see. So do not report clients that appear to have ignored a redirect.
 		maps.DeleteFunc(due, func(_ netip.Addr, a asked) bool { return a.problem == notFollowed })
 	}
 	if len(due)+c.Lacking() == 0 {

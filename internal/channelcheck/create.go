@@ -28,7 +28,7 @@ const (
 	requestTime = 5 * time.Second
 )
 
-// Session is an nsqd's connection, with the same methods as in package tcpproto.
+// Session is an nsqd's connection. It has the same methods as tcpproto.Session.
 type Session interface {
 	Register(topic, channel string) (pending bool, err error)
 	Unregister(topic, channel string) (pending bool, err error)
@@ -59,9 +59,10 @@ func (c *creator) close() {
 }
 
 // Watch wraps the session of the nsqd with the given HTTP address. When the nsqd registers a topic,
-// the wrapper creates on the nsqd any of the topic's channels that only the registry has. It does
-// so once per topic and session. The requests are idempotent, so it does no harm that every replica
-// connected to the nsqd sends them. Without Config.Registry, Watch returns the session unwrapped.
+// the wrapper finds the topic's channels that are in the registry but not on the nsqd, and creates
+// them on the nsqd. This happens once per topic and session. Every replica connected to the nsqd
+// sends the same requests, which is harmless because they are idempotent. Without Config.Registry,
+// Watch returns the session unwrapped.
 func (c *Check) Watch(nsqd string, s Session) Session {
 	if c.cfg.Registry == nil {
 		return s
@@ -156,7 +157,7 @@ func (s *session) end() {
 	clear(s.waiting)
 }
 
-// work checks each topic when it is due, and returns when none is waiting.
+// work checks each topic when the topic is due, and returns when no topic is waiting.
 func (s *session) work() {
 	for await.Sleep(s.check.creator.ctx, settleTime/10) {
 		due, more := s.takeDue(time.Now())
@@ -172,8 +173,8 @@ func (s *session) work() {
 	}
 }
 
-// takeDue removes and returns the topics that are due. If no topic is waiting, it returns false,
-// and the work method must then exit.
+// takeDue removes and returns the topics that are due. If no topic is waiting, takeDue returns
+// false, and the work method must then exit.
 func (s *session) takeDue(now time.Time) (due map[string]*registered, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

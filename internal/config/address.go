@@ -21,8 +21,8 @@ func split(address string) (host, port string) {
 	return strings.Trim(address, "[]"), ""
 }
 
-// suggestAddress returns text to append to an error message, which suggests the given address as a
-// correction. It returns "" if that address is invalid too.
+// suggestAddress returns a suffix for an error message. The suffix suggests the given address as a
+// correction, and is "" if that address is invalid too.
 func suggestAddress(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

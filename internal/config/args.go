@@ -47,8 +47,8 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 }
 
 // readFlags returns the values on the command line by option name, and the arguments that belong to
-// no flag. Unlike package flag, it keeps reading after a stray argument, because a later flag may
-// be a security setting.
+// no flag. Unlike the flag package, readFlags keeps reading after a stray argument, because a later
+// flag may be a security setting.
 func (p *parser) readFlags(args []string) (line map[string]typed, words []string, err error) {
 	line = map[string]typed{}
 	for len(args) > 0 {

@@ -12,8 +12,9 @@ import (
 var flagOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(?:^| )-[a-z]+(?:-[a-z]+)*`)
 
 // asTyped rewrites Validate's error to name each setting the way the operator wrote it: as a flag,
-// a variable or a file key. In each line of the error, the first setting also gets its location.
-// Any setting in that line that the operator did not set is spelled in the same style as the first.
+// a variable or a file key. In each line of the error, the first setting is also labeled with the
+// place where it was set. If the line also names a setting that the operator did not set, that
+// setting is spelled in the same style as the first.
 func (p *parser) asTyped(err error) error {
 	if err == nil {
 		return nil

@@ -144,8 +144,8 @@ func hostOnly(address string) error {
 	return nil
 }
 
-// listenAddress accepts host:port, where an empty host means every interface and port 0 a free port.
-// If the port is missing, its error suggests usualPort.
+// listenAddress returns a check that accepts host:port. An empty host means every interface, and
+// port 0 means any free port. If the port is missing, the error suggests usualPort.
 func listenAddress(usualPort string) check {
 	return checkOf(func(address string) error {
 		host, port, err := net.SplitHostPort(address)

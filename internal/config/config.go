@@ -10,8 +10,8 @@ import (
 // ErrVersion is returned by Parse after it has printed the version.
 var ErrVersion = errors.New("version shown")
 
-// Config holds every setting. Get one from Parse or Default. The options table documents the meaning
-// of each field, in the row that points to it.
+// Config holds every setting. Get one from Parse or Default. Each field is documented by its row in
+// the options table.
 type Config struct {
 	Lookup
 	Security Security
@@ -51,10 +51,11 @@ type Security struct {
 	// MinVersion ranges from "tls1.0" to "tls1.3".
 	MinVersion string
 
-	// AuthFile and NetworksFile are optional TOML files, which packages auth and networks read.
+	// AuthFile and NetworksFile are optional TOML files, read by the auth and networks packages.
 	AuthFile     string
 	NetworksFile string
-	// AllowNsqd lists the CIDR ranges from which nsqds may connect. If it is empty, all may.
+	// AllowNsqd lists the CIDR ranges from which nsqds may connect. An empty list allows all
+	// addresses.
 	AllowNsqd []string
 	// ProxyProtocolFrom lists the CIDR ranges of the proxies that send a PROXY protocol header.
 	ProxyProtocolFrom []string
@@ -79,7 +80,8 @@ type Log struct {
 	Format string
 	Prefix string
 
-	// Warnings describes input that Parse accepted but that may be a mistake. The caller should log them.
+	// Warnings describes input that Parse accepted but that may be a mistake. The caller should log the
+	// warnings.
 	Warnings []string
 }
 
@@ -141,7 +143,7 @@ func Default(hostname string) Config {
 }
 
 // defaults returns the presets of the options table and the defaults that are derived from the
-// hostname. The complete method later adds the defaults that depend on other settings.
+// hostname. Defaults that depend on other settings are added later, by Config.complete.
 func defaults(hostname string) Config {
 	var c Config
 	for _, o := range options() {

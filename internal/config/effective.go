@@ -9,7 +9,7 @@ import (
 )
 
 // Effective returns the settings as a -config file, noting the source of each. Settings that were
-// not given are commented out, so the file still means the same on a machine with other defaults.
+// not given are commented out, so that a machine with other defaults keeps its own.
 func (c *Config) Effective() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# The settings of %s and the source of each. Commented-out lines show defaults.\n",

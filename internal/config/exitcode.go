@@ -3,8 +3,8 @@ package config
 import "strconv"
 
 // ExitCode returns the value of -settings-exit-code, or the given default if the setting is missing
-// or invalid. It is needed when Parse has failed, so it reads only the environment and the command
-// line.
+// or invalid. ExitCode must work after Parse has failed, so it reads only the environment and the
+// command line.
 func ExitCode(args, environ []string, preset int) int {
 	const name = "settings-exit-code"
 	p := newParser()

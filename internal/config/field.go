@@ -14,8 +14,8 @@ import (
 type duration = time.Duration
 
 // field reads and writes one value of a Config. Flags and environment variables supply strings, and
-// TOML also supplies int64, bool and []any. Every field accepts a string, because nsqlookupd does
-// so in its file (mreiferson/go-options, options.go).
+// TOML also supplies int64, bool and []any. Every field accepts a string, because nsqlookupd
+// accepts a string for every setting in its file (mreiferson/go-options, options.go).
 type field interface {
 	set(c *Config, value any) error
 	get(c *Config) any
@@ -235,7 +235,7 @@ func (f listField) show(c *Config) string {
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
-// ignored is the field of an option that is not stored in the Config.
+// ignored is the field type for an option that is not stored in the Config.
 type ignored struct{ boolean bool }
 
 func (ignored) set(*Config, any) error { return nil }

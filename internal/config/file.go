@@ -132,8 +132,8 @@ func (p *parser) noteSlip(at place, candidates []option) {
 	p.slips = append(p.slips, slip{at: at, candidates: candidates, spell: option.key})
 }
 
-// checkTable rejects a setting inside a TOML table, where it would have no effect. It allows the
-// settings that nsqlookupd or nsqd also have, because the table may be meant for those programs.
+// checkTable rejects a setting inside a TOML table, where it would have no effect. Settings that
+// nsqlookupd or nsqd also have are allowed, because the table may be meant for those programs.
 func (p *parser) checkTable(f settingsFile, key toml.Key) {
 	last := strings.ReplaceAll(key[len(key)-1], "-", "_")
 	for _, o := range p.options {
@@ -167,7 +167,7 @@ func (p *parser) checkTable(f settingsFile, key toml.Key) {
 var oneSetting = regexp.MustCompile(
 	`^[ \t{]*-{0,2}["']?([A-Za-z][A-Za-z0-9_-]*)["']?[ \t\x{a0}]*([:=]?)[ \t]*(.*?)[ \t,}]*( #.*)?$`)
 
-// syntax turns a TOML syntax error into one that suggests the corrected line, if it can.
+// syntax rewrites a TOML syntax error to suggest the corrected line, where possible.
 func (f settingsFile) syntax(wrong toml.ParseError) error {
 	at := max(wrong.Position.Line, 1)
 	for i, line := range strings.Split(f.text, "\n")[at-1:] {

@@ -8,7 +8,7 @@ type place struct {
 	file string
 	// line is zero if it is unknown.
 	line int
-	// name is the setting as it was spelled there: -join, RAFTLOOKUPD_JOIN or join.
+	// name is the setting as the operator spelled it: -join, RAFTLOOKUPD_JOIN or join.
 	name string
 }
 
@@ -32,14 +32,15 @@ type typed struct {
 // given maps the name of each explicitly set option to its location.
 type given map[string]place
 
-// Given reports whether the named setting was set explicitly, even if to its default.
+// Given reports whether the named setting was set explicitly, even if it was set to its default
+// value.
 func (g given) Given(name string) bool {
 	_, ok := g[name]
 	return ok
 }
 
 // Place returns the location and the spelling of the named setting, for messages. If the setting
-// was not given, it returns the flag.
+// was not given, Place returns the flag's name.
 func (g given) Place(name string) string {
 	if at, ok := g[name]; ok {
 		return at.String()

@@ -82,7 +82,7 @@ func (p *parser) find(settings map[string]*string, line, env map[string]typed) e
 
 const readyPath = "/readyz"
 
-// withPath returns the URL, with readyPath if it has no path.
+// withPath returns the URL, and appends readyPath if the URL has no path.
 func withPath(url string) string {
 	_, rest, _ := strings.Cut(url, "://")
 	if _, path, _ := strings.Cut(rest, "/"); path == "" {

@@ -53,8 +53,9 @@ func Examples() []Use {
 	}
 }
 
-// printHelp writes the help, wrapped to the terminal. Unless verbose is set, it describes only the
-// common flags. It always names every flag, because scripts search the help to detect features.
+// printHelp writes the help, wrapped to the terminal. If verbose is false, only the common flags
+// are described. The help always names every flag, because scripts search the help to detect
+// features.
 func printHelp(out io.Writer, options []option, verbose bool) error {
 	width := defaultHelpWidth
 	if f, ok := out.(*os.File); ok {
@@ -142,7 +143,7 @@ type helpText struct {
 	width int
 }
 
-// describe writes flags in the layout of package flag, which nsqlookupd's help also has.
+// describe writes flags in the layout of the flag package, as nsqlookupd's help does.
 func (h *helpText) describe(options []option) {
 	preset := Default("")
 	for _, o := range options {
@@ -170,8 +171,8 @@ func (h *helpText) command(line string) {
 	h.wrap(words, "  ", "      ", ` \`)
 }
 
-// wrap writes the words, breaking lines at h.width. It takes one prefix for the first line and
-// another for all other lines. The continuation string is appended to every line but the last. A
+// wrap writes the words, breaking lines at h.width. The first line has its own prefix, and all
+// other lines start with indent. The continuation string is appended to every line but the last. A
 // word that is too long overflows its line.
 func (h *helpText) wrap(words []string, first, indent, continuation string) {
 	line := first + words[0]

@@ -18,10 +18,10 @@ type option struct {
 	// string in the file selects that default, because nsqlookupd's example file sets such an option to
 	// "".
 	computed string
-	// check validates the value on its own, and may be nil. Combinations of settings are checked by
-	// Validate.
+	// The check function validates the value in isolation, and may be nil. Combinations of settings
+	// are checked by Validate.
 	check check
-	// common marks the flags that the short help describes.
+	// The common field marks the flags that the short help describes.
 	common bool
 	// flagOnly excludes the setting from both the environment and the file. notFile excludes it from the
 	// file only.
@@ -69,8 +69,8 @@ type Option struct {
 	// Arg is the placeholder for the value. It is empty for a boolean flag.
 	Arg   string
 	Usage string
-	// Default is the default value, or a description of it if it is computed. It is empty if the default
-	// is an empty value or false.
+	// Default is the default value, or a description if the default is computed. The field is empty if
+	// the default is an empty value or false.
 	Default string
 	// Env and Key are the environment variable and the file key. Each is empty if there is none.
 	Env, Key string

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// paraphrasedBy returns the settings that an unknown name may be a paraphrase of, best match first.
+// paraphrasedBy returns the settings that an unknown name may be paraphrasing, best match first.
 func (p *parser) paraphrasedBy(name string) []option {
 	if setting, ok := foreignTerms[separators.ReplaceAllString(strings.ToLower(name), "-")]; ok {
 		return []option{p.option(setting)}
@@ -80,8 +80,8 @@ func (o option) protects() bool {
 var (
 	protectionWords = []string{"auth", "tls", "allow", "gossip", "cert", "ca", "key"}
 
-	// foreignTerms are other servers' names for our security settings. They are matched as whole
-	// terms because their individual words, such as "user" or "access", are common in unrelated
+	// foreignTerms are other servers' names for our security settings. Only a whole term matches,
+	// because its individual words, such as "user" or "access", may be common in unrelated
 	// variables.
 	foreignTerms = map[string]string{
 		"tokens-file":   "auth-file",

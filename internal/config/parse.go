@@ -16,14 +16,14 @@ const (
 )
 
 // Parse returns the validated Config for a command line (without the program name), an environment
-// ("KEY=value") and the file that either of them names. For -help and -version, it prints to out
-// and returns flag.ErrHelp or ErrVersion. Any other error is a usage error with one line per
-// problem.
+// ("KEY=value") and the file that either of them names. For -help and -version, Parse prints to the
+// given writer and returns flag.ErrHelp or ErrVersion. Any other error is a usage error with one
+// line per problem.
 func Parse(args, environ []string, out io.Writer) (Config, error) {
 	return newParser().parse(args, environ, out)
 }
 
-// ParseFor is like Parse on a machine with the given hostname, on which some defaults depend.
+// ParseFor is like Parse, but uses the given hostname for the defaults that depend on the hostname.
 func ParseFor(hostname string, args, environ []string, out io.Writer) (Config, error) {
 	p := newParser()
 	p.config = defaults(hostname)
@@ -52,7 +52,7 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 	p.apply(line)
 	p.rejectSlips()
 	p.config.complete(p.given)
-	// Skip validation after a parse error, which would otherwise be reported twice.
+	// Skip validation after a parse error, because validation would report the same mistake again.
 	if len(p.problems) == 0 {
 		p.problems = append(p.problems, p.asTyped(p.config.Validate()))
 	}
@@ -153,9 +153,9 @@ func (p *parser) unknownVariable(key, value string) {
 	p.warn("%s: ignored, because raftlookupd has no such setting", key)
 }
 
-// serviceVariablePattern matches the variables that Kubernetes sets in every container for a Service
-// named raftlookupd or raftlookupd-…, and that Docker sets for a link to a container with such a
-// name.
+// serviceVariablePattern matches automatically generated variables. Kubernetes sets them in every
+// container if there is a Service named raftlookupd or raftlookupd-…, and Docker sets them for a
+// link to a container with such a name.
 var serviceVariablePattern = regexp.MustCompile(
 	`^[^=]*(_SERVICE_(HOST|PORT)|_PORT_[0-9]+(_|=)|_PORT=.*://|_ENV_|_NAME=/[^/]+/[^/]+$)`)
 

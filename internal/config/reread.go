@@ -5,8 +5,8 @@ import (
 	"os"
 )
 
-// CanReread reports whether the command line or the environment names a configuration file that
-// can be read a second time, unlike a pipe.
+// CanReread reports whether the command line or the environment names a configuration file that can
+// be read a second time. A pipe, for example, cannot.
 func CanReread(args, environ []string) bool {
 	p := newParser()
 	line, err := p.parseArgs(args, io.Discard)

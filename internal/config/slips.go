@@ -21,9 +21,9 @@ type slip struct {
 	spell func(option) string
 }
 
-// rejectSlips reports an error for each probable misspelling (slip) of a setting that was not
-// given. If the correctly spelled setting was given too, the unknown name is assumed to serve
-// another purpose, such as a variable that a wrapper script passes on as a flag.
+// rejectSlips reports an error for each probable misspelling (slip) of a setting. If the correctly
+// spelled setting was given too, there is no error: the unknown name is assumed to serve another
+// purpose, such as a variable that a wrapper script passes on as a flag.
 func (p *parser) rejectSlips() {
 	for _, s := range p.slips {
 		if slices.ContainsFunc(p.options, func(o option) bool { return p.usesPathOf(o, s) }) {
@@ -52,7 +52,7 @@ func (p *parser) usesPathOf(o option, s slip) bool {
 // supersedes reports whether a probable misspelling can be ignored because the correctly spelled
 // setting was given too. There is one exception: a security setting that was merely set to its
 // default, such as auth_file = "" from a template. In that case the misspelling is ignored only if
-// it has the same value.
+// both spellings have the same value.
 func (p *parser) supersedes(o option, s slip) bool {
 	if !p.given.Given(o.name) {
 		return false
@@ -83,8 +83,8 @@ func (p *parser) checkPrefix(key, value string) {
 }
 
 // checkStrayWords rejects positional arguments that were meant to set one of raftlookupd's own
-// settings. It ignores other positional arguments, as nsqlookupd does. The mistake is reported even
-// if the setting is given elsewhere, because the command line would have overridden it.
+// settings. Other positional arguments are ignored, as in nsqlookupd. The mistake is reported even
+// if the setting is given elsewhere, because the command line would have overridden that value.
 func (p *parser) checkStrayWords(words []string) {
 	for _, word := range words {
 		for _, field := range strings.Fields(word) {
@@ -109,8 +109,8 @@ func (p *parser) checkStrayWords(words []string) {
 }
 
 // isDecoration reports whether r is a dash, quote, backslash or invisible character of any kind.
-// Such characters end up before a flag's name when it is copied from a formatted page or quoted
-// incorrectly.
+// Such characters end up before a flag's name when the flag is copied from a formatted page or
+// quoted incorrectly.
 func isDecoration(r rune) bool { return r > '~' || strings.ContainsRune(`-\'"`+"`", r) }
 
 // ownSettingLike returns the setting that a stray argument appears to name. It considers only

@@ -2,8 +2,8 @@ package config
 
 import "time"
 
-// checkUnit warns about a duration without a unit. It is not an error, because files written for
-// nsqlookupd or for earlier releases may contain such durations.
+// checkUnit warns about a duration without a unit. A missing unit is not an error, because files
+// written for nsqlookupd or for earlier releases may contain such durations.
 func (p *parser) checkUnit(o option, t typed) {
 	number, bare := t.value.(int64)
 	if _, duration := o.field.(durationField); duration && bare && number != 0 {

@@ -19,7 +19,7 @@ func (c *checker) checkMemberKeys() {
 		}
 	}
 	// A replica sends its full report only to peers that it trusts. A full report always includes
-	// the clock, so a report without one indicates distrust.
+	// the clock, so a report without the clock means that the sender does not trust this replica.
 	distrustsUs := func(m api.Member) bool {
 		r, responded := c.Reports[m.ID]
 		return responded && r.ClockMS == 0 && m.Key != ownKey && m.Key != ""
@@ -44,7 +44,7 @@ func (c *checker) checkMemberKeys() {
 }
 
 // checkRejections reports replicas that reject each other's keys or certificates. It blames the
-// replica that is involved in the most rejections, or all of them in a tie.
+// replica that is involved in the most rejections, or all such replicas if there is a tie.
 func (c *checker) checkRejections() {
 	for _, kind := range []string{KeyMismatch, Certificate} {
 		rejections := make(map[string]int)
@@ -85,7 +85,8 @@ func (c *checker) hasWorkingPeer(m api.Member) bool {
 // addRejected adds a KeyMismatch or Certificate finding about replicas that their peers reject.
 func (c *checker) addRejected(kind string, culprits []api.Member) {
 	f := api.Finding{Severity: api.Problem, Kind: kind}
-	// Do not advise resetting the leader if there is a choice, because it has the latest data.
+	// If there is a choice, advise resetting a replica other than the leader, because the leader
+	// has the latest data.
 	toReset := culprits[0]
 	for _, m := range culprits {
 		c.explained[m.ID] = true

@@ -11,22 +11,22 @@ import (
 const (
 	// RenewBefore is how long before its expiry a long-lived certificate is due for renewal.
 	RenewBefore = 30 * 24 * time.Hour
-	// renewFraction limits RenewBefore to an eighth of a certificate's lifetime, so that cert-manager,
-	// which by default renews when a third is left, acts first. deploy/monitoring/rules.yaml uses
-	// the same numbers.
+	// renewFraction limits RenewBefore to an eighth of a certificate's lifetime. By default,
+	// cert-manager renews when a third is left, so it acts before any finding appears.
+	// deploy/monitoring/rules.yaml uses the same numbers.
 	renewFraction = 8
 )
 
-// These phrases state what a certificate is used for in the details of a Certificate finding. They
-// must not change, because lookupctl doctor searches for them, including in findings from other
-// releases.
+// These phrases appear in the details of a Certificate finding, and state what the certificate is
+// used for. They must not change, because lookupctl doctor searches for them, even in findings from
+// other releases.
 const (
 	ForClients  = "for clients"
 	ForReplicas = "for other replicas"
 )
 
-// RenewalDue reports whether a certificate should have been renewed by now. from is the start of
-// its validity, or zero if that is not known.
+// RenewalDue reports whether a certificate should have been renewed by now. The from argument is
+// the start of the certificate's validity, or zero if that is not known.
 func RenewalDue(now, from, until time.Time) bool {
 	margin := RenewBefore
 	if !from.IsZero() {
@@ -87,8 +87,8 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 		}
 		report, responds := c.Reports[m.ID]
 		if !responds && !m.Alive && until.After(c.Now) {
-			// The replica is down and has no report, so the certificate's lifetime is unknown. It
-			// may also have been renewed in the meantime.
+			// The replica is down and has no report, so the certificate's lifetime is unknown. The
+			// certificate may also have been renewed in the meantime.
 			continue
 		}
 		all = append(all, certificate{m, ForReplicas, report.ClusterFrom, until})
@@ -100,8 +100,8 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 	return all
 }
 
-// renewalFinding returns a finding that asks to renew certs. The predicate argument is the end of
-// the headline.
+// renewalFinding returns a finding that asks the operator to renew the given certificates. The
+// predicate argument is the end of the headline.
 func renewalFinding(certs []certificate, predicate string) api.Finding {
 	var details, owners []string
 	for _, cert := range certs {

@@ -12,26 +12,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Replica is a placeholder for the name of the reporting replica in the text of a Condition.
+// Replica is a placeholder in the text of a Condition. It stands for the name of the reporting
+// replica.
 const Replica = "{replica}"
 
 const (
 	// maxConditionText is the length in bytes to which each text of a condition is truncated.
 	maxConditionText = 600
-	// maxConditionsSize bounds the JSON of one replica's conditions. A response between replicas
-	// holds 64 KiB, and may relay the reports of all other replicas.
+	// maxConditionsSize bounds the JSON of one replica's conditions. A response between replicas is
+	// limited to 64 KiB, and may have to relay the reports of all other replicas.
 	maxConditionsSize = 4 << 10
 )
 
-// Condition is a fault that only one replica can observe. It travels in that replica's Report and
-// becomes a finding on every replica. It carries its own text, so a replica can show a kind that
-// its version does not know. Every client with access to the status sees the text, so it must not
-// contain secrets or topic names.
+// Condition is a fault that only one replica can observe. The condition travels in that replica's
+// Report and becomes a finding on every replica. It carries its own text, so that an older release
+// can display a kind that it does not know. Every client with access to the status sees the text,
+// so the text must not contain secrets or topic names.
 type Condition struct {
 	Kind     string       `json:"kind"`
 	Severity api.Severity `json:"severity"`
-	// Subject distinguishes conditions of one kind on one replica, for example by file. It may be
-	// empty.
+	// Subject distinguishes conditions of one kind on one replica, for example by file. Subject may
+	// be empty.
 	Subject string `json:"subject,omitempty"`
 
 	// What, Why and Do are the text of the finding, and may contain the Replica placeholder. The
@@ -40,8 +41,8 @@ type Condition struct {
 	Why  string `json:"why"`
 	Do   string `json:"do"`
 
-	// RootCause marks a condition that explains other symptoms. It suppresses the generic findings
-	// about a replica that is not ready, is behind or cannot commit.
+	// RootCause marks a condition that explains other symptoms. Such a condition suppresses the
+	// generic findings about a replica that is not ready, is behind or cannot commit.
 	RootCause bool `json:"root_cause,omitempty"`
 }
 
@@ -60,7 +61,8 @@ type activeCondition struct {
 	expires time.Time
 }
 
-// Set raises a condition until Clear is called. It replaces one with the same kind and subject.
+// Set raises a condition until Clear is called. The new condition replaces any that has the same
+// kind and subject.
 func (c *Conditions) Set(condition Condition) { c.put(condition, time.Time{}) }
 
 // SetFor raises a condition that expires after ttl unless it is set again.

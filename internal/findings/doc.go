@@ -1,15 +1,15 @@
 // Package findings diagnoses a cluster. Each finding states what is wrong, what the impact is and how
 // to fix it.
 //
-// Every replica publishes a Report about itself and passes all the reports that it knows to the Of
-// function, so all replicas show the same findings in /cluster/status. The console, lookupctl, the
-// metrics and the log only present these findings and make no diagnosis of their own. One root
-// cause produces one finding: a replica that is unreachable because its certificate has expired is
-// not also reported as down.
+// Every replica publishes a Report about itself, and passes all the reports that it knows to the Of
+// function. All replicas therefore show the same findings in /cluster/status. The console,
+// lookupctl, the metrics and the log only present these findings and make no diagnosis of their
+// own. One root cause produces one finding: a replica that is unreachable because its certificate
+// has expired is not also reported as down.
 //
 // To add a kind of finding, list it in Kinds and then either add a check to the Of function or have
-// a component raise a Condition. ErrorLog reports repeated errors that neither of them covers, and
-// Tracker records when each finding first appeared.
+// a component raise a Condition. ErrorLog reports repeated errors that no check or condition
+// covers, and Tracker records when each finding first appeared.
 //
 // # Wording
 //

@@ -39,7 +39,7 @@ var digits = regexp.MustCompile(`[0-9]+`)
 type ErrorLog struct {
 	mu     sync.Mutex
 	series map[string]*errorSeries
-	// starts holds the incarnations that were last passed to ObserveStarts.
+	// The starts map holds the incarnations from the last call to ObserveStarts.
 	starts map[string]uint64
 }
 
@@ -54,7 +54,8 @@ type errorSeries struct {
 }
 
 // repeating reports whether the error has occurred often enough to be reported, and recently enough
-// that it may recur. What counts as recent depends on the gaps between its earlier occurrences.
+// that it may recur. What counts as recent depends on the gaps between the error's earlier
+// occurrences.
 func (s *errorSeries) repeating(now time.Time) bool {
 	linger := min(max(minErrorLinger, 2*s.longestGap), maxErrorGap)
 	return s.count >= minErrorCount && s.last.Sub(s.first) >= minErrorSpan && now.Sub(s.last) < linger
@@ -64,7 +65,8 @@ func (s *errorSeries) outranks(other *errorSeries) bool {
 	return cmp.Or(cmp.Compare(s.severity.Level(), other.severity.Level()), cmp.Compare(s.count, other.count)) > 0
 }
 
-// Watch returns a logger that writes to log and records its errors, whatever the log level is.
+// Watch returns a logger that writes to the given logger and also records each error, regardless of
+// the log level.
 func (l *ErrorLog) Watch(log *slog.Logger) *slog.Logger {
 	return slog.New(errorHandler{next: log.Handler(), errors: l})
 }
@@ -107,8 +109,9 @@ func (l *ErrorLog) Discount(found []api.Finding) {
 }
 
 // ObserveStarts takes the incarnation of each member by ID, and discards the recorded errors if a
-// replica has restarted, joined or left. Calls to a replica fail while it restarts, and the restart
-// may be over before any finding reports it.
+// replica has restarted, joined or left. Calls to a restarting replica are expected to fail.
+// Discount does not cover those errors, because the restart may be over before any finding reports
+// it.
 func (l *ErrorLog) ObserveStarts(starts map[string]uint64) {
 	if l == nil {
 		return

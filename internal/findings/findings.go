@@ -19,7 +19,8 @@ type Facts struct {
 	SlowWrite time.Duration
 	// Links holds the round-trip times that were measured between voters.
 	Links []Link
-	// Closed is the reason why this replica could not open its cluster or gossip port, if any.
+	// Closed explains why this replica could not open its cluster or gossip port. It is empty if
+	// there was no such failure.
 	Closed string
 	// Registry lists the nsqds, topics and channels that may need attention.
 	Registry Registry
@@ -36,15 +37,16 @@ type checker struct {
 	leader string
 	voting api.Voting
 	found  []api.Finding
-	// lockedOut is set if the other replicas reject this one, which therefore cannot tell their health.
+	// lockedOut is true if the other replicas reject this one. This replica then cannot tell whether
+	// they are healthy.
 	lockedOut bool
-	// explained holds the IDs of the replicas whose trouble already has a finding. Later checks skip
-	// them, so that the symptoms of a known cause are not reported as well.
+	// The explained set holds the IDs of the replicas whose fault already has a finding. Later
+	// checks skip these replicas, so that the symptoms of a known cause are not reported as well.
 	explained map[string]bool
 }
 
 // Of returns all findings, the most severe first. A finding's Since field is set only if the facts
-// reveal when the fault began. Otherwise Tracker fills it in.
+// reveal when the fault began. If they do not, Tracker fills in the field later.
 func Of(f Facts) []api.Finding {
 	f.Status.Voting = VotingOf(f)
 	c := &checker{

@@ -9,19 +9,20 @@ import (
 
 const (
 	// HangingWrite is the write latency at which a disk counts as hanging. A replica reports a
-	// hanging disk after two writes this slow, or after one that is three times as slow. Votes and
-	// a new leader's first entry must be written to disk, so such a replica needs seconds to win an
-	// election, if it can win at all.
+	// hanging disk after two writes this slow, or after a single write that takes three times as
+	// long. Votes and a new leader's first entry must be written to disk, so such a replica needs
+	// seconds to win an election, if it can win at all.
 	HangingWrite = time.Second
 	// FarBehind is the lag, in log entries, at which a voter cannot stand in for another one.
 	FarBehind = 1000
-	// Overdue is the Fitness.CannotLead of a replica that has just stopped responding. That is too
-	// early for a finding, but the replica must not be relied on when another one is stopped.
+	// Overdue is the value of Fitness.CannotLead for a replica that has just stopped responding. It
+	// is too early to report a finding about that replica, but the cluster must not rely on it
+	// while another replica is stopped.
 	Overdue = "has just stopped responding"
 )
 
-// CannotLead returns why a voter could not win an election in time, or "" if it could. Such a
-// voter does not count toward the quorum that must remain when another voter is stopped.
+// CannotLead returns why a voter could not win an election in time, or "" if it could. A voter that
+// cannot lead does not count toward the quorum that must remain when another voter is stopped.
 func CannotLead(m api.Member) string {
 	switch {
 	case m.Health != "" && m.Health != api.HealthHealthy:

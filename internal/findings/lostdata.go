@@ -12,7 +12,7 @@ const recoverAdvice = "restarting or waiting will not help; restore the lost dat
 	"if the data is lost for good, rebuild the cluster from one surviving replica: `raftlookupd recover -help`; " +
 	"on Kubernetes, follow the recovery steps in docs/kubernetes.md"
 
-// checkLostData reports voters that came back with empty data paths while there is no leader to
+// checkLostData reports voters that restarted with empty data paths while there is no leader to
 // admit them as new replicas.
 func (c *checker) checkLostData() {
 	if c.leader != "" {

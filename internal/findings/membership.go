@@ -12,8 +12,8 @@ import (
 // joinGrace is how long a new replica may take to join a cluster before that is reported.
 const joinGrace = 5 * time.Second
 
-// outsideClusterImpact is the text that follows a replica's name in the Why of a finding, when that
-// replica is not in a cluster.
+// outsideClusterImpact is the impact of a replica that is not in a cluster. The text follows the
+// replica's name in a finding's Why field.
 const outsideClusterImpact = " cannot serve lookups or accept nsqds"
 
 // checkNoCluster reports that this replica has not joined a cluster, or has joined one but has not
@@ -64,8 +64,8 @@ const (
 	noLeaderContact = " has not heard from its cluster's leader yet"
 )
 
-// checkUnknownReplicas reports replicas that appear in gossip but are not members: those that this
-// cluster has rejected, and those that belong to another cluster.
+// checkUnknownReplicas reports replicas that appear in gossip but are not members, either because
+// this cluster has rejected them or because they belong to another cluster.
 func (c *checker) checkUnknownReplicas() {
 	var foreign []string
 	strays := c.strays()

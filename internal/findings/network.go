@@ -10,14 +10,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Link is the connection from one voter to another, as measured by the first.
+// Link is the connection from one voter to another, as measured by the voter named in the From
+// field.
 type Link struct {
 	// From and To are replica names.
 	From, To  string
 	RoundTrip time.Duration
 	// Timeout is the -raft-timeout of the measuring replica.
 	Timeout time.Duration
-	// Needed is the -raft-timeout that this round trip requires, or zero if any will do.
+	// Needed is the -raft-timeout that this round trip requires, or zero if any timeout is long
+	// enough.
 	Needed time.Duration
 }
 
@@ -88,8 +90,8 @@ func (c *checker) checkDNS() {
 }
 
 // checkRaftTimeout reports replicas whose -raft-timeout is too short for the slowest link. It adds a
-// single finding, because all replicas should use the same value. A replica that has not reported
-// its timeout is included.
+// single finding, because all replicas should use the same value. The finding also names any replica
+// that has not reported its timeout.
 func (c *checker) checkRaftTimeout() {
 	if len(c.Links) == 0 {
 		return

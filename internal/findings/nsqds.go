@@ -10,10 +10,9 @@ import (
 )
 
 const (
-	// GoneFor is how long an offline nsqd keeps being reported if it was the last one to hold some
-	// topic.
+	// GoneFor is how long an offline nsqd is reported if it was the last nsqd to hold some topic.
 	GoneFor = 24 * time.Hour
-	// GoneBriefly is how long any other offline nsqd keeps being reported.
+	// GoneBriefly is how long any other offline nsqd is reported.
 	GoneBriefly = time.Hour
 
 	// nsqdRestartGrace is how long an nsqd may be offline before that is reported. A restart takes a
@@ -42,11 +41,11 @@ type Registry struct {
 type GoneNsqd struct {
 	Name string // broadcast_address:tcp_port
 	At   time.Time
-	// Topics lists the topics that have channels but have had no nsqd since this one disconnected.
+	// Topics lists the topics that have channels but have had no nsqd since this nsqd disconnected.
 	Topics []string
 }
 
-// WrongNsqd is an nsqd whose broadcast address consumers cannot connect to.
+// WrongNsqd is an nsqd that consumers cannot reach at its broadcast address.
 type WrongNsqd struct {
 	Name string // broadcast_address:tcp_port
 	// Host is the hostname of the nsqd's machine.
@@ -56,13 +55,13 @@ type WrongNsqd struct {
 }
 
 // MentionsNsqds reports whether a finding may name nsqds, clients or files. A client with access to
-// only some topics sees such a finding only if it is about those topics.
+// only some topics sees such a finding only if the finding is about those topics.
 func MentionsNsqds(f api.Finding) bool {
 	return slices.Contains([]string{NsqdGone, NsqdAddress, TLSHandshakes, RepeatedErrors, RestartBlocked}, f.Kind)
 }
 
-// checkOfflineNsqds reports all offline nsqds in one finding. Its severity is Problem if a topic is
-// left without any nsqd.
+// checkOfflineNsqds reports all offline nsqds in one finding. The finding's severity is Problem if
+// a topic is left without any nsqd.
 func (c *checker) checkOfflineNsqds() {
 	f := api.Finding{Severity: api.Warning, Kind: NsqdGone}
 	var lastHolders, others, drainCommands []string

@@ -79,7 +79,7 @@ func (c *checker) addDown(severity api.Severity, down []api.Member) {
 	c.add(f)
 }
 
-// checkReadiness reports live replicas that are not ready for a reason that no other finding covers.
+// checkReadiness reports live replicas that are not ready, unless another finding covers the reason.
 func (c *checker) checkReadiness() {
 	for _, m := range c.members {
 		switch {

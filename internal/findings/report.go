@@ -6,8 +6,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Report is what a replica publishes about itself in addition to its api.Member. Replicas of
-// different releases exchange reports, so fields may be added but never changed or removed.
+// Report is the information that a replica publishes about itself, in addition to its api.Member.
+// Replicas of different releases exchange reports, so fields may be added but never changed or
+// removed.
 type Report struct {
 	// Fault is the kind of finding that explains why the replica is not ready. It is empty if the
 	// replica is ready, or if no kind fits.
@@ -19,7 +20,7 @@ type Report struct {
 	// Temporary reports that the data path is deleted when the process exits.
 	Temporary bool `json:"temporary"`
 
-	// HTTPUntil is when the replica's certificate for clients expires.
+	// HTTPUntil is the expiry time of the certificate that the replica presents to clients.
 	HTTPUntil time.Time `json:"http_until,omitzero"`
 	OpenFiles uint64    `json:"open_files,omitempty"`
 	// MaxFiles is the limit on open files, or zero if it is unknown.
@@ -33,8 +34,8 @@ type Report struct {
 	// Lacking counts the nsqds that failed to fetch the channels of a new topic from the replica.
 	Lacking int `json:"lacking,omitempty"`
 
-	// Refused maps the ID of each replica that this one cannot connect to onto the reason. The
-	// reason is a kind of finding, or one of Silent, Expired and SeenExpired.
+	// Refused holds, by replica ID, the reason why this replica cannot connect to a peer. The
+	// reason is a kind of finding, or one of the constants Silent, Expired and SeenExpired.
 	Refused map[string]string `json:"refused,omitempty"`
 	Deleted []Deleted         `json:"deleted,omitempty"`
 
@@ -42,10 +43,11 @@ type Report struct {
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 	// WithoutQuorum is the replica's -without-quorum. It is empty before release 0.4.0.
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
-	// RestartLoops holds, by ID, the other replicas that this one has seen restart repeatedly.
+	// RestartLoops holds, by ID, the peers that this replica has observed restarting repeatedly.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`
-	// HTTPFrom and ClusterFrom are when the certificates for clients and for replicas became valid.
+	// HTTPFrom and ClusterFrom are the times at which the replica's certificates became valid. The
+	// first is presented to clients, and the second to other replicas.
 	HTTPFrom    time.Time `json:"http_from,omitzero"`
 	ClusterFrom time.Time `json:"cluster_from,omitzero"`
 

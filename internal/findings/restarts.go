@@ -22,8 +22,8 @@ func restartLoopOf(f Facts, id string) (loop RestartLoop, found bool) {
 	return loop, loop.Starts > 0
 }
 
-// checkRestartLoops reports replicas that keep restarting. The other checks miss them, because they
-// allow a grace period after every start.
+// checkRestartLoops reports replicas that keep restarting. The other checks miss such replicas,
+// because those checks allow a grace period after every start.
 func (c *checker) checkRestartLoops() {
 	for _, m := range c.members {
 		loop, found := restartLoopOf(c.Facts, m.ID)

@@ -28,7 +28,8 @@ func (c *checker) checkVoterCount() {
 		})
 		return
 	}
-	// A single replica is no worse than a single nsqlookupd, so only the summary mentions it.
+	// A single replica is no worse than a single nsqlookupd, so it gets a mention in the summary
+	// but no finding.
 	n := c.voting.Voters
 	if f, wrong := NumberOfVoters(n); wrong && n > 1 {
 		if seed := c.Status.Addresses.Gossip; seed != "" {
@@ -38,8 +39,8 @@ func (c *checker) checkVoterCount() {
 	}
 }
 
-// NumberOfVoters returns a finding and true if n is a poor number of voters, which means one or an
-// even number.
+// NumberOfVoters returns a finding and true if n is a poor number of voters. Poor numbers are 1 and
+// all even numbers.
 func NumberOfVoters(n int) (f api.Finding, wrong bool) {
 	f = api.Finding{Severity: api.Warning, Kind: Voters, Do: "add a replica"}
 	switch {
@@ -145,8 +146,8 @@ func (c *checker) checkAddresses() {
 }
 
 // isSharedName reports whether an address that several replicas advertise belongs to a load balancer
-// or Service for clients. Two cases rule that out: replicas also use the address to reach each
-// other, or its host is the machine of exactly one replica. The second case arises when a
+// or Service for clients. The result is false if replicas also use the address to reach each other.
+// It is also false if the address names the machine of exactly one replica, as happens when a
 // configuration file is copied.
 func (c *checker) isSharedName(address string) bool {
 	owners := 0

@@ -7,9 +7,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Stray is a former member of the reporting replica's cluster that now runs under the same ID in
-// another cluster. Only "raftlookupd recover" moves an ID to another cluster, so an unrelated cluster
-// that merely reuses an address is never mistaken for a stray.
+// Stray is a former member of the reporting replica's cluster. The stray now runs under the same ID
+// in another cluster. Only "raftlookupd recover" moves an ID to another cluster, so an unrelated
+// cluster that merely reuses an address is never mistaken for a stray.
 type Stray struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
@@ -35,7 +35,7 @@ func (c *checker) strays() []Stray {
 	return all
 }
 
-// checkSplitBrain reports replicas that raftlookupd recover has separated from this cluster.
+// checkSplitBrain reports replicas that were separated from this cluster by "raftlookupd recover".
 func (c *checker) checkSplitBrain() {
 	var names []string
 	for _, stray := range c.strays() {

@@ -14,11 +14,11 @@ const (
 	// a line of 80 columns.
 	MaxHeadline = 70
 
-	// maxNames is the number of replicas or addresses that one list in a finding names.
+	// maxNames is the maximum number of replicas or addresses in one list in a finding.
 	maxNames = 5
-	// maxTopics is the number of topics that a finding names.
+	// maxTopics is the maximum number of topics named in a finding.
 	maxTopics = 10
-	// maxCommands is the number of similar commands that a finding suggests.
+	// maxCommands is the maximum number of similar commands suggested in a finding.
 	maxCommands = 3
 )
 
@@ -30,8 +30,8 @@ func Headline(what string) (headline, details string) {
 }
 
 // nameReplicas replaces the Replica placeholder in a finding's What field with the given names. If
-// the names would make the headline too long, the headline only counts the replicas and the details
-// name them.
+// the names would make the headline too long, the headline gives only the number of replicas, and
+// the names move to the details.
 func nameReplicas(what string, names []string) string {
 	list := joinNames(names)
 	headline, details := Headline(what)
@@ -90,7 +90,8 @@ func plural(n int, one, several string) string {
 
 func isOrAre(n int) string { return plural(n, "is", "are") }
 
-// formatDuration formats the magnitude of d with less precision the longer it is: "6s", "1h5m", "3 days".
+// formatDuration formats the absolute value of d. Longer durations get less precision: "6s", "1h5m", "3
+// days".
 func formatDuration(d time.Duration) string {
 	d = d.Abs().Round(time.Second)
 	switch {
@@ -110,8 +111,9 @@ func capitalize(text string) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
-// Quote returns text as a single shell word. Names arrive over the network, and operators paste the
-// commands that contain them. A word that looks like a flag is preceded by "--".
+// Quote returns text as a single shell word. Quoting is needed because names arrive over the
+// network, and operators paste commands that contain those names into a shell. A word that looks
+// like a flag is preceded by "--".
 func Quote(text string) string {
 	text = strings.Map(func(r rune) rune {
 		// Escape backticks too, because they delimit the command in a finding's Do field.

@@ -15,7 +15,8 @@ import (
 // UnheldChannel is a channel that no nsqd holds, although some nsqd holds its topic.
 type UnheldChannel struct {
 	Topic, Channel string
-	// Deleted reports that the channel was deleted on the nsqds, as opposed to never created there.
+	// Deleted is true if the channel was deleted on the nsqds, and false if it was never created
+	// there.
 	Deleted bool
 }
 
@@ -57,8 +58,8 @@ func (c *checker) checkIdleTopics() {
 	})
 }
 
-// checkUnheldChannels reports channels that exist in the registry but on no nsqd. Every nsqd that
-// creates their topic from now on will create them too.
+// checkUnheldChannels reports channels that exist in the registry but on no nsqd. From now on,
+// every nsqd that creates the topic will also create these channels.
 func (c *checker) checkUnheldChannels() {
 	var deleted, declared []UnheldChannel
 	for _, channel := range c.Registry.Unheld {

@@ -10,7 +10,7 @@ import (
 
 const (
 	// flapWindow is how long a finding may disappear and still count as the same one when it returns.
-	// Measurements tend to hover around their thresholds.
+	// Findings flap because measurements tend to hover around their thresholds.
 	flapWindow = 10 * time.Second
 	// logInterval is the time between two log messages about the same finding.
 	logInterval = time.Minute
@@ -42,9 +42,9 @@ func trackingKey(f api.Finding) string {
 	return strings.Join(parts, "\n")
 }
 
-// Date records the current findings and fills in their Since fields. If a finding already has a
-// Since, that value is normally kept. It is replaced by the recorded value only if the two are
-// within flapWindow, so that rounding does not make the time jitter.
+// Date records the current findings and fills in their Since fields. A Since field that is already
+// set is normally kept. However, if it is within flapWindow of the recorded time, the recorded time
+// is used, so that rounding does not make the time jitter.
 func (t *Tracker) Date(now time.Time, found []api.Finding) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 )
 
 // maxExhaustiveVoters is the largest number of voters for which VotingOf tries every combination of
-// failures. In larger clusters it ignores partitions.
+// failures. In larger clusters, VotingOf ignores partitions.
 const maxExhaustiveVoters = 12
 
 // VotingOf computes the quorum and the fault tolerance of the cluster.
@@ -55,8 +55,8 @@ func VotingOf(f Facts) api.Voting {
 // reachability returns, for each voter, a bit set of the voters that it can reach, including itself.
 func reachability(f Facts, voters []api.Member) []uint {
 	blocked := func(a, b api.Member) bool {
-		// A peer that merely does not respond is not counted as partitioned. If it hangs, it will
-		// soon be reported as unhealthy instead.
+		// A peer that merely does not respond is not counted as partitioned. If the peer is hung,
+		// it will soon be reported as unhealthy instead.
 		reason := f.Reports[a.ID].Refused[b.ID]
 		return reason != "" && reason != Silent
 	}

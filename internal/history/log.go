@@ -20,7 +20,7 @@ const (
 // AllTopics is the topic of a record that concerns all topics.
 const AllTopics = "*"
 
-// Record describes one change. Fields that its kind does not use are empty.
+// Record describes one change. Fields that do not apply to the record's kind are empty.
 type Record struct {
 	// Index is the index of the log entry.
 	Index uint64 `json:"index"`
@@ -44,8 +44,8 @@ type Record struct {
 	Nsqd NsqdDetails `json:"-"`
 }
 
-// NsqdDetails holds what is still needed of an nsqd after it has left the registry, apart from the
-// address in Record.Producer.
+// NsqdDetails holds the information about an nsqd that is still needed after the nsqd has left the
+// registry. The nsqd's address is stored separately, in Record.Producer.
 type NsqdDetails struct {
 	Hostname string
 	HTTPPort int
@@ -57,8 +57,8 @@ func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind 
 // Node returns broadcast_address:http_port of the nsqd in a departure record.
 func (r *Record) Node() string { return r.Producer.Address + ":" + strconv.Itoa(r.Nsqd.HTTPPort) }
 
-// Producer is the broadcast address and TCP port of an nsqd. It is a struct rather than a string
-// because most records are never displayed.
+// Producer is the broadcast address and TCP port of an nsqd. Using a struct avoids formatting a
+// string for each record, since most records are never displayed.
 type Producer struct {
 	Address string
 	Port    int
@@ -93,26 +93,27 @@ type Log struct {
 	mu sync.RWMutex
 	// rings is indexed by kind.
 	rings [len(names)]ring
-	// last is the number of the newest record.
+	// The last field is the sequence number of the newest record.
 	last uint64
 }
 
 // ring holds the most recent records of one kind.
 type ring struct {
-	// records is in insertion order until it holds Kept records. After that it wraps around, and
-	// the next field is the position of the oldest record.
+	// The records slice is in insertion order until its length reaches Kept. After that it wraps
+	// around, and the field named next is the position of the oldest record.
 	records []numbered
 	next    int
 }
 
-// numbered gives a record a sequence number, because records of one entry share an index.
+// numbered gives a record a sequence number, because the index cannot order the records of a single
+// log entry.
 type numbered struct {
 	Record
 	number uint64
 }
 
-// Add atomically adds the records of one entry. Their index must not be lower than that of any
-// earlier record.
+// Add atomically adds the records of one log entry. The entry's index must not be lower than the
+// index of any earlier record.
 func (l *Log) Add(records ...Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -167,7 +168,7 @@ type Filter struct {
 	UpTo uint64
 	// Limit restricts the result to this many of the newest matches.
 	Limit int
-	// Visible, if set, selects the records of the topics for which it returns true.
+	// Visible, if set, restricts the result to the topics for which the function returns true.
 	Visible func(topic string) bool
 }
 
@@ -205,7 +206,7 @@ func (l *Log) Find(f Filter) []Record {
 	return records
 }
 
-// find appends the matching records to found, newest first.
+// find appends the matching records to the given slice, newest first.
 func (r *ring) find(f *Filter, found []*numbered) []*numbered {
 	at, before := r.next, len(found)
 	for range r.records {

@@ -1,11 +1,11 @@
 // Package host describes the machine that a program runs on: its network, hostname, fsync and boot clock.
 //
-// The daemon reaches all of these through one Host value, which it hands down to each component as a field. The zero
-// Host is the real machine. Tests substitute a machine of package simnet, so that whole clusters run inside one
-// testing/synctest bubble.
+// The daemon reaches all of these through one Host value, which it hands down to each component as a field. The
+// zero Host is the real machine. Tests substitute a simulated machine from the simnet package, so that whole
+// clusters run inside one testing/synctest bubble.
 //
-// Only setup goes through a Host. It returns the operating system's own listeners and connections without wrapping
-// them, so reads and writes cost nothing extra.
+// Only setup goes through a Host. A Host returns the operating system's own listeners and connections without
+// wrapping them, so reads and writes cost nothing extra.
 package host
 
 import (
@@ -21,15 +21,15 @@ type Host struct {
 	// Network replaces the operating system's network stack, resolver and hostname.
 	Network Network
 
-	// SyncHook is called before each sync of the file or directory at path. It may block to model a slow or hung disk.
-	// If it returns an error, the sync fails with that error.
+	// SyncHook is called before each sync of the file or directory at path. The hook may block to model a slow or
+	// hung disk. If it returns an error, the sync fails with that error.
 	SyncHook func(path string) error
 
 	// BootClock replaces the clock that SinceBoot reads.
 	BootClock func() time.Duration
 }
 
-// Sync makes a file durable. For a directory, it makes the names of its files durable.
+// Sync makes a file durable. If f is a directory, Sync makes the names of the files in it durable.
 func (h Host) Sync(f *os.File) error {
 	if err := h.BeforeSync(f.Name()); err != nil {
 		return err
@@ -46,8 +46,8 @@ func (h Host) SyncData(f *os.File) error {
 }
 
 // BeforeSync runs the sync hook on behalf of a library that syncs its own files, such as bbolt.
-// Call it just before the library commits, and skip the commit if it returns an error. On the real
-// machine it does nothing.
+// Call BeforeSync just before the library commits, and skip the commit if the result is an error.
+// On the real machine, BeforeSync does nothing.
 func (h Host) BeforeSync(path string) error {
 	if h.SyncHook == nil {
 		return nil

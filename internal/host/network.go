@@ -8,9 +8,9 @@ import (
 	"os"
 )
 
-// Network is a replacement for the operating system's network stack. Its methods follow their namesakes in packages
-// net and os, including the types of the addresses and errors that they return. Its stream connections implement
-// TCPConn and SendQueuer.
+// Network is a replacement for the operating system's network stack. Its methods behave like the functions of the
+// same names in the net and os packages, including the types of the addresses and errors that they return. Its
+// stream connections implement TCPConn and SendQueuer.
 type Network interface {
 	Listen(network, address string) (net.Listener, error)
 	ListenPacket(network, address string) (net.PacketConn, error)
@@ -36,7 +36,8 @@ func (h Host) ListenPacket(network, address string) (net.PacketConn, error) {
 	return net.ListenPacket(network, address)
 }
 
-// DialContext is like the method of a zero net.Dialer. It can serve as the DialContext of an http.Transport.
+// DialContext is like the DialContext method of a zero net.Dialer. Host.DialContext can serve as the
+// DialContext of an http.Transport.
 func (h Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if h.Network != nil {
 		return h.Network.DialContext(ctx, network, address)
@@ -67,7 +68,7 @@ func (h Host) DialTLS(ctx context.Context, network, address string, config *tls.
 	return c, nil
 }
 
-// LookupNetIP is like the method of net.DefaultResolver.
+// LookupNetIP is like net.DefaultResolver.LookupNetIP.
 func (h Host) LookupNetIP(ctx context.Context, network, name string) ([]netip.Addr, error) {
 	if h.Network != nil {
 		return h.Network.LookupNetIP(ctx, network, name)
@@ -75,7 +76,7 @@ func (h Host) LookupNetIP(ctx context.Context, network, name string) ([]netip.Ad
 	return net.DefaultResolver.LookupNetIP(ctx, network, name)
 }
 
-// LookupHost is like the method of net.DefaultResolver.
+// LookupHost is like net.DefaultResolver.LookupHost.
 func (h Host) LookupHost(ctx context.Context, name string) ([]string, error) {
 	if h.Network == nil {
 		return net.DefaultResolver.LookupHost(ctx, name)

@@ -6,8 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// TCPConn is the part of *net.TCPConn that simulated connections also implement. Assert this interface instead of the
-// concrete type.
+// TCPConn is the part of *net.TCPConn that simulated connections also implement. Use this interface in type
+// assertions, instead of the concrete type.
 type TCPConn interface {
 	net.Conn
 	CloseWrite() error
@@ -24,8 +24,8 @@ type SendQueuer interface {
 	SendQueue() (unacked int, reset bool)
 }
 
-// Unacked returns the number of bytes written to c that the peer has not acknowledged. It returns 0 if that is unknown,
-// so c must be the socket itself and not a wrapper.
+// Unacked returns the number of bytes written to c that the peer has not acknowledged. The result is 0 if that
+// number is unknown. It is always unknown for a wrapper, so c must be the socket itself.
 func Unacked(c net.Conn) int {
 	if simulated, ok := c.(SendQueuer); ok {
 		unacked, _ := simulated.SendQueue()

@@ -74,11 +74,11 @@ func (f AddressFacts) Translated() bool { return len(f.Outer) > 0 && !f.OneHost 
 func Reachable(ip netip.Addr) bool { return ip.IsGlobalUnicast() }
 
 // GatherFacts collects the addresses at which a listener on the given bind address (host:port) can
-// be reached. The seeds are the -join addresses, and lookUp resolves the hostname as LookUp does.
-// GatherFacts waits at most resolveWait for DNS.
+// be reached. The seeds are the -join addresses, and the lookUp callback resolves the hostname as
+// the LookUp function does. GatherFacts waits at most resolveWait for DNS.
 //
-// Go listens on both IPv4 and IPv6 when it is given 0.0.0.0, so that address only expresses a
-// preference: IPv6 is used if it has better connectivity.
+// Go listens on both IPv4 and IPv6 when it is given 0.0.0.0, so that bind address only expresses a
+// preference for IPv4. IPv6 is still used if it has better connectivity.
 func GatherFacts(h host.Host, seeds []string, bind string,
 	lookUp func(context.Context, string) []netip.Addr) AddressFacts {
 	limit := resolveWait
@@ -112,7 +112,8 @@ func preferIPv4(ipv4, ipv6 AddressFacts) AddressFacts {
 	return ipv4
 }
 
-// connectivity ranks the evidence that other replicas can reach the address that Choose returns.
+// connectivity ranks how strong the evidence is that other replicas can reach the address returned
+// by Choose.
 func (f AddressFacts) connectivity() int {
 	switch {
 	case slices.ContainsFunc(f.ToOthers, Reachable):
@@ -179,8 +180,8 @@ func IsOwn(h host.Host, ip netip.Addr) bool {
 }
 
 // SourceFor returns the local address that a connection to address would use, or the zero address
-// if there is no route. It sends no packets other than DNS queries, for which it waits until ctx is
-// canceled.
+// if there is no route. SourceFor sends no packets other than DNS queries, and waits for DNS until
+// ctx is canceled.
 func SourceFor(ctx context.Context, h host.Host, family, address string) netip.Addr {
 	from, _ := route(ctx, h, family, address)
 	return from
@@ -204,8 +205,8 @@ func ofFamily(family string, all []netip.Addr) []netip.Addr {
 	})
 }
 
-// LookUp returns the IP addresses of a host. It returns none if DNS has not responded within
-// resolveWait, or before ctx is canceled.
+// LookUp returns the IP addresses of a host. The result is empty if resolveWait passes or ctx is
+// canceled before DNS responds.
 func LookUp(ctx context.Context, h host.Host, name string) []netip.Addr {
 	if name == "" {
 		return nil

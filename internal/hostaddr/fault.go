@@ -6,7 +6,7 @@ import (
 )
 
 // Fault returns the reason why clients on other machines cannot connect to an advertised host, or
-// "" if it looks usable. It does not use DNS.
+// "" if the host looks usable. Fault does not use DNS.
 func Fault(host string) string {
 	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	switch {

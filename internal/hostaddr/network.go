@@ -11,7 +11,7 @@ func Contains(network netip.Prefix, address netip.Addr) bool {
 // Unmap converts an IPv4-mapped network such as ::ffff:10.0.0.0/104 to IPv4, and returns any other
 // network unchanged.
 func Unmap(network netip.Prefix) netip.Prefix {
-	// before is the number of bits that precede the IPv4 address.
+	// This many bits precede the IPv4 address.
 	const before = 96
 	if network.Addr().Is4In6() && network.Bits() >= before {
 		return netip.PrefixFrom(network.Addr().Unmap(), network.Bits()-before)

@@ -22,7 +22,8 @@ const (
 	ownWait = 500 * time.Millisecond
 	// maxNames bounds the number of hosts that a Resolver caches. A cluster has far fewer.
 	maxNames = 256
-	// ownSuffix turns a host into the cache key for those of its addresses that were on this machine.
+	// ownSuffix is appended to a host name to form a cache key. That key holds the host's addresses
+	// that were on this machine.
 	ownSuffix = "/own"
 )
 
@@ -52,8 +53,8 @@ type ResolveError struct{ error }
 func (e ResolveError) Unwrap() error { return e.error }
 
 // NewResolver returns a Resolver. Its cache starts with the given addresses, which an earlier
-// process saved from Resolver.All. The callback is called whenever the cache changes. It must not
-// block, and may be nil.
+// process saved from Resolver.All. The callback, which may be nil, is called whenever the cache
+// changes and must not block.
 func NewResolver(h host.Host, earlier map[string][]netip.Addr, changed func()) *Resolver {
 	r := &Resolver{
 		host:    h,
@@ -134,9 +135,9 @@ func (r *Resolver) ask(host string, l *lookup) {
 	})
 }
 
-// LookUpOwn resolves and caches a name of this machine. It returns the cached addresses instead if
-// DNS does not respond, or if the name used to resolve to this machine and now points elsewhere. It
-// may block until ctx is canceled.
+// LookUpOwn resolves and caches a name of this machine. LookUpOwn returns the cached addresses
+// instead if DNS does not respond, or if the name used to resolve to this machine and now points
+// elsewhere. The call may block until ctx is canceled.
 func (r *Resolver) LookUpOwn(ctx context.Context, host string) []netip.Addr {
 	earlier := r.Good(host)
 	if len(earlier) > 0 {
@@ -147,7 +148,9 @@ func (r *Resolver) LookUpOwn(ctx context.Context, host string) []netip.Addr {
 	ips := LookUp(ctx, r.host, host)
 	isOwn := func(ip netip.Addr) bool { return IsOwn(r.host, ip) }
 	if len(r.Good(host+ownSuffix)) > 0 && !slices.ContainsFunc(earlier, isOwn) {
-		earlier = nil // The machine has a new address, as opposed to one behind a NAT.
+		// The cached addresses once belonged to this machine but no longer do, so discard them.
+		// They are not the outer addresses of a NAT.
+		earlier = nil
 	}
 	if len(ips) == 0 || (!slices.ContainsFunc(ips, isOwn) && slices.ContainsFunc(earlier, isOwn)) {
 		return earlier

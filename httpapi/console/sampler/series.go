@@ -15,8 +15,8 @@ const (
 	maxElections = 100
 )
 
-// Activity holds the series of the last hour, or since the replica started. All series have the
-// same length, with one value per interval, oldest first.
+// Activity holds time series that cover the last hour, or the time since the replica started if
+// that is shorter. All series have the same length, with one value per interval, oldest first.
 type Activity struct {
 	// End is when the last interval ended.
 	End        time.Time `json:"end"`
@@ -53,7 +53,7 @@ type journal struct {
 	incarnation uint64
 }
 
-// series turns counters into rates, and keeps those of the last hour.
+// series turns counters into rates, and keeps the rates of the last hour.
 type series struct {
 	points    []point
 	elections []Election
@@ -65,8 +65,9 @@ type series struct {
 	term    uint64
 }
 
-// add appends the intervals that have ended by now. There are several if the process was suspended,
-// and they share the average rate. state is nil if the replica has not caught up.
+// add appends the intervals that have ended by now. If the process was suspended, several intervals
+// may have ended, and each gets the average rate. The state argument is nil if the replica has not
+// caught up.
 func (s *series) add(now time.Time, lookups uint64, state *fsm.State) {
 	intervals := max(1, now.Sub(s.end)/Interval)
 	elapsed := intervals * Interval
@@ -122,7 +123,8 @@ func (s *series) activity() Activity {
 		a.Nsqds[i] = p.nsqds
 	}
 	for _, e := range s.elections {
-		// A loss of the leader that still lasts is reported however old it is.
+		// If there is still no leader, report the loss of the last one, however long ago it
+		// happened.
 		if s.end.Sub(e.Time) < span || (e.Term == 0 && e == s.elections[len(s.elections)-1]) {
 			a.Elections = append(a.Elections, e)
 		}

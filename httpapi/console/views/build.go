@@ -22,7 +22,8 @@ type Source struct {
 	State   *fsm.State
 	Replica Replica
 	Sampler *sampler.Sampler
-	// Visible reports whether the client may read a topic. It is nil if the client may read all.
+	// Visible reports whether the client may read a topic. Visible is nil if the client may read
+	// all topics.
 	Visible func(topic string) bool
 }
 
@@ -30,11 +31,12 @@ type Source struct {
 type builder struct {
 	Source
 	Query
-	// past indexes the history on first use, because the list of topics does not need it.
+	// past returns the indexed history. The index is built on first use, because the list of topics
+	// does not need it.
 	past func() *past
 }
 
-// Build returns the view that the query asks for, which must have one.
+// Build returns the view that the query asks for. q.HasView must be true.
 func Build(source Source, q Query) Views {
 	b := &builder{
 		Source: source,

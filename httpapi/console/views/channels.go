@@ -34,12 +34,13 @@ func (b *builder) matchingDeletedChannels() []Channel {
 	return b.deletedChannels(func(e *Event) bool { return b.matches(e.Channel) })
 }
 
-// deletedChannels returns the channels that matching events mention and that have been deleted
-// since, either by themselves or with their topic.
+// deletedChannels returns the deleted channels among those named in matching events. A channel may
+// have been deleted on its own or together with its topic.
 func (b *builder) deletedChannels(match func(*Event) bool) []Channel {
 	var channels []Channel
 	seen := make(map[subject]bool)
-	// Events are visited newest first, so this holds the next deletion after the current event.
+	// Events are visited newest first, so this map holds each topic's first deletion after the
+	// current event.
 	next := make(deletions)
 	for _, e := range b.past().events {
 		if e.Kind == history.TopicDeleted {

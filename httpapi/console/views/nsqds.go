@@ -10,7 +10,7 @@ import (
 const maxSessions = 100
 
 // nsqdEntry holds just enough of an nsqd to filter and count it. Only the entries on the requested
-// page become an Nsqd.
+// page are converted to Nsqd values.
 type nsqdEntry struct {
 	key      fsm.ProducerKey
 	httpPort int
@@ -57,8 +57,8 @@ func countNsqds(nsqds []nsqdEntry) NsqdCounts {
 	}
 }
 
-// findNsqds returns the nsqds that match text, which is in lower case. Those in the registry come
-// first, sorted by address.
+// findNsqds returns the nsqds that match the search text, which must be in lower case. The nsqds in
+// the registry come first, sorted by address.
 func (b *builder) findNsqds(text string) []nsqdEntry {
 	present, gone := b.State.ProducerSummaries(fsm.Search{Text: text, Visible: b.Visible}), b.goneKeys()
 	nsqds := make([]nsqdEntry, 0, len(present)+len(gone))
@@ -81,8 +81,8 @@ func (b *builder) findNsqds(text string) []nsqdEntry {
 	return nsqds
 }
 
-// stateOf returns the state of an nsqd in the registry, given whether it has an active session and
-// one that is not an orphan.
+// stateOf returns the state of an nsqd in the registry. The active argument is true if the nsqd has
+// an active session, and the live argument is true if it has a session that is not an orphan.
 func stateOf(active, live bool) NsqdState {
 	switch {
 	case !active:
@@ -114,7 +114,8 @@ func (b *builder) presentNsqd(row *fsm.ProducerRow) Nsqd {
 	case Inactive:
 		n.Cause = past.silent
 	case Interrupted:
-		// There is no such event if the nsqd's replica failed, and an older one is unrelated.
+		// If the nsqd's replica failed, no NsqdCut event was recorded. An NsqdCut event from before
+		// the nsqd last connected is unrelated, so ignore it.
 		if newer(past.connected, past.cut) == past.cut {
 			n.Cause = past.cut
 		}
@@ -127,8 +128,9 @@ func (b *builder) presentNsqd(row *fsm.ProducerRow) Nsqd {
 	return n
 }
 
-// goneKeys returns the nsqds that have left the registry but are still in the history or drained,
-// the most recent departure first. It returns none to a client that is restricted to some topics.
+// goneKeys returns the nsqds that have left the registry but are still drained or mentioned in the
+// history, the most recent departure first. A client that is restricted to some topics gets an
+// empty result.
 func (b *builder) goneKeys() []fsm.ProducerKey {
 	if b.Visible != nil {
 		return nil
@@ -153,7 +155,7 @@ func (b *builder) goneNsqd(key fsm.ProducerKey) Nsqd {
 	if past.departed != nil {
 		n.Hostname = past.departed.Nsqd.Hostname
 		n.HTTPPort = past.departed.Nsqd.HTTPPort
-		// Draining an nsqd that has already left is recorded only in the history.
+		// If an nsqd is drained after it has left, only the history records that.
 		if past.drain.after(past.departed.Index) && past.drain.Kind == history.NsqdDrained {
 			n.Drain = &Drain{Cause: past.drain}
 		}
@@ -164,7 +166,8 @@ func (b *builder) goneNsqd(key fsm.ProducerKey) Nsqd {
 	return n
 }
 
-// describeNsqds completes the entries of a page, which takes one scan of all topics.
+// describeNsqds converts the entries of a page to Nsqd values. This requires one scan of all
+// topics.
 func (b *builder) describeNsqds(page Page[nsqdEntry]) Page[Nsqd] {
 	present := make(map[fsm.ProducerKey]bool)
 	for _, n := range page.Rows {
@@ -190,8 +193,8 @@ func (b *builder) describeNsqds(page Page[nsqdEntry]) Page[Nsqd] {
 }
 
 // resolveNsqd returns the key of the nsqd with the given broadcast address and TCP or HTTP port. If
-// no nsqd has that HTTP port, it takes the port to be a TCP port. It returns the zero key for a name
-// without a port.
+// no nsqd has that HTTP port, the port is treated as a TCP port. A name without a port yields the
+// zero key.
 func (b *builder) resolveNsqd(name string) fsm.ProducerKey {
 	var parsed history.Producer
 	if parsed.UnmarshalText([]byte(name)) != nil || parsed == (history.Producer{}) {

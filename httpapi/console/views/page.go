@@ -3,15 +3,16 @@ package views
 import "slices"
 
 const (
-	// fullPage is the page size of a view's main list, and shortPage that of its other lists.
+	// fullPage is the page size of a view's main list, and shortPage is the page size of its other
+	// lists.
 	fullPage  = 25
 	shortPage = 10
 	// firstNames is the length of Names.First.
 	firstNames = 4
 )
 
-// pageOf returns the page of all that starts at from. If the list has become shorter than that, it
-// returns the last page.
+// pageOf returns the page of a list that starts at the given offset. If the offset is past the end
+// of the list, pageOf returns the last page.
 func pageOf[T any](all []T, from, size int) Page[T] {
 	from = clampFrom(from, len(all), size)
 	return Page[T]{
@@ -25,7 +26,8 @@ func pageOf[T any](all []T, from, size int) Page[T] {
 // finder returns part of a list that is too long to build in full, and the length of the list.
 type finder[T any] func(skip, limit int) (rows []T, found int)
 
-// pageAcross is like pageOf for a list that consists of the rows of find, followed by rest.
+// pageAcross is like pageOf for a list in two parts: the rows that the finder returns, followed by
+// the rows in the rest argument.
 func pageAcross[T any](from, size int, find finder[T], rest []T) Page[T] {
 	rows, found := find(from, size)
 	if last := clampFrom(from, found+len(rest), size); last != from {
@@ -56,7 +58,7 @@ func namesOf(sorted []string) Names {
 	return Names{Count: len(sorted), First: append([]string{}, sorted[:min(len(sorted), firstNames)]...)}
 }
 
-// withName adds a name to a sorted set, unless it is empty.
+// withName adds a name to a sorted set. An empty name is ignored.
 func withName(sorted []string, name string) []string {
 	if i, found := slices.BinarySearch(sorted, name); !found && name != "" {
 		return slices.Insert(sorted, i, name)

@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// mergeWindow is how far apart an nsqd's records on different replicas may be to count as one
-// event. An nsqd retries its connections every 15 seconds.
+// mergeWindow is the longest gap between an nsqd's records on different replicas that still count
+// as one event. An nsqd retries its connections every 15 seconds.
 const mergeWindow = 20 * time.Second
 
 // past is the part of the history that a client may read, indexed by nsqd.
@@ -25,8 +25,8 @@ type nsqdPast struct {
 	silent    *Event
 	departed  *Event
 	drain     *Event // drained or undrained
-	// earliest is the oldest session event so far while the history is being indexed, and
-	// earliestAt the time of its oldest record.
+	// While the history is being indexed, the earliest field is the oldest session event found so
+	// far, and earliestAt is the time of that event's oldest record.
 	earliest   *Event
 	earliestAt time.Time
 }
@@ -55,8 +55,8 @@ func eventOf(r *history.Record) *Event {
 	return &Event{Record: *r, Replicas: withName([]string{}, r.Replica)}
 }
 
-// add takes the nsqd's records, newest first. It returns the record's event, or nil if it has merged
-// the record into the previous event.
+// add indexes one of the nsqd's records. Records must be added newest first. The result is the
+// record's event, or nil if the record was merged into the previous event.
 func (n *nsqdPast) add(r *history.Record) *Event {
 	if e := n.earliest; e != nil && e.Kind == r.Kind && !isRequest(r) &&
 		n.earliestAt.Sub(r.Time) <= mergeWindow && !slices.Contains(e.Replicas, r.Replica) {
@@ -91,8 +91,8 @@ func (p *past) of(nsqd fsm.ProducerKey) nsqdPast {
 	return nsqdPast{}
 }
 
-// isRequest reports whether the record's address and caller are those of an HTTP client rather than
-// of an nsqd.
+// isRequest reports whether the record's address and caller identify an HTTP client rather than an
+// nsqd.
 func isRequest(r *history.Record) bool {
 	switch r.Kind {
 	case history.Tombstoned, history.NsqdDrained, history.NsqdUndrained:
@@ -101,7 +101,8 @@ func isRequest(r *history.Record) bool {
 	return r.Topic != "" && r.Producer == (history.Producer{})
 }
 
-// newer returns the event with the higher index, or a if they are equal. Either may be nil.
+// newer returns the event with the higher index, or the first argument if the indexes are equal.
+// Either event may be nil.
 func newer(a, b *Event) *Event {
 	if a == nil || (b != nil && b.Index > a.Index) {
 		return b

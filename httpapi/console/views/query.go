@@ -80,8 +80,8 @@ type Query struct {
 	channelsFrom int
 }
 
-// ParseQuery validates the parameters of a request, which need not ask for a view. get returns the
-// value of a parameter, or "" if it is missing. The error is meant for the client.
+// ParseQuery validates the parameters of a request, which need not ask for a view. The get callback
+// returns the value of a parameter, or "" if it is missing. The error is meant for the client.
 func ParseQuery(get func(name string) string) (Query, error) {
 	p := parser{get: get}
 	name := p.get("view")

@@ -46,7 +46,8 @@ func (b *builder) nsqdsOfTopic(topic fsm.TopicDetail) Registrations {
 		return b.explainPage(all, all, known)
 	}
 
-	// A search also covers the nsqds that never had the topic, which may be the very problem.
+	// A search also covers the nsqds that never had the topic, because the missing registration may
+	// be the problem that the user is investigating.
 	var others []candidate
 	matching := make(map[fsm.ProducerKey]bool)
 	for _, n := range b.findNsqds(b.text) {
@@ -99,8 +100,9 @@ func (b *builder) evidence(match func(pair) bool) map[pair]evidence {
 	return known
 }
 
-// withFormer adds the former registrations to the current ones, the most recent first. What /lookup
-// omits comes first, except that many former registrations must not bury the listed ones.
+// withFormer combines the current registrations with the former ones, which it sorts most recent
+// first. Registrations that /lookup omits come before the listed ones. However, if there are more
+// than shortPage former registrations, they go last so that they do not bury the listed ones.
 func (b *builder) withFormer(current []candidate, known map[pair]evidence) []candidate {
 	hidden := slices.DeleteFunc(slices.Clone(current), candidate.listed)
 	listed := slices.DeleteFunc(current, func(c candidate) bool { return !c.listed() })
@@ -123,7 +125,8 @@ func (b *builder) withFormer(current []candidate, known map[pair]evidence) []can
 	return slices.Concat(hidden, former, listed)
 }
 
-// explainPage counts all candidates, and explains the requested page of those that are shown.
+// explainPage counts all candidates, and explains the shown candidates that are on the requested
+// page.
 func (b *builder) explainPage(all, shown []candidate, known map[pair]evidence) Registrations {
 	var r Registrations
 	for _, c := range all {
@@ -144,7 +147,8 @@ func (b *builder) explainPage(all, shown []candidate, known map[pair]evidence) R
 	return r
 }
 
-// explain determines the reason for one pair. deleted is the newest deletion of the topic, or nil.
+// explain determines the reason for one pair. The deleted argument is the newest deletion of the
+// topic, or nil.
 func (b *builder) explain(c candidate, ev evidence, deleted *Event) Registration {
 	r := Registration{Topic: c.topic, Nsqd: c.nsqd.String(), Listed: c.listed(), Channels: namesOf(nil)}
 	because := func(reason Reason, cause *Event) Registration {
@@ -169,7 +173,8 @@ func (b *builder) explain(c candidate, ev evidence, deleted *Event) Registration
 		return because(ReasonRegistered, nil)
 	}
 
-	// An nsqd registers all its topics when it connects, so that outdates any earlier deletion.
+	// An nsqd registers all its topics when it connects. A deletion from before its last connection
+	// therefore does not explain why the topic is missing.
 	switch {
 	case !present:
 		return because(ReasonGone, past.departed)
@@ -181,7 +186,7 @@ func (b *builder) explain(c candidate, ev evidence, deleted *Event) Registration
 	return because(ReasonNotRegistered, past.connected)
 }
 
-// addExpiries fills in when the tombstones among the rows expire.
+// addExpiries fills in the expiry time of each tombstoned row.
 func (b *builder) addExpiries(rows []Registration) {
 	tombstoned := make(map[string][]*Registration)
 	for i := range rows {

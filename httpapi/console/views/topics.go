@@ -96,7 +96,8 @@ func (b *builder) topicDetail() *TopicDetail {
 	}
 	if !exists {
 		detail.Similar = b.similarTopics()
-		// A deletion of all topics says nothing about a name that may never have existed.
+		// Report a deletion only if the history mentions this topic. Otherwise a deletion of all
+		// topics would be reported for a topic that may never have existed.
 		if slices.ContainsFunc(b.past().events, func(e *Event) bool { return e.Topic == b.topic }) {
 			detail.Deleted = b.deletions().of(b.topic)
 		}
@@ -104,7 +105,8 @@ func (b *builder) topicDetail() *TopicDetail {
 	return detail
 }
 
-// deletions holds the newest deletion of each topic, and of all topics at once.
+// deletions holds the newest deletion of each topic, and the newest deletion that covered all
+// topics.
 type deletions map[string]*Event
 
 func (b *builder) deletions() deletions {
@@ -120,7 +122,7 @@ func (b *builder) deletions() deletions {
 // of returns the newest deletion that affected a topic, or nil.
 func (d deletions) of(topic string) *Event { return newer(d[topic], d[history.AllTopics]) }
 
-// similarTopics returns the first topics for which the requested name could be a typo.
+// similarTopics returns the first few topics whose names differ from the requested name by a typo.
 func (b *builder) similarTopics() []string {
 	wanted := strings.ToLower(b.topic)
 	rows, _ := b.State.FindTopics(fsm.Search{
@@ -134,8 +136,9 @@ func (b *builder) similarTopics() []string {
 	return names
 }
 
-// isTypo reports whether two names differ in at most two adjacent characters, and have more than
-// that in common. Unlike an edit distance, it is fast enough to apply to every topic.
+// isTypo reports whether two names differ in at most two adjacent characters, and have more
+// characters in common than they have different. Unlike an edit distance, this test is fast enough
+// to apply to every topic.
 func isTypo(a, b string) bool {
 	common := 0
 	for ; a != "" && b != "" && a[0] == b[0]; common++ {

@@ -40,8 +40,8 @@ type Dashboard struct {
 	Events []EventGroup `json:"events"`
 }
 
-// Event is a history record. The records that an nsqd causes on several replicas at the same time,
-// such as by connecting, are merged into the newest of them.
+// Event is a history record. An nsqd can cause records on several replicas at the same time, for
+// example by connecting. Such records are merged into the newest one.
 type Event struct {
 	history.Record
 	// Replicas names the replicas of all merged records, sorted.
@@ -54,7 +54,7 @@ type EventGroup struct {
 	Since time.Time `json:"since"`
 	// Count is the number of distinct topics, channels, nsqds or replicas that were affected.
 	Count int `json:"count"`
-	// Examples holds the events of up to three of them, newest first.
+	// Examples holds the events for up to three of the affected items, newest first.
 	Examples []Event `json:"examples"`
 	// Replicas names the replicas of all events, sorted.
 	Replicas []string `json:"replicas"`
@@ -83,7 +83,7 @@ type Topic struct {
 	Listed int `json:"listed"`
 	// Tombstoned is the number of nsqds that a tombstone hides.
 	Tombstoned int `json:"tombstoned"`
-	// Deleted is the deletion of a topic that no longer exists.
+	// Deleted is the event that deleted the topic. It is set only if the topic no longer exists.
 	Deleted *Event `json:"deleted,omitempty"`
 }
 
@@ -97,7 +97,7 @@ type Names struct {
 type TopicDetail struct {
 	Name   string `json:"name"`
 	Exists bool   `json:"exists"`
-	// Deleted is the deletion of a topic that no longer exists.
+	// Deleted is the event that deleted the topic. It is set only if the topic no longer exists.
 	Deleted *Event `json:"deleted,omitempty"`
 	// Similar lists existing topics with nearly the same name, if this topic does not exist.
 	Similar  []string      `json:"similar"`
@@ -114,7 +114,8 @@ type Channel struct {
 	Name  string `json:"name"`
 	// Nsqds is the number of nsqds that hold the channel.
 	Nsqds int `json:"nsqds"`
-	// Deleted is the deletion of the channel or of its topic, if the channel no longer exists.
+	// Deleted is the event that deleted the channel or its topic. It is set only if the channel no
+	// longer exists.
 	Deleted *Event `json:"deleted,omitempty"`
 }
 
@@ -138,7 +139,7 @@ type Registration struct {
 	Cause *Event `json:"cause,omitempty"`
 	// Expires is when the tombstone expires, if there is one.
 	Expires time.Time `json:"expires,omitzero"`
-	// Drained reports that /publishers omits the nsqd, which does not affect /lookup.
+	// Drained is true if /publishers omits the nsqd. Draining does not affect /lookup.
 	Drained  bool  `json:"drained"`
 	Channels Names `json:"channels"`
 }
@@ -146,7 +147,7 @@ type Registration struct {
 // Reason is why /lookup does or does not return an nsqd for a topic.
 type Reason string
 
-// The reasons. /lookup returns the nsqd for the first two.
+// These are the possible reasons. /lookup returns the nsqd only for the first two.
 const (
 	ReasonRegistered    Reason = "registered"     // the nsqd is connected and holds the topic
 	ReasonInterrupted   Reason = "interrupted"    // it lost its connections, and is in its grace period
@@ -235,7 +236,7 @@ type Session struct {
 	LastHeard time.Time `json:"last_heard,omitzero"`
 }
 
-// Results holds the first matches of a search, including those that were deleted or are gone.
+// Results holds the first matches of a search, including deleted items and nsqds that are gone.
 type Results struct {
 	Topics   Page[Topic]   `json:"topics"`
 	Channels Page[Channel] `json:"channels"`

@@ -1,5 +1,5 @@
-// Package openapitest lets tests compare the HTTP API with its OpenAPI description. It is built on
-// kin-openapi, which no program links.
+// Package openapitest lets tests compare the HTTP API with its OpenAPI description. The package
+// uses kin-openapi, a dependency that is linked only into tests.
 package openapitest
 
 import (
@@ -82,8 +82,8 @@ func Codes(r *openapi3.Response) []string {
 	return strings.Split(*r.Description, ", ")
 }
 
-// Fields returns the properties of an object and the names of the required ones, including those
-// that it inherits through allOf.
+// Fields returns the properties of an object and the names of the required ones, including
+// properties inherited through allOf.
 func Fields(s *openapi3.Schema) (properties openapi3.Schemas, required []string) {
 	properties = openapi3.Schemas{}
 	maps.Copy(properties, s.Properties)

@@ -12,9 +12,10 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// CheckType returns an error unless the schema describes exactly the JSON encoding of a Go type: the
-// same fields with the same types, required unless encoding/json may omit them. Unlike a check of
-// actual responses, it also covers fields that appear only in rare situations.
+// CheckType returns nil if the schema describes exactly the JSON encoding of a Go type. The schema
+// must have the same fields with the same types, and must mark a field as required unless
+// encoding/json may omit it. Unlike a check of actual responses, CheckType also covers fields that
+// appear only in rare situations.
 func CheckType(s *openapi3.Schema, t reflect.Type) error { return checkType(s, t, "") }
 
 func checkType(s *openapi3.Schema, t reflect.Type, path string) error {

@@ -144,7 +144,8 @@ func CheckJSON(s *openapi3.Schema, document []byte) error {
 	return unknownFields(s, value, "")
 }
 
-// unknownFields reports the undescribed fields of a value that matches the schema.
+// unknownFields reports the fields of a value that the schema does not describe. The value must
+// otherwise match the schema.
 func unknownFields(s *openapi3.Schema, value any, path string) error {
 	var errs []error
 	switch value := value.(type) {

@@ -1,5 +1,5 @@
-// Package consistency defines the consistency levels of reads. It is shared by packages cluster,
-// httpapi and config, which do not import each other.
+// Package consistency defines the consistency levels of reads. The levels are shared by the
+// cluster, httpapi and config packages, which do not import each other.
 //
 // The zero value is Local, because a request without a level must behave as it does with
 // nsqlookupd.
@@ -16,8 +16,9 @@ type Level uint8
 const (
 	// Local reads the registry of this replica, which may lag behind the leader.
 	Local Level = iota
-	// Leader reads at least what the leader had applied when the request arrived. A deposed leader
-	// that has not noticed yet may still respond, so the result can be stale.
+	// Leader reads a state that contains at least everything that the leader had applied when the
+	// request arrived. A deposed leader may still respond before it learns that it was deposed, so
+	// the result can be stale.
 	Leader
 	// Linearizable reads everything that was committed when the request arrived. The leader first
 	// confirms its leadership with a quorum.

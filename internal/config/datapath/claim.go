@@ -8,11 +8,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/platform"
 )
 
-// claimFile is the name of a second lock file in the data path. A process holds this lock from when
-// it chooses the directory until it begins to shut down, whereas it holds the replica's own lock
-// until the data path is closed. This lets a new process distinguish two cases. If both locks are
-// held, another lookupd is running in the directory. If only the replica's lock is held, the
-// previous process is shutting down and is worth waiting for.
+// claimFile is the name of a second lock file in the data path. A process takes this lock when it
+// chooses the directory, and releases it when shutdown begins. The replica's own lock is held
+// longer, until the data path is closed. This lets a new process distinguish two cases. If both
+// locks are held, another lookupd is running in the directory. If only the replica's lock is held,
+// the previous process is shutting down and is worth waiting for.
 const claimFile = "serving"
 
 // Claim marks a directory as chosen by this process. It returns false if another process has

@@ -12,9 +12,9 @@ import (
 const Variable = "STATE_DIRECTORY"
 
 const (
-	// name is the data directory's name inside the working directory.
+	// The name constant is the data directory's name inside the working directory.
 	name = "raftlookupd.data"
-	// system is the fallback for a service without a state directory.
+	// The system path is the fallback for a service without a state directory.
 	system = "/var/lib/raftlookupd"
 	// lock is the file that a replica locks in its data path.
 	lock = "lock"
@@ -45,11 +45,12 @@ type Places struct {
 }
 
 // Choose returns the data directory. The alone argument is true if the replica will run without
-// peers. Only such a replica may fall back to a temporary directory, which the caller must create
-// if the second result is true.
+// peers. Only such a replica may fall back to a temporary directory. If the second result is true,
+// the caller must create that directory.
 //
 // An existing directory under the working directory holds the data of an earlier run, so it takes
-// precedence. No directory is created directly under /, where service managers start programs.
+// precedence. If the working directory is /, as is usual under a service manager, no directory is
+// created there.
 func (p Places) Choose(alone bool) (path string, temporary bool) {
 	directory := filepath.Dir(p.Working.Path)
 	switch {
@@ -100,8 +101,8 @@ func look(path string) Place {
 	if f, err := os.CreateTemp(parent, ".raftlookupd-*"); err == nil {
 		p.Writable = errors.Join(f.Close(), os.Remove(f.Name())) == nil
 	}
-	// Testing a lock briefly acquires it, which could make a starting replica fail. Test the
-	// replica's lock only if no process has claimed the directory.
+	// Testing a lock briefly acquires it, which could make a starting replica fail. Therefore test
+	// the replica's lock only if no process has claimed the directory.
 	p.Claimed = isLocked(filepath.Join(path, claimFile))
 	p.InUse = p.Claimed || isLocked(filepath.Join(path, lock))
 	return p

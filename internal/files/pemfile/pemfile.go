@@ -43,7 +43,8 @@ func ReadPool(path string) (*x509.CertPool, error) {
 	return f.Pool()
 }
 
-// Pair combines the certificates in cert with the private key in key. Both may be the same file.
+// Pair combines the certificates in the first file with the private key in the second. The two may
+// be the same file.
 func Pair(cert, key File) (tls.Certificate, error) {
 	if _, err := Certificates(cert.Text); err != nil {
 		return tls.Certificate{}, fmt.Errorf("use certificate %s: %w", cert.Path, err)
@@ -91,9 +92,9 @@ func Certificates(text string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
-// Warning describes the parts of a certificate or CA file that cannot be used. It returns "" if there
-// are none. It also returns "" if the whole file is unusable, because Pool and Pair report that as an
-// error. It reads only regular files, because opening a named pipe a second time would block.
+// Warning describes the parts of a certificate or CA file that cannot be used. The result is "" if
+// there are none. It is also "" if the whole file is unusable, because Pool and Pair report that as
+// an error. Warning reads only regular files, because opening a named pipe a second time would block.
 func Warning(path string) string {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return ""
@@ -167,8 +168,8 @@ func blocks(text string) (all []block, damage []string) {
 	}
 	for i, part := range parts[1:] {
 		kind, _, _ := strings.Cut(part, "\n")
-		// If the BEGIN line lacks its newline, key material follows on the same line. Cut it off so
-		// that it cannot appear in an error.
+		// If the BEGIN line lacks its newline, key material follows on the same line. Cut that
+		// material off so that it cannot appear in an error.
 		kind, _, _ = strings.Cut(kind, "-")
 		b := block{name: fmt.Sprintf("block %d (%s, line %d)", i+1, strings.TrimSpace(kind), line)}
 		if b.Block, _ = pem.Decode([]byte(begin + part)); b.Block == nil {

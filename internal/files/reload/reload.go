@@ -21,7 +21,7 @@ type Source struct {
 }
 
 // Watch reloads the sources periodically and whenever the given channel receives a signal, until
-// ctx is canceled. It logs each change, and each distinct error once.
+// ctx is canceled. Watch logs every change. It logs each distinct error only once.
 func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources ...Source) error {
 	t := time.NewTicker(Every)
 	defer t.Stop()

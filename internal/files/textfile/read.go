@@ -29,7 +29,7 @@ func Read(path string, limit int) (string, error) {
 	return ReadFrom(f, path, limit)
 }
 
-// ReadFrom is like Read for a stream, such as standard input. name is used in errors.
+// ReadFrom is like Read for a stream, such as standard input. The name argument is used in errors.
 func ReadFrom(r io.Reader, name string, limit int) (string, error) {
 	raw, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {

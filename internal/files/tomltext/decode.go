@@ -10,7 +10,8 @@ const (
 	// maxDepth bounds the nesting of tables and arrays. None of our file formats needs more than
 	// four levels.
 	maxDepth = 32
-	// perPart is the memory overhead in bytes that package toml incurs for each component of a key.
+	// perPart is the memory overhead in bytes that the toml package incurs for each component of a
+	// key.
 	perPart = 40
 	// The memory for the full paths of all keys is limited to maxPaths bytes, plus pathsPerByte
 	// bytes for each byte of input.

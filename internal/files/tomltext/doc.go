@@ -1,4 +1,4 @@
-// Package tomltext decodes TOML files in bounded memory. Package toml stores the full path of every
-// key, so a small but deeply nested file could take gigabytes. This package rejects such a file
-// before decoding it.
+// Package tomltext decodes TOML files in bounded memory. The underlying toml package stores the
+// full path of every key, so a small but deeply nested file could take gigabytes. Package tomltext
+// rejects such a file before decoding it.
 package tomltext

@@ -25,9 +25,9 @@ type problem struct {
 	what string
 }
 
-// Add records a problem. The first argument locates it: its strings, such as the components of a
-// key, are searched for in the file in order. The problem is reported at the line of the last
-// string that is found.
+// Add records a problem. The first argument is a list of strings that locate the problem, such as
+// the components of a key. The file is searched for these strings in order, and the problem is
+// reported at the line of the last one found.
 func (p *Problems) Add(at []string, format string, args ...any) {
 	if len(p.found) == maxProblems {
 		p.more++
@@ -54,8 +54,8 @@ func (p *Problems) Err() error {
 	return errors.Join(errs...)
 }
 
-// lineOf searches for the parts in order, and returns the line of the last one found, or 0. It is
-// needed because package toml does not report the positions of keys.
+// lineOf searches for the parts in order, and returns the line of the last one found, or 0. The
+// search is needed because the toml package does not report the positions of keys.
 func lineOf(text string, parts []string) int {
 	found := 0
 	lines := strings.Split(text, "\n")

@@ -2,12 +2,12 @@ package tomltext
 
 import "strings"
 
-// scanner estimates the memory that package toml would use for the keys in a file. Up to the first
-// syntax error, it finds every key that package toml finds.
+// scanner estimates the memory that the toml package would use for the keys in a file. Up to the
+// first syntax error, the scanner finds every key that the toml package finds.
 type scanner struct {
 	rest string
 	line int
-	// beyond is the line at which a limit was exceeded, or 0.
+	// The beyond field is the line at which a limit was exceeded, or 0.
 	beyond int
 	// paths is the memory used by the paths of all keys, including the tables that dotted keys
 	// imply.
@@ -15,7 +15,7 @@ type scanner struct {
 
 	// table is the memory used by the path of the current [table].
 	table int
-	// open holds the memory used by the path of each open array and inline table.
+	// The open field holds the memory used by the path of each unclosed array and inline table.
 	open []int
 	item
 }

@@ -64,7 +64,7 @@ func (s *Set[T]) All() []T {
 }
 
 // CloseIf closes the connections for which the given function returns true. They stay in the set until Remove is
-// called. The function must not call methods of the set, but the Close method of a connection may.
+// called. The function must not call methods of the set, but a connection's Close method may call them.
 func (s *Set[T]) CloseIf(match func(T) bool) {
 	s.mu.Lock()
 	var matching []T
@@ -110,7 +110,7 @@ func (s *Set[T]) drainedLocked() chan struct{} {
 }
 
 // checkDrained must be called with mu held, after sealing and after each removal. A sealed set
-// becomes empty only once, so drained is closed only once.
+// becomes empty only once, so the drained channel is closed only once.
 func (s *Set[T]) checkDrained() {
 	if s.closed && len(s.open) == 0 {
 		close(s.drainedLocked())

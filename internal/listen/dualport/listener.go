@@ -26,7 +26,8 @@ type Config struct {
 	Name string
 	// TLS is nil if the listener does not offer TLS.
 	TLS *tls.Config
-	// Timeout bounds the wait for the first byte, and separately the handshake.
+	// Timeout bounds the wait for the first byte. The handshake then gets the same amount of time
+	// again.
 	Timeout time.Duration
 	// TLSOnly rejects plaintext connections.
 	TLSOnly bool
@@ -39,8 +40,8 @@ type Config struct {
 	// with a PROXY header. The client address in that header becomes the connection's remote
 	// address.
 	ProxyFrom gate.Networks
-	// OnFailure, if not nil, is called when a client fails the handshake or lacks required TLS. It is
-	// not called for clients that just hang up, as port scans and health checks do.
+	// OnFailure, if not nil, is called when a client fails the handshake or lacks required TLS.
+	// OnFailure is not called for clients that just hang up, as port scans and health checks do.
 	OnFailure func(client net.Addr, cause string)
 }
 
@@ -60,8 +61,8 @@ type Listener struct {
 // proxyPolicy implements proxyproto.ConnPolicyFunc. Only trusted proxies may claim another address.
 func (c Config) proxyPolicy(o proxyproto.ConnPolicyOptions) (proxyproto.Policy, error) {
 	if c.ProxyFrom.Contains(gate.AddressOf(o.Upstream)) {
-		// Return USE instead of REQUIRE, which would also reject health checks that send nothing.
-		// The prepare method checks for the header instead.
+		// Return USE, because REQUIRE would also reject health checks that send nothing. The
+		// prepare method checks for the header instead.
 		return proxyproto.USE, nil
 	}
 	return proxyproto.SKIP, nil
@@ -72,7 +73,7 @@ type accepted struct {
 	err  error
 }
 
-// New returns a Listener that accepts from l, and owns it.
+// New returns a Listener that accepts from l and takes ownership of l.
 func New(l net.Listener, cfg Config) *Listener {
 	if len(cfg.ProxyFrom) > 0 {
 		l = &proxyproto.Listener{Listener: l, ReadHeaderTimeout: cfg.Timeout, ConnPolicy: cfg.proxyPolicy}
@@ -143,7 +144,8 @@ func (l *Listener) hand(a accepted) bool {
 	}
 }
 
-// prepare returns the connection that Accept should return, or closes it and returns nil.
+// prepare returns the connection that Accept should return. If there is none to return, prepare
+// closes the raw connection and returns nil.
 func (l *Listener) prepare(raw net.Conn) net.Conn {
 	c := &conn{Conn: raw}
 	_ = raw.SetReadDeadline(time.Now().Add(l.cfg.Timeout))
@@ -209,7 +211,7 @@ func (l *Listener) reportFailure(c net.Conn, cause string) {
 	}
 }
 
-// refuse logs the reason and closes the connection. rule is the label in the metrics.
+// refuse logs the reason and closes the connection. The rule argument is the label in the metrics.
 func (l *Listener) refuse(c net.Conn, rule, reason string) {
 	l.refusals.Add(c.RemoteAddr(), rule, reason)
 	_ = c.Close()
