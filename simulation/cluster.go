@@ -14,7 +14,8 @@ import (
 type Cluster []*Replica
 
 // AddCluster installs replicas named prefix1, prefix2 and so on. They all get the same command line: -join with all
-// their hostnames (unless there is only one), -bootstrap-expect, and the given flags. It does not start them.
+// their hostnames (unless there is only one), -bootstrap-expect, and the given flags. AddCluster does not start the
+// replicas.
 func (w *World) AddCluster(prefix string, size int, flags ...string) Cluster {
 	var names []string
 	for i := range size {
@@ -41,7 +42,7 @@ func (w *World) StartCluster(size int, flags ...string) Cluster {
 	return c
 }
 
-// Without returns the cluster's other replicas.
+// Without returns the cluster's replicas, except for the given ones.
 func (c Cluster) Without(excluded ...*Replica) Cluster {
 	return slices.DeleteFunc(slices.Clone(c), func(r *Replica) bool { return slices.Contains(excluded, r) })
 }
@@ -51,7 +52,8 @@ func (c Cluster) Running() Cluster {
 	return slices.DeleteFunc(slices.Clone(c), func(r *Replica) bool { return !r.Running() })
 }
 
-// Leader returns the replica that considers itself the leader, once a quorum has confirmed that.
+// Leader returns the replica that considers itself the leader, once a quorum has confirmed its
+// leadership.
 func (c Cluster) Leader() (*Replica, error) {
 	for _, r := range c.Running() {
 		if local, err := r.Get("/topics?consistency=local"); err != nil || local.Leader() != r.Name() {
@@ -120,7 +122,8 @@ type registry struct {
 	listings    []byte
 }
 
-// registry reads the replica's registry. It returns an error if the registry changes meanwhile.
+// The registry method reads the replica's registry. It returns an error if the registry changes
+// during the read.
 func (r *Replica) registry() (before registry, err error) {
 	if err := r.GetJSON("/cluster/fingerprint", &before); err != nil {
 		return before, err
@@ -147,8 +150,8 @@ func (r *Replica) registry() (before registry, err error) {
 
 var errNoTopic = &api.Error{Code: 404, Message: "TOPIC_NOT_FOUND"}
 
-// Agree returns nil if all running replicas have applied the same entries. If two replicas differ at the same index,
-// which must never happen, it also fails the simulation.
+// Agree returns nil if all running replicas have applied the same entries. Two replicas must never differ at the
+// same index. If they do, Agree also fails the simulation.
 func (c Cluster) Agree() error {
 	var want registry
 	running := c.Running()

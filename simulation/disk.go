@@ -23,9 +23,10 @@ type Disk struct {
 	mu    sync.Mutex
 	delay time.Duration
 	err   error
-	// repaired is non-nil while the disk hangs, and is closed when it recovers.
+	// repaired is non-nil while the disk hangs, and is closed when the disk recovers.
 	repaired chan struct{}
-	// hangIn counts down the syncs until the disk hangs, and tripped is closed then.
+	// hangIn counts down the syncs until the disk hangs. The tripped channel is closed at that
+	// point.
 	hangIn  int
 	tripped chan struct{}
 }
@@ -48,8 +49,8 @@ func (d *Disk) Hang() {
 	}
 }
 
-// HangAt makes the disk hang at the nth sync from now, and returns a channel that is closed then.
-// Killing the process at that point crashes it between a write and its sync.
+// HangAt makes the disk hang at the nth sync from now, and returns a channel that is closed when
+// the hang begins. Killing the process at that point crashes it between a write and its sync.
 func (d *Disk) HangAt(n int) <-chan struct{} {
 	d.replica.world.Logf("the disk of %s will hang at sync %d from now", d.replica, n)
 	d.mu.Lock()
@@ -67,7 +68,7 @@ func (d *Disk) Fail(err error) {
 	d.err = err
 }
 
-// Repair removes all faults. Syncs that hang complete.
+// Repair removes all faults, and lets any hanging syncs complete.
 func (d *Disk) Repair() {
 	d.replica.world.Logf("repair the disk of %s", d.replica)
 	d.mu.Lock()
@@ -115,8 +116,8 @@ func (d *Disk) sync(p *process, path string) error {
 // Image is a copy of a data path, like the snapshot of a volume.
 type Image struct{ dir string }
 
-// DataPath returns the replica's data path. It changes whenever a process dies without a clean stop, because the dead
-// process's goroutines may still write to the old one.
+// DataPath returns the replica's data path. The path changes whenever a process dies without a clean stop, because
+// the dead process's goroutines may still write to the old one.
 func (r *Replica) DataPath() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -136,7 +137,8 @@ func (r *Replica) copyData() Image {
 	return image
 }
 
-// RestoreData replaces the data of a stopped replica with an image, which may be that of another replica.
+// RestoreData replaces the data of a stopped replica with an image. The image may come from another
+// replica.
 func (r *Replica) RestoreData(image Image) {
 	r.Wipe()
 	r.world.Logf("restore an image at %s", r)

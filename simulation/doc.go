@@ -2,7 +2,7 @@
 //
 // Run creates a World inside a testing/synctest bubble. Each Replica in it is the real daemon, configured by a real
 // command line, with real files in a temporary directory. Only its host.Host is simulated: the network comes from
-// package simnet, and syncs go through a Disk. A test acts as users do, through a Client, an Nsqd, a Session or
+// the simnet package, and syncs go through a Disk. A test acts as users do, through a Client, an Nsqd, a Session or
 // lookupctl, and injects faults into the network, the disks and the processes:
 //
 //	simulation.Run(t, 1, func(w *simulation.World) {
@@ -15,7 +15,8 @@
 //	})
 //
 // Besides what the test checks, a simulation fails if virtual time stops, if an HTTP handler panics, if a goroutine
-// outlives it, or if a daemon stops cleanly but leaves a socket open. README.md lists what is not simulated.
+// outlives the simulation, or if a daemon stops cleanly but leaves a socket open. README.md lists what is not
+// simulated.
 //
 // This package is not a supported API.
 package simulation

@@ -6,8 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster"
 )
 
-// Inspect returns the replica's internal state without sending a request. Unless a daemon has the
-// data path open, that is the state in which the last one ended, or the zero value after Wipe.
+// Inspect returns the replica's internal state without sending a request. If no daemon has the data
+// path open, Inspect returns the final state of the last daemon, or the zero value after Wipe.
 func (r *Replica) Inspect() (state cluster.Inspection, open bool) {
 	r.mu.Lock()
 	opened, remains := r.opened, r.remains
@@ -30,7 +30,7 @@ func (r *Replica) keepRemains() {
 }
 
 // instruments returns the Instruments of a process. The goroutines of a dead process keep running
-// for a while, so its calls are dropped.
+// for a while, so their calls to the Instruments are dropped.
 func (r *Replica) instruments(p *process) cluster.Instruments {
 	given := r.Instruments
 	return cluster.Instruments{

@@ -17,7 +17,7 @@ type record struct {
 	mu       sync.Mutex
 	log      strings.Builder
 	failures []string
-	// copyTo, unless it is nil, also receives each line.
+	// If copyTo is not nil, it also receives each line.
 	copyTo io.Writer
 }
 

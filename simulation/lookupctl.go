@@ -8,8 +8,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/simnet"
 )
 
-// Lookupctl runs lookupctl on a machine, with an empty environment and an empty standard input. It returns the standard
-// output. If the exit code is not 0, it also returns an error that includes the standard error.
+// Lookupctl runs lookupctl on a machine, with an empty environment and an empty standard input. The first result is
+// the command's stdout. If the exit code is not 0, the second result is an error that includes the command's
+// stderr.
 func (w *World) Lookupctl(on *simnet.Machine, args ...string) (string, error) {
 	w.Logf("on %s: lookupctl %s", on.Name(), strings.Join(args, " "))
 	process := on.NewProcess()

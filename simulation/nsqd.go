@@ -40,8 +40,8 @@ type Nsqd struct {
 	acknowledged func(lookupd, command string)
 }
 
-// StartNsqd starts an nsqd on a machine. Its broadcast address is the machine's hostname, and lookupds are TCP
-// addresses, such as those from Replica.TCPAddress.
+// StartNsqd starts an nsqd on a machine. Its broadcast address is the machine's hostname. The lookupds
+// argument holds TCP addresses, such as those from Replica.TCPAddress.
 func (w *World) StartNsqd(m *simnet.Machine, lookupds ...string) *Nsqd {
 	w.Logf("start nsqd %s with %v", m.Name(), lookupds)
 	n := &Nsqd{
@@ -86,8 +86,8 @@ func (n *Nsqd) Stop() {
 	<-n.stopped
 }
 
-// Create creates a topic and, unless channel is "", one of its channels. Like nsqd, it tells the lookupds in the
-// background.
+// Create creates a topic and, unless channel is "", one of its channels. As in the real nsqd, the lookupds are
+// notified in the background.
 func (n *Nsqd) Create(topic, channel string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

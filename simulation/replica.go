@@ -45,7 +45,7 @@ type Replica struct {
 	processes []*process
 	// opened is the replica that the running daemon has opened, or nil.
 	opened *cluster.Replica
-	// remains is the state that the last daemon has left in the data path.
+	// The remains field holds the state that the last daemon left in the data path.
 	remains cluster.Inspection
 }
 
@@ -57,11 +57,12 @@ type process struct {
 	durable *durable
 	// terminate does what SIGTERM does.
 	terminate context.CancelFunc
-	// alive is canceled when the process has exited or was killed. Its goroutines may run for longer.
+	// alive is canceled when the process has exited or was killed. The process's goroutines may keep
+	// running after that.
 	alive context.Context
 	die   context.CancelFunc
 	// dying is set by the first goroutine to end the process. That goroutine then sets err and
-	// cancels alive.
+	// cancels the alive context.
 	dying bool
 	err   error
 }
@@ -91,7 +92,7 @@ func (w *World) Install(m *simnet.Machine, flags ...string) *Replica {
 // Name returns the machine's hostname, which is also the replica's name unless -name is given.
 func (r *Replica) Name() string { return r.Machine.Name() }
 
-// String returns Name.
+// String returns the replica's name.
 func (r *Replica) String() string { return r.Name() }
 
 // TCPAddress returns the address (hostname:port) at which nsqds reach the replica.
@@ -143,8 +144,9 @@ func (r *Replica) Err() error {
 }
 
 // Start powers the machine on if necessary and starts a daemon, with extra flags for this start
-// only. It returns as soon as the daemon blocks, which is usually before the daemon is ready. It
-// returns an error if the command line is invalid. If the daemon fails later, Err reports why.
+// only. Start returns as soon as the daemon blocks, which is usually before the daemon is ready.
+// Start returns an error if the command line is invalid. If the daemon fails later, Err reports
+// why.
 func (r *Replica) Start(extra ...string) error {
 	w := r.world
 	if r.Running() {
@@ -228,8 +230,8 @@ func (r *Replica) PowerCut() {
 
 // end records that a process has exited or is being killed, and disconnects it.
 //
-// Goroutines cannot be killed, so those of a daemon that did not stop cleanly may keep writing to
-// its files. In that case the replica switches to a copy of the data path.
+// Goroutines cannot be killed, so the goroutines of a daemon that did not stop cleanly may keep
+// writing to its files. In that case the replica switches to a copy of the data path.
 func (r *Replica) end(p *process, err error, disconnect func()) {
 	r.mu.Lock()
 	first := !p.dying
@@ -256,7 +258,8 @@ func (r *Replica) end(p *process, err error, disconnect func()) {
 	p.die()
 }
 
-// shutDown stops the daemon at the end of the simulation. All daemons stop together, so it does not wait.
+// shutDown stops the daemon at the end of the simulation. All daemons stop together, so shutDown does not
+// wait for this one to exit.
 func (r *Replica) shutDown() { r.current().terminate() }
 
 // checkSockets fails the simulation if a daemon has stopped cleanly without closing all its sockets.
@@ -280,7 +283,8 @@ func (r *Replica) Recover(confirm bool) (string, error) {
 // Move gives the machine a new IP address and updates DNS, as happens to a rescheduled pod.
 func (r *Replica) Move() { r.MoveTo(r.world.NewAddress()) }
 
-// MoveTo is like Move with an address of the caller's choice, which its previous owner loses.
+// MoveTo is like Move, but the caller chooses the address. If another machine has that address,
+// that machine loses it.
 func (r *Replica) MoveTo(address string) {
 	r.world.Logf("move %s to %s", r, address)
 	r.Machine.SetAddrs(address)

@@ -59,8 +59,8 @@ func Identify(ctx context.Context, h host.Host, address string) (*Session, error
 	return s, nil
 }
 
-// Command sends a command such as "REGISTER orders archive" or "PING", and waits for the response as long as nsqd does.
-// After an error the session must be closed.
+// Command sends a command such as "REGISTER orders archive" or "PING", and waits for the response for as long as
+// nsqd would. After an error the session must be closed.
 func (s *Session) Command(command string) error {
 	if err := s.exchange([]byte(command + "\n")); err != nil {
 		return fmt.Errorf("%s: %w", command, err)

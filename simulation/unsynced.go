@@ -13,7 +13,8 @@ import (
 const boltFile = "raft.db"
 
 // durable tracks which of a process's writes to the top level of its data path would survive a power cut.
-// A file's content is durable once the file is synced, and its name once the directory is.
+// A file's content is durable once the file is synced, and its name is durable once the directory is
+// synced.
 type durable struct {
 	dir string
 
@@ -39,7 +40,7 @@ func newDurable(dir string) *durable {
 	return d
 }
 
-// listFiles returns the files in dir that durable tracks.
+// listFiles returns the files in dir whose durability is tracked.
 func listFiles(dir string) map[string]fs.FileInfo {
 	files := make(map[string]fs.FileInfo)
 	entries, _ := os.ReadDir(dir) // The daemon may not have created the directory yet.
@@ -69,7 +70,7 @@ func (d *durable) synced(path string) {
 	}
 }
 
-// revert undoes the writes that are not durable in a copy of the directory.
+// revert takes a copy of the directory, and undoes the writes in it that are not durable.
 func (d *durable) revert(image string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

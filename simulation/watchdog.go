@@ -13,7 +13,7 @@ import (
 const (
 	// beatInterval is how often, in virtual time, the bubble tells the watchdog that its clock is moving.
 	beatInterval = 20 * time.Millisecond
-	// checkInterval is how often, in real time, the watchdog looks.
+	// checkInterval is how often, in real time, the watchdog checks the bubble.
 	checkInterval = time.Second
 	// blockedChecks is how many consecutive checks must find every goroutine in the synctest bubble
 	// blocked before the watchdog gives up. One check is not enough, because the bubble may be
@@ -26,7 +26,7 @@ const (
 
 // watchdog runs outside a synctest bubble and detects that the bubble's clock has stopped. Virtual
 // time advances only when every goroutine is durably blocked. Waiting for a sync.Mutex or for real
-// I/O does not count, so a lock that is held across a sleep hangs the bubble.
+// I/O does not count as durably blocked, so a lock that is held across a sleep hangs the bubble.
 type watchdog struct {
 	beats atomic.Uint64
 	// bubble is how stack traces label the bubble's goroutines.
@@ -35,7 +35,8 @@ type watchdog struct {
 
 var bubbleLabel = regexp.MustCompile(`synctest bubble \d+\]`)
 
-// beat must be called inside the bubble. It reports the passing of virtual time until stop is called.
+// beat must be called inside the bubble. It reports the passing of virtual time until the returned
+// function is called.
 func (d *watchdog) beat() (stop func()) {
 	header := make([]byte, 256)
 	label := string(bubbleLabel.Find(header[:runtime.Stack(header, false)]))
@@ -56,7 +57,8 @@ func (d *watchdog) beat() (stop func()) {
 	return func() { close(stopped) }
 }
 
-// watch must be called outside the bubble. It returns nil when done is closed, or an error when the clock has stopped.
+// watch must be called outside the bubble. It returns nil when the done channel is closed, or an error when the
+// clock has stopped.
 func (d *watchdog) watch(done <-chan struct{}) error {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
@@ -123,7 +125,8 @@ func headerOf(stack string) string {
 	return header
 }
 
-// busyState includes the waits inside the runtime, such as for its turn to stop the world.
+// busyState also matches waits inside the runtime, such as a goroutine waiting for its turn to stop
+// the world.
 var busyState = regexp.MustCompile(`\[(running|runnable|syscall|preempted|GC |semacquire|stopping the world)`)
 
 func isBusy(stack string) bool { return busyState.MatchString(headerOf(stack)) }

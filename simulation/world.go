@@ -99,7 +99,8 @@ func (w *World) Logf(format string, args ...any) {
 	w.log.add(w.Elapsed(), "---", fmt.Sprintf(format, args...))
 }
 
-// CopyLogTo writes every further line of the log to out as well, so that it survives a panic.
+// CopyLogTo also writes every further line of the log to the given writer, so that the log survives
+// a panic.
 func (w *World) CopyLogTo(out io.Writer) {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
@@ -112,7 +113,8 @@ func (w *World) Errorf(format string, args ...any) {
 	w.log.fail(fmt.Sprintf("at %s: %s", w.Elapsed(), fmt.Sprintf(format, args...)))
 }
 
-// Fatalf records a failure and exits the calling goroutine, which must be the simulation's body or one started by Go.
+// Fatalf records a failure and exits the calling goroutine, which must be the simulation's body or a goroutine
+// started by World.Go.
 func (w *World) Fatalf(format string, args ...any) {
 	w.Errorf(format, args...)
 	runtime.Goexit()
@@ -134,7 +136,8 @@ func (w *World) Go(task func(context.Context)) {
 	w.tasks.Go(func() { w.call(func() { task(w.ctx) }) })
 }
 
-// call runs f on a goroutine of its own, so that it returns even if f calls Fatalf or panics.
+// call runs f on a goroutine of its own, so that the caller continues even if f calls Fatalf or
+// panics.
 func (w *World) call(f func()) {
 	done := make(chan struct{})
 	go func() {
@@ -201,8 +204,8 @@ func (w *World) Running() []*Replica {
 	return slices.DeleteFunc(w.Replicas(), func(r *Replica) bool { return !r.Running() })
 }
 
-// Partition cuts the links between the given replicas and all other replicas. Nsqds and the operator still reach both
-// sides. Heal undoes it.
+// Partition cuts the links between the given replicas and all other replicas. Nsqds and the operator still reach
+// both sides. Heal undoes the partition.
 func (w *World) Partition(side ...*Replica) {
 	w.Logf("partition %v from the other replicas", side)
 	for _, inside := range side {

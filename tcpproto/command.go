@@ -65,8 +65,8 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 		apply = c.session.Unregister
 	}
 	pending, err := apply(topic, channel)
-	// A limit error is not fatal, because the nsqd would otherwise reconnect and register
-	// everything again in a loop.
+	// A limit error is not fatal. A fatal error would make the nsqd reconnect, register everything
+	// and hit the limit again, in a loop.
 	if errors.Is(err, api.ErrLimit) {
 		return nil, &protocolError{code: codeLimit, text: command + " rejected: " + err.Error()}
 	}
@@ -79,8 +79,8 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 	return c.srv.ok, nil
 }
 
-// names parses the topic and the optional channel from params. Anything after the channel is
-// ignored.
+// The names function parses the topic and the optional channel from params. Anything after the
+// channel is ignored.
 func names(command string, params []byte) (topic, channel string, perr *protocolError) {
 	first, rest := cut(params)
 	second, _ := cut(rest)

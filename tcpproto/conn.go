@@ -23,8 +23,8 @@ const (
 	// MaxLine is the maximum length of a command line in bytes, including the newline.
 	MaxLine = 4096
 	// bufferSize is large enough for every command that an nsqd sends. The longest valid line is
-	// 141 bytes (UNREGISTER with two 64-byte names), and a typical IDENTIFY is about 170 with its
-	// body.
+	// 141 bytes (UNREGISTER with two 64-byte names), and a typical IDENTIFY is about 170 bytes
+	// including its body.
 	bufferSize = 256
 	// lingerBytes bounds the input that a connection discards after a fatal error.
 	lingerBytes = 1 << 20
@@ -68,8 +68,9 @@ func newConn(s *Server, nc net.Conn) *conn {
 	}
 }
 
-// run serves the connection until it closes. run and step avoid logging to keep their stack frames
-// small, which lets the garbage collector shrink an idle connection's stack to 4 KiB rather than 8.
+// run serves the connection until it closes. The run and step methods avoid logging to keep their
+// stack frames small, which lets the garbage collector shrink an idle connection's stack to 4 KiB
+// rather than 8.
 func (c *conn) run() {
 	defer c.srv.conns.Remove(c.nc)
 	err := c.readMagic()
@@ -124,8 +125,8 @@ func (c *conn) step() error {
 	return err
 }
 
-// line returns the next line, including its newline. The slice is valid until the next call. As in
-// nsqlookupd, the caller discards an incomplete line that precedes an error.
+// The line method returns the next line, including its newline. The slice is valid until the next
+// call. As in nsqlookupd, the caller discards an incomplete line that precedes an error.
 func (c *conn) line() ([]byte, error) {
 	line, err := c.in.ReadSlice('\n')
 	if err != bufio.ErrBufferFull {
@@ -212,8 +213,8 @@ func (c *conn) sendFatal(err error) (written bool) {
 	return c.write(perr.framed()) == nil
 }
 
-// write sends a framed response in one system call, where nsqlookupd uses two. It clears the
-// deadline afterwards, because an expiring deadline wakes a thread. With 10,000 idle connections
+// write sends a framed response in one system call, where nsqlookupd uses two. The write deadline
+// is cleared afterwards, because an expiring deadline wakes a thread. With 10,000 idle connections
 // those wakeups accounted for a third of the CPU time.
 func (c *conn) write(framed []byte) error {
 	if err := c.nc.SetWriteDeadline(time.Now().Add(c.srv.cfg.writeTimeout)); err != nil {

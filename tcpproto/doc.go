@@ -3,8 +3,8 @@
 // with a 4-byte big-endian length prefix for each. Responses, error strings, the order of checks
 // and the set of fatal errors match nsqlookupd v1.3.0 exactly, apart from the exceptions below.
 //
-// This package is exported for use within raftlookupd and may change in any release. Package
-// discovery is the only supported Go API.
+// This package is exported for use within raftlookupd and may change in any release. The discovery
+// package is the only supported Go API.
 //
 // The replica supplies sessions through Config.Open and decides everything else: what a
 // registration means, when it is committed, when an nsqd is inactive and when a session ends.
@@ -19,8 +19,8 @@
 //     PING does not extend the deadline. A late client gets a fatal error that names the limit
 //     (E_BAD_BODY in the middle of a body), unless it has sent nothing at all.
 //   - There is no read deadline after IDENTIFY, even within a line. An idle nsqd costs no CPU, and
-//     a slow client delays only its own connection. TCP keepalive, which package net enables (15 s,
-//     9 probes), detects dead peers.
+//     a slow client delays only its own connection. TCP keepalive, which the net package enables
+//     (15 s, 9 probes), detects dead peers.
 //   - Writing a response may take at most 5 s. After that the connection is closed.
 //   - After a fatal error the server ends the session and half-closes the connection. It closes the
 //     connection when the client does, or after 500 ms or 1 MiB of further input. Closing with
@@ -50,11 +50,12 @@
 // # Goroutines and memory
 //
 // Serve runs on the caller's goroutine. Each connection has one goroutine, owned by the Server,
-// which blocks only on its socket and its Session. Server.Close waits for these and for Serve.
+// which blocks only on its socket and its Session. Server.Close waits for these goroutines and for
+// Serve.
 //
-// A connection has a 256-byte buffer, and a longer line gets a temporary one. Its stack is 4 KiB
-// once the garbage collector has shrunk it. Reading the largest IDENTIFY takes less than 1 MiB.
-// PING does not allocate, and REGISTER allocates only its names.
+// A connection has a 256-byte buffer, and a longer line gets a temporary buffer. The stack of the
+// connection's goroutine is 4 KiB once the garbage collector has shrunk it. Reading the largest
+// IDENTIFY takes less than 1 MiB. PING does not allocate, and REGISTER allocates only its names.
 //
 // # Logging
 //

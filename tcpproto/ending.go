@@ -17,8 +17,8 @@ import (
 // cause.
 const (
 	// lateResponse is the response time after which an nsqd may have timed out. A process pause of
-	// up to 600 ms can go undetected (see internal/platform/pause), and the sum of the two is still
-	// below nsqd's one-second timeout.
+	// up to 600 ms can go undetected (see internal/platform/pause), and lateResponse plus such a
+	// pause is still below nsqd's one-second timeout.
 	lateResponse = 350 * time.Millisecond
 	// dialTime is how long a connection may have waited in the kernel before it was accepted. A
 	// process pause in that period counts as a pause during the connection, because the kernel
@@ -58,8 +58,8 @@ type endFacts struct {
 	// eof is set if the client closed the connection cleanly.
 	eof  bool
 	last responseKind
-	// paused is set if the process was paused after the last response that is known to have
-	// arrived.
+	// paused is set if the process was paused at any time since the last response that the client
+	// is known to have received.
 	paused bool
 	// unread is set if the last response was not acknowledged, or a reset followed it.
 	unread bool
@@ -102,7 +102,8 @@ const (
 // the client may have timed out.
 type responseLog struct {
 	// confirmed is when the second-to-last response was written. The client must have received that
-	// response in time, because an nsqd sends one command at a time and has sent another.
+	// response in time, because an nsqd sends one command at a time and this one has since sent
+	// another command.
 	confirmed time.Time
 	// written is when the last response was written.
 	written time.Time

@@ -93,7 +93,7 @@ func (c *conn) identify() ([]byte, *protocolError) {
 }
 
 // checkAddress logs a warning, at most once a day, if an nsqd announces an address that consumers
-// cannot reach. An nsqd on this machine may announce a loopback address.
+// cannot reach. An nsqd on this machine is allowed to announce a loopback address.
 func (c *conn) checkAddress(info fsm.ProducerInfo) {
 	fault := hostaddr.Fault(info.BroadcastAddress)
 	from := hostaddr.HostOf(c.remote)

@@ -40,10 +40,10 @@ type Session interface {
 	// Register and Unregister may block for up to the commit timeout. An empty channel means the
 	// whole topic.
 	//
-	// The pending result means that the change is queued but was not committed in time. The client
+	// If the pending result is true, the change is queued but was not committed in time. The client
 	// then gets E_PENDING and the connection stays open. A non-nil err means that the change was
-	// rejected. For api.ErrLimit the connection stays open. For any other error it is closed, so
-	// that the nsqd registers again.
+	// rejected. For api.ErrLimit the connection stays open. For any other error the connection is
+	// closed, so that the nsqd registers again.
 	Register(topic, channel string) (pending bool, err error)
 	Unregister(topic, channel string) (pending bool, err error)
 
@@ -62,7 +62,7 @@ type Session interface {
 
 // Config configures a Server. Open is required.
 type Config struct {
-	// Open starts a session and must not block. If it fails, the client gets E_UNAVAILABLE and is
+	// Open starts a session and must not block. If Open fails, the client gets E_UNAVAILABLE and is
 	// disconnected. The evict callback closes the connection, and is non-blocking, idempotent and
 	// safe for concurrent use.
 	Open func(info fsm.ProducerInfo, evict func()) (Session, error)
@@ -152,7 +152,7 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// Serve accepts connections until Close is called, and then returns nil. It closes l before
+// Serve accepts connections until Close is called, and then returns nil. Serve closes l before
 // returning. Temporary errors, such as running out of file descriptors, are retried with
 // exponential backoff. Any other error is returned, and open connections are still served until
 // Close.
@@ -205,7 +205,7 @@ func (s *Server) accept(nc net.Conn) {
 }
 
 // Close closes the listeners and all connections and waits for their goroutines. It returns
-// ErrCloseTimeout if they have not exited within 5 s. It may be called more than once.
+// ErrCloseTimeout if they have not exited within 5 s. Close may be called more than once.
 //
 // Close does not end any Session. The sessions stay in the registry for the grace period, so
 // consumers see no gap while the nsqds move to another replica or this one restarts.

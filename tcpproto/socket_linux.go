@@ -27,8 +27,9 @@ func peerStateOf(nc net.Conn) peerState {
 		info, failed = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 		if failed == nil && stateOf(info) == peerAcked {
 			// The kernel reads the state before it locks the socket, and a reset clears the
-			// unacknowledged bytes (tcp_get_info in net/ipv4/tcp.c). A reset between the two steps
-			// looks like an acknowledgement, so ask a second time.
+			// unacknowledged bytes (tcp_get_info in net/ipv4/tcp.c). A reset that arrives between
+			// reading the state and taking the lock therefore looks like an acknowledgement. Query
+			// a second time to rule that out.
 			info, failed = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 		}
 	}); err != nil {

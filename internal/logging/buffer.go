@@ -14,8 +14,8 @@ const (
 	// writeSize is the maximum size of a Write that combines several lines. Writes to a pipe are
 	// atomic up to this size (PIPE_BUF), so the lines of different programs do not interleave.
 	writeSize = 4096
-	// keptSize is the capacity to which an idle buffer shrinks, and keptFor is how long it must be
-	// empty first. Only bursts of logging need more capacity.
+	// keptSize is the capacity to which an idle buffer shrinks, and keptFor is how long the buffer
+	// must stay empty before it shrinks. Only bursts of logging need more capacity.
 	keptSize = 64 << 10
 	keptFor  = 10 * time.Second
 	// firstRetry and lastRetry are the first and the longest delay before a failed Write is tried again.
@@ -92,8 +92,8 @@ func (b *Buffer) write(level slog.Level, line []byte) error {
 		b.full = true
 		b.drops.add(level)
 	}
-	// Wake the writer even after a drop, because the line may have been too long for an empty
-	// buffer.
+	// Wake the writer even after a drop. An oversized line is dropped even if the buffer is empty,
+	// and the idle writer must then report the drop.
 	select {
 	case b.wake <- struct{}{}:
 	default:
@@ -131,7 +131,7 @@ func (b *Buffer) writeDropLine() {
 	}
 }
 
-// setDropLine sets the function that returns the line about drops.
+// setDropLine sets the function that formats the report of dropped lines.
 func (b *Buffer) setDropLine(dropLine func(drops) []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

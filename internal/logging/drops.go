@@ -21,7 +21,7 @@ func (d *drops) add(level slog.Level) {
 	}
 }
 
-// dropped is the message of the line that reports drops.
+// The dropped constant is the message of the line that reports drops.
 const dropped = "log lines were dropped here because the output was blocked"
 
 // plain formats the drop report for a buffer that has no logger.
@@ -37,7 +37,7 @@ func (d drops) record() slog.Record {
 }
 
 // wholeLines returns how many bytes of text to pass to one Write: as many complete lines as fit in
-// writeSize, or a single longer line. text must be non-empty and end with a newline.
+// writeSize, or a single longer line. The text argument must be non-empty and end with a newline.
 func wholeLines(text []byte) int {
 	if len(text) <= writeSize {
 		return len(text)
@@ -62,8 +62,8 @@ func (j jsonLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// levelOfJSON returns the level in a JSON line. It reads only the beginning of the line, because slog writes the level
-// before any text that a caller can choose.
+// levelOfJSON returns the level in a JSON line. It reads only the beginning of the line, where slog writes the
+// level ahead of any text that a caller can choose.
 func levelOfJSON(line []byte) slog.Level {
 	const behindTime = 80
 	_, rest, found := bytes.Cut(line[:min(len(line), behindTime)], levelField)

@@ -10,8 +10,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// HCLog returns a logger for a HashiCorp library that writes to l, with name as the "component"
-// attribute. Its SetLevel changes the level that it reports, but not what is written.
+// HCLog returns a logger for a HashiCorp library. The logger writes to l, and adds name as the
+// "component" attribute. Calling its SetLevel method changes the level that the logger reports, but
+// does not affect what is written.
 func HCLog(l *slog.Logger, name string) hclog.Logger {
 	level := hclog.Trace
 	for level < hclog.Off && !l.Enabled(context.Background(), slogLevel(level)) {
@@ -56,8 +57,8 @@ func (s *hclogSink) Accept(name string, level hclog.Level, msg string, args ...a
 	s.log.LogAttrs(ctx, slogLevel(level), msg, attrs...)
 }
 
-// isRoutine reports whether a warning of hashicorp/raft is part of a normal start, in which case
-// it is logged as information.
+// isRoutine reports whether a warning of hashicorp/raft is part of a normal start. Such warnings
+// are logged at the info level.
 func isRoutine(msg string, args []any) bool {
 	switch msg {
 	case "no known peers, aborting election", "appendEntries rejected, sending older logs":

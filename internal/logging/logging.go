@@ -12,8 +12,9 @@ import (
 // LevelFatal is the level of the last record before the process exits with an error.
 const LevelFatal = slog.Level(12)
 
-// New returns a logger that writes to w. level is debug, info, warn, error or fatal, in any case,
-// and format is text or json. prefix starts each line of the text format.
+// New returns a logger that writes to w. The level must be debug, info, warn, error or fatal, and
+// is case-insensitive. The format must be text or json. In the text format, each line starts with
+// the prefix.
 //
 // If w is a *Buffer, logging never blocks, and the Buffer reports dropped lines in the logger's
 // format.

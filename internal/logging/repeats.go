@@ -10,7 +10,8 @@ import (
 const maxKeys = 64
 
 // Repeats rate-limits log lines by key. It lets the first line with a key through, and after that
-// at most one per interval. The Every field sets the interval. It is safe for concurrent use.
+// at most one per interval. The Every field sets the interval. A Repeats is safe for concurrent
+// use.
 type Repeats struct {
 	Every time.Duration
 

@@ -2,8 +2,8 @@ package metrics
 
 import dto "github.com/prometheus/client_model/go"
 
-// Count returns how many requests the route has responded to with 200, 404 or 503, which are the
-// responses to well-formed and authorized requests.
+// Count returns the number of the route's responses with status 200, 404 or 503. These are the
+// statuses that a well-formed and authorized request can receive.
 func (r *Route) Count() uint64 {
 	var total float64
 	for _, counter := range r.frequent {

@@ -109,8 +109,8 @@ func (r *Route) Answered(code int) {
 	r.requests.WithLabelValues(strconv.Itoa(code)).Inc()
 }
 
-// Clock returns a timestamp to pass to the Took method. It costs half as much as time.Now, because
-// it reads only the monotonic clock.
+// Clock returns a timestamp to pass to the Took method. Clock costs half as much as time.Now,
+// because it reads only the monotonic clock.
 func (r *Route) Clock() time.Duration { return time.Since(r.epoch) }
 
 // Took records the duration of a request. Its argument is the value that Clock returned when the

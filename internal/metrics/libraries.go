@@ -12,10 +12,10 @@ import (
 // Libraries exports a fixed subset of the measurements of hashicorp/raft, raft-boltdb and
 // memberlist.
 //
-// Those libraries report to a global go-metrics sink, and the program has two of them: raft-boltdb
-// uses armon/go-metrics, and the others use hashicorp/go-metrics. The Prometheus sink of go-metrics
-// is unsuitable, because it expires metrics after a minute, uses milliseconds and adds the hostname
-// to metric names.
+// Those libraries report to a global go-metrics sink, and the program has two such sinks:
+// raft-boltdb uses armon/go-metrics, and the others use hashicorp/go-metrics. The Prometheus sink
+// of go-metrics is unsuitable, because it expires metrics after a minute, uses milliseconds and
+// adds the hostname to metric names.
 type Libraries struct {
 	observers map[libraryKey]func(float64)
 }
@@ -107,8 +107,8 @@ func (l *Libraries) receive(name []string, value float32) {
 	}
 }
 
-// sink implements MetricSink for both versions of go-metrics, which have different label types. It
-// drops all labels.
+// sink implements MetricSink for both versions of go-metrics, which have different label types. The
+// sink drops all labels.
 type sink[Label any] struct{ to *Libraries }
 
 // SetGauge implements MetricSink.

@@ -76,8 +76,9 @@ func (r Reading) Collect(out chan<- prometheus.Metric) {
 // eventCounts exports a counters.Set.
 type eventCounts struct{ set *counters.Set }
 
-// Describe implements prometheus.Collector. It sends nothing, which makes the collector unchecked;
-// the few families do not collide with other metrics.
+// Describe implements prometheus.Collector. It sends nothing, so the registry does not check this
+// collector for name collisions. That is safe because its few families share no name with other
+// metrics.
 func (eventCounts) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.

@@ -74,7 +74,7 @@ func (c Client) SetLookupds(ctx context.Context, nsqd string, addresses []string
 	return c.do(ctx, http.MethodPut, nsqd, lookupdsPath, nil, body, nil)
 }
 
-// do sends a request and decodes the response into the last argument, unless that is nil.
+// do sends a request. If the last argument is not nil, the response is decoded into it.
 func (c Client) do(ctx context.Context, method, nsqd, path string, query url.Values, body []byte, into any) error {
 	target := url.URL{Scheme: "http", Host: nsqd, Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(body))

@@ -22,8 +22,8 @@ import (
 const idleTimeout = 5 * time.Second
 
 // NewHTTP returns an HTTP client for nsqds. If an nsqd requires TLS, the client retries on the
-// HTTPS port that the nsqd's error names. It trusts the system's CAs and those in files.CA, and
-// presents files.Cert if the nsqd asks for a client certificate. The files are reread for each
+// HTTPS port that the nsqd's error names. The client trusts the system's CAs and those in files.CA,
+// and presents files.Cert if the nsqd asks for a client certificate. The files are reread for each
 // handshake.
 func NewHTTP(h host.Host, files certs.Files, timeout time.Duration) *http.Client {
 	return &http.Client{

@@ -2,5 +2,5 @@
 // portable: file locks, atomic replacement, directory syncs, free space, resource limits, and the
 // classification of disk and network errors. Lacks describes what is unavailable outside Linux.
 //
-// It starts no goroutines. FreeSpace, Rename and Sync block if the disk hangs.
+// The package starts no goroutines. FreeSpace, Rename and Sync block if the disk hangs.
 package platform

@@ -12,8 +12,8 @@ import (
 const maxLinks = 40
 
 // FollowLinks returns the path of the file that a write to path would reach. That file need not
-// exist. Code that replaces a file by renaming another must rename onto this path, because
-// rename(2) replaces a symbolic link instead of its target.
+// exist. To replace a file, rename the new file onto the returned path, because rename(2) replaces
+// a symbolic link instead of its target.
 func FollowLinks(path string) (string, error) {
 	for range maxLinks {
 		info, err := os.Lstat(path)
@@ -41,8 +41,9 @@ func FollowLinks(path string) (string, error) {
 }
 
 // CopyOwnerAndMode gives f the owner, group and permissions of the file that f is about to replace.
-// It does nothing if no file exists at the given path. If this user may not change a file's owner,
-// it still copies the permissions, and returns an error that wraps fs.ErrPermission.
+// CopyOwnerAndMode does nothing if no file exists at the given path. If this user may not change a
+// file's owner, the function still copies the permissions, and returns an error that wraps
+// fs.ErrPermission.
 func CopyOwnerAndMode(f *os.File, from string) error {
 	old, err := os.Stat(from)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +56,8 @@ func CopyOwnerAndMode(f *os.File, from string) error {
 	if err != nil {
 		return err
 	}
-	// Skip calls that would change nothing, because some network file systems reject them all.
+	// Skip calls that would change nothing, because some network file systems reject even those
+	// calls.
 	if now.Mode().Perm() != old.Mode().Perm() {
 		if err := f.Chmod(old.Mode().Perm()); err != nil {
 			return err

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lock locks an open file until it is closed. It does not wait: it returns ErrLocked if another process holds the lock.
+// Lock locks an open file until the file is closed. If another process holds the lock, Lock returns ErrLocked
+// without waiting.
 func Lock(f *os.File) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {

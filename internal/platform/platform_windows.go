@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Lock locks an open file until it is closed. It does not wait: it returns ErrLocked if another process holds the lock.
+// Lock locks an open file until the file is closed. If another process holds the lock, Lock returns ErrLocked
+// without waiting.
 func Lock(f *os.File) error {
 	const flags = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
 	err := windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, &windows.Overlapped{})
@@ -18,7 +19,7 @@ func Lock(f *os.File) error {
 	return err
 }
 
-// renamePatience is how long Rename waits until other programs have closed the file that it replaces.
+// renamePatience is how long Rename waits for other programs to close the destination file.
 const renamePatience = 5 * time.Second
 
 // Rename durably renames a file, replacing any file with the new name. Windows cannot replace an
@@ -42,8 +43,8 @@ func IsInUse(err error) bool {
 	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION)
 }
 
-// Sync makes a file durable. It does nothing for a directory, because Windows does not support that
-// and NTFS journals its metadata.
+// Sync makes a file durable. It does nothing for a directory, because Windows cannot sync
+// directories and NTFS journals its metadata.
 func Sync(f *os.File) error {
 	if info, err := f.Stat(); err != nil || info.IsDir() {
 		return err

@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// Unacked returns how many bytes written to a TCP connection the peer has not acknowledged yet. It
-// returns 0 if the operating system does not report that, or if c is not a socket.
+// Unacked returns the number of bytes that have been written to a TCP connection but not yet
+// acknowledged by the peer. It returns 0 if the operating system does not report this number, or if
+// c is not a socket.
 func Unacked(c net.Conn) int {
 	socket, ok := c.(syscall.Conn)
 	if !ok {

@@ -6,7 +6,7 @@ import (
 )
 
 // CheckWritable returns an error if this process may not create files in a directory. Windows has
-// no call for that, so it creates and removes a file.
+// no system call for this check, so CheckWritable creates and removes a file.
 func CheckWritable(dir string) error {
 	f, err := os.CreateTemp(dir, "writable-*.tmp")
 	if err != nil {

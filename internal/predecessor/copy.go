@@ -35,19 +35,20 @@ const (
 	failureLifetime = 24 * time.Hour
 )
 
-// errReplaced cancels the reads of a copy when the source nsqlookupd has been replaced.
+// errReplaced is the cause with which a copy's reads are canceled when the source nsqlookupd has
+// been replaced.
 var errReplaced = errors.New("the nsqlookupd was replaced before the copy finished")
 
-// copier copies the topics and channels of one nsqlookupd into the cluster, because some of them
-// may not be registered by any nsqd and would otherwise be lost. A copy has no deadline: each
-// request is retried until it succeeds.
+// copier copies the topics and channels of one nsqlookupd into the cluster. Without the copy,
+// topics and channels that no nsqd registers would be lost. A copy has no deadline: each request is
+// retried until it succeeds.
 //
 // Reading does not wait for the writes to commit. The data is therefore safe in memory even if the
 // cluster has no quorum until the last nsqlookupd has been replaced.
 type copier struct {
 	source netip.AddrPort
-	// essential is set if losing the source before the copy ends counts as a failure. It is false
-	// if another replica should already have copied this source.
+	// essential is set if losing the source before the copy ends counts as a failure. The field is
+	// false if another replica should already have copied this source.
 	essential  bool
 	read       func(ctx context.Context, path string, into any) error
 	cluster    Cluster
@@ -72,9 +73,9 @@ type topic struct {
 	channels []string
 }
 
-// run copies until it is done or ctx is canceled. The second context governs only the reads. It is
-// derived from ctx, and is canceled with errReplaced once the source nsqlookupd is permanently
-// gone.
+// run copies until it is done or ctx is canceled. The second context governs only the reads. That
+// context is derived from ctx, and is canceled with errReplaced once the source nsqlookupd is
+// permanently gone.
 func (c *copier) run(ctx, reading context.Context) {
 	c.log.Info("copying the topics and channels of an nsqlookupd", "from", c.source)
 	c.advance(0)
@@ -201,8 +202,8 @@ func (c *copier) reportStall() {
 	c.mu.Lock()
 	failure, stalled := c.failure, time.Since(c.progress) >= stallLimit
 	c.mu.Unlock()
-	// A replica that has not joined a cluster cannot copy anything, and has its own finding for
-	// that.
+	// A replica that has not joined a cluster cannot copy anything. A separate finding already
+	// reports that condition.
 	if !stalled || failure == nil || c.cluster.ID() == "" {
 		c.conditions.Clear(findings.CopyFailed, c.source.String())
 		return
@@ -212,7 +213,7 @@ func (c *copier) reportStall() {
 		c.source)))
 }
 
-// finish reports the result of the copy. err is the reason why reading ended early.
+// finish reports the result of the copy. If reading ended early, err is the reason.
 func (c *copier) finish(err error) {
 	var advice string
 	switch {

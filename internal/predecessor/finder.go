@@ -15,7 +15,8 @@ import (
 const (
 	// probeTimeout bounds the DNS lookup of a machine, and the request that identifies its lookupd.
 	probeTimeout = time.Second
-	// statusTimeout is longer, because a replica asks its peers before it responds.
+	// statusTimeout is longer than probeTimeout, because a replica queries its peers before it
+	// responds to a status request.
 	statusTimeout = 5 * time.Second
 )
 
@@ -25,7 +26,7 @@ type Finder struct {
 	Host host.Host
 	// Hosts are the -join addresses, with or without a port.
 	Hosts []string
-	// Port is this replica's HTTP port. The nsqlookupds that it replaces use the same one.
+	// Port is this replica's HTTP port. The nsqlookupds that are being replaced use the same port.
 	Port   int
 	LookUp func(ctx context.Context, host string) []netip.Addr
 	// IsOwn reports whether an address belongs to this machine.
@@ -53,7 +54,8 @@ type machine struct {
 }
 
 // probe returns what runs on each of the other machines, in the order of f.Hosts. It skips the
-// given IP addresses, which belong to cluster members. It blocks for at most twice probeTimeout.
+// given IP addresses, which belong to cluster members. The call blocks for at most twice
+// probeTimeout.
 func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
@@ -127,9 +129,9 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 	return unknown
 }
 
-// clusterAt returns the cluster of the replica at address, or "" if that is not known. The second
-// result reports whether that replica has seen an nsqlookupd at the address where this replica now
-// listens.
+// clusterAt returns the cluster ID of the replica at the given address, or "" if the ID is unknown.
+// The second result reports whether that replica has seen an nsqlookupd at the address where this
+// replica now listens.
 func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id string, replacesThis bool) {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()

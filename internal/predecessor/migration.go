@@ -33,7 +33,7 @@ type Cluster interface {
 // Voter holds the last known addresses of another voter.
 type Voter struct {
 	IP netip.Addr
-	// HTTP is the host:port that it announced to clients.
+	// HTTP is the host:port that the voter announced to clients.
 	HTTP string
 }
 
@@ -43,16 +43,17 @@ type Verdict int
 const (
 	// Keep leaves the data path as it is.
 	Keep Verdict = iota
-	// Recover makes the replica the only member of a new cluster with the same registry, because
-	// all other voters were rolled back to nsqlookupd.
+	// Recover makes the replica the only member of a new cluster with the same registry. It applies
+	// when all other voters were rolled back to nsqlookupd.
 	Recover
-	// Abandon resets the replica, because another cluster was formed or continued while this
-	// machine was rolled back.
+	// Abandon resets the replica. It applies when another cluster was formed, or kept running,
+	// while this machine was rolled back to nsqlookupd.
 	Abandon
 )
 
-// Migration tracks the nsqlookupds on the -join machines. It lasts as long as the process, across
-// restarts of the replica. It is safe for concurrent use, and a nil *Migration finds nothing.
+// Migration tracks the nsqlookupds on the -join machines. A Migration lasts as long as the process,
+// across restarts of the replica. It is safe for concurrent use, and a nil *Migration finds
+// nothing.
 type Migration struct {
 	finder     Finder
 	expect     int
@@ -88,8 +89,8 @@ func NewMigration(finder Finder, expect int, log *slog.Logger, conditions *findi
 }
 
 // Replaces returns the addresses of the nsqlookupds that are still to be replaced. An address is
-// listed from when this process sees an nsqlookupd there until that machine joins this replica's
-// cluster.
+// added when this process sees an nsqlookupd there, and removed when that machine joins this
+// replica's cluster.
 func (m *Migration) Replaces() []string {
 	if m == nil {
 		return nil
@@ -105,7 +106,7 @@ func (m *Migration) Replaces() []string {
 
 // Nsqlookupds returns how many nsqlookupds responded to the last probe. The second result reports
 // whether every other expected replica is still an nsqlookupd, which makes this replica the first
-// to be migrated. It waits for the first probe.
+// to be migrated. The call waits for the first probe.
 func (m *Migration) Nsqlookupds(ctx context.Context) (n int, all bool) {
 	if m == nil {
 		return 0, false
@@ -142,9 +143,9 @@ func (m *Migration) TakeVerdict() Verdict {
 	return verdict
 }
 
-// Run probes the other machines and copies their topics until ctx is canceled. It returns early
-// with true if the replica's data is left over from a migration that was rolled back. The caller
-// must then close the replica and act on TakeVerdict.
+// Run probes the other machines and copies their topics until ctx is canceled. If the replica's
+// data is left over from a migration that was rolled back, Run returns true early. The caller must
+// then close the replica and act on TakeVerdict.
 func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 	if m == nil {
 		return false
@@ -197,9 +198,9 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 	}
 }
 
-// survey probes the other machines. If no replica is missing from the cluster, it returns no
+// survey probes the other machines. If no replica is missing from the cluster, survey returns no
 // machines and sends no requests. The second result reports whether another cluster has seen an
-// nsqlookupd on this machine and is waiting for its replacement to join.
+// nsqlookupd on this machine and is waiting for the replica that replaces that nsqlookupd to join.
 func (m *Migration) survey(ctx context.Context, cluster Cluster) (machines []machine, superseded bool) {
 	members := cluster.Members()
 	if len(members)+1 >= max(m.expect, len(m.finder.Hosts), 2) {
@@ -253,9 +254,9 @@ func (m *Migration) isPending(host string) bool {
 }
 
 // isStranded reports whether the other voters were rolled back to nsqlookupd, so that this replica
-// must continue without them. Only the first replica of the migration may do so. If any other
-// replica did, such as a reader that is not listed in -join, there would be two clusters after the
-// next migration attempt.
+// must continue without them. Only the first replica of the migration may do so. If another replica
+// also continued alone (for example, a reader that is not listed in -join), there would be two
+// clusters after the next migration attempt.
 func (m *Migration) isStranded(machines []machine, lost []Voter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -21,7 +21,8 @@ const (
 	errTimedOut = syscall.ETIMEDOUT
 )
 
-// conn is one end of a stream. This file has the side that the application sees, and tcp.go the kernel's side.
+// conn is one end of a stream. This file implements the side that the application sees. The kernel's side is
+// in tcp.go.
 type conn struct {
 	deadlines
 	network       *Network
@@ -193,7 +194,7 @@ func (c *conn) SetKeepAliveConfig(config net.KeepAliveConfig) error {
 	return nil
 }
 
-// setKeepAlive fills in the defaults of package net, and restarts the timer.
+// setKeepAlive fills in the defaults of the net package, and restarts the timer.
 func (c *conn) setKeepAlive(config net.KeepAliveConfig) {
 	config.Idle = cmp.Or(max(config.Idle, 0), 15*time.Second)
 	config.Interval = cmp.Or(max(config.Interval, 0), 15*time.Second)

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// synRetries is how often a dial repeats its SYN. It waits a second at first and doubles that each time, so it gives up
-// after 127 seconds, as Linux does.
+// synRetries is the number of times that a dial resends its SYN. The first wait is one second and each wait
+// doubles, so the dial gives up after 127 seconds, as on Linux.
 const synRetries = 6
 
 // listener implements net.Listener.
@@ -93,8 +93,8 @@ func (l *listener) unbind() {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) }
 
-// dialTCP connects to one address. remaining counts the addresses that are left to try, including this one. They share
-// the time until ctx's deadline equally.
+// dialTCP connects to one address. The remaining argument counts the addresses that are left to try, including this
+// one. The time until ctx's deadline is divided equally among these addresses.
 func (p *Process) dialTCP(ctx context.Context, to netip.AddrPort, remaining int) (net.Conn, error) {
 	if deadline, ok := ctx.Deadline(); ok && remaining > 1 {
 		var cancel context.CancelFunc
@@ -144,7 +144,7 @@ func (p *Process) dialTCP(ctx context.Context, to netip.AddrPort, remaining int)
 	}
 }
 
-// establish creates both ends of a connection, and returns the client's.
+// establish creates both ends of a connection, and returns the client's end.
 func (p *Process) establish(syn packet, server *Machine) (net.Conn, error) {
 	l := boundAt(server.listeners, syn.to)
 	if l == nil || slices.Contains(server.network.link(p.machine, server).RefusedPorts, syn.to.Port()) {
@@ -160,7 +160,7 @@ func (p *Process) establish(syn packet, server *Machine) (net.Conn, error) {
 	return dialed, nil
 }
 
-// contextError returns the error that package net reports when a context is done.
+// contextError returns the error that the net package reports when a context is done.
 func contextError(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return timeoutError{}
@@ -168,7 +168,8 @@ func contextError(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// timeoutError reads like an I/O timeout and matches context.DeadlineExceeded, as its counterpart in package net does.
+// timeoutError has the message of an I/O timeout and matches context.DeadlineExceeded, like its counterpart in the
+// net package.
 type timeoutError struct{}
 
 func (timeoutError) Error() string     { return "i/o timeout" }

@@ -1,7 +1,7 @@
 // Package simnet is an in-memory network for tests, designed to run inside a testing/synctest bubble.
 //
-// A Network holds Machines, each with a hostname and IP addresses. A Process runs on a machine and owns sockets. It
-// implements host.Network, so any code that takes a host.Host can run on it:
+// A Network holds Machines, each with a hostname and IP addresses. A Process runs on a machine and owns sockets. A
+// Process implements host.Network, so any code that takes a host.Host can run on it:
 //
 //	n := simnet.New(1)
 //	a, b := n.Add("a", "10.0.0.1"), n.Add("b", "10.0.0.2")
@@ -13,10 +13,10 @@
 // (Kill).
 //
 // Streams behave like Linux's TCP as an application sees it. A write returns once it is buffered. Lost segments are
-// retransmitted with exponential backoff, so a connection survives a short partition and resumes some time after it
-// heals. Keepalives detect a dead peer. A socket that is closed with unread data, or that receives data after it was
-// closed, resets the connection. A closed port refuses connections, whereas a missing machine is silent. Congestion
-// control, the listen backlog and ICMP errors for UDP are not modeled.
+// retransmitted with exponential backoff, so a connection survives a short partition and resumes some time after
+// the partition heals. Keepalives detect a dead peer. A socket that is closed with unread data, or that receives
+// data after it was closed, resets the connection. A closed port refuses connections, whereas a missing machine is
+// silent. Congestion control, the listen backlog and ICMP errors for UDP are not modeled.
 //
 // Every blocking call is durably blocked in synctest's sense, and the package starts no long-lived goroutines. The seed
 // fixes the sequence of random draws, but not the order in which goroutines consume them. All methods are safe for

@@ -49,7 +49,7 @@ func (h *eventHeap) Pop() any {
 	return e
 }
 
-// schedule arranges for run to be called at the given time. The caller holds n.mu.
+// schedule arranges for the run function to be called at the given time. The caller holds n.mu.
 func (n *Network) schedule(at time.Time, run func()) *event {
 	n.scheduled++
 	e := &event{at: at, order: n.scheduled, run: run}
@@ -92,8 +92,8 @@ func (n *Network) runEvents() {
 	}
 }
 
-// wait blocks until changed is signaled or the deadline, if any, has passed. The caller holds n.mu, which is released
-// meanwhile.
+// wait blocks until the condition variable is signaled or the deadline, if any, has passed. The caller holds n.mu,
+// which is released meanwhile.
 func (n *Network) wait(changed *sync.Cond, deadline time.Time) {
 	if !deadline.IsZero() {
 		defer n.cancel(n.schedule(deadline, changed.Broadcast))

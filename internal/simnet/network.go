@@ -23,11 +23,13 @@ type Network struct {
 	events    eventHeap
 	scheduled uint64
 	timer     *time.Timer
-	// running is true while runEvents is at work. It arms the timer when it is done.
+	// running is true while runEvents is executing. runEvents arms the timer itself before it
+	// returns.
 	running bool
 }
 
-// New returns an empty network. The seed drives packet loss and jitter. In a synctest bubble, call New inside it.
+// New returns an empty network. The seed drives packet loss and jitter. A test that uses a synctest bubble must
+// call New inside the bubble.
 func New(seed uint64) *Network {
 	return &Network{
 		random: rand.New(rand.NewPCG(seed, 0)),
@@ -54,12 +56,13 @@ type Link struct {
 	Delay time.Duration
 	// Jitter is the upper bound of a further, random delay. It reorders datagrams.
 	Jitter time.Duration
-	// Loss is the probability that a packet is dropped. A stream sees that as a delay.
+	// Loss is the probability that a packet is dropped. On a stream, a dropped packet appears as a
+	// delay.
 	Loss float64
 	// Bandwidth is in bytes per second, shared by all traffic on the link. Zero means unlimited.
 	Bandwidth int
-	// MTU silently drops larger IP packets, as a path MTU black hole does. Machines send up to 1500 bytes. Zero means
-	// no limit.
+	// MTU is the size of the largest IP packet that the link carries. Larger packets are silently dropped, as in a
+	// path MTU black hole. Machines send packets of up to 1500 bytes. Zero means no limit.
 	MTU int
 	// Down drops every packet.
 	Down bool
@@ -107,7 +110,8 @@ func (n *Network) SetOneWay(from, to *Machine, l Link) {
 	n.link(from, to).Link = l
 }
 
-// SetNormal sets every link, and makes l the state that new links start in and that Heal restores.
+// SetNormal sets every link to l. It also makes l the initial state of new links and the state that
+// Heal restores.
 func (n *Network) SetNormal(l Link) {
 	n.mu.Lock()
 	n.normal = l
@@ -172,7 +176,7 @@ func (p packet) size() int {
 func (p packet) reply() packet { return packet{from: p.to, to: p.from} }
 
 // route returns the machine that a packet would reach and the link to it. It returns nil if the packet cannot get
-// through for a lasting reason, which excludes random loss. The caller holds n.mu.
+// through for a lasting reason. Random loss is not considered. The caller holds n.mu.
 func (n *Network) route(sender *Machine, p packet) (*Machine, *link) {
 	receiver := n.owners[p.to.Addr()]
 	if p.to.Addr().IsLoopback() {
@@ -191,7 +195,8 @@ func (n *Network) route(sender *Machine, p packet) (*Machine, *link) {
 	return receiver, l
 }
 
-// transmit queues a packet on a link. It returns when the packet's last byte leaves, and when it arrives.
+// transmit queues a packet on a link. It returns two times: when the packet's last byte leaves the
+// sender, and when that byte arrives.
 func (n *Network) transmit(l *link, p packet) (sent, arrival time.Time) {
 	sent = time.Now()
 	if l.Bandwidth > 0 {
@@ -208,8 +213,8 @@ func (n *Network) transmit(l *link, p packet) (sent, arrival time.Time) {
 // loses decides at random whether a link drops a packet.
 func (n *Network) loses(l *link) bool { return l.Loss > 0 && n.random.Float64() < l.Loss }
 
-// send carries a packet that is not retransmitted, and calls arrive with the receiving machine unless the packet is
-// lost. The caller holds n.mu.
+// send transmits a packet once, without retransmission. If the packet is not lost, the arrive callback is called
+// with the receiving machine. The caller holds n.mu.
 func (n *Network) send(sender *Machine, p packet, arrive func(*Machine)) {
 	receiver, l := n.route(sender, p)
 	if receiver == nil || n.loses(l) {

@@ -14,8 +14,9 @@ import (
 
 // Process is a program on a Machine, and the owner of the sockets that it opens. It implements host.Network.
 //
-// Go cannot kill goroutines, so those of a dead process keep running until the test stops them. They are cut off from
-// the network: their streams fail, their listeners and datagram sockets stay silent, and they cannot open new ones.
+// Go cannot kill goroutines, so the goroutines of a dead process keep running until the test stops them. They are
+// cut off from the network: their streams fail, their listeners and datagram sockets stay silent, and they cannot
+// open new ones.
 type Process struct {
 	machine *Machine
 	boot    int

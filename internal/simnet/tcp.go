@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// minRTO and maxRTO bound the retransmission timeout, which doubles after each failure. With maxRetransmits, a
-	// sender gives up after about 15 minutes, as Linux does.
+	// minRTO and maxRTO bound the retransmission timeout, which doubles after each failure. A sender gives up
+	// after maxRetransmits retransmissions, which take about 15 minutes, as Linux does.
 	minRTO         = 200 * time.Millisecond
 	maxRTO         = 2 * time.Minute
 	maxRetransmits = 15
@@ -22,11 +22,12 @@ const (
 // takes one position.
 //
 // The simulation knows the fate of each segment when it is sent, so it does not wait for timeouts to find losses. A
-// randomly lost segment simply arrives late, by the time that retransmitting it would take. A segment or an
+// randomly lost segment is simply delayed by the time that a retransmission would take. A segment or an
 // acknowledgment that cannot get through stalls the sender, which later starts again from the first unacknowledged
 // byte.
 type sender struct {
-	// unacked holds the written bytes from position acked on.
+	// unacked holds the bytes that have been written but not acknowledged. Its first byte is at the
+	// position in the acked field.
 	unacked []byte
 	acked   int
 	// next is the position of the next byte to transmit.
@@ -39,7 +40,7 @@ type sender struct {
 	stalled bool
 	// retransmits counts the stalls since the last acknowledgment.
 	retransmits int
-	// lastArrival is when the newest segment arrives. Nothing overtakes it.
+	// lastArrival is when the newest segment arrives. No later segment may arrive before this time.
 	lastArrival time.Time
 }
 

@@ -12,7 +12,8 @@ import (
 
 const (
 	maxDatagram = 65507
-	// maxQueued bounds the datagrams that wait for a reader. Later ones are dropped.
+	// maxQueued limits the number of datagrams that wait for a reader. Further datagrams are
+	// dropped.
 	maxQueued = 256
 	// maxBacklog is how far a link may be behind before it drops datagrams.
 	maxBacklog = time.Second

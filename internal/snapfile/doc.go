@@ -7,7 +7,7 @@
 //	a length of 0
 //	SHA-256 of everything before it
 //
-// No data may follow the checksum. The body is opaque here; package fsm defines it.
+// No data may follow the checksum. The body is opaque here; the fsm package defines it.
 //
 // The package starts no goroutines. Writer and Reader are not safe for concurrent use, and block
 // whenever the underlying writer or reader does.

@@ -35,7 +35,7 @@ type Header struct {
 	Index uint64 `json:"index"`
 	// Fingerprint is the registry's fingerprint, as 32 hexadecimal digits.
 	Fingerprint string `json:"fingerprint"`
-	// TakenAt is in UTC, truncated to the second.
+	// TakenAt is when the backup was taken, in UTC and truncated to the second.
 	TakenAt time.Time `json:"taken_at"`
 	// TakenBy is the name of the replica.
 	TakenBy string `json:"taken_by"`
@@ -44,7 +44,7 @@ type Header struct {
 	Topics    int    `json:"topics"`
 	Channels  int    `json:"channels"`
 	Producers int    `json:"producers"`
-	// Sessions does not count orphaned sessions.
+	// Sessions is the number of sessions, excluding orphaned ones.
 	Sessions int `json:"sessions"`
 }
 

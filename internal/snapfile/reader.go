@@ -45,7 +45,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 	return f, nil
 }
 
-// first reads and checks the first line, which holds the magic string and the format number.
+// The first method reads and checks the first line, which holds the magic string and the format
+// number.
 func (f *Reader) first() error {
 	line, err := f.line(maxFirst)
 	if err != nil && !errors.Is(err, ErrDamaged) {
@@ -66,8 +67,8 @@ func (f *Reader) first() error {
 	return err
 }
 
-// line reads a line of at most the given length and returns it without the newline. On error, it
-// also returns the bytes read so far. The slice is valid until the next read.
+// The line method reads a line of at most the given length and returns it without the newline. On
+// error, it also returns the bytes read so far. The slice is valid until the next read.
 func (f *Reader) line(limit int) ([]byte, error) {
 	line, err := f.src.ReadSlice('\n')
 	f.sum.Write(line)
@@ -143,7 +144,7 @@ func (f *Reader) whole(b []byte) error {
 }
 
 // cut converts an unexpected end of file to ErrDamaged, and wraps other errors. It never wraps
-// io.EOF, because callers treat that as success.
+// io.EOF, because callers treat io.EOF as success.
 func cut(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: it is truncated", ErrDamaged)

@@ -9,7 +9,7 @@ import (
 
 // Writer writes a snapshot file. The file is complete only after Close has returned nil.
 type Writer struct {
-	// dst writes to both the file and sum.
+	// dst writes to both the file and the checksum.
 	dst io.Writer
 	sum hash.Hash
 	// chunk is the pending chunk, which starts with room for its length.

@@ -2,7 +2,7 @@
 package spelling
 
 // Distance returns the number of edits that turn a into b. An edit inserts, deletes or replaces one
-// byte, or swaps two adjacent bytes. It takes time proportional to len(a)*len(b).
+// byte, or swaps two adjacent bytes. Distance takes time proportional to len(a)*len(b).
 func Distance(a, b string) int {
 	// These are the last three rows of the usual table of distances between prefixes.
 	older, previous, current := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)

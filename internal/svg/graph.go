@@ -85,8 +85,8 @@ func (g Graph) most() float64 {
 	return most
 }
 
-// niceStep returns a tick interval that divides length into at most the given number of parts. It
-// is 1, 2 or 5 times a power of ten, or a power of two if binary is set.
+// niceStep returns a tick interval that divides length into at most the given number of parts. If
+// binary is true, the interval is a power of two. If not, it is 1, 2 or 5 times a power of ten.
 func niceStep(length, parts float64, binary bool) float64 {
 	least := length / parts
 	if length == 0 {
@@ -106,8 +106,8 @@ func niceStep(length, parts float64, binary bool) float64 {
 
 func color(i int) string { return "c" + strconv.Itoa(i%colors) }
 
-// Legend draws the curves' names, wrapped to the given width. Its last line is just above the
-// bottom coordinate. It returns the legend's height.
+// Legend draws the curves' names, wrapped to the given width, and returns the legend's height. The
+// last line of the legend is just above the y coordinate in the bottom argument.
 func (c *Canvas) Legend(x, bottom, width float64, curves []Curve) float64 {
 	const line, letter, key, between = 16.0, 5.9, 14.0, 10.0
 	type place struct{ x, line float64 }

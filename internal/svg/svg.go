@@ -32,7 +32,7 @@ text{fill:#f0f6fc}.card{fill:#0d1117;stroke:#3d444d}.soft{fill:#9198a1}
 `
 
 // Canvas accumulates the elements of one picture. Coordinates are pixels from the top left corner,
-// and class arguments are space-separated names from style.
+// and class arguments are space-separated names of CSS classes from the common style.
 type Canvas struct {
 	width, height float64
 	// title describes the picture for screen readers.

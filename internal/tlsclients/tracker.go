@@ -21,8 +21,8 @@ const (
 	// messages of limited size.
 	MaxPlain = 10
 
-	// failureRetention is how long failures are reported after the last one. It spans several polls
-	// of a consumer.
+	// failureRetention is how long a client's failures are reported after its last failure. This
+	// period spans several polls of a consumer.
 	failureRetention = 5 * time.Minute
 
 	// maxFailing limits how many failing clients are tracked, and maxReportedFailing how many
@@ -60,8 +60,8 @@ type failures struct {
 	last  time.Time
 }
 
-// RecordPlain records a request that was served without TLS. A client stays recorded when its
-// address later uses TLS, because several programs on one machine may look alike.
+// RecordPlain records a request that was served without TLS. A client stays recorded even if a TLS
+// request later arrives from its address, because several programs on one machine may look alike.
 func (t *Tracker) RecordPlain(r *http.Request) {
 	if isExempt(r) {
 		return
@@ -99,7 +99,8 @@ func isExempt(r *http.Request) bool {
 	return false
 }
 
-// RecordFailure records a failed handshake. cause is a reason label of counters.Handshakes.
+// RecordFailure records a failed handshake. The cause argument is a reason label of
+// counters.Handshakes.
 func (t *Tracker) RecordFailure(client net.Addr, cause string) {
 	key := failureKey{address: addressOf(client.String()), cause: cause}
 
@@ -157,8 +158,8 @@ func addressOf(hostPort string) netip.Addr {
 	return address.Addr().Unmap()
 }
 
-// sanitize returns a short copy of a client's string that is safe to print on a terminal and does
-// not grow when it is encoded as JSON.
+// sanitize returns a short copy of a client-supplied string. The copy is safe to print on a
+// terminal and does not grow when it is encoded as JSON.
 func sanitize(s string) string {
 	b := []byte(s[:min(len(s), maxText)])
 	for i, c := range b {

@@ -2,8 +2,8 @@
 // its leader duties.
 //
 // The configuration structs along that path all embed Settings. A new setting therefore needs only a
-// field here, a row in the options table of package config, and the code that uses it. The row holds
-// the default and the bounds, which need not be repeated downstream.
+// field here, a row in the options table of the config package, and the code that uses it. The row
+// holds the default and the bounds, which need not be repeated downstream.
 package tuning
 
 import "time"

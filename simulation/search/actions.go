@@ -6,12 +6,14 @@ import "slices"
 type action struct {
 	name     string
 	variants []string
-	// lasts is true if the action uses Step.Lasts, and several if it uses Step.Count.
+	// The lasts field is true if the action uses Step.Lasts. The several field is true if the
+	// action uses Step.Count.
 	lasts   bool
 	several bool
 	// weight is how likely a plan is to enable the action, in percent.
 	weight int
-	// alone and inOutage are the action's relative weights in the two openings; see drawOpening.
+	// The alone and inOutage fields are the action's relative weights in the two kinds of opening;
+	// see drawOpening.
 	alone    int
 	inOutage int
 	do       func(*task)
@@ -172,7 +174,7 @@ var actions = []action{
 		do:       (*task).disaster,
 	},
 
-	// Single commands, which name any replica and so are often mistaken.
+	// Single commands. Their target may be any replica, so they are often operator mistakes.
 	{
 		name:     "leave",
 		variants: []string{"and stop", "and rejoin", "by force", "repeated"},

@@ -1,8 +1,9 @@
-// Package search looks for faults in raftlookupd by running random plans in package simulation.
+// Package search looks for faults in raftlookupd by running random plans in simulated clusters.
 //
 // Draw turns a seed into a Plan: one or two clusters, and a timeline of faults and operator actions.
 // Run executes a plan under client traffic and checks the product's promises. Shrink reduces a
-// failing plan to the fewest steps that still fail. Command simulate does all this for many seeds.
+// failing plan to the fewest steps that still fail. The simulate command does all this for many
+// seeds.
 //
 // The checks compare what replicas report with the ground truth, which is the faults that the
 // search has injected and the internal state from cluster.Replica.Inspect. A check is waived only

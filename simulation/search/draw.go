@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Draw returns the plan of a seed. Each plan enables only a few kinds of step, because a few kinds
-// at a time reach deeper states than all of them together. Small worlds are the most frequent,
-// because they cost the least.
+// Draw returns the plan of a seed. Each plan enables only a few kinds of step, because such plans
+// reach deeper states than plans that mix all kinds. Small worlds are the most frequent, because
+// they cost the least.
 func Draw(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 2))
 	p := Plan{
@@ -52,7 +52,8 @@ func Draw(seed uint64) Plan {
 	return p
 }
 
-// drawStep returns a step that begins within pace and lasts up to longest.
+// drawStep returns a random step for the action. The pace argument bounds the delay before the
+// step, and the longest argument bounds its duration.
 func drawStep(r *rand.Rand, a action, pace, longest time.Duration) Step {
 	step := Step{
 		After:  spread(r, pace),
@@ -148,8 +149,9 @@ func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 func chance(r *rand.Rand, percent int) bool { return r.IntN(100) < percent }
 
-// spread returns a duration of up to limit. Half of the results are uniform, and the others are
-// spread over all orders of magnitude from a millisecond on, because races hide in short intervals.
+// spread returns a random duration no longer than the limit. Half of the results are uniformly
+// distributed. The other half are spread over all orders of magnitude from a millisecond upward,
+// because races hide in short intervals.
 func spread(r *rand.Rand, limit time.Duration) time.Duration {
 	milliseconds := float64(limit.Milliseconds())
 	if chance(r, 50) {

@@ -2,9 +2,10 @@ package search
 
 import "github.com/raftlookupd/raftlookupd/cluster"
 
-// durabilityCheck returns the Instruments.Opened for the node's next start. It checks that the replica
-// still has its last vote and every entry that it has applied. It runs before any peer can call, because
-// the leader would soon replace what is missing.
+// durabilityCheck returns a callback for Instruments.Opened, to be used at the node's next start. The
+// callback checks that the replica still has its last vote and every entry that it has applied. The
+// check must run before any peer can call the replica, because the leader would soon resend any missing
+// entries and hide the loss.
 func (n *node) durabilityCheck() func(*cluster.Replica) {
 	before, _ := n.Inspect()
 	if before.Cluster == "" || n.damaged || n.stale {
@@ -13,7 +14,8 @@ func (n *node) durabilityCheck() func(*cluster.Replica) {
 	return func(opened *cluster.Replica) {
 		after := opened.Inspect()
 		switch {
-		case after.ID != before.ID || after.Cluster != before.Cluster: // It has left, or was recovered.
+		// The replica has left, or was recovered.
+		case after.ID != before.ID || after.Cluster != before.Cluster:
 		case after.LastIndex < before.Registry.Index():
 			n.group.fail("restarts lose nothing", "%s had applied entry %d, but its log now ends at %d",
 				n, before.Registry.Index(), after.LastIndex)

@@ -16,7 +16,7 @@ type fault struct {
 	links map[[2]*node]simnet.Link
 	// side holds the nodes that a network fault is aimed at.
 	side []*node
-	// disks and resolvers hold the nodes whose disks or DNS queries it affects.
+	// disks and resolvers hold the nodes whose disks or DNS queries the fault affects.
 	disks     []*node
 	resolvers []*node
 	began     time.Time
@@ -86,7 +86,8 @@ func (g *group) anyFault(since time.Time, matches func(*fault) bool) bool {
 // aftermath is how long the effects of a fault may outlast it, through TCP's backoff and gossip.
 const aftermath = 15 * time.Second
 
-// undisturbed reports whether no fault but own has affected the group since the given time.
+// undisturbed reports whether the group has been free of faults since the given time. The fault
+// passed as the last argument is ignored.
 func (g *group) undisturbed(since time.Time, own *fault) bool {
 	since = since.Add(-aftermath)
 	return !g.doomed && g.lastAccident.Before(since) && !g.anyFault(since, func(f *fault) bool { return f != own })
@@ -112,8 +113,8 @@ func (g *group) impaired(a, b *node, since time.Time) bool {
 	})
 }
 
-// blocked reports whether a fault may have hidden one node from another. A delay of up to 300 ms must
-// not.
+// blocked reports whether a fault may have hidden one node from another. A delay of up to 300 ms does
+// not count, because replicas must tolerate it.
 func (g *group) blocked(from, to *node, since time.Time) bool {
 	return g.anyFault(since, func(f *fault) bool {
 		for _, ends := range [][2]*node{{from, to}, {to, from}} {

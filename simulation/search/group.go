@@ -18,32 +18,38 @@ import (
 // maxNodes bounds the growth of a group.
 const maxNodes = 8
 
-// group is the machines that the operator means to be one cluster, and their clients.
+// group holds the machines that the operator intends to form one cluster, and their clients.
 type group struct {
 	*run
 	name string
-	// setup is what the operator gives to new machines. Voters is the value of -bootstrap-expect.
+	// setup is the configuration that the operator gives to new machines. Its Voters field is the
+	// value of -bootstrap-expect.
 	setup   Cluster
 	founded time.Time
-	// nodes holds the machines that have not been retired, and named counts all hostnames so far.
+	// nodes holds the machines that have not been retired. The named field counts the hostnames
+	// assigned so far.
 	nodes []*node
 	named int
-	// operator is held during a procedure, because the operator follows only one at a time.
+	// The operator lock is held during a procedure, because the operator follows only one procedure
+	// at a time.
 	operator await.Mutex
-	// commands counts the commands in progress. accepted counts the completed ones that were not
-	// rejected, and lastAccepted is when the last of those completed.
+	// The commands field counts the commands in progress. The accepted field counts the commands
+	// that completed without being rejected, and lastAccepted is when the last such command
+	// completed.
 	commands     int
 	accepted     int
 	lastAccepted time.Time
 
-	// id is the ID of the group's cluster, or "" until it has formed. It changes after a disaster.
+	// id is the ID of the group's cluster, or "" until the cluster has formed. The ID changes after
+	// a disaster.
 	id string
 	// doomed is true while accidents have left the cluster unable to ever elect a leader again.
 	doomed bool
 	// lastAccident is when a replica's data was last destroyed without the cluster's consent.
 	lastAccident time.Time
 	lastRetired  time.Time
-	// moved is true once a replica has changed its address, and rotated once the keys may have changed.
+	// The moved field is true once a replica has changed its address. The rotated field is true once
+	// the keys may have changed.
 	moved   bool
 	rotated bool
 
@@ -65,7 +71,8 @@ func newGroup(r *run, name string, setup Cluster) *group {
 
 func (g *group) installed() bool { return !g.founded.IsZero() }
 
-// found installs the cluster and its clients. The first machine gets firstAddress, unless that is "".
+// The found method installs the cluster and its clients. The first machine gets firstAddress, unless
+// that is "".
 func (g *group) found(firstAddress string) {
 	g.founded = time.Now()
 	g.lastCommit = time.Now()
@@ -145,7 +152,7 @@ func (g *group) joinAddresses() []string {
 
 func (g *group) removesSlowly() bool { return slices.Contains(g.setup.Flags, slowRemoval) }
 
-// where returns the nodes that satisfy a condition.
+// The where method returns the nodes that satisfy a condition.
 func (g *group) where(wanted func(*node) bool) []*node {
 	return slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool { return !wanted(n) })
 }
@@ -197,8 +204,8 @@ func (t *task) anyNode() *node {
 	return pick(t.rand, t.nodes...)
 }
 
-// secrets holds the files of a run. Both clusters use the same ones, so that only the product keeps
-// them apart.
+// secrets holds the files of a run. Both clusters use the same ones, so that the clusters are kept
+// apart by raftlookupd itself, not by different credentials.
 type secrets struct {
 	tls     certs.Files
 	keyFile string

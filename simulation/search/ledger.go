@@ -18,7 +18,8 @@ type ledger struct {
 	mu      sync.Mutex
 	leaders map[position]string
 	ballots map[ballot]string
-	// candidacies holds the end of each candidate's log, and newest the last entry applied in each cluster.
+	// candidacies holds the last entry of each candidate's log. The newest field holds each cluster's most
+	// recently applied entry.
 	candidacies  map[ballot]raft.Log
 	newest       map[string]raft.Log
 	entries      map[position]raft.Log
@@ -118,15 +119,16 @@ func (l *ledger) applying(replica, cluster string, entry *raft.Log) {
 	}
 }
 
-// committed returns the newest configuration that any replica of a cluster has applied. It has no
-// servers if none was applied yet, as after a recovery.
+// committed returns the newest configuration that any replica of a cluster has applied. The result
+// has no servers if no configuration has been applied yet, as after a recovery.
 func (l *ledger) committed(cluster string) configuration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.configurations[cluster]
 }
 
-// compare checks a replica's registry against all others that were seen at the same index.
+// compare checks a replica's registry against all other registries that were seen at the same
+// index.
 func (l *ledger) compare(replica string, state cluster.Inspection) {
 	if state.Cluster == "" {
 		return

@@ -60,7 +60,8 @@ func (t *task) crash() {
 	})
 }
 
-// crashDuringSync kills a daemon between a write and its sync. Half of the time that is during a start.
+// crashDuringSync kills a daemon between a write and its sync. Half of the time, the daemon is
+// restarted first, so that the crash happens during startup.
 func (t *task) crashDuringSync(n *node) {
 	f := t.inject(&fault{disks: t.freeDisks(n)})
 	defer f.end()
@@ -106,7 +107,8 @@ func (t *task) crashLoop() {
 		reported := slices.ContainsFunc(status.Findings, func(f api.Finding) bool {
 			return f.Kind == findings.Restarting
 		})
-		// A replica that loses its vote with each crash is no longer a member to report on.
+		// If a crash costs the replica its vote, the replica is no longer a member, and no report
+		// about it is expected.
 		stays := t.removesSlowly() || len(t.voters())%2 == 1
 		if err == nil && !reported && witness != n && healthy && stays && t.undisturbed(began, f) {
 			t.abort("restart loops are reported", "%s does not report that %s keeps restarting", witness, n)
@@ -114,7 +116,8 @@ func (t *task) crashLoop() {
 	}
 }
 
-// occupyPort starts a daemon while another program has one of its ports. It must exit with the cause.
+// occupyPort starts a daemon while another program has one of its ports. The daemon must exit with an
+// error that names the cause.
 func (t *task) occupyPort() {
 	n := t.target()
 	if len(n.join) == 0 || !n.claim() { // A replica without peers does not need all its ports.
@@ -168,7 +171,7 @@ func (t *task) loseVolume() {
 }
 
 // restoreVolume restarts a replica on an old copy of its data path. Only replicas that have seen a
-// later start can recognize a copy, so the step makes sure that all have.
+// later start can recognize a copy, so the step first makes sure that all replicas have seen one.
 func (t *task) restoreVolume() {
 	defer t.operate()()
 	n := t.target()
@@ -180,7 +183,7 @@ func (t *task) restoreVolume() {
 	image, id := n.CopyData(), n.state.ID
 	n.release()
 	t.sleep(t.Lasts)
-	// Each replica must have been called by the new process, which it does within two status periods.
+	// The new process must have called each replica. It does so within two status periods.
 	since := time.Now()
 	t.sleep(5 * time.Second)
 	seen := !slices.ContainsFunc(t.nodes, func(other *node) bool {
@@ -194,7 +197,7 @@ func (t *task) restoreVolume() {
 	n.RestoreData(image)
 	n.stale = true
 	n.release()
-	// Holding the operator back keeps replicas that have not seen the later start out of the cluster.
+	// Block the operator, so that no replica that missed the later start is added to the cluster.
 	_ = t.await(time.Minute, func() error {
 		if n.stale && !n.retired {
 			return errors.New("the copy has not been rejected")
@@ -224,7 +227,7 @@ func (t *task) flipBit() {
 	n.release()
 }
 
-// flipBitIn flips a bit near data that is in use, and reports whether the file has any.
+// flipBitIn flips a bit near data that is in use, and reports whether the file contains such data.
 func (t *task) flipBitIn(path string) bool {
 	const pageSize, pageHeader = 4096, 32
 	content, err := os.ReadFile(path)
@@ -248,8 +251,8 @@ func (t *task) flipBitIn(path string) bool {
 	return true
 }
 
-// reuseAddress gives the IP address of an absent replica to a machine of the other cluster, which may
-// be founded on it. The absent replica comes back with a new address.
+// reuseAddress gives the IP address of an absent replica to a machine of the other cluster. That
+// machine may be the other cluster's founder. The absent replica comes back with a new address.
 func (t *task) reuseAddress() {
 	other := t.groups[(t.Step.Cluster+1)%len(t.groups)]
 	absent := t.target()

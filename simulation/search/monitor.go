@@ -11,11 +11,14 @@ const (
 	monitorInterval = 500 * time.Millisecond
 	// restartDelay is how long the service manager waits before it restarts a daemon.
 	restartDelay = 2 * time.Second
-	// accidentWindow is how long after an accident a leader may still act on a probe from before it.
+	// accidentWindow is how long after an accident a leader may still act on a probe that predates
+	// the accident.
 	accidentWindow = 15 * time.Second
-	// diskWindow is how long after a disk fault a daemon may still be shutting down because of it.
+	// diskWindow is how long after a disk fault a daemon may still be shutting down because of that
+	// fault.
 	diskWindow = 30 * time.Second
-	// hiddenWindow is how long a cluster must have been reachable for new replicas to be sure to see it.
+	// hiddenWindow is how long a cluster must have been reachable before new replicas are guaranteed to
+	// see it.
 	hiddenWindow = 10 * time.Second
 )
 
@@ -110,7 +113,8 @@ func (n *node) supervise() {
 }
 
 // checkExit fails if the daemon has exited for a reason that was not injected at this replica. If the
-// daemon has rejected a damaged data path, the operator moves that away as the error says.
+// daemon has rejected a damaged data path, the operator moves the data path away, as the error
+// message advises.
 func (n *node) checkExit() {
 	g := n.group
 	if n.Running() || !n.exited.IsZero() {

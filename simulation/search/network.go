@@ -18,8 +18,8 @@ const (
 // slowResponse delays each round trip by 300 ms.
 var slowResponse = simnet.Link{Delay: 150 * time.Millisecond}
 
-// impair puts the links between side and the group's other nodes into the state l. which may select
-// one direction or one link.
+// impair sets the links between the given nodes and the group's other nodes to l. The string
+// argument can restrict the fault to one direction or one link.
 func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
 	others := t.except(side...)
 	if strings.HasPrefix(which, "one link") && len(others) > 0 {
@@ -40,7 +40,8 @@ func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
 	return t.inject(f)
 }
 
-// hold ends a fault after Step.Lasts. In a step that runs alone, the cluster must first cope with it.
+// hold ends a fault after Step.Lasts. In a step that runs alone, the cluster must first cope with the
+// fault.
 func (t *task) hold(f *fault) {
 	t.sleep(t.Lasts)
 	if t.Alone {
@@ -75,7 +76,8 @@ func (t *task) limitBandwidth() {
 	t.hold(t.impair(t.targets(), "", simnet.Link{Bandwidth: t.number()}))
 }
 
-// blackHole drops full-size packets, and then causes entries that need them.
+// blackHole drops full-size packets, and then writes log entries that are large enough to need such
+// packets.
 func (t *task) blackHole() {
 	f := t.impair(t.targets(), t.Variant, simnet.Link{MTU: 1400})
 	t.spawn(func() { _ = t.createChannels(t.target(), 40) })

@@ -16,12 +16,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
-// node is a machine of a group. A service manager keeps its daemon running unless it is claimed.
+// node is a machine of a group. A service manager keeps the node's daemon running unless a step has
+// claimed the node.
 type node struct {
 	*simulation.Replica
 	group  *group
 	reader bool
-	// join is the value of -join, and expect that of -bootstrap-expect.
+	// The join field is the value of -join, and the expect field is the value of -bootstrap-expect.
 	join   []string
 	expect int
 	// claimed is true while a step controls the daemon.
@@ -34,7 +35,8 @@ type node struct {
 	// recovered is true from a recovery until the resulting cluster is first seen.
 	recovered bool
 
-	// state and open are the result of Replica.Inspect when the group was last observed.
+	// The state and open fields hold the result of Replica.Inspect from when the group was last
+	// observed.
 	state cluster.Inspection
 	open  bool
 	// upSince is when the daemon was first seen open with its current ID, after its last start.
@@ -43,8 +45,8 @@ type node struct {
 	lastCommit time.Time
 	// exited is when the daemon was first seen to have exited by itself, or zero.
 	exited time.Time
-	// damaged is true if a file in the data path has a flipped bit, and stale if the data path is an
-	// old copy.
+	// damaged is true if a file in the data path has a flipped bit. The stale field is true if the
+	// data path is an old copy.
 	damaged bool
 	stale   bool
 }
@@ -54,7 +56,7 @@ func (n *node) configure(founder bool) {
 	g := n.group
 	n.join = g.joinAddresses()
 	n.expect = 0
-	// Deployments give all machines the same flags. That is only safe from three voters on.
+	// Deployments give all machines the same flags. That is safe only with three or more voters.
 	if !n.reader && (founder || g.setup.Voters >= 3) {
 		n.expect = g.setup.Voters
 	}
@@ -83,7 +85,8 @@ func (n *node) start() {
 	g.Must(n.Start())
 }
 
-// claim takes the daemon from the service manager. It fails if another step has it.
+// claim takes the daemon from the service manager. It fails if another step has already claimed the
+// daemon.
 func (n *node) claim() bool {
 	if n.claimed || n.retired {
 		return false
@@ -117,7 +120,7 @@ func (n *node) stop() {
 	}
 }
 
-// halt ends the daemon in one of the ways that crashes and shutdowns do.
+// halt stops the daemon with the given kind of crash or shutdown.
 func (n *node) halt(how string) {
 	switch how {
 	case "SIGTERM":

@@ -14,7 +14,8 @@ type Plan struct {
 	// Latency is the normal delay of a packet, and SyncTime the normal duration of a sync.
 	Latency  time.Duration
 	SyncTime time.Duration
-	// Cold begins the steps with the first daemon, instead of after the clusters have formed.
+	// If Cold is true, the steps begin when the first daemon starts, instead of after the clusters
+	// have formed.
 	Cold bool
 	// Linger waits out the grace period at the end, to check that nothing is left behind.
 	Linger bool
@@ -72,7 +73,7 @@ const (
 )
 
 // Step is a fault or an operator's action. Steps overlap: each runs on its own goroutine. Any step
-// can be deleted from a plan, and one that does not apply to the cluster's state does nothing.
+// can be deleted from a plan, and a step that does not apply to the cluster's state does nothing.
 type Step struct {
 	// After is the time since the previous step began.
 	After   time.Duration
@@ -87,8 +88,8 @@ type Step struct {
 	Count int
 	// Lasts is how long a fault lasts.
 	Lasts time.Duration
-	// Alone makes the next step wait until this one has ended. Most checks of progress apply only
-	// where no other fault interferes.
+	// Alone makes the next step wait until this one has ended. This is useful because most checks
+	// of progress apply only where no other fault interferes.
 	Alone bool
 	// Seed drives the step's remaining choices.
 	Seed uint64

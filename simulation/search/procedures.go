@@ -14,7 +14,8 @@ import (
 // patience is how long the operator waits for the cluster before abandoning a procedure.
 const patience = 40 * time.Second
 
-// operate waits until the operator is free. The caller must call done.
+// operate waits until the operator is free. The caller must call the returned function when it has
+// finished.
 func (g *group) operate() (done func()) {
 	g.block(func() { _ = g.operator.LockContext(g.ctx) })
 	return g.operator.Unlock
@@ -27,9 +28,11 @@ func (n *node) isReady() error {
 	return nil
 }
 
-// tolerates returns nil if the node signals that the next machine may go.
+// tolerates returns nil if the node reports that the cluster can tolerate the loss of another
+// machine.
 func (n *node) tolerates() error {
-	// A request may share the probes of an earlier one, which began up to half a second before it.
+	// A request may reuse the probes of an earlier request, which may have begun up to half a
+	// second before.
 	n.group.sleep(time.Until(n.group.lastRetired.Add(500 * time.Millisecond)))
 	if err := n.isReady(); err != nil {
 		return err
@@ -40,7 +43,8 @@ func (n *node) tolerates() error {
 	return nil
 }
 
-// formed reports whether the operator has a cluster to work on. It waits for one that is still forming.
+// formed reports whether the operator has a cluster to work on. If the cluster is still forming, the
+// call waits for it.
 func (g *group) formed() bool {
 	err := g.await(patience, func() error {
 		if g.observe(); g.leader() == nil && !g.doomed {
@@ -76,8 +80,8 @@ func (t *task) grow() {
 	}
 }
 
-// interruptJoin adds a machine, and interrupts it at the instant when it has joined the cluster but not
-// yet received the log.
+// interruptJoin adds a machine, and interrupts its replica when the replica has joined the cluster but
+// not yet received the log.
 func (t *task) interruptJoin() {
 	defer t.operate()()
 	if !t.formed() || len(t.nodes) >= maxNodes {
@@ -113,7 +117,8 @@ func (t *task) replace() {
 	healthy := t.converged() == nil
 	for _, old := range t.targets() {
 		err := t.replaceOne(old)
-		// With -dead-after, dead voters rightly stay and hold the signal back.
+		// With a long -dead-after, dead voters correctly remain members, and keep
+		// /readyz?tolerate=1 from succeeding.
 		if err != nil && healthy && t.undisturbed(began, f) && !t.removesSlowly() {
 			t.abort("replacements complete", "%v", err)
 		}
@@ -179,7 +184,8 @@ func (t *task) roll() {
 	t.restartAll(t.nodes, t.Variant == "new addresses")
 }
 
-// restartAll restarts each node, and waits a while for it to become ready before the next.
+// restartAll restarts each node, and waits a while for it to become ready before restarting the
+// next node.
 func (t *task) restartAll(nodes []*node, move bool) {
 	for _, n := range slices.Clone(nodes) {
 		if !n.awaitClaim() {

@@ -9,14 +9,14 @@ import (
 const (
 	// probeAfter is how long a cluster may go without an acknowledged write before it is probed.
 	probeAfter = 3 * time.Second
-	// resumeWithin is how long a majority that can talk may take to accept writes again.
+	// resumeWithin is how long a connected majority may take to accept writes again.
 	resumeWithin = 12 * time.Second
 	// reportWithin is how long a replica may take to report that its cluster cannot commit.
 	reportWithin = 20 * time.Second
 )
 
-// probeProgress checks that writes resume once a majority can talk, and that a cluster that cannot
-// commit is not reported as healthy.
+// probeProgress checks that writes resume once a majority can communicate, and that a cluster that
+// cannot commit is not reported as healthy.
 func (g *group) probeProgress() {
 	for {
 		g.sleep(time.Second)
@@ -92,8 +92,8 @@ func (g *group) probeEachMember() {
 	})
 }
 
-// reportingHealth returns the members that have been up since the given time, and report neither a
-// problem nor a warning.
+// reportingHealth returns the members that have been up since the given time and that report
+// neither a problem nor a warning.
 func (g *group) reportingHealth(since time.Time) (content []*node) {
 	g.together(g.members(), func(n *node) {
 		if status, err := n.status(); err == nil && n.upFor(since) && status.Summary.Severity == "" {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Shrink returns the simplest variant of a failing plan for which fails returns true. It deletes steps
-// until no single one can go, and simplifies the rest and the world.
+// Shrink returns the simplest variant of a failing plan that still fails, according to the given
+// function. It deletes steps until no single step can be deleted, and simplifies the remaining steps
+// and the world.
 func Shrink(plan Plan, fails func(Plan) bool) Plan {
 	try := func(change func(*Plan)) {
 		candidate := plan

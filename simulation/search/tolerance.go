@@ -16,8 +16,9 @@ const (
 	slowFailoverWithin = time.Minute
 )
 
-// checkTolerated keeps a fault in place until a replica that it is not aimed at accepts a write.
-// Otherwise the end of the fault would rescue a cluster that cannot cope with it.
+// checkTolerated keeps a fault in place until a write is accepted by a replica that the fault does
+// not target. Ending the fault any earlier would rescue a cluster that cannot cope with it, and
+// hide the bug.
 func (t *task) checkTolerated(f *fault) {
 	healthy := t.except(slices.Concat(f.side, f.disks)...)
 	voters := slices.DeleteFunc(slices.Clone(healthy), func(n *node) bool { return n.reader })

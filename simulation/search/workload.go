@@ -34,7 +34,8 @@ type workload struct {
 	// abandon ends the workload without its final reads. Its records are still checked.
 	abandon context.CancelFunc
 	paused  bool
-	// begun counts the operations so far, and active the clients that still run.
+	// The begun field counts the operations started so far. The active field counts the clients
+	// that are still running.
 	begun  int
 	active int
 	// watched holds the topics that the watcher has received.
@@ -157,7 +158,8 @@ func (w *workload) watch() {
 }
 
 // finish ends a paused workload with a linearizable read of each topic, which shows whether anything
-// was lost. Every replica must accept a write first, which also flushes the changes in its journal.
+// was lost. Every replica must accept a write first. That write also flushes the changes in the
+// replica's journal.
 func (w *workload) finish() error {
 	g := w.group
 	defer w.abandon()

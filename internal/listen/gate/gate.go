@@ -29,7 +29,7 @@ const (
 type Config struct {
 	// Name identifies the port in the log, such as "TCP".
 	Name string
-	// Allow lists the networks that may connect. If it is empty, all may.
+	// Allow lists the networks that may connect. If the list is empty, any client may connect.
 	Allow Networks
 	// Max limits the number of concurrent connections.
 	Max int
@@ -53,7 +53,7 @@ type Gate struct {
 
 	mu   sync.Mutex
 	open int
-	// from counts the open connections of each address.
+	// The from map counts the open connections of each address.
 	from map[netip.Addr]int
 	// silent counts the connections that will be rejected at their first byte. They are not
 	// included in the open and from counts.
@@ -70,7 +70,7 @@ func New(cfg Config) *Gate {
 }
 
 // Listen wraps l so that it returns allowed connections as *Conn and closes all others. If there
-// are no rules, it returns l itself.
+// are no rules, Listen returns l itself.
 //
 // A client from outside the allowed networks is rejected only when it sends its first byte, because
 // load balancers check a port by connecting to it.
@@ -114,8 +114,8 @@ type Conn struct {
 	net.Conn
 	gate *Gate
 
-	// due is the rejection to carry out when the client sends its first byte, or nil. Only the
-	// reading goroutine uses it.
+	// due, if not nil, is a rejection that is postponed until the client sends its first byte. Only
+	// the reading goroutine uses it.
 	due *refusal
 
 	// The fields below are guarded by the gate's mu. client is the address that this connection is
@@ -133,8 +133,8 @@ type refusal struct {
 	reason error
 }
 
-// Identify applies the per-address rules to the real client of a proxied connection. If they reject
-// the client, it closes the connection and returns false.
+// Identify applies the per-address rules to the real client of a proxied connection. If the rules
+// reject the client, Identify closes the connection and returns false.
 func (c *Conn) Identify(client net.Addr) bool { return c.pass(client, AddressOf(client), false) }
 
 // Close implements net.Conn.
@@ -172,7 +172,7 @@ func (c *Conn) CloseWrite() error { return CloseWrite(c.Conn) }
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // pass counts the connection if the rules allow it. Otherwise it rejects the connection, either now
-// or at its first byte. The first argument is the address to log.
+// or at its first byte. The shown argument is the address that appears in the log.
 func (c *Conn) pass(shown net.Addr, client netip.Addr, isNew bool) bool {
 	rule, err := c.gate.enter(c, client, isNew)
 	if err == nil || errors.Is(err, net.ErrClosed) {

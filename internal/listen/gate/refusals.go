@@ -48,8 +48,8 @@ type Refusals struct {
 	lines    logging.Repeats
 }
 
-// NewRefusals returns the Refusals of a port. port is its name in the log, and family is
-// counters.Limits or counters.Handshakes.
+// NewRefusals returns the Refusals of a port. The port argument names the port in the log. The
+// counter family must be counters.Limits or counters.Handshakes.
 func NewRefusals(port string, log *slog.Logger, c *counters.Set, family *counters.Family) *Refusals {
 	listener, _, _ := strings.Cut(strings.ToLower(port), " ")
 	return &Refusals{

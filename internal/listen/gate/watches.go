@@ -38,8 +38,9 @@ func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	return &Watches{max: max, log: log, counters: c, lines: logging.Repeats{Every: logging.RepeatEvery}}
 }
 
-// Enter counts a request until Leave is called. At the limit it returns an api.ErrLimit, which it
-// logs at most once a minute per client. client is host:port.
+// Enter counts a request until Leave is called. If the limit has been reached, Enter returns an
+// api.ErrLimit and logs the error, at most once a minute per client. The client argument has the
+// form host:port.
 func (w *Watches) Enter(kind, client string) error {
 	if w == nil || w.open.Add(1) <= int64(w.max) {
 		return nil

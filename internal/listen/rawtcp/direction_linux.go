@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxUnannounced is the largest buffer that bypasses the scheduler. A goroutine cannot be preempted
-// during such a call, so the copy must be short.
+// maxUnannounced is the size of the largest buffer that is read or written without notifying the Go
+// scheduler. A goroutine cannot be preempted during such a call, so the copy must be short.
 const maxUnannounced = 64 << 10
 
 // direction is the reading or the writing half of a connection. It holds the state of the transfer

@@ -7,5 +7,5 @@
 // package still handles waiting, deadlines and Close.
 //
 // The package takes effect only on Linux. It is also disabled under the race detector, which relies
-// on package syscall to learn that a write happens before the matching read.
+// on the syscall package to learn that a write happens before the matching read.
 package rawtcp

@@ -72,8 +72,8 @@ type conn struct {
 	listener *listener
 }
 
-// Read implements net.Conn. It returns io.EOF for an nsqd, whose protocol begins with a space,
-// unlike HTTP and TLS.
+// Read implements net.Conn. It returns io.EOF if the client is an nsqd. An nsqd is recognized by
+// its first byte, a space, which never begins an HTTP request or a TLS handshake.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n == 0 || c.listener == nil {

@@ -1,6 +1,6 @@
-// Package counters counts rare events, such as rejected requests, which package metrics exports. It
-// does not import Prometheus, so lookupctl can use packages that count events without linking
-// Prometheus.
+// Package counters counts rare events, such as rejected requests. The metrics package exports the
+// counts. The counters package itself does not import Prometheus, so lookupctl can use packages
+// that count events without linking Prometheus.
 package counters
 
 import (
@@ -16,8 +16,8 @@ type Family struct {
 	Help string
 	// Labels holds up to two label names. Unused ones are empty.
 	Labels [2]string
-	// Known lists label values whose counters are exported from the start, with a value of zero
-	// until their first event.
+	// Known lists the label values whose counters are exported from startup. These counters are
+	// zero until their first event.
 	Known [][2]string
 }
 

@@ -30,8 +30,8 @@ type Watch struct {
 	ended time.Time
 }
 
-// New returns a Watch. Call Run immediately, because the time until its first clock reading counts
-// as a pause. onPause, if not nil, is called with the length of each pause.
+// New returns a Watch. Call Run immediately, because a delay before Run first reads the clocks is
+// mistaken for a pause. onPause, if not nil, is called with the length of each pause.
 func New(h host.Host, onPause func(time.Duration)) *Watch {
 	if onPause == nil {
 		onPause = func(time.Duration) {}
@@ -69,8 +69,8 @@ func (w *Watch) beat() {
 	}
 }
 
-// Since reports whether a pause overlapped the time from t until now. It also detects a pause that has just ended,
-// before Run has noticed it, because after SIGCONT any goroutine may run first.
+// Since reports whether a pause overlapped the time from t until now. After SIGCONT, the caller may be scheduled
+// before Run is. Since therefore also detects a pause that Run has not noticed yet.
 func (w *Watch) Since(t time.Time) bool {
 	if w == nil {
 		return false
@@ -82,14 +82,14 @@ func (w *Watch) Since(t time.Time) bool {
 
 // reading holds the time of each clock at one moment.
 type reading struct {
-	// at is the monotonic clock, which keeps running while the process is stopped, and in most
-	// paused virtual machines.
+	// The at field is the time on the monotonic clock. That clock keeps running while the process
+	// is stopped, and also in most paused virtual machines.
 	at time.Time
 	// boot is the time since boot, which also keeps running while the machine is suspended. It is 0
 	// if unknown.
 	boot time.Duration
-	// wall is the Unix time in nanoseconds. It reveals pauses that stop the other clocks, because
-	// it jumps forward afterwards.
+	// wall is the Unix time in nanoseconds. Some pauses stop the other two clocks. The wall clock
+	// reveals these pauses by jumping forward afterwards.
 	wall int64
 }
 
@@ -98,9 +98,9 @@ func readClocks(h host.Host) reading {
 	return reading{at: now, boot: h.SinceBoot(), wall: now.UnixNano()} //nolint:forbidigo // See reading.wall.
 }
 
-// since returns the time that has passed since an earlier reading, according to the clock that
-// advanced the most. If the wall clock is stepped forward for another reason, that looks like a
-// pause too.
+// The since method returns the time that has passed since an earlier reading, according to the
+// clock that advanced the most. If the wall clock is stepped forward for another reason, that looks
+// like a pause too.
 func (r reading) since(o reading) time.Duration {
 	return max(r.at.Sub(o.at), r.boot-o.boot, time.Duration(r.wall-o.wall))
 }

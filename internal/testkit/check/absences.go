@@ -11,8 +11,8 @@ import (
 const (
 	// grace is the default of -replica-grace: how long an nsqd without a session stays listed.
 	grace = 60 * time.Second
-	// reconnecting is how long an nsqd needs to get a new session. It notices the lost connection
-	// at one PING and reconnects at the next, and PINGs are 15 s apart.
+	// reconnecting is how long an nsqd needs to get a new session. The nsqd notices the lost
+	// connection at one PING and reconnects at the next, and PINGs are 15 s apart.
 	reconnecting = 32 * time.Second
 	// committing is how long it takes to commit a session.
 	committing = 2 * time.Second
@@ -21,14 +21,14 @@ const (
 	listedWithin = 16 * time.Second
 )
 
-// absences finds live nsqds that a replica did not list. An absence is allowed only if faults kept
-// the nsqd without a session for longer than the grace period.
+// absences finds live nsqds that were missing from a replica's listing. An absence is allowed only
+// if faults kept the nsqd without a session for longer than the grace period.
 func absences(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {
 		replicas[s.Replica] = true
 	}
-	// overlays holds the replicas that list their own nsqds even without a quorum.
+	// The overlays set holds the replicas that list their own nsqds even without a quorum.
 	overlays := map[string]bool{}
 	for _, o := range run.Operations {
 		if o.Answer != nil && o.Answer.Overlay {
@@ -80,9 +80,9 @@ func withinGrace(run *history.Run, a history.Absence, served func([]history.Faul
 	})
 }
 
-// steady reports whether the nsqd had an uninterrupted session until its absence. It is used
-// instead of withinGrace when two nsqds share a broadcast address, because a REGISTER by one
-// replaces the orphaned registrations of the other.
+// steady reports whether the nsqd had an uninterrupted session until its absence. When two nsqds
+// share a broadcast address, a REGISTER by one replaces the orphaned registrations of the other.
+// The grace period does not protect such nsqds, so steady is used instead of withinGrace.
 func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool {
 	return slices.ContainsFunc(a.Knows, func(replica string) bool {
 		a.Knows = []string{replica}

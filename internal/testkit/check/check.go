@@ -12,7 +12,7 @@ import (
 type Violation struct {
 	// Invariant is the invariant's name, from i1 to i19.
 	Invariant string
-	// At is when it was observed.
+	// At is when the violation was observed.
 	At   history.Moment
 	What string
 }

@@ -49,7 +49,7 @@ func growths(run *history.Run) []Violation {
 	return found
 }
 
-// growth describes the resources in which one process grew more than allowed, or returns "" if
+// growth describes the resources whose use by one process grew more than allowed. It returns "" if
 // there are none.
 func growth(usages []history.Usage) string {
 	first, last := usages[0], usages[len(usages)-1]

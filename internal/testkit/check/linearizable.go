@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// leaderBound is how stale a read at level leader may be, because a deposed leader may not know
-	// yet that it has been replaced (docs/reads.md, -raft-timeout).
+	// leaderBound is how stale a read at the "leader" consistency level may be. Such a read can be
+	// stale because a deposed leader may not know yet that it has been replaced (docs/reads.md,
+	// -raft-timeout).
 	leaderBound = 300 * time.Millisecond
 	// ageError is how far X-Raftlookup-Last-Contact may understate a response's age. It equals one
 	// leader lease, which covers a leader that is partitioned just as it transfers leadership.
@@ -24,8 +25,8 @@ const (
 	decisionTime = 20 * time.Second
 )
 
-// linearizable searches for an order of each topic's operations that explains every response. A
-// read that reports an age counts as if it had been sent that much earlier.
+// linearizable searches for an order of each topic's operations that explains every response. If
+// the response to a read reports an age, the read's start time is moved back by that age.
 func linearizable(run *history.Run) []Violation {
 	byTopic := map[string][]porcupine.Operation{}
 	clients := map[string]int{}

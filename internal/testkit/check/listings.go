@@ -23,8 +23,9 @@ func ghosts(run *history.Run) []Violation {
 	return found
 }
 
-// indexes finds responses whose index is too old. An index must not be lower than the one in the
-// request, or than one that the same replica returned to the same client before.
+// indexes finds responses whose index is too old. The index of a response must not be lower than
+// the index in the request. Nor may it be lower than any index that the same replica has already
+// returned to the same client.
 func indexes(run *history.Run) []Violation {
 	type place struct{ client, replica string }
 	last := map[place]uint64{}

@@ -61,9 +61,9 @@ func changesByTopic(run *history.Run) map[string][]history.Operation {
 	return changes
 }
 
-// unseen returns the first of the candidate changes that is missing from the read's result,
-// although it was acknowledged before the read began. It skips a candidate if any of the other
-// changes may have undone it.
+// unseen returns the first candidate change that was acknowledged before the read began but is
+// missing from the read's result. A candidate is skipped if any of the other changes may have
+// undone it.
 func unseen(read history.Operation, candidates, changes []history.Operation) (c history.Operation, missing bool) {
 	i := slices.IndexFunc(candidates, func(c history.Operation) bool {
 		return c.Status == http.StatusOK && c.End < read.Start && !shows(read, c) &&

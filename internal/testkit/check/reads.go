@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// levels finds responses at a different consistency level than was requested. The other checks
+// levels finds responses whose consistency level differs from the requested one. The other checks
 // trust the level and age that a response reports.
 func levels(run *history.Run) []Violation {
 	var found []Violation

@@ -170,8 +170,8 @@ func slowCommands(run *history.Run) []Violation {
 	return found
 }
 
-// stalled reports whether the machine was too busy between two moments for a one-second bound to be
-// fair.
+// stalled reports whether the machine was so busy between two moments that a one-second bound would
+// be unfair.
 func stalled(run *history.Run, from, to history.Moment) bool {
 	return slices.ContainsFunc(run.Stalls, func(s history.Stall) bool { return s.Start <= to && s.End >= from })
 }

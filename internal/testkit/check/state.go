@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// join returns a set of channels in canonical form.
+// join returns the canonical string form of a set of channels.
 func join(channels []string) string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(channels)))
 	return strings.Join(sorted, " ")

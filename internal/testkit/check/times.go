@@ -46,7 +46,7 @@ func effective(run *history.Run, at history.Moment) []history.Fault {
 }
 
 // touches reports whether a fault affects the named replica or nsqd. A fault that lists no names
-// may affect any.
+// may affect any replica or nsqd.
 func touches(f history.Fault, name string) bool {
 	return len(f.Replicas) == 0 || slices.Contains(f.Replicas, name)
 }

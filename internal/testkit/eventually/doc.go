@@ -1,4 +1,4 @@
 // Package eventually lets tests wait for a condition instead of sleeping, which is slow on a fast
-// machine and flaky on a slow one. True polls the condition and reports its last error on a
-// timeout. To test that something does not happen, wait for the event that happens instead.
+// machine and flaky on a slow one. The True function polls the condition and reports its last error
+// on a timeout. To test that something does not happen, wait for the event that happens instead.
 package eventually

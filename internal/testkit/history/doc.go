@@ -1,5 +1,5 @@
 // Package history defines the records of a torture run or a simulation: the clients' requests and
-// responses, the replicas' reports, and the faults. Package check verifies them.
+// responses, the replicas' reports, and the faults. The check package verifies these records.
 //
 // A result directory has one JSON Lines file per kind of record, such as operations.jsonl and
 // faults.jsonl. This package imports nothing from raftlookupd.

@@ -84,7 +84,7 @@ func (w *Writer) Close() error {
 	return w.err
 }
 
-// Operations is the name of the one file that every result has.
+// Operations is the name of the only file that every result directory must contain.
 var Operations = Operation{}.file()
 
 // Load reads a result directory. A missing file means no records, except that operations.jsonl must

@@ -67,8 +67,8 @@ type Answer struct {
 	Overlay bool `json:"overlay,omitempty"`
 }
 
-// Event is one server-sent event from /watch. Client stays the same when the client resumes its
-// stream on another replica.
+// Event is one server-sent event from /watch. The Client field stays the same when the client
+// resumes its stream on another replica.
 type Event struct {
 	Client  string `json:"client"`
 	Replica string `json:"replica"`
@@ -131,7 +131,7 @@ type Invocation struct {
 // Absence is a period in which a replica's listing lacked a live nsqd.
 type Absence struct {
 	Nsqd string `json:"nsqd"`
-	// Knows holds the replicas that the nsqd connects to.
+	// Knows lists the replicas that the nsqd is configured to connect to.
 	Knows []string `json:"knows,omitempty"`
 	// Shared is set if another nsqd sometimes uses the same broadcast address.
 	Shared  bool          `json:"shared,omitempty"`
@@ -148,7 +148,7 @@ type Ghost struct {
 	Ended   Moment `json:"ended"`
 	// Seen is when the nsqd was last listed.
 	Seen Moment `json:"seen"`
-	// Bound is how long the nsqd may stay listed after Ended.
+	// Bound is how long the nsqd may stay listed after the time in the Ended field.
 	Bound time.Duration `json:"bound"`
 }
 
@@ -210,9 +210,9 @@ type Recovery struct {
 	Took  time.Duration `json:"took"`
 	// Broken describes the faults that were still active.
 	Broken string `json:"broken,omitempty"`
-	// Votes changes the meaning of the Took field. If it is set, Took is the time until all
-	// replicas were voters again after one had lost its data. Otherwise it is the time until a
-	// commit.
+	// Votes changes the meaning of the Took field. If Votes is true, a replica lost its data, and
+	// Took is the time until all replicas were voters again. If Votes is false, Took is the time
+	// until a commit.
 	Votes bool `json:"votes,omitempty"`
 	// Error explains why the cluster did not recover in time.
 	Error string `json:"error,omitempty"`
@@ -227,7 +227,8 @@ type Log struct {
 	Committed uint64 `json:"committed"`
 	// Installed is the number of snapshots received during the whole run.
 	Installed int `json:"installed"`
-	// Entries holds a hash of each entry, starting at First.
+	// Entries holds a hash of each entry, starting with the entry whose index is in the First
+	// field.
 	Entries []uint64 `json:"entries"`
 }
 
@@ -239,8 +240,8 @@ type Noise struct {
 	Secret bool `json:"secret,omitempty"`
 }
 
-// Stall is a period in which the runner itself was not scheduled, so the replicas may not have been
-// either.
+// Stall is a period in which the runner itself got no CPU time. The replicas may have been starved
+// during that period too.
 type Stall struct {
 	Start Moment `json:"start"`
 	End   Moment `json:"end"`

@@ -35,7 +35,7 @@ func (t *Text) String() string {
 // Logger returns a logger that writes to t.
 func (t *Text) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(t, nil)) }
 
-// AwaitLine waits for a line that contains all of parts.
+// AwaitLine waits for a line that contains all of the given strings.
 func (t *Text) AwaitLine(test testing.TB, parts ...string) {
 	test.Helper()
 	eventually.True(test, eventually.Soon, fmt.Sprintf("a line with %q", parts), func() error {

@@ -18,7 +18,7 @@ func Limit(n int) {
 	}
 }
 
-// known is the set of tests for which Test must not call t.Parallel.
+// The known map holds the tests for which the Test function must not call t.Parallel.
 var known sync.Map
 
 // Test calls t.Parallel, unless Test or Alone has already been called for t.
@@ -32,7 +32,7 @@ func Test(t testing.TB) {
 }
 
 // Alone keeps the test from running beside others, even if one of its helpers calls Test. A test
-// that measures the whole process (its heap, goroutines or descriptors) must call it first.
+// that measures the whole process (its heap, goroutines or descriptors) must call Alone first.
 func Alone(t testing.TB) {
 	known.Store(t, true)
 	t.Cleanup(func() { known.Delete(t) })

@@ -29,8 +29,8 @@ func HeaderOf(id string) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(id)}
 }
 
-// Append sends an AppendEntries, and fails the test on an error. It may be called from another
-// goroutine.
+// Append sends an AppendEntries, and fails the test on an error. The method may be called from
+// another goroutine.
 func (s Client) Append(to *Node, r *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 	var answer raft.AppendEntriesResponse
 	if err := s.AppendEntries(to.ID, to.Address, r, &answer); err != nil {

@@ -3,6 +3,6 @@
 //
 // A Network connects Nodes and Clients. A Client impersonates another server. The network is simulated,
 // so tests can run in a synctest bubble. FaultLog injects disk faults. RefuseOnce and
-// HeartbeatDuringAWrite are scenarios that trigger library bugs. Each is used both to prove the bug and
-// to test the workaround.
+// HeartbeatDuringAWrite are scenarios that trigger library bugs. Each scenario is used both to prove
+// the bug and to test the workaround.
 package plainraft

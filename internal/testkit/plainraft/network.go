@@ -22,7 +22,8 @@ type Network struct {
 	machines atomic.Int64
 }
 
-// NewNetwork returns an empty network. In a synctest bubble, call it inside the bubble.
+// NewNetwork returns an empty network. A test that uses a synctest bubble must call NewNetwork
+// inside the bubble.
 func NewNetwork(t testing.TB) *Network {
 	// Virtual time stops when a synctest test ends. Sleep first, so that goroutines blocked in a read see
 	// their connections close.

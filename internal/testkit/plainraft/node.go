@@ -14,7 +14,7 @@ import (
 )
 
 // Node is a hashicorp/raft server that uses the library's own parts unless Options replaces them.
-// By default its stores are in memory, and they outlive Stop.
+// By default its stores are in memory, and their contents survive a call to Stop.
 type Node struct {
 	*raft.Raft
 	t       testing.TB
@@ -24,11 +24,11 @@ type Node struct {
 	Log     *FaultLog
 }
 
-// Options selects the parts of a Node. The zero value selects the library's own.
+// Options selects the parts of a Node. The zero value selects the library's own parts.
 type Options struct {
 	// ID defaults to "node".
 	ID raft.ServerID
-	// Wire creates the transport. It defaults to the function Wire.
+	// Wire creates the transport. The default is the package-level Wire function.
 	Wire      Wiring
 	Log       raft.LogStore
 	Stable    raft.StableStore
@@ -58,7 +58,8 @@ func Wire(s raft.StreamLayer) raft.Transport {
 	return Transport(s, CallTimeout)
 }
 
-// Start starts a node that has no cluster. It never starts an election, and follows any leader.
+// Start starts a node that has no cluster. The node never starts an election, and follows any
+// leader.
 func (n *Network) Start(o Options) *Node {
 	n.t.Helper()
 	return startOn(n.t, n.Listen(), o)
@@ -111,7 +112,7 @@ func (o Options) complete() Options {
 	return o
 }
 
-// Stop shuts down the node and closes its connections. It may be called more than once.
+// Stop shuts down the node and closes its connections. Stop may be called more than once.
 func (b *Node) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), eventually.Soon)
 	defer cancel()
@@ -164,7 +165,7 @@ func (b *Node) Write() {
 	}
 }
 
-// Has returns an error unless the node's log ends at the same index as o's.
+// Has returns an error if the logs of this node and o end at different indexes.
 func (b *Node) Has(o *Node) error {
 	if got, want := b.LastIndex(), o.LastIndex(); got != want {
 		return fmt.Errorf("the log of %s ends at %d, that of %s at %d", b.ID, got, o.ID, want)

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/eventually"
 )
 
-// BecomesTrue reports whether the condition becomes true within the given time. Use it for
-// conditions that may or must stay false.
+// BecomesTrue reports whether the condition becomes true within the given time. Use it when the
+// condition is allowed or expected to stay false.
 func BecomesTrue(within time.Duration, ok func() bool) bool {
 	for start := time.Now(); !ok(); {
 		elapsed := time.Since(start)
@@ -65,8 +65,8 @@ type DuringAWrite struct {
 	Beat raft.AppendEntriesResponse
 }
 
-// HeartbeatDuringAWrite delivers a heartbeat of term 2 to a follower while it is stuck writing an
-// entry of term 1. The follower uses the given transport.
+// HeartbeatDuringAWrite delivers a heartbeat of term 2 to a follower while the follower is stuck
+// writing an entry of term 1. The follower uses the given transport.
 func HeartbeatDuringAWrite(n *Network, wire Wiring) (saw DuringAWrite) {
 	t := n.t
 	t.Helper()

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 )
 
-// given counts the ports that have been tried so far.
+// The given counter holds the number of ports that have been tried so far.
 var given atomic.Uint32
 
-// take returns the first of n consecutive ports. They lie below Linux's ephemeral range, at an
+// take returns the first of n consecutive ports. The ports lie below Linux's ephemeral range, at an
 // offset that depends on the process ID.
 func take(n uint32) uint32 {
 	return 10000 + (uint32(os.Getpid())*1009+given.Add(n)-n)%20000
@@ -32,7 +32,8 @@ func Listen() net.Listener {
 }
 
 // Pair returns a listener for a replica's cluster port and a free address for gossip. The gossip
-// port is the next higher one, as it is by default, because replicas derive one from the other.
+// port is the cluster port plus one, as it is by default, because replicas derive one port from the
+// other.
 func Pair() (cluster net.Listener, gossip string) {
 	for {
 		port := take(2)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// FixSeed makes the property tests of a package repeatable by default. TestMain calls it first.
+// FixSeed makes the property tests of a package repeatable by default. Call it first in TestMain.
 //
 // Any -rapid flag or RAPID_ environment variable restores rapid's own behavior, so a long run such
 // as -rapid.checks=10000 explores new random cases.

@@ -32,8 +32,8 @@ func Start(t testing.TB, id raft.ServerID) *raft.Raft {
 	return Cluster(t, &raft.MockFSM{}, id)[0].Raft
 }
 
-// Follower returns a server whose configuration lists the given voters, if any. It is not connected
-// to them, and never starts an election.
+// Follower returns a server whose configuration lists the given voters, if any. The server is not
+// connected to them, and never starts an election.
 func Follower(t testing.TB, id raft.ServerID, voters ...raft.ServerID) *raft.Raft {
 	t.Helper()
 	return start(t, id, &raft.MockFSM{}, followerTimeout, voters).Raft

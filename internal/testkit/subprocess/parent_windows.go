@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// DieWithParent only puts the child into its own process group, which interrupt needs because it
-// signals a whole group. Windows has no parent-death signal.
+// DieWithParent only puts the child into its own process group, because Windows has no parent-death
+// signal. The interrupt function needs the separate group, because it signals a whole group.
 func DieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 }

@@ -24,14 +24,14 @@ type allocator struct {
 	nextBlock int
 	reserved  []net.Listener
 
-	// ports lists the usable ports of all reserved blocks. The next field is an index into this
-	// list.
+	// ports lists the usable ports of all reserved blocks. The field named next is an index into
+	// this list.
 	ports []int
 	next  int
 }
 
 // The search starts at a block that depends on the PID, so that a test binary is unlikely to reuse
-// the ports of the one that ran just before it.
+// the ports of the binary that ran just before it.
 var ports = allocator{nextBlock: os.Getpid() % blockCount}
 
 // FreeAddresses returns n loopback addresses whose ports are free for both TCP and UDP. No other

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// outputTimeout bounds the wait for an exited program's output, whose pipes may be held open by its
-// own children.
+// outputTimeout bounds the wait for a program's output after the program has exited. The program's
+// own children may hold the output pipes open.
 const outputTimeout = 10 * time.Second
 
 // Process is a running or exited child process.

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Read returns the contents of all files below dir, keyed by path. It skips the given names if they
-// are directly in dir. A directory maps to "folder".
+// Read returns the contents of all files below dir, keyed by path. Entries directly in dir are
+// skipped if the last argument lists their names. The value for a directory is the string "folder".
 func Read(t testing.TB, dir string, without ...string) map[string]string {
 	t.Helper()
 	found := make(map[string]string)

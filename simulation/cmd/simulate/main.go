@@ -1,5 +1,5 @@
-// Command simulate runs the plans of package search for a range of seeds, and reduces those that fail.
-// docs/simulation.md describes it.
+// Command simulate runs the search package's plans for a range of seeds, and shrinks the plans that
+// fail. See docs/simulation.md.
 //
 // Plans run in worker processes, because a daemon that panics or stops the virtual clock takes its whole
 // process with it.
@@ -24,7 +24,7 @@ type runner struct {
 	first   uint64
 	seeds   uint64
 	workers int
-	// plan, unless it is nil, is run instead of the plan of each seed.
+	// If the plan field is not nil, that plan is run instead of the one drawn from each seed.
 	plan        *search.Plan
 	dir         string
 	maxFailures int
@@ -138,8 +138,8 @@ func (r *runner) count(seed uint64, outcome search.Outcome) {
 	}
 }
 
-// report reduces a failing plan, and saves it with the log of its last failure in files that begin with
-// base.
+// report shrinks a failing plan, and saves the result together with the log of its last failure. The
+// base argument is the path of both files, without the extension.
 func (r *runner) report(w *worker, seed uint64, plan search.Plan, outcome search.Outcome, base string) {
 	// The goroutine schedule is not repeatable, so a variant gets several chances to fail.
 	const attempts = 3

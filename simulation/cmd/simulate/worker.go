@@ -25,12 +25,14 @@ type job struct {
 }
 
 // serve runs the jobs on standard input and writes their outcomes to standard output. It does not return.
-// Package synctest needs a *testing.T, so the jobs run as a test.
+// The synctest package needs a *testing.T, so the jobs run as a test.
 func serve() {
-	// A simulation has a small heap and allocates quickly, so the default would collect garbage all the time.
+	// A simulation has a small heap and allocates quickly, so with the default GOGC the garbage collector
+	// would run all the time.
 	debug.SetGCPercent(400)
 	jobs, outcomes := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	os.Stdout = os.Stderr // Package testing prints its verdict there.
+	// The testing package prints its verdict to stdout.
+	os.Stdout = os.Stderr
 	matchAll := func(_, _ string) (bool, error) { return true, nil }
 	testing.Main(matchAll, []testing.InternalTest{{Name: "Worker", F: func(t *testing.T) {
 		for {
@@ -84,8 +86,8 @@ func (w *worker) stop() error {
 	return err
 }
 
-// run executes a plan. If the process dies, that is the plan's failure. The log ends with the complete
-// failure.
+// run executes a plan. If the worker process dies, that counts as a failure of the plan. The full text
+// of the failure is at the end of the log.
 func (w *worker) run(plan search.Plan, log string) search.Outcome {
 	if w.cmd == nil {
 		w.start()

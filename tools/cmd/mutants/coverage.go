@@ -24,7 +24,8 @@ type test struct {
 }
 
 // covers reports whether the test executes the mutated code. The conditions of a switch belong to
-// no coverage block, so for those it is enough that the test executes any part of the function.
+// no coverage block, so for a mutated condition it is enough that the test executes any part of the
+// function.
 func (t test) covers(b bug) bool {
 	for file, blocks := range t.blocks {
 		if !strings.HasSuffix(file, "/"+filepath.ToSlash(b.at.Filename)) {
@@ -45,16 +46,16 @@ func (t test) covers(b bug) bool {
 	return false
 }
 
-// timeout returns how long the test may run before it counts as hung: much longer than it takes
-// without a bug, but no more than the given limit.
+// timeout returns how long the test may run before it counts as hung. The result is much longer
+// than the test takes without a bug, but no more than the given limit.
 func (t test) timeout(limit time.Duration) time.Duration { return min(limit, 10*time.Second+10*t.took) }
 
 func before(at token.Position, line, column int) bool {
 	return at.Line < line || at.Line == line && at.Column < column
 }
 
-// program is the test binary of one package. It runs in the package's directory, because tests read
-// files there.
+// program is the test binary of one package. The binary runs in the package's directory, because
+// tests read files there.
 type program struct {
 	path, pkg string
 	// limit is the timeout for one test.
@@ -119,8 +120,8 @@ func (p program) profile(ctx context.Context, t *test) error {
 	return nil
 }
 
-// firstFailure returns the name of the first test that fails twice in a row, or "". The second run
-// keeps a flaky failure on a busy machine from counting as a caught bug.
+// firstFailure returns the name of the first test that fails twice in a row, or "" if there is
+// none. The second run keeps a flaky failure on a busy machine from counting as a caught bug.
 func (p program) firstFailure(ctx context.Context, tests []test, parallelism int) string {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -142,7 +143,8 @@ func (p program) firstFailure(ctx context.Context, tests []test, parallelism int
 	return first
 }
 
-// each calls the function for every index below n, using the given number of goroutines.
+// The each function calls its callback for every index below n, using the given number of
+// goroutines.
 func each(n, parallelism int, do func(i int)) {
 	var all sync.WaitGroup
 	next := make(chan int)

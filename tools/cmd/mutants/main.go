@@ -166,9 +166,9 @@ func (o *options) programs(ctx context.Context, dir string, pkgs []string) ([]*p
 	return programs, nil
 }
 
-// tryBug runs the tests that cover a bug, starting with those of the bug's own package. It returns
-// the name of the first test that fails, or "" if none does. It also returns the number of tests
-// that it considered.
+// tryBug runs the tests that cover a bug, starting with the tests of the bug's own package. It
+// returns the name of the first test that fails, or "" if none does. It also returns the number of
+// tests that it considered.
 func (o *options) tryBug(ctx context.Context, b bug, dir string, programs []*program) (by string, running int) {
 	own := func(p *program) int {
 		if p.pkg == filepath.Dir(b.at.Filename) {

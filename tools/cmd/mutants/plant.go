@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// mistaken maps each operator to the operators that a programmer might write in its place.
+// The mistaken table maps each operator to the operators that a programmer might write in its
+// place.
 var mistaken = map[token.Token][]token.Token{
 	token.LSS:  {token.LEQ, token.GTR},
 	token.LEQ:  {token.LSS},
@@ -52,8 +53,8 @@ func plant(n ast.Node) []bug {
 	return nil
 }
 
-// omissions returns the mutations that remove one statement from a block. There is one for each
-// call, increment, field assignment and branch statement.
+// omissions returns the mutations that remove one statement from a block. There is one mutation for
+// each call, increment, field assignment and branch statement.
 func omissions(block *ast.BlockStmt) []bug {
 	var bugs []bug
 	for i, s := range block.List {

@@ -12,9 +12,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Description is the part of an OpenAPI description that the documentation needs. It keeps the order
-// of routes and fields, which OpenAPI libraries discard. The tests of httpapi check that the file is
-// valid, so this package assumes that every reference resolves.
+// Description is the part of an OpenAPI description that the documentation needs. The type keeps the
+// order of routes and fields, which OpenAPI libraries discard. The tests of httpapi check that the
+// file is valid, so this package assumes that every reference resolves.
 type Description struct {
 	Info       struct{ Description string }
 	Tags       []tag
@@ -198,7 +198,7 @@ func (d *Description) resolveComponents(o *operation) {
 	}
 }
 
-// resolve follows a reference to a schema. name is empty if s is not a reference.
+// resolve follows a reference to a schema. The name result is empty if s is not a reference.
 func (d *Description) resolve(s *schema) (target *schema, name string) {
 	if s.Ref == "" {
 		return s, ""

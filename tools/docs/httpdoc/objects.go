@@ -33,14 +33,14 @@ type objects struct {
 	anchors map[string]string // by the name of the schema
 }
 
-// hasTable reports whether the page lists the fields of an object in a table.
+// hasTable reports whether the page shows an object's fields as a table.
 func hasTable(s *schema) bool {
 	isDescribed := func(f entry[*schema]) bool { return f.Value.Description != "" }
 	return !s.Omit && slices.ContainsFunc(s.Properties, isDescribed)
 }
 
 // ofBody returns the tables that a route's section needs for a JSON body. If another section
-// already has the table of the body, sameAs is its anchor.
+// already has the table of the body, the sameAs result is the anchor of that table.
 func (p objects) ofBody(body *schema, route string) (tables []*object, sameAs string) {
 	target, name := p.resolve(body)
 	if p.anchors[name] != "" {

@@ -14,7 +14,8 @@ var pageTemplate string
 // section is a tag with its routes.
 type section struct {
 	tag
-	// details holds what all routes of the section have in common, if there are several.
+	// details holds what all routes of the section have in common, if the section has several
+	// routes.
 	details
 	Routes []route
 }
@@ -31,7 +32,7 @@ type route struct {
 	// Own holds the route's details, except those that the section already lists for all its
 	// routes.
 	Own details
-	// OtherMethods respond with the same status as GET.
+	// OtherMethods lists the methods that respond with the same status as GET.
 	OtherMethods []string
 	// Events maps the name of each server-sent event to its meaning.
 	Events          ordered[string]

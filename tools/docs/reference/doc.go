@@ -10,11 +10,12 @@
 // date, so they change only when their content does.
 //
 // docs/reference/json.md is written by hand, and a test checks its commands and fields against the
-// code. For the types that lookupctl shares with the HTTP API, it links to http.md.
+// code. For the types that lookupctl shares with the HTTP API, json.md links to http.md.
 //
 // docs/reference/surface.txt lists the public interface. It is derived from those pages, the
-// OpenAPI description, the settings, the commands and package discovery. Regenerating it only adds
-// lines, and a test fails if the code stops providing one. A line can only be removed by hand.
+// OpenAPI description, the settings, the commands and the discovery package. Regenerating it only
+// adds lines, and a test fails if the code stops providing a listed item. A line can only be
+// removed by hand.
 //
 // Other tests apply to every document. They check that flags, variables, commands, links and anchors
 // exist, that each page is within two links of README.md, and that no page duplicates another. Help

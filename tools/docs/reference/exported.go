@@ -36,7 +36,8 @@ func exportedNames(dir string) ([]string, error) {
 	return lines, nil
 }
 
-// declared returns a line for each name in a declaration that has been filtered by ast.FileExports.
+// declared returns a line for each name in a declaration. The declaration must have been filtered
+// by ast.FileExports.
 func declared(d ast.Decl) []string {
 	if f, is := d.(*ast.FuncDecl); is {
 		receiver := ""

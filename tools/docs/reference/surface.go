@@ -34,7 +34,7 @@ const surfaceHead = `# The public interface that programs, scripts and files can
 # Remove a line only if docs/compatibility.md allows it.
 `
 
-// printed holds a value of each type that lookupctl prints with -o json.
+// The printed list holds one value of each type that lookupctl prints with -o json.
 var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{}, ctl.Lookup{},
 	ctl.Nodes{}, ctl.Event{}, history.Record{},
 	ctl.Changed{}, ctl.Draining{}, ctl.Imported{}, ctl.Topology{}, ctl.Applied{}, ctl.Enrolled{},
@@ -43,8 +43,9 @@ var printed = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{},
 	ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
 	ctl.Entries{}, ctl.Version{}, doctor.Report{}, doctor.Restart{}, conformance.Verdict{}}
 
-// surface lists the current public interface. pages holds the generated pages. The handwritten
-// pages are read from root, and other tests keep them in sync with the code.
+// surface lists the current public interface. The pages argument holds the generated pages. The
+// handwritten pages are read from the root directory, and other tests keep them in sync with the
+// code.
 func surface(root string, pages map[string]string) ([]string, error) {
 	lines := append(settings(), commands(lookupctl())...)
 	for _, p := range []struct{ path, program string }{{"docs/reference/flags.md", "raftlookupd"},
