@@ -84,6 +84,8 @@ func TestEveryProcedureIsRun(t *testing.T) {
 	notRunHere := []string{
 		"docs/deploying.md#one-name-or-a-load-balancer", // TestOneName runs it with a real HAProxy.
 		"docs/kubernetes.md#backups",                    // It needs a Kubernetes cluster.
+		"docs/simulation.md#simulation-testing",         // The nightly workflow runs it.
+		"docs/simulation.md#when-a-seed-fails",          // It needs a seed that fails.
 	}
 	var sources string
 	for _, file := range glob(t, "*_test.go") {
