@@ -28,7 +28,7 @@ func (t *task) change(at *node, target string) error {
 		return err
 	}
 	after := t.ledger.committed(t.id)
-	if frozen && t.membershipIsFrozen() && !maps.Equal(before.servers, after.servers) {
+	if frozen && !t.hasNewcomer(before.servers) && !maps.Equal(before.servers, after.servers) {
 		t.abort("rejections change nothing", "%s was rejected, but the servers changed from %v to %v",
 			target, before.servers, after.servers)
 	}

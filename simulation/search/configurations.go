@@ -74,14 +74,10 @@ func (g *group) checkNewVoters(n *node, committed configuration) {
 // added a replica, and no rule allows the leader to act by itself.
 func (g *group) checkSettled(servers map[string]bool) {
 	w := &g.configurations
-	isNewcomer := func(n *node) bool {
-		_, in := w.settled[n.state.ID]
-		return !in
-	}
 	switch {
 	case time.Since(w.lastCommand) < requestTimeout+aftermath:
 		w.settled = nil
-	case w.settled != nil && (w.settledIn != g.id || slices.ContainsFunc(g.nodes, isNewcomer)):
+	case w.settled != nil && (w.settledIn != g.id || g.hasNewcomer(w.settled)):
 		w.settled = nil
 	case w.settled != nil && !maps.Equal(w.settled, servers):
 		g.abort("dead voters stay until replaced", "the servers changed from %v to %v", w.settled, servers)
@@ -91,4 +87,12 @@ func (g *group) checkSettled(servers map[string]bool) {
 		w.settled = servers
 		w.settledIn = g.id
 	}
+}
+
+// hasNewcomer reports whether a node is not among the servers, so that the leader may add it.
+func (g *group) hasNewcomer(servers map[string]bool) bool {
+	return slices.ContainsFunc(g.nodes, func(n *node) bool {
+		_, in := servers[n.state.ID]
+		return !in
+	})
 }
