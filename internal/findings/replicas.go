@@ -126,7 +126,7 @@ func (c *checker) startedWithin(id string, d time.Duration) bool {
 // checkLeader reports a cluster without a leader, unless other findings explain the loss of quorum.
 func (c *checker) checkLeader() {
 	s := &c.Status
-	explained := c.lockedOut || (c.voting.Able < c.voting.Needed && len(c.explained) > 0)
+	explained := c.lockedOut || (c.voting.Able < c.voting.Needed && len(c.explained) > 0 && s.WaitingFor == "")
 	if c.leader != "" || explained || millis(s.LeaderlessMS) < electionGrace {
 		return
 	}

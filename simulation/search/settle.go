@@ -3,6 +3,7 @@ package search
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -186,7 +187,7 @@ func (g *group) needsRemoval(name string) bool {
 }
 
 // needsReset reports whether a node cannot rejoin with its data: it is an old copy or was left behind by a
-// recovery, or it may have missed a key rotation and has no TLS to fetch the new keys.
+// recovery, or it may have missed the first keys or a rotation, and has no TLS to fetch them.
 func (n *node) needsReset() bool {
 	g := n.group
 	leader := g.leader()
@@ -194,7 +195,9 @@ func (n *node) needsReset() bool {
 		return lost
 	}
 	_, in := leader.state.Servers[n.state.ID]
-	return g.rotated && !in && g.setup.Security != RequireTLS
+	_, err := os.Stat(filepath.Join(n.DataPath(), "keys.json"))
+	neverHadKeys := n.isMember() && err != nil
+	return (g.rotated || neverHadKeys) && !in && g.setup.Security != RequireTLS
 }
 
 // needsAddress reports whether a blank node cannot find its cluster by itself: it was told to leave, or

@@ -111,6 +111,9 @@ var steps = []step{
 	newStep("corrupt the file TEXT of REPLICA", func(s *story, a []string) error {
 		return os.WriteFile(filepath.Join(s.replica(a[1]).DataPath(), a[0]), []byte("corrupt"), 0o600)
 	}),
+	newStep("delete the file TEXT of REPLICA", func(s *story, a []string) error {
+		return os.Remove(filepath.Join(s.replica(a[1]).DataPath(), a[0]))
+	}),
 	onReplica("copy the data of REPLICA", (*story).copyData),
 	onFounders("copy the data of all replicas", (*story).copyData),
 	onReplica("restore the data of REPLICA", (*story).restoreData),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -130,6 +131,10 @@ func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error 
 	var theirs reply
 	if err := readMessage(c, &theirs); err != nil {
 		return hungUp(err)
+	}
+	// A replica that never received any keys cannot notice the mismatch by itself.
+	if strings.Contains(theirs.Reason, unauthenticatedText) {
+		p.keysDiffer.Store(true)
 	}
 	return p.checkReply(theirs, me.Cluster, other.level)
 }
