@@ -1,0 +1,28 @@
+package intake
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"testing"
+)
+
+// A request needs permission exactly once if it exceeds largeMessage, even if one of its values
+// ends exactly at that limit.
+func TestLargeRequestAsksOnce(t *testing.T) {
+	const arrayOfTwo, bin32, null = 0x92, 0xc6, 0xc0
+	const overhead = 1 + 5 + 1
+	for size, want := range map[int]int{largeMessage: 0, largeMessage + 1: 1, 2 * largeMessage: 1} {
+		request := binary.BigEndian.AppendUint32([]byte{arrayOfTwo, bin32}, uint32(size-overhead))
+		request = append(request, make([]byte, size-overhead)...)
+		request = append(request, null)
+		asked := 0
+		m := msgpackReader{
+			from:  bufio.NewReader(bytes.NewReader(request)),
+			large: func() bool { asked++; return true },
+		}
+		if err := m.value(); err != nil || asked != want {
+			t.Errorf("%d bytes: asked %d times, want %d; error: %v", size, asked, want, err)
+		}
+	}
+}
