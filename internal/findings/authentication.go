@@ -108,7 +108,7 @@ func (c *checker) addRejected(kind string, culprits []api.Member) {
 			"-cluster-tls-ca; to see the exact error, run this on %s: `journalctl -u raftlookupd | grep TLS`", names)
 	} else {
 		f.What = Replica + plural(n, " has different cluster keys than its peers", " have different cluster keys")
-		f.Do = c.resetAdvice(toReset)
+		f.Do = c.checkedResetAdvice(toReset)
 	}
 	c.add(f)
 }

@@ -225,7 +225,8 @@ var causes = map[string]struct {
 	"a diverged registry": {func(f *Facts) {
 		f.fail(1, Diverged, "its registry differs from the leader's")
 		f.Status.Members[1].Divergences = 1
-	}, []string{"problem|registry_differs|r2|mv /data /data.old"}, "registry on r2 differs"},
+	}, []string{"problem|registry_differs|r2|`lookupctl members`; only if|mv /data /data.old"},
+		"registry on r2 differs"},
 	"with a space in its data path": {func(f *Facts) {
 		f.Status.Members[1].Divergences = 1
 		f.report(1, func(r *Report) { r.DataPath = "/my data" })

@@ -47,7 +47,7 @@ func (c *checker) checkNoCluster() {
 		f.What += ": it " + s.Reason
 	}
 	if slices.Contains(slices.Collect(maps.Values(c.Reports[s.ID].Refused)), KeyMismatch) {
-		f.Do = c.resetAdvice(api.Member{ID: s.ID, Name: s.Name})
+		f.Do = c.checkedResetAdvice(api.Member{ID: s.ID, Name: s.Name})
 	}
 	if others := c.leaderlessCluster(); s.ClusterID == "" && len(others) > 0 {
 		f.Why += fmt.Sprintf("; only a leader can admit %s, and the existing cluster (%s) has no leader",

@@ -207,13 +207,21 @@ func (c *checker) checkDivergence() {
 			What:     "the registry on " + Replica + " differs from the leader's",
 			Why: "the cause is a memory error, a disk error or a bug in raftlookupd; " +
 				"lookups on " + m.Name + " may return wrong results",
-			Do: c.resetAdvice(m),
+			Do: c.checkedResetAdvice(m),
 		})
 	}
 }
 
 func readLogAdvice(name string) string {
 	return "read the log on " + name + ": `journalctl -u raftlookupd -n 50`"
+}
+
+// leaderCheckAdvice is the step before a reset, which is safe only if there is a cluster to resync from.
+const leaderCheckAdvice = "first run this on another replica to check that it has a leader: `lookupctl members`"
+
+// checkedResetAdvice is the advice for a fault that only a reset can repair.
+func (c *checker) checkedResetAdvice(m api.Member) string {
+	return leaderCheckAdvice + "; only if there is a leader, " + c.resetAdvice(m)
 }
 
 // resetAdvice explains how to make a replica discard its data and fetch it again from the cluster.

@@ -55,8 +55,9 @@ func (c *checker) checkSplitBrain() {
 			What: fmt.Sprintf("%s was left behind in an old cluster: its former %s %s %s moved to a new cluster",
 				Replica, plural(len(names), "peer", "peers"), joinNames(names), plural(len(names), "has", "have")),
 			Why: c.impact(),
-			Do: fmt.Sprintf("%s must discard its old data before it can join the new cluster; "+
-				`if you created that cluster with "raftlookupd recover", %s`, self.Name, c.resetAdvice(self)),
+			Do: fmt.Sprintf("%s must discard its old data before it can join the new cluster; %s; "+
+				`only if you created that cluster with "raftlookupd recover", %s`,
+				self.Name, leaderCheckAdvice, c.resetAdvice(self)),
 		})
 		return
 	}
