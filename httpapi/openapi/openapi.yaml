@@ -42,7 +42,7 @@ externalDocs:
   url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/reference/http.md
 
 servers:
-- url: /
+- url: .
   description: The replica that served this document
 
 security:

@@ -85,6 +85,9 @@ type Query struct {
 func ParseQuery(get func(name string) string) (Query, error) {
 	p := parser{get: get}
 	name := p.get("view")
+	if name == "" {
+		return Query{}, nil // The other parameters apply only to views.
+	}
 	v, known := viewsByName[name]
 	q := Query{
 		view:         v,
@@ -100,7 +103,7 @@ func ParseQuery(get func(name string) string) (Query, error) {
 		channelsFrom: int(p.number(p.get("channels_from"), 30)),
 	}
 	switch {
-	case name != "" && !known:
+	case !known:
 		return Query{}, fmt.Errorf("unknown view %q", name)
 	case v.requires != "" && get(v.requires) == "":
 		return Query{}, fmt.Errorf("the %s view requires the %s parameter", name, v.requires)

@@ -299,3 +299,11 @@ func TestInvalidQueries(t *testing.T) {
 		}
 	}
 }
+
+// Requests without a view predate the console, and have always ignored unknown parameters.
+func TestParametersAreIgnoredWithoutAView(t *testing.T) {
+	values, _ := url.ParseQuery("from=x&kind=x&since=x&filter=x")
+	if q, err := ParseQuery(values.Get); err != nil || q.HasView() {
+		t.Errorf("has a view: %t, error: %v", q.HasView(), err)
+	}
+}
