@@ -17,7 +17,8 @@ import (
 type Instruments struct {
 	// Opened is called with the new replica before that replica serves its first request.
 	Opened func(*Replica)
-	// Voted is called on a candidate for each vote that it has received, including its own.
+	// Voted is called on a candidate for each vote that the candidate receives, including its own
+	// vote.
 	Voted func(cluster, voter string, request *raft.RequestVoteRequest)
 	// Elected is called when the replica learns who leads in a term.
 	Elected func(cluster string, term uint64, leader string)

@@ -62,7 +62,8 @@ func Open(cfg Config) (*Replica, error) {
 func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	log := cfg.Logger
 
-	// Storage comes first, because it determines this replica's ID and whether it continues a log.
+	// Storage comes first, because it determines this replica's ID and whether the replica already
+	// has a log.
 	data, err := storage.OpenDataPathOn(cfg.Host, cfg.DataPath, cfg.Name, cfg.NameGiven)
 	if err != nil {
 		return nil, err
@@ -132,8 +133,8 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		return nil
 	})
 
-	// Announce this start before Raft runs, because a replica that runs from a copied data path
-	// must never vote.
+	// Announce this start to the other replicas before Raft runs. They can detect that the data
+	// path is a copy, and a replica that runs from a copy must never vote.
 	announcer := &announcer{data: data, port: clusterPort, peers: table, members: members}
 	announcer.announce()
 	if err := life.failed(); err != nil {
@@ -241,7 +242,8 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	late.Store(node)
 	life.atRelease(func() error { return stopRaft(node, transport, clusterPort, stores) })
 
-	// Gossip starts after Raft, because other replicas connect as soon as gossip reports this one.
+	// Gossip starts after Raft, because other replicas connect as soon as gossip announces this
+	// replica.
 	gossiper, err := startGossip(cfg, data, gossip.Callbacks{
 		Describe: self.meta,
 		Learn:    table.LearnGossip,

@@ -6,10 +6,10 @@ type Name struct {
 	Channel string
 }
 
-// stamp identifies the log entry that created a topic or channel, or that most recently removed one
-// of its holders. A stamp is only the low 32 bits of the entry's index, so that it fits into the
-// padding of the topic and channel structs. Stamps are neither hashed nor stored in snapshots, so
-// they are 0 after a Restore.
+// stamp identifies the log entry that created a topic or channel, or the last entry that removed a
+// session's registration of it. A stamp is only the low 32 bits of the entry's index, so that it
+// fits into the padding of the topic and channel structs. Stamps are neither hashed nor stored in
+// snapshots, so they are 0 after a Restore.
 type stamp uint32
 
 // Vacancy is one uninterrupted period during which an ephemeral topic or channel is not registered
@@ -38,11 +38,11 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 	})
 }
 
-// UnheldChannels calls yield, in name order, for every channel that no nsqd has registered although
-// some nsqd has registered its topic. Ephemeral channels are skipped. A channel in this state was
-// either deleted on the nsqds, or created in the registry after the nsqds had created the topic.
-// Any nsqd that creates the topic from now on also creates the channel. Registrations of orphaned
-// and inactive sessions count. UnheldChannels scans all topics.
+// UnheldChannels calls yield, in name order, for every channel whose topic is registered by some
+// nsqd while the channel itself is registered by none. Ephemeral channels are skipped. A channel in
+// this state was either deleted on the nsqds, or created in the registry after the nsqds had
+// created the topic. Any nsqd that creates the topic from now on also creates the channel. Even an
+// orphaned or inactive session counts as having registered a name. UnheldChannels scans all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
 	s.topics.Scan(func(name string, t *topic) bool {
 		if t.holders.empty() {

@@ -43,9 +43,9 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	left := api.Left{Message: "LEFT"}
 	if force {
 		// Find the forced removals by comparing the members before and after the operation. That
-		// works even if the leader's response was lost. A dead voter is removed only when the
-		// quorum depends on this replica. The removal therefore cannot commit without this replica,
-		// so it is in this replica's log.
+		// works even if the leader's response was lost, because this replica's own log contains
+		// every forced removal: a dead voter is removed by force only when the quorum depends on
+		// this replica, so the removal cannot commit without reaching it.
 		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
 	}
 	if err != nil && len(left.Removed) > 0 {

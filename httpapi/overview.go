@@ -19,9 +19,9 @@ const (
 	overviewRows = 20 // the maximum length of each list
 )
 
-// overview is the body of /cluster/overview. It holds one view of the console if the request has the
-// view parameter, and the four lists if not. Both are omitted until the replica has a registry to
-// serve.
+// overview is the body of /cluster/overview. If the request has the view parameter, the body holds
+// the data for that view of the console. Without the parameter, it holds the Topics, Nsqds, Hidden
+// and Changes lists. The view and the lists are omitted until the replica has a registry to serve.
 type overview struct {
 	Status api.Status `json:"status"`
 	CAFile string     `json:"cacert"` // see Server.CAFile
@@ -56,7 +56,8 @@ type hiddenRow struct {
 	LeftMS int64  `json:"left_ms"` // time until the tombstone expires
 }
 
-// hidden returns the tombstones that expire next, on topics that the client may read.
+// hidden returns the tombstones that will expire soonest. It includes only topics that the client
+// may read.
 func (s *Server) hidden(state *fsm.State, visible func(topic string) bool) *listing[hiddenRow] {
 	all := &listing[hiddenRow]{Rows: []hiddenRow{}}
 	state.Tombstones(func(e fsm.Event) bool {

@@ -10,7 +10,7 @@ import (
 )
 
 // Replica is the replica whose registry a Server serves. *cluster.Replica implements it. Its
-// methods must be safe for concurrent use, and must not block unless documented to.
+// methods must be safe for concurrent use, and must not block unless their documentation says so.
 //
 // An api.Error is returned to the client with its own status and code. fsm.ErrChannelNotFound
 // becomes 404, fsm.ErrIndexTooOld 410, and any other error 500.

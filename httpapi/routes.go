@@ -45,12 +45,12 @@ type Route struct {
 	Kind   Kind
 }
 
-// handlerFunc returns the response to a request. It uses w only to set deadlines, unless it returns
-// formSent.
+// handlerFunc returns the response to a request. A handler may use w only to set deadlines, unless
+// it writes the response itself and returns formSent.
 type handlerFunc func(s *Server, w http.ResponseWriter, r *http.Request) response
 
-// entry is a Route with its handler, which is in either the respond field or the raw field. A raw
-// handler writes the response itself, and its requests are not logged.
+// entry is a Route together with its handler. The handler is in either the respond field or the raw
+// field. A raw handler writes the response itself, and its requests are not logged.
 type entry struct {
 	Route
 	respond handlerFunc

@@ -27,8 +27,9 @@ type Server struct {
 	// Networks determines the addresses at which each client sees nsqds. To use a networks file,
 	// set it before calling Serve.
 	Networks *networks.File
-	// CAFile is the CA file that local clients need to verify this server, or nil or "" if they
-	// need none. The console includes it in the commands that it suggests.
+	// CAFile holds the path of the CA certificate that a client on this machine needs in order to
+	// verify this server. The console adds the path to the lookupctl commands that it suggests. A
+	// nil pointer or an empty path means that no CA file is needed.
 	CAFile atomic.Pointer[string]
 
 	cfg     Config
@@ -44,7 +45,8 @@ type Server struct {
 	// stopping is closed when Close begins, which ends long polls and streams.
 	stopping chan struct{}
 
-	// The buffered and applying budgets together bound the memory used by all large requests.
+	// The two budgets, named "buffered" and "applying", together bound the memory used by all large
+	// requests.
 	buffered bodyBudget
 	applying *semaphore.Weighted
 

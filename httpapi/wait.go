@@ -16,9 +16,9 @@ const (
 	// behindWait is how long a long poll waits for this replica to reach the client's index, before
 	// it tells the client to try another replica.
 	behindWait = 5 * time.Second
-	// behindPeriod applies to a long poll whose client is ahead of this replica. At this interval,
-	// the poll checks whether the client's index refers to entries that the cluster has lost, for
-	// example in a recovery.
+	// behindPeriod is the interval between checks for a long poll whose client is ahead of this
+	// replica. Each check determines whether the client's index refers to entries that the cluster
+	// has lost, for example in a recovery.
 	behindPeriod = 100 * time.Millisecond
 	// confirmPeriod is how often a long poll repeats its consistency check, if its level is
 	// stronger than local.
@@ -53,7 +53,7 @@ type waitResult uint8
 
 const (
 	waitOn waitResult = iota
-	// respondNow responds from this replica's state.
+	// respondNow means that the response is built from this replica's current state.
 	respondNow
 	// replicaBehind reports that this replica has not reached the client's index.
 	replicaBehind
@@ -96,7 +96,7 @@ func (s *Server) readAfter(w http.ResponseWriter, r *http.Request, o readOptions
 	// Copy the topic so that a long poll does not keep the request in memory.
 	o.Topic = strings.Clone(o.Topic)
 	read := &waitingRead{s: s, options: o}
-	// Use the server's context, for the same reason as readNow.
+	// Use the server's context rather than the request's; see readNow for the reason.
 	a, err := read.check(s.base, false)
 	if err == nil && a.form == formNone {
 		if err := s.cfg.Watches.Enter(gate.WaitingRead, r.RemoteAddr); err != nil {
@@ -197,7 +197,8 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 
 // lasts returns how long a long poll can rely on the view before it must check again, even if
 // nothing changes. A waiting client assumes that nothing has changed. The poll must therefore end
-// once this replica can no longer guarantee this assumption at the requested consistency.
+// once this replica can no longer confirm, at the requested consistency level, that nothing has
+// changed.
 func (v view) lasts(behind bool) time.Duration {
 	switch {
 	case behind:

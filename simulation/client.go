@@ -69,7 +69,8 @@ func (r Response) Index() uint64 {
 // Leader returns the name of the leader that the replica knew when it served a read, or "".
 func (r Response) Leader() string { return r.Header.Get("X-Raftlookup-Leader") }
 
-// Do sends a request. target is a path with an optional query. Do returns an error only if there is no response.
+// Do sends a request. The target argument is a path with an optional query. Do returns an error only if there is
+// no response.
 func (c *Client) Do(ctx context.Context, method, target string, body io.Reader) (Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -82,8 +83,8 @@ func (c *Client) Do(ctx context.Context, method, target string, body io.Reader) 
 	return result, err
 }
 
-// Watch calls handle for each event of /watch, until the stream ends or ctx is canceled. It resumes after
-// the event with the ID last, unless that is "".
+// Watch calls the handle function for each event of /watch, until the stream ends or ctx is canceled. If
+// the last argument is not "", the stream resumes after the event with that ID.
 func (c *Client) Watch(ctx context.Context, last string, handle func(history.Event)) {
 	header := http.Header{}
 	if last != "" {
@@ -95,7 +96,7 @@ func (c *Client) Watch(ctx context.Context, last string, handle func(history.Eve
 	})
 }
 
-// roundTrip sends a request on a new connection, and passes the response to read.
+// roundTrip sends a request on a new connection, and passes the response to the read function.
 func (c *Client) roundTrip(
 	ctx context.Context,
 	method, target string,

@@ -75,8 +75,9 @@ func (c Cluster) AwaitLeader() (leader *Replica) {
 	return leader
 }
 
-// Healthy returns nil if every replica is ready, the leader lists exactly these replicas as healthy
-// members, every replica that is not a reader is a voter, and their registries agree.
+// Healthy returns nil if all of these conditions hold: every replica is ready, the leader lists
+// exactly these replicas as healthy members, every replica other than a reader is a voter, and the
+// registries agree.
 func (c Cluster) Healthy() error {
 	for _, r := range c {
 		if !r.Running() {

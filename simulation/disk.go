@@ -25,8 +25,8 @@ type Disk struct {
 	err   error
 	// repaired is non-nil while the disk hangs, and is closed when the disk recovers.
 	repaired chan struct{}
-	// hangIn counts down the syncs until the disk hangs. The tripped channel is closed at that
-	// point.
+	// hangIn is the number of syncs left until the disk hangs. The tripped channel is closed when
+	// the hang begins.
 	hangIn  int
 	tripped chan struct{}
 }

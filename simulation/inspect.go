@@ -18,7 +18,7 @@ func (r *Replica) Inspect() (state cluster.Inspection, open bool) {
 	return opened.Inspect(), true
 }
 
-// keepRemains records the state in which a daemon has ended.
+// keepRemains saves the final state of a daemon that has ended, for Inspect to return.
 func (r *Replica) keepRemains() {
 	state, _ := r.Inspect()
 	state.Leads = false

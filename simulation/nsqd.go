@@ -16,8 +16,9 @@ import (
 // pingInterval is how often nsqd pings its lookupds.
 const pingInterval = 15 * time.Second
 
-// Nsqd models how nsqd treats its lookupds. It sends each change and each PING to one lookupd after another. After an
-// error it closes that connection, reconnects with the next command, and then registers everything again.
+// Nsqd models how nsqd treats its lookupds. It sends each change and each PING to one lookupd after another. After
+// an error it closes that connection, reconnects when it has another command to send, and then registers everything
+// again.
 //
 // It carries no messages and does not ask lookupds for the channels of a new topic. Its HTTP API has only /ping,
 // /topic/create and /channel/create.
@@ -184,8 +185,8 @@ func (n *Nsqd) run(ctx context.Context) {
 	}
 }
 
-// send sends commands to one lookupd, connecting first if s is nil. It returns the session, or nil
-// after an error.
+// send sends commands to one lookupd, connecting first if s is nil. The result is the open session,
+// or nil after an error.
 func (n *Nsqd) send(ctx context.Context, s *Session, address string, commands ...string) *Session {
 	if s == nil {
 		var err error

@@ -41,7 +41,7 @@ type Replica struct {
 	log      strings.Builder
 	// config is the configuration of the most recently started daemon.
 	config config.Config
-	// processes holds every start of the daemon. Only the last one may be alive.
+	// processes holds one process for each start of the daemon. Only the last process may be alive.
 	processes []*process
 	// opened is the replica that the running daemon has opened, or nil.
 	opened *cluster.Replica
@@ -55,13 +55,13 @@ type process struct {
 	sockets *simnet.Process
 	output  *output
 	durable *durable
-	// terminate does what SIGTERM does.
+	// terminate shuts the daemon down, as SIGTERM does.
 	terminate context.CancelFunc
-	// alive is canceled when the process has exited or was killed. The process's goroutines may keep
-	// running after that.
+	// The alive context is canceled when the process has exited or was killed. The process's
+	// goroutines may keep running after that.
 	alive context.Context
 	die   context.CancelFunc
-	// dying is set by the first goroutine to end the process. That goroutine then sets err and
+	// dying is set by the first goroutine that ends the process. That goroutine then sets err and
 	// cancels the alive context.
 	dying bool
 	err   error
@@ -274,7 +274,8 @@ func (r *Replica) checkSockets() {
 // Recover runs "raftlookupd recover" on the data path, with -yes if confirm is true, and returns its output.
 func (r *Replica) Recover(confirm bool) (string, error) {
 	r.world.Logf("raftlookupd recover at %s, -yes=%v", r, confirm)
-	time.Sleep(time.Millisecond) // Snapshots are named after the millisecond, and work takes no virtual time.
+	// Snapshot names contain the time in ms, so advance the virtual clock.
+	time.Sleep(time.Millisecond)
 	var out strings.Builder
 	err := daemon.Recover(&out, r.DataPath(), confirm, (&output{replica: r}).logger(slog.LevelInfo))
 	return out.String(), err
@@ -283,8 +284,8 @@ func (r *Replica) Recover(confirm bool) (string, error) {
 // Move gives the machine a new IP address and updates DNS, as happens to a rescheduled pod.
 func (r *Replica) Move() { r.MoveTo(r.world.NewAddress()) }
 
-// MoveTo is like Move, but the caller chooses the address. If another machine has that address,
-// that machine loses it.
+// MoveTo is like Move, but the caller chooses the address. The address is taken away from any other
+// machine that has it.
 func (r *Replica) MoveTo(address string) {
 	r.world.Logf("move %s to %s", r, address)
 	r.Machine.SetAddrs(address)

@@ -72,9 +72,9 @@ func Try(t *testing.T, seed uint64, body func(*World)) Result {
 	return log.result()
 }
 
-// onlyAbandonedFutures reports whether the given stacks all wait for a future of hashicorp/raft on behalf of a caller
-// that has given up. The library never completes a request that is still queued when it shuts down, and such a wait
-// cannot be canceled.
+// onlyAbandonedFutures reports whether all of the given goroutine stacks are waiting for a hashicorp/raft future
+// whose caller has given up. Such goroutines are expected: the library never completes a request that is still
+// queued at shutdown, and waiting for a future cannot be canceled.
 func onlyAbandonedFutures(stacks []string) bool {
 	return len(stacks) > 0 && !slices.ContainsFunc(stacks, func(stack string) bool {
 		return !strings.Contains(stack, "raft.(*deferError).Error") || !strings.Contains(stack, "await.Future.func")

@@ -12,9 +12,9 @@ import (
 // boltFile is synced by bbolt itself, as part of each write.
 const boltFile = "raft.db"
 
-// durable tracks which of a process's writes to the top level of its data path would survive a power cut.
-// A file's content is durable once the file is synced, and its name is durable once the directory is
-// synced.
+// durable tracks which of a process's writes would survive a power cut. It covers only the files at the
+// top level of the data path. A file's content is durable once the file is synced, and its name is
+// durable once the directory is synced.
 type durable struct {
 	dir string
 
@@ -70,7 +70,8 @@ func (d *durable) synced(path string) {
 	}
 }
 
-// revert takes a copy of the directory, and undoes the writes in it that are not durable.
+// revert undoes the writes that are not durable. It modifies the copy of the directory at the given
+// path.
 func (d *durable) revert(image string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// Patience is how long Await waits. It is shorter than the default -isolation-timeout and -replica-grace, so that
-	// their expiry cannot satisfy a condition by accident.
+	// Patience is how long Await waits. It is shorter than the default -isolation-timeout and -replica-grace, so
+	// that a condition cannot become true merely because one of those timeouts has expired.
 	Patience = 20 * time.Second
 
 	// drainTime is how long to wait for goroutines that outlive a daemon, such as memberlist's
@@ -31,8 +31,8 @@ const (
 // World is a network of simulated machines, and the replicas and nsqds that run on them. Its methods are safe for
 // concurrent use by goroutines in its bubble.
 type World struct {
-	// T belongs to the bubble, and is meant for helpers that need a testing.TB. Report failures with Errorf and Fatalf
-	// instead, so that Try can collect them.
+	// T is the testing.T of the synctest bubble, and is meant for helpers that need a testing.TB. Report failures
+	// with World.Errorf and World.Fatalf instead, so that Try can collect them.
 	T *testing.T
 	// Net is where network faults are injected.
 	Net *simnet.Network

@@ -58,7 +58,7 @@ func fileFor(r *http.Request) *file {
 }
 
 // files returns the embedded files by URL path. They are compressed on first use, so that a replica
-// whose console nobody opens spends nothing on them.
+// whose console nobody opens spends no time or memory on compression.
 var files = sync.OnceValue(func() map[string]*file {
 	all := make(map[string]*file)
 	names, _ := fs.Glob(assets, "assets/*") // The pattern is valid.
@@ -100,7 +100,8 @@ func (f *file) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
 	h.Set("Content-Type", f.contentType)
-	h.Set("Cache-Control", "no-cache") // The browser revalidates on every load, and so sees upgrades.
+	// Browsers revalidate on every load, so they notice upgrades.
+	h.Set("Cache-Control", "no-cache")
 	h.Set("Etag", f.tag)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Vary", "Accept, Accept-Encoding")

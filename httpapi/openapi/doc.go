@@ -9,12 +9,12 @@
 //
 //   - The description of an error response is the list of its error codes.
 //   - Links are relative to docs/reference/http.md. The JSON function makes them absolute.
-//   - An object whose fields have no descriptions gets no table in the reference, so an example or
-//     another description must show its fields.
+//     The reference has no table for an object whose fields lack descriptions. The fields of such an
+//     object must be shown in an example or in another description.
 //   - Objects allow unknown fields, so that generated clients keep working with later releases.
 //     The tests reject unknown fields anyway.
 //
-// It uses these extensions:
+// The file uses these OpenAPI extensions:
 //
 //	x-error-codes          the status and the meaning of every error code
 //	x-permission           the permission that an operation requires in the auth file

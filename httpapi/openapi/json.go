@@ -112,7 +112,8 @@ func (e *encoder) scalar(n *yaml.Node) error {
 	return nil
 }
 
-// absolute resolves a match of e.link. It leaves a malformed target unchanged.
+// absolute makes the target of a Markdown link absolute. The argument is a match of e.link. A
+// malformed target is left unchanged.
 func (e *encoder) absolute(link string) string {
 	target, err := e.base.Parse(link[len("](") : len(link)-len(")")])
 	if err != nil {

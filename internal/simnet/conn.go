@@ -161,7 +161,8 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// release hands the socket over to the kernel, which either sends what is left or resets the connection.
+// release hands the socket over to the simulated kernel, which either sends the remaining data or resets
+// the connection.
 func (c *conn) release() {
 	defer c.changed.Broadcast()
 	if c.released {

@@ -18,7 +18,7 @@
 // data after it was closed, resets the connection. A closed port refuses connections, whereas a missing machine is
 // silent. Congestion control, the listen backlog and ICMP errors for UDP are not modeled.
 //
-// Every blocking call is durably blocked in synctest's sense, and the package starts no long-lived goroutines. The seed
-// fixes the sequence of random draws, but not the order in which goroutines consume them. All methods are safe for
-// concurrent use.
+// Every call that blocks counts as "durably blocked" for synctest, and the package starts no long-lived goroutines.
+// The seed fixes the sequence of random draws, but not the order in which goroutines consume them. All methods are
+// safe for concurrent use.
 package simnet

@@ -24,8 +24,8 @@ type Machine struct {
 	off    bool
 	booted time.Time
 	dns    DNSState
-	// boots counts the power cuts. A process is dead once this count differs from the one that it
-	// started with.
+	// boots counts the machine's power cuts. A process records this count when it starts, and is
+	// dead once the count has changed.
 	boots int
 
 	// lastPort is the most recent ephemeral port.
@@ -36,8 +36,8 @@ type Machine struct {
 	conns map[*conn]struct{}
 }
 
-// Add adds a running machine with the given hostname and IP addresses, and points the hostname at them in DNS. It takes
-// the addresses and the name away from any machine that had them. It panics if an address is malformed.
+// Add adds a running machine with the given hostname and IP addresses, and points the hostname at them in DNS. Any
+// other machine that had the addresses or the name loses them. Add panics if an address is malformed.
 func (n *Network) Add(name string, addrs ...string) *Machine {
 	m := &Machine{
 		network:   n,
@@ -160,7 +160,8 @@ func loopbackFor(ip netip.Addr) netip.Addr {
 	return netip.IPv6Loopback()
 }
 
-// wildcard is the address of a socket that listens on every interface. As in package net, 0.0.0.0 means the same.
+// wildcard is the address of a socket that listens on every interface. As in the net package, 0.0.0.0 is an
+// equivalent address.
 var wildcard = netip.IPv6Unspecified()
 
 // ephemeralPort returns the next port of Linux's default range.
@@ -173,7 +174,8 @@ func (m *Machine) ephemeralPort() uint16 {
 	return m.lastPort
 }
 
-// bind checks that a socket may be added to a machine's table at the address want, and picks a port if want has none.
+// bind checks that the requested address is available in a machine's socket table. If the address has no port, bind
+// picks one.
 func bind[S any](m *Machine, table map[netip.AddrPort]S, want netip.AddrPort) (netip.AddrPort, error) {
 	ip := want.Addr()
 	if ip.IsUnspecified() {
@@ -204,8 +206,8 @@ func boundAt[S any](table map[netip.AddrPort]*S, at netip.AddrPort) *S {
 	return cmp.Or(table[at], table[netip.AddrPortFrom(wildcard, at.Port())])
 }
 
-// splitAddress checks a network such as "tcp4" against a protocol, and splits an address. family is "ip", "ip4" or
-// "ip6".
+// splitAddress splits an address into its parts, after checking that the network (such as "tcp4") matches the
+// protocol. The family result is "ip", "ip4" or "ip6".
 func splitAddress(protocol, network, address string) (family, name string, port uint16, err error) {
 	version, ok := strings.CutPrefix(network, protocol)
 	if !ok || (version != "" && version != "4" && version != "6") {

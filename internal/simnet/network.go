@@ -175,8 +175,9 @@ func (p packet) size() int {
 // reply returns an empty packet in the opposite direction.
 func (p packet) reply() packet { return packet{from: p.to, to: p.from} }
 
-// route returns the machine that a packet would reach and the link to it. It returns nil if the packet cannot get
-// through for a lasting reason. Random loss is not considered. The caller holds n.mu.
+// route returns the machine that a packet would reach and the link to it. The results are nil if a persistent
+// condition, such as a link that is down, blocks the packet. Random loss is not considered. The caller holds
+// n.mu.
 func (n *Network) route(sender *Machine, p packet) (*Machine, *link) {
 	receiver := n.owners[p.to.Addr()]
 	if p.to.Addr().IsLoopback() {

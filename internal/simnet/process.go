@@ -14,9 +14,9 @@ import (
 
 // Process is a program on a Machine, and the owner of the sockets that it opens. It implements host.Network.
 //
-// Go cannot kill goroutines, so the goroutines of a dead process keep running until the test stops them. They are
-// cut off from the network: their streams fail, their listeners and datagram sockets stay silent, and they cannot
-// open new ones.
+// Go cannot kill goroutines, so the goroutines of a dead process keep running until the test stops them. Those
+// goroutines are cut off from the network: their streams fail, their listeners and datagram sockets stay silent,
+// and they cannot open new sockets.
 type Process struct {
 	machine *Machine
 	boot    int
@@ -73,7 +73,8 @@ func (p *Process) Kill() {
 	}
 }
 
-// OpenSockets returns the number of listeners and connections that the process has not closed, for tests of leaks.
+// OpenSockets returns the number of listeners and connections that the process has not closed. Tests use it to
+// detect leaks.
 func (p *Process) OpenSockets() int {
 	n := p.machine.network
 	n.mu.Lock()

@@ -14,7 +14,8 @@ const (
 
 	// maxSegment is the payload of a full frame.
 	maxSegment = frameSize - tcpHeader
-	// maxTrain is the payload that travels as one event on a link without loss or a bandwidth limit.
+	// maxTrain is the largest payload that is delivered as a single event. It applies to links that
+	// have neither loss nor a bandwidth limit.
 	maxTrain = 64 << 10
 )
 
@@ -22,8 +23,8 @@ const (
 // takes one position.
 //
 // The simulation knows the fate of each segment when it is sent, so it does not wait for timeouts to find losses. A
-// randomly lost segment is simply delayed by the time that a retransmission would take. A segment or an
-// acknowledgment that cannot get through stalls the sender, which later starts again from the first unacknowledged
+// randomly lost segment is simply delayed by the time that a retransmission would take. If a segment or an
+// acknowledgment cannot get through at all, the sender stalls. It later starts again from the first unacknowledged
 // byte.
 type sender struct {
 	// unacked holds the bytes that have been written but not acknowledged. Its first byte is at the
@@ -35,7 +36,8 @@ type sender struct {
 	finQueued bool
 	finAcked  bool
 
-	// resume is the pending event that restarts transmission, because the link is busy or the sender has stalled.
+	// resume is the scheduled event that restarts transmission. It is set when the link is busy or the sender has
+	// stalled.
 	resume  *event
 	stalled bool
 	// retransmits counts the stalls since the last acknowledgment.
@@ -252,7 +254,7 @@ func (c *conn) abort() {
 	c.fail(errReset)
 }
 
-// fail ends the connection at this end, without telling the peer.
+// fail closes this end of the connection with an error, without notifying the peer.
 func (c *conn) fail(err error) {
 	if c.err != nil {
 		return

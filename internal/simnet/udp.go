@@ -15,7 +15,7 @@ const (
 	// maxQueued limits the number of datagrams that wait for a reader. Further datagrams are
 	// dropped.
 	maxQueued = 256
-	// maxBacklog is how far a link may be behind before it drops datagrams.
+	// maxBacklog is the longest queueing delay that a link may have before it drops datagrams.
 	maxBacklog = time.Second
 )
 

@@ -12,8 +12,8 @@ type action struct {
 	several bool
 	// weight is how likely a plan is to enable the action, in percent.
 	weight int
-	// The alone and inOutage fields are the action's relative weights in the two kinds of opening;
-	// see drawOpening.
+	// The alone and inOutage fields are the action's relative weights for the first steps of a
+	// plan. There is one field for each of the two situations that drawOpening sets up.
 	alone    int
 	inOutage int
 	do       func(*task)
@@ -21,7 +21,8 @@ type action struct {
 
 const (
 	reuseAddress = "reuse address"
-	// settle waits for all earlier steps, and runs the checks that end every plan.
+	// The settle step waits for all earlier steps, and then runs the same checks as the end of a
+	// plan.
 	settle = "settle"
 )
 

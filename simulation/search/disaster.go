@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// disaster destroys the majority of the voters. The operator repairs the cluster when the plan settles.
+// disaster destroys the majority of the voters. The operator repairs the cluster later, in run.settle.
 func (t *task) disaster() {
 	defer t.operate()()
 	voters := t.voters()

@@ -5,10 +5,10 @@
 // failing plan to the fewest steps that still fail. The simulate command does all this for many
 // seeds.
 //
-// The checks compare what replicas report with the ground truth, which is the faults that the
-// search has injected and the internal state from cluster.Replica.Inspect. A check is waived only
-// where the ground truth shows that the promise does not apply, and each waiver is explained where
-// it is made.
+// The checks compare what replicas report with the ground truth. The ground truth consists of the
+// injected faults and the internal state from cluster.Replica.Inspect. A check is waived only where
+// the ground truth shows that the promise does not apply, and each waiver is explained where it is
+// made.
 //
 // This package is not a supported API.
 package search

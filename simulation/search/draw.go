@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Draw returns the plan of a seed. Each plan enables only a few kinds of step, because such plans
-// reach deeper states than plans that mix all kinds. Small worlds are the most frequent, because
-// they cost the least.
+// Draw generates the plan for a seed. Each plan enables only a few kinds of step, because such
+// plans reach deeper states than plans that mix all kinds. Most plans have few machines, because
+// those plans are the cheapest to run.
 func Draw(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 2))
 	p := Plan{

@@ -33,7 +33,8 @@ func (g *group) inject(f *fault) *fault {
 	return f
 }
 
-// disturb records a fault that has no effect of its own, for a step that stops daemons.
+// disturb records a fault that changes no link, disk or resolver. A step that stops daemons calls
+// it so that the checks know about the disruption.
 func (g *group) disturb() *fault { return g.inject(&fault{}) }
 
 func (f *fault) end() {
@@ -83,7 +84,8 @@ func (g *group) anyFault(since time.Time, matches func(*fault) bool) bool {
 	})
 }
 
-// aftermath is how long the effects of a fault may outlast it, through TCP's backoff and gossip.
+// aftermath is how long a fault's effects may persist after the fault has ended, because of TCP's
+// backoff and gossip delays.
 const aftermath = 15 * time.Second
 
 // undisturbed reports whether the group has been free of faults since the given time. The fault

@@ -43,9 +43,11 @@ type group struct {
 	// id is the ID of the group's cluster, or "" until the cluster has formed. The ID changes after
 	// a disaster.
 	id string
-	// doomed is true while accidents have left the cluster unable to ever elect a leader again.
+	// doomed is true while accidents, such as lost volumes, have left the cluster permanently
+	// unable to elect a leader.
 	doomed bool
-	// lastAccident is when a replica's data was last destroyed without the cluster's consent.
+	// lastAccident is the time of the last accident. An accident destroys a replica's data without
+	// first removing the replica from the cluster.
 	lastAccident time.Time
 	lastRetired  time.Time
 	// The moved field is true once a replica has changed its address. The rotated field is true once
@@ -55,7 +57,7 @@ type group struct {
 
 	configurations configurationWatch
 
-	// quiet suspends the writes that probe for progress.
+	// If quiet is true, the writes that probe for progress are suspended.
 	quiet bool
 	// lastCommit is when a write was last acknowledged.
 	lastCommit time.Time
@@ -97,8 +99,8 @@ func (g *group) found(firstAddress string) {
 	g.spawn(g.probeProgress)
 }
 
-// install adds a machine, which stays claimed and stopped until the caller releases it. An empty name
-// or address selects a new one.
+// install adds a machine, which stays claimed and stopped until the caller releases it. If the name
+// or the address is empty, a new one is generated.
 func (g *group) install(name, address string, reader bool) *node {
 	if name == "" {
 		g.named++
@@ -204,7 +206,7 @@ func (t *task) anyNode() *node {
 	return pick(t.rand, t.nodes...)
 }
 
-// secrets holds the files of a run. Both clusters use the same ones, so that the clusters are kept
+// secrets holds the files of a run. Both clusters use the same files, so that the clusters are kept
 // apart by raftlookupd itself, not by different credentials.
 type secrets struct {
 	tls     certs.Files

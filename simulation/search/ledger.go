@@ -18,8 +18,8 @@ type ledger struct {
 	mu      sync.Mutex
 	leaders map[position]string
 	ballots map[ballot]string
-	// candidacies holds the last entry of each candidate's log. The newest field holds each cluster's most
-	// recently applied entry.
+	// candidacies holds the last entry of each candidate's log. The field named "newest" holds each
+	// cluster's most recently applied entry.
 	candidacies  map[ballot]raft.Log
 	newest       map[string]raft.Log
 	entries      map[position]raft.Log

@@ -107,8 +107,8 @@ func (t *task) crashLoop() {
 		reported := slices.ContainsFunc(status.Findings, func(f api.Finding) bool {
 			return f.Kind == findings.Restarting
 		})
-		// If a crash costs the replica its vote, the replica is no longer a member, and no report
-		// about it is expected.
+		// A crash may cause the replica to be removed as a voter. It is then no longer a member,
+		// and no report about it is expected.
 		stays := t.removesSlowly() || len(t.voters())%2 == 1
 		if err == nil && !reported && witness != n && healthy && stays && t.undisturbed(began, f) {
 			t.abort("restart loops are reported", "%s does not report that %s keeps restarting", witness, n)
@@ -130,7 +130,8 @@ func (t *task) occupyPort() {
 	squatter := n.Machine.NewProcess()
 	_, err := squatter.Listen("tcp", ":"+t.Variant)
 	t.Must(err)
-	// The service manager keeps trying, and each attempt meets other calls from the peers.
+	// The service manager keeps restarting the daemon, and each attempt receives different calls
+	// from the peers.
 	for range 8 {
 		n.start()
 		err := t.await(30*time.Second, func() error {
@@ -170,8 +171,9 @@ func (t *task) loseVolume() {
 	n.release()
 }
 
-// restoreVolume restarts a replica on an old copy of its data path. Only replicas that have seen a
-// later start can recognize a copy, so the step first makes sure that all replicas have seen one.
+// restoreVolume restarts a replica on an old copy of its data path. A peer can recognize the copy
+// only if it has seen the replica start after the copy was taken. The step therefore first makes
+// sure that every peer has seen such a start.
 func (t *task) restoreVolume() {
 	defer t.operate()()
 	n := t.target()
@@ -183,7 +185,8 @@ func (t *task) restoreVolume() {
 	image, id := n.CopyData(), n.state.ID
 	n.release()
 	t.sleep(t.Lasts)
-	// The new process must have called each replica. It does so within two status periods.
+	// Wait until the restarted daemon has called every other replica, which takes at most two
+	// status periods.
 	since := time.Now()
 	t.sleep(5 * time.Second)
 	seen := !slices.ContainsFunc(t.nodes, func(other *node) bool {
@@ -197,7 +200,8 @@ func (t *task) restoreVolume() {
 	n.RestoreData(image)
 	n.stale = true
 	n.release()
-	// Block the operator, so that no replica that missed the later start is added to the cluster.
+	// Block the operator from adding replicas, because a new replica would not have seen the
+	// restart.
 	_ = t.await(time.Minute, func() error {
 		if n.stale && !n.retired {
 			return errors.New("the copy has not been rejected")
@@ -256,7 +260,8 @@ func (t *task) flipBitIn(path string) bool {
 func (t *task) reuseAddress() {
 	other := t.groups[(t.Step.Cluster+1)%len(t.groups)]
 	absent := t.target()
-	// An empty replica rightly joins whichever cluster it finds at its -join addresses.
+	// An empty replica joins whichever cluster it finds at its -join addresses, and that is not a
+	// bug.
 	if other == t.group || len(t.members()) < len(t.nodes) || !absent.claim() {
 		return
 	}

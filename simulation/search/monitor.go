@@ -11,8 +11,8 @@ const (
 	monitorInterval = 500 * time.Millisecond
 	// restartDelay is how long the service manager waits before it restarts a daemon.
 	restartDelay = 2 * time.Second
-	// accidentWindow is how long after an accident a leader may still act on a probe that predates
-	// the accident.
+	// accidentWindow is how long after an accident (see group.lastAccident) a leader may still act
+	// on a probe that it made before the accident.
 	accidentWindow = 15 * time.Second
 	// diskWindow is how long after a disk fault a daemon may still be shutting down because of that
 	// fault.
@@ -136,8 +136,8 @@ func (n *node) checkExit() {
 	}
 }
 
-// checkQuorumSurvives fails if anything but an accident has left the cluster unable to ever elect a
-// leader.
+// checkQuorumSurvives fails if the cluster has become permanently unable to elect a leader, unless
+// an accident is the cause (see group.lastAccident).
 func (g *group) checkQuorumSurvives() {
 	if g.id == "" || g.doomed || g.canElect(survives, connected) {
 		return
@@ -154,13 +154,14 @@ func survives(n *node) bool { return !n.stale && !n.isObsolete() }
 
 func connected(_, _ *node) bool { return true }
 
-// canElect reports whether Raft's rules allow the usable nodes to elect a leader, with votes from
-// nodes that are all linked to each other.
+// canElect reports whether Raft's rules allow a leader to be elected. Only nodes that satisfy the
+// usable function may vote, and every pair of them must satisfy the linked function.
 func (g *group) canElect(usable func(*node) bool, linked func(a, b *node) bool) bool {
 	return g.findQuorum(usable, linked) != nil
 }
 
-// findQuorum returns the nodes that make canElect true, or nil.
+// findQuorum returns a set of nodes that could elect a leader, as defined at canElect, or nil if
+// there is none.
 func (g *group) findQuorum(usable func(*node) bool, linked func(a, b *node) bool) []*node {
 	nodes := g.where(usable)
 	for _, candidate := range nodes {

@@ -18,8 +18,8 @@ const (
 // slowResponse delays each round trip by 300 ms.
 var slowResponse = simnet.Link{Delay: 150 * time.Millisecond}
 
-// impair sets the links between the given nodes and the group's other nodes to l. The string
-// argument can restrict the fault to one direction or one link.
+// impair sets the links between the given nodes and the group's other nodes to l. The argument
+// named "which" can restrict the fault to "inbound", "outbound", "one link" or "one link, one way".
 func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
 	others := t.except(side...)
 	if strings.HasPrefix(which, "one link") && len(others) > 0 {
@@ -40,8 +40,8 @@ func (t *task) impair(side []*node, which string, l simnet.Link) *fault {
 	return t.inject(f)
 }
 
-// hold ends a fault after Step.Lasts. In a step that runs alone, the cluster must first cope with the
-// fault.
+// hold keeps a fault in place for Step.Lasts, and then ends it. If Step.Alone is true, hold also
+// checks that the cluster copes with the fault before ending it.
 func (t *task) hold(f *fault) {
 	t.sleep(t.Lasts)
 	if t.Alone {
@@ -127,8 +127,8 @@ func (t *task) breakDNS() {
 	}
 }
 
-// catchUpSlowly leaves a replica several seconds' worth of data behind on a narrow link. Any link that
-// is faster than the write rate must converge.
+// catchUpSlowly makes a replica fall behind, and limits its bandwidth so that catching up takes
+// several seconds. The replica must catch up over any link that is faster than the write rate.
 func (t *task) catchUpSlowly() {
 	const (
 		channels  = 900 // about 130 kB of log

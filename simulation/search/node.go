@@ -32,14 +32,16 @@ type node struct {
 	starts  int
 	// mayLeave is true once the replica has been told to leave.
 	mayLeave bool
-	// recovered is true from a recovery until the resulting cluster is first seen.
+	// recovered is true after "raftlookupd recover" has run on the node, until the resulting
+	// cluster is first observed.
 	recovered bool
 
 	// The state and open fields hold the result of Replica.Inspect from when the group was last
 	// observed.
 	state cluster.Inspection
 	open  bool
-	// upSince is when the daemon was first seen open with its current ID, after its last start.
+	// upSince is when the running daemon was first seen to have its data path open under its
+	// current ID.
 	upSince time.Time
 	// lastCommit is when the node last acknowledged a write.
 	lastCommit time.Time
@@ -51,12 +53,14 @@ type node struct {
 	stale   bool
 }
 
-// configure gives the node the current addresses of its group. A founder may form a new cluster.
+// configure gives the node the current addresses of its group. If founder is true, the node may
+// form a new cluster.
 func (n *node) configure(founder bool) {
 	g := n.group
 	n.join = g.joinAddresses()
 	n.expect = 0
-	// Deployments give all machines the same flags. That is safe only with three or more voters.
+	// Real deployments give all machines the same flags, including -bootstrap-expect. Giving that
+	// flag to a machine that is not a founder is safe only with three or more voters.
 	if !n.reader && (founder || g.setup.Voters >= 3) {
 		n.expect = g.setup.Voters
 	}
@@ -85,8 +89,8 @@ func (n *node) start() {
 	g.Must(n.Start())
 }
 
-// claim takes the daemon from the service manager. It fails if another step has already claimed the
-// daemon.
+// claim takes control of the daemon away from the service manager. It returns false if the node is
+// retired or another step has already claimed the daemon.
 func (n *node) claim() bool {
 	if n.claimed || n.retired {
 		return false
@@ -96,7 +100,8 @@ func (n *node) claim() bool {
 	return true
 }
 
-// awaitClaim is like claim, but waits for the other step. It fails if the node is retired meanwhile.
+// awaitClaim is like claim, but waits until any other step has released the daemon. It returns false
+// if the node is retired in the meantime.
 func (n *node) awaitClaim() bool {
 	for n.claimed && !n.retired {
 		n.group.sleep(200 * time.Millisecond)
@@ -156,7 +161,7 @@ func (n *node) reset() {
 	}
 }
 
-// retire takes a claimed machine away for good.
+// retire permanently removes a claimed machine from the group.
 func (n *node) retire(how string) {
 	g := n.group
 	n.halt(how)
@@ -185,7 +190,7 @@ func (n *node) repairDisk() {
 
 func (n *node) isMember() bool { return n.state.Cluster != "" && n.state.Cluster == n.group.id }
 
-// isObsolete reports whether the node is in a cluster that the operator has given up.
+// isObsolete reports whether the node is in a cluster that the operator has abandoned.
 func (n *node) isObsolete() bool { return n.state.Cluster != "" && !n.isMember() }
 
 // joins reports whether the node's -join addresses lead to the other node now.
@@ -249,11 +254,12 @@ func (n *node) status() (status api.Status, err error) {
 	return status, err
 }
 
-// isRejection reports whether a replica has responded that it changed nothing.
+// isRejection reports whether err is a replica's response that it rejected the request and changed
+// nothing.
 func isRejection(err error) bool {
 	_, permanent := api.AsPermanent(err)
 	return permanent
 }
 
-// crashed reports whether the daemon has exited with an error of its own.
+// crashed reports whether the daemon has exited with an error other than simulation.ErrKilled.
 func (n *node) crashed() bool { return n.Err() != nil && !errors.Is(n.Err(), simulation.ErrKilled) }

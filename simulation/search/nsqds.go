@@ -32,7 +32,8 @@ type nsqd struct {
 	process *simulation.Nsqd
 	// home is the only replica that the nsqd connects to, if its mode is OneAddress.
 	home *node
-	// held is when a session of the running process last held steadyTopic, or zero.
+	// The held field is the last time at which the running process was known to have steadyTopic
+	// registered, or zero.
 	held time.Time
 	// started is when the process started.
 	started time.Time
@@ -77,7 +78,7 @@ func (d *nsqd) configure() {
 
 func (g *group) balancerName() string { return g.name + "-balancer" }
 
-// balance points the balancer at the ready replicas.
+// balance points the balancer's DNS name at the ready replicas.
 func (g *group) balance() {
 	var ready []string
 	for _, i := range g.Rand.Perm(len(g.nodes)) {
@@ -108,7 +109,8 @@ func (d *nsqd) churn() {
 // checkOwnRead checks that a replica lists a topic as soon as it has acknowledged the REGISTER. It runs
 // on the nsqd's goroutine, so the nsqd cannot unregister the topic meanwhile.
 func (d *nsqd) checkOwnRead(lookupd, command string) {
-	// A read waits 250 ms for the replica's own changes, so only a quicker response proves anything.
+	// A read waits up to 250 ms for the replica's own changes, and may omit them after that. Only a
+	// faster response is therefore required to list the topic.
 	const limit = 200 * time.Millisecond
 	topic, registers := strings.CutPrefix(command, "REGISTER ")
 	if !registers || strings.Contains(topic, " ") {
@@ -117,8 +119,9 @@ func (d *nsqd) checkOwnRead(lookupd, command string) {
 	g := d.group
 	g.turn.Lock()
 	w, began := g.workload, time.Now()
-	// The cluster may drop the sessions of a replica that it could not reach. A restore deletes topics,
-	// and abandons the workload before it does.
+	// Skip the check in the cases where the topic may legitimately be missing. The cluster may drop the
+	// sessions of a replica that it could not reach. A restore also deletes topics, but it cancels the
+	// workload's context first.
 	applies := func(n *node) bool {
 		since := began.Add(-aftermath)
 		return w.ctx.Err() == nil && n.isMember() && !n.mayLeave && n.upFor(began) && !g.hadDiskFault(n, since) &&
@@ -178,12 +181,15 @@ func (g *group) watchNsqds() {
 			return r.Topic == steadyTopic && r.Listed
 		})
 		attached := slices.ContainsFunc(detail.Sessions, func(s fsm.SessionRow) bool { return !s.Orphan })
-		// A session may belong to the previous process, or be an orphan that cannot be committed yet.
+		// A listed session does not prove that the nsqd is connected now. The session may belong to
+		// the nsqd's previous process, or the cluster may be unable to commit the change that orphans
+		// it.
 		current := time.Since(g.lastCommit) < probeAfter &&
 			(d.started.Equal(g.founded) || time.Since(d.started) > gracePeriod)
 		switch {
 		case d.process == nil:
-		// A new cluster writes format 0 until it has heard from every founder, and that has no detached sessions.
+		// A new cluster writes format 0 until it has heard from every founder. Format 0 does not support detached
+		// sessions, so the check does not apply yet.
 		case listed && attached && current && leader.state.Registry.Format() > 0:
 			d.held = g.lastCommit
 		case !listed && time.Since(d.held) < staysListed:
@@ -193,8 +199,8 @@ func (g *group) watchNsqds() {
 	}
 }
 
-// nsqdsListed returns nil if every replica lists what each running nsqd has registered. Only an orphaned
-// session may hold more.
+// nsqdsListed returns nil if every replica lists exactly what each running nsqd has registered. Extra
+// registrations are allowed only for an nsqd that has an orphaned session.
 func (g *group) nsqdsListed() error {
 	g.observe()
 	for _, d := range g.nsqds {

@@ -17,7 +17,8 @@ type Plan struct {
 	// If Cold is true, the steps begin when the first daemon starts, instead of after the clusters
 	// have formed.
 	Cold bool
-	// Linger waits out the grace period at the end, to check that nothing is left behind.
+	// If Linger is true, the run waits for the grace period at the end, and checks that nothing is
+	// left behind.
 	Linger bool
 	Steps  []Step
 }
@@ -34,10 +35,10 @@ type Cluster struct {
 	TrailingLogs uint64
 	// Stagger is the longest pause between the first starts of two replicas.
 	Stagger time.Duration
-	// Late leaves the cluster uninstalled until a "reuse address" step needs it.
+	// If Late is true, the cluster is not installed until a "reuse address" step needs it.
 	Late  bool
 	Nsqds []NsqdMode
-	// Watch adds a consumer of /watch to the consumers that poll.
+	// If Watch is true, a client follows /watch in addition to the clients that poll.
 	Watch bool
 }
 
@@ -88,8 +89,8 @@ type Step struct {
 	Count int
 	// Lasts is how long a fault lasts.
 	Lasts time.Duration
-	// Alone makes the next step wait until this one has ended. This is useful because most checks
-	// of progress apply only where no other fault interferes.
+	// If Alone is true, the next step waits until this one has ended. This is useful because most
+	// progress checks apply only when no other fault interferes.
 	Alone bool
 	// Seed drives the step's remaining choices.
 	Seed uint64

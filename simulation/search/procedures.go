@@ -31,8 +31,8 @@ func (n *node) isReady() error {
 // tolerates returns nil if the node reports that the cluster can tolerate the loss of another
 // machine.
 func (n *node) tolerates() error {
-	// A request may reuse the probes of an earlier request, which may have begun up to half a
-	// second before.
+	// The replica may serve /readyz from probes that began up to half a second earlier. Wait that
+	// long after the last machine was retired, so that the response reflects its loss.
 	n.group.sleep(time.Until(n.group.lastRetired.Add(500 * time.Millisecond)))
 	if err := n.isReady(); err != nil {
 		return err
@@ -117,8 +117,8 @@ func (t *task) replace() {
 	healthy := t.converged() == nil
 	for _, old := range t.targets() {
 		err := t.replaceOne(old)
-		// With a long -dead-after, dead voters correctly remain members, and keep
-		// /readyz?tolerate=1 from succeeding.
+		// With a long -dead-after, a replacement may fail without a bug: dead voters remain
+		// members, so /readyz?tolerate=1 keeps failing.
 		if err != nil && healthy && t.undisturbed(began, f) && !t.removesSlowly() {
 			t.abort("replacements complete", "%v", err)
 		}

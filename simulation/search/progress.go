@@ -84,7 +84,8 @@ func (g *group) probeEachMember() {
 	g.together(g.where(due), func(n *node) {
 		err := n.write()
 		if err != nil {
-			err = n.write() // The first write may have met an election or a membership change.
+			// An election or a membership change may have failed the first write.
+			err = n.write()
 		}
 		if err != nil && due(n) && time.Since(g.lastCommit) < resumeWithin {
 			g.abort("replicas catch up", "%s has had no fault for %s, but fails a write: %v", n, resumeWithin, err)

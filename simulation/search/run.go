@@ -57,14 +57,16 @@ func Run(t *testing.T, plan Plan, log io.Writer) Outcome {
 
 // run is the state of a plan that is being executed.
 //
-// Its goroutines take turns: each holds the lock turn, and gives it up only inside block. All state
-// in this package is guarded that way, except where a type has its own mutex.
+// The run's goroutines take turns. Each must hold the mutex in the turn field, and releases it only
+// inside the block method. That mutex guards all state in this package, except where a type has its
+// own mutex.
 type run struct {
 	*simulation.World
 	plan Plan
 
 	turn await.Mutex
-	// ctx is canceled at the first verdict. Each goroutine then exits when it next blocks.
+	// ctx is canceled as soon as the run fails or is waived. Each goroutine then exits when it next
+	// blocks.
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -74,7 +76,7 @@ type run struct {
 	faults  []*fault
 	ledger  *ledger
 	secrets secrets
-	// steps counts the steps that are in progress, and lastStep is when the newest began.
+	// The steps field counts the steps in progress, and lastStep is when the newest step began.
 	steps       int
 	lastStep    time.Time
 	histories   []*history.Run
@@ -168,7 +170,8 @@ func (r *run) spawn(f func()) {
 	})
 }
 
-// block lets the other goroutines run while f waits. It exits the goroutine if the run is over.
+// block calls f, and lets the other goroutines run until f returns. If the run is over, block exits
+// the calling goroutine.
 func (r *run) block(f func()) {
 	r.turn.Unlock()
 	func() {

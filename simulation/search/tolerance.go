@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// faultTakesEffect is how long a fault is given to reach the entries that are in flight.
+	// faultTakesEffect is how long to wait for a new fault to affect the entries that are in
+	// flight.
 	faultTakesEffect = time.Second
 	// toleratedWithin is how long a cluster may take to work around one faulty replica.
 	toleratedWithin = 20 * time.Second

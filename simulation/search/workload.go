@@ -23,8 +23,8 @@ const (
 	operationTimeout = 6 * time.Second
 )
 
-// workload is the clients of a group, and their records. The records describe one unbroken history, so a
-// recovery or a restore ends a workload.
+// workload holds the clients of a group and the records of their operations. The records must form one
+// unbroken history, so a recovery or a restore ends the workload.
 type workload struct {
 	group *group
 	// prefix begins the names of the workload's topics.
@@ -86,7 +86,8 @@ func (w *workload) poll(client string) {
 		if len(g.nsqds) > 0 && chance(g.Rand, 30) {
 			pick(g.Rand, g.nsqds...).churn()
 		}
-		// An obsolete replica serves another history.
+		// Skip obsolete replicas, because they belong to an abandoned cluster with a different
+		// history.
 		candidates := g.where(func(n *node) bool { return n.Running() && !n.isObsolete() })
 		if len(candidates) == 0 {
 			continue

@@ -20,8 +20,8 @@ import (
 // (api.AsPermanent), nothing was changed.
 //
 // Remove never needs to remove a second replica, because removing a dead voter cannot cost the
-// cluster its quorum. Removing a replica that is no longer a member succeeds, because the leader
-// may have removed it automatically just before.
+// cluster its quorum. If the replica is no longer a member, Remove still succeeds, because the
+// leader may have just removed the replica automatically.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
 		_, member := l.servers.All()[id]
@@ -64,8 +64,8 @@ func checkTarget(name, id string, isMember bool, actualName string) error {
 // RemoveReplica carries out a remove request on the leader. It decides on all removals before it
 // makes the first, so a rejected request changes nothing.
 //
-// It commits a configuration change even if the replica is already missing from the latest
-// configuration. That configuration may not be committed yet, and success must mean that the
+// RemoveReplica commits a configuration change even if the replica is already missing from the
+// latest configuration. That configuration may not be committed yet, and success must mean that the
 // removal is permanent.
 func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 	prepare := func() error {
@@ -92,8 +92,8 @@ func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 	return nil
 }
 
-// removeDeparting removes a running replica at its own request, unless check returns an error. The
-// leader does not add the replica again until it has restarted.
+// removeDeparting removes a running replica at its own request, unless the check function returns
+// an error. The leader does not add the replica again until the replica has restarted.
 func (l *Leader) removeDeparting(id string, check func() error) error {
 	m, _ := l.members.Get(id)
 	l.Leaving.Store(id, m.Incarnation)
@@ -104,11 +104,13 @@ func (l *Leader) removeDeparting(id string, check func() error) error {
 	return err
 }
 
-// handOverToLeave transfers leadership when the leader receives the request for its own removal. Unless
-// the removal would be rejected, it returns an error that makes the caller ask the next leader.
+// handOverToLeave handles a request to remove the leader itself. If the removal is allowed,
+// handOverToLeave transfers leadership and returns an error that makes the caller retry with the next
+// leader. If the removal is not allowed, it returns the rejection.
 //
-// A leader must not remove itself. If it crashed before the entry was replicated, it would no longer
-// campaign, and its longer log would keep it from voting for the only other voter.
+// A leader must not remove itself. Suppose that one of two voters did so, and crashed before the
+// entry was replicated. That replica would no longer campaign. It would not vote for the other voter
+// either, because its own log would be longer.
 func (l *Leader) handOverToLeave(ctx context.Context, r Request) error {
 	if _, err := l.planRemoval(ctx, Request{ID: r.ID, Leaving: true, Force: r.Force}); err != nil {
 		return err
@@ -158,8 +160,8 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 // the remaining voters have a quorum.
 type removal struct {
 	name string
-	// keeps is the reason to keep the replica: it explains why the replica does not count as dead.
-	// It is empty if the replica is dead or is leaving voluntarily.
+	// The keeps field explains why the replica does not count as dead and must therefore be kept.
+	// The field is empty if the replica is dead or is leaving voluntarily.
 	keeps string
 	votes bool
 	// voters is the number of voters in the cluster.

@@ -128,7 +128,8 @@ func (l *Leader) forwardToLeader(ctx context.Context, r Request) (id string, err
 
 func (l *Leader) tryForward(ctx context.Context, r Request) (id string, err error) {
 	switch term, voters := l.leadership.Term(), l.servers.OtherVoters(); {
-	// The leader sends no heartbeats to a replica that it is removing, so that replica must search for it.
+	// The leader sends no heartbeats to a replica that it is removing, so that replica may not know who
+	// leads. The replica tries a random voter instead.
 	case !term.HasLeader() && r.Leaving && l.servers.Removed() && len(voters) > 0:
 		return sendRequest(ctx, l.client, voters[rand.IntN(len(voters))], r)
 	case !term.HasLeader():
@@ -219,9 +220,9 @@ func (l *Leader) TransferAway(ctx context.Context) error {
 	return err
 }
 
-// RemoveSelf asks the leader to remove this replica, which is leaving the cluster. With force, dead
-// voters are removed first if the rest would otherwise lack a quorum. RemoveSelf may block for
-// seconds.
+// RemoveSelf asks the leader to remove this replica, which is leaving the cluster. If force is true
+// and the remaining voters would lack a quorum, the leader first removes dead voters. RemoveSelf
+// may block for seconds.
 func (l *Leader) RemoveSelf(ctx context.Context, force bool) error {
 	_, err := l.forwardToLeader(ctx, Request{Verb: verbRemove, ID: l.data.ID, Leaving: true, Force: force})
 	return err

@@ -11,8 +11,8 @@ import (
 // orphans, which stay listed for the grace period while their nsqds move. If force is true and the
 // remaining voters would lack a quorum, the leader first removes dead voters.
 //
-// The replica must then be closed and opened again; see Restart. It comes back with no data and a
-// new ID, and waits to be told to join a cluster.
+// The replica must then be closed and opened again; see Restart. The replica comes back with no
+// data and a new ID, and waits to be told to join a cluster.
 //
 // Leave may block for seconds. It ignores the cancellation of ctx, because a replica must not stay
 // half removed. If the error is permanent (api.AsPermanent), nothing was changed.
@@ -43,9 +43,10 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
-	// Check knownToBeOut again after an error. If this replica was removed just before the call, it
-	// may have lost its leader only during the request. A removal that the request itself has
-	// caused may not be committed, so only the leader can confirm that one.
+	// After an error, the replica may still leave if it was removed before this call and has now
+	// lost contact with the cluster. Call knownToBeOut only now, because contact may have been lost
+	// during the request. If this request caused the removal, the entry may not be committed, so
+	// only the leader can confirm it.
 	if err := m.removeSelf(ctx, leader, force); err != nil && (!wasRemoved || !m.knownToBeOut()) {
 		m.left.Store(false)
 		m.gossip.Update()
@@ -90,7 +91,8 @@ func (d departure) check() error {
 
 func (m *Membership) removeSelf(ctx context.Context, leader Leader, force bool) error {
 	if m.leadership.Term().Own {
-		// Check first, so that a rejected request does not move leadership.
+		// Check that the replica may leave before transferring leadership, so that a rejected
+		// request does not change the leader.
 		if err := leader.CheckLeave(ctx, force); err != nil {
 			return err
 		}

@@ -73,11 +73,13 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	return t.deliver(request, nil)
 }
 
-// skipCompacted drops the entries that this replica's snapshot covers from a request that begins at
-// the first entry. They are committed, so they match the leader's.
+// skipCompacted applies to a request that begins at the first entry of the log. It drops the
+// entries that this replica's snapshot already covers. Those entries are committed, so they are
+// known to match the leader's entries.
 //
-// hashicorp/raft rejects an entry that it has compacted. A leader reacts by starting earlier or by
-// sending a snapshot, but a request from the first entry would be repeated forever.
+// hashicorp/raft rejects a request with an entry that it has compacted. The leader normally reacts
+// by starting from an earlier entry or by sending a snapshot. If the request already starts at the
+// first entry, however, the leader would repeat it forever.
 func (t *Transport) skipCompacted(req *raft.AppendEntriesRequest) {
 	if req.PrevLogEntry > 0 || len(req.Entries) == 0 || t.snapshots == nil {
 		return
@@ -104,8 +106,8 @@ func (t *Transport) mayTruncate(req *raft.AppendEntriesRequest) bool {
 }
 
 // commitsOutsideTerm reports whether a request carries a commit index while its last entry is older
-// than the leader's term. The log then holds no trace of the leader's term, so this replica must
-// save the term separately to know it after a restart. See storage/DESIGN.md.
+// than the leader's term. The leader's term then appears nowhere in the log, so this replica must
+// save the term separately in order to remember it after a restart. See storage/DESIGN.md.
 func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	lastTerm := req.PrevLogTerm
 	if n := len(req.Entries); n > 0 {

@@ -24,7 +24,8 @@ import (
 
 const (
 	// Timeout is how long a Raft request may go without progress; see raftConn. The value is small
-	// because a leader that transfers leadership to a hung replica commits nothing for that long.
+	// because a leadership transfer to a hung replica blocks all commits until this timeout
+	// expires.
 	Timeout = peers.HeartbeatTimeout
 	// maxIdleConns is the number of idle connections that Raft keeps per replica.
 	maxIdleConns = 4
@@ -184,8 +185,8 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *ra
 	sent := time.Now()
 	send := func() error { return t.library.RequestVote(id, to, req, resp) }
 	err := t.call(id, send)
-	// A slow disk may take longer than the timeout to store the vote. The voter then grants a repeated
-	// request as soon as it has.
+	// A voter with a slow disk may take longer than the timeout to store its vote. Repeat the request,
+	// because the voter will grant it as soon as the vote is stored.
 	for tries := 1; tries < maxVoteRequests && IsTimeout(err) && t.campaigns(req.Term); tries++ {
 		err = t.call(id, send)
 	}
@@ -266,10 +267,10 @@ func (t *Transport) AppendOnce(id raft.ServerID, to raft.ServerAddress, req *raf
 
 // adoptTerm moves Raft to a later term that a follower has reported. It does not block.
 //
-// hashicorp/raft steps down on such a response but stays in its term (handleStaleTerm in
-// replication.go), and learns later terms only from voters. A non-voter that is n terms ahead would
-// therefore depose n leaders in a row. To prevent that, adoptTerm hands Raft a heartbeat that names
-// no leader. Such a heartbeat changes nothing but the term.
+// hashicorp/raft steps down on such a response but does not adopt the later term (handleStaleTerm
+// in replication.go), and learns later terms only from voters. A non-voter that is n terms ahead
+// would therefore depose n leaders in a row. To prevent that, adoptTerm hands Raft a heartbeat that
+// names no leader. Such a heartbeat changes nothing but the term.
 func (t *Transport) adoptTerm(term uint64) {
 	if server := t.raft(); server == nil || server.CurrentTerm() >= term || t.adopting.Swap(true) {
 		return

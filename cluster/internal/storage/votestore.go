@@ -27,14 +27,15 @@ const termsAhead = 1024
 // package librarybugs). Only SaveTerm writes a term without a vote. DESIGN.md explains why that is
 // safe.
 //
-// LogFile also stores a term, the ceiling, which is higher than any term in VotesFile. If VotesFile
-// is missing, corrupt or older than LogFile, the replica resumes at the ceiling, a term in which it
-// cannot have voted. An earlier release, which reads only LogFile, is therefore always safe to run
-// on this data path. A clean shutdown replaces the ceiling with the real term; see Retire.
+// LogFile also stores a term, called the ceiling, which is higher than any term in VotesFile. If
+// VotesFile is missing, corrupt or older than LogFile, the replica resumes at the ceiling, because
+// it cannot have voted in that term. An earlier release reads only LogFile and so also resumes at
+// the ceiling, which makes it safe to run on this data path. A clean shutdown replaces the ceiling
+// with the real term; see Retire.
 type VoteStore struct {
 	data *DataPath
-	// below is the stable store in LogFile, which holds an upper bound on the term (the ceiling)
-	// and the votes of earlier releases.
+	// The below field is the stable store in LogFile. That store holds an upper bound on the term
+	// (the ceiling), and any vote cast by an earlier release.
 	below raft.StableStore
 	// sync is host.SyncData, except in tests.
 	sync func(*os.File) error
@@ -48,7 +49,7 @@ type VoteStore struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// now is the term and vote as Raft sees them, which may not be on disk yet.
+	// The now field holds the term and the vote as Raft sees them. They may not be on disk yet.
 	now ballot
 	// saved is the term of the newest record on disk.
 	saved uint64
@@ -102,9 +103,10 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
 	case b.votedIn <= older.term:
-		// LogFile has the current term, but take the vote from VotesFile, because that copy has a
-		// checksum. A vote in a later term than LogFile's would be left over from a former cluster,
-		// and is ignored. Earlier releases do not delete VotesFile when they leave a cluster.
+		// The term comes from LogFile here. The vote comes from VotesFile, because only that copy
+		// has a checksum. This case does not match if the vote's term is higher than the term in
+		// LogFile. Such a vote belongs to a former cluster and must be ignored. It can exist
+		// because earlier releases do not delete VotesFile when they leave a cluster.
 		v.now.votedIn = b.votedIn
 		v.now.candidate = b.candidate
 	}
@@ -286,7 +288,8 @@ func (v *VoteStore) write(change func(*ballot)) error {
 	defer v.writing.Unlock()
 	v.mu.Lock()
 	next := v.now
-	// SaveTerm may have saved a newer term than Raft has set.
+	// SaveTerm may already have saved a term that is higher than Raft's current term. Do not lower
+	// it.
 	next.term = max(next.term, v.saved)
 	v.mu.Unlock()
 	change(&next)
@@ -350,7 +353,8 @@ func (v *VoteStore) Retire() error {
 	if last.ceiling == 0 {
 		return nil
 	}
-	// Write the vote first, because lowering the term would otherwise allow a second vote.
+	// Write the vote before lowering the term. In the opposite order, a crash between the two
+	// writes could let the replica vote twice in one term.
 	if last.votedIn > 0 {
 		if err := v.below.Set(voteKey,
 			append(binary.BigEndian.AppendUint64(nil, last.votedIn), last.candidate...)); err != nil {

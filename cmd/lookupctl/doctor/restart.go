@@ -104,8 +104,8 @@ func StillJoining(s *api.Status) (reasons []string) {
 }
 
 // Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. Voters
-// that are down are ignored, because after a rollback the nsqlookupd may be running in place of
-// such a voter.
+// that are down are ignored, because a rollback may have stopped such a voter and started
+// nsqlookupd in its place.
 func Unsettled(s *api.Status) []string {
 	switch {
 	case s.WaitingFor != "":

@@ -13,7 +13,7 @@ import (
 // Replicas holds the names of the cluster's replicas, which are also their IDs.
 var Replicas = []string{"lookup1", "lookup2", "lookup3"}
 
-// TombstoneLifetime is how long every tombstone has left.
+// TombstoneLifetime is the remaining lifetime that Cluster.Tombstone reports for every tombstone.
 const TombstoneLifetime = 45 * time.Second
 
 // Cluster applies changes to a real registry. It implements sampler.Replica and views.Replica. One
@@ -25,7 +25,8 @@ type Cluster struct {
 	t        testing.TB
 	registry *fsm.Registry
 	index    uint64
-	numbers  map[string]uint64 // the last change of each replica
+	// the number of each replica's last change
+	numbers map[string]uint64
 
 	mu     sync.Mutex
 	leader string
@@ -44,7 +45,7 @@ func New(t testing.TB, started time.Time) *Cluster {
 	return c
 }
 
-// Apply commits changes of a replica in one entry, and returns the number of the first.
+// Apply commits a replica's changes in one log entry, and returns the number of the first change.
 func (c *Cluster) Apply(replica string, changes ...fsm.Change) uint64 {
 	c.t.Helper()
 	var encoded []byte

@@ -53,7 +53,7 @@ func (n *Nsqd) Freeze() {
 	n.onEachReplica(func(session uint64) fsm.Change { return fsm.SetActive(session, false) })
 }
 
-// Unregister withdraws a topic, as deleting it on the nsqd does.
+// Unregister unregisters a topic, as an nsqd does when the topic is deleted on it.
 func (n *Nsqd) Unregister(topic string) {
 	n.onEachReplica(func(session uint64) fsm.Change { return fsm.Unregister(session, topic, "") })
 }

@@ -6,14 +6,15 @@ import (
 )
 
 const (
-	// maxHoldings is the number of ended holdings that a Sampler keeps.
+	// maxHoldings is the maximum number of Holding records that a Sampler keeps.
 	maxHoldings = 1 << 15
-	// maxAddress is the length of the longest broadcast address whose holdings are kept. IDENTIFY
-	// admits 64 KiB, but no host name is longer than this.
+	// maxAddress limits the length of the broadcast address in a Holding. Registrations with a
+	// longer address are not recorded. IDENTIFY accepts up to 64 KiB, but no real host name exceeds
+	// this limit.
 	maxAddress = 255
 )
 
-// Holding states that an nsqd had registered a topic at a log index.
+// Holding records that an nsqd had a topic registered as of a given log index.
 type Holding struct {
 	Topic string
 	Nsqd  fsm.ProducerKey
@@ -27,9 +28,9 @@ type holdings struct {
 	ended    []Holding // oldest first
 }
 
-// advance records the registrations that were removed by departures and deletions since the
-// previous state. It finds those registrations in the previous state, and scans the topics only if
-// an nsqd has left.
+// advance records the registrations that have ended since the previous state because an nsqd left
+// or a topic was deleted. It looks those registrations up in the previous state, and scans all
+// topics only if an nsqd has left.
 func (h *holdings) advance(state *fsm.State) {
 	before := h.previous
 	h.previous = state
@@ -67,7 +68,8 @@ func (h *holdings) add(ended Holding) {
 		return
 	}
 	if len(h.ended) == maxHoldings {
-		// Evicting a quarter at a time keeps the cost per holding constant.
+		// Evict a quarter of the records at a time, so that the amortized cost of adding one is
+		// constant.
 		h.ended = newest(h.ended, maxHoldings*3/4)
 	}
 	h.ended = append(h.ended, ended)

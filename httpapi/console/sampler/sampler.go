@@ -71,9 +71,9 @@ func (s *Sampler) sample() {
 	s.timer.Reset(time.Until(s.series.end.Add(Interval)))
 }
 
-// observe records the changes of leadership and holdings since the last call, and returns the
-// current state. While the replica is still replaying its log, observe returns nil so that the old
-// entries do not count as new activity.
+// observe records the leadership changes and the ended registrations since the last call, and
+// returns the current state. While the replica is still replaying its log, observe returns nil so
+// that the old entries do not count as new activity.
 func (s *Sampler) observe() *fsm.State {
 	s.series.noteLeader(s.replica.Leadership())
 	state := s.replica.Applied()
@@ -91,8 +91,8 @@ func (s *Sampler) Activity() Activity {
 	return s.series.activity()
 }
 
-// Ended returns the ended holdings for which the callback returns true, oldest first. Holdings that
-// both began and ended between two samples are not included.
+// Ended returns the ended registrations for which the match function returns true, oldest first. A
+// registration that both began and ended between two samples is not included.
 func (s *Sampler) Ended(match func(Holding) bool) []Holding {
 	s.mu.Lock()
 	defer s.mu.Unlock()

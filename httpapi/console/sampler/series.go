@@ -65,9 +65,9 @@ type series struct {
 	term    uint64
 }
 
-// add appends the intervals that have ended by now. If the process was suspended, several intervals
-// may have ended, and each gets the average rate. The state argument is nil if the replica has not
-// caught up.
+// add appends a point for each interval that has ended by the given time. If the process was
+// suspended, several intervals may have ended, and each gets the average rate. The state argument
+// is nil if the replica has not caught up.
 func (s *series) add(now time.Time, lookups uint64, state *fsm.State) {
 	intervals := max(1, now.Sub(s.end)/Interval)
 	elapsed := intervals * Interval
@@ -84,7 +84,7 @@ func (s *series) add(now time.Time, lookups uint64, state *fsm.State) {
 }
 
 // countChanges returns how many changes were applied since the last call. Counting log entries
-// would not do, because an entry holds a batch of changes.
+// would give too low a number, because an entry holds a batch of changes.
 func (s *series) countChanges(state *fsm.State) (changes uint64) {
 	if state == nil {
 		return 0

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/httpapi/console/sampler"
 )
 
-// Replica provides the times that only the local replica knows.
+// Replica provides timestamps that are known only to the local replica and are not in the registry.
 type Replica interface {
 	// LastUpdate returns when a session last sent something, or the zero time for a session of
 	// another replica.
@@ -17,7 +17,7 @@ type Replica interface {
 	Tombstone(id uint64) (since, until time.Time)
 }
 
-// Source is what views are built from.
+// Source holds the data from which views are built.
 type Source struct {
 	State   *fsm.State
 	Replica Replica

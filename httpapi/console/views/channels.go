@@ -20,7 +20,7 @@ func (b *builder) channelsOf(held fsm.TopicDetail) []Channel {
 	return append(channels, b.deletedChannels(func(e *Event) bool { return e.Topic == b.topic })...)
 }
 
-// findChannels is a finder for the existing channels that match the search.
+// findChannels returns the existing channels that match the search. It implements the finder type.
 func (b *builder) findChannels(skip, limit int) ([]Channel, int) {
 	rows, found := b.State.FindChannels(fsm.Search{Text: b.text, Skip: skip, Limit: limit, Visible: b.Visible})
 	channels := make([]Channel, len(rows))
@@ -34,13 +34,13 @@ func (b *builder) matchingDeletedChannels() []Channel {
 	return b.deletedChannels(func(e *Event) bool { return b.matches(e.Channel) })
 }
 
-// deletedChannels returns the deleted channels among those named in matching events. A channel may
-// have been deleted on its own or together with its topic.
+// deletedChannels returns the channels that appear in a matching event and have been deleted. A
+// channel may have been deleted on its own or together with its topic.
 func (b *builder) deletedChannels(match func(*Event) bool) []Channel {
 	var channels []Channel
 	seen := make(map[subject]bool)
-	// Events are visited newest first, so this map holds each topic's first deletion after the
-	// current event.
+	// Events are visited newest first. For each topic, this map therefore holds the earliest
+	// deletion that happened after the event being visited.
 	next := make(deletions)
 	for _, e := range b.past().events {
 		if e.Kind == history.TopicDeleted {

@@ -114,8 +114,9 @@ func (b *builder) presentNsqd(row *fsm.ProducerRow) Nsqd {
 	case Inactive:
 		n.Cause = past.silent
 	case Interrupted:
-		// If the nsqd's replica failed, no NsqdCut event was recorded. An NsqdCut event from before
-		// the nsqd last connected is unrelated, so ignore it.
+		// Use the NsqdCut event as the cause only if it is not older than the nsqd's last
+		// connection. An older event belongs to an earlier interruption. The current interruption
+		// may have no event, because none is recorded when the nsqd's replica fails.
 		if newer(past.connected, past.cut) == past.cut {
 			n.Cause = past.cut
 		}
@@ -128,9 +129,9 @@ func (b *builder) presentNsqd(row *fsm.ProducerRow) Nsqd {
 	return n
 }
 
-// goneKeys returns the nsqds that have left the registry but are still drained or mentioned in the
-// history, the most recent departure first. A client that is restricted to some topics gets an
-// empty result.
+// goneKeys returns the nsqds that have left the registry but are still drained or still appear in
+// the history. The most recent departure comes first. A client that is restricted to some topics
+// gets an empty result.
 func (b *builder) goneKeys() []fsm.ProducerKey {
 	if b.Visible != nil {
 		return nil
@@ -155,7 +156,7 @@ func (b *builder) goneNsqd(key fsm.ProducerKey) Nsqd {
 	if past.departed != nil {
 		n.Hostname = past.departed.Nsqd.Hostname
 		n.HTTPPort = past.departed.Nsqd.HTTPPort
-		// If an nsqd is drained after it has left, only the history records that.
+		// If an nsqd was drained after it left, the drain may be recorded only in the history.
 		if past.drain.after(past.departed.Index) && past.drain.Kind == history.NsqdDrained {
 			n.Drain = &Drain{Cause: past.drain}
 		}

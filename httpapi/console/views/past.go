@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// mergeWindow is the longest gap between an nsqd's records on different replicas that still count
-// as one event. An nsqd retries its connections every 15 seconds.
+// mergeWindow is the longest gap across which an nsqd's records from different replicas are merged
+// into one event. It exceeds the 15 seconds after which an nsqd retries its connections.
 const mergeWindow = 20 * time.Second
 
 // past is the part of the history that a client may read, indexed by nsqd.
@@ -25,8 +25,8 @@ type nsqdPast struct {
 	silent    *Event
 	departed  *Event
 	drain     *Event // drained or undrained
-	// While the history is being indexed, the earliest field is the oldest session event found so
-	// far, and earliestAt is the time of that event's oldest record.
+	// These fields are used while the history is being indexed. The earliest field is the oldest
+	// session event found so far, and earliestAt is the time of that event's oldest record.
 	earliest   *Event
 	earliestAt time.Time
 }
@@ -83,7 +83,8 @@ func (n *nsqdPast) add(r *history.Record) *Event {
 	return e
 }
 
-// of returns the events of an nsqd, which are all nil if the history does not mention it.
+// The "of" method returns the newest events of an nsqd. They are all nil if the history does not
+// mention the nsqd.
 func (p *past) of(nsqd fsm.ProducerKey) nsqdPast {
 	if n := p.nsqds[nsqd]; n != nil {
 		return *n
@@ -110,5 +111,5 @@ func newer(a, b *Event) *Event {
 	return a
 }
 
-// after reports whether the event exists and happened after the given log index.
+// The "after" method reports whether e is not nil and happened after the given log index.
 func (e *Event) after(index uint64) bool { return e != nil && e.Index > index }

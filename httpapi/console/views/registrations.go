@@ -25,7 +25,8 @@ type evidence struct {
 	unregistered *Event
 }
 
-// candidate is a pair that may be displayed. held is nil unless the nsqd holds the topic now.
+// candidate is a pair that may be displayed. Its held field is nil unless the nsqd has the topic
+// registered now.
 type candidate struct {
 	pair
 	held *fsm.Registration
@@ -33,7 +34,8 @@ type candidate struct {
 
 func (c candidate) listed() bool { return c.held != nil && c.held.Listed }
 
-// nsqdsOfTopic explains the nsqds of the requested topic.
+// nsqdsOfTopic lists the nsqds of the requested topic, each with the reason why /lookup does or
+// does not return it.
 func (b *builder) nsqdsOfTopic(topic fsm.TopicDetail) Registrations {
 	known := b.evidence(func(p pair) bool { return p.topic == b.topic })
 	var all []candidate
@@ -62,7 +64,8 @@ func (b *builder) nsqdsOfTopic(topic fsm.TopicDetail) Registrations {
 	return b.explainPage(all, append(shown, others...), known)
 }
 
-// topicsOfNsqd explains the topics of an nsqd.
+// topicsOfNsqd lists the topics of an nsqd, each with the reason why /lookup does or does not
+// return the nsqd.
 func (b *builder) topicsOfNsqd(nsqd fsm.ProducerKey, held []fsm.Registration) Registrations {
 	known := b.evidence(func(p pair) bool { return p.nsqd == nsqd })
 	all := make([]candidate, len(held))
@@ -100,9 +103,10 @@ func (b *builder) evidence(match func(pair) bool) map[pair]evidence {
 	return known
 }
 
-// withFormer combines the current registrations with the former ones, which it sorts most recent
-// first. Registrations that /lookup omits come before the listed ones. However, if there are more
-// than shortPage former registrations, they go last so that they do not bury the listed ones.
+// withFormer adds the former registrations to the current ones. The result begins with the current
+// registrations that /lookup omits. The former registrations follow, most recent first, and then
+// those that /lookup returns. If there are more than shortPage former registrations, they go last
+// instead, so that they do not bury the rest.
 func (b *builder) withFormer(current []candidate, known map[pair]evidence) []candidate {
 	hidden := slices.DeleteFunc(slices.Clone(current), candidate.listed)
 	listed := slices.DeleteFunc(current, func(c candidate) bool { return !c.listed() })
@@ -125,8 +129,8 @@ func (b *builder) withFormer(current []candidate, known map[pair]evidence) []can
 	return slices.Concat(hidden, former, listed)
 }
 
-// explainPage counts all candidates, and explains the shown candidates that are on the requested
-// page.
+// explainPage returns the requested page of the candidates in the shown argument, with a reason for
+// each row. The totals count the candidates in the all argument.
 func (b *builder) explainPage(all, shown []candidate, known map[pair]evidence) Registrations {
 	var r Registrations
 	for _, c := range all {
@@ -147,8 +151,8 @@ func (b *builder) explainPage(all, shown []candidate, known map[pair]evidence) R
 	return r
 }
 
-// explain determines the reason for one pair. The deleted argument is the newest deletion of the
-// topic, or nil.
+// explain determines why /lookup does or does not return one pair. The deleted argument is the
+// newest deletion of the topic, or nil.
 func (b *builder) explain(c candidate, ev evidence, deleted *Event) Registration {
 	r := Registration{Topic: c.topic, Nsqd: c.nsqd.String(), Listed: c.listed(), Channels: namesOf(nil)}
 	because := func(reason Reason, cause *Event) Registration {

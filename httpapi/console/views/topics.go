@@ -34,8 +34,8 @@ func (b *builder) topicCounts(tombstoned map[string]bool, deleted []Topic) Topic
 	return TopicCounts{All: all, Idle: idle, Tombstoned: len(tombstoned), Deleted: len(deleted)}
 }
 
-// findTopics finds the existing topics that match the search. If idle is set, it finds only those
-// that no nsqd holds.
+// findTopics returns a finder for the existing topics that match the search. If idle is true, the
+// finder returns only topics that no nsqd has registered.
 func (b *builder) findTopics(idle bool) finder[Topic] {
 	return func(skip, limit int) ([]Topic, int) {
 		search := fsm.Search{Text: b.text, Skip: skip, Limit: limit, Visible: b.Visible}
@@ -119,7 +119,7 @@ func (b *builder) deletions() deletions {
 	return d
 }
 
-// of returns the newest deletion that affected a topic, or nil.
+// The "of" method returns the newest deletion that affected a topic, or nil.
 func (d deletions) of(topic string) *Event { return newer(d[topic], d[history.AllTopics]) }
 
 // similarTopics returns the first few topics whose names differ from the requested name by a typo.
@@ -137,8 +137,8 @@ func (b *builder) similarTopics() []string {
 }
 
 // isTypo reports whether two names differ in at most two adjacent characters, and have more
-// characters in common than they have different. Unlike an edit distance, this test is fast enough
-// to apply to every topic.
+// matching characters than differing ones. Unlike an edit distance, this test is fast enough to
+// apply to every topic.
 func isTypo(a, b string) bool {
 	common := 0
 	for ; a != "" && b != "" && a[0] == b[0]; common++ {

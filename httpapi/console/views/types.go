@@ -41,7 +41,8 @@ type Dashboard struct {
 }
 
 // Event is a history record. An nsqd can cause records on several replicas at the same time, for
-// example by connecting. Such records are merged into the newest one.
+// example by connecting. Such records are merged into one Event, which is based on the newest
+// record.
 type Event struct {
 	history.Record
 	// Replicas names the replicas of all merged records, sorted.
@@ -135,7 +136,8 @@ type Registration struct {
 	Nsqd   string `json:"nsqd"`
 	Listed bool   `json:"listed"`
 	Reason Reason `json:"reason"`
-	// Cause is the event behind the reason, if the history still contains it.
+	// Cause is the event that led to the Reason field's value, if the history still contains that
+	// event.
 	Cause *Event `json:"cause,omitempty"`
 	// Expires is when the tombstone expires, if there is one.
 	Expires time.Time `json:"expires,omitzero"`
@@ -149,14 +151,19 @@ type Reason string
 
 // These are the possible reasons. /lookup returns the nsqd only for the first two.
 const (
-	ReasonRegistered    Reason = "registered"     // the nsqd is connected and holds the topic
-	ReasonInterrupted   Reason = "interrupted"    // it lost its connections, and is in its grace period
-	ReasonTombstoned    Reason = "tombstoned"     // a tombstone hides it
-	ReasonInactive      Reason = "inactive"       // it has stopped sending PINGs
-	ReasonGone          Reason = "gone"           // it has disconnected
-	ReasonDeleted       Reason = "deleted"        // the topic was deleted after the nsqd registered it
-	ReasonUnregistered  Reason = "unregistered"   // the nsqd unregistered the topic
-	ReasonNotRegistered Reason = "not_registered" // it has not registered the topic since it connected
+	ReasonRegistered Reason = "registered" // the nsqd is connected and holds the topic
+	// the nsqd is disconnected but in its grace period
+	ReasonInterrupted Reason = "interrupted"
+	// a tombstone hides the nsqd
+	ReasonTombstoned Reason = "tombstoned"
+	// the nsqd has stopped sending PINGs
+	ReasonInactive Reason = "inactive"
+	// the nsqd has disconnected
+	ReasonGone         Reason = "gone"
+	ReasonDeleted      Reason = "deleted"      // the topic was deleted after the nsqd registered it
+	ReasonUnregistered Reason = "unregistered" // the nsqd unregistered the topic
+	// the nsqd has not registered the topic since connecting
+	ReasonNotRegistered Reason = "not_registered"
 )
 
 // NsqdList is the list of nsqds.
@@ -211,7 +218,7 @@ type Nsqd struct {
 // Drain describes why and by whom an nsqd was drained.
 type Drain struct {
 	Reason string `json:"reason"`
-	// Cause is the request, if the history still contains it.
+	// Cause is the event of the drain request, if the history still contains that event.
 	Cause *Event `json:"cause,omitempty"`
 }
 
@@ -232,7 +239,8 @@ type Session struct {
 	RemoteAddress string `json:"remote_address"`
 	// Orphan reports that the connection was interrupted and the nsqd has not reconnected.
 	Orphan bool `json:"orphan"`
-	// LastHeard is when the nsqd last sent something. Only the session's own replica knows it.
+	// LastHeard is when the nsqd last sent something. Only the replica that holds the connection
+	// knows this time.
 	LastHeard time.Time `json:"last_heard,omitzero"`
 }
 

@@ -144,8 +144,8 @@ func CheckJSON(s *openapi3.Schema, document []byte) error {
 	return unknownFields(s, value, "")
 }
 
-// unknownFields reports the fields of a value that the schema does not describe. The value must
-// otherwise match the schema.
+// unknownFields reports the fields of a value that the schema does not describe. Apart from such
+// fields, the value must match the schema.
 func unknownFields(s *openapi3.Schema, value any, path string) error {
 	var errs []error
 	switch value := value.(type) {

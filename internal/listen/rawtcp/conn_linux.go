@@ -10,9 +10,9 @@ import (
 	"syscall"
 )
 
-// Listener wraps the TCP connections that l accepts. They implement host.TCPConn and syscall.Conn,
-// and their reads and writes return the same errors as those of a *net.TCPConn. Other kinds of
-// connections are returned unchanged.
+// Listener wraps the TCP connections that l accepts. The wrapped connections implement host.TCPConn
+// and syscall.Conn, and their reads and writes return the same errors as those of a *net.TCPConn.
+// Other kinds of connections are returned unchanged.
 func Listener(l net.Listener) net.Listener { return listener{l} }
 
 type listener struct{ net.Listener }
@@ -67,7 +67,8 @@ func (c *conn) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// opError returns the error that package net would. net/http, for one, inspects the operation.
+// opError wraps an error in the same way as the net package. Callers rely on that: net/http, for
+// example, inspects the name of the operation.
 func (c *conn) opError(op string, err error) error {
 	switch cause := err.(type) {
 	case *net.OpError:

@@ -17,7 +17,8 @@ const maxUnannounced = 64 << 10
 // direction is the reading or the writing half of a connection. It holds the state of the transfer
 // in progress, because a closure would cost an allocation per call.
 type direction struct {
-	// attempt is receive or send. It returns false to wait until the socket is ready.
+	// The attempt field holds the receive or the send method. That method returns false if the
+	// caller must wait until the socket is ready.
 	attempt func(fd uintptr) bool
 
 	mu    sync.Mutex // held for a whole transfer
@@ -26,7 +27,8 @@ type direction struct {
 	errno syscall.Errno
 }
 
-// transfer reads into p or writes it. retry is the Read or Write method of a syscall.RawConn.
+// transfer reads into p or writes p, depending on the direction. The retry argument is the Read or
+// Write method of a syscall.RawConn.
 func (d *direction) transfer(p []byte, retry func(attempt func(fd uintptr) bool) error) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,8 +1,8 @@
 // Command simulate runs the search package's plans for a range of seeds, and shrinks the plans that
 // fail. See docs/simulation.md.
 //
-// Plans run in worker processes, because a daemon that panics or stops the virtual clock takes its whole
-// process with it.
+// Plans run in worker processes, because a daemon that panics or stops the virtual clock crashes or
+// hangs the whole process.
 package main
 
 import (
@@ -141,7 +141,8 @@ func (r *runner) count(seed uint64, outcome search.Outcome) {
 // report shrinks a failing plan, and saves the result together with the log of its last failure. The
 // base argument is the path of both files, without the extension.
 func (r *runner) report(w *worker, seed uint64, plan search.Plan, outcome search.Outcome, base string) {
-	// The goroutine schedule is not repeatable, so a variant gets several chances to fail.
+	// The goroutine schedule is not repeatable, so each variant of the plan is run several times to
+	// see whether it fails.
 	const attempts = 3
 	steps, deadline := len(plan.Steps), time.Now().Add(r.shrinkFor)
 	plan = search.Shrink(plan, func(candidate search.Plan) bool {

@@ -63,7 +63,8 @@ func (w *worker) start() {
 	self, err := os.Executable()
 	exitOn(err)
 	w.cmd = exec.Command(self)
-	// Goroutines that take turns on one thread switch fastest.
+	// The simulation's goroutines mostly take turns, and switching between them is fastest on one
+	// thread.
 	w.cmd.Env = append(os.Environ(), workerVariable+"=1", "GOMAXPROCS=1")
 	w.stderr.Reset()
 	w.cmd.Stderr = &w.stderr

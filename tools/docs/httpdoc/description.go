@@ -136,7 +136,7 @@ type schema struct {
 	AllOf       []*schema `yaml:"allOf"`
 	Properties  ordered[*schema]
 	Required    []string
-	// Values is the schema of a map's values. It is an empty schema for a free-form object.
+	// Values is the schema of a map's values. For a free-form object, that schema is empty.
 	Values *valueSchema `yaml:"additionalProperties"`
 	Omit   bool         `yaml:"x-omit-from-reference"`
 }

@@ -27,7 +27,8 @@ type field struct {
 	Meaning string
 }
 
-// objects describes each object where it first appears, and links to that place afterwards.
+// objects tracks which objects the page has described. Each object is described where it first
+// appears, and later mentions link to that place.
 type objects struct {
 	*Description
 	anchors map[string]string // by the name of the schema
@@ -55,7 +56,8 @@ func (p objects) ofBody(body *schema, route string) (tables []*object, sameAs st
 }
 
 // collect returns the tables of the objects in s that have not been described yet, outermost first.
-// The introduced argument is true if a table cell already shows the description of s.
+// If introduced is true, a table cell already shows the description of s, so the table for s omits
+// it.
 func (p objects) collect(s *schema, introduced bool) []*object {
 	s, name := p.resolve(s)
 	switch {

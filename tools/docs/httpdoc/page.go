@@ -120,8 +120,8 @@ func (d *Description) route(o *operation, described objects) route {
 	return r
 }
 
-// extractCommon returns the items that all routes share in one of their lists, and removes those
-// items from each route. The function argument selects the list.
+// extractCommon returns the items that appear in every route's list, and removes those items from
+// each route. The list function selects which of a route's lists to use.
 func extractCommon[T comparable](routes []route, list func(*details) *[]T) []T {
 	common := slices.Clone(*list(&routes[0].Own))
 	for _, r := range routes {

@@ -63,8 +63,8 @@ var surfaceTypes = map[string]string{
 	"boolean": "true or false",
 }
 
-// fieldLines lists the type of a value and of everything in it. A path that ends in a space denotes
-// the whole body.
+// fieldLines returns one line for the type of a value, and one for each value nested in it. A path
+// that ends in a space denotes the whole body.
 func (d *Description) fieldLines(s *schema, path string) []string {
 	s, _ = d.resolve(s)
 	var lines []string
