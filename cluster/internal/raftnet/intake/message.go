@@ -33,11 +33,14 @@ type msgpackReader struct {
 	// The large callback is called once, just before buf outgrows largeMessage. The callback may
 	// block, and returns false to reject the request.
 	large func() bool
+	// isLarge is true once the large callback has allowed the current value.
+	isLarge bool
 }
 
 // value reads the next value, including everything nested in it, into buf.
 func (m *msgpackReader) value() error {
 	m.buf = m.buf[:0]
+	m.isLarge = false
 	for left, seen := uint64(1), uint64(0); left > 0; left-- {
 		inside, err := m.next()
 		if err != nil {
@@ -128,8 +131,10 @@ func (m *msgpackReader) copy(n uint64) error {
 	}
 	for rest := int(n); rest > 0; {
 		step := min(rest, readStep)
-		if len(m.buf) <= largeMessage && len(m.buf)+step > largeMessage && !m.large() {
-			return fmt.Errorf("%w: too many concurrent large requests", errMalformed)
+		if !m.isLarge && len(m.buf)+step > largeMessage {
+			if m.isLarge = m.large(); !m.isLarge {
+				return fmt.Errorf("%w: too many concurrent large requests", errMalformed)
+			}
 		}
 		start := len(m.buf)
 		m.buf = slices.Grow(m.buf, step)[:start+step]
