@@ -107,6 +107,9 @@ func parameters(c client) {
 				query.Del(name)
 				c.expect(r, lineOf(o, query), "MISSING_ARG_"+strings.ToUpper(name))
 			case p.Schema.Value.VisitJSON("!") != nil && !slices.Contains(lenient, fmt.Sprint(o, " ", name)):
+				if o.Parameters.GetByInAndName(openapi3.ParameterInQuery, "view") != nil {
+					query.Set("view", "topics") // The parameters of views are ignored without one.
+				}
 				query.Set(name, "!")
 				c.expect(r, lineOf(o, query), "400")
 			}
