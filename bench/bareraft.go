@@ -161,8 +161,8 @@ func (m *bareMachine) Apply(*raft.Log) any {
 func (m *bareMachine) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
 func (m *bareMachine) Restore(r io.ReadCloser) error       { return r.Close() }
 
-// bareChange is the size in bytes of one registration in raftlookupd's log, and bareBatch is the
-// maximum number of changes in an entry.
+// bareChange is the size in bytes of one registration in raftlookupd's log. bareBatch is the number
+// of such changes in each entry of the bare Raft benchmark.
 const (
 	bareChange = 40
 	bareBatch  = 256

@@ -126,7 +126,8 @@ type transferTrial struct {
 	old                  *lookupd
 	signalled, committed time.Time
 	stall                time.Duration
-	// lost is the time at which a replica first reported a new leader in place of the old one.
+	// lost is when the polled replica first reported that another replica had replaced the old
+	// leader.
 	lost atomic.Pointer[time.Time]
 }
 

@@ -19,9 +19,9 @@ type lookupCase struct {
 	example string
 	// unit is perSecond to count requests, or bytesPerSecond to count body bytes.
 	unit unit
-	// aims holds the two performance targets. The target in the stock field is relative to
-	// nsqlookupd. The target in the floor field is relative to a server that sends a constant
-	// response; if that field is empty, the second comparison is skipped.
+	// aims holds two performance targets. aims.stock is relative to nsqlookupd, and aims.floor is
+	// relative to a server that sends a constant response. If aims.floor is empty, that comparison
+	// is skipped.
 	aims struct{ stock, floor string }
 	// flags are passed to both programs.
 	flags []string

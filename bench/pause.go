@@ -27,8 +27,8 @@ func (p pauses) String() string {
 }
 
 const (
-	// A replica takes a snapshot after 8,192 log entries. This many writers reach that number
-	// within seconds.
+	// writers is the number of concurrent clients that make changes. A replica takes a snapshot
+	// after 8,192 log entries, and this many clients produce those entries within seconds.
 	writers         = 16
 	snapshotTimeout = 3 * time.Minute
 	snapshotPoll    = 2 * time.Millisecond

@@ -61,8 +61,8 @@ func (s *stage) fill(ctx context.Context, label string, topics int) error {
 	return s.await(ctx, s.topics, stormTimeout)
 }
 
-// storm calls fill and measures the cost of that call. The result named answered is the time until
-// every nsqd had received its last OK.
+// storm does the work of fill and returns its cost. It also returns the time until every nsqd had
+// received its last OK, which may be before the replicas have applied the registrations.
 func (s *stage) storm(ctx context.Context, label string, topics int) (c cost, answered time.Duration, err error) {
 	s.fleet.resetCounters()
 	m, err := startMeter(s.processes()...)

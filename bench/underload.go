@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The readers poll /lookup like consumers. They pause between requests to leave CPU time for the
-// storm.
+// These constants configure the HTTP clients that poll /lookup as consumers do. The clients pause
+// between requests to leave CPU time for the registration storm.
 const (
 	readers     = 16
 	readerPause = 10 * time.Millisecond

@@ -34,7 +34,8 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return api.ErrDiskFull
 	}
 	if needed, inForce := c.Kind.Format(), r.registry.Head().Format(); needed > inForce {
-		// The cluster's log format is not known yet.
+		// This replica has not applied any of its own changes yet, so it may not know the cluster's
+		// current log format.
 		if r.journal.Applied.Load() == 0 {
 			return api.ErrNoLeader
 		}

@@ -35,9 +35,9 @@ type Config struct {
 	BootstrapExpect int
 	// Reader makes the replica hold a copy of the registry without voting.
 	Reader bool
-	// Left is the result of Replica.HasLeft from the previous Replica, when the replica is reopened
-	// within the same process. If Left is true, the replica does not look for a cluster until Join
-	// is called.
+	// Left carries over the result of Replica.HasLeft when a replica is closed and reopened within
+	// the same process. If Left is true, the replica does not look for a cluster until Join is
+	// called.
 	Left bool
 
 	Limits Limits

@@ -82,11 +82,11 @@ func (d *dispatcher) dispatch(e fsm.Event) {
 	}
 }
 
-// started durably records that the log has entries. If the log is empty at a later start, the
-// replica then knows that the log was damaged.
+// started records on disk that the Raft log is no longer empty. If a later start finds an empty
+// log, the replica then knows that the log was damaged.
 func (d *dispatcher) started() {
-	// This record is needed only if a leader added this replica. If this replica bootstrapped its
-	// cluster, Membership records the phase instead.
+	// Only a replica that a leader has added needs this record. For a replica that bootstrapped its
+	// cluster, Membership writes the record instead.
 	if d.data.Identity().Phase != storage.Admitted {
 		return
 	}

@@ -18,11 +18,11 @@
 //     250 ms.
 //   - A replica counts as up to date only once it has applied the entries that were committed. Receiving
 //     heartbeats is not enough.
-//   - When an nsqd disconnects, its session ends immediately only if no replica can have caused the
-//     disconnect. If a replica may have caused it, the session becomes an orphan and stays listed
-//     for the grace period.
+//   - When an nsqd disconnects, its session ends immediately, unless a replica may have caused the
+//     disconnect. In that case the session becomes an orphan, and the nsqd stays in lookup results
+//     for a grace period.
 //   - A replica that runs on an outdated copy of its data path neither votes nor acknowledges entries,
-//     provided that a reachable peer knows of the data path's newer history.
+//     provided that it can reach a peer that has seen it run with newer data.
 //   - Nothing is written to a data path that is damaged or belongs to another replica.
 //   - Inactivity timeouts for nsqds and replicas use the monotonic clock, and do not advance while this
 //     process is suspended.

@@ -91,9 +91,9 @@ func (i *identity) Hello() peers.Hello {
 	return h
 }
 
-// gossipAddress returns this process's gossip address, or "" if gossip is not running yet. The
-// gossip member cannot be identified by ID alone. A member with the same ID may be an earlier
-// process of this replica, or a process that runs on a copy of this replica's data path.
+// gossipAddress returns this process's gossip address, or "" if gossip is not running yet. It
+// compares Start and Nonce as well as the ID, because a gossip member with the same ID may be an
+// earlier process of this replica, or a process that runs on a copy of this replica's data path.
 func (i *identity) gossipAddress(me gossip.Meta) string {
 	if m, _ := i.members.Get(me.ID); m.Start == me.Start && m.Nonce == me.Nonce {
 		return m.Gossip
@@ -101,8 +101,9 @@ func (i *identity) gossipAddress(me gossip.Meta) string {
 	return ""
 }
 
-// DataRefused implements port.Local. The port has already closed all connections. This replica's
-// data may be outdated, so its vote could elect a leader that lacks an acknowledged change.
+// DataRefused implements port.Local. It shuts this replica down, because the replica's data may be
+// outdated and its vote could elect a leader that lacks an acknowledged change. The cluster port
+// has already closed all connections.
 func (i *identity) DataRefused(reason string) {
 	i.fail(fmt.Errorf("%w: %s", errDataRefused, reason))
 }

@@ -24,8 +24,9 @@ type Instruments struct {
 	Elected func(cluster string, term uint64, leader string)
 	// Applying is called for each entry that Raft passes to the registry as committed.
 	Applying func(cluster string, entry *raft.Log)
-	// If TrailingLogs is not 0, the log is kept to about this many entries, so that snapshots are
-	// taken and sent within seconds.
+	// If TrailingLogs is not 0, Raft compacts its log down to this many entries, and checks every
+	// second whether a snapshot is due. A lagging follower then soon needs a snapshot, so even a
+	// short simulation exercises snapshot transfers.
 	TrailingLogs uint64
 }
 

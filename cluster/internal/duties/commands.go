@@ -18,8 +18,8 @@ import (
 )
 
 // errFormat means that an entry uses a log format that the cluster has not switched to yet. The
-// sender retries by encoding the entry again from its journal, and will know the current format by
-// then.
+// error is temporary: the sending replica learns the current format and encodes the entry again
+// from its journal.
 var errFormat = errors.New("the entry has a format that is not in force")
 
 // checkFormat returns errFormat if an entry needs a newer log format than the one that the cluster

@@ -14,9 +14,10 @@ import (
 const (
 	// cleanupPeriod is how often to check for dead servers when Config.DeadAfter is 0.
 	cleanupPeriod = 500 * time.Millisecond
-	// shrinkAfter is how long two dead voters stay in an oversized cluster before they are removed;
-	// see deadVoterLimit. This time is longer than a restart takes, because removing voters that
-	// are only restarting would reduce fault tolerance until both have rejoined.
+	// shrinkAfter is how long the leader waits before it removes two dead voters from a cluster
+	// that has more voters than it needs; see deadVoterLimit. The wait is longer than a restart
+	// takes, because removing voters that are only restarting would reduce fault tolerance until
+	// both have rejoined.
 	shrinkAfter = 30 * time.Second
 	// nonvoterDeadAfter is how long a dead non-voter (a reader, or a replica that died before its
 	// promotion) stays a member. A dead non-voter does not affect the quorum, but it blocks key

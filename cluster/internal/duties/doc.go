@@ -11,9 +11,9 @@
 //   - hands leadership to a voter with better links or a faster disk, and steps down if entries do not
 //     commit even though heartbeats succeed.
 //
-// WatchOrphans, ForgetUnused and CleanUpDeadServers also run on followers. There they remove
-// nothing, and only time how long each session, name or server has been orphaned, unused or dead. A
-// leader change therefore does not restart those timers.
+// WatchOrphans, ForgetUnused and CleanUpDeadServers also run on followers, where they remove
+// nothing. They only measure how long each session has been orphaned, each ephemeral topic or
+// channel unused, and each server dead. A leader change therefore does not restart those timers.
 //
 // Any replica accepts requests to remove a replica, transfer leadership or change keys, and forwards
 // them to the leader. Changes of Raft's configuration are serialized, and each change is checked

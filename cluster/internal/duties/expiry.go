@@ -28,8 +28,8 @@ type orphanTick struct {
 	// In log format 0, orphans age only while isLeader is true, because that format does not record
 	// when a session was orphaned.
 	isLeader bool
-	// returned holds the IDs of the lost replicas that came back. The ages of their orphan groups
-	// in log format 0 are reset to zero.
+	// returned holds the IDs of the replicas that were declared lost and have come back. If such a
+	// replica's sessions were orphaned under log format 0, their grace period starts over.
 	returned map[string]bool
 }
 

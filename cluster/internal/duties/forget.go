@@ -17,8 +17,8 @@ const (
 	scansPerGrace = 20
 
 	// drainRetention is how long an nsqd stays marked as drained after it has disconnected. This is
-	// long enough for maintenance. It also covers the whole time for which a disconnected nsqd
-	// without a drain mark would be reported as offline.
+	// long enough for maintenance. It also ensures that the mark does not expire while the nsqd
+	// could still be reported as offline.
 	drainRetention = 24 * time.Hour
 )
 
@@ -30,9 +30,9 @@ var expiryRequester = fsm.Requester{Caller: "expiry"}
 // ages, so that a leader change does not reset them. ForgetUnused runs until the context is
 // canceled.
 //
-// The changes go through the leader's own journal, and use only kinds of change that earlier
-// releases can apply. If an nsqd registers a name before the Prune of that name is applied, the
-// registry rejects the Prune. A concurrent registration is therefore never lost.
+// The changes go through the leader's own journal, and use only change kinds that earlier releases
+// can apply. A name is removed with a Prune change, which the registry rejects if an nsqd has
+// registered the name in the meantime. A concurrent registration is therefore never lost.
 func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 	var vacancies vacancyAges
 	period := max(l.cfg.ReplicaGrace/scansPerGrace, time.Millisecond)
@@ -117,10 +117,10 @@ func (a *vacancyAges) due(grace time.Duration) []fsm.Change {
 }
 
 // abandonedDrains returns an Undrain change for each drained nsqd that is disconnected and has no
-// history record newer than drainRetention. The history is used instead of a timer because it
-// survives when replicas are restarted or replaced. The history also has a size limit, and a drain
-// mark expires early if its records are dropped. That bounds the number of drain marks in a fleet
-// that replaces its nsqds quickly.
+// history record newer than drainRetention. It uses the registry's history instead of a timer,
+// because the history survives when replicas are restarted or replaced. The history has a size
+// limit, so an nsqd's records may be dropped sooner, and its drain mark then expires early. Early
+// expiry bounds the number of drain marks in a fleet that replaces its nsqds quickly.
 func abandonedDrains(state *fsm.State, now time.Time) []fsm.Change {
 	if len(state.Drained()) == 0 {
 		return nil

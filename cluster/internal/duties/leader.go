@@ -32,9 +32,9 @@ type Dialer interface {
 // Isolation reports whether this replica has been without a leader for the isolation timeout.
 type Isolation interface{ IsIsolated() bool }
 
-// Membership can detect that this replica formed a cluster of its own although it was told to join
-// an existing cluster. In that case JoinsOtherCluster returns a message for the operator. In all
-// other cases it returns "".
+// Membership detects that this replica formed a cluster of its own although it was told to join an
+// existing one. JoinsOtherCluster returns a message for the operator if that has happened, and ""
+// otherwise.
 type Membership interface{ JoinsOtherCluster() string }
 
 // Config holds the settings and dependencies of a Leader.

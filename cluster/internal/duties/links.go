@@ -29,7 +29,7 @@ const (
 	// probeTimeout is how long a probe may take. It grows with -raft-timeout.
 	probeTimeout = 2 * time.Second
 	// lostProbesReported is how many consecutive probes must be lost before the link is reported as
-	// a finding. The threshold does not apply if replication is failing too.
+	// a finding. If replication is failing too, one lost probe is enough.
 	lostProbesReported = 3
 )
 

@@ -172,10 +172,11 @@ func (l *Leader) watchPlacement(ctx context.Context) {
 // BetterPlaced returns the ID of a voter that would make a better leader than this replica, and the
 // reason. The ID is "" if there is no such voter. The call blocks for about a second at most.
 //
-// If the leader cannot reach a voter, that voter is unable to register its nsqds, even if the other
-// voters can reach it. The voter that reaches the most voters should therefore lead. A voter that
-// is down is unreachable for everyone, so it causes no transfer. If several voters are equally well
-// connected and one of them commits much faster, that voter should lead; see the quickest function.
+// A voter forwards its nsqds' registrations to the leader, so it cannot commit them while it is cut
+// off from the leader, even if it can reach the other voters. The voter that reaches the most
+// voters should therefore lead. A voter that is down is unreachable for everyone, so it causes no
+// transfer. If several voters are equally well connected and one of them commits much faster, that
+// voter should lead; see the quickest function.
 //
 // A voter whose link to the leader drops large packets counts as unreachable. In that case the
 // candidates must show, with large probes, that their own links carry large packets.

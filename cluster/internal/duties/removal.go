@@ -19,9 +19,9 @@ import (
 // empty. It blocks until the leader responds, for requestTimeout at most. If the error is permanent
 // (api.AsPermanent), nothing was changed.
 //
-// Remove never needs to remove a second replica, because removing a dead voter cannot cost the
-// cluster its quorum. If the replica is no longer a member, Remove still succeeds, because the
-// leader may have just removed the replica automatically.
+// Unlike a forced leave, Remove never has to remove other voters first, because removing a dead
+// voter cannot cost the cluster its quorum. If the replica is no longer a member, Remove still
+// succeeds, because the leader may have just removed the replica automatically.
 func (l *Leader) Remove(ctx context.Context, name, id string) (removed string, err error) {
 	if id != "" {
 		_, member := l.servers.All()[id]
@@ -64,9 +64,9 @@ func checkTarget(name, id string, isMember bool, actualName string) error {
 // RemoveReplica carries out a remove request on the leader. It decides on all removals before it
 // makes the first, so a rejected request changes nothing.
 //
-// RemoveReplica commits a configuration change even if the replica is already missing from the
-// latest configuration. That configuration may not be committed yet, and success must mean that the
-// removal is permanent.
+// RemoveReplica commits a configuration change even if Raft's latest configuration no longer lists
+// the replica. That configuration may be uncommitted and could still be rolled back, whereas
+// success must mean that the removal is permanent.
 func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 	prepare := func() error {
 		first, err := l.planRemoval(ctx, r)
@@ -160,8 +160,8 @@ func (l *Leader) planRemoval(ctx context.Context, r Request) (first []string, er
 // the remaining voters have a quorum.
 type removal struct {
 	name string
-	// The keeps field explains why the replica does not count as dead and must therefore be kept.
-	// The field is empty if the replica is dead or is leaving voluntarily.
+	// The keeps field holds the reason why the replica must not be removed as dead. It is empty if
+	// the replica is dead or is leaving voluntarily.
 	keeps string
 	votes bool
 	// voters is the number of voters in the cluster.

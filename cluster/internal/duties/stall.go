@@ -127,9 +127,9 @@ func (w *progressWatch) measureRate(s *stall) int {
 // findSuccessor returns the voter that should replace this stalled leader, or "" if there is none.
 // It also reports whether a voter's disk is full.
 //
-// To qualify, a voter must be much faster than this leader. The voter has only reachTimeout to send
-// the number of bytes that this leader delivers in a whole second. Leadership therefore does not
-// move when all links are equally slow or broken, or when all replicas are overloaded.
+// To qualify, a voter must be much faster than this leader: within reachTimeout, it must send a
+// probe as large as all the data that this leader delivers in one second. Leadership therefore does
+// not move when all links are equally slow or broken, or when all replicas are overloaded.
 func (w *progressWatch) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
 		return "", false

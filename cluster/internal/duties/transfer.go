@@ -97,10 +97,9 @@ var errHeld = errors.New("it is not accepting log entries at the moment")
 // until the transfer has succeeded or failed.
 //
 // TransferTo returns errHeld while replication to that voter is backing off, and also for a short
-// time after a failed transfer to that voter. hashicorp/raft hands a transfer to the goroutine that
-// replicates to the voter, and waits for that goroutine (leadershipTransfer in raft.go). A transfer
-// started at such a time would wait for as long as the backoff lasts, and nothing could be
-// committed meanwhile.
+// time after a failed transfer to that voter. A transfer started then would block all commits until
+// the backoff ends, because hashicorp/raft waits for the voter's replication goroutine to handle
+// the transfer (leadershipTransfer in raft.go).
 func (l *Leader) TransferTo(ctx context.Context, id string) error {
 	if l.transport.Busy(id) || l.transfers.failedRecently(id) {
 		return fmt.Errorf("transfer leadership to %s: %w", l.directory.NameOf(id), errHeld)

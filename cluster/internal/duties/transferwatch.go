@@ -37,8 +37,8 @@ type transferWatch struct {
 	failedAt time.Time
 }
 
-// refusalStep caps how much the gap between two rejections can add to transferWatch.refused. A
-// longer gap means that the process was suspended.
+// refusalStep is the most that transferWatch.refused can grow from one rejection to the next. A
+// longer gap between rejections is taken to mean that the process was suspended.
 const refusalStep = time.Second
 
 // noteFailure records that a transfer to the replica with the given ID has failed.

@@ -154,8 +154,8 @@ func (w *Succession) Serve(rw http.ResponseWriter, req *http.Request) {
 	if id := req.URL.Query().Get("id"); id != w.id && w.servers.Voters()[id] {
 		a = w.probe(req.Context(), id)
 		if a.Ended {
-			// Probe again locally, because this replica's own probe may have run before the process
-			// exited.
+			// The replica has exited, so wake Run to consider an election. Run's own probe may have
+			// come too early to see the exit.
 			w.Ended(id)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// writesPerTimeout is how many consecutive vote writes must fit into an election timeout. An
-	// election needs time for two writes: the candidate's write, and then the concurrent writes of
-	// the other voters. The time for two more writes is a margin for slower disks.
+	// writesPerTimeout is the minimum election timeout, as a multiple of the time that it takes to
+	// write a vote to disk. An election needs time for two writes: first the candidate's, and then
+	// the concurrent writes of the other voters. The rest is a margin for slower disks.
 	writesPerTimeout = 4
 	// maxBackoff bounds how far failed elections lengthen the timeout. Raft waits for up to twice the
 	// timeout before the next attempt, even if the fault has ended meanwhile.

@@ -16,8 +16,8 @@ const (
 	maxForeign = 256
 )
 
-// checkCluster rejects a node that belongs to another cluster. A replica without a cluster accepts
-// a node if the node's cluster was found at one of the replica's join addresses.
+// checkCluster rejects a node that belongs to another cluster. While this replica has no cluster,
+// it accepts the nodes of any cluster that it has found at its join addresses.
 func (g *Gossip) checkCluster(node string, m Meta) error {
 	own := g.callbacks.Describe().Cluster
 	if m.IsOf(own) || (own == "" && g.Survey().Clusters()[m.Cluster] > 0) {

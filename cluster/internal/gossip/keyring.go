@@ -52,9 +52,9 @@ func install(to *memberlist.Keyring, r keys.Ring) error {
 	if first < 0 {
 		return nil
 	}
-	// RemoveKey modifies a slice that a concurrent decryption may be reading. Only removing the
-	// last key leaves the slice's contents alone. So remove keys from the end, and then add back
-	// the keys that are still needed.
+	// RemoveKey shifts the remaining keys within a slice that a concurrent decryption may be
+	// reading. Nothing is shifted when the last key is removed. So remove keys from the end, and
+	// then add back the keys that are still needed.
 	for _, key := range slices.Backward(have[first:]) {
 		if err := to.RemoveKey(key); err != nil {
 			return err

@@ -74,10 +74,11 @@ type (
 	}
 )
 
-// newestIncarnation returns the highest memberlist incarnation that is accepted at the given time.
-// That limit is the Unix time in seconds. A node refutes a false claim about itself by announcing a
-// higher incarnation. Without a limit, a claim with the largest uint32 could never be refuted.
-// Because this limit keeps growing, any accepted claim can be refuted a second later.
+// newestIncarnation returns the highest memberlist incarnation number that is accepted at the given
+// time, which is the Unix time in seconds. A node refutes a false claim about itself, such as that
+// it is dead, by announcing a higher number. Without a limit, a claim that carries the largest
+// uint32 could never be refuted. Because the limit keeps growing, any accepted claim can be refuted
+// a second later.
 func newestIncarnation(now time.Time) uint32 {
 	// minLimit is the limit on a machine whose clock has not been set.
 	const minLimit = 1 << 20

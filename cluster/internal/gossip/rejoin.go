@@ -79,9 +79,9 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		contacts := g.joinRound(ctx)
 		state.found = g.hasFound(contacts)
 		state.missing = len(g.unseen()) > 0
-		// A replica without a cluster may have found other replicas without a cluster, and still be
-		// locked out. That happens if it cannot decrypt the gossip of the cluster that it should
-		// join.
+		// A replica that has no cluster yet may be locked out even though it has found peers. Those
+		// peers may have no cluster either, while the cluster that it should join uses a gossip key
+		// that it lacks.
 		lockedOut := !state.found || (state.blank && g.Survey().NeedsKeys())
 		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
 			continue
@@ -195,8 +195,8 @@ const lacksKey = "gossip at the -join addresses is encrypted with a key that thi
 	"the other replicas, or with -cluster-tls and a certificate from their CA"
 
 // lacksKeyAfter returns the number of failed attempts after which a replica reports lacksKey. When
-// a cluster turns on encryption, its members receive the key one by one. A member may just not have
-// received the key yet, so it waits about 13 s before reporting.
+// a cluster turns on encryption, its members receive the key one by one. A member therefore waits
+// about 13 s for its key before it reports the problem.
 func lacksKeyAfter(member bool) int {
 	if member {
 		return 6
@@ -245,8 +245,8 @@ func encryptedOf(contacts []Contact) []Contact {
 	return slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool { return !c.encrypted() })
 }
 
-// unseen returns the IDs of the missing Raft servers. Another server is missing if gossip does not
-// list it as alive in this cluster.
+// unseen returns the IDs of the other Raft servers that gossip does not list as alive in this
+// cluster.
 func (g *Gossip) unseen() (ids []string) {
 	me := g.callbacks.Describe()
 	for id := range g.members.servers() {

@@ -41,14 +41,14 @@ func signed(node string, address netip.AddrPort, meta []byte) []string {
 // errUnsigned rejects a node that claims to be a member without a valid signature.
 var errUnsigned = errors.New("it claims to be a member but has no valid signature")
 
-// verify checks a node's signature. A valid signature is required if the node claims to belong to
-// this cluster, or if it has a server's ID but claims to have no cluster. Until all servers have
-// the keys, verify accepts every node. A server may also claim to have moved to another cluster, as
-// happens after `raftlookupd recover`. That claim needs no signature, because the handshake on the
-// cluster port checks it.
+// verify checks a node's signature. Until all servers have the cluster's keys, verify accepts every
+// node. After that, a node needs a valid signature if it claims to belong to this cluster, or if it
+// has a server's ID but claims to have no cluster. A server that claims to have moved to another
+// cluster, as happens after `raftlookupd recover`, needs no signature, because the handshake on the
+// cluster port checks that claim.
 func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte) error {
-	// An announcement that is already listed may still be circulating with a signature from before
-	// a key change.
+	// Accept an announcement that matches a listed member without checking it again. It may have
+	// been signed before a key change and still be circulating.
 	if g.callbacks.Keys == nil || g.members.lists(node, address, m) {
 		return nil
 	}

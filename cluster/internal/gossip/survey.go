@@ -131,9 +131,9 @@ func (s Survey) MostReached() int {
 	return most
 }
 
-// NeedsKeys reports whether this replica may need new keys to find the right cluster. It counts the
-// join addresses whose gossip this replica cannot decrypt. The result is true if that count is
-// positive, and no reachable cluster has more join addresses than that.
+// NeedsKeys reports whether this replica may need new keys to find the right cluster. That is the
+// case if it cannot decrypt the gossip at some join addresses, and those addresses are at least as
+// many as the addresses that lead to any one reachable cluster.
 func (s Survey) NeedsKeys() bool {
 	encrypted := encryptedOf(s.decisive())
 	return len(encrypted) > 0 && len(encrypted) >= s.MostReached()

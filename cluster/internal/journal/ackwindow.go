@@ -24,8 +24,8 @@ type ackWaiter struct {
 	reached chan struct{}
 }
 
-// ackable returns nil if the change with this number may be acknowledged now. If the change has to
-// wait, ackable returns a channel that is closed when the wait is over.
+// ackable returns a channel that is closed once the change with this number may be acknowledged. It
+// returns nil if the change may be acknowledged immediately.
 func (j *Journal) ackable(number uint64) <-chan struct{} {
 	if number <= j.Applied.Load()+MaxUnapplied {
 		return nil

@@ -22,8 +22,8 @@ type batching struct {
 	commits time.Duration
 }
 
-// NoteCommit records a commit latency for CommitWait. Besides measured latencies, it accepts an
-// initial estimate, or the time that the Sender waited for a commit before it gave up.
+// NoteCommit records a commit latency for CommitWait. The value need not be a measurement: it may
+// be an initial estimate, or the time after which the Sender gave up waiting for a commit.
 func (j *Journal) NoteCommit(took time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -31,10 +31,11 @@ type EndFacts struct {
 	Paused bool
 }
 
-// EndOf decides how to end a session whose nsqd has closed the connection. It returns CloseSession
-// if this replica is healthy, and Detach if this replica is unhealthy. On an unhealthy replica, a
-// load balancer may have moved the connection, or the cluster may have orphaned the session. The
-// nsqd must stay listed in both cases.
+// EndOf decides how to end a session whose nsqd has closed the connection. If this replica is
+// healthy, EndOf returns CloseSession, which unlists the nsqd immediately. Otherwise it returns
+// Detach, which keeps the nsqd listed for the grace period. An unhealthy replica cannot assume that
+// the nsqd has stopped: a load balancer may have moved the connection, or the cluster may have
+// orphaned the session.
 func EndOf(f EndFacts) fsm.Kind {
 	heard := f.Leads || (f.Leader && f.Contact <= f.Recent)
 	if !heard || f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {

@@ -162,10 +162,9 @@ type batch struct {
 // next builds the next batch of unsent changes. It returns false if fewer than minChanges changes
 // are waiting.
 //
-// The batch contains only kinds of change that the format in the known argument supports. If that
-// format predates Detach, a queued Detach is held back until the format has been confirmed again
-// after the Detach was queued. The reason is that a paused or partitioned replica may have missed a
-// format upgrade.
+// The batch contains only change kinds that the known log format supports. A paused or partitioned
+// replica may have missed a format upgrade, however. If the known format does not support Detach, a
+// queued Detach is therefore held back until the format has been confirmed again.
 func (j *Journal) next(known FormatAt, minChanges int) (batch, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -10,9 +10,10 @@ import (
 // CloseAge is the default of LateClose.After.
 const CloseAge = time.Second
 
-// LateClose decides when a queued CloseSession is sent as a Detach instead. During a long delay the
-// cluster may have declared this replica lost and orphaned its sessions. Those sessions must then
-// stay listed until their nsqds reconnect.
+// LateClose decides when a CloseSession has been queued for so long that it must be sent as a
+// Detach instead. During the delay, the cluster may have declared this replica lost and orphaned
+// its sessions. Those sessions must stay listed until their nsqds reconnect, and a CloseSession
+// would unlist them immediately.
 type LateClose struct {
 	// After is how long a CloseSession may wait in the journal before it becomes a Detach.
 	After time.Duration

@@ -137,8 +137,8 @@ func (s *nameSet) grow() {
 			end, _ := b.findChannel(at, "")
 			to := &s.buckets[maphash.Bytes(hashSeed, topic)&uint64(len(s.buckets)-1)]
 			if *to == nil {
-				// Reserve the old bucket's size, because each half grows back to about that size
-				// before the next split.
+				// Each old bucket splits into two. Give both the capacity of the old one, because
+				// each grows to about that size before the table doubles again.
 				*to = make(bucket, 0, len(b))
 			}
 			*to = append(*to, b[at:end]...)

@@ -8,9 +8,10 @@ import "github.com/raftlookupd/raftlookupd/fsm"
 // announces each name only once per connection. Resync does not wait for the changes to be
 // committed.
 //
-// A non-ephemeral name that does not exist anywhere in the state stays deleted. However, when a
-// topic is registered again for an nsqd, all of that nsqd's channels in the topic are registered
-// too. Those channels were deleted along with the topic and may be newer than any backup.
+// Resync does not recreate a topic or channel that no longer exists in the state, unless it is
+// ephemeral. There is one exception: when Resync registers a topic again for an nsqd, it also
+// registers all of that nsqd's channels in the topic. Those channels were deleted along with the
+// topic, and may be too new to be in any backup.
 func (ss *Sessions) Resync(state *fsm.State) {
 	incarnation := ss.journal.Incarnation()
 	known := state.SessionsOf(ss.journal.id, incarnation)

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// MaxInFlight bounds the batches in flight. Raft collects later batches while it syncs one to
-	// disk, and then syncs them together.
+	// MaxInFlight bounds the batches in flight. While Raft syncs one batch to disk, the following
+	// batches queue up, and Raft then writes them with a single sync.
 	MaxInFlight = 4
 	// resendPause is the delay after a failure. Without the delay, a replica that cannot commit
 	// would retry in a tight loop.
