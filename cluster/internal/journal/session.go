@@ -31,7 +31,7 @@ type Session struct {
 	shrunk chan struct{}
 	// lastPing is the time of the last PING, or of IDENTIFY if there has been no PING.
 	lastPing time.Time
-	// silence is the time since lastPing, accumulated in ticks.
+	// silence is the time since lastPing. Each tick of WatchSilence adds to it.
 	silence time.Duration
 	// active is the value of the last SetActive change that was sent to the registry.
 	active bool
@@ -85,9 +85,9 @@ func (s *Session) change(c *fsm.Change) (pending bool, err error) {
 	return false, nil
 }
 
-// append queues a change and updates s.names in one critical section. If reopen runs concurrently,
-// the change is therefore either included in what reopen registers, or queued under the new session
-// number.
+// append queues a change and updates s.names in one critical section. A concurrent reopen therefore
+// cannot lose the change: either reopen finds it in s.names, or the change is queued afterwards,
+// under the new session number.
 func (s *Session) append(c *fsm.Change) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,9 +263,10 @@ func (s *Session) appendAcked(c fsm.Change) error {
 	return err
 }
 
-// resetSilence restarts the inactivity timer. The timer starts two ticks below zero. The current
-// tick may have begun before the PING, and an nsqd must never be marked inactive early. The caller
-// must hold s.mu or have the only reference to the session.
+// resetSilence restarts the inactivity timer. The next tick of WatchSilence adds its whole
+// interval, even the part before the PING. The timer therefore starts two intervals below zero, so
+// that an nsqd is never marked inactive early. The caller must hold s.mu or have the only reference
+// to the session.
 func (s *Session) resetSilence() {
 	s.lastPing = time.Now()
 	s.silence = -2 * await.Period(s.sessions.cfg.InactiveTimeout)

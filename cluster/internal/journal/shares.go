@@ -7,9 +7,9 @@ import "github.com/raftlookupd/raftlookupd/fsm"
 // others.
 const clientShare = 64
 
-// shareOf returns the counter of the bytes that a change's client has queued. Each session is one
-// client, and all HTTP requests together count as one more. Changes that no client requested, such
-// as those of a reopened session, are not counted. The caller must hold j.mu.
+// shareOf returns the counter of queued bytes for the client that requested a change. Each session
+// is one client, and all HTTP requests together count as one more. Changes that no client
+// requested, such as those of a reopened session, are not counted. The caller must hold j.mu.
 func (j *Journal) shareOf(owner Completer) *int {
 	if s, ok := owner.(*Session); ok {
 		return &s.queuedBytes

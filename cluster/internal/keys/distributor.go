@@ -16,8 +16,9 @@ import (
 // checkInterval is how often a Distributor checks whether a server lacks the current keys.
 const checkInterval = 200 * time.Millisecond
 
-// maxLostSteps bounds how far a joining replica can advance Keys.Step, so that a bad value cannot
-// overflow the counter.
+// maxLostSteps bounds how far the keys of a joining replica may be ahead of the leader's, in steps.
+// The leader skips past that replica's Keys.Step, so without a bound a bad value could overflow the
+// counter.
 const maxLostSteps = 16
 
 // Distributor creates a cluster's keys, sends them to every server, and rotates them. Every replica
@@ -153,9 +154,10 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 	// A previous leader sent newer keys to this server but not to all servers. Adopt those keys.
 	case slices.Contains(d.cluster.OtherServers(), id):
 		err = d.replace(now, has)
-	// A former leader began a step, sent the new keys to no other replica, and was then removed. A
-	// replica outside the cluster must not choose the keys, so keep the current keys and give them a
-	// higher step number.
+	// This replica is not a server, yet it has newer keys. That happens if it was once the leader,
+	// changed the keys, and was removed before any other replica received them. A replica outside
+	// the cluster must not choose the keys, so keep the current keys and give them a higher step
+	// number.
 	case has.Step-now.Step <= maxLostSteps:
 		later := now
 		later.Step = has.Step + 1

@@ -28,8 +28,8 @@ func (k Keys) Next() (next Keys, more bool) {
 	return k.Changed(next)
 }
 
-// Changed returns the given keys with their step number set to the step after k. If the given keys
-// have the same content as k, Changed returns k and false.
+// Changed returns next, with its Step set to k.Step+1, and true. If next differs from k in nothing
+// but its Step, Changed returns k and false.
 func (k Keys) Changed(next Keys) (_ Keys, more bool) {
 	next.Step = k.Step
 	if next.Equal(k) {

@@ -13,8 +13,8 @@ const (
 	// matters only if the change never commits, because the reservation is dropped as soon as the
 	// name is in the registry.
 	grantLifetime = 10 * time.Second
-	// recountInterval bounds how long a reservation for a follower is still counted after the
-	// reservation has expired. The interval matters only while the log is idle.
+	// recountInterval is how long the ledger may reuse its counts while the log is idle. An expired
+	// reservation can therefore keep counting against the limits for this long.
 	recountInterval = time.Second
 )
 
@@ -106,7 +106,7 @@ func (l *ledger) grant(source ledgerSource, limits Max, name registryName) limit
 }
 
 // observe releases each reservation held for a follower once the reserved name appears in the
-// registry. observe must be called after every entry. If entries were skipped, a name could be
+// registry. observe must be called after every entry. If it missed some entries, a name could be
 // created and deleted again unnoticed, and its reservation would keep occupying a slot.
 func (l *ledger) observe(source ledgerSource) {
 	l.mu.Lock()

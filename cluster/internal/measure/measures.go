@@ -88,8 +88,8 @@ type timedProposer struct {
 	journal.Proposer
 	commit prometheus.Observer
 	recent *Recent
-	// failing is the send time of the first batch in the current series of failures. Only the
-	// sender's Collect goroutine uses it.
+	// failing is when the first batch in the current series of failures was sent. Only the
+	// goroutine that runs the journal sender's Collect method uses this field.
 	failing time.Time
 }
 

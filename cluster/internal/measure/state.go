@@ -137,9 +137,9 @@ func (r Replica) ofMembers() []metrics.Reading {
 	}
 }
 
-// showFindings emits one sample for each pair of a finding and an affected replica. It also emits a
-// 0 for this replica for each kind of finding that does not affect this replica. The own argument
-// is this replica's name.
+// showFindings emits one sample per kind of finding and affected replica. Every kind also gets a
+// sample for this replica, with the value 0 if this replica is not affected. The own argument is
+// this replica's name.
 func showFindings(own string, found []api.Finding, show metrics.Show) {
 	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
 	for _, kind := range findings.Kinds() {

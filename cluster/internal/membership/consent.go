@@ -23,9 +23,9 @@ const (
 	absentGrace = 10 * time.Second
 	// silentGrace is how long bootstrapping waits for a -join address that does not respond at all.
 	silentGrace = 30 * time.Second
-	// smallestHiddenCluster is the number of unresponsive -join addresses that could be an entire
-	// cluster out of reach. If at least this many are unresponsive, bootstrapping waits
-	// indefinitely.
+	// smallestHiddenCluster is how many -join addresses must be unresponsive before bootstrapping
+	// waits indefinitely. That many addresses could belong to an existing cluster behind a
+	// partition.
 	smallestHiddenCluster = 3
 )
 
@@ -63,8 +63,9 @@ func (m *Membership) mayHaveLeader(ctx context.Context, cluster string) bool {
 	return err != nil || a.Leader != ""
 }
 
-// reachedMembers returns the members that gossip reports. If there is a current survey, it omits
-// the members of clusters that were not found at any join address.
+// reachedMembers returns the members that gossip reports, except members of clusters that were not
+// found at any join address. If the survey of the join addresses is not current, no member is
+// omitted.
 func (m *Membership) reachedMembers() []gossip.Member {
 	survey := m.seeds.Survey()
 	reached := survey.Clusters()

@@ -28,7 +28,8 @@ func findFounders(me gossip.Meta, seeds []string, members []gossip.Member) (why 
 			"ADDRESS, or restart it with -join)", nil
 	case me.Expect == 1 && len(seeds) == 0:
 		return "", []gossip.Member{{Meta: me}}
-	// The replicas at the seed addresses may already belong to a cluster.
+	// Do not bootstrap alone, because the replicas at the seed addresses may already have a
+	// cluster.
 	case me.Expect == 1 && len(others) == 0:
 		return "no replica responds at the -join addresses yet", nil
 	}

@@ -68,8 +68,8 @@ func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []str
 // askKeys requests the keys of the replica at a cluster port.
 //
 // The port is only a guess, and may belong to another cluster with the same CA. A replica without a
-// cluster therefore tests the keys at the given gossip addresses. The keys count as usable only if
-// the number of addresses at which they work exceeds the mostReached argument.
+// cluster therefore tests the keys at the given gossip addresses. The keys are usable only if they
+// work at more than mostReached of those addresses.
 func (m *Membership) askKeys(
 	ctx context.Context,
 	port string,
@@ -129,7 +129,7 @@ func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
 	})
 }
 
-// canFetchKeysAt reports whether the replica at a gossip address has its own gossip key and accepts this
+// canFetchKeysAt reports whether the replica at a gossip address encrypts its gossip and accepts this
 // replica's certificate. While this replica belongs to one cluster, it cannot fetch the keys of another.
 // This check predicts whether the fetch will succeed after the replica has left its own cluster.
 func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {

@@ -43,10 +43,10 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
-	// After an error, the replica may still leave if it was removed before this call and has now
-	// lost contact with the cluster. Call knownToBeOut only now, because contact may have been lost
-	// during the request. If this request caused the removal, the entry may not be committed, so
-	// only the leader can confirm it.
+	// Ignore an error only if the replica was removed before this call and has since lost contact
+	// with the cluster. Contact may be lost during removeSelf, so knownToBeOut is called
+	// afterwards. If removeSelf itself caused the removal, the entry may not be committed yet, so
+	// the leader's confirmation is required.
 	if err := m.removeSelf(ctx, leader, force); err != nil && (!wasRemoved || !m.knownToBeOut()) {
 		m.left.Store(false)
 		m.gossip.Update()

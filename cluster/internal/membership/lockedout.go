@@ -16,9 +16,9 @@ import (
 // from joining another, and "" otherwise. address is the other replica's cluster port. The last two
 // arguments are the result of probing that port.
 func (m *Membership) diagnoseLockout(ctx context.Context, address string, other peers.Hello, probeErr error) string {
-	// A refused connection is not a TLS problem, so skip the TLS diagnosis. The diagnosis connects
-	// again. If the other replica has started in the meantime, it would then warn about an
-	// unexpected TLS handshake.
+	// A refused connection is not a TLS problem, so skip the TLS diagnosis. The diagnosis opens a
+	// second connection, and a replica that has just started would log it as an unexpected TLS
+	// handshake.
 	if platform.IsRefused(probeErr) {
 		return ""
 	}
@@ -28,8 +28,8 @@ func (m *Membership) diagnoseLockout(ctx context.Context, address string, other 
 		}
 	}
 	mine := m.keys.Gossip().Used()
-	// Report only a mismatch with the key file. The cluster distributes its own keys without an
-	// operator's help.
+	// Report a key mismatch only if this replica's key comes from -gossip-key-file. Keys that the
+	// cluster manages are distributed automatically, so the operator has nothing to fix.
 	if other.Gossip == "" || other.GossipKey == mine || mine != m.keys.File().Used() {
 		return ""
 	}

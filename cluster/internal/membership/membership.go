@@ -125,8 +125,8 @@ type Membership struct {
 	restart     chan struct{}
 	restartOnce sync.Once
 
-	// The deciding lock keeps Join and a bootstrap from both succeeding. Join holds it, and so does
-	// Form while a bootstrap is possible.
+	// The deciding lock keeps Join and a bootstrap from both succeeding. Join holds the lock, and
+	// Form holds it during each attempt to bootstrap.
 	deciding await.Mutex
 	// The forming lock is held while this replica acquires a cluster ID, by bootstrapping or by
 	// invitation.

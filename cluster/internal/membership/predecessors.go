@@ -8,8 +8,8 @@ import (
 // Predecessors reports the nsqlookupds that a cluster replaces in place. See predecessor.Migration.
 type Predecessors interface {
 	// Nsqlookupds returns how many of the -join machines run nsqlookupd. The second result is true
-	// if nsqlookupd still runs on all the other machines that are expected to run a replica. The
-	// first call may block for seconds.
+	// if this replica is the first to migrate: every other machine that should run a replica still
+	// runs nsqlookupd. The first call may block for seconds.
 	Nsqlookupds(ctx context.Context) (n int, all bool)
 	// Replicas returns how many of the other hosts in -join have a raftlookupd responding on their
 	// HTTP port.

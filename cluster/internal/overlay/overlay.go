@@ -42,7 +42,7 @@ type Overlay struct {
 	// mu guards the following fields.
 	mu     sync.Mutex
 	layers layers
-	// The until field is the number of the change that Overlay.end is waiting to see applied. The
+	// The until field is a change number: Overlay.end waits for that change to be applied. The
 	// field is 0 while there is no leader.
 	until uint64
 	// rounds is 0 during the first of the two waits in Overlay.end, and 1 during the second.

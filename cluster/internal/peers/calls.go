@@ -12,8 +12,8 @@ const handshakeTrips = 6
 
 // Failed records that a call to a replica got no response. The begun argument is when the call
 // started. A timeout is ignored in two cases: the replica has responded to another call in the
-// meantime, or the timeout was shorter than a handshake and a call take on the link to that
-// replica.
+// meantime, or the caller waited less than handshakeTrips round trips, which may be too short for
+// that link.
 func (t *Table) Failed(id string, begun time.Time, f Failure) {
 	if errors.Is(f.Err, context.Canceled) { // The caller did not wait for the response.
 		return

@@ -124,8 +124,8 @@ func (d *FailureDetector) unanswered() (ids []string) {
 	return ids
 }
 
-// Refusal returns why calls are failing to a replica that may still be running. The result is a
-// value for findings.Report.Refused, or "" if calls succeed.
+// Refusal explains why calls to a replica are failing, unless the replica is known to have stopped.
+// The result is a value for findings.Report.Refused, or "" if calls succeed.
 func (d *FailureDetector) Refusal(id string) string {
 	calls := d.Table.results(id)
 	why := calls.refused(time.Now())

@@ -11,8 +11,8 @@ import (
 // paused or partitioned. A replica that has responded within this time counts as alive.
 const deadAfterSilence = 10 * time.Second
 
-// gossipRejoinGrace is how long a replica that responds to calls may be missing from gossip before
-// its absence is reported.
+// gossipRejoinGrace is how long to wait before reporting that gossip has lost a replica, if that
+// replica still responds to calls.
 const gossipRejoinGrace = 5 * time.Second
 
 // callResults summarizes this replica's calls to another replica.

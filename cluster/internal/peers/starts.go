@@ -37,8 +37,8 @@ type Meeting struct {
 	// Refusal explains why the replica is rejected and what to do. It is empty if the replica is
 	// accepted.
 	Refusal string
-	// IsNew is true if the replica is rejected and the previous rejection, if any, was for a
-	// different process.
+	// IsNew is true if the replica is rejected and this is not a repeat, that is, the previous
+	// rejection was not of the same process.
 	IsNew bool
 	// Changed is true if the table must be saved before the connection is used.
 	Changed bool
@@ -151,8 +151,8 @@ func (j Verdict) Explain(known Record, said Hello) string {
 // beginJudging returns a replica's record. The now argument is the start that the replica presents.
 // If that start differs from the start on record, beginJudging takes a per-replica lock, which the
 // returned function releases. Each new start is therefore judged once, however many connections it
-// opens. A handshake for the start on record never takes the lock. The lock is held while the table
-// is saved. If such a handshake waited for the lock, a hung disk would make the running replica
+// opens. A handshake for the start on record never takes the lock, because the lock is held while
+// the table is saved. Otherwise a hung disk would stall that handshake and make the running replica
 // look unresponsive.
 func (t *Table) beginJudging(id string, now storage.Start) (known Record, done func()) {
 	t.mu.Lock()
@@ -185,9 +185,9 @@ func (t *Table) beginJudging(id string, now storage.Start) (known Record, done f
 const maxRefused = 8
 
 // refuse records that a start came from a copied data path. The result is false if the start was
-// already recorded. Without the record, a service manager could restart the copy until its start
-// history no longer overlaps the original's. The copy would then be accepted whenever the original
-// is paused. The caller holds the lock.
+// already recorded. The start history has a limited length, so after enough restarts by a service
+// manager, the copy's history no longer overlaps the original's. Unless its starts were recorded,
+// the copy would then be accepted whenever the original is paused. The caller holds the lock.
 func (t *Table) refuse(known *Record, start storage.Start) bool {
 	if slices.Contains(known.Refused, start) {
 		return false

@@ -20,9 +20,10 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 	if err != nil {
 		return req, err
 	}
-	// A server must authenticate, but could avoid that by claiming to be a joining replica without
-	// a cluster. Only Raft's configuration tells a server from a joining replica. Such a handshake
-	// therefore waits for Serve to be called, when the configuration is available.
+	// A joining replica need not authenticate, so a server could skip authentication by claiming to
+	// be one. Only Raft's configuration can distinguish the two, and it is not available until
+	// Serve is called. The handshake of a dialer that claims to have no cluster therefore waits for
+	// Serve.
 	claimsNewcomer := req.from.Cluster == "" && req.kind == KindCall && p.requiresAuth("")
 	if (req.kind == KindRaft || req.kind == KindJournal || claimsNewcomer) && !p.awaitServing() {
 		return req, net.ErrClosed

@@ -132,7 +132,8 @@ func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error 
 	if err := readMessage(c, &theirs); err != nil {
 		return hungUp(err)
 	}
-	// A replica that never received any keys cannot notice the mismatch by itself.
+	// Learn of the mismatch from the rejection, because without any keys this replica cannot detect
+	// it by checking signatures.
 	if strings.Contains(theirs.Reason, unauthenticatedText) {
 		p.keysDiffer.Store(true)
 	}

@@ -136,8 +136,8 @@ type Port struct {
 }
 
 // New returns a Port that is already accepting connections. The Port responds to probes and to the
-// handshakes of RPC connections right away, because other replicas connect back to this one while
-// it is announcing its start. Everything else waits for Serve. The caller must call Close and then
+// handshakes of RPC connections right away, because a starting replica contacts the others, and
+// they connect back to it. Everything else waits for Serve. The caller must call Close and then
 // Wait.
 func New(cfg Config) *Port {
 	running, cancel := context.WithCancel(context.Background())

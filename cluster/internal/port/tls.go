@@ -84,8 +84,8 @@ func withTLS[T any](p *Port, id string, dial func(secure bool) (T, error)) (T, e
 		err = fmt.Errorf("dial replica %.8s…: %w", id, &tlsError{reason, true, failureReason(err)})
 	}
 	var failed *tlsError
-	// An interrupted handshake alone is not worth a warning, because the other replica may just be
-	// shutting down.
+	// A handshake that was merely interrupted is not worth a warning, because the other replica may
+	// just be shutting down.
 	if errors.As(err, &failed) && id != "" && (failed.begun || (p.tls.Required && p.peers.Get(id).TLS == certs.NoTLS)) {
 		p.warnTLS(id, failed.reason)
 	}

@@ -61,9 +61,10 @@ func (t *Transport) LastContacts(term uint64, ids []string) []time.Time {
 	return t.contacts.in(term, ids)
 }
 
-// MajorityContact returns the latest time by which a majority of the voters had been in contact, or
-// the zero time. The others argument holds the last contact with each of the other voters. If the
-// voter argument is true, this replica counts as a voter that is in contact now.
+// MajorityContact returns the latest time t such that a majority of the voters has been in contact
+// at or after t. The result is the zero time if there is no such majority. The others argument
+// holds the last contact with each of the other voters. If the voter argument is true, this replica
+// counts as a voter that is in contact now.
 func MajorityContact(now time.Time, voter bool, others []time.Time) time.Time {
 	all := slices.Clone(others)
 	if voter {

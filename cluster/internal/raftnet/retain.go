@@ -28,8 +28,8 @@ func (c *catchUps) begin(id raft.ServerID, req *raft.InstallSnapshotRequest) {
 	c.byID[id] = catchUp{term: req.Term, index: req.LastLogIndex}
 }
 
-// advance records that a follower has accepted req. req must carry the leader's real commit index,
-// not the one that capCommitIndex has lowered.
+// advance records that a follower has accepted req. The request must still carry the leader's real
+// commit index, so capCommitIndex must not have been applied to it.
 func (c *catchUps) advance(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,7 +54,8 @@ func (c *catchUps) deletable(first, last uint64, valid func(raft.ServerID, uint6
 		switch {
 		case !valid(id, position.term):
 			delete(c.byID, id)
-		// A follower that is further behind than this needs another snapshot anyway.
+		// Keep entries only for a follower whose next entry is still in the log. Any other follower
+		// needs another snapshot anyway.
 		case position.index+1 >= first:
 			last = min(last, position.index-1)
 		}

@@ -155,7 +155,8 @@ func (t *Transport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, r
 	resp *raft.AppendEntriesResponse) error {
 	retries := retryLog{t: t, id: string(id), start: time.Now()}
 	for {
-		// Subscribe before the attempt, so that a sign of life during the attempt is not missed.
+		// Get the channel before the attempt, so that a sign of life during the attempt is not
+		// missed.
 		alive := t.peers.NextAnswer(string(id))
 		var answer raft.AppendEntriesResponse
 		sent := time.Now()

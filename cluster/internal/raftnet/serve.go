@@ -73,9 +73,9 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 	return t.deliver(request, nil)
 }
 
-// skipCompacted applies to a request that begins at the first entry of the log. It drops the
-// entries that this replica's snapshot already covers. Those entries are committed, so they are
-// known to match the leader's entries.
+// skipCompacted drops the entries of a request that this replica's snapshot already covers, but
+// only if the request starts at log index 1. The dropped entries are committed, so they are known
+// to match the leader's entries.
 //
 // hashicorp/raft rejects a request with an entry that it has compacted. The leader normally reacts
 // by starting from an earlier entry or by sending a snapshot. If the request already starts at the
@@ -105,9 +105,9 @@ func (t *Transport) mayTruncate(req *raft.AppendEntriesRequest) bool {
 	return server != nil && len(req.Entries) > 0 && req.PrevLogEntry < server.LastIndex()
 }
 
-// commitsOutsideTerm reports whether a request carries a commit index while its last entry is older
-// than the leader's term. The leader's term then appears nowhere in the log, so this replica must
-// save the term separately in order to remember it after a restart. See storage/DESIGN.md.
+// commitsOutsideTerm reports whether a request carries a commit index while its last entry is from
+// a term before the leader's. The leader's term then appears nowhere in the log, so this replica
+// must save the term separately in order to remember it after a restart. See storage/DESIGN.md.
 func commitsOutsideTerm(req *raft.AppendEntriesRequest) bool {
 	lastTerm := req.PrevLogTerm
 	if n := len(req.Entries); n > 0 {
@@ -217,8 +217,8 @@ func (t *Transport) Elect() error {
 	}, nil).Error
 }
 
-// waitsForSpace returns a channel that can be received from while Raft's main loop is blocked on a
-// full disk. The main loop accepts no requests during that time.
+// waitsForSpace returns a channel on which a receive succeeds while Raft's main loop is blocked on
+// a full disk. The main loop accepts no requests during that time.
 func (t *Transport) waitsForSpace() <-chan struct{} {
 	if t.disk == nil || t.disk.Space == nil {
 		return nil

@@ -44,8 +44,8 @@ type Freshness struct {
 	answered atomic.Pointer[time.Time]
 	// majority caches the result of lastMajority.
 	majority atomic.Pointer[majorityContact]
-	// The commits field is used only on the leader. The field holds a commit index that had not
-	// been applied yet when the leader read it, and the time of that reading. See appliedAsOf.
+	// The commits field is used only on the leader. It holds an earlier sample of the commit index,
+	// taken while that index was not yet applied, and the time of the sample. See appliedAsOf.
 	commits atomic.Pointer[freshTarget]
 
 	// target is the read index that this replica is catching up to, or zero. Only KeepFresh uses

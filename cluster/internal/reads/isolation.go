@@ -50,7 +50,7 @@ func isolated(leaderless, timeout time.Duration) bool { return leaderless >= tim
 func (r *Reads) ConnectedToLeader() bool {
 	term := r.leadership.Term()
 	if !term.Own && r.client.LosesBatches() && r.journal.Length() > 0 {
-		// The link passes small requests but drops batches of changes.
+		// The link to the leader delivers small requests but drops batches of changes.
 		return false
 	}
 	return r.space.Full() == nil &&

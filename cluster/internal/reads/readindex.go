@@ -120,8 +120,8 @@ func (r *Reads) readIndex(ctx context.Context, level consistency.Level) (uint64,
 	if r.leadership.Term() != term {
 		return 0, errNotLeading
 	}
-	// The applied index will reach the commit index, because the FSM sees every entry that an
-	// established leader commits.
+	// The applied index will reach the commit index. Once a leader has committed an entry in its
+	// term, every further entry that it commits is passed to the FSM.
 	if r.applied.Wait(ctx, committed) != nil {
 		return 0, api.ErrNotReached
 	}

@@ -69,8 +69,9 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 	}
 }
 
-// stillWith returns the first few nsqds, by name, that still have a topic although the registry
-// does not list that topic for them.
+// stillWith returns the nsqds that have registered a topic on their connection, although the
+// registry no longer lists the topic for them. The result is sorted by address and holds at most
+// nsqdsTold nsqds.
 func stillWith(topic string, state *fsm.State, connected []*journal.Session) (still []findings.Deleted) {
 	for _, s := range connected {
 		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {

@@ -35,8 +35,8 @@ func goneNsqds(state *fsm.State, connected []fsm.ProducerRow, idle map[string]bo
 	for topic, last := range newest(state.History(history.Filter{Kind: history.TopicIdle})) {
 		if idle[topic] {
 			lastHolder[last.Producer] = append(lastHolder[last.Producer], topic)
-			// Use this record too, because the nsqd's own disconnect record may already have been
-			// evicted from the history.
+			// This record also identifies an nsqd that may be gone. The nsqd's own disconnect
+			// record may already have been evicted from the history.
 			note(last)
 		}
 	}
@@ -97,14 +97,14 @@ type tenure struct {
 	// returned is the index of the latest reconnection that put this address back into lookups, or
 	// 0.
 	returned uint64
-	// vacated is the index at which the nsqd began to disconnect before that reconnection.
+	// vacated is the value that the fading field had just before that reconnection.
 	vacated  uint64
 	unlisted bool
 }
 
-// succeeds reports whether the nsqd that t describes has replaced the old nsqd. That is true if t's
-// nsqd first connected after the old nsqd began to disconnect. It is also true if t's nsqd
-// reconnected after that point, having been absent the whole time that the old nsqd was running.
+// succeeds reports whether the nsqd that t describes has replaced the old nsqd. It has if it first
+// connected after the old nsqd began to disconnect. A reconnection after that point counts too,
+// provided that the reconnecting nsqd was absent the whole time that the old one was running.
 func (t tenure) succeeds(old tenure) bool {
 	return t.arrived > old.fading || (t.returned > old.fading && t.vacated < max(old.arrived, old.returned))
 }

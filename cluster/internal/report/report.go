@@ -101,7 +101,7 @@ type Reporter struct {
 	mu sync.Mutex
 	// silent is when DNS stopped responding, or zero.
 	silent time.Time
-	// applied is the number of this replica's changes that were applied at the last Refresh.
+	// applied is how many of this replica's changes had been applied when Refresh last ran.
 	applied uint64
 	// pending is when this replica's queued changes stopped making progress, or zero.
 	pending time.Time
@@ -149,7 +149,8 @@ func absolute(path string) string {
 	return path
 }
 
-// lasted returns the milliseconds since a time, at least 1, or 0 for the zero time.
+// lasted returns the milliseconds that have passed since a time. The result is 0 for the zero time,
+// and at least 1 otherwise.
 func lasted(now, since time.Time) int64 {
 	if since.IsZero() {
 		return 0

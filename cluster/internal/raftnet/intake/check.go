@@ -104,9 +104,9 @@ func checkLeader(term uint64, id string, s State) error {
 	return nil
 }
 
-// checkCandidate returns an error if a candidate's last log entry has a term that is implausible
-// for an election in the given term. A candidate that claimed an impossibly recent entry would win
-// every election.
+// checkCandidate returns an error if the election's term is too far ahead, or if the candidate's
+// last log entry is not from an earlier term. A candidate that claimed an impossibly recent entry
+// would win every election.
 func checkCandidate(term, last uint64, s State) error {
 	if last >= term {
 		return fmt.Errorf("a candidate in term %d has an entry of term %d", term, last)

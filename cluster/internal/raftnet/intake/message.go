@@ -146,7 +146,8 @@ func (m *msgpackReader) copy(n uint64) error {
 	return nil
 }
 
-// unexpectedEOF converts io.EOF, which Conn.Next reserves for a clean close between two requests.
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, because Conn.Next returns io.EOF only for a
+// clean close between two requests.
 func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
