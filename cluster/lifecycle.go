@@ -76,8 +76,8 @@ func (l *lifecycle) failed() error {
 	}
 }
 
-// abort releases what a failed Open has acquired. abort returns the cause argument even if the
-// release hangs, for example on a dead disk.
+// abort releases what a failed Open has acquired, and returns an error that wraps cause. It stops
+// waiting after closeWait if the cleanup hangs, for example on a dead disk.
 func (l *lifecycle) abort(cause error) error {
 	return errors.Join(cause, runWithin(closeWait, l.release))
 }

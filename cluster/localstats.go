@@ -73,10 +73,10 @@ func (l *localStats) appliedIndex() uint64 {
 	return appliedIndex(l.raft.AppliedIndex(), l.applied.Load(), l.log.GetLog)
 }
 
-// appliedIndex computes the applied index to report. The queued argument is the last index that
-// Raft has dispatched, and the applied argument is the last index that the FSM has seen. Raft's
-// internal entries never reach the FSM. If every entry between the two indexes is internal, the
-// function returns the queued index. If not, it returns the applied index.
+// appliedIndex computes the applied index to report, given the last index that Raft has queued for
+// the FSM and the last index that the FSM has applied. Raft's internal entries, such as no-ops,
+// never reach the FSM. If only such entries lie between the two indexes, the FSM is up to date and
+// the result is the queued index. Otherwise the result is the applied index.
 func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Log) error) uint64 {
 	for i := queued; i > applied; i-- {
 		var entry raft.Log

@@ -52,9 +52,9 @@ func (n *commitNotifier) run(ctx context.Context) error {
 	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
 		applied = n.applied.Load()
 		if term := n.leadership.Term(); !term.Own {
-			// This replica is not the leader. Record that the leader has every entry that was
-			// applied here. That is safe to infer, because Raft elects only a leader that has all
-			// committed entries.
+			// This replica is a follower, so it sends no notifications. It only records in the peer
+			// table that the leader has the entry just applied. That must be true, because a Raft
+			// leader has every committed entry.
 			if term.HasLeader() {
 				n.peers.SetAcked(term.Leader, applied)
 			}

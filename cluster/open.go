@@ -133,8 +133,8 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		return nil
 	})
 
-	// Announce this start to the other replicas before Raft runs. They can detect that the data
-	// path is a copy, and a replica that runs from a copy must never vote.
+	// Announce this start to the other replicas before Raft runs. If this replica runs from a
+	// copied data path, they can detect that before it casts a vote.
 	announcer := &announcer{data: data, port: clusterPort, peers: table, members: members}
 	announcer.announce()
 	if err := life.failed(); err != nil {

@@ -91,8 +91,7 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 	case f.left:
 		return false, findings.NotReady, "has left its cluster"
 	case f.refused:
-		// Do not change this text. lookupctl join matches on the text, and so do its older
-		// releases.
+		// Do not change this text, because every release of `lookupctl join` matches on it.
 		return false, findings.NoCluster, "is refused by the cluster that it is to join"
 	case !f.caughtUp || f.age < 0:
 		return false, findings.NoLeader, "has not caught up since its start"

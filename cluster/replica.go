@@ -138,9 +138,9 @@ func (r *Replica) Leave(ctx context.Context, force bool) error {
 }
 
 // Remove removes a dead replica from the cluster and returns its ID. The id argument may be empty
-// if the name is unambiguous. The last argument, force, has no effect, because a dead replica can
-// always be removed on its own. Remove may block for seconds. If the error is permanent
-// (api.AsPermanent), nothing was changed.
+// if the name is unambiguous. The last argument, force, has no effect, because removing a dead
+// replica never requires removing others first. Remove may block for seconds. If the error is
+// permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Remove(ctx context.Context, name, id string, _ bool) (removed string, err error) {
 	return r.leader.Remove(ctx, name, id)
 }

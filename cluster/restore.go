@@ -287,7 +287,8 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 		}
 	}
 	if !exists {
-		// Skip the channels, because creating one would create the topic too.
+		// The topic is not being created, so skip its channels. Creating a channel would create the
+		// topic too.
 		return true
 	}
 	for _, channel := range wanted.channels {
@@ -304,7 +305,8 @@ func yieldMissing(wanted, present topicContents, yield func(fsm.Change) bool) bo
 // yieldSurplus yields the changes that remove a topic's unwanted channels, and also the topic
 // itself if isWanted is false. It stops and returns false as soon as yield returns false.
 //
-// The channels are removed individually, because the topic stays if a session has registered it.
+// The channels are removed one by one, because removing the topic has no effect while a session has
+// it registered.
 func yieldSurplus(present, wanted topicContents, isWanted bool, yield func(fsm.Change) bool) bool {
 	for _, channel := range present.channels {
 		if !hasChannel(wanted.channels, channel) && !yield(fsm.PruneChannel(present.name, channel)) {

@@ -14,7 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// newSessions returns the table of nsqd sessions, which is empty until Open returns.
+// newSessions returns the table of nsqd sessions. No session is added to the table before Open
+// returns.
 func newSessions(
 	cfg Config,
 	j *journal.Journal,

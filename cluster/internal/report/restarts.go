@@ -43,9 +43,9 @@ func restartLoop(restarts []restart, now time.Time) (findings.RestartLoop, bool)
 	}, true
 }
 
-// restartTracker watches the start numbers that other replicas present in their handshakes. Because
-// it relies on handshakes and not on the log, the tracker also notices a replica that dies before
-// it commits anything.
+// restartTracker detects restarts of other replicas. Each replica counts its starts, and sends that
+// count (its start number) in every handshake. Because it relies on handshakes and not on the log,
+// the tracker also notices a replica that dies before it commits anything.
 type restartTracker struct {
 	numbers  map[string]uint64
 	restarts map[string][]restart

@@ -28,8 +28,9 @@ const (
 )
 
 // findStrays returns the known replicas that now run in another cluster. To find them, it probes
-// the servers that do not respond. If this replica was recovered, the peers from its former cluster
-// are probed too. A former peer is forgotten once that peer's addresses belong to other replicas.
+// the servers that do not respond. If this replica's data path went through a recovery, findStrays
+// also probes the peers from the cluster before the recovery. A former peer is forgotten once all
+// of its addresses belong to other replicas.
 func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 	if p.data.Cluster() == "" {
 		return nil

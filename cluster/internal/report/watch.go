@@ -21,17 +21,16 @@ const (
 	period = 2 * time.Second
 	// longestPause is the longest interval between scans of a large registry that keeps changing.
 	longestPause = 10 * time.Second
-	// enrolledBy is how long nsqds get to connect to a replica after that replica was started,
-	// paused or partitioned. After that, a replica without nsqds is reported. nsqds try to
-	// reconnect every 15 s.
+	// enrolledBy is how long a replica may have no nsqds before that is reported. The delay lets
+	// nsqds, which retry every 15 s, reconnect after the replica was started, paused or
+	// partitioned.
 	enrolledBy = time.Minute
 	// leaderSilence is how long a replica may be out of contact before it counts as leaderless.
 	leaderSilence = 3 * time.Second
 )
 
-// NewWatcher returns the Watcher of the replica with the given name. If other replicas cannot
-// connect to this one, the "closed" argument gives the reason. The argument is empty if they can
-// connect.
+// NewWatcher returns the Watcher of the replica with the given name. The "closed" argument explains
+// why other replicas cannot connect to this one, and is empty if they can.
 func NewWatcher(name, closed string, c *servers.Configuration, l *servers.Leadership, d *servers.Directory) *Watcher {
 	return &Watcher{name: name, closed: closed, servers: c, leadership: l, directory: d}
 }

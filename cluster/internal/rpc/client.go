@@ -88,9 +88,9 @@ func (c *Client) Close() {
 	c.bounded.CloseIdleConnections()
 }
 
-// Stats fetches a replica's statistics. The about argument lists the IDs of further replicas. The
-// result's About field holds the statistics that the called replica has recently received from
-// them.
+// Stats fetches a replica's statistics. The caller may list other replica IDs in the about
+// argument. The called replica then also returns the statistics that it has recently received from
+// those replicas, in the result's About field.
 func (c *Client) Stats(ctx context.Context, id string, about ...string) (peers.Stats, error) {
 	var s peers.Stats
 	path := StatsPath
@@ -173,7 +173,8 @@ func (a response) err(id string) error {
 
 // call sends a GET to a replica, and records in the peer table whether the replica responds. The
 // caller waits at most CallTimeout, but the request continues after that. Canceling the request
-// would close the connection, and the next call would again need four round trips.
+// would close the connection, and the next call would have to reconnect and so take four round
+// trips.
 func (c *Client) call(ctx context.Context, id, path string) (a response, err error) {
 	begun := time.Now()
 	done := make(chan struct{})

@@ -146,8 +146,8 @@ func newForwarder(c net.Conn, lost *atomic.Pointer[time.Time]) *Forwarder {
 
 // Propose sends an entry, blocking while maxForwarded batches are waiting for their results. The
 // returned function blocks until the result is known or its context is canceled. Canceling the
-// context also closes the connection. The context's deadline does not apply while batches are still
-// moving towards the leader, because sending them again would take just as long.
+// context also closes the connection. The wait continues past the context's deadline while batch
+// data is still being transmitted to the leader, because resending the batches would be no faster.
 func (f *Forwarder) Propose(entry []byte) func(context.Context) error {
 	result := make(chan error, 1)
 	f.mu.Lock()

@@ -14,9 +14,9 @@ const (
 	// fill a jumbo frame, but still fits in TCP's initial window, so the probe takes one round
 	// trip.
 	MinProbe = 10 << 10
-	// MaxProbe is the size of the largest probe. A replica of release 0.3.0 does not know ProbePath,
-	// but a probe of up to 256 KiB still works, because that replica's HTTP server reads that much
-	// of a body before it responds with 404.
+	// MaxProbe is the size of the largest probe. It stays below 256 KiB so that probes also work
+	// against release 0.3.0. That release responds to ProbePath with 404, but its HTTP server first
+	// reads up to 256 KiB of the request body.
 	MaxProbe = 192 << 10
 )
 

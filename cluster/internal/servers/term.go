@@ -31,7 +31,7 @@ type Term struct {
 // HasLeader reports whether a leader is known.
 func (t *Term) HasLeader() bool { return t.Leader != "" }
 
-// Led returns the number of the term if this replica leads in it, and 0 otherwise.
+// Led returns the term number if this replica is the leader of the term, and 0 otherwise.
 func (t *Term) Led() uint64 {
 	if !t.Own {
 		return 0

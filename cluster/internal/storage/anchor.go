@@ -33,9 +33,10 @@ func HasAnchor(entries []*raft.Log) bool {
 }
 
 // GetLog implements raft.LogStore. For the last entry of the newest snapshot it returns an anchor,
-// which has a term but no content. A leader normally cannot send an anchor, because the leader
-// first reads the preceding entry, and that read fails. If the log is compacted between those two
-// reads, the leader does get an anchor, so the transport also checks HasAnchor.
+// which has a term but no content. An anchor must never be replicated. Before a leader sends an
+// entry, it reads the preceding one, and that read normally fails for an anchor. But if the log is
+// compacted just after that read, the leader does get an anchor, so the transport also checks
+// HasAnchor.
 func (l *AnchoredLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if !errors.Is(err, raft.ErrLogNotFound) {

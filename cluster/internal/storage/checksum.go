@@ -87,7 +87,8 @@ func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
 // StoreLog implements raft.LogStore.
 func (l checksummedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs implements raft.LogStore. It copies the entries, because Raft shares them.
+// StoreLogs implements raft.LogStore. It adds the checksums to copies of the entries, because Raft
+// still uses the originals.
 func (l checksummedLog) StoreLogs(entries []*raft.Log) error {
 	copies := make([]raft.Log, len(entries))
 	stored := make([]*raft.Log, len(entries))

@@ -79,9 +79,9 @@ func DataError(dir, format string, args ...any) error {
 }
 
 // OpenDataPath locks dir and reads its Identity. If dir does not exist, it is created with a random
-// ID and the given name. If nameGiven is true and the stored name differs, the replica is renamed,
-// provided that it belongs to no cluster. For a member of a cluster, the mismatch is an error. A
-// replica in the Leaving phase is reset. Errors wrap ErrData.
+// ID and the given name. If nameGiven is true and the stored name differs, a replica without a
+// cluster is renamed, and a cluster member gets an error. A replica in the Leaving phase is reset.
+// Errors wrap ErrData.
 func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
 	return OpenDataPathOn(host.Host{}, dir, name, nameGiven)
 }

@@ -46,9 +46,8 @@ func (s *Stores) DropObsolete() error {
 	return DeleteTo(s.RaftLog, min(state.Obsolete(), state.Snapshot.Index))
 }
 
-// aroundSnapshot summarizes a log without holes as a single span, for LogState.Obsolete. The at
-// argument is the snapshot's index. The span gets the term of the entry that is closest to that
-// index.
+// aroundSnapshot summarizes a log without holes as a single span, for LogState.Obsolete. The span's
+// term is taken from the entry closest to the snapshot's index, which is the last argument.
 func aroundSnapshot(log raft.LogStore, at uint64) ([]span, error) {
 	first, err := log.FirstIndex()
 	if err != nil {

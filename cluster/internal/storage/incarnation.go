@@ -21,9 +21,9 @@ var ErrIncarnation = errors.New(
 	"this replica has run out of incarnation numbers: remove it from the cluster and move its data path away")
 
 // NextIncarnation returns the current incarnation plus a random step. The step is random because
-// the identity can be older than the log, for example after a backup is restored. With a step of
-// one, this start could then reuse the number of an earlier start and mistake that start's changes
-// for its own.
+// the identity can be older than the log, for example after a backup is restored. If the step were
+// always one, the replica could then reuse the incarnation of an earlier run, and mistake that
+// run's changes for its own.
 func (d *DataPath) NextIncarnation() (uint64, error) {
 	var step [4]byte
 	_, _ = rand.Read(step[:])

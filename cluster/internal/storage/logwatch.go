@@ -20,8 +20,8 @@ const (
 	// stallLimit is how long a write of entries may take before a leader stops sending heartbeats.
 	stallLimit = 3 * time.Second
 	// FailureLimit is the number of failed writes within failureSpan that shuts the replica down. A
-	// successful write does not reset the count, because the small entry written after an election
-	// often fits when larger ones do not.
+	// successful write does not reset the count, because a nearly full disk often accepts the small
+	// entry that follows an election while larger writes keep failing.
 	FailureLimit = 3
 	failureSpan  = time.Minute
 )
@@ -164,7 +164,8 @@ type WatchedLog struct {
 	raft.LogStore
 	*DiskWatch
 	// failedAt is the first index of a failed write, or 0. That write's entries may have reached
-	// the disk without Raft knowing, and Raft may later overwrite only some of them.
+	// the disk without Raft knowing. They must be deleted, because Raft's next write might
+	// overwrite only some of them.
 	failedAt uint64
 }
 
@@ -214,9 +215,9 @@ const (
 )
 
 // WriteTime estimates how long a log write takes, and is 0 before the first write. The estimate is
-// normally the duration of the faster of the last two writes, which ignores a single outlier. A
-// very slow write, finished or still in progress, counts with a third of its duration. WriteTime
-// does not block.
+// the duration of the faster of the last two writes, so that a single outlier is ignored. However,
+// it is never less than a third of the duration of the slower write, or of a write still in
+// progress. WriteTime does not block.
 func (w *DiskWatch) WriteTime() time.Duration {
 	if w == nil {
 		return 0
@@ -272,8 +273,8 @@ func (w *WatchedStable) Set(key, value []byte) error {
 	return err
 }
 
-// GetUint64 implements raft.StableStore. The read fails once the replica is shutting down. That
-// prevents both voting and another bootstrap attempt, because each begins with a read.
+// GetUint64 implements raft.StableStore. The read fails once the replica is shutting down. Raft
+// reads the store before it votes or bootstraps, so the failure stops it from doing either.
 func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	if err := w.failure(); err != nil {
 		return 0, err
@@ -281,8 +282,9 @@ func (w *WatchedStable) GetUint64(key []byte) (uint64, error) {
 	return w.StableStore.GetUint64(key)
 }
 
-// bootstrapTerm is the first term, which the library stores only while bootstrapping. For any other
-// term, the library cannot handle an error from the store.
+// bootstrapTerm is the first term, which the library stores only while bootstrapping. It is the
+// only term for which SetUint64 may fail, because the library cannot handle a failure to store any
+// other.
 const bootstrapTerm = 1
 
 // SetUint64 implements raft.StableStore.

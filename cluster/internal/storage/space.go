@@ -42,8 +42,8 @@ func IsDiskFull(err error) bool {
 type Space struct {
 	// Filled is signaled each time the disk becomes full.
 	Filled chan struct{}
-	// Blocked lets a select statement detect that Raft's main loop is waiting for space. A receive
-	// succeeds only during that wait.
+	// Blocked lets a select statement detect that Raft's main loop is waiting for disk space.
+	// Receiving from the channel blocks at all other times.
 	Blocked chan struct{}
 
 	mu sync.Mutex

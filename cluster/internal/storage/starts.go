@@ -15,9 +15,9 @@ const (
 	MaxStarts = 32
 )
 
-// Start identifies one run of a replica's process. A copy of the data path would start with the
-// same number, so the nonce tells the copy and the original apart. Replicas of release 0.1.0 do not
-// count their starts and report the zero Start.
+// Start identifies one run of a replica's process. If the data path is copied, the original and the
+// copy both use the same Number for their next start, but each picks its own random Nonce. Replicas
+// of release 0.1.0 do not count their starts and report the zero Start.
 type Start struct {
 	// Number counts the starts, beginning at 1.
 	Number uint64 `json:"start"`

@@ -92,8 +92,8 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 	case err != nil || older.votedIn > b.votedIn:
 	// A replica that no cluster has contacted yet cannot have voted.
 	case damaged != nil && d.current.Phase < Admitted && log.Empty():
-	// VotesFile is damaged, so assume the worst: the lost vote was in the highest term below the
-	// ceiling in LogFile.
+	// VotesFile is damaged, so the last vote is unknown. Assume that it was cast in the latest
+	// possible term, which is one below the ceiling in LogFile.
 	case damaged != nil:
 		v.now.votedIn = max(older.ceiling, 1) - 1
 		v.now.candidate = ""
@@ -103,10 +103,10 @@ func openVotes(d *DataPath, below raft.StableStore, log LogState) (*VoteStore, e
 		v.saved = b.term
 		v.now.term = max(b.term, log.newestTerm())
 	case b.votedIn <= older.term:
-		// The term comes from LogFile here. The vote comes from VotesFile, because only that copy
-		// has a checksum. This case does not match if the vote's term is higher than the term in
-		// LogFile. Such a vote belongs to a former cluster and must be ignored. It can exist
-		// because earlier releases do not delete VotesFile when they leave a cluster.
+		// Keep the term from LogFile, but take the vote from VotesFile, because only that copy has
+		// a checksum. The condition excludes a vote whose term is higher than the term in LogFile.
+		// Such a vote is left over from a former cluster, because earlier releases do not delete
+		// VotesFile when the replica leaves a cluster.
 		v.now.votedIn = b.votedIn
 		v.now.candidate = b.candidate
 	}

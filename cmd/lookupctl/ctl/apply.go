@@ -153,8 +153,8 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 
 // applyChanges performs the given creations and deletions. If the server does not support
 // applyPath, as with nsqlookupd, applyChanges sends one request per change. A failure to create a
-// channel on an nsqd does not stop the remaining changes. The first result is the last such
-// failure.
+// channel on an nsqd does not stop the remaining changes. The most recent such failure is returned
+// as missed.
 func (p *program) applyChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete

@@ -59,10 +59,10 @@ func (c contents) sorted() []entry {
 	})
 }
 
-// compareKind compares an import's source with this cluster, for entries of one kind. The found
-// argument holds the source's entries, and the here argument holds this cluster's. The results are
-// the counts and the entries that this cluster lacks. For producers, only tombstoned registrations
-// count.
+// compareKind compares the entries of one kind in an import's source (the found argument) with the
+// entries in this cluster (the here argument). It returns the counts for the import's report, and
+// the entries that this cluster lacks. A producer's registration is compared only if it is
+// tombstoned in the source.
 func compareKind(kind string, found, here contents) (counts ImportCounts, missing []entry) {
 	counts.Skipped = make(map[string]int)
 	for _, e := range found.sorted() {

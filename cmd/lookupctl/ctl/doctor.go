@@ -82,8 +82,8 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 const nsqdReconnectTime = time.Minute
 
 // connectionsLostSince reports whether nsqds may have lost a connection to a replica after the
-// given time. The history records a lost connection only if the nsqd had no other connection. The
-// history alone can therefore miss a loss, so a replica restart also counts as one.
+// given time. The history records a disconnection only if it was the nsqd's last connection. To
+// catch the other cases, this method assumes that every replica restart disconnected some nsqds.
 func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool {
 	kinds := []history.Kind{history.NsqdCut, history.ReplicaStarted, history.ReplicaBack}
 	return slices.ContainsFunc(kinds, func(kind history.Kind) bool {

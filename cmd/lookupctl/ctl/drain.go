@@ -69,7 +69,8 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	if err := p.client.do(ctx, http.MethodPost, drainPath, query, nil); err != nil {
 		return err
 	}
-	// The drain is committed, so interrupting the wait leaves no write in doubt.
+	// The drain is committed. If the user interrupts the wait below, do not warn that a write may
+	// be pending.
 	p.client.posted.Store(false)
 	if wait {
 		if err := p.awaitEmpty(ctx, node); err != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// retire tells the cluster that an nsqd was stopped on purpose. The method is for an nsqd that is
-// neither connected nor drained. If the history has no nsqd of that name, retire returns the
-// notFound argument.
+// retire tells the cluster that an nsqd was stopped on purpose. It handles nsqds that have
+// disconnected without being drained. If the history has no nsqd of that name, retire returns
+// notFound.
 func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
 	candidates := matchDeparted(p.client.departed(ctx), name)
 	switch {
@@ -53,8 +53,8 @@ func (c *client) departed(ctx context.Context) []history.Producer {
 }
 
 // matchDeparted returns the nodes that match a name, which is a URL, host:port or host. The history
-// lists only TCP ports. If the name has a different port, the replica decides whether that is the
-// nsqd's HTTP port.
+// lists only the TCP port of each nsqd. A name with any other port is therefore matched by host
+// alone, and the replica later checks whether that port is the nsqd's HTTP port.
 func matchDeparted(departed []history.Producer, name string) []string {
 	if _, rest, found := strings.Cut(name, "://"); found {
 		name, _, _ = strings.Cut(rest, "/")
@@ -66,7 +66,8 @@ func matchDeparted(departed []history.Producer, name string) []string {
 	var nodes []string
 	for _, producer := range departed {
 		switch {
-		case producer.String() == name: // An IPv6 address has no brackets in findings.
+		// Findings print IPv6 addresses without brackets.
+		case producer.String() == name:
 			return []string{name}
 		case !sameHost(host, producer.Address):
 		case port == "":

@@ -61,6 +61,6 @@ func (p *program) withConnectionFlags(text string) string {
 		return text
 	}
 	typed := strings.ReplaceAll(text, "`lookupctl ", "`lookupctl "+strings.Join(flags, " ")+" ")
-	// The tls renew command does not contact a replica.
+	// Remove the flags again from `lookupctl tls renew`, which does not contact a replica.
 	return strings.ReplaceAll(typed, strings.Join(flags, " ")+" tls renew", "tls renew")
 }

@@ -12,8 +12,8 @@ import (
 // -fojson, flag values, and everything after "--" are left alone.
 func normalizeFlags(root *cobra.Command, args []string) []string {
 	root.InitDefaultVersionFlag()
-	// The global flags must be recognized first, because otherwise cobra would mistake their values
-	// for commands.
+	// Rewrite the global flags before looking for the subcommand. Otherwise cobra would mistake
+	// their values for command names.
 	cmd, _, err := root.Find(addDashes(root, args))
 	if err != nil {
 		cmd = root
@@ -32,9 +32,9 @@ func addDashes(cmd *cobra.Command, args []string) []string {
 			continue
 		}
 		name, _, _ := strings.Cut(args[i][1:], "=")
-		// An argument whose first letter is not a shorthand can only be a long flag. Add the dash
-		// even if the flag is unknown, so that the error quotes its whole name instead of its first
-		// letter.
+		// If the first letter is not a known shorthand, the argument can only be a long flag. Add
+		// the dash even if that flag is unknown, so that the error message quotes the whole name
+		// instead of the first letter.
 		if len(name) > 1 && name[0] != '-' && (flags.Lookup(name) != nil || flags.ShorthandLookup(name[:1]) == nil) {
 			args[i] = "-" + args[i]
 		}

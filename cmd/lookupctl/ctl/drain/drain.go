@@ -134,8 +134,8 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 }
 
 // quietLooks is the number of consecutive polls that must find the nsqd empty and without new
-// messages before it is considered safe to stop. The delay allows for clients that have not polled
-// /publishers again yet.
+// messages before it is considered safe to stop. The delay gives publishing clients time to poll
+// /publishers and learn that the nsqd is drained.
 const quietLooks = 3
 
 // Watch decides when an nsqd is safe to stop. The zero value is ready to use.
