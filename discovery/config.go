@@ -39,8 +39,8 @@ type Config struct {
 	Topic string
 
 	// AlreadyConnected should be set to nsq.ErrAlreadyConnected, so that Run can recognize that
-	// error without importing go-nsq. If the field is nil, an existing connection counts as a
-	// failed attempt and logs one warning.
+	// error without importing go-nsq. If the field is nil, Run treats an attempt to connect to an
+	// already connected nsqd as a failure, and logs one warning.
 	AlreadyConnected error
 	// Token, if not empty, is sent as a bearer token. Use it only with https, because plain HTTP
 	// exposes the token to the network.
@@ -56,13 +56,13 @@ type Config struct {
 	Logger *slog.Logger
 
 	// Linger is how long the consumer stays connected to a producer that is no longer listed. The
-	// default is 45 s. A shorter time closes healthy connections, because an nsqd that has lost its
-	// lookupd needs up to 30 s to register again. Linger must be well below the consumer's
+	// default is 45 s. A shorter time can close healthy connections, because an nsqd that has lost
+	// its lookupd needs up to 30 s to register again. Linger must be well below the consumer's
 	// LookupdPollInterval (60 s by default), because go-nsq reconnects on its own after that
 	// interval. Such a reconnect would recreate a deleted topic.
 	Linger time.Duration
 	// Silence is how long a stream can go without data before Run fails over to another replica.
-	// The default is 2.5 s. Run requests heartbeats at two fifths of this interval. Replicas of
+	// The default is 2.5 s. Run asks for a heartbeat interval of 40% of Silence. Replicas of
 	// release 0.1.0 always send a heartbeat every 10 s, so for them the limit is at least 30 s.
 	Silence time.Duration
 	// PollInterval is how often Run polls a server that does not support /watch, such as

@@ -21,16 +21,16 @@ type view struct {
 	// producers holds the host:port addresses from the response that has just arrived.
 	producers []string
 	// listedEarlier holds the addresses from the most recent responses of the other polled servers.
-	// These producers do not count as missing. The consumer does not connect to them either,
+	// Existing connections to these producers are kept. No new connections to them are made,
 	// because connecting could recreate a topic that has since been deleted.
 	listedEarlier []string
 	// complete is true if the producers and listedEarlier fields together cover every listed
 	// producer. If complete is false, a producer that is in neither field may still be listed by a
 	// server.
 	complete bool
-	// The since field is the time of the previous poll. A producer that is missing for the first
-	// time was unlisted after that time. The field is zero for a stream, which reports changes as
-	// they happen.
+	// The since field is the time of the previous poll, and thus the earliest time at which a newly
+	// missing producer can have been removed from the list. The field is zero for a stream, which
+	// reports changes as they happen.
 	since time.Time
 }
 
@@ -265,7 +265,8 @@ func (c *connector) retryAll(now time.Time) {
 	for address, p := range c.producers {
 		switch {
 		case !p.failed || p.missing():
-		// Wait at least firstRetry, so that one call handles many failures.
+		// Wait at least firstRetry, so that the next call of retryAll handles many producers in one
+		// batch.
 		case now.Before(p.next):
 			c.retryBy(latest(p.next, now.Add(firstRetry)), now)
 		default:

@@ -24,8 +24,8 @@ const (
 	publishersPause = time.Second
 	// publishersStale is the maximum staleness of a response.
 	publishersStale = 5 * time.Second
-	// After an nsqd fails, it is placed last in the order for a period. That period starts at
-	// firstAbsence and doubles with each failure, up to lastAbsence.
+	// An nsqd that has failed is tried last for a while. That period starts at firstAbsence and
+	// doubles with each failure, up to lastAbsence.
 	firstAbsence = time.Second
 	lastAbsence  = time.Minute
 )

@@ -108,7 +108,8 @@ func (t *stream) next() (news bool, err error) {
 		t.now = view{complete: true}
 		return true, nil
 	}
-	return false, nil // This is a heartbeat, or a resync that a topic event will follow.
+	// This is a heartbeat or a resync event. A topic event follows each resync.
+	return false, nil
 }
 
 // follow sends a view after each event about the topic, and at every refreshInterval. It returns

@@ -25,8 +25,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
-// These are the exit codes. The value of -settings-exit-code replaces exitUsage. If a configured
-// file is invalid, that value also replaces exitFailed.
+// These are the default exit codes. If -settings-exit-code is set, the process exits with that code
+// instead when a setting or a configured file is invalid.
 const (
 	exitFailed = 1
 	exitUsage  = 2

@@ -29,25 +29,29 @@ func limitHeap(log *slog.Logger) {
 }
 
 const (
-	// minHeadroom is how much the heap may always grow between two collections. With Go's default, a
-	// replica with a small registry and many lookups collects dozens of times per second.
+	// minHeadroom is the minimum heap growth, in bytes, between two garbage collections. With Go's
+	// default, a replica with a small registry and many lookups runs the collector dozens of times
+	// per second.
 	minHeadroom = 6 << 20
-	// growthPercent is how much a larger heap may grow. The value is below Go's default of 100
-	// because most of such a heap is the registry, and applying entries produces little garbage.
+	// growthPercent is the heap growth allowed between collections, if that exceeds minHeadroom.
+	// The value is below Go's default of 100 because most of such a heap is the registry, and
+	// applying entries produces little garbage.
 	growthPercent = 60
-	// maxSaving bounds the memory that growthPercent saves compared with Go's default. Marking gets
-	// much slower once the heap outgrows the CPU's caches, so the largest heaps need their full
-	// headroom.
+	// maxSaving is the most by which the headroom may fall short of Go's default of 100% of the
+	// heap. The collector's mark phase gets much slower once the heap outgrows the CPU's caches, so
+	// very large heaps should not be collected much more often than by default.
 	maxSaving = 32 << 20
-	// maxGCPercent keeps Go's minimum heap size, which is 4 MiB times GOGC, near minHeadroom.
+	// maxGCPercent caps GOGC. Go's minimum heap size is 4 MiB times GOGC/100, so the cap keeps that
+	// minimum near minHeadroom.
 	maxGCPercent = 200
 	// gcPercentStep is the granularity of GOGC. Rounding to this step keeps GOGC from changing at
 	// every collection.
 	gcPercentStep = 5
 )
 
-// gcPercent returns the GOGC value that gives a live heap its headroom. Go applies the percentage
-// to the heap plus the roots, which are the stacks and the global variables.
+// gcPercent returns the GOGC value that lets a live heap of the given size grow by the intended
+// headroom. Go applies the percentage to the heap plus the GC roots, which are the stacks and the
+// global variables.
 func gcPercent(heap, roots uint64) int {
 	headroom := max(minHeadroom, heap/100*growthPercent, heap-min(heap, maxSaving))
 	percent := min(100*headroom/max(heap+roots, 1), maxGCPercent)

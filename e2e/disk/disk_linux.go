@@ -34,8 +34,9 @@ type Disk struct {
 	using sync.Mutex
 }
 
-// script runs commands on the image $0, which is mounted at $1. The script ignores terminal
-// signals, because a file system that is left frozen can never be unmounted.
+// script is a shell loop that executes commands from its standard input. $0 is the disk image and
+// $1 is its mount point. The script ignores SIGINT, SIGTERM and SIGHUP so that it always thaws the
+// file system at the end, because a frozen file system cannot be unmounted.
 const script = `
 trap '' INT TERM HUP
 while read -r command; do eval "$command" 2>&1 && echo done || echo failed; done
@@ -149,8 +150,8 @@ func (d *Disk) Fill() (free func() error, err error) {
 		return nil
 	}
 	var end int64
-	// Stop at the size of the disk, so that a failed remount cannot make this loop fill the host's
-	// disk.
+	// Write no more than the size of the disk. If a remount has failed, the file is on the host's
+	// own disk, which this loop must not fill.
 	for piece := d.size; piece >= 1<<10 && end < d.size; {
 		switch err := unix.Fallocate(int(f.Fd()), 0, end, piece); {
 		case errors.Is(err, unix.ENOSPC):

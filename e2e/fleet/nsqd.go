@@ -16,8 +16,8 @@ const (
 	nsqdHTTP = "4151"
 )
 
-// Nsqd is a real nsqd. It starts with two topics, Common and a topic of its own, except that an
-// Nsqd from PrepareNsqd has none.
+// Nsqd is a real nsqd. It starts with two topics: Common, and a topic that no other nsqd has. An
+// Nsqd created by PrepareNsqd starts without topics.
 type Nsqd struct {
 	*netlab.Node
 	Process *netlab.Process

@@ -73,7 +73,7 @@ type authority struct {
 	pem []byte
 }
 
-// certificates are the ones most recently issued to a replica.
+// certificates holds the certificates that were most recently issued to one replica.
 type certificates struct{ server, peer certs.Pair }
 
 // Secure makes the replicas require TLS and tokens, and configures all clients to match. Call it
@@ -327,7 +327,8 @@ func (s *Security) accepts(ctx context.Context, r *Replica, token string, want b
 	return nil
 }
 
-// trusting wraps the command line of an NSQ program so that it trusts the replicas' CAs.
+// The trusting method wraps the command line of an NSQ program so that the program trusts the
+// replicas' CAs.
 func (f *Fleet) trusting(program string, args []string) (string, []string) {
 	if f.Security == nil {
 		return program, args

@@ -18,8 +18,8 @@ type Deployment struct {
 	Nsqds []*FakeNsqd
 }
 
-// WaitRecovered waits until every nsqd has reconnected and every running replica lists exactly
-// their registrations.
+// WaitRecovered waits until every nsqd has reconnected, and every running replica lists all of the
+// nsqds' registrations and no others.
 func (w *Deployment) WaitRecovered(t *testing.T) {
 	t.Helper()
 	w.WaitForLeader(t)

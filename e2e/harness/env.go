@@ -24,8 +24,8 @@ func Long(t *testing.T) {
 	}
 }
 
-// Needs takes the result of checking a prerequisite, and skips the test if that result is an error.
-// With E2E_STRICT=1, Needs fails the test instead.
+// Needs skips the test if err, the result of a prerequisite check, is not nil. With E2E_STRICT=1,
+// Needs fails the test instead.
 func Needs(t *testing.T, err error) {
 	t.Helper()
 	if err == nil {

@@ -241,8 +241,8 @@ type ProxiedCluster struct {
 // NewProxiedCluster starts three replicas behind proxies and waits for a leader.
 func NewProxiedCluster(t *testing.T) *ProxiedCluster {
 	t.Helper()
-	// Some tests use partitions that are shorter than this isolation timeout, so that nsqds stay on
-	// their replica. Others use longer partitions, which force the nsqds to move.
+	// The isolation timeout is 2 s. A partition shorter than that leaves nsqds connected to their
+	// replica, and a longer one forces them to move. The tests use both kinds.
 	c := PrepareCluster(t, 3, "-replica-grace", "3s", "-isolation-timeout", "2s", "-tombstone-lifetime", "1s")
 	w := &ProxiedCluster{c, newLinks(t), map[string]string{}, map[string]string{}}
 	for _, r := range w.Replicas {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// peers is the address prefix of a second network on the bridge, from which Move assigns addresses.
-// Node.IP is outside that network and never changes, so clients can still reach a node after a
-// Move.
+// The peers constant is the address prefix of a second network on the bridge. Move assigns
+// addresses from that network. Node.IP is outside it and never changes, so clients can still reach
+// a node after a Move.
 const peers = "10.98"
 
 // Network is the CIDR block that contains every lab address.

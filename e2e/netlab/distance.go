@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Distance delays every packet to and from the node by the given one-way delay. Between two delayed
-// nodes, a packet is delayed once at each end, so a round trip takes four times that delay. Call
-// Distance before starting programs on the node.
+// Distance delays every packet to and from the node by the given one-way delay. If two nodes both
+// have this delay, each packet between them is delayed twice, so a round trip takes four times the
+// delay. Call Distance before starting programs on the node.
 func (l *Lab) Distance(n *Node, oneWay time.Duration) error {
 	port := "port" + strings.TrimPrefix(n.IP, subnet)
 	// Deleting one end of a veth pair deletes the other too.
@@ -37,10 +37,9 @@ type frame struct {
 // relay forwards frames after a delay, until one of the interfaces is closed.
 func relay(from, to *os.File, after time.Duration) {
 	const (
-		// The largest constant is the size of the read buffer. It exceeds the MTU of 1500.
+		// This is the size of the read buffer, which must exceed the MTU of 1500 bytes.
 		largest = 2048
-		// The most constant is the maximum queue length. Further frames are dropped, as in a
-		// router.
+		// This is the maximum queue length. Further frames are dropped, as in a router.
 		most = 4096
 	)
 	frames := make(chan frame, most)

@@ -62,7 +62,7 @@ func self() (process, error) { return running(os.Getpid()) }
 // The running function reads /proc/PID/stat (proc(5)) to identify the process that currently has
 // the given PID.
 func running(pid int) (process, error) {
-	// startTime is the field's number, counted from the end of the process name.
+	// startTime is the position of the start time among the fields that follow the process name.
 	const startTime = 20
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -91,8 +91,8 @@ func owner(name string) (process, bool) {
 func TempDir() (string, error) {
 	me, err := self()
 	if err != nil {
-		// Sweep cannot recognize a directory with this name. That is acceptable, because labs
-		// cannot run on a host without /proc.
+		// Without the PID in its name, Sweep will never remove this directory. That is acceptable,
+		// because labs cannot run on a host without /proc.
 		return os.MkdirTemp("", mark)
 	}
 	return os.MkdirTemp("", me.prefix())

@@ -80,7 +80,8 @@ func onOwnThread(f func()) {
 	go func() {
 		runtime.LockOSThread()
 		if children, err := os.ReadFile("/proc/thread-self/children"); err == nil && len(children) > 0 {
-			// The call lands on another thread, because this one is locked.
+			// This thread has child processes, so try again. The new goroutine gets a different
+			// thread, because this one is still locked.
 			onOwnThread(f)
 			runtime.UnlockOSThread()
 			close(found)

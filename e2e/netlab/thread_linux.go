@@ -17,8 +17,8 @@ func within(namespace string, f func()) error {
 		return err
 	}
 	defer there.Close()
-	// A thread leaves the original namespace only while running this function, so the current
-	// thread is still in the original namespace.
+	// It is safe to read the namespace before locking the thread, because every unlocked thread is
+	// in the original namespace.
 	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err

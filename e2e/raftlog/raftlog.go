@@ -36,9 +36,9 @@ func Last(dataPath string) (entry raft.Log, err error) {
 	return entry, err
 }
 
-// Lengthen appends empty entries to the most up-to-date log among the given data paths. The paths
-// must cover a majority of the replicas. The other replicas receive the entries once a leader is
-// elected.
+// Lengthen appends empty entries to the most up-to-date log among the given data paths. The caller
+// must pass the data paths of a majority of the replicas. The other replicas receive the entries
+// once a leader is elected.
 func Lengthen(entries int, dataPaths ...string) error {
 	var newest raft.Log
 	var at string

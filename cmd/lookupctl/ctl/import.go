@@ -49,7 +49,7 @@ tombstone is copied only if its nsqd has registered the topic in this cluster.`,
 
 func (p *program) importFrom(ctx context.Context, sources []string, dry bool) error {
 	found := contents{}
-	// The token is meant for replicas only.
+	// Omit the token, so that it is never sent to the nsqlookupds.
 	others := p.newClient(sources, credentials{tls: p.creds.tls})
 	defer others.close()
 	for _, base := range sources {
@@ -100,9 +100,9 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 	})
 }
 
-// read fetches the contents of one server and merges them into the last argument. If the "only"
-// argument is not nil, channels are fetched just for the topics that it lists. The "where" argument
-// is the server's name in progress messages.
+// read fetches one server's topics, channels and nodes, and adds them to the "to" argument. If the
+// "only" argument is not nil, read fetches channels just for the topics in it. The "where" argument
+// names the server in progress messages.
 func (p *program) read(ctx context.Context, c *client, consistency, where string, only, to contents) error {
 	topics, err := p.channelsOf(ctx, c, consistency, where, func(topic string) bool {
 		_, wanted := only[entry{topic: topic}]

@@ -83,7 +83,7 @@ type joinRun struct {
 
 	said       map[string]bool // lines already printed on stderr
 	progressAt time.Time       // when the last "catching up" line was printed
-	accepted   time.Time       // last time that the cluster was not rejecting the replica
+	accepted   time.Time       // last time that the status showed no rejection of the join
 }
 
 // reasonRefused is the value of the reason field in /cluster/status while the cluster rejects the
@@ -99,8 +99,8 @@ func (j *joinRun) done(s *api.Status) bool {
 	return s.Role == api.RoleVoter || s.Role == api.RoleLeader || s.Role == api.RoleReader && s.Reader && s.Ready
 }
 
-// lacks describes what is still outstanding before the replica has joined, and prints progress. The
-// method returns an error once the cluster has kept rejecting the replica for rejectionGrace.
+// The lacks method describes what the join is still waiting for, and prints progress. It returns an
+// error if the cluster has rejected the replica continuously for rejectionGrace.
 func (j *joinRun) lacks(s *api.Status) (string, error) {
 	if s.Reason != reasonRefused {
 		j.accepted = time.Now()

@@ -109,8 +109,8 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 	before, said := "", ""
 	for k.Replacing || len(k.Waiting) > 0 {
 		waits := waitingFor(k)
-		// Every step of a rotation waits briefly for some replica, so report a wait only if it
-		// lasts for two polls.
+		// Short waits are normal at every step of a rotation. Print the list of lagging replicas
+		// only if it is the same in two consecutive polls.
 		if waits == before && waits != said && waits != "" {
 			p.note("waiting for %s", waits)
 			said = waits

@@ -78,8 +78,9 @@ const (
 	remainWait = 2 * time.Second
 )
 
-// remainingMembers polls the other members until one confirms that the replica has left. If no
-// member confirms that, the results are the other members as they were before the leave, and false.
+// remainingMembers polls the other members until one confirms that the replica has left, and
+// returns the new member list and true. Without a confirmation, it returns the old member list
+// minus this replica, and false.
 func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]api.Member, bool) {
 	isOut := func(m api.Member) bool { return m.ID == before.ID || m.Role == api.RoleNone }
 	remain := slices.DeleteFunc(before.Members, isOut)

@@ -45,9 +45,9 @@ func (p *program) changeMembership(
 	return before, answer, err
 }
 
-// pollUntil polls the replica's status until the lacks callback returns "" or an error. Any other
-// string from the callback describes what is still outstanding. The done argument is the verb in
-// the timeout error, such as "joined" in "r1 has not joined".
+// pollUntil passes the replica's status to the "lacks" callback repeatedly, until the callback
+// returns "" or an error. A non-empty string describes what the command is still waiting for. The
+// "done" argument is the verb for the timeout error, such as "joined" in "r1 has not joined".
 func (p *program) pollUntil(
 	ctx context.Context,
 	done string,

@@ -13,10 +13,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// An nsqd has two names. The HTTP API and the JSON output identify it by its node, which is
-// broadcast_address:http_port. Human-readable output uses its display name, which is
-// broadcast_address:tcp_port. The history, the findings and the console also use the display name.
-// Every command accepts both names.
+// An nsqd has two names. Its node name, broadcast_address:http_port, identifies it in the HTTP API
+// and the JSON output. Its display name, broadcast_address:tcp_port, appears in human-readable
+// output, the history, the findings and the console. Every command accepts both names.
 
 // displayNames maps an nsqd's node and HTTP address to its display name. It covers the nsqds that
 // lookupctl has seen in responses, and is safe for concurrent use.
@@ -123,7 +122,8 @@ func matchNodes(nodes []Node, name string) []string {
 		host, port = strings.Trim(name, "[]"), ""
 	}
 	return nodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
-		if n.displayName() == name { // SplitHostPort cannot parse this for an IPv6 address.
+		// Compare the whole name, because SplitHostPort rejects IPv6 hosts without brackets.
+		if n.displayName() == name {
 			return false
 		}
 		remote, _, _ := net.SplitHostPort(n.RemoteAddress)

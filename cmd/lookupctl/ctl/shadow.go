@@ -56,7 +56,7 @@ use a longer --every.`,
 				sources: sources,
 				total:   total,
 				every:   every,
-				// The token is meant for replicas only.
+				// Omit the token, so that it is never sent to the nsqlookupds.
 				others: p.newClient(sources, credentials{tls: p.creds.tls}),
 			}
 			defer s.others.close()

@@ -11,8 +11,8 @@ import (
 const maxSuggestions = 10
 
 // suggestNames returns a hint for an error about an unknown name. If the name looks like a typo,
-// the hint suggests the closest of the known names. If not, the hint lists the first few known
-// names after the given label.
+// the hint suggests the closest of the known names. Otherwise, the hint consists of the label and
+// the first few known names.
 func suggestNames(name, label string, names []string) string {
 	if closest := closestNames(name, names); len(closest) > 0 {
 		return "did you mean " + strings.Join(closest[:min(len(closest), maxSuggestions)], " or ") + "?"

@@ -46,8 +46,8 @@ to the host in each replica's cluster address instead.`,
 
 func (p *program) verify(ctx context.Context, _ []string) error {
 	v, err := p.compare(ctx)
-	// A replica that is far ahead may have forgotten the fingerprint at that index, so retry once
-	// with a newer index.
+	// A replica that is far ahead may no longer store the fingerprint for the chosen index, so
+	// retry once with a newer index.
 	if slices.ContainsFunc(v.Replicas, func(f Fingerprint) bool {
 		return strings.HasSuffix(f.Verdict, "INDEX_TOO_OLD")
 	}) {
@@ -104,9 +104,9 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	return v, nil
 }
 
-// fingerprintOf fetches the fingerprint of one member. If the member is the replica that sent the
-// given status, fingerprintOf reuses the address of that request, unless the address may belong to
-// a load balancer.
+// fingerprintOf fetches the fingerprint of one member. If that member served the status s,
+// fingerprintOf connects to the address that s came from, unless that address may belong to a load
+// balancer.
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {

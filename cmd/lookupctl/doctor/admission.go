@@ -70,8 +70,8 @@ func (m machine) checkAdmission(ctx context.Context, ip, address, seed string) [
 }
 
 // tlsProblem attempts a TLS handshake with a peer's cluster port. The peer's port number is not
-// known, so tlsProblem tries this replica's own cluster port number and the port just below the
-// peer's gossip port.
+// known, so tlsProblem tries two guesses: the number of this replica's own cluster port, and the
+// peer's gossip port minus one.
 func (m machine) tlsProblem(ctx context.Context, ip, address string) certs.TLSProblem {
 	var own *certs.Peers
 	if c := m.ClusterTLS; c.Mode != api.TLSOff {

@@ -16,9 +16,9 @@ const (
 	kindSingleReplica = "nsqd_single_replica"
 )
 
-// checkDeployment notes mismatches between the nsqds' lists of lookupds and the replicas' settings.
-// Those lists are inferred from the nsqds' sessions. The sessions match the lists only while the
-// cluster is stable, so the check runs only then.
+// checkDeployment reports mismatches between the replicas' settings and the lookupd addresses that
+// the nsqds are configured with. It infers those addresses from the nsqds' sessions. That inference
+// is reliable only in a stable cluster, so the check is skipped at other times.
 func (c *Cluster) checkDeployment() []Finding {
 	voters := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool {
 		return !m.Role.Votes()

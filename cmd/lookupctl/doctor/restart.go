@@ -103,9 +103,9 @@ func StillJoining(s *api.Status) (reasons []string) {
 	return reasons
 }
 
-// Unsettled returns why the cluster is not ready for the next nsqlookupd to be replaced. Voters
-// that are down are ignored, because a rollback may have stopped such a voter and started
-// nsqlookupd in its place.
+// Unsettled returns the reasons to wait before replacing the next nsqlookupd with a replica. It
+// ignores voters that are down, because an operator who rolls back a migration stops a voter and
+// starts nsqlookupd in its place.
 func Unsettled(s *api.Status) []string {
 	switch {
 	case s.WaitingFor != "":
@@ -122,8 +122,8 @@ func Unsettled(s *api.Status) []string {
 	return reasons
 }
 
-// NotConnected returns a reason if some of the listed nsqds (host:tcp_port) are not connected to any
-// replica.
+// NotConnected checks that each listed nsqd (host:tcp_port) is connected to a replica. It returns a
+// message that names the unconnected nsqds, or nil if there are none.
 func NotConnected(listed []string, nsqds []api.Nsqd) []string {
 	connected := make(map[string]bool)
 	for _, n := range nsqds {

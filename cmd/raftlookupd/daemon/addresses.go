@@ -44,8 +44,8 @@ func (d *Daemon) network() cluster.Network {
 	return n
 }
 
-// migration returns the migration from nsqlookupd. The process has a single migration, so that the
-// migration continues when the replica restarts.
+// The migration method returns the state of the migration from nsqlookupd. That state is reused
+// when the replica restarts within this process, so the migration continues where it left off.
 func (d *Daemon) migration() *predecessor.Migration {
 	if d.replica != nil {
 		return d.replica.Migration()
@@ -72,8 +72,8 @@ func advertiseAddress(given, bound, broadcast string) string {
 	return cmp.Or(given, broadcast)
 }
 
-// isSet reports whether the user has set an option, even if only to its default. The preset
-// argument is that default.
+// isSet reports whether the user has set an option explicitly, even to its default value. The
+// preset argument is the default value.
 func (d *Daemon) isSet(name, value, preset string) bool { return value != preset || d.cfg.Given(name) }
 
 // explicitAddress returns an option's address if the user has set it, and "" otherwise. An

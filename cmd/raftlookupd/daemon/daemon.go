@@ -55,7 +55,7 @@ type Daemon struct {
 	// auth is nil without an auth file.
 	auth     *auth.File
 	networks *networks.File
-	// reload holds a value while a call of Reload is pending.
+	// The reload channel signals that a reload has been requested but has not started yet.
 	reload   chan struct{}
 	counters counters.Set
 	// metrics is replaced whenever the replica restarts.

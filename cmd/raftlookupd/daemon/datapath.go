@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// handoverWait is how long a start waits for another process to release the data path. That
+	// handoverWait is how long startup waits for another process to release the data path. That
 	// process may be the previous run of this replica, which closes its ports before it releases
 	// the data path.
 	handoverWait = 3 * time.Second

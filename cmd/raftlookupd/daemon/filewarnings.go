@@ -14,8 +14,8 @@ import (
 // repeat one mistake many times.
 const maxFileWarnings = 20
 
-// FileWarnings returns the warnings that a start would log about the files named in cfg. The result
-// is nil if the files cannot be loaded.
+// FileWarnings returns the warnings that the daemon would log at startup about the files named in
+// cfg. The result is nil if the files cannot be loaded.
 func FileWarnings(cfg config.Config) []string {
 	d := New(cfg, slog.New(slog.DiscardHandler))
 	if d.loadFiles() != nil {

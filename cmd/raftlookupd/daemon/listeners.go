@@ -66,10 +66,10 @@ func (l listeners) close() error {
 	return errors.Join(errs...)
 }
 
-// fallBackToLoopback takes the result of listening on the cluster port, and normally returns it
-// unchanged. However, a standalone replica with default addresses needs neither the cluster port
-// nor the gossip port. If either port is in use, fallBackToLoopback listens on a free loopback port
-// instead, and sets whyUnreachable.
+// fallBackToLoopback takes the cluster port's listener and the error from opening it, and normally
+// returns both unchanged. The exception is a standalone replica with default addresses, which needs
+// neither the cluster port nor the gossip port. If either port is in use, fallBackToLoopback
+// listens on a free loopback port instead, and sets whyUnreachable.
 func (d *Daemon) fallBackToLoopback(made net.Listener, err error) (net.Listener, error) {
 	preset := config.Default("")
 	if !d.standalone() || d.isSet("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) ||

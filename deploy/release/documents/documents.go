@@ -77,7 +77,7 @@ func collect(root string, place func(source string) string) (map[string][]byte, 
 	return files, nil
 }
 
-// link matches a Markdown link or image up to its anchor.
+// link matches a Markdown link or image, up to but excluding any #fragment.
 var link = regexp.MustCompile(`(\]\(|src=")([^()\s"#]+)`)
 
 // relink rewrites the links of a page so that they work from its destination.

@@ -94,7 +94,7 @@ func (o *options) secured() bool {
 }
 
 // named reports whether the replicas address each other by DNS name rather than by IP address. Half
-// of all seeds do so, except in a scenario or in a run with an older release.
+// of all seeds select DNS names. Scenarios and runs with an older release always use IP addresses.
 func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && o.older == "" }
 
 func run(ctx context.Context, args []string) int {
@@ -147,7 +147,8 @@ func (o *options) prepare() (dir string, err error) {
 	return filepath.Abs(dir)
 }
 
-// run performs one run, or one per scenario. It prints the violations and returns the exit code.
+// The run method performs a single torture run, or one for each scenario. It prints the violations
+// and returns the exit code.
 func (o *options) run(ctx context.Context, dir string) int {
 	kinds := strings.FieldsFunc(o.faults, func(r rune) bool { return r == ',' })
 	if len(kinds) == 0 {

@@ -95,8 +95,8 @@ func corrupt(s *Scene, r *rand.Rand) Fault {
 }
 
 // flip flips one bit at each of the given positions in a file. A position is a fraction of the
-// file's size. If another fault has filled the disk, flip skips any position that falls in a sparse
-// region of the file.
+// file's size. If another fault has filled the disk, a write to a hole in the sparse file fails,
+// and flip skips that position.
 func flip(path string, places []float64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -21,7 +21,7 @@ type Fault struct {
 	What string
 	// Replicas holds the replicas or nsqds that the fault affects.
 	Replicas []string
-	// Joins is set if an additional replica is a voter during the fault.
+	// Joins is true if the fault temporarily adds a voter to the cluster.
 	Joins  bool
 	Length time.Duration
 	Begin  func(ctx context.Context) (end func() error, err error)
@@ -48,8 +48,8 @@ type Scene struct {
 	// The wiped flag is set if a replica has lost its data and is not yet known to be a voter
 	// again.
 	wiped atomic.Bool
-	// spare is an extra replica. It is created on first use, by a fault that has set the wiped
-	// flag.
+	// spare is an extra replica, created on first use. A fault must set the wiped flag before it
+	// uses the spare.
 	spare *fleet.Replica
 
 	importing sync.Mutex
@@ -156,7 +156,7 @@ func Draw(s *Scene, r *rand.Rand, names []string) Fault {
 	return f
 }
 
-// length draws a duration. Each power of two is equally likely, so short faults are the most
+// length returns a random duration on a roughly logarithmic scale, so short faults are the most
 // common.
 func length(r *rand.Rand, longest time.Duration) time.Duration {
 	const shortest = 200 * time.Millisecond

@@ -20,8 +20,8 @@ const (
 	intruderPauses = 50 * time.Millisecond
 )
 
-// prefixes are valid first bytes for each port. A replica would reject purely random bytes
-// immediately.
+// The prefixes map holds, for each port, valid ways to start a request. Garbage is sent after such
+// a prefix, because a replica would reject purely random bytes immediately.
 var prefixes = map[int][]string{
 	4160: {"  V1", "  V1IDENTIFY\n\xff\xff\xff\xff", "  V1IDENTIFY\n\x00\x00\x00\x02{}", "  V2", ""},
 	4161: {"GET /lookup?topic=",

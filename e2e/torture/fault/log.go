@@ -34,8 +34,8 @@ func BlockLog(s *Scene, victim *fleet.Replica) Fault {
 				go func() { read <- addToLog(victim, from) }()
 				ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 				defer cancel()
-				// Stop the replica gracefully first, because a panic message may still be waiting
-				// to be read.
+				// Try a graceful stop before the kill, because the replica may still be blocked
+				// writing a panic message to the pipe.
 				victim.Process.Stop(ctx)
 				victim.Process.Kill()
 				return errors.Join(to.Close(), <-read, from.Close(), logElsewhere(s, victim, nil))

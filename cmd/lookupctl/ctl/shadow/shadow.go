@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// patience is the number of consecutive polls in which a difference must appear before it counts.
-// The two sides are not queried at exactly the same time, so a single poll can catch a change
-// halfway.
+// patience is the number of consecutive polls in which a difference must appear before it is
+// reported. The two sides are not queried at exactly the same time, so a single poll can catch a
+// change halfway.
 const patience = 3
 
 // Fact is one element of a response, such as a channel listed by /lookup.
@@ -83,12 +83,13 @@ type Comparison struct {
 	Unanswered int // polls that failed
 
 	open map[key]open
-	past []Difference // differences that counted and have since ended
+	// reported differences that have since disappeared
+	past []Difference
 }
 
-// Add compares the responses of one poll. A difference counts once it has persisted for several
-// polls (see patience). Add returns the differences that began to count with this poll, and the
-// counted differences that ended with this poll.
+// Add compares the responses of one poll. A difference is reported only after it has persisted for
+// several polls (see patience). Add returns the differences that have just reached that threshold,
+// and the previously reported differences that have just disappeared.
 func (c *Comparison) Add(nsqlookupds, cluster Answers, at time.Time) (begun, over []Difference) {
 	c.Polls++
 	now := make(map[key]open)
@@ -140,7 +141,8 @@ func (c *Comparison) Undecided() bool {
 	return false
 }
 
-// Differences returns every difference that counted, and every difference that the last poll found.
+// Differences returns every difference that Add has reported, and every difference that the last
+// poll found.
 func (c *Comparison) Differences() []Difference {
 	all := append([]Difference{}, c.past...)
 	for k, o := range c.open {

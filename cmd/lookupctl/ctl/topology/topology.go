@@ -120,7 +120,7 @@ const (
 	Create     = "create"
 	Delete     = "delete"
 	Undeclared = "undeclared" // not in the file, and kept because Prune is off
-	// not in the file, but kept because nsqds have the topic or channel
+	// not in the file, but kept because the topic or channel still exists on an nsqd
 	Held = "held"
 )
 
@@ -161,9 +161,9 @@ type Holders func(topic, channel string) []string
 type Options struct {
 	// Prune deletes topics and channels that are not declared.
 	Prune bool
-	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. Such
-	// channels are included by default, because an nsqd fetches a topic's channels only when it
-	// creates the topic. The nsqd would not learn of a channel that is added to the registry later.
+	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. By default,
+	// the plan creates such channels on the nsqd. An nsqd fetches a topic's channels only when it
+	// creates the topic, so it never learns of channels that are added to the registry later.
 	SkipNsqds bool
 }
 
@@ -176,7 +176,8 @@ func Plan(declared, present Topics, holders Holders, o Options) []Change {
 		if o.Prune {
 			c.Action = Delete
 			if c.Nsqds = append(c.Nsqds, holders(topic, channel)...); len(c.Nsqds) > 0 {
-				// An nsqd would register the topic or channel again.
+				// Deleting the topic or channel would be futile, because an nsqd would register it
+				// again.
 				c.Action = Held
 			}
 		}
