@@ -43,9 +43,9 @@ const (
 // MaxFormat is the newest entry format that this version supports. Each format adds kinds.
 const MaxFormat = 2
 
-// Format returns the format that introduced the kind. A replica stops when it meets a kind that it
-// does not know, so a kind may be proposed only after the registry has reached that format (see
-// Head.Format). The only exception is RaiseFormat, which is how the registry reaches a format.
+// Format returns the format that introduced the kind. An unknown kind makes a replica stop, so a
+// kind may be proposed only after the registry has switched to the kind's format (see Head.Format).
+// The only exception is RaiseFormat, which is how the registry reaches a format.
 func (k Kind) Format() uint64 {
 	switch {
 	case k >= KindDrain:
@@ -62,7 +62,8 @@ type Change struct {
 	Kind Kind
 	// Active is used by SetActive.
 	Active bool
-	// Session identifies the session by the number of its OpenSession change.
+	// Session identifies a session. It is the number that the journal gave to the session's
+	// OpenSession change.
 	Session uint64
 	// Topic may be AllTopics for some kinds.
 	Topic   string

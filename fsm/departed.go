@@ -11,8 +11,8 @@ import (
 // the nsqd's broadcast address with its HTTP or TCP port.
 //
 // retire changes only the history, which the fingerprint does not cover. Fingerprints therefore
-// stay equal even if some replica rejects this change. Because no drain is stored, a new nsqd at
-// the same address does not start out drained.
+// stay equal even if the replicas disagree on whether the history contains the nsqd. Because no
+// drain is stored, a new nsqd at the same address does not start out drained.
 func (r *Registry) retire(name string) bool {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		records := r.notes.log.Find(history.Filter{Kind: kind, After: r.notes.from})
@@ -33,9 +33,9 @@ func (r *Registry) retire(name string) bool {
 	return false
 }
 
-// detailsKind marks a snapshot record that extends the preceding record. The extra record's
-// Producer field carries the history.NsqdDetails of the preceding record. Releases that do not know
-// this kind skip the extra record.
+// detailsKind marks an extra history record in a snapshot. The extra record stores the
+// history.NsqdDetails of the record before it, packed into the Producer field. Releases that do not
+// know this kind skip the extra record.
 const detailsKind history.Kind = 255
 
 // usualDetails returns the details of an nsqd with default settings. Snapshots omit details that

@@ -73,8 +73,8 @@ func (r *Registry) setDrained(k ProducerKey, c *Change) {
 		r.add(r.hash.drained(d))
 	}
 	r.drained = slices.Concat(r.drained[:i], after, r.drained[i+len(before):])
-	// Mark the node list as modified, because clients watch it to learn about changes of
-	// Publishers.
+	// Mark the node list as modified, because clients of /publishers watch the node list for
+	// changes.
 	r.listed.nodes = r.index
 	r.note(kind, "", "").Producer = history.Producer(k)
 }

@@ -72,7 +72,8 @@ func (h *hasher) channel(topic, name string) Fingerprint {
 
 func (h *hasher) session(s *session) Fingerprint {
 	version := byte(snapshotVersion)
-	// The since field is always 0 in format 0, where the hash must match release 0.1.0.
+	// Hash a session in the oldest encoding unless its "since" field is set. Format 0 never sets
+	// that field, so its hashes match those of release 0.1.0.
 	if s.since > 0 {
 		version = historyVersion
 	}

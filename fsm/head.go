@@ -13,8 +13,9 @@ type Head struct {
 	fingerprint Fingerprint
 	counts      Counts
 	ephemeral   int
-	// replicas is sorted by ID. Heads share this slice, so the Last field may be stale for replicas
-	// that are not lost. The live field holds their current records.
+	// replicas holds the record of every replica, sorted by ID. Consecutive Heads share this slice,
+	// so Replica.Last may be out of date unless the replica is lost. For the other replicas, use
+	// the "live" field.
 	replicas []Replica
 	// The live field holds the up-to-date records of the replicas that are not lost, sorted by ID.
 	live []Replica

@@ -68,8 +68,8 @@ func (d *decoder) requester() Requester {
 	return by
 }
 
-// note records the effect of the current change on a topic or channel. The names must not point
-// into the entry's memory.
+// note records the effect of the current change on a topic or channel. The record keeps the topic
+// and channel strings, so they must not share memory with the decoded entry.
 func (r *Registry) note(kind history.Kind, topic, channel string) *history.Record {
 	record := r.newNote(kind)
 	record.Topic = topic

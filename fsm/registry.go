@@ -14,8 +14,9 @@ import (
 // Registry is the replicated state machine. Apply, ApplyAt and Restore must be called from one
 // goroutine at a time. All other methods are safe for concurrent use.
 //
-// Entries never modify a value that a State contains; they modify a copy. States are built on
-// demand. While nobody reads, no new State is built, and so a value is not copied again.
+// Applying an entry never modifies a value that belongs to a State. The value is copied first, and
+// the copy can then be modified in place until the next State is built. States are built on demand,
+// so a registry without readers copies each value at most once.
 type Registry struct {
 	// head describes the last applied entry.
 	head atomic.Pointer[Head]
@@ -96,10 +97,10 @@ func New() *Registry {
 	return r
 }
 
-// maxEager bounds Registry.eager. Each Read adds one to the number of upcoming entries that build a
-// State as soon as they are applied. Frequent readers therefore find the State already built, and
-// never wait for the lock. An occasional reader causes only a few extra States, and so little
-// copying.
+// maxEager bounds Registry.eager, the number of upcoming entries after which a State is built
+// immediately rather than on demand. Each call to Read increments that number. Frequent readers
+// therefore find the State already built, and never wait for the lock. An occasional reader causes
+// only a few extra States to be built, which costs little copying.
 const maxEager = 64
 
 // Head returns a summary of the registry after the last applied entry. It does not block.
@@ -112,8 +113,9 @@ func newRegistry() *Registry {
 	return r
 }
 
-// Read is like the State method, but is meant for callers that serve clients. Each call also makes
-// one more upcoming entry build its State eagerly, so that frequent callers do not block.
+// Read is like the State method, but is meant for callers that serve clients. Each call also asks
+// the registry to build one future State in advance, so that frequent callers do not block. See
+// maxEager.
 func (r *Registry) Read() *State {
 	if r.eager.Load() < maxEager {
 		r.eager.Add(1)
@@ -213,7 +215,8 @@ func (r *Registry) ApplyAt(millis int64, index uint64, data []byte) (*Outcome, e
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.entry.isQuick() {
-		// Publish the previous state first, so that readers do not wait for a slow entry.
+		// This entry may be slow to apply. Publish the previous entry's State first, so that
+		// readers do not have to wait for the lock.
 		r.renewState(r.head.Load())
 	}
 	r.index = index
@@ -235,7 +238,7 @@ func (r *Registry) ApplyAt(millis int64, index uint64, data []byte) (*Outcome, e
 		r.sum = r.sum.minus(r.hash.serial(serial)).plus(r.hash.serial(r.serial))
 	}
 	r.flushNotes()
-	// The changes point into the entry's memory, which must not stay reachable.
+	// Clear the changes so that their strings do not keep the whole entry in memory.
 	clear(r.entry.changes)
 	r.fingerprints.add(r.index, r.sum)
 	r.modified.add(r.index, r.touched...)
@@ -264,8 +267,8 @@ func (r *Registry) applyCommands(changes []Change) {
 	}
 }
 
-// The expired function returns the orphan groups of the ExpireOrphans commands at the start of the
-// slice.
+// The expired function returns the orphan groups that the leading ExpireOrphans commands name. It
+// stops at the first change of another kind.
 func expired(changes []Change) (groups []OrphanGroup) {
 	for i := range changes {
 		c := &changes[i]

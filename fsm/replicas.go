@@ -194,8 +194,9 @@ func (r *Registry) raiseFormat(format uint64) {
 	if format <= r.format {
 		return
 	}
-	// Snapshots in format 0 contain no history, so a restarted replica would lack the earlier
-	// records. Leave those records out of later snapshots too.
+	// Snapshots in format 0 contain no history, so a replica that has restored one lacks the
+	// records up to that point. To keep snapshots identical on all replicas, leave every record
+	// from format 0 out of later snapshots too.
 	if r.format == 0 {
 		r.notes.from = r.index
 	}

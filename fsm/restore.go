@@ -185,8 +185,9 @@ func (b *builder) topic(d *decoder) error {
 	if name, _, ok := b.r.topics.tree.Max(); ok && name >= t.name {
 		return fmt.Errorf("%w: topics out of order", errMalformed)
 	}
-	// Reject an index in the future. Copy-on-write would treat the topic as unpublished, and a
-	// later entry would modify it while a State contains it.
+	// Reject a topic that claims to have been modified after the snapshot's index. Copy-on-write
+	// would conclude that no State contains the topic, and a later entry would modify it in place
+	// while readers use it.
 	if t.modified > b.r.index {
 		return fmt.Errorf("%w: topic modified at index %d, after the snapshot", errMalformed, t.modified)
 	}

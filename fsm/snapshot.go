@@ -19,9 +19,9 @@ const (
 	// snapshotVersion is written in entry format 0. It is the only version that release 0.1.0
 	// reads.
 	snapshotVersion = 1
-	// historyVersion is written in entry format 1. In this version, the header adds the entry
-	// format and the number of history frames, although early snapshots omit that number. Each
-	// session gains two fields, "since" and "detached".
+	// historyVersion is written in entry format 1. It adds the entry format and the number of
+	// history frames to the header, and the fields "since" and "detached" to each session. Early
+	// snapshots of this version omit the number of history frames.
 	historyVersion = 2
 	// drainVersion is written in format 2. It adds the number of drained nsqds to the header.
 	drainVersion = 3

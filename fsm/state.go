@@ -31,10 +31,10 @@ type State struct {
 	committed *State
 }
 
-// Over returns a view that combines two states. The contents come from s, which includes
-// uncommitted changes. Index, Fingerprint, History and Modified come from the argument, which is
-// the replicated state that s was derived from. Those values must be the replicated ones, because
-// clients keep them and present them to other replicas. Neither state is modified.
+// Over returns a view that overlays s, which includes uncommitted changes, on the replicated state
+// that s was derived from. The view's contents come from s. Its Index, Fingerprint, History and
+// Modified come from the replicated state, because clients keep those values and present them to
+// other replicas. Neither state is modified.
 func (s *State) Over(committed *State) *State {
 	head, both := *s.Head, *s
 	head.index = committed.index

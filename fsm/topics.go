@@ -88,8 +88,8 @@ func (r *Registry) dropTopic(t *topic) {
 // forget deletes the record of a removed topic once it has no channels.
 func (r *Registry) forget(t *topic) {
 	if !t.registered && len(t.channels) == 0 {
-		// Deleting an unregistered topic calls this function twice: once for the topic's last
-		// channel, and once for the topic itself.
+		// Count the removal only once. When an unregistered topic is deleted, this function runs
+		// twice: once for the topic's last channel, and once for the topic itself.
 		if r.topics.byName[t.name] != nil {
 			r.countEphemeral(t.name, -1)
 		}

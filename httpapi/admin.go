@@ -42,10 +42,10 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	err := s.cfg.Replica.Leave(r.Context(), force)
 	left := api.Left{Message: "LEFT"}
 	if force {
-		// Find the forced removals by comparing the members before and after the operation. That
-		// works even if the leader's response was lost, because this replica's own log contains
-		// every forced removal: a dead voter is removed by force only when the quorum depends on
-		// this replica, so the removal cannot commit without reaching it.
+		// Find out which members were removed by force, by comparing the members before and after
+		// the operation. This works even if the leader's response was lost. A dead voter is removed
+		// by force only when the quorum depends on this replica, so every committed removal is in
+		// this replica's own log.
 		left.Removed = removedSince(before, s.cfg.Replica.Status(r.Context()))
 	}
 	if err != nil && len(left.Removed) > 0 {

@@ -24,8 +24,8 @@ const (
 	// maxApplyObjectBytes limits the size of one JSON object in the body, including the white space
 	// before the object. Decoding an object takes several times its size in memory.
 	maxApplyObjectBytes = 1 << 20
-	// maxApplying bounds the uncommitted changes of all apply requests together. The limit is high
-	// because a whole batch commits as fast as a single change.
+	// maxApplying bounds the number of uncommitted changes across all apply requests. The limit is
+	// high because Raft commits a batch of changes as quickly as a single one.
 	maxApplying = 512
 )
 
@@ -54,9 +54,9 @@ func (c registryChange) validate() *response {
 	return nil
 }
 
-// changeSet holds the valid changes of a request as lines of "topic channel". In this form they
-// take less memory than the request body. As fsm.Change values they would take ten times as much as
-// the body.
+// changeSet holds the valid changes of a request as lines of "topic channel". These lines take less
+// memory than the request body, whereas fsm.Change values would take ten times the size of the
+// body.
 type changeSet struct {
 	deletions strings.Builder
 	creations strings.Builder

@@ -18,7 +18,8 @@ const (
 	// previewPath is a separate route instead of a parameter of restorePath, because a replica of
 	// an earlier release would ignore the parameter and restore the file.
 	previewPath = "/cluster/restore/preview"
-	// chunkBytes is how much of a snapshot is sent within one WriteTimeout.
+	// chunkBytes is the size of the chunks in which a snapshot is sent. Each chunk gets its own
+	// WriteTimeout.
 	chunkBytes = 64 << 10
 )
 

@@ -161,15 +161,15 @@ func bodyResponse(err error) *response {
 	return &a
 }
 
-// bodyBudget counts bytes against maxBufferedBytes. A request never waits for budget, because
-// requests that each hold a part of it could wait for one another forever.
+// bodyBudget counts buffered bytes against maxBufferedBytes. A request fails rather than waiting
+// for space, because requests that have each buffered part of a body could deadlock.
 type bodyBudget struct {
 	mu   sync.Mutex
 	used int64
 }
 
-// grow adds n bytes to a request's share. If the bytes do not fit into the budget, grow releases the
-// whole share in the same step, so that the remaining requests can finish.
+// grow adds n bytes to a request's share of the budget, and reports whether they fit. If they do
+// not, grow atomically releases the request's whole share, so that the other requests can finish.
 func (b *bodyBudget) grow(share *int64, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -58,8 +58,8 @@ type Config struct {
 	// TLSRequired were set.
 	OnPlainRequest func(*http.Request)
 
-	// Consistency is the default level of reads. /channels first attempts a linearizable read for
-	// half a second, regardless of this setting.
+	// Consistency is the default consistency level of reads. Regardless of this setting, /channels
+	// first spends up to half a second attempting a linearizable read.
 	Consistency consistency.Level
 	// Watch configures the streams of /watch.
 	Watch WatchConfig

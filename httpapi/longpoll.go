@@ -17,8 +17,8 @@ import (
 // longPoll serves a blocking read (?index=) on a hijacked connection.
 //
 // A handler that waits inside net/http holds 25 KiB for buffers, the request and two goroutine
-// stacks. After hijacking, two small goroutines need a quarter of that. The cost is that the
-// connection is closed after the response.
+// stacks. A hijacked connection needs only two small goroutines, which take a quarter of that
+// memory. The drawback is that the connection must be closed after the response.
 type longPoll struct {
 	s    *Server
 	conn net.Conn
@@ -79,8 +79,8 @@ func (p *longPoll) run() {
 	}
 }
 
-// respond sends the response if the response is ready, and reports whether it was sent. Keeping
-// this in a separate function keeps the stack small while the read waits.
+// respond sends the response if it is ready, and reports whether it did. This is a separate
+// function so that its locals are not on the goroutine's stack while the read waits.
 func (p *longPoll) respond(over bool) bool {
 	a, err := p.read.check(p.s.base, over)
 	if err != nil {

@@ -90,7 +90,7 @@ func (s *Server) overview(w http.ResponseWriter, r *http.Request) response {
 	}
 	state, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, "")
 	switch {
-	case err != nil: // The status explains why there is no registry.
+	case err != nil: // Omit the registry's data. The cluster status in the response explains why.
 	case viewQuery.HasView():
 		o.Views = views.Build(views.Source{
 			State:   state,

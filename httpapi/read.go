@@ -92,8 +92,8 @@ type readOptions struct {
 	after cursor
 	// wait is the longest that the read may wait for a change.
 	wait time.Duration
-	// The asked field is when the request arrived. By that time, the client had already seen the
-	// log position that it sent.
+	// The "asked" field is the time at which the request arrived. Any log position that the client
+	// sent must have been committed before this time.
 	asked time.Time
 	// tags holds the If-None-Match header.
 	tags   []string

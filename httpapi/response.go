@@ -51,8 +51,8 @@ var (
 	nsqContentType  = []string{"nsq; version=1.0"}
 )
 
-// These responses are constant. Their status and error codes match nsqlookupd's, except in the last
-// group of variables.
+// These responses are constant. Their status and error codes match nsqlookupd's, except for
+// responseNodeNotFound and the last three, which only raftlookupd returns.
 var (
 	responseOK   = response{code: http.StatusOK, form: formPlain, body: []byte("OK")}
 	responseDone = response{code: http.StatusOK, form: formEmpty}
@@ -171,11 +171,11 @@ var listings = map[string]bool{"/lookup": true, "/nodes": true, "/topics": true,
 var ownParameters = []string{"consistency", "max_stale", "index", "cluster", "wait", "channels",
 	"zone", "region", "nearest", "access_token"}
 
-// forClient adapts an error response to the client of a listing. Some clients ignore the status and
-// treat any JSON object without a list as an empty list, which makes them disconnect from all nsqds
-// or crash. Errors that nsqlookupd never returns are therefore sent as plain text. Only clients
-// that are known to handle errors get them as JSON. Status 500 is also sent as plain text, because
-// nsqlookupd returns it only after a panic.
+// forClient adapts an error response from a listing route to its client. Some clients ignore the
+// status and treat any JSON object without a list as an empty list, which makes them disconnect
+// from all nsqds or crash. If nsqlookupd never returns the error, forClient therefore sends it as
+// plain text, unless the client is known to handle errors. This includes status 500, which
+// nsqlookupd returns only after a panic.
 //
 // The text begins with the upper-case error code. It must not be empty or begin like a JSON value,
 // because JavaNSQClient parses only the first token.

@@ -19,7 +19,7 @@ const (
 	// consumer subscribes.
 	channelsWait = 500 * time.Millisecond
 	// leaseWait is how long a read on the leader may wait for committed entries to be applied. The
-	// read waits only if the state's age is within leaseWait of the client's max_stale; see
+	// read waits only if the state's age plus leaseWait would exceed the client's max_stale; see
 	// currentView.
 	leaseWait = 250 * time.Millisecond
 )
@@ -153,8 +153,8 @@ func (s *Server) responseFrom(v view, o *readOptions) response {
 	body, modified, seen := s.bodyFor(o, v.state)
 	s.metrics.Read(v.level, v.result())
 	if v.unconfirmed && string(body) == noChannels {
-		// Return an error instead of an unconfirmed empty list. An empty list would make nsqd
-		// create no channels, whereas an error makes it try another replica.
+		// The linearizable read failed, so the empty list may be out of date. It would make nsqd
+		// create no channels, whereas an error makes nsqd try another replica.
 		return responseNotConfirmed
 	}
 	if v.tooStale() {

@@ -8,8 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// noteAbsences records the absences that the watcher saw, converting their times to the run's
-// clock.
+// noteAbsences records the periods during which the watcher found an expected nsqd missing from a
+// listing. It converts their times to the run's clock.
 func (r *run) noteAbsences(saw fleet.Sightings) {
 	offset := saw.Start.Sub(r.begin)
 	for _, a := range saw.Absences {
@@ -25,7 +25,7 @@ func (r *run) noteAbsences(saw fleet.Sightings) {
 	}
 }
 
-// noteNoises records the forbidden lines in the replicas' logs.
+// noteNoises records the lines in the replicas' logs that report a failure or leak a secret.
 func (r *run) noteNoises() {
 	for _, replica := range r.scene.All() {
 		replica.KeepKeys()

@@ -64,8 +64,8 @@ func (r *run) addMoving(ctx context.Context, name string, move func(*fleet.Nsqd)
 	return nil
 }
 
-// track starts publishing to an nsqd, and expects it to be listed from now on. err is the error
-// from starting the nsqd, and the know argument lists the replicas that the nsqd connects to.
+// track starts publishing to an nsqd, and expects it to be listed from now on. The err argument is
+// the error from starting the nsqd. The last argument lists the replicas that the nsqd connects to.
 func (r *run) track(ctx context.Context, n *fleet.Nsqd, err error, know []*fleet.Replica) error {
 	if err == nil {
 		err = r.watcher.Expect(ctx, n)

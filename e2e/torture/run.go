@@ -51,9 +51,9 @@ const (
 	// majorityTimeout is how long a commit may take while a majority of the replicas is unaffected
 	// by faults.
 	majorityTimeout = 20 * time.Second
-	// A run alternates between periods with faults, which last for quietAfter, and pauses without
-	// faults. The quiet constant is the length of a pause. A pause is long enough for dead nsqds to
-	// expire (invariant i7) and for live nsqds to reconnect (i6). Short runs have no pause.
+	// A run injects faults for the duration quietAfter, then pauses for the duration quiet, and
+	// repeats. The pause is long enough for dead nsqds to expire (invariant i7) and for live nsqds
+	// to reconnect (i6). Short runs have no pause.
 	quiet      = 75 * time.Second
 	quietAfter = 150 * time.Second
 	// minRate is the minimum number of completed operations per second. A slower run proves
@@ -193,8 +193,8 @@ func (c *Config) choose(f *fleet.Fleet, script scenario) error {
 	return nil
 }
 
-// separate gives the replicas peer addresses that clients do not use, so that faults can change
-// those addresses.
+// separate moves each replica's peer traffic to a new IP address, so that a fault can change that
+// address without affecting clients.
 func separate(f *fleet.Fleet) error {
 	var errs []error
 	for _, r := range f.Replicas {
@@ -328,7 +328,8 @@ func (r *run) commits(ctx context.Context, broken string, replicas ...*fleet.Rep
 			if replica.Process.HasExited() {
 				err := fmt.Errorf("%s has exited: %s", replica.Name(), replica.Process.Tail(1))
 				if broken == "" && r.scene.MayEnd(replica.Name()) {
-					// The replica exited after Revive, so the next attempt restarts it.
+					// The replica exited after the last call to Revive. The next attempt will
+					// restart it.
 					return err
 				}
 				ended = err

@@ -52,7 +52,8 @@ var scenarios = []scenario{
 	},
 }
 
-// retiredScenarios are still accepted by name.
+// retiredScenarios names the scenarios that have moved to `make simulate`. Selecting one logs a
+// warning and injects random faults instead.
 var (
 	retiredScenarios = []string{"frozen", "copy", "linkcut"}
 	warnOnce         sync.Once

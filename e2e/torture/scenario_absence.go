@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// longAbsence is the number of entries that the absent replica misses. A leader keeps only
-	// 20,480 entries behind its snapshot, so the replica must receive the snapshot.
+	// longAbsence is the number of entries that the absent replica misses. A leader retains only
+	// 20,480 log entries when it takes a snapshot, so the replica can catch up only by receiving
+	// that snapshot.
 	longAbsence = 31_000
 	// truncateTimeout is enough for a majority to start, apply longAbsence entries and take a
 	// snapshot.

@@ -19,9 +19,9 @@ func beginOlder(f *fleet.Fleet) error {
 	return err
 }
 
-// upgrade upgrades the replicas in random order, and rolls the first replica back once. It injects
-// a fault in each mix of versions. Finally, the first release must refuse to start on the upgraded
-// data.
+// upgrade upgrades the replicas in random order. The replica that goes first is also rolled back
+// once and upgraded again. A fault is injected after each step. Finally, release 0.1.0 must refuse
+// to start on the upgraded data.
 func upgrade(r *run, ctx context.Context) error {
 	order := slices.Clone(r.scene.Replicas)
 	r.chance.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })

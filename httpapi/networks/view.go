@@ -162,7 +162,7 @@ func arrange[T any](v view, all []T, nsqd func(*T) *fsm.ProducerInfo) []T {
 
 // Announced reverses the address translation for /topic/tombstone. The remote argument is the
 // client's address, and node is the name that the client saw in a listing. The result is the name
-// that the nsqd announced. Announced iterates over nsqds only if the client's network has
+// that the nsqd announced. The nsqds iterator is used only if the client's network has
 // translations.
 func (f *File) Announced(remote, node string, nsqds iter.Seq[fsm.ProducerInfo]) string {
 	through := find(f.Current(), remote).translates()

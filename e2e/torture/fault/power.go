@@ -14,7 +14,8 @@ func losePower(s *Scene, r *rand.Rand) Fault {
 		What:     "cut the power of " + strings.Join(names(victims), ", "),
 		Replicas: names(victims),
 		Begin: func(context.Context) (func() error, error) {
-			// Keep any process from starting on the disk meanwhile.
+			// Keep other faults from starting a replica until the unsynced writes have been
+			// discarded.
 			s.starting.Lock()
 			defer s.starting.Unlock()
 			var errs []error

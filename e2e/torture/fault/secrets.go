@@ -17,8 +17,8 @@ const requestsEnd = 7 * time.Second
 
 // replaceSecrets rotates the CA, the token or the shared keys as docs/rotation.md describes, or
 // corrupts one of a replica's security files, while other faults are active. Clients must not be
-// affected by any of these, so all invariants still apply. Alternatively, the fault lets a
-// replica's certificate expire. Only in that case may the replica be disrupted.
+// affected by any of these, so all invariants still apply. The one exception is a variant of the
+// fault that gives a replica an expired certificate, which may disrupt that replica.
 func replaceSecrets(s *Scene, r *rand.Rand) Fault {
 	o := rotator{s, r.IntN(2) == 0}
 	first := r.IntN(len(s.Replicas))

@@ -79,7 +79,7 @@ func (s *Scene) expectTooOld(ctx context.Context, victim *fleet.Replica, older s
 		}
 		return errors.New("release 0.1.0 runs on a data path of this version")
 	}
-	// The exit code is -1 after a signal.
+	// ExitCode returns -1 if a signal killed the process.
 	if code, err := victim.Process.ExitCode(detectTime); err == nil && code <= 0 {
 		// Another fault has stopped the replica.
 		return nil

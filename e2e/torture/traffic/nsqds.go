@@ -15,8 +15,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// nsqdTimeout is nsqd's real timeout for a lookupd (nsqio/nsq, nsqd/lookup_peer.go). The pause
-// between commands is shorter than nsqd's 15 s.
+// nsqdTimeout is how long a real nsqd waits for a lookupd to respond (nsqio/nsq,
+// nsqd/lookup_peer.go). A simulated nsqd sends commands more often than a real one, which PINGs
+// every 15 s.
 const (
 	nsqdTimeout = time.Second
 	// nsqdPause is the longest pause between two commands.

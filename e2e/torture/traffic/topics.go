@@ -12,8 +12,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// retireAfter is a topic's lifetime. Deleting old topics keeps the registry small in a long run. In
-// a short run no topic is deleted, and each /watch client must know all topics at the end.
+// retireAfter is a topic's lifetime. Deleting old topics keeps the registry small in a long run. A
+// run that is shorter than this lifetime retires no topics, so each /watch client must know all
+// topics when that run ends.
 const retireAfter = 3 * time.Minute
 
 type usedTopic struct {

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// shortestStay spans several polls of the consumers, which poll every five seconds.
+	// shortestStay is the minimum time that a moving nsqd stays at one address. It is long enough
+	// for the consumers, which poll every five seconds, to poll several times.
 	shortestStay = 20 * time.Second
 	longestStay  = 40 * time.Second
 	// stopTimeout leaves nsqd time to finish its requests.

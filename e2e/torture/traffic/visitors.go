@@ -15,8 +15,8 @@ import (
 const (
 	longestVisit = 40 * time.Second
 	lookEvery    = time.Second
-	// ghostBound is the default -replica-grace, plus a second for the commit and one polling
-	// interval.
+	// ghostBound is how long a departed nsqd may stay listed: the default -replica-grace, plus a
+	// second for the commit, plus one polling interval.
 	ghostBound = 60*time.Second + time.Second + lookEvery
 )
 

@@ -66,9 +66,9 @@ func (t *Traffic) saw(e history.Event) {
 	}
 }
 
-// mark creates a final topic through each replica, and waits until every /watch client has received
-// the last of them. Replicas apply changes in order, so even a change whose request was canceled in
-// flight is applied before these topics are created.
+// mark creates one last topic through each replica as an end marker, and waits until every /watch
+// client has received the last marker. Replicas apply changes in order, so all earlier changes are
+// applied before the markers, even a change whose request was canceled in flight.
 func (t *Traffic) mark(ctx context.Context) error {
 	var topic string
 	for _, replica := range t.fleet.Replicas {

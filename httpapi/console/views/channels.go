@@ -39,8 +39,8 @@ func (b *builder) matchingDeletedChannels() []Channel {
 func (b *builder) deletedChannels(match func(*Event) bool) []Channel {
 	var channels []Channel
 	seen := make(map[subject]bool)
-	// Events are visited newest first. For each topic, this map therefore holds the earliest
-	// deletion that happened after the event being visited.
+	// This map holds each topic's first deletion after the event being visited. Because events are
+	// visited newest first, that is simply the last deletion seen.
 	next := make(deletions)
 	for _, e := range b.past().events {
 		if e.Kind == history.TopicDeleted {

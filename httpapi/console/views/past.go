@@ -25,8 +25,9 @@ type nsqdPast struct {
 	silent    *Event
 	departed  *Event
 	drain     *Event // drained or undrained
-	// These fields are used while the history is being indexed. The earliest field is the oldest
-	// session event found so far, and earliestAt is the time of that event's oldest record.
+	// The remaining fields are used only while the history is being indexed. They hold the oldest
+	// session event found so far, and the time of the oldest record that was merged into that
+	// event.
 	earliest   *Event
 	earliestAt time.Time
 }

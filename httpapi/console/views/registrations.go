@@ -103,9 +103,9 @@ func (b *builder) evidence(match func(pair) bool) map[pair]evidence {
 	return known
 }
 
-// withFormer adds the former registrations to the current ones. The result begins with the current
-// registrations that /lookup omits. The former registrations follow, most recent first, and then
-// those that /lookup returns. If there are more than shortPage former registrations, they go last
+// withFormer merges the former registrations with the current ones, in this order: current
+// registrations that /lookup omits; former registrations, most recent first; current registrations
+// that /lookup returns. If there are more than shortPage former registrations, they go last
 // instead, so that they do not bury the rest.
 func (b *builder) withFormer(current []candidate, known map[pair]evidence) []candidate {
 	hidden := slices.DeleteFunc(slices.Clone(current), candidate.listed)
@@ -129,8 +129,8 @@ func (b *builder) withFormer(current []candidate, known map[pair]evidence) []can
 	return slices.Concat(hidden, former, listed)
 }
 
-// explainPage returns the requested page of the candidates in the shown argument, with a reason for
-// each row. The totals count the candidates in the all argument.
+// explainPage returns the requested page of registrations, with a reason for each row. The rows
+// come from the "shown" slice, and the totals are counted over the "all" slice.
 func (b *builder) explainPage(all, shown []candidate, known map[pair]evidence) Registrations {
 	var r Registrations
 	for _, c := range all {

@@ -103,8 +103,8 @@ type TopicDetail struct {
 	// Similar lists existing topics with nearly the same name, if this topic does not exist.
 	Similar  []string      `json:"similar"`
 	Channels Page[Channel] `json:"channels"`
-	// Nsqds lists the nsqds that hold the topic or are known to have held it. A search also finds
-	// all other nsqds.
+	// Nsqds lists the nsqds that hold the topic or are known to have held it. If the request has a
+	// search text, any matching nsqd is listed, even one that never held the topic.
 	Nsqds   Registrations `json:"nsqds"`
 	History Page[Event]   `json:"history"`
 }
