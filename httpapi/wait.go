@@ -59,9 +59,9 @@ const (
 	replicaBehind
 )
 
-// decide returns the next step. It looks for changes after the client's index. This replica's own
-// index at the start of the request is irrelevant, because this replica may have been behind the
-// client.
+// decide returns the next step. It compares changes with the client's index, and not with the index
+// that this replica had applied when the request arrived, because this replica may have been behind
+// the client.
 func (f waitFacts) decide() waitResult {
 	behind := f.applied < f.after
 	switch {
@@ -195,10 +195,10 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	return response{form: formNone}, nil
 }
 
-// lasts returns how long a long poll can rely on the view before it must check again, even if
-// nothing changes. A waiting client assumes that nothing has changed. The poll must therefore end
-// once this replica can no longer confirm, at the requested consistency level, that nothing has
-// changed.
+// lasts returns how long a long poll can wait for a change before it must repeat its consistency
+// check. A client takes the lack of a response to mean that nothing has changed. The poll must
+// therefore end as soon as this replica can no longer guarantee that at the requested consistency
+// level.
 func (v view) lasts(behind bool) time.Duration {
 	switch {
 	case behind:

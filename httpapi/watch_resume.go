@@ -24,9 +24,9 @@ const (
 )
 
 // resumptionAfter decides how to resume a stream. The first argument is the cursor of the client's
-// last event, and index is this replica's applied index. The confirmed argument is true if nothing
-// beyond that index was committed when the client connected. In that case, a cursor beyond the
-// index must come from entries that the cluster has lost.
+// last event, and index is this replica's applied index. The confirmed argument is true if this
+// replica has applied everything that was committed when the client connected. In that case, a
+// cursor beyond the index must come from entries that the cluster has lost.
 func resumptionAfter(last cursor, clusterID string, index uint64, confirmed bool) resumption {
 	switch {
 	case !last.isOf(clusterID):

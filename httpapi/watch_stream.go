@@ -188,8 +188,8 @@ func (c *watcher) names(state *fsm.State, changed []string) ([]string, error) {
 	if c.all {
 		return state.ModifiedSince(0), nil
 	}
-	// The changed argument already lists every requested topic. It comes from the first call to
-	// Watcher.Take, or from the first call after a restore.
+	// The changed argument already lists every requested topic, because Watcher.Take returns all of
+	// them on its first call, and again after a restore.
 	return changed, nil
 }
 
@@ -263,8 +263,8 @@ func appendIndex(b []byte, index uint64) []byte {
 // only have been paused, in which case the replica catches up a moment later.
 const staleRecheck = 250 * time.Millisecond
 
-// staleness decides when a stream must end because its replica is stale. If the replica was already
-// stale when the stream started, the stream continues, unless the client set a limit. Ending such a
+// staleness decides when a stream must end because its replica is stale. A stream that starts on an
+// already stale replica may continue, unless the client set its own staleness limit. Ending such a
 // stream would make clients reconnect in a loop while no replica is fresh.
 type staleness struct {
 	limit time.Duration

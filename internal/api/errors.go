@@ -75,8 +75,8 @@ var (
 
 // These errors are returned when restoring a backup.
 var (
-	// ErrBadBackup means that the file is invalid. ErrBadBackup accompanies an error from the snapfile
-	// or fsm package.
+	// ErrBadBackup means that the file is invalid. It is wrapped together with the underlying error
+	// from the snapfile or fsm package.
 	ErrBadBackup = &Error{http.StatusBadRequest, "BAD_SNAPSHOT", "nothing was restored"}
 	// ErrForeignBackup means that the file was saved from another cluster.
 	ErrForeignBackup = &Error{http.StatusConflict, "FOREIGN_SNAPSHOT",

@@ -10,7 +10,8 @@ type RestoreReport struct {
 	// Removed lists the topics and channels that the restore removed, sorted by topic. A removed
 	// topic is listed after its channels.
 	Removed []RegistryName `json:"removed,omitempty"`
-	// OverLimits describes each limit of the replica that the restored registry exceeds.
+	// OverLimits describes each of the replica's limits that the registry exceeds after the
+	// restore.
 	OverLimits []string `json:"over_limits,omitempty"`
 }
 

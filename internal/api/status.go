@@ -53,8 +53,8 @@ type Status struct {
 	Addresses   Addresses      `json:"addresses"`
 	Registry    RegistryStatus `json:"registry"`
 	Members     []Member       `json:"members"`
-	// Replaces lists the HTTP addresses of nsqlookupds that are still running. Each is on a machine
-	// that is named in -join but has not joined the cluster yet.
+	// Replaces lists the HTTP addresses of the nsqlookupds that still have to be replaced by
+	// replicas. Each runs on a machine that is named in -join but has not joined the cluster yet.
 	Replaces []string `json:"replaces,omitempty"`
 	Verdict
 }
@@ -151,9 +151,9 @@ type RegistryStatus struct {
 	// release 0.2.0, which knows the field only by that name.
 	EntryFormat uint64 `json:"entry_format,omitzero"`
 	LogLevel    uint64 `json:"log_level"`
-	// WithoutChannels counts the nsqds whose latest request to this replica for a new topic's
-	// channels failed. Such a request fails if the nsqd cannot follow a redirect to HTTPS or lacks
-	// read permission.
+	// WithoutChannels counts the nsqds that could not fetch a new topic's channels from this
+	// replica on their latest attempt. The attempt fails if the nsqd cannot follow a redirect to
+	// HTTPS or lacks read permission.
 	WithoutChannels int `json:"nsqds_without_channels"`
 	// Conflicts lists each address that is advertised by nsqds on more than one machine. Consumers
 	// reach only one nsqd per address.
@@ -199,7 +199,8 @@ type Member struct {
 	LogLevel    uint64 `json:"log_level"`
 	// GoneMS is how long the member has been unresponsive, or 0 if it is alive.
 	GoneMS int64 `json:"gone_ms"`
-	// Leaving reports that the member is leaving, or has left and is waiting to be told to join.
+	// Leaving reports that the member is leaving the cluster, or has left and is waiting for an
+	// operator to join it to a cluster again.
 	Leaving   bool      `json:"leaving"`
 	Addresses Addresses `json:"addresses"`
 

@@ -127,9 +127,9 @@ func (e *Entry) rank() int {
 	return 3
 }
 
-// May returns nil if the caller has the permission for all of the given topics. If not, the error
-// is normally a ForbiddenError. It is an UnauthorizedError if the caller lacks the permission
-// altogether and has presented no known token or certificate.
+// May returns nil if the caller has the permission for all of the given topics. It returns an
+// UnauthorizedError if none of the caller's entries grants the permission and the caller has
+// presented no known token or certificate. Every other denial is a ForbiddenError.
 func (c Caller) May(permission string, topics ...string) error {
 	if !slices.ContainsFunc(c.entries, func(e *Entry) bool { return slices.Contains(e.May, permission) }) {
 		text := fmt.Sprintf("%s lacks the %s permission", c, permission)

@@ -197,9 +197,10 @@ func (e *Entry) prepare() (problems []string) {
 	return problems
 }
 
-// patterns is like the items function, but for topic patterns. An element that cannot match any
-// topic is kept unchanged, because changing it could grant access. Splitting "{a,b,c}-*" would
-// grant topic b, and dropping "" could leave an empty list, which grants all topics.
+// patterns splits a list of topic patterns, as the items function does for other lists. An element
+// that cannot match any topic is kept unchanged, because changing it could grant access. Splitting
+// "{a,b,c}-*" would grant access to topic b, and dropping "" could leave an empty list, which
+// grants access to all topics.
 func patterns(topics []string) []string {
 	var all []string
 	for _, text := range topics {

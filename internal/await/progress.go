@@ -46,7 +46,7 @@ func (p *Progress) Wait(ctx context.Context, at uint64) error {
 	}
 }
 
-// until returns nil if the value has reached the target. If it has not, until returns a channel
+// The until method returns nil if the value has reached the target. Otherwise it returns a channel
 // that is closed by the next call to Set.
 func (p *Progress) until(at uint64) <-chan struct{} {
 	if p.Load() >= at {

@@ -7,7 +7,8 @@ import (
 
 // Tick calls f every period until ctx is canceled, and passes it the time since the previous call.
 // That time is capped at two periods, so that a pause of this process does not expire the caller's
-// timeouts. Silence during a pause means nothing, because no message can arrive then.
+// timeouts. A paused process cannot receive messages, so their absence does not mean that a peer
+// has failed.
 func Tick(ctx context.Context, period time.Duration, f func(step time.Duration)) {
 	t := time.NewTicker(period)
 	defer t.Stop()

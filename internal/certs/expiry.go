@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// warnBefore lists the remaining lifetimes at which a warning is due. The first element, one
-// nanosecond, stands for the expiry itself.
+// warnBefore lists how long before a certificate's expiry each warning is due. The first element,
+// one nanosecond, stands for the expiry itself.
 var warnBefore = []time.Duration{1, 24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
 // Expiry produces a warning 30 days, 7 days and one day before a certificate expires, and a last

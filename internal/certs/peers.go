@@ -90,9 +90,9 @@ func (p *Peers) Client() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		RootCAs:    now.ClientCAs,
 		ServerName: p.role,
-		// Use a callback instead of the Certificates field. With the field, crypto/tls sends no
-		// certificate unless the server trusts the certificate's CA, and the server then cannot
-		// report what is wrong with the certificate.
+		// Use a callback instead of the Certificates field. With the field, crypto/tls withholds a
+		// certificate whose CA the server does not trust, so the server could not report what is
+		// wrong with it.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &now.Certificates[0], nil
 		},

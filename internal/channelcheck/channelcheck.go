@@ -43,9 +43,8 @@ type Config struct {
 	// block.
 	SharedName func() bool
 
-	// Registry returns a function that lists a topic's channels. The lists reflect the registry at
-	// the time of the call to Registry, or later. If Registry is nil, no channels are created on
-	// nsqds.
+	// Registry returns a function that lists a topic's channels. The lists include every change
+	// made before Registry was called. If Registry is nil, no channels are created on nsqds.
 	Registry func(context.Context) (channels func(topic string) []string, err error)
 	// TLS holds the files for connecting to nsqds that require TLS. See nsqdapi.NewHTTP.
 	TLS  certs.Files

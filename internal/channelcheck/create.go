@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// settleTime is the delay from an nsqd's last REGISTER for a topic until the topic's channels
-	// are compared with the registry. An nsqd registers channels one at a time and waits at most a
-	// second for each response, so it has finished by then.
+	// settleTime is how long to wait after an nsqd's last REGISTER for a topic before comparing the
+	// topic's channels with the registry. An nsqd registers channels one at a time and waits at
+	// most a second for each response, so a second without a REGISTER means that it has finished.
 	settleTime = time.Second
 	// retryTime is the delay before retrying a failed request to an nsqd.
 	retryTime = 15 * time.Second
@@ -128,8 +128,9 @@ func (s *session) note(topic, channel string) {
 	}
 }
 
-// Unregister forwards the call but still counts the channel as registered. Otherwise a channel that
-// was deleted on the nsqd would be created again.
+// Unregister forwards the call to the wrapped session. It keeps the channel in the list of
+// registered channels, because otherwise a channel that was deleted on the nsqd would look missing
+// and be created again.
 func (s *session) Unregister(topic, channel string) (pending bool, err error) {
 	if channel == "" {
 		s.mu.Lock()

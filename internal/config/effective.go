@@ -9,7 +9,8 @@ import (
 )
 
 // Effective returns the settings as a -config file, noting the source of each. Settings that were
-// not given are commented out, so that a machine with other defaults keeps its own.
+// not given are commented out, so that copying the file to another machine does not override that
+// machine's defaults.
 func (c *Config) Effective() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# The settings of %s and the source of each. Commented-out lines show defaults.\n",

@@ -14,9 +14,9 @@ type option struct {
 	field field
 	// preset is the default, written as on a command line. If it is empty, the default is the zero value.
 	preset string
-	// The computed field describes a default that depends on the machine or on other settings. An empty
-	// string in the file selects that default, because nsqlookupd's example file sets such an option to
-	// "".
+	// The computed field describes a default that depends on the machine or on other settings. Setting
+	// such an option to "" in the file selects that default, because nsqlookupd's example file uses ""
+	// in the same way.
 	computed string
 	// The check function validates the value in isolation, and may be nil. Combinations of settings
 	// are checked by Validate.

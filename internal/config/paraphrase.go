@@ -18,9 +18,10 @@ func (p *parser) paraphrasedBy(name string) []option {
 	return p.protectionsLike(name)
 }
 
-// renamedBy returns the settings that consist of the same words as the given name, ignoring
-// synonyms, word order and filler words. Examples of such names are auth_path, allowed_nsqds and
-// connection_limit. A name also matches if it consists of the first two or more words of a setting.
+// renamedBy returns the settings that consist of the same words as the given name, ignoring word
+// order and filler words and treating synonyms as equal. Examples of such names are auth_path,
+// allowed_nsqds and connection_limit. A name also matches a longer setting if it consists of that
+// setting's leading words, and has at least two words.
 func (p *parser) renamedBy(name string) []option {
 	words := canonicalWords(name)
 	var matches []option
@@ -40,8 +41,9 @@ func (p *parser) renamedBy(name string) []option {
 }
 
 // protectionsLike returns the security settings that share the most words with the given name. It
-// considers only names about authentication, TLS, gossip or allowed networks. Names with a foreign
-// prefix, such as db_ssl_mode, and the settings of NSQ's other programs match nothing.
+// considers only names about authentication, TLS, gossip or allowed networks. It returns nothing
+// for a name whose prefix suggests another program, such as db_ssl_mode, or for a setting of nsqd
+// or nsqadmin.
 func (p *parser) protectionsLike(name string) []option {
 	words := canonicalWords(name)
 	at := slices.IndexFunc(words, func(word string) bool { return slices.Contains(protectionWords, word) })
@@ -80,9 +82,9 @@ func (o option) protects() bool {
 var (
 	protectionWords = []string{"auth", "tls", "allow", "gossip", "cert", "ca", "key"}
 
-	// foreignTerms are other servers' names for our security settings. Only a whole term matches,
-	// because its individual words, such as "user" or "access", may be common in unrelated
-	// variables.
+	// foreignTerms are the names that other servers use for our security settings. A term must
+	// match in full, because its individual words, such as "user" or "access", may be common in
+	// unrelated variables.
 	foreignTerms = map[string]string{
 		"tokens-file":   "auth-file",
 		"users-file":    "auth-file",
@@ -96,8 +98,8 @@ var (
 	// fillerWords add nothing to the name of a setting.
 	fillerWords = []string{program, "file", "address", "list", "mode", "enable", "use", "network", "to", "from"}
 
-	// qualifierWords are harmless prefixes of a security term. Any other prefix suggests that the
-	// name belongs to another program.
+	// qualifierWords may precede a security word in a name, as "client" does in client_tls. Any
+	// other prefix suggests that the name belongs to another program.
 	qualifierWords = []string{
 		"http", "tcp", "client", "server", "cluster", "raft", "peer", "nsqd",
 		"require", "verify", "security", "root", "private", "ip",

@@ -50,9 +50,9 @@ func (p *parser) usesPathOf(o option, s slip) bool {
 }
 
 // supersedes reports whether a probable misspelling can be ignored because the correctly spelled
-// setting was given too. There is one exception: a security setting that was merely set to its
-// default, such as auth_file = "" from a template. In that case the misspelling is ignored only if
-// both spellings have the same value.
+// setting was given too. The rule is stricter for a security setting that was set to its default,
+// such as auth_file = "" from a template: the misspelling is then ignored only if both spellings
+// have the same value.
 func (p *parser) supersedes(o option, s slip) bool {
 	if !p.given.Given(o.name) {
 		return false
@@ -83,8 +83,9 @@ func (p *parser) checkPrefix(key, value string) {
 }
 
 // checkStrayWords rejects positional arguments that were meant to set one of raftlookupd's own
-// settings. Other positional arguments are ignored, as in nsqlookupd. The mistake is reported even
-// if the setting is given elsewhere, because the command line would have overridden that value.
+// settings. Other positional arguments are ignored, as in nsqlookupd. The argument is rejected even
+// if the setting is given elsewhere, because a correctly written flag would have overridden that
+// value.
 func (p *parser) checkStrayWords(words []string) {
 	for _, word := range words {
 		for _, field := range strings.Fields(word) {

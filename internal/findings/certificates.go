@@ -11,9 +11,10 @@ import (
 const (
 	// RenewBefore is how long before its expiry a long-lived certificate is due for renewal.
 	RenewBefore = 30 * 24 * time.Hour
-	// renewFraction limits RenewBefore to an eighth of a certificate's lifetime. By default,
-	// cert-manager renews when a third is left, so it acts before any finding appears.
-	// deploy/monitoring/rules.yaml uses the same numbers.
+	// renewFraction shortens the renewal period of a short-lived certificate from RenewBefore to
+	// the last eighth of its lifetime. By default, cert-manager renews when a third of the lifetime
+	// is left, so it acts before any finding appears. deploy/monitoring/rules.yaml uses the same
+	// numbers.
 	renewFraction = 8
 )
 
@@ -81,8 +82,8 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 	for _, m := range c.members {
 		until := m.ClusterTLS.Until
 		if seenExpired[m.ID] && (until.IsZero() || until.After(c.Now)) {
-			// The reported expiry is out of date, because another replica has seen the certificate
-			// as expired.
+			// Another replica has rejected the certificate as expired, so the expiry time that its
+			// owner reported must be out of date.
 			until = c.Now
 		}
 		report, responds := c.Reports[m.ID]

@@ -143,8 +143,8 @@ func (c *checker) checkConditions() {
 		explained := c.explained[m.ID]
 		for _, condition := range c.Reports[m.ID].Conditions {
 			if explained && (condition.Kind == RestartBlocked || condition.Kind == RepeatedErrors) {
-				// These are probably symptoms of a cause that is already reported, such as an
-				// expired certificate or a full disk.
+				// These two kinds of condition are probably symptoms of a cause that is already
+				// reported, such as an expired certificate or a full disk.
 				continue
 			}
 			c.explained[m.ID] = c.explained[m.ID] || condition.RootCause

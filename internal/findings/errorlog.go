@@ -19,8 +19,9 @@ const (
 	// minErrorSpan.
 	minErrorCount = 3
 	minErrorSpan  = 10 * time.Second
-	// maxErrorGap is the longest pause within one series of errors. Rate-limited messages are
-	// logged once a minute, and Raft retries a snapshot every two to four minutes.
+	// maxErrorGap is the longest time between two errors of the same series. It must exceed the
+	// intervals at which errors recur: rate-limited messages are logged once a minute, and Raft
+	// retries a snapshot every two to four minutes.
 	maxErrorGap = 5 * time.Minute
 	// minErrorLinger is the minimum time for which a series is reported after its last error.
 	minErrorLinger = 15 * time.Second
@@ -30,7 +31,8 @@ const (
 	maxErrorText = 200
 )
 
-// digits matches the addresses, ports and counts that vary between lines about the same error.
+// digits matches the numbers, such as addresses, ports and counts, that differ between log lines
+// for the same error.
 var digits = regexp.MustCompile(`[0-9]+`)
 
 // ErrorLog watches a replica's log for errors that repeat, so that a fault is reported even if no

@@ -24,7 +24,8 @@ type Facts struct {
 	Closed string
 	// Registry lists the nsqds, topics and channels that may need attention.
 	Registry Registry
-	// HasLeader records, by replica ID, whether each replica that belongs to a cluster has a leader.
+	// HasLeader records, by replica ID, whether each replica has a leader. It omits replicas that do
+	// not belong to a cluster.
 	HasLeader map[string]bool
 }
 

@@ -13,16 +13,17 @@ const (
 	// long. Votes and a new leader's first entry must be written to disk, so such a replica needs
 	// seconds to win an election, if it can win at all.
 	HangingWrite = time.Second
-	// FarBehind is the lag, in log entries, at which a voter cannot stand in for another one.
+	// FarBehind is the lag, in log entries, at which a voter is too far behind to be counted on for
+	// a quorum when another voter stops.
 	FarBehind = 1000
 	// Overdue is the value of Fitness.CannotLead for a replica that has just stopped responding. It
-	// is too early to report a finding about that replica, but the cluster must not rely on it
-	// while another replica is stopped.
+	// is too early to report a finding about that replica, but it must not be counted on when
+	// deciding whether another replica can be stopped safely.
 	Overdue = "has just stopped responding"
 )
 
-// CannotLead returns why a voter could not win an election in time, or "" if it could. A voter that
-// cannot lead does not count toward the quorum that must remain when another voter is stopped.
+// CannotLead returns the reason why a voter could not win an election in time, or "" if it could.
+// Such a voter is not counted when checking that a quorum would remain after another voter stops.
 func CannotLead(m api.Member) string {
 	switch {
 	case m.Health != "" && m.Health != api.HealthHealthy:

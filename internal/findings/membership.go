@@ -88,8 +88,8 @@ func (c *checker) checkUnknownReplicas() {
 	}
 	switch s := &c.Status; {
 	case len(foreign) == 0 || c.leader == "":
-		// There is nothing to report here. If this cluster has no leader, checkSplitBrain reports
-		// the other cluster.
+		// Either there is no other cluster to report, or this cluster has no leader. The second
+		// case is left to checkSplitBrain.
 	case s.WaitingFor != "" && s.Leader == s.Name:
 		// This replica is a cluster of one, although its -join names other replicas.
 		do := "to move " + s.Name + " into the other cluster, run this on " + s.Name +

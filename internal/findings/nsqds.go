@@ -10,13 +10,14 @@ import (
 )
 
 const (
-	// GoneFor is how long an offline nsqd is reported if it was the last nsqd to hold some topic.
+	// GoneFor is how long a finding keeps listing an offline nsqd whose loss left a topic without
+	// any nsqd.
 	GoneFor = 24 * time.Hour
-	// GoneBriefly is how long any other offline nsqd is reported.
+	// GoneBriefly is how long a finding keeps listing any other offline nsqd.
 	GoneBriefly = time.Hour
 
-	// nsqdRestartGrace is how long an nsqd may be offline before that is reported. A restart takes a
-	// second or two.
+	// nsqdRestartGrace is how long an nsqd may be offline before a finding lists it. A restart takes
+	// a second or two.
 	nsqdRestartGrace = 3 * time.Second
 	// maxNsqdFindings limits how many nsqds get a separate finding for the same fault.
 	maxNsqdFindings = 10
@@ -54,8 +55,9 @@ type WrongNsqd struct {
 	Fault string
 }
 
-// MentionsNsqds reports whether a finding may name nsqds, clients or files. A client with access to
-// only some topics sees such a finding only if the finding is about those topics.
+// MentionsNsqds reports whether a finding's text may contain the names of nsqds, clients or files.
+// Such a finding is hidden from a client whose access is restricted to certain topics, unless the
+// finding is about those topics.
 func MentionsNsqds(f api.Finding) bool {
 	return slices.Contains([]string{NsqdGone, NsqdAddress, TLSHandshakes, RepeatedErrors, RestartBlocked}, f.Kind)
 }

@@ -216,7 +216,8 @@ func readLogAdvice(name string) string {
 	return "read the log on " + name + ": `journalctl -u raftlookupd -n 50`"
 }
 
-// leaderCheckAdvice is the step before a reset, which is safe only if there is a cluster to resync from.
+// leaderCheckAdvice tells the operator to check for a leader before resetting a replica. A reset is safe
+// only if there is a cluster to resync from.
 const leaderCheckAdvice = "first run this on another replica to check that it has a leader: `lookupctl members`"
 
 // checkedResetAdvice is the advice for a fault that only a reset can repair.

@@ -145,10 +145,10 @@ func (c *checker) checkAddresses() {
 	}
 }
 
-// isSharedName reports whether an address that several replicas advertise belongs to a load balancer
-// or Service for clients. The result is false if replicas also use the address to reach each other.
-// It is also false if the address names the machine of exactly one replica, as happens when a
-// configuration file is copied.
+// isSharedName reports whether an address, which several replicas advertise, belongs to a load
+// balancer or Kubernetes Service for clients. The result is false if replicas also use the address
+// to reach each other. It is also false if the address names the machine of exactly one replica, as
+// happens when a configuration file is copied.
 func (c *checker) isSharedName(address string) bool {
 	owners := 0
 	for _, m := range c.members {

@@ -7,9 +7,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Stray is a former member of the reporting replica's cluster. The stray now runs under the same ID
-// in another cluster. Only "raftlookupd recover" moves an ID to another cluster, so an unrelated
-// cluster that merely reuses an address is never mistaken for a stray.
+// Stray is a replica that used to be in the same cluster as the replica that reports it, and now
+// runs under the same ID in another cluster. Only "raftlookupd recover" moves an ID to another
+// cluster, so an unrelated cluster that merely reuses an address is never mistaken for a stray.
 type Stray struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`

@@ -58,8 +58,8 @@ func (c *checker) checkIdleTopics() {
 	})
 }
 
-// checkUnheldChannels reports channels that exist in the registry but on no nsqd. From now on,
-// every nsqd that creates the topic will also create these channels.
+// checkUnheldChannels reports channels that exist in the registry but not on any nsqd. They matter
+// because any nsqd that later creates their topic will create them too.
 func (c *checker) checkUnheldChannels() {
 	var deleted, declared []UnheldChannel
 	for _, channel := range c.Registry.Unheld {

@@ -43,8 +43,8 @@ func trackingKey(f api.Finding) string {
 }
 
 // Date records the current findings and fills in their Since fields. A Since field that is already
-// set is normally kept. However, if it is within flapWindow of the recorded time, the recorded time
-// is used, so that rounding does not make the time jitter.
+// set is kept, unless it is within flapWindow of the Since that was recorded for the finding
+// earlier. The earlier value is then reused, so that rounding does not make Since jitter.
 func (t *Tracker) Date(now time.Time, found []api.Finding) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -105,8 +105,8 @@ type ring struct {
 	next    int
 }
 
-// numbered gives a record a sequence number, because the index cannot order the records of a single
-// log entry.
+// numbered is a record with a sequence number. Record.Index alone cannot order records, because one
+// log entry may produce several.
 type numbered struct {
 	Record
 	number uint64

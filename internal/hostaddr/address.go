@@ -112,8 +112,8 @@ func preferIPv4(ipv4, ipv6 AddressFacts) AddressFacts {
 	return ipv4
 }
 
-// connectivity ranks how strong the evidence is that other replicas can reach the address returned
-// by Choose.
+// connectivity returns a score from 0 to 3. The higher it is, the more likely other replicas can
+// reach the address that Choose returns.
 func (f AddressFacts) connectivity() int {
 	switch {
 	case slices.ContainsFunc(f.ToOthers, Reachable):

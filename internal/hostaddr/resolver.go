@@ -22,8 +22,8 @@ const (
 	ownWait = 500 * time.Millisecond
 	// maxNames bounds the number of hosts that a Resolver caches. A cluster has far fewer.
 	maxNames = 256
-	// ownSuffix is appended to a host name to form a cache key. That key holds the host's addresses
-	// that were on this machine.
+	// ownSuffix is appended to a host name to form a second cache key. The entry under that key
+	// lists which of the host's addresses belonged to this machine when the name was resolved.
 	ownSuffix = "/own"
 )
 
@@ -148,8 +148,8 @@ func (r *Resolver) LookUpOwn(ctx context.Context, host string) []netip.Addr {
 	ips := LookUp(ctx, r.host, host)
 	isOwn := func(ip netip.Addr) bool { return IsOwn(r.host, ip) }
 	if len(r.Good(host+ownSuffix)) > 0 && !slices.ContainsFunc(earlier, isOwn) {
-		// The cached addresses once belonged to this machine but no longer do, so discard them.
-		// They are not the outer addresses of a NAT.
+		// The cached addresses used to be on a local interface, so they cannot be the external
+		// addresses of a NAT. This machine no longer has them, so discard them.
 		earlier = nil
 	}
 	if len(ips) == 0 || (!slices.ContainsFunc(ips, isOwn) && slices.ContainsFunc(earlier, isOwn)) {

@@ -69,8 +69,8 @@ func isRoutine(msg string, args []any) bool {
 		"rejecting vote request since we have a leader",
 		"rejecting vote request since our last term is greater",
 		"rejecting vote request since our last index is greater":
-		// Replicas that start together campaign together, and all but one must lose. A replica that
-		// has really lost its leader logs its own warning.
+		// When replicas start together, they all become candidates, so rejected votes are expected.
+		// A replica that has really lost its leader logs its own warning.
 		return true
 	case "clearing log suffix", "previous log term mis-match":
 		// A leader that stops may leave uncommitted entries behind, which the next leader overwrites.

@@ -30,8 +30,8 @@ func memoryLimit(root fs.FS) int64 {
 		} else if fields[1] != "" {
 			continue
 		}
-		// The limits of parent groups apply too. Inside a container, the path may be the host's, in
-		// which case only the root group exists.
+		// The limits of parent groups apply too. Inside a container, the path may refer to the
+		// host's cgroup hierarchy, in which case only the root group is found.
 		for group := path.Join("/", fields[2]); ; group = path.Dir(group) {
 			text, _ := fs.ReadFile(root, path.Join(dir, group, file))
 			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {

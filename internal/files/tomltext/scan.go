@@ -9,8 +9,8 @@ type scanner struct {
 	line int
 	// The beyond field is the line at which a limit was exceeded, or 0.
 	beyond int
-	// paths is the memory used by the paths of all keys, including the tables that dotted keys
-	// imply.
+	// paths is the memory used by the full paths of all keys, and of the tables that are implied by
+	// dotted keys such as a.b.c.
 	paths int
 
 	// table is the memory used by the path of the current [table].

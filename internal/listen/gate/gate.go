@@ -20,8 +20,8 @@ const (
 	// meanwhile.
 	answerTimeout = 10 * time.Millisecond
 	// maxSilent limits the number of silent connections: those that come from outside the allowed
-	// networks but have sent no data yet. They stay open so that the TCP health checks of load
-	// balancers pass.
+	// networks but have sent no data yet. They are kept open so that a load balancer's TCP health
+	// check succeeds.
 	maxSilent = 16
 )
 
@@ -55,8 +55,8 @@ type Gate struct {
 	open int
 	// The from map counts the open connections of each address.
 	from map[netip.Addr]int
-	// silent counts the connections that will be rejected at their first byte. They are not
-	// included in the open and from counts.
+	// silent counts the connections that will be rejected when they send their first byte. They are
+	// not counted in Gate.open or Gate.from.
 	silent int
 }
 

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// steps is the number of ticks into which AfterFunc divides its duration. A pause counts as at most
-// two ticks.
+// steps is the number of ticks into which AfterFunc divides its duration. However long the process
+// is paused, the pause uses up at most two of these ticks.
 const steps = 10
 
 // AfterFunc is like time.AfterFunc, but does not count time during which the process was paused,

@@ -10,11 +10,11 @@ import (
 
 const (
 	// Limit is the longest gap between two clock readings that does not count as a pause. It must
-	// be well below nsqd's one-second response timeout, but above the 400 ms for which a goroutine
-	// can wait for a CPU on a busy machine (load 20 on 2 cores).
+	// be well below nsqd's one-second response timeout, but above the scheduling delay on a busy
+	// machine, which can reach 400 ms at a load average of 20 on 2 cores.
 	Limit = 600 * time.Millisecond
 	// beat is the interval at which a Watch reads the clocks. A pause longer than Limit is always
-	// detected. A pause that is shorter than Limit by more than one beat is never detected.
+	// detected, and a pause shorter than Limit minus beat never is.
 	beat = 100 * time.Millisecond
 )
 
@@ -69,8 +69,8 @@ func (w *Watch) beat() {
 	}
 }
 
-// Since reports whether a pause overlapped the time from t until now. After SIGCONT, the caller may be scheduled
-// before Run is. Since therefore also detects a pause that Run has not noticed yet.
+// Since reports whether the process was paused at any time between t and now. It also detects a pause that Run
+// has not noticed yet, because after SIGCONT the caller's goroutine may resume first.
 func (w *Watch) Since(t time.Time) bool {
 	if w == nil {
 		return false
