@@ -125,7 +125,8 @@ func (c *Client) roundTrip(
 	return errors.Join(read(response), response.Body.Close())
 }
 
-// dial connects to the replica. It fails if another machine has taken the address over during the handshake.
+// dial connects to the replica. It fails if the replica's IP address was reassigned to another machine
+// during the handshake.
 func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := c.from.DialContext(ctx, network, address)
 	if err == nil && !c.replica.Machine.Owns(conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()) {

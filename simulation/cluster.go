@@ -22,7 +22,8 @@ func (w *World) AddCluster(prefix string, size int, flags ...string) Cluster {
 		names = append(names, fmt.Sprint(prefix, i+1))
 	}
 	flags = append([]string{fmt.Sprint("-bootstrap-expect=", size)}, flags...)
-	if size > 1 { // With -join, a single replica would wait for another one to respond.
+	// Omit -join for a single replica, which would wait for a peer to respond.
+	if size > 1 {
 		flags = append([]string{"-join=" + strings.Join(names, ",")}, flags...)
 	}
 	var c Cluster

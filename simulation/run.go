@@ -67,7 +67,8 @@ func Try(t *testing.T, seed uint64, body func(*World)) Result {
 		})
 	}()
 	if err := watchdog.watch(done); err != nil {
-		log.fail(err.Error()) // A bubble cannot be killed, so its goroutines stay behind.
+		// The goroutines of a synctest bubble cannot be killed, so they are leaked.
+		log.fail(err.Error())
 	}
 	return log.result()
 }

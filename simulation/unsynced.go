@@ -70,8 +70,8 @@ func (d *durable) synced(path string) {
 	}
 }
 
-// revert undoes the writes that are not durable. It modifies the copy of the directory at the given
-// path.
+// revert undoes the writes that are not durable. It works on a copy of the data path, whose
+// location is the argument.
 func (d *durable) revert(image string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

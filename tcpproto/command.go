@@ -84,7 +84,7 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 func names(command string, params []byte) (topic, channel string, perr *protocolError) {
 	first, rest := cut(params)
 	second, _ := cut(rest)
-	// Use one allocation for both names, without the ignored remainder.
+	// Copy both names in one allocation, leaving out any text after the channel.
 	topic, channel, _ = strings.Cut(string(params[:min(len(first)+1+len(second), len(params))]), " ")
 	if !fsm.ValidName(topic) {
 		return "", "", fatal(codeBadTopic, command+" topic name '"+topic+"' is not valid", nil)

@@ -58,8 +58,8 @@ type endFacts struct {
 	// eof is set if the client closed the connection cleanly.
 	eof  bool
 	last responseKind
-	// paused is set if the process was paused at any time since the last response that the client
-	// is known to have received.
+	// paused is set if this process was paused at any time after writing the last response that the
+	// client is known to have received.
 	paused bool
 	// unread is set if the last response was not acknowledged, or a reset followed it.
 	unread bool
@@ -102,8 +102,8 @@ const (
 // the client may have timed out.
 type responseLog struct {
 	// confirmed is when the second-to-last response was written. The client must have received that
-	// response in time, because an nsqd sends one command at a time and this one has since sent
-	// another command.
+	// response in time, because an nsqd sends one command at a time and the client has since sent
+	// its next command.
 	confirmed time.Time
 	// written is when the last response was written.
 	written time.Time
@@ -116,8 +116,8 @@ func newResponseLog(accepted time.Time) responseLog {
 }
 
 // wrote records a response. The first two arguments are the times when the command was read and
-// when the response was written. The late argument is the response time at which a response counts
-// as late.
+// when the response was written. The response counts as late if it took at least the duration in
+// the third argument.
 func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending bool) {
 	l.confirmed = l.written
 	l.written = now

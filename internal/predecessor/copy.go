@@ -22,7 +22,7 @@ import (
 const (
 	// parallelReads bounds the requests to one nsqlookupd, which also serves its clients.
 	parallelReads = 8
-	// parallelWrites is the maximum number of changes that may await their commit at the same time.
+	// parallelWrites is the maximum number of uncommitted changes that a copy may have in flight.
 	parallelWrites = 256
 	readTimeout    = 20 * time.Second
 	retryInterval  = time.Second
@@ -35,8 +35,8 @@ const (
 	failureLifetime = 24 * time.Hour
 )
 
-// errReplaced is the cause with which a copy's reads are canceled when the source nsqlookupd has
-// been replaced.
+// errReplaced is the cancellation cause of a copy's reads once the source nsqlookupd has been
+// replaced.
 var errReplaced = errors.New("the nsqlookupd was replaced before the copy finished")
 
 // copier copies the topics and channels of one nsqlookupd into the cluster. Without the copy,
@@ -73,8 +73,8 @@ type topic struct {
 	channels []string
 }
 
-// run copies until it is done or ctx is canceled. The second context governs only the reads. That
-// context is derived from ctx, and is canceled with errReplaced once the source nsqlookupd is
+// run copies until it is done or ctx is canceled. Reads from the source nsqlookupd use a second
+// context, which is derived from ctx and is canceled with errReplaced once the source is
 // permanently gone.
 func (c *copier) run(ctx, reading context.Context) {
 	c.log.Info("copying the topics and channels of an nsqlookupd", "from", c.source)

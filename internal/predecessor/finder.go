@@ -113,7 +113,7 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 	var info struct {
 		Version     string `json:"version"`
 		Raftlookupd string `json:"raftlookupd_version"`
-		// Data wraps the response of nsqlookupd before 1.0.
+		// Before version 1.0, nsqlookupd nests its response under "data".
 		Data struct {
 			Version string `json:"version"`
 		} `json:"data"`

@@ -199,8 +199,8 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 }
 
 // survey probes the other machines. If no replica is missing from the cluster, survey returns no
-// machines and sends no requests. The second result reports whether another cluster has seen an
-// nsqlookupd on this machine and is waiting for the replica that replaces that nsqlookupd to join.
+// machines and sends no requests. The second result reports whether another cluster expects this
+// replica to join it, because that cluster saw an nsqlookupd on this machine.
 func (m *Migration) survey(ctx context.Context, cluster Cluster) (machines []machine, superseded bool) {
 	members := cluster.Members()
 	if len(members)+1 >= max(m.expect, len(m.finder.Hosts), 2) {

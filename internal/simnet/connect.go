@@ -93,8 +93,8 @@ func (l *listener) unbind() {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) }
 
-// dialTCP connects to one address. The remaining argument counts the addresses that are left to try, including this
-// one. The time until ctx's deadline is divided equally among these addresses.
+// dialTCP connects to one address. The argument named remaining is the number of addresses left to try, including
+// this one. The time until ctx's deadline is divided equally among these addresses.
 func (p *Process) dialTCP(ctx context.Context, to netip.AddrPort, remaining int) (net.Conn, error) {
 	if deadline, ok := ctx.Deadline(); ok && remaining > 1 {
 		var cancel context.CancelFunc
@@ -117,7 +117,7 @@ func (p *Process) dialTCP(ctx context.Context, to netip.AddrPort, remaining int)
 		return nil, os.NewSyscallError("connect", syscall.ENETUNREACH)
 	}
 	syn := packet{from: netip.AddrPortFrom(from, m.ephemeralPort()), to: to}
-	// server is set when the response to a SYN has arrived.
+	// server is nil until the response to a SYN arrives, and is then the machine that responded.
 	var server *Machine
 	handshake := func(receiver *Machine) {
 		n.send(receiver, syn.reply(), func(*Machine) {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// DNSState is how DNS treats the queries of one machine.
+// DNSState determines how the simulated DNS responds to one machine's queries.
 type DNSState int
 
 const (

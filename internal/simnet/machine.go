@@ -160,8 +160,8 @@ func loopbackFor(ip netip.Addr) netip.Addr {
 	return netip.IPv6Loopback()
 }
 
-// wildcard is the address of a socket that listens on every interface. As in the net package, 0.0.0.0 is an
-// equivalent address.
+// wildcard is the address of a socket that listens on every interface. As in the net package, listening on
+// 0.0.0.0 has the same effect.
 var wildcard = netip.IPv6Unspecified()
 
 // ephemeralPort returns the next port of Linux's default range.

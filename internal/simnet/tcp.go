@@ -27,8 +27,8 @@ const (
 // acknowledgment cannot get through at all, the sender stalls. It later starts again from the first unacknowledged
 // byte.
 type sender struct {
-	// unacked holds the bytes that have been written but not acknowledged. Its first byte is at the
-	// position in the acked field.
+	// unacked holds the bytes that have been written but not acknowledged. The acked field is the
+	// stream position of the first of these bytes.
 	unacked []byte
 	acked   int
 	// next is the position of the next byte to transmit.

@@ -45,8 +45,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 	return f, nil
 }
 
-// The first method reads and checks the first line, which holds the magic string and the format
-// number.
+// The method named first reads and checks the file's first line, which holds the magic string and
+// the format number.
 func (f *Reader) first() error {
 	line, err := f.line(maxFirst)
 	if err != nil && !errors.Is(err, ErrDamaged) {

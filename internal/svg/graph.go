@@ -107,7 +107,7 @@ func niceStep(length, parts float64, binary bool) float64 {
 func color(i int) string { return "c" + strconv.Itoa(i%colors) }
 
 // Legend draws the curves' names, wrapped to the given width, and returns the legend's height. The
-// last line of the legend is just above the y coordinate in the bottom argument.
+// bottom argument is the y coordinate of the legend's lower edge.
 func (c *Canvas) Legend(x, bottom, width float64, curves []Curve) float64 {
 	const line, letter, key, between = 16.0, 5.9, 14.0, 10.0
 	type place struct{ x, line float64 }

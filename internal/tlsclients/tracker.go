@@ -17,8 +17,8 @@ const (
 	// PlainRetention is how long a plain client is reported after its last request.
 	PlainRetention = 24 * time.Hour
 
-	// MaxPlain is the number of plain clients in a report. Reports travel between replicas in
-	// messages of limited size.
+	// MaxPlain is the maximum number of plain HTTP clients in a report. It is small because
+	// replicas exchange reports in messages of limited size.
 	MaxPlain = 10
 
 	// failureRetention is how long a client's failures are reported after its last failure. This
@@ -61,7 +61,8 @@ type failures struct {
 }
 
 // RecordPlain records a request that was served without TLS. A client stays recorded even if a TLS
-// request later arrives from its address, because several programs on one machine may look alike.
+// request later arrives from its address, because the TLS request may come from another program on
+// the same machine.
 func (t *Tracker) RecordPlain(r *http.Request) {
 	if isExempt(r) {
 		return

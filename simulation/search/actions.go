@@ -6,14 +6,14 @@ import "slices"
 type action struct {
 	name     string
 	variants []string
-	// The lasts field is true if the action uses Step.Lasts. The several field is true if the
-	// action uses Step.Count.
+	// lasts and several indicate whether the action uses Step.Lasts and Step.Count, respectively.
 	lasts   bool
 	several bool
 	// weight is how likely a plan is to enable the action, in percent.
 	weight int
-	// The alone and inOutage fields are the action's relative weights for the first steps of a
-	// plan. There is one field for each of the two situations that drawOpening sets up.
+	// alone and inOutage are the action's relative weights in the two openings of a plan that
+	// drawOpening generates: a single lasting fault, and an operator at work while a replica is
+	// down.
 	alone    int
 	inOutage int
 	do       func(*task)

@@ -23,7 +23,7 @@ func (t *task) change(at *node, target string) error {
 		return err
 	}
 	t.observe()
-	// Other commands that were in progress or not rejected may have changed the membership.
+	// Skip the check if a concurrent or recently accepted command may have changed the membership.
 	if !alone || t.commands > 0 || t.accepted != accepted || began.Sub(t.lastAccepted) < aftermath {
 		return err
 	}
@@ -38,8 +38,9 @@ func (t *task) change(at *node, target string) error {
 	return err
 }
 
-// membershipIsFrozen reports whether no rule lets the leader change the membership by itself: every
-// node has its final role, and dead voters stay.
+// membershipIsFrozen reports whether the leader has no reason to change the membership by itself.
+// That is the case if every node already has its intended role and the leader would not remove a
+// dead voter.
 func (g *group) membershipIsFrozen() bool {
 	servers := g.ledger.committed(g.id).servers
 	for _, n := range g.nodes {
@@ -98,7 +99,7 @@ func (g *group) checkRemoved(cluster, what, id string) {
 	}
 }
 
-// remove names all targets at the same time, whether they are dead or not.
+// remove requests the removal of all targets concurrently, whether they are dead or not.
 func (t *task) remove() {
 	t.together(t.targets(), func(n *node) {
 		for range t.repeats() {
@@ -112,7 +113,8 @@ func (t *task) remove() {
 			case err != nil || !member:
 			case n.upFor(since) && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since):
 				t.abort("only dead replicas are removed", "%s was removed although it is alive", n)
-			case down && n.starts == starts: // A running replica would be added again.
+			// Check only replicas that stayed down: a running one would rejoin.
+			case down && n.starts == starts:
 				t.checkRemoved(cluster, n.Name()+" was removed", id)
 			}
 		}
@@ -144,7 +146,8 @@ func (t *task) rotateKeys() {
 	}
 }
 
-// join tells a member of a cluster with several replicas to join one, which must change nothing.
+// join sends /cluster/join to a replica that already belongs to a multi-replica cluster. The
+// request must change nothing.
 func (t *task) join() {
 	defer t.operate()()
 	n, cluster := t.target(), t.group

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// longDead is how long a replica must have been down for no probe by the leader to count it as alive.
+// longDead is how long a replica must have been down before the leader's probes are certain to report
+// it as dead.
 const longDead = 5 * time.Second
 
 // configurationWatch is what watchConfigurations remembers between two samples.
@@ -18,7 +19,8 @@ type configurationWatch struct {
 	seen map[string]bool
 	// lastCommand is when the operator last sent a command that may change the membership.
 	lastCommand time.Time
-	// settled is the configuration that must stay as it is, or nil. It belongs to the cluster settledIn.
+	// settled is the Raft configuration that is expected not to change, or nil. settledIn is the ID of
+	// its cluster.
 	settled   map[string]bool
 	settledIn string
 }
@@ -62,7 +64,8 @@ func (g *group) checkNewVoters(n *node, committed configuration) {
 	key := fmt.Sprint(voters)
 	isNew := !w.seen[key] && n.state.LastIndex > committed.index && !maps.Equal(n.state.Servers, committed.servers)
 	w.seen[key] = true
-	// A bad disk can put any amount of time between the leader's probes and its entry.
+	// A disk fault can delay the leader's configuration entry indefinitely, so the entry may be
+	// based on outdated probes.
 	delayed := g.anyFault(time.Now().Add(-longDead), func(f *fault) bool { return len(f.disks) > 0 })
 	if isNew && committed.servers != nil && dead > 0 && 2*dead >= len(voters) && !delayed {
 		g.abort("changes keep a live majority", "%s has a new configuration in which %d of %d voters are dead",
@@ -81,7 +84,8 @@ func (g *group) checkSettled(servers map[string]bool) {
 		w.settled = nil
 	case w.settled != nil && !maps.Equal(w.settled, servers):
 		g.abort("dead voters stay until replaced", "the servers changed from %v to %v", w.settled, servers)
-	// If a replica has another configuration, an earlier change may still be committed.
+	// Require every replica to have the same configuration. Otherwise an earlier change may still
+	// commit.
 	case g.membershipIsFrozen() && len(servers) == len(g.nodes) &&
 		!slices.ContainsFunc(g.nodes, func(n *node) bool { return !maps.Equal(n.state.Servers, servers) }):
 		w.settled = servers

@@ -37,8 +37,8 @@ func (t *task) disaster() {
 	}
 }
 
-// recoverTwice simulates an operator's mistake: running recover on two replicas and giving up the
-// other machines.
+// recoverTwice simulates an operator's mistake: running "raftlookupd recover" on two replicas
+// instead of one, and retiring the other machines.
 func (t *task) recoverTwice() {
 	for _, n := range slices.Clone(t.nodes) {
 		n.awaitClaim()

@@ -14,7 +14,8 @@ func (n *node) durabilityCheck() func(*cluster.Replica) {
 	return func(opened *cluster.Replica) {
 		after := opened.Inspect()
 		switch {
-		// The replica has left, or was recovered.
+		// The replica's identity changed because it left the cluster or was recovered, so there is
+		// nothing to compare.
 		case after.ID != before.ID || after.Cluster != before.Cluster:
 		case after.LastIndex < before.Registry.Index():
 			n.group.fail("restarts lose nothing", "%s had applied entry %d, but its log now ends at %d",

@@ -130,8 +130,8 @@ func (t *task) occupyPort() {
 	squatter := n.Machine.NewProcess()
 	_, err := squatter.Listen("tcp", ":"+t.Variant)
 	t.Must(err)
-	// The service manager keeps restarting the daemon, and each attempt receives different calls
-	// from the peers.
+	// Restart the daemon repeatedly, as a service manager would. The peers' RPCs reach each attempt
+	// at different points.
 	for range 8 {
 		n.start()
 		err := t.await(30*time.Second, func() error {
@@ -255,8 +255,9 @@ func (t *task) flipBitIn(path string) bool {
 	return true
 }
 
-// reuseAddress gives the IP address of an absent replica to a machine of the other cluster. That
-// machine may be the other cluster's founder. The absent replica comes back with a new address.
+// reuseAddress gives the IP address of an absent replica to a machine of the other cluster. If the
+// other cluster is not installed yet, its first machine gets the address. The absent replica comes
+// back with a new address.
 func (t *task) reuseAddress() {
 	other := t.groups[(t.Step.Cluster+1)%len(t.groups)]
 	absent := t.target()

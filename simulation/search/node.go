@@ -72,7 +72,8 @@ func (n *node) configure(founder bool) {
 func (n *node) start() {
 	g := n.group
 	if n.moved && n.isMember() && len(n.join) > 0 {
-		n.join = g.joinAddresses() // Two replicas that have both moved could not find each other otherwise.
+		// Refresh -join, or two replicas that both moved could not find each other.
+		n.join = g.joinAddresses()
 	}
 	n.Flags = slices.Concat(g.setup.Flags, g.securityFlags(g.setup.Security))
 	n.Flags = append(n.Flags, fmt.Sprint("-bootstrap-expect=", n.expect))

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// staysListed is how long an nsqd must stay listed after it has lost its last session. It is the
-	// default -replica-grace, less the error of the monitor's samples.
+	// staysListed is how long an nsqd must stay listed after it has lost its last session. The value
+	// is the default -replica-grace minus a margin for the monitor's sampling interval.
 	staysListed = 55 * time.Second
 	// steadyTopic is registered by every nsqd for as long as it runs.
 	steadyTopic = "steady"
@@ -188,8 +188,8 @@ func (g *group) watchNsqds() {
 			(d.started.Equal(g.founded) || time.Since(d.started) > gracePeriod)
 		switch {
 		case d.process == nil:
-		// A new cluster writes format 0 until it has heard from every founder. Format 0 does not support detached
-		// sessions, so the check does not apply yet.
+		// A new cluster uses registry format 0 until the leader has heard from every founding replica. Format 0
+		// does not support detached sessions, so the check does not apply until then.
 		case listed && attached && current && leader.state.Registry.Format() > 0:
 			d.held = g.lastCommit
 		case !listed && time.Since(d.held) < staysListed:

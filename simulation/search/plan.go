@@ -17,8 +17,8 @@ type Plan struct {
 	// If Cold is true, the steps begin when the first daemon starts, instead of after the clusters
 	// have formed.
 	Cold bool
-	// If Linger is true, the run waits for the grace period at the end, and checks that nothing is
-	// left behind.
+	// If Linger is true, the run ends by waiting out -replica-grace and checking that no orphan or
+	// temporary file remains.
 	Linger bool
 	Steps  []Step
 }
@@ -82,8 +82,8 @@ type Step struct {
 	Variant string
 	// Cluster is an index into Plan.Clusters.
 	Cluster int
-	// Target selects the first replica that the step affects: 0 is the leader, and any other number
-	// counts through the followers.
+	// Target selects the first replica that the step affects: 0 is the leader, and n is the nth
+	// follower, wrapping around if there are fewer.
 	Target int
 	// Count is how many replicas the step affects.
 	Count int

@@ -69,7 +69,8 @@ func (t *task) grow() {
 	for range min(count, maxNodes-len(t.nodes)) {
 		added = append(added, t.install("", "", t.Variant == "readers"))
 	}
-	// New machines are often in another zone, and so see each other before they see the cluster.
+	// New machines are often in another zone, so they reach each other before they reach the
+	// cluster. Simulate that by slowing their links to the existing nodes.
 	if len(added) > 1 && chance(t.rand, 50) {
 		defer t.impair(added, "", slowResponse).end()
 		defer t.sleep(5 * time.Second)
@@ -117,8 +118,8 @@ func (t *task) replace() {
 	healthy := t.converged() == nil
 	for _, old := range t.targets() {
 		err := t.replaceOne(old)
-		// With a long -dead-after, a replacement may fail without a bug: dead voters remain
-		// members, so /readyz?tolerate=1 keeps failing.
+		// With a long -dead-after, a failed replacement is not a bug: dead voters remain members,
+		// so /readyz?tolerate=1 keeps failing.
 		if err != nil && healthy && t.undisturbed(began, f) && !t.removesSlowly() {
 			t.abort("replacements complete", "%v", err)
 		}

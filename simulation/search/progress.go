@@ -67,8 +67,8 @@ func (n *node) noteCommit() {
 	}
 }
 
-// probeEachMember checks that a server accepts writes once its own faults are over, whatever still
-// affects the other replicas.
+// probeEachMember checks that each member accepts writes once no fault affects that member or the
+// leader, even if other replicas are still faulty.
 func (g *group) probeEachMember() {
 	since := time.Now().Add(-resumeWithin)
 	unaffected := func(n *node) bool {

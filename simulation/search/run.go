@@ -40,9 +40,11 @@ func Run(t *testing.T, plan Plan, log io.Writer) Outcome {
 	})
 	if len(result.Failures) > 0 {
 		r.decide(Outcome{Check: "simulation", Failure: result.Failures[0]})
-		return r.outcome // The bubble may still be running, so its records must not be read.
+		// The simulation may still be running, so do not read its histories.
+		return r.outcome
 	}
-	// This runs outside the bubble, because the time limit of the linearizability check is real.
+	// Check the histories outside the synctest bubble, because the linearizability check's timeout
+	// must use real time.
 	for _, records := range r.histories {
 		if found := check.All(records); len(found) > 0 {
 			r.decide(Outcome{Check: "history " + found[0].Invariant, Failure: found[0].String()})

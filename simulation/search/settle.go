@@ -18,8 +18,8 @@ const (
 	stepsWithin = 30 * time.Minute
 	// convergeWithin is how long a cluster may take to heal after the operator last had to act.
 	convergeWithin = time.Minute
-	// greenWithin is how long findings may outlast their cause. A restart loop or a repeated error is
-	// reported until it is overdue, which may take minutes.
+	// greenWithin is how long findings may outlast their cause. The finding about a restart loop or a
+	// repeated error clears only once the next occurrence is overdue, which may take minutes.
 	greenWithin = 6 * time.Minute
 	// adviceInterval is how often the operator looks at the findings.
 	adviceInterval = 5 * time.Second
@@ -27,8 +27,9 @@ const (
 	gracePeriod = 75 * time.Second
 )
 
-// settle waits for all steps to end, and checks that every cluster heals, turns green and has lost
-// nothing. With linger, it also waits for everything to expire that must.
+// settle waits for all steps to end, and checks that every cluster heals, clears its findings and
+// has lost no data. If linger is true, settle also waits for leftovers such as orphaned sessions to
+// expire.
 func (r *run) settle(linger bool) {
 	r.awaitSteps()
 	r.Logf("all steps have ended")
@@ -56,7 +57,8 @@ func (r *run) awaitSteps() {
 	}))
 }
 
-// heal waits for the group to converge. Where only the operator can help, it follows the findings.
+// heal waits for the group to converge. If the cluster cannot heal without an operator, heal
+// follows the advice in the findings.
 func (g *group) heal() error {
 	const maxActions = 3 * maxNodes
 	g.workload.pause()
@@ -76,8 +78,8 @@ func (g *group) heal() error {
 	}
 }
 
-// drain waits until every replica has committed its pending changes. It suspends the probes, because a
-// new write would push out the changes before it.
+// drain waits until every replica has committed its pending changes. It suspends the probe writes,
+// because a new write would flush the pending changes and hide a stuck journal.
 func (g *group) drain() error {
 	g.quiet = true
 	defer func() { g.quiet = false }()
@@ -111,8 +113,9 @@ func (g *group) converged() error {
 	return nil
 }
 
-// followAdvice carries out the first piece of advice that the ground truth calls for, and reports
-// whether there was any. It ignores all other advice, because there the cluster must heal by itself.
+// followAdvice carries out the first action that a finding recommends and that the cluster really
+// needs, and reports whether there was such an action. It ignores all other advice, because in those
+// cases the cluster must heal by itself.
 func (g *group) followAdvice() bool {
 	if g.doomed && !slices.ContainsFunc(g.nodes, func(n *node) bool { return n.isMember() && n.state.LastIndex > 0 }) {
 		g.recoverFromSurvivor() // No replica is left that knows the cluster.
@@ -145,7 +148,8 @@ func (g *group) followAdvice() bool {
 	return false
 }
 
-// actionFor returns the action that a finding at a node offers, or nil if it offers none that is needed.
+// actionFor returns the action that a node's finding recommends, or nil if the finding recommends
+// nothing that is needed.
 func (g *group) actionFor(at *node, f api.Finding) func() {
 	g.observe()
 	offers := func(command string) bool { return strings.Contains(f.What+f.Do, command) }
@@ -174,8 +178,8 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 	return nil
 }
 
-// needsRemoval reports whether the name is that of a retired machine that the leader need not remove by
-// itself.
+// needsRemoval reports whether the named machine is retired and must be removed by the operator,
+// because the leader is not required to remove it automatically.
 func (g *group) needsRemoval(name string) bool {
 	leader := g.leader()
 	if leader == nil || slices.ContainsFunc(g.nodes, func(n *node) bool { return n.Name() == name }) {
@@ -186,8 +190,9 @@ func (g *group) needsRemoval(name string) bool {
 	return g.removesSlowly() || countVoters(servers)%2 == 1 || len(servers)-countVoters(servers) > readers
 }
 
-// needsReset reports whether a node cannot rejoin with its data: it is an old copy or was left behind by a
-// recovery, or it may have missed the first keys or a rotation, and has no TLS to fetch them.
+// needsReset reports whether a node must be wiped before it can rejoin. That is the case if its data is an
+// old copy or belongs to a cluster that a recovery has replaced. It is also the case if the node may have
+// missed the initial keys or a key rotation, and cannot fetch the keys over TLS.
 func (n *node) needsReset() bool {
 	g := n.group
 	leader := g.leader()
@@ -200,8 +205,8 @@ func (n *node) needsReset() bool {
 	return (g.rotated || neverHadKeys) && !in && g.setup.Security != RequireTLS
 }
 
-// needsAddress reports whether a blank node cannot find its cluster by itself: it was told to leave, or
-// none of its -join addresses leads to a member.
+// needsAddress reports whether a node that belongs to no cluster needs "lookupctl join". That is the
+// case if the node was told to leave, or if none of its -join addresses leads to a member.
 func (n *node) needsAddress() bool {
 	return n.state.Cluster == "" && (n.mayLeave || !slices.ContainsFunc(n.group.members(), n.joins))
 }
@@ -238,7 +243,8 @@ func (g *group) green() error {
 		}
 		for _, m := range status.Members {
 			ours := slices.ContainsFunc(g.nodes, func(n *node) bool { return n.state.ID == m.ID })
-			// A running daemon may still have an address in -join that the other cluster has inherited.
+			// Allow a member of the other cluster, which may have taken over an IP address in this
+			// daemon's -join.
 			if !ours && (m.Health != api.HealthOtherCluster || g.setup.Join != JoinIPs) {
 				return fmt.Errorf("%s lists %s (%.8s) as %q", n, m.Name, m.ID, m.Health)
 			}
@@ -250,7 +256,7 @@ func (g *group) green() error {
 	return nil
 }
 
-// isTrue reports whether a finding is true of a group that has converged.
+// isTrue reports whether a finding is still legitimate after the group has converged.
 func (g *group) isTrue(f api.Finding) bool {
 	switch f.Kind {
 	case findings.Voters:
@@ -260,7 +266,8 @@ func (g *group) isTrue(f api.Finding) bool {
 	case findings.NotEnrolled:
 		return !slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode == AllAddresses })
 	case findings.ChannelUnheld:
-		return len(g.nsqds) > 0 // They delete channels that the registry keeps.
+		// The nsqds delete channels that the registry keeps.
+		return len(g.nsqds) > 0
 	case findings.RestartBlocked:
 		return slices.ContainsFunc(g.nodes, func(n *node) bool {
 			return n.damaged && slices.Contains(f.Where, n.Name())

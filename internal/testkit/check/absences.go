@@ -61,9 +61,9 @@ func absences(run *history.Run) []Violation {
 }
 
 // withinGrace reports whether the absence began too early, while the nsqd was still within its
-// grace period. That is the case if the faults left the nsqd enough time to commit a session with
-// one of its replicas during the preceding grace period. A fault is assumed to end a session as
-// soon as it begins.
+// grace period. It returns true if, at some moment in the grace period before the absence, the
+// faults had left the nsqd enough time to connect to one of its replicas and commit a session. A
+// fault is assumed to end a session as soon as the fault begins.
 func withinGrace(run *history.Run, a history.Absence, served func([]history.Fault) bool) bool {
 	moments := []history.Moment{a.Start}
 	for _, f := range run.Faults {
@@ -80,9 +80,9 @@ func withinGrace(run *history.Run, a history.Absence, served func([]history.Faul
 	})
 }
 
-// steady reports whether the nsqd had an uninterrupted session until its absence. When two nsqds
-// share a broadcast address, a REGISTER by one replaces the orphaned registrations of the other.
-// The grace period does not protect such nsqds, so steady is used instead of withinGrace.
+// steady reports whether the nsqd had an uninterrupted session up to the start of its absence. When
+// two nsqds share a broadcast address, a REGISTER by one replaces the orphaned registrations of the
+// other. The grace period does not protect such nsqds, so steady is used instead of withinGrace.
 func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool {
 	return slices.ContainsFunc(a.Knows, func(replica string) bool {
 		a.Knows = []string{replica}
@@ -93,7 +93,8 @@ func steady(run *history.Run, a history.Absence, replicas map[string]bool) bool 
 }
 
 // served reports whether, despite the given faults, the nsqd can reach a replica that belongs to an
-// unaffected majority. A joining replica counts as a voter that may be down.
+// unaffected majority. A replica that is joining the cluster is counted as an extra voter and
+// assumed to be down.
 func served(a history.Absence, replicas map[string]bool, near []history.Fault) bool {
 	whole, voters, reached := 0, len(replicas), false
 	if slices.ContainsFunc(near, func(f history.Fault) bool { return f.Joins }) {

@@ -18,8 +18,9 @@ const (
 	// stale because a deposed leader may not know yet that it has been replaced (docs/reads.md,
 	// -raft-timeout).
 	leaderBound = 300 * time.Millisecond
-	// ageError is how far X-Raftlookup-Last-Contact may understate a response's age. It equals one
-	// leader lease, which covers a leader that is partitioned just as it transfers leadership.
+	// ageError is the most by which X-Raftlookup-Last-Contact may understate a response's age. The
+	// bound is one leader lease, to allow for a leader that is partitioned just as it transfers
+	// leadership.
 	ageError = 300 * time.Millisecond
 	// decisionTime bounds the search for a linearization of one topic's operations.
 	decisionTime = 20 * time.Second

@@ -6,8 +6,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/testkit/history"
 )
 
-// logs finds, for each replica, the first committed entry in which its log differs from the first
-// replica's.
+// logs compares every replica's Raft log with the log of the first replica, and reports the
+// earliest committed entry that differs.
 func logs(run *history.Run) []Violation {
 	var found []Violation
 	for i, b := range run.Logs {

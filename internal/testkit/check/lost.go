@@ -77,8 +77,8 @@ func unseen(read history.Operation, candidates, changes []history.Operation) (c 
 	return candidates[i], true
 }
 
-// shows reports whether the result of a read reflects the change c. /channels may list more
-// channels than exist, but not fewer.
+// shows reports whether the result of a read reflects the change c. A /channels response is checked
+// only for missing channels, because it is allowed to list deleted ones.
 func shows(read, c history.Operation) bool {
 	if read.Action == history.Channels && c.Action != history.CreateChannel {
 		return true

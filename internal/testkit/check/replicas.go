@@ -170,8 +170,8 @@ func slowCommands(run *history.Run) []Violation {
 	return found
 }
 
-// stalled reports whether the machine was so busy between two moments that a one-second bound would
-// be unfair.
+// stalled reports whether the test runner was starved of CPU at any time between two moments. A
+// one-second bound on commands would be unfair during such a stall.
 func stalled(run *history.Run, from, to history.Moment) bool {
 	return slices.ContainsFunc(run.Stalls, func(s history.Stall) bool { return s.Start <= to && s.End >= from })
 }

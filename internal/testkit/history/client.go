@@ -30,8 +30,8 @@ var paths = map[Action]string{
 	Channels:      "/channels",
 }
 
-// Draw returns a random operation whose topic is not set. The argument named known is the newest
-// index that the client has seen for the topic, or 0.
+// Draw returns a random operation and leaves its topic for the caller to set. The argument named
+// known is the newest index that the client has seen for that topic, or 0.
 func Draw(r *rand.Rand, known uint64) Operation {
 	o := Operation{Channel: fmt.Sprint("c", r.IntN(ChannelsOfTopic))}
 	switch n := r.IntN(100); {

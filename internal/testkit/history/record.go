@@ -76,7 +76,8 @@ type Event struct {
 	// Stream is the number of the client's connection.
 	Stream int    `json:"stream"`
 	ID     string `json:"id"`
-	// Kind is topic, gone, ready or resync. The kind "end" stands for the final /lookup.
+	// Kind is "topic", "gone", "ready" or "resync". An event of kind "end" holds the result of the
+	// final /lookup instead.
 	Kind     string   `json:"kind"`
 	Topic    string   `json:"topic,omitempty"`
 	Index    uint64   `json:"index,omitempty"`
@@ -210,9 +211,8 @@ type Recovery struct {
 	Took  time.Duration `json:"took"`
 	// Broken describes the faults that were still active.
 	Broken string `json:"broken,omitempty"`
-	// Votes changes the meaning of the Took field. If Votes is true, a replica lost its data, and
-	// Took is the time until all replicas were voters again. If Votes is false, Took is the time
-	// until a commit.
+	// Votes is set if a replica lost its data. Took is then the time until all replicas were voters
+	// again, rather than the time until a commit.
 	Votes bool `json:"votes,omitempty"`
 	// Error explains why the cluster did not recover in time.
 	Error string `json:"error,omitempty"`

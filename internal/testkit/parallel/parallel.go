@@ -18,7 +18,7 @@ func Limit(n int) {
 	}
 }
 
-// The known map holds the tests for which the Test function must not call t.Parallel.
+// The map named known holds the tests for which Test or Alone has already been called.
 var known sync.Map
 
 // Test calls t.Parallel, unless Test or Alone has already been called for t.

@@ -25,8 +25,8 @@ type Network struct {
 // NewNetwork returns an empty network. A test that uses a synctest bubble must call NewNetwork
 // inside the bubble.
 func NewNetwork(t testing.TB) *Network {
-	// Virtual time stops when a synctest test ends. Sleep first, so that goroutines blocked in a read see
-	// their connections close.
+	// Virtual time stops when a synctest test ends. Sleep during cleanup, so that goroutines blocked in a
+	// read have time to see their connections close.
 	t.Cleanup(func() { time.Sleep(100 * simnet.BaseDelay) })
 	return &Network{t: t, network: simnet.New(1)}
 }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// The given counter holds the number of ports that have been tried so far.
+// The counter named given holds the number of ports that have been tried so far.
 var given atomic.Uint32
 
 // take returns the first of n consecutive ports. The ports lie below Linux's ephemeral range, at an

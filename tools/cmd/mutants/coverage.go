@@ -23,8 +23,8 @@ type test struct {
 	blocks map[string][]cover.ProfileBlock
 }
 
-// covers reports whether the test executes the mutated code. The conditions of a switch belong to
-// no coverage block, so for a mutated condition it is enough that the test executes any part of the
+// covers reports whether the test executes the mutated code. Coverage profiles omit the conditions
+// of a switch, so such a condition counts as covered if the test executes any part of the enclosing
 // function.
 func (t test) covers(b bug) bool {
 	for file, blocks := range t.blocks {

@@ -12,7 +12,8 @@ import (
 
 // object is the table of an object's fields.
 type object struct {
-	// Heading is empty for the body of a response, whose table is under the route's heading.
+	// Heading is empty for a response body, because that table appears directly under the route's
+	// heading.
 	Heading     string
 	Description string
 	Fields      []field

@@ -153,8 +153,7 @@ func listed(page, program string) []string {
 
 // tableRow is a row of a table in a page.
 type tableRow struct {
-	// section is the nearest heading above the table. The field named first is the title of the
-	// table's first column.
+	// The field named first is the title of the table's first column.
 	first string
 	cells []string
 }
