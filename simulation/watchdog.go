@@ -75,7 +75,7 @@ func (d *watchdog) watch(done <-chan struct{}) error {
 		}
 		still++
 		blocked++
-		if slices.ContainsFunc(d.goroutines(), isBusy) {
+		if !isStuck(d.goroutines()) {
 			blocked = 0
 		}
 		switch {
@@ -110,7 +110,7 @@ func (d *watchdog) goroutines() []string {
 func (d *watchdog) describeGoroutines() string {
 	var culprits, others []string
 	for _, stack := range d.goroutines() {
-		if strings.Contains(headerOf(stack), "(durable)") {
+		if isDurablyBlocked(stack) {
 			others = append(others, stack)
 		} else {
 			culprits = append(culprits, stack)
@@ -128,5 +128,14 @@ func headerOf(stack string) string {
 // busyState also matches waits inside the runtime, such as a goroutine waiting for its turn to stop
 // the world.
 var busyState = regexp.MustCompile(`\[(running|runnable|syscall|preempted|GC |semacquire|stopping the world)`)
+
+// isStuck reports whether goroutines with these stacks keep the clock from advancing without doing
+// any work. If all of them are durably blocked, the runtime is merely waiting for a processor.
+func isStuck(stacks []string) bool {
+	stopsClock := func(stack string) bool { return !isDurablyBlocked(stack) }
+	return slices.ContainsFunc(stacks, stopsClock) && !slices.ContainsFunc(stacks, isBusy)
+}
+
+func isDurablyBlocked(stack string) bool { return strings.Contains(headerOf(stack), "(durable)") }
 
 func isBusy(stack string) bool { return busyState.MatchString(headerOf(stack)) }
