@@ -51,8 +51,8 @@ type ClientPorts struct {
 var ErrKeyFile = keys.ErrFile
 
 // Reload rereads the files of Network.TLS and Network.GossipKeyFile, and reports whether they have
-// changed. New certificates apply to new connections, and plaintext connections are reopened with
-// the new certificates. If a file cannot be read, its previous content stays in use.
+// changed. New certificates apply to new connections. Existing plaintext connections are closed, so
+// that they are reopened over TLS. If a file cannot be read, its previous content stays in use.
 func (r *Replica) Reload() (changed bool, err error) {
 	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
 	if newKeys {

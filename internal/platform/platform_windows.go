@@ -43,8 +43,8 @@ func IsInUse(err error) bool {
 	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION)
 }
 
-// Sync makes a file durable. It does nothing for a directory, because Windows cannot sync
-// directories and NTFS journals its metadata.
+// Sync makes a file durable. It does nothing for a directory, because Windows cannot sync one.
+// That is safe, because NTFS records metadata changes in its own journal.
 func Sync(f *os.File) error {
 	if info, err := f.Stat(); err != nil || info.IsDir() {
 		return err
