@@ -41,7 +41,12 @@ type fault struct {
 // followAdvice runs the first command in a finding's advice, on the last replica named before it.
 // It then restarts any replica that has exited.
 func (s *scene) followAdvice(f api.Finding) error {
-	where, rest, _ := strings.Cut(f.Do, "`")
+	advice := f.Do
+	// A reset is preceded by a check for a leader, which every scene that needs a reset has.
+	if _, reset, found := strings.Cut(advice, "; only if there is a leader, "); found {
+		advice = reset
+	}
+	where, rest, _ := strings.Cut(advice, "`")
 	command, _, _ := strings.Cut(rest, "`")
 	at := s.Replicas[0]
 	for _, r := range s.Replicas {
