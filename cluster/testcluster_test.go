@@ -15,13 +15,16 @@ import (
 
 // testCluster is a number of replicas in one process. The test can cut the network between them.
 type testCluster struct {
-	t        testing.TB
-	dir      string
-	replicas []*Replica                         // nil while stopped
-	disks    map[int]*logDisk                   // of the most recent start
-	drops    atomic.Pointer[func(message) bool] // see drop
-	alter    func(i int, cfg *Config)
-	log      *output.Text // of every replica; shown when the test fails
+	t   testing.TB
+	dir string
+	// replicas has a nil entry for each stopped replica.
+	replicas []*Replica
+	// disks holds the disk that each replica was last started with.
+	disks map[int]*logDisk
+	// drops is the filter that the drop method has installed.
+	drops atomic.Pointer[func(message) bool]
+	alter func(i int, cfg *Config)
+	log   *output.Text // of every replica; shown when the test fails
 }
 
 func newTestCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCluster {

@@ -210,9 +210,11 @@ func (s *State) TopicsOf(nsqds map[ProducerKey]bool) iter.Seq2[string, ProducerK
 type ProducerSummary struct {
 	Key      ProducerKey
 	HTTPPort int
-	Active   bool // at least one session is active
-	Live     bool // at least one session is not an orphan
-	Drained  bool
+	// Active is true if at least one session is active.
+	Active bool
+	// Live is true if at least one session is not an orphan.
+	Live    bool
+	Drained bool
 }
 
 // ProducerSummaries returns all nsqds that FindProducers would find. It ignores q.Skip and q.Limit.

@@ -78,7 +78,8 @@ func reads(c client) {
 	c.expectOf(r, withHeader("GET /topics", "If-None-Match", topics.Get("ETag")), "304")
 	c.expect(r, "GET /topics?wait=1s&index="+topics.Get("X-Raftlookup-Index"), "200")
 	c.expect(r, "GET /watch?topic=orders&topic=none&heartbeat=500ms", "200")
-	c.expectOf(r, withHeader("GET /watch", "Last-Event-ID", "fedcba98-2"), "200") // of another cluster
+	// This event ID belongs to another cluster.
+	c.expectOf(r, withHeader("GET /watch", "Last-Event-ID", "fedcba98-2"), "200")
 }
 
 // rejections provokes the errors that a healthy replica returns for bad requests and at its limits.

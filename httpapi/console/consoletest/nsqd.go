@@ -8,8 +8,9 @@ import (
 
 // Nsqd is an nsqd that is connected to every replica.
 type Nsqd struct {
-	cluster  *Cluster
-	sessions []uint64 // in the order of Replicas
+	cluster *Cluster
+	// sessions holds one session ID per replica, in the order of Replicas.
+	sessions []uint64
 }
 
 // Connect connects the nsqd host:4150, whose HTTP port is 4151. Each registration is "topic" or

@@ -67,10 +67,11 @@ var viewsByName = map[string]view{
 
 // Query is a valid request for a view. Create it with ParseQuery.
 type Query struct {
-	view         view
-	topic        string
-	nsqd         string
-	text         string // in lower case
+	view  view
+	topic string
+	nsqd  string
+	// text is the search text, converted to lower case.
+	text         string
 	filter       filter
 	kinds        []history.Kind
 	since        time.Time

@@ -28,7 +28,8 @@ type Description struct {
 		Schemas         map[string]*schema
 	}
 
-	operations []*operation // in the order of the file
+	// operations lists the operations in the order in which the file describes them.
+	operations []*operation
 }
 
 // ordered is a YAML mapping in the order of the file.
