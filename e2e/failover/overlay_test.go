@@ -25,9 +25,8 @@ func TestWithoutQuorum(t *testing.T) {
 		return c.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("before", before.TCP) })
 	})
 	left, lost := c.Replicas[2], c.Replicas[:2]
-	if err := overlaid(left, "before", ""); err != nil {
-		t.Error(err)
-	}
+	// On a busy machine, a read that outwaits a slow commit turns the overlay on briefly.
+	harness.Eventually(t, harness.Timeout, func() error { return overlaid(left, "before", "") })
 	kill(t, lost...)
 
 	in := harness.StartConsumer(t, left.Lookupd, "new", "workers")

@@ -78,7 +78,9 @@ func (o *Overlay) Run(ctx context.Context) error {
 // check runs once per tick. step is the time since the previous tick.
 func (o *Overlay) check(step time.Duration) {
 	connected := o.Connected()
-	if o.leaderless += step; connected {
+	o.leaderless += step
+	// A replica that is still waiting to join or to catch up has not lost its leader.
+	if connected || o.Journal.Applied.Load() == 0 {
 		o.leaderless = 0
 	}
 	switch {

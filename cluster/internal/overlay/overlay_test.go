@@ -31,6 +31,14 @@ type replica struct {
 
 func newReplica(t *testing.T) *replica {
 	t.Helper()
+	r := newStartingReplica(t)
+	r.catchUp()
+	return r
+}
+
+// newStartingReplica returns a replica that has not committed anything yet.
+func newStartingReplica(t *testing.T) *replica {
+	t.Helper()
 	j := journal.New("id", 1)
 	r := &replica{t: t}
 	r.connected.Store(true)
@@ -51,9 +59,14 @@ func newReplica(t *testing.T) *replica {
 	if _, err := j.Append(fsm.OpenReplica("r1"), nil); err != nil {
 		t.Fatal(err)
 	}
+	return r
+}
+
+// catchUp commits the replica's first change.
+func (r *replica) catchUp() {
+	r.t.Helper()
 	r.commit()
 	r.entry(fsm.EncodeCommands(fsm.RaiseFormat(fsm.MaxFormat)))
-	return r
 }
 
 // entry commits an entry and, like package cluster, notifies the sessions before the journal.
@@ -225,6 +238,27 @@ func TestNotBeforeItHasCaughtUp(t *testing.T) {
 	if r.Start() != nil || r.State() != nil || r.On() || r.Run(t.Context()) != nil {
 		t.Error("a nil overlay is not off")
 	}
+}
+
+// A replica may wait a long time for its cluster to form. Its first change can then be applied before
+// the leader has responded to any other request, which must not look like a loss of quorum.
+func TestWaitingToJoinDoesNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newStartingReplica(t)
+		r.connected.Store(false)
+		r.running(func() {
+			time.Sleep(2 * After)
+			r.catchUp()
+			time.Sleep(After - 2*period)
+			if r.On() {
+				t.Fatal("the overlay is on right after the replica has joined")
+			}
+			time.Sleep(3 * period)
+			if !r.On() {
+				t.Fatal("the overlay is off although there is no leader")
+			}
+		})
+	})
 }
 
 // The majority has dropped the sessions of a partitioned replica. When the partition heals, no read
