@@ -26,8 +26,8 @@ func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 // the given consistency level must see. ReadFresh blocks for a second at most, and returns
 // api.ErrNoLeader or api.ErrNotConfirmed if it cannot get a read index in time.
 //
-// With Limits.Overlay, a local read also includes acknowledged changes that a quorum has failed to
-// commit in time.
+// With Limits.Overlay, a local read also includes the uncommitted changes if the cluster commits
+// nothing while the read waits for them.
 func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
 	if r.overlay == nil || level != consistency.Local {
 		return r.reads.ReadFresh(ctx, level, topic)
@@ -35,13 +35,14 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 	if s := r.overlay.State(); s != nil {
 		return s, nil
 	}
-	acked := r.journal.AckedFor(topic)
+	acked, before := r.journal.AckedFor(topic), r.registry.Head().Index()
 	s, err := r.Read(ctx, topic)
 	if err != nil || ctx.Err() != nil {
 		return s, err
 	}
-	// Read has timed out waiting for an acknowledged change to commit.
-	if me, _ := s.Replica(r.data.ID); me.Last < acked {
+	// If Read has timed out although other entries were committed meanwhile, the cluster has a quorum
+	// and is only busy. The overlay would add to its load by copying the registry.
+	if me, _ := s.Replica(r.data.ID); me.Last < acked && s.Index() == before {
 		return cmp.Or(r.overlay.Start(), s), nil
 	}
 	return s, nil

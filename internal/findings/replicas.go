@@ -157,9 +157,9 @@ func (c *checker) checkUncommitted() {
 				Kind:     Overlay,
 				Where:    []string{m.Name},
 				What:     "lookups on " + Replica + " include uncommitted changes",
-				Why: m.Name + " has no quorum, but -without-quorum=overlay lets it keep accepting registrations; " +
-					"replicas may return different results until quorum is restored",
-				Do: "bring back the replicas that are down; to list them, run: `lookupctl members`",
+				Why: m.Name + " has no quorum or commits too slowly, but -without-quorum=overlay lets it keep " +
+					"accepting registrations; replicas may return different results until those are committed",
+				Do: "bring back any replicas that are down; to list them, run: `lookupctl members`",
 			})
 		case millis(r.PendingMS) >= commitGrace && c.leader != "" && !c.explained[m.ID]:
 			c.add(api.Finding{

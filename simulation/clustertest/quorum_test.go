@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
 )
 
 // After the isolation timeout without a leader, a replica is not ready, disconnects its nsqds and
@@ -105,6 +108,39 @@ func TestLastReplicaWithOverlay(t *testing.T) {
 		w.Must(c[0].Start())
 		w.Must(c[1].Start())
 		w.awaitEndOfOverlay(c, last, check)
+	})
+}
+
+// A read gives up waiting for a replica's changes while other entries are being committed. The cluster
+// evidently has a quorum, so the overlay stays off.
+func TestBusyClusterDoesNotUseOverlay(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, "-without-quorum=overlay")
+		r := follower(c)
+		nsqd := w.connect(r, 1)
+		other := w.connect(c.AwaitLeader(), 2)
+		w.agree(c)
+		w.Net.SetLink(r.Machine, c.AwaitLeader().Machine, simnet.Link{Delay: 90 * time.Millisecond})
+		w.Go(func(ctx context.Context) {
+			for i := 0; await.Sleep(ctx, 20*time.Millisecond); i++ {
+				_ = other.Command(fmt.Sprint("REGISTER other-", i))
+			}
+		})
+		time.Sleep(time.Second)
+		timeouts := 0
+		for i := range 10 {
+			topic := fmt.Sprint("topic-", i)
+			w.send(nsqd, "REGISTER "+topic)
+			if !w.lists(r, topic, 1) {
+				timeouts++
+			}
+			if w.servesOverlay(r) {
+				w.Fatalf("there is an overlay despite a quorum")
+			}
+		}
+		if timeouts == 0 {
+			w.Errorf("no read gave up waiting, so the link is too fast for this test")
+		}
 	})
 }
 

@@ -103,7 +103,7 @@ func (o *Overlay) Start() *fsm.State {
 	defer o.mu.Unlock()
 	s := o.state()
 	if !o.on.Swap(true) {
-		o.Log.Warn("no quorum; reads now include this replica's uncommitted changes",
+		o.Log.Warn("changes are not being committed; reads now include this replica's pending changes",
 			"changes", o.Journal.Length())
 	}
 	return s
