@@ -51,7 +51,9 @@ type conn struct {
 	// session is nil until IDENTIFY has succeeded.
 	session   Session
 	responses responseLog
-	evicted   atomic.Bool
+	// writeDeadline is the deadline that was last set on nc.
+	writeDeadline time.Time
+	evicted       atomic.Bool
 	// command is the most recent command.
 	command command
 }
@@ -213,19 +215,17 @@ func (c *conn) sendFatal(err error) (written bool) {
 	return c.write(perr.framed()) == nil
 }
 
-// write sends a framed response in one system call, where nsqlookupd uses two. The write deadline
-// is cleared afterwards, because an expiring deadline wakes a thread. With 10,000 idle connections
-// those wakeups accounted for a third of the CPU time.
+// write sends a framed response in one system call, where nsqlookupd uses two. Setting a deadline
+// is not free, so a burst of responses shares one until a tenth of the timeout has passed.
 func (c *conn) write(framed []byte) error {
-	if err := c.nc.SetWriteDeadline(time.Now().Add(c.srv.cfg.writeTimeout)); err != nil {
-		return err
+	if timeout := c.srv.cfg.writeTimeout; time.Until(c.writeDeadline) < timeout-timeout/10 {
+		c.writeDeadline = time.Now().Add(timeout)
+		if err := c.nc.SetWriteDeadline(c.writeDeadline); err != nil {
+			return err
+		}
 	}
-	if _, err := c.nc.Write(framed); err != nil {
-		return err
-	}
-	// This fails only on a closed connection, which the next read reports.
-	_ = c.nc.SetWriteDeadline(time.Time{})
-	return nil
+	_, err := c.nc.Write(framed)
+	return err
 }
 
 // linger gives the client time to read the last response. Closing a socket that has unread input

@@ -132,9 +132,28 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 		send(t, nc, magicV1+identify(identifyBody))
 		begin := time.Now()
 		session := <-r.opened
+		<-session.closed
+		if got := time.Since(begin); got != 20*time.Second {
+			t.Errorf("disconnected after %v, want 20s", got)
+		}
 		ends(t, session, "DETACH")
-		if got := time.Since(begin); got != 5*time.Second {
-			t.Errorf("disconnected after %v, want 5s", got)
+	})
+}
+
+// The write deadline stays set between responses. It must not affect the next response, however long
+// the connection has been idle.
+func TestWriteDeadlineIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newPipeListener()
+		serve(t, Config{Open: (&fakeReplica{}).open}, l)
+		nc := l.dial(t)
+		send(t, nc, magicV1+identify(identifyBody))
+		expect(t, nc, testGreetingJSON)
+		for _, idle := range []time.Duration{0, time.Second, writeTimeout - time.Second, 2 * writeTimeout} {
+			time.Sleep(idle)
+			send(t, nc, "PING\n")
+			time.Sleep(writeTimeout / 2)
+			expect(t, nc, "OK")
 		}
 	})
 }

@@ -21,7 +21,7 @@
 //   - There is no read deadline after IDENTIFY, even within a line. An idle nsqd costs no CPU, and
 //     a slow client delays only its own connection. TCP keepalive, which the net package enables
 //     (15 s, 9 probes), detects dead peers.
-//   - Writing a response may take at most 5 s. After that the connection is closed.
+//   - Writing a response may take at most 20 s. After that the connection is closed.
 //   - After a fatal error the server ends the session and half-closes the connection. It closes the
 //     connection when the client does, or after 500 ms or 1 MiB of further input. Closing with
 //     unread input would send a reset, and the client could lose the error.
