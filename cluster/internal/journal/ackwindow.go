@@ -5,10 +5,12 @@ import "slices"
 // MaxUnapplied bounds a replica's backlog. A REGISTER or UNREGISTER is acknowledged only when it is
 // at most this many changes ahead of the last change that was applied locally.
 //
-// Reads wait for every acknowledged change, so this limit bounds read latency while still allowing
-// full batches in flight. Every change in the journal counts, including those from restores and
-// reopened sessions. IDENTIFY, PING and session ends are never delayed, because no client waits for
-// their commit.
+// Reads wait for every acknowledged change, so this limit bounds read latency. It is still large
+// enough to keep full batches in flight: on a saturated replica, each busy nsqd sends about five
+// commands during one commit, and a command that has to wait costs a timer and a context switch.
+//
+// Every change in the journal counts, including those from restores and reopened sessions.
+// IDENTIFY, PING and session ends are never delayed, because no client waits for their commit.
 const MaxUnapplied = MaxInFlight * MaxBatchChanges
 
 // ackWindow holds the commands that cannot be acknowledged until the backlog shrinks. The commands

@@ -17,7 +17,7 @@ import (
 const (
 	// MaxBatchChanges and MaxBatchBytes bound the number and the total size of the changes in one
 	// log entry. Large batches matter under load, because every entry is synced to each disk.
-	MaxBatchChanges = 1024
+	MaxBatchChanges = 2048
 	MaxBatchBytes   = 128 << 10
 	// MaxChangeBytes bounds one encoded change. The fsm package rejects entries with longer
 	// strings, and a rejected change would block all later changes forever.
