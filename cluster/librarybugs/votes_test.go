@@ -83,3 +83,38 @@ func TestPlainVoteGoesToAStaleCandidate(t *testing.T) {
 		}
 	})
 }
+
+// A voter rejects a candidate that its own configuration does not list, even if the candidate's log is
+// ahead. Two such servers can be a majority and still never elect a leader.
+func TestPlainVoterRejectsANewerCandidate(t *testing.T) {
+	proof(t, func(t *testing.T, network *plainraft.Network) {
+		node := network.Start(plainraft.Options{})
+		old := raft.Configuration{Servers: []raft.Server{
+			{ID: node.ID, Address: node.Address},
+			{ID: "old", Address: "old"},
+		}}
+		if err := node.BootstrapCluster(old).Error(); err != nil {
+			t.Fatal(err)
+		}
+		client := network.NewClient()
+		grants := func(candidate string, term uint64) bool {
+			request := raft.RequestVoteRequest{
+				RPCHeader:    plainraft.HeaderOf(candidate),
+				Term:         term,
+				LastLogIndex: 10,
+				LastLogTerm:  2,
+			}
+			var response raft.RequestVoteResponse
+			if err := client.RequestVote(node.ID, node.Address, &request, &response); err != nil {
+				t.Fatal(err)
+			}
+			return response.Granted
+		}
+		if grants("new", 3) {
+			t.Error("an unknown candidate got a vote: does the library ignore its configuration now?")
+		}
+		if !grants("old", 4) {
+			t.Error("a known candidate with the same log got no vote")
+		}
+	})
+}

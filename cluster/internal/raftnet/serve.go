@@ -70,6 +70,7 @@ func (t *Transport) answer(c *intake.Conn, request any) raft.RPCResponse {
 			}
 		}
 	}
+	t.admitCandidate(request)
 	return t.deliver(request, nil)
 }
 
