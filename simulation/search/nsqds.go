@@ -120,12 +120,13 @@ func (d *nsqd) checkOwnRead(lookupd, command string) {
 	g.turn.Lock()
 	w, began := g.workload, time.Now()
 	// Skip the check in the cases where the topic may legitimately be missing. The cluster may drop the
-	// sessions of a replica that it could not reach. A restore also deletes topics, but it cancels the
-	// workload's context first.
+	// sessions of a replica that it could not reach, because of a network fault or because the replica
+	// has just restarted at a new address. A restore also deletes topics, but it cancels the workload's
+	// context first.
 	applies := func(n *node) bool {
 		since := began.Add(-aftermath)
 		return w.ctx.Err() == nil && n.isMember() && !n.mayLeave && n.upFor(began) && !g.hadDiskFault(n, since) &&
-			!g.anyFault(since, func(f *fault) bool { return len(f.links) > 0 })
+			(!n.moved || n.upFor(since)) && !g.anyFault(since, func(f *fault) bool { return len(f.links) > 0 })
 	}
 	at := g.where(func(n *node) bool { return n.state.Ready && n.TCPAddress() == lookupd && applies(n) })
 	g.turn.Unlock()
