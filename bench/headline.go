@@ -8,6 +8,9 @@ import (
 // The headline subject measures the recommended deployment: three replicas in place of three
 // nsqlookupds, with every nsqd connected to all three.
 
+// recommended starts the replicas of that deployment.
+func (b *bench) recommended() starter { return b.replicas(3, "-without-quorum=overlay") }
+
 // workload is what each nsqd registers on each of its connections.
 type workload struct {
 	name             string
@@ -121,57 +124,56 @@ func (b *bench) headline(ctx context.Context) error {
 		channels: 3,
 		shared:   true,
 	}
-	base, err := b.headlineStorm(ctx, own, "at most 0.9x")
-	if err != nil {
-		return err
-	}
-	if _, err := b.headlineStorm(ctx, shared, "at most 1x"); err != nil {
-		return err
-	}
-	if err := b.headlineGrowth(ctx, own, base.elapsed); err != nil {
-		return err
-	}
-	return b.headlineLookup(ctx)
-}
+	grown := own
+	grown.topics *= b.sizes.grown
 
-// headlineStorm adds the rows for one workload and returns raftlookupd's figures.
-func (b *bench) headlineStorm(ctx context.Context, w workload, memoryAim string) (*stormFigures, error) {
-	theirs, ours := newStormFigures(nsqlookupd), newStormFigures(raftlookupd)
+	// Each round runs every workload once, and runs that are compared with each other are adjacent.
+	// Drift in the machine's speed then affects both sides of a ratio.
+	theirsOwn, oursOwn := newStormFigures(nsqlookupd), newStormFigures(raftlookupd)
+	theirsShared, oursShared := newStormFigures(nsqlookupd), newStormFigures(raftlookupd)
+	oursGrown := newStormFigures(raftlookupd)
 	for range b.sizes.runs {
-		if err := b.measureStorm(ctx, b.nsqlookupds(3), w, theirs); err != nil {
-			return nil, err
-		}
-		if err := b.measureStorm(ctx, b.replicas(3), w, ours); err != nil {
-			return nil, err
+		for _, run := range []struct {
+			start    starter
+			workload workload
+			to       *stormFigures
+		}{
+			{b.nsqlookupds(3), shared, theirsShared},
+			{b.recommended(), shared, oursShared},
+			{b.nsqlookupds(3), own, theirsOwn},
+			{b.recommended(), own, oursOwn},
+			{b.recommended(), grown, oursGrown},
+		} {
+			if err := b.measureStorm(ctx, run.start, run.workload, run.to); err != nil {
+				return err
+			}
 		}
 	}
-	name := fmt.Sprintf("3 vs. 3: %s nsqds register %s with all three, ", digits(float64(b.sizes.nsqds)), w.name)
-	b.add(row{name: name + "REGISTERs", unit: perSecond, theirs: theirs.rate, ours: ours.rate, aim: "at least 1x"})
-	b.add(row{name: name + "server CPU time", unit: inSeconds, theirs: theirs.cpu, ours: ours.cpu, aim: "at most 1x"})
-	b.add(row{name: name + "anonymous RSS", unit: inBytes, theirs: theirs.memory, ours: ours.memory, aim: memoryAim})
-	return ours, nil
-}
-
-// headlineGrowth repeats the workload with the number of topics multiplied by sizes.grown. It
-// compares raftlookupd's time with its time at the original size, given in the base argument.
-func (b *bench) headlineGrowth(ctx context.Context, w workload, base figure) error {
-	w.topics *= b.sizes.grown
-	grown := newStormFigures(raftlookupd)
-	for range b.sizes.runs {
-		if err := b.measureStorm(ctx, b.replicas(3), w, grown); err != nil {
-			return err
-		}
-	}
+	b.addStorm(own, theirsOwn, oursOwn, "at most 0.9x")
+	b.addStorm(shared, theirsShared, oursShared, "at most 1x")
+	base := oursOwn.elapsed
 	base.who = "raftlookupd at the base size"
 	b.add(row{
 		name:   fmt.Sprintf("3 replicas: time to register %d times as many topics with all three", b.sizes.grown),
 		unit:   inSeconds,
 		theirs: base,
-		ours:   grown.elapsed,
+		ours:   oursGrown.elapsed,
 		aim:    "at most 12x",
 	})
-	return nil
+	return b.headlineLookup(ctx)
 }
+
+// addStorm adds the rows for one workload.
+func (b *bench) addStorm(w workload, theirs, ours *stormFigures, memoryAim string) {
+	name := fmt.Sprintf("3 vs. 3: %s nsqds register %s with all three, ", digits(float64(b.sizes.nsqds)), w.name)
+	b.add(row{name: name + "REGISTERs", unit: perSecond, theirs: theirs.rate, ours: ours.rate, aim: "at least 1x"})
+	b.add(row{name: name + "server CPU time", unit: inSeconds, theirs: theirs.cpu, ours: ours.cpu, aim: "at most 1x"})
+	b.add(row{name: name + "anonymous RSS", unit: inBytes, theirs: theirs.memory, ours: ours.memory, aim: memoryAim})
+}
+
+// lookupTurns is how often the programs take turns within one run of headlineLookup. Their speeds
+// differ by less than the machine's speed varies from one turn to the next.
+const lookupTurns = 3
 
 // headlineLookup measures /lookup in a small registry, with the clients spread over all three
 // servers. The programs take turns, so that drift in the machine's speed affects both.
@@ -180,7 +182,7 @@ func (b *bench) headlineLookup(ctx context.Context) error {
 	request := func(_, n int) string { return lookupOf(topicOf("topic", 0, n%w.topics)) }
 	figures := []figure{{who: nsqlookupd}, {who: raftlookupd}}
 	var stages []*stage
-	for _, start := range []starter{b.nsqlookupds(3), b.replicas(3)} {
+	for _, start := range []starter{b.nsqlookupds(3), b.recommended()} {
 		st, err := connectToAll(ctx, start, sharedTopics)
 		if err != nil {
 			return err
@@ -192,10 +194,17 @@ func (b *bench) headlineLookup(ctx context.Context) error {
 		stages = append(stages, st)
 	}
 	for range b.sizes.runs {
-		for i, st := range stages {
-			if err := b.measureRequests(ctx, st.system, request, perSecond, &figures[i]); err != nil {
-				return err
+		turns := make([]figure, len(stages))
+		for range lookupTurns {
+			for i, st := range stages {
+				if err := b.measureRequests(ctx, st.system, request, perSecond, &turns[i]); err != nil {
+					return err
+				}
 			}
+		}
+		for i, f := range turns {
+			figures[i].values = append(figures[i].values, median(f.values))
+			figures[i].cost = figures[i].cost.plus(f.cost)
 		}
 	}
 	b.add(row{
