@@ -25,8 +25,8 @@ func TestElectionTimeout(t *testing.T) {
 		{300 * ms, 5 * ms, 1, 600 * ms},
 		{300 * ms, 5 * ms, 3, 2400 * ms},
 		{300 * ms, 500 * ms, 1, 4 * time.Second},
-		{300 * ms, 500 * ms, 1000, maxBackoff},
-		{300 * ms, 1200 * ms, 2, maxBackoff},
+		{300 * ms, 500 * ms, 1000, 5 * time.Second},
+		{300 * ms, 1200 * ms, 2, 5 * time.Second},
 		{300 * ms, 9 * time.Second, 1, maxTimeout},
 		{20 * time.Second, 5 * ms, 1, 20 * time.Second},
 	} {
