@@ -85,6 +85,9 @@ func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesake
 	if me, _ := l.members.Get(l.data.ID); me.Left {
 		return errors.New("the leader is leaving the cluster")
 	}
+	if l.isLeaving(m) {
+		return errors.New("it has asked to leave in the meantime")
+	}
 	for _, id := range namesakes {
 		err := l.detector.CheckDead(ctx, id)
 		if err == nil {

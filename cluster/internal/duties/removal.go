@@ -92,16 +92,22 @@ func (l *Leader) RemoveReplica(ctx context.Context, r Request) error {
 	return nil
 }
 
+// departureWait is how long a replica that was removed at its own request has to restart or stop.
+// A replica that is still running after that has missed the response, or has failed to leave.
+const departureWait = 2 * requestTimeout
+
 // removeDeparting removes a running replica at its own request, unless the check function returns
-// an error. The leader does not add the replica again until the replica has restarted.
+// an error. The leader does not add the replica again until the replica has restarted, or
+// departureWait has passed.
 func (l *Leader) removeDeparting(id string, check func() error) error {
 	m, _ := l.members.Get(id)
 	l.Leaving.Store(id, m.Incarnation)
-	err := l.removeServer(id, check)
-	if err != nil {
+	if err := l.removeServer(id, check); err != nil {
 		l.Leaving.Delete(id)
+		return err
 	}
-	return err
+	time.AfterFunc(departureWait, func() { l.Leaving.CompareAndDelete(id, m.Incarnation) })
+	return nil
 }
 
 // handOverToLeave handles a request to remove the leader itself. If the removal is allowed,

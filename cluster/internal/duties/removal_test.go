@@ -101,6 +101,41 @@ func TestRepeatedRemovalWaitsForCommit(t *testing.T) {
 	})
 }
 
+// A replica that never learns of its removal keeps running, and waits to be added again.
+func TestReplicaThatFailsToLeaveIsAddedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y", "z")
+		l.newcomer(t, "new")
+		if err := l.RemoveReplica(t.Context(), Request{ID: "new", Leaving: true}); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range []struct {
+			wait  time.Duration
+			added bool
+		}{{requestTimeout, false}, {2 * requestTimeout, true}} {
+			during(t, l.reconcileMembers, func() { time.Sleep(c.wait) })
+			if _, added := l.servers.All()["new"]; added != c.added {
+				t.Errorf("after another %s: added = %v, want %v", c.wait, added, c.added)
+			}
+		}
+	})
+}
+
+// An admission that was already under way must not undo the removal of a replica that is leaving.
+func TestAdmissionYieldsToLeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y", "z")
+		l.newcomer(t, "new")
+		m, _ := l.members.Get("new")
+		if err := l.RemoveReplica(t.Context(), Request{ID: "new", Leaving: true}); err != nil {
+			t.Fatal(err)
+		}
+		if err := l.prepareAdmission(t.Context(), m, nil); err == nil {
+			t.Error("the replica may be added")
+		}
+	})
+}
+
 // An operator identifies a replica by name, by ID, or by both.
 func TestRemoveByNameOrID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
