@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -15,7 +16,8 @@ import (
 // data and a new ID, and waits to be told to join a cluster.
 //
 // Leave may block for seconds. It ignores the cancellation of ctx, because a replica must not stay
-// half removed. If the error is permanent (api.AsPermanent), nothing was changed.
+// half removed. If the error is permanent (api.AsPermanent), nothing was changed. After any
+// other error the replica keeps its data, and rejoins if it has already been removed.
 func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error {
 	ctx = context.WithoutCancel(ctx)
 	_, in := m.servers.All()[m.data.ID]
@@ -34,34 +36,36 @@ func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error
 	if m.space.Full() != nil {
 		return api.ErrDiskFull
 	}
-	if m.knownToBeOut() {
-		return m.RestartBlank(nil)
-	}
-	wasRemoved := m.servers.Removed()
 	if m.left.Swap(true) {
 		return api.Errorf(api.ErrRefused, "replica %s is already leaving", m.data.Name)
 	}
 	m.gossip.Update()
 	m.journal.Flush(m.log)
-	// Ignore an error only if the replica was removed before this call and has since lost contact
-	// with the cluster. Contact may be lost during removeSelf, so knownToBeOut is called
-	// afterwards. If removeSelf itself caused the removal, the entry may not be committed yet, so
-	// the leader's confirmation is required.
-	if err := m.removeSelf(ctx, leader, force); err != nil && (!wasRemoved || !m.knownToBeOut()) {
+	err := m.removeSelf(ctx, leader, force)
+	if err == nil {
+		err = m.recordLeave()
+	}
+	if err != nil {
+		// If the replica has been removed already, this lets the leader add it again.
 		m.left.Store(false)
 		m.gossip.Update()
-		return err
 	}
-	m.log.Warn(
-		"this replica has left its cluster: restarting without data to wait for lookupctl join")
-	return m.RestartBlank(nil)
+	return err
 }
 
-// knownToBeOut reports whether this replica has seen its own removal and has since lost contact with
-// the cluster. In any other case only a leader can confirm the removal, because this replica's log
-// may lag behind or be empty.
-func (m *Membership) knownToBeOut() bool {
-	return m.servers.Removed() && !m.leadership.Term().HasLeader()
+// recordLeave stores that this replica has left, and requests the restart. Its errors are never
+// permanent, because the cluster has already changed.
+func (m *Membership) recordLeave() error {
+	err := m.RestartBlank(nil)
+	if err == nil {
+		m.log.Warn("this replica has left its cluster: restarting without data to wait for lookupctl join")
+		return nil
+	}
+	m.log.Error("cannot record that this replica has left, so it will rejoin its cluster", "error", err)
+	if storage.IsDiskFull(err) {
+		return api.ErrDiskFull
+	}
+	return api.ErrNotCommitted
 }
 
 // departure holds the facts that decide whether a replica may leave its cluster.
@@ -89,6 +93,9 @@ func (d departure) check() error {
 	return nil
 }
 
+// removeSelf returns nil once a leader has confirmed that this replica's removal is committed. It
+// asks even if the local configuration no longer lists this replica, because that configuration may
+// be uncommitted, or older than the entry that added the replica.
 func (m *Membership) removeSelf(ctx context.Context, leader Leader, force bool) error {
 	if m.leadership.Term().Own {
 		// Check that the replica may leave before transferring leadership, so that a rejected

@@ -1,0 +1,57 @@
+package simulation_test
+
+import (
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// A replica that was removed but cannot record that it has left must not stay half removed. It
+// rejoins, and can leave once its disk works.
+func TestLeaveThatCannotBeRecorded(t *testing.T) {
+	t.Parallel()
+	for _, failure := range []error{syscall.ENOSPC, syscall.EIO} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			c := w.StartCluster(3)
+			leaving := c.Without(c.AwaitLeader())[0]
+			time.Sleep(10 * time.Second) // The replicas finish writing to their data paths.
+			leaving.Disk.Fail(failure)
+			err := leaving.Post("/cluster/leave")
+			if _, permanent := api.AsPermanent(err); err == nil || permanent {
+				w.Errorf("got %v, want a temporary error", err)
+			}
+			leaving.Disk.Repair()
+			w.AwaitWithin(time.Minute, "the replica rejoins", func() error {
+				if !leaving.Running() { // A daemon exits after repeated I/O errors.
+					w.Must(leaving.Start())
+				}
+				return c.Healthy()
+			})
+			w.Must(leaving.Post("/cluster/leave"))
+		})
+	}
+}
+
+// A removal in the replica's own log proves nothing, because it may never be committed.
+func TestRepeatedLeaveWaitsForItsCommit(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		followers := c.Without(c.AwaitLeader())
+		leaving, slow := followers[0], followers[1]
+		time.Sleep(5 * time.Second)
+		slow.Disk.Hang()
+		for range 2 {
+			if err := leaving.Post("/cluster/leave"); err == nil {
+				w.Errorf("%s has left, although %s could not store the change", leaving, slow)
+			}
+		}
+		slow.Kill() // A daemon shuts down anyway if its disk hangs for this long.
+		slow.Disk.Repair()
+		w.Must(slow.Start())
+		w.Await("the replica leaves", func() error { return leaving.Post("/cluster/leave") })
+	})
+}
