@@ -56,15 +56,16 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	return s.adminResponse(w, r, "LEAVE_REFUSED", err, left)
 }
 
-// removedSince compares an earlier list of members with the current status. It returns the members
-// that have left the Raft configuration, other than this replica.
+// removedSince compares an earlier list of members with the current status. It returns the
+// unresponsive voters that have left the Raft configuration. Force removes no other members, so
+// those have left for another reason, such as a request of their own.
 func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 	var removed []api.RemovedReplica
 	for _, old := range before {
 		remains := slices.ContainsFunc(now.Members, func(m api.Member) bool {
 			return m.ID == old.ID && m.Role != api.RoleNone
 		})
-		if old.Role != api.RoleNone && old.ID != now.ID && !remains {
+		if old.Role.Votes() && !old.Alive && old.ID != now.ID && !remains {
 			removed = append(removed, api.RemovedReplica{Name: old.Name, ID: old.ID})
 		}
 	}

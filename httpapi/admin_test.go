@@ -78,7 +78,8 @@ func TestAdministration(t *testing.T) {
 	expectAnswer(t, s, "GET /cluster/leave", "405", `{"message":"METHOD_NOT_ALLOWED"}`)
 }
 
-// forcingAdmin removes the voter r3 when it leaves.
+// forcingAdmin removes the dead voter r3 when it leaves. Meanwhile r4 leaves by itself, and the
+// leader cleans up the dead reader r5.
 type forcingAdmin struct {
 	fakeAdmin
 	removed *atomic.Bool
@@ -103,6 +104,8 @@ func TestForcedLeaveReportsRemovals(t *testing.T) {
 				{Name: "r1", ID: "a", Role: "leader"},
 				{Name: "r2", ID: "b", Role: "voter"},
 				{Name: "r3", ID: "c", Role: "voter"},
+				{Name: "r4", ID: "d", Role: "voter", Alive: true},
+				{Name: "r5", ID: "e", Role: "reader"},
 			}
 			if admin.removed.Load() {
 				members = members[:1]
