@@ -10,7 +10,11 @@ import (
 // change sends a command that may change the membership, and checks that a rejection changes nothing.
 func (t *task) change(at *node, target string) error {
 	t.observe()
-	id, before, alone := at.state.ID, t.ledger.committed(t.id), t.commands == 0
+	// A recovery may give the group a new cluster ID before the response arrives.
+	cluster := t.id
+	id, before, alone := at.state.ID, t.ledger.committed(cluster), t.commands == 0
+	// An earlier request to leave outlasts its client if the disk hangs.
+	wasLeaving := at.state.Left
 	frozen, accepted := t.membershipIsFrozen(), t.accepted
 	f, began := t.disturb(), time.Now()
 	defer f.end()
@@ -27,12 +31,12 @@ func (t *task) change(at *node, target string) error {
 	if !alone || t.commands > 0 || t.accepted != accepted || began.Sub(t.lastAccepted) < aftermath {
 		return err
 	}
-	after := t.ledger.committed(t.id)
+	after := t.ledger.committed(cluster)
 	if frozen && !t.hasNewcomer(before.servers) && !maps.Equal(before.servers, after.servers) {
 		t.abort("rejections change nothing", "%s was rejected, but the servers changed from %v to %v",
 			target, before.servers, after.servers)
 	}
-	if at.upFor(began) && at.state.ID == id && at.state.Left && at.isMember() {
+	if at.upFor(began) && at.state.ID == id && at.state.Left && !wasLeaving && at.isMember() {
 		t.abort("rejections change nothing", "%s was rejected, but %s is leaving", target, at)
 	}
 	return err
@@ -111,7 +115,9 @@ func (t *task) remove() {
 			cutOff := slices.ContainsFunc(t.nodes, func(other *node) bool { return t.impaired(n, other, since) })
 			switch {
 			case err != nil || !member:
-			case n.upFor(since) && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since):
+			// A daemon that a step has claimed may be shutting down, and it closes its ports before
+			// it exits.
+			case n.upFor(since) && !n.claimed && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since):
 				t.abort("only dead replicas are removed", "%s was removed although it is alive", n)
 			// Check only replicas that stayed down: a running one would rejoin.
 			case down && n.starts == starts:
