@@ -216,7 +216,7 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 	if len(encrypted) > 0 {
 		contacts = encrypted
 	}
-	newer, why := fetch(ctx, addressesOf(contacts))
+	newer, why := fetch(ctx, Endpoints(contacts))
 	if !newer && why == "" && state.tries >= lacksKeyAfter(!state.blank) && len(encrypted) > 0 {
 		why = lacksKey
 	}
@@ -236,7 +236,7 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 // are outdated. A failure is not reported, because such an address may belong to another cluster.
 func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
 	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
-		newer, _ = fetch(ctx, addressesOf(encrypted))
+		newer, _ = fetch(ctx, Endpoints(encrypted))
 	}
 	return newer
 }

@@ -58,6 +58,8 @@ type Contact struct {
 	Since time.Time
 
 	ip netip.AddrPort
+	// sharesName is set if Address also resolves to other IP addresses.
+	sharesName bool
 	// members are the live members that the responding replica knows.
 	members []Member
 }
@@ -68,6 +70,21 @@ func (c Contact) responds() bool { return c.State == Answered || c.State == Self
 // encrypted reports whether the replica at this address uses a gossip key that the local replica
 // lacks.
 func (c Contact) encrypted() bool { return errors.Is(c.Err, errEncrypted) }
+
+// Endpoints returns one host:port for each machine among the contacts. Dialing a name reaches only
+// the first of its IP addresses, which may be this replica's own, so a name that resolves to several
+// is replaced with the contacted IP addresses.
+func Endpoints(contacts []Contact) []string {
+	var endpoints []string
+	for _, c := range contacts {
+		if c.sharesName {
+			endpoints = appendNew(endpoints, c.ip.String())
+		} else {
+			endpoints = appendNew(endpoints, c.Address)
+		}
+	}
+	return endpoints
+}
 
 // responder returns the member that advertises the contacted address. Behind a NAT or a load
 // balancer, no member may advertise that address. In that case responder returns all members.
@@ -199,9 +216,13 @@ func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, f
 	for _, c := range contacts {
 		responds[c.ip.Addr().Is4()] = responds[c.ip.Addr().Is4()] || c.responds()
 	}
-	return slices.DeleteFunc(contacts, func(c Contact) bool {
+	contacts = slices.DeleteFunc(contacts, func(c Contact) bool {
 		return !responds[c.ip.Addr().Is4()] && responds[!c.ip.Addr().Is4()]
 	})
+	for i := range contacts {
+		contacts[i].sharesName = len(contacts) > 1
+	}
+	return contacts
 }
 
 // resolve returns the IP addresses of host:port. If there are none, the failure result explains

@@ -43,7 +43,7 @@ func (m *Membership) Join(ctx context.Context, address string) (member bool, err
 // joinFromNone implements Join for a replica that has no cluster.
 func (m *Membership) joinFromNone(ctx context.Context, address string) error {
 	contacts := m.gossip.Peek(ctx, address, m.keys.Gossip())
-	if isLocked(contacts) && clusterAt(contacts) == "" && m.fetchKeysAt(ctx, address) {
+	if locked := lockedAt(contacts); len(locked) > 0 && clusterAt(contacts) == "" && m.fetchKeysAt(ctx, locked) {
 		contacts = m.gossip.Peek(ctx, address, m.keys.Gossip())
 	}
 	err := m.checkContacts(ctx, address, contacts)
@@ -76,7 +76,7 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	contacts := m.gossip.Peek(ctx, address, m.keys.Gossip())
 	cluster := clusterAt(contacts)
 	found := cluster != "" && cluster != m.data.Cluster()
-	if !found && !(isLocked(contacts) && m.canFetchKeysAt(ctx, address)) {
+	if locked := lockedAt(contacts); !found && (len(locked) == 0 || !m.canFetchKeysAt(ctx, locked)) {
 		return cmp.Or(m.checkContacts(ctx, address, contacts), api.Errorf(api.ErrRefused,
 			"the replica at %s is not part of a cluster: start one there first, or give another address", address))
 	}
@@ -146,9 +146,11 @@ func clusterAt(contacts []gossip.Contact) string {
 	return ""
 }
 
-// isLocked reports whether a replica responded with gossip that this one cannot decrypt.
-func isLocked(contacts []gossip.Contact) bool {
-	return slices.ContainsFunc(contacts, func(c gossip.Contact) bool { return c.State == gossip.Locked })
+// lockedAt returns the addresses at which a replica responded with gossip that this one cannot decrypt.
+func lockedAt(contacts []gossip.Contact) []string {
+	return gossip.Endpoints(slices.DeleteFunc(slices.Clone(contacts), func(c gossip.Contact) bool {
+		return c.State != gossip.Locked
+	}))
 }
 
 // checkContacts returns a permanent error unless another replica responded at the gossip address.

@@ -101,27 +101,27 @@ func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []s
 	return int(opened.Load())
 }
 
-// anyClusterPort guesses the cluster ports of the replica at a gossip address, and calls the try
-// function for each until it returns true. The addresses in the known argument are tried too. All
-// calls share one fetchTimeout.
+// anyClusterPort guesses the cluster ports of the replicas at the given gossip addresses, and calls
+// the try function for each until it returns true. The addresses in the known argument are tried
+// too. All calls share one fetchTimeout.
 func (m *Membership) anyClusterPort(
 	ctx context.Context,
-	address string,
+	addresses []string,
 	known []peers.Record,
 	try func(ctx context.Context, port string) bool,
 ) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.peers.ScaleTimeout(fetchTimeout))
 	defer cancel()
-	ports := m.clusterPorts([]string{address}, known)
+	ports := m.clusterPorts(addresses, known)
 	return slices.ContainsFunc(ports, func(port string) bool { return try(ctx, port) })
 }
 
-// fetchKeysAt makes a replica that has no cluster fetch and store the keys of the cluster at a
-// gossip address. It reports whether it found keys that decrypt the gossip there, which requires
-// TLS.
-func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
-	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
-		k, _, usable := m.askKeys(ctx, port, []string{address}, 0)
+// fetchKeysAt makes a replica that has no cluster fetch and store the keys of the cluster at the
+// given gossip addresses. It reports whether it found keys that decrypt the gossip there, which
+// requires TLS.
+func (m *Membership) fetchKeysAt(ctx context.Context, addresses []string) bool {
+	return m.tls != nil && m.anyClusterPort(ctx, addresses, nil, func(ctx context.Context, port string) bool {
+		k, _, usable := m.askKeys(ctx, port, addresses, 0)
 		if usable {
 			m.acceptKeys(k)
 		}
@@ -129,12 +129,13 @@ func (m *Membership) fetchKeysAt(ctx context.Context, address string) bool {
 	})
 }
 
-// canFetchKeysAt reports whether the replica at a gossip address encrypts its gossip and accepts this
-// replica's certificate. While this replica belongs to one cluster, it cannot fetch the keys of another.
-// This check predicts whether the fetch will succeed after the replica has left its own cluster.
-func (m *Membership) canFetchKeysAt(ctx context.Context, address string) bool {
-	_, wanted, _ := net.SplitHostPort(address)
-	return m.tls != nil && m.anyClusterPort(ctx, address, nil, func(ctx context.Context, port string) bool {
+// canFetchKeysAt reports whether a replica at one of the gossip addresses encrypts its gossip and
+// accepts this replica's certificate. There must be at least one address, and all must have the same
+// port. While this replica belongs to one cluster, it cannot fetch the keys of another. This check
+// predicts whether the fetch will succeed after the replica has left its own cluster.
+func (m *Membership) canFetchKeysAt(ctx context.Context, addresses []string) bool {
+	_, wanted, _ := net.SplitHostPort(addresses[0])
+	return m.tls != nil && m.anyClusterPort(ctx, addresses, nil, func(ctx context.Context, port string) bool {
 		other, err := m.port.Probe(ctx, "", port)
 		_, at, _ := net.SplitHostPort(other.Gossip) // Another replica may run on the same host.
 		return err == nil && at == wanted && other.GossipKey != ""

@@ -49,7 +49,7 @@ func nameKey(fingerprint string) string {
 // diagnoseLockoutAt returns the first diagnosis for the replicas on the host of a gossip address.
 // The call blocks for fetchTimeout at most.
 func (m *Membership) diagnoseLockoutAt(ctx context.Context, address string) (why string) {
-	m.anyClusterPort(ctx, address, m.peers.All(), func(ctx context.Context, port string) bool {
+	m.anyClusterPort(ctx, []string{address}, m.peers.All(), func(ctx context.Context, port string) bool {
 		if gossipListensOnHost(ctx, m.host, port, []string{address}) {
 			other, err := m.port.Probe(ctx, "", port)
 			why = m.diagnoseLockout(ctx, port, other, err)
