@@ -64,6 +64,8 @@ type Gossip struct {
 
 	// problem holds the result of JoinProblem. The stored pointer is never nil.
 	problem atomic.Pointer[string]
+	// keysDiffer holds the result of KeysDiffer.
+	keysDiffer atomic.Bool
 
 	// updating serializes memberlist's UpdateNode. Concurrent calls could broadcast an older Meta
 	// last.

@@ -36,6 +36,9 @@ type Member struct {
 	Alive bool
 	// Gone is when Alive became false.
 	Gone time.Time
+
+	// announcement is the encoded Meta with its signature. Only a peek sets it.
+	announcement string
 }
 
 // IsOf reports whether the replica either belongs to the given cluster or has no cluster. Even a

@@ -155,10 +155,11 @@ func decodeMembers(response io.Reader) ([]Member, error) {
 			continue
 		}
 		members = append(members, Member{
-			Meta:   meta,
-			Node:   n.Name,
-			Gossip: netip.AddrPortFrom(ip.Unmap(), n.Port).String(),
-			Alive:  true,
+			Meta:         meta,
+			Node:         n.Name,
+			Gossip:       netip.AddrPortFrom(ip.Unmap(), n.Port).String(),
+			Alive:        true,
+			announcement: string(n.Meta),
 		})
 	}
 	return members, nil

@@ -86,7 +86,10 @@ func (g *Gossip) KeepJoining(ctx context.Context, fetch KeyFetcher) error {
 		if lockedOut && g.fetchKeys(ctx, fetch, contacts, &state) {
 			continue
 		}
-		if !lockedOut && state.missing && refreshKeys(ctx, fetch, contacts) {
+		if !lockedOut && state.missing && refreshKeys(ctx, fetch, encryptedOf(contacts)) {
+			continue
+		}
+		if !lockedOut && g.KeysDiffer() && refreshKeys(ctx, fetch, contacts) {
 			continue
 		}
 		switch {
@@ -230,13 +233,13 @@ func (g *Gossip) fetchKeys(ctx context.Context, fetch KeyFetcher, contacts []Con
 	return newer
 }
 
-// refreshKeys looks for newer keys at the addresses whose gossip this replica cannot decrypt, and
-// reports whether it found any. Replicas that were removed before a key rotation need this check.
-// They can still gossip with each other, so without the check they would not notice that their keys
-// are outdated. A failure is not reported, because such an address may belong to another cluster.
+// refreshKeys looks for newer keys at the contacted addresses, and reports whether it found any.
+// Replicas that were removed before a key rotation need this check. They still get responses, from
+// each other or because gossip is not encrypted, so they do not count as locked out. A failure is
+// not reported, because an address may belong to another cluster.
 func refreshKeys(ctx context.Context, fetch KeyFetcher, contacts []Contact) (newer bool) {
-	if encrypted := encryptedOf(contacts); len(encrypted) > 0 && fetch != nil {
-		newer, _ = fetch(ctx, Endpoints(encrypted))
+	if len(contacts) > 0 && fetch != nil {
+		newer, _ = fetch(ctx, Endpoints(contacts))
 	}
 	return newer
 }

@@ -108,6 +108,7 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 		}
 	}
 	g.members.setSightings(sightings)
+	g.keysDiffer.Store(g.signsWithOtherKeys(cluster, contacts))
 
 	if len(g.members.servers()) > 1 && len(g.unseen()) == 0 {
 		// The remembered addresses are not needed after this, because Callbacks.Known supplies

@@ -63,6 +63,38 @@ func (g *Gossip) verify(node string, address netip.AddrPort, m Meta, raw []byte)
 	return nil
 }
 
+// signsWithOtherKeys reports whether the members of the given cluster that responded at the contacted
+// addresses sign with keys that this replica lacks. Some of them may have outdated keys themselves,
+// so the result is true only if at least half of the signatures are invalid.
+func (g *Gossip) signsWithOtherKeys(cluster string, contacts []Contact) bool {
+	if g.callbacks.Keys == nil {
+		return false
+	}
+	k := g.callbacks.Keys.Get(cluster)
+	valid, invalid := make(map[string]bool), make(map[string]bool)
+	for _, c := range contacts {
+		for _, m := range c.responder() {
+			meta, signature := unseal([]byte(m.announcement))
+			address, err := netip.ParseAddrPort(m.Gossip)
+			switch {
+			case err != nil || signature == "" || m.Cluster != cluster || m.Node == g.name:
+			case k.Verify(signature, signed(m.Node, address, meta)...):
+				valid[m.ID] = true
+			default:
+				invalid[m.ID] = true
+			}
+		}
+	}
+	// Until every server has the keys, a replica that lacks them is not locked out.
+	return k.Required && len(invalid) > 0 && len(invalid) >= len(valid)
+}
+
+// KeysDiffer reports whether the members that this replica last found at its join addresses use
+// different keys. A replica that was removed and missed a key rotation ignores their gossip, so it
+// cannot learn from a handshake that it is locked out if they have moved since. KeysDiffer does not
+// block.
+func (g *Gossip) KeysDiffer() bool { return g.keysDiffer.Load() }
+
 // asListed returns the Meta in the form in which Members should list it. The Meta may claim that
 // one of this cluster's servers now belongs to another cluster. Such a claim is unsigned and must
 // not overwrite what is known about that server, so asListed gives the Meta a separate ID.

@@ -20,7 +20,7 @@ func (m *Membership) WaitingFor() string {
 		removed:   m.servers.Removed(),
 		hasLeader: m.leadership.Term().HasLeader(),
 		seesOther: m.SeesOtherCluster(),
-		otherKeys: m.port.KeysDiffer(),
+		otherKeys: m.port.KeysDiffer() || m.gossip.KeysDiffer(),
 	}
 	s.catchingUp = s.removed && s.hasLeader && m.journal.Applied.Load() == 0
 	if s.seesOther {
