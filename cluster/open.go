@@ -359,6 +359,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Temporary: cfg.Without.Disk,
 		Needs:     append(slices.Clone(cfg.Gossip.Join), cfg.ClusterAdvertise),
 		Describe:  cfg.Clients.Describe,
+		Outsiders: member.OutsiderPorts,
 		Data:      data,
 		Registry:  registry,
 		Journal:   pending,

@@ -82,6 +82,8 @@ type Gossip struct {
 	given []string
 	// remembered holds the addresses that the cluster's members had before this replica started.
 	remembered []string
+	// outsiders holds the result of Outsiders.
+	outsiders []string
 
 	// contacts is the result of the last survey of the join addresses. The surveyed field is the
 	// time at which that survey began.

@@ -109,6 +109,7 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 	}
 	g.members.setSightings(sightings)
 	g.keysDiffer.Store(g.signsWithOtherKeys(cluster, contacts))
+	g.storeOutsiders(cluster, contacts)
 
 	if len(g.members.servers()) > 1 && len(g.unseen()) == 0 {
 		// The remembered addresses are not needed after this, because Callbacks.Known supplies
@@ -119,6 +120,23 @@ func (g *Gossip) rejoin(ctx context.Context, cluster string) []Contact {
 		g.mu.Unlock()
 	}
 	return contacts
+}
+
+func (g *Gossip) storeOutsiders(cluster string, contacts []Contact) {
+	outsiders := Endpoints(slices.DeleteFunc(slices.Clone(contacts), func(c Contact) bool {
+		return c.State != Locked && (c.Cluster == "" || c.Cluster == cluster)
+	}))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.outsiders = outsiders
+}
+
+// Outsiders returns the gossip addresses at which this replica, as a member of a cluster, last found
+// a replica that belongs to another cluster or uses other gossip keys. It does not block.
+func (g *Gossip) Outsiders() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.outsiders
 }
 
 // peekAll runs peekEach concurrently for all addresses.

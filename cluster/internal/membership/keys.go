@@ -157,6 +157,10 @@ func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
 	return newer && err == nil
 }
 
+// OutsiderPorts guesses the cluster addresses of the replicas that were found at the join addresses
+// but do not gossip with this replica's cluster. It does not block.
+func (m *Membership) OutsiderPorts() []string { return m.clusterPorts(m.gossip.Outsiders(), nil) }
+
 // clusterPorts guesses the cluster addresses of other replicas. It returns the addresses of the
 // known replicas, and three ports on the host of each gossip address: this replica's own cluster
 // port, the port just below the gossip port, and the default.

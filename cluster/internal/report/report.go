@@ -38,6 +38,9 @@ type ReporterConfig struct {
 	Needs []string
 	// Describe, if set, adds information about the client ports to a report.
 	Describe func(*findings.Report)
+	// Outsiders, if set, returns the addresses at which replicas of other clusters may have their
+	// cluster ports. It must not block.
+	Outsiders func() []string
 
 	Data     *storage.DataPath
 	Registry *fsm.Registry
@@ -61,6 +64,7 @@ func NewReporter(cfg ReporterConfig) *Reporter {
 		temporary: cfg.Temporary,
 		needs:     cfg.Needs,
 		describe:  cfg.Describe,
+		outsiders: cfg.Outsiders,
 		data:      cfg.Data,
 		registry:  cfg.Registry,
 		journal:   cfg.Journal,
@@ -82,6 +86,7 @@ type Reporter struct {
 	temporary bool
 	needs     []string
 	describe  func(*findings.Report)
+	outsiders func() []string
 
 	data      *storage.DataPath
 	registry  *fsm.Registry

@@ -10,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -29,14 +30,15 @@ const (
 
 // findStrays returns the known replicas that now run in another cluster. To find them, it probes
 // the servers that do not respond. If this replica's data path went through a recovery, findStrays
-// also probes the peers from the cluster before the recovery. A former peer is forgotten once all
-// of its addresses belong to other replicas.
+// also probes the peers from the cluster before the recovery. Each is probed at the join address
+// where it has turned up, or else at its last known addresses. The addresses of a former peer are
+// forgotten once they all belong to other replicas.
 func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 	if p.data.Cluster() == "" {
 		return nil
 	}
-	candidates := slices.Clone(p.data.Identity().Former)
-	former := len(candidates)
+	former := slices.Clone(p.data.Identity().Former)
+	candidates := slices.Clone(former)
 	for id := range p.servers.ServerIDs() {
 		if p.detector.LivenessOf(id).State != peers.Alive {
 			candidates = append(candidates, storage.FormerPeer{
@@ -46,31 +48,57 @@ func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 			})
 		}
 	}
+	if len(candidates) == 0 {
+		return nil
+	}
+	moved := p.identifyOutsiders(ctx)
 
 	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(strayProbeWait))
 	defer cancel()
 	results := make([]whereabouts, len(candidates))
 	var probes sync.WaitGroup
 	for i, peer := range candidates {
+		if address, found := moved[peer.ID]; found {
+			peer.Addresses = []string{address}
+		}
 		probes.Go(func() { results[i] = p.locate(ctx, peer) })
 	}
 	probes.Wait()
 
 	var strays []findings.Stray
-	var remaining []storage.FormerPeer
+	changed := false
 	for i, peer := range candidates {
 		if results[i] == inOtherCluster {
 			strays = append(strays, findings.Stray{ID: peer.ID, Name: peer.Name})
 		}
-		if i < former && results[i] != replaced {
-			remaining = append(remaining, peer)
+		if i < len(former) && results[i] == replaced && len(peer.Addresses) > 0 {
+			former[i].Addresses = nil
+			changed = true
 		}
 	}
-	if len(remaining) < former {
+	if changed {
 		// After an error, the next round tries again.
-		_ = p.data.Update(func(me *storage.Identity) { me.Former = remaining })
+		_ = p.data.Update(func(me *storage.Identity) { me.Former = former })
 	}
 	return strays
+}
+
+// identifyOutsiders returns the cluster addresses, by ID, of the replicas that run at this replica's
+// join addresses but outside its cluster.
+func (p *Reporter) identifyOutsiders(ctx context.Context) map[string]string {
+	if p.outsiders == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.peers.ScaleTimeout(strayProbeWait))
+	defer cancel()
+	hellos := await.AnswersOf(p.outsiders(), func(address string) (peers.Hello, error) {
+		return p.prober.Probe(ctx, "", address)
+	})
+	addresses := make(map[string]string)
+	for address, hello := range hellos {
+		addresses[hello.ID] = address
+	}
+	return addresses
 }
 
 // locate probes all addresses of a replica at the same time.
