@@ -27,9 +27,11 @@ type node struct {
 	expect int
 	// claimed is true while a step controls the daemon.
 	claimed bool
-	retired bool
-	moved   bool
-	starts  int
+	// stopping is true from SIGTERM until the daemon has exited.
+	stopping bool
+	retired  bool
+	moved    bool
+	starts   int
 	// mayLeave is true once the replica has been told to leave.
 	mayLeave bool
 	// recovered is true after "raftlookupd recover" has run on the node, until the resulting
@@ -71,9 +73,14 @@ func (n *node) configure(founder bool) {
 
 func (n *node) start() {
 	g := n.group
-	if n.moved && n.isMember() && len(n.join) > 0 {
-		// Refresh -join, or two replicas that both moved could not find each other.
+	// Refresh -join, or two replicas that both moved could not find each other. The first machine of
+	// a cluster has no -join, and needs one only in that case.
+	switch {
+	case !n.moved || n.state.Cluster == "":
+	case len(n.join) > 0:
 		n.join = g.joinAddresses()
+	case slices.ContainsFunc(g.except(n), func(other *node) bool { return other.moved }):
+		n.configure(false)
 	}
 	n.Flags = slices.Concat(g.setup.Flags, g.securityFlags(g.setup.Security))
 	n.Flags = append(n.Flags, fmt.Sprint("-bootstrap-expect=", n.expect))
@@ -121,7 +128,9 @@ func (n *node) release() {
 // stop sends SIGTERM and waits for the daemon to exit.
 func (n *node) stop() {
 	if n.Running() {
+		n.stopping = true
 		n.group.block(func() { _ = n.Stop() })
+		n.stopping = false
 		n.checkExit()
 	}
 }
@@ -201,8 +210,11 @@ func (n *node) joins(other *node) bool {
 	})
 }
 
-// upFor reports whether the daemon has been running since the given time.
-func (n *node) upFor(since time.Time) bool { return n.open && n.Running() && !n.upSince.After(since) }
+// upFor reports whether the daemon has been running since the given time. A daemon that has received
+// SIGTERM does not count, because it closes its ports long before it exits.
+func (n *node) upFor(since time.Time) bool {
+	return n.open && n.Running() && !n.stopping && !n.upSince.After(since)
+}
 
 func (n *node) describe() string {
 	s := n.state

@@ -165,7 +165,9 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 		}
 	}
 	for _, n := range g.nodes {
-		concerned := slices.Contains(f.Where, n.Name()) || (len(f.Where) == 0 && n == at)
+		// A split brain names the other side, but the operator decides which side to keep.
+		aboutItself := len(f.Where) == 0 || f.Kind == findings.SplitBrain
+		concerned := slices.Contains(f.Where, n.Name()) || (aboutItself && n == at)
 		switch {
 		case !concerned:
 		case n.needsReset() && (offers("; mv ") || offers("move its data path away")):
