@@ -83,13 +83,16 @@ func (m *Membership) joinAsBlank(ctx context.Context, address string) error {
 	m.left.Store(true) // From here on, accept no nsqds and no new replicas.
 	m.gossip.Update()
 	// Check again, because an nsqd or a replica may have arrived in the meantime.
-	if err := m.canRestartBlank(); err != nil {
+	err := m.canRestartBlank()
+	if err == nil {
+		m.log.Info("told to join: restarting as a blank replica", "address", address)
+		err = m.RestartBlank([]string{address})
+	}
+	if err != nil {
 		m.left.Store(false)
 		m.gossip.Update()
-		return err
 	}
-	m.log.Info("told to join: restarting as a blank replica", "address", address)
-	return m.RestartBlank([]string{address})
+	return err
 }
 
 // canRestartBlank returns a permanent error if discarding this replica's data would lose something.
