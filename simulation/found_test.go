@@ -3,14 +3,19 @@ package simulation_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/simnet"
+	"github.com/raftlookupd/raftlookupd/internal/testkit/certstest"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
@@ -81,6 +86,167 @@ func TestToleranceDropsAsSoonAsAProbeFails(t *testing.T) {
 		if _, err := leader.Get("/readyz?tolerate=1"); err == nil {
 			w.Errorf("the leader signals that a second voter may go")
 		}
+	})
+}
+
+// clusterTLSFlags returns the flags that enable TLS between replicas, and nowhere else.
+func clusterTLSFlags(w *simulation.World, mode api.TLSMode) []string {
+	files := certstest.New(w.T, "ca").Replica(w.T)
+	return []string{
+		"-cluster-tls=" + string(mode),
+		"-cluster-tls-name=" + certstest.Cluster,
+		"-cluster-tls-ca=" + files.CA,
+		"-cluster-tls-cert=" + files.Cert,
+		"-cluster-tls-key=" + files.Key,
+	}
+}
+
+// A new replica fetches the keys from the other machines behind a name, although the name's first
+// address is its own.
+func TestKeysAreFetchedFromEveryAddressOfAName(t *testing.T) {
+	t.Parallel()
+	for _, how := range []string{"flag", "command"} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			flags := clusterTLSFlags(w, api.TLSRequire)
+			c := w.StartCluster(1, flags...)
+			time.Sleep(2 * time.Second) // The leader encrypts gossip.
+			added := w.AddReplica("r2", append(flags, "-bootstrap-expect=0", "-reader")...)
+			w.Net.SetName("replicas", added.Machine.Addr().String(), c[0].Machine.Addr().String())
+			if how == "flag" {
+				w.Must(added.Start("-join=replicas"))
+			} else {
+				w.Must(added.Start())
+				w.Must(added.Post("/cluster/join?address=replicas"))
+			}
+			w.Await("the new replica joins", added.Ready)
+		})
+	}
+}
+
+// Two replicas that were both recovered report the split brain, although both have new addresses.
+func TestSplitBrainIsReportedAfterBothSidesMove(t *testing.T) {
+	t.Parallel()
+	for _, encrypted := range []bool{false, true} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			var flags []string
+			if encrypted {
+				flags = clusterTLSFlags(w, api.TLSRequire)
+			}
+			c := w.StartCluster(2, flags...)
+			for _, r := range c {
+				w.Must(r.Stop())
+				_, err := r.Recover(true)
+				w.Must(err)
+				r.Move()
+			}
+			for _, r := range c {
+				w.Must(r.Start())
+			}
+			for _, r := range c {
+				w.Await(r.Name()+" reports the split brain", func() error {
+					found := statusOf(w, r).Findings
+					if !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == findings.SplitBrain }) {
+						return fmt.Errorf("the findings are %v", found)
+					}
+					return nil
+				})
+			}
+		})
+	}
+}
+
+// With TLS but unencrypted gossip, a removed replica that has missed a key rotation fetches the new
+// keys, although every member has moved.
+func TestKeysAreFetchedAfterAllMembersMove(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3, clusterTLSFlags(w, api.TLSPrefer)...)
+		leader := c.AwaitLeader()
+		removed := c.Without(leader)[0]
+		time.Sleep(2 * time.Second) // Every replica receives the keys.
+		removed.Kill()
+		w.Await("the replica is removed", func() error { return leader.Post("/cluster/remove?name=" + removed.Name()) })
+		w.Must(leader.Post("/cluster/keyring?action=rotate"))
+		time.Sleep(5 * time.Second)
+		for _, r := range c.Without(removed) {
+			w.Must(r.Stop())
+			r.Move()
+			w.Must(r.Start())
+		}
+		w.Must(removed.Start())
+		w.Await("the replica rejoins", c.Healthy)
+	})
+}
+
+// A founder loses power after it has joined but before it has received the keys. If it is removed
+// meanwhile, it is locked out and says what to do. Otherwise it rejoins.
+func TestFounderLosesPowerBeforeItHasTheKeys(t *testing.T) {
+	t.Parallel()
+	for _, remove := range []bool{false, true} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			w.Net.SetNormal(simnet.Link{Delay: 5 * time.Millisecond})
+			c := w.AddCluster("r", 3)
+			for _, r := range c {
+				w.Must(r.Start())
+			}
+			founder := awaitInvitedFounder(w, c)
+			founder.PowerCut()
+			if _, err := os.Stat(filepath.Join(founder.DataPath(), "keys.json")); err == nil {
+				w.Fatalf("%s already has the keys", founder)
+			}
+			leader := c.Without(founder).AwaitLeader()
+			if remove {
+				w.Await("the founder is removed", func() error {
+					return leader.Post("/cluster/remove?name=" + founder.Name())
+				})
+				time.Sleep(2 * time.Second) // The others begin to require the keys.
+				w.Must(founder.Start())
+				w.Await("the founder says what to do", func() error {
+					found := statusOf(w, founder).Findings
+					if !slices.ContainsFunc(found, func(f api.Finding) bool {
+						return strings.Contains(f.What, "move its data path away")
+					}) {
+						return fmt.Errorf("the findings are %v", found)
+					}
+					return nil
+				})
+				w.Must(founder.Stop())
+				founder.Wipe()
+			}
+			w.Must(founder.Start())
+			w.Await("the founder rejoins", c.Healthy)
+		})
+	}
+}
+
+// awaitInvitedFounder returns the first founder that has joined the cluster but has no log yet.
+func awaitInvitedFounder(w *simulation.World, c simulation.Cluster) *simulation.Replica {
+	for ; w.Elapsed() < simulation.Patience; time.Sleep(time.Millisecond) {
+		for _, r := range c {
+			if state, _ := r.Inspect(); state.Cluster != "" && state.LastIndex == 0 {
+				return r
+			}
+		}
+	}
+	w.Fatalf("no founder was invited")
+	return nil
+}
+
+// A replica that cannot record that it was told to join another cluster keeps serving its own.
+func TestReplicaKeepsServingAfterAFailedJoin(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		other := w.StartCluster(1)[0]
+		alone := w.AddCluster("s", 1)[0]
+		w.Must(alone.Start())
+		w.Await("the replica is ready", alone.Ready)
+		time.Sleep(5 * time.Second)
+		alone.Disk.Fail(syscall.ENOSPC)
+		if alone.Post("/cluster/join?address="+other.GossipAddress()) == nil {
+			w.Errorf("the join succeeded on a full disk")
+		}
+		alone.Disk.Repair()
+		w.Await("the replica accepts changes", func() error { return alone.Post("/topic/create?topic=orders") })
 	})
 }
 
