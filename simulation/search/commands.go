@@ -115,9 +115,7 @@ func (t *task) remove() {
 			cutOff := slices.ContainsFunc(t.nodes, func(other *node) bool { return t.impaired(n, other, since) })
 			switch {
 			case err != nil || !member:
-			// A daemon that a step has claimed may be shutting down, and it closes its ports before
-			// it exits.
-			case n.upFor(since) && !n.claimed && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since):
+			case n.upFor(since) && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since):
 				t.abort("only dead replicas are removed", "%s was removed although it is alive", n)
 			// Check only replicas that stayed down: a running one would rejoin.
 			case down && n.starts == starts:

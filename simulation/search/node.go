@@ -152,10 +152,14 @@ func (t *task) anyHalt() string { return pick(t.rand, "SIGTERM", "kill", "power 
 
 // wipe deletes the data of a stopped node.
 func (n *node) wipe() {
+	n.group.observe()
 	n.Wipe()
 	n.damaged = false
 	n.stale = false
 	n.observe()
+	// Do not leave this to the monitor. If the cluster is lost, a new one can form and serve the
+	// workload before the monitor's next sample.
+	n.group.checkQuorumSurvives()
 	if n.join == nil && len(n.group.nodes) > 1 {
 		n.configure(false) // Without -join, the first machine of a cluster would found another one.
 	}
