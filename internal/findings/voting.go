@@ -2,6 +2,7 @@ package findings
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -46,7 +47,13 @@ func VotingOf(f Facts) api.Voting {
 			v.Critical = append(v.Critical, m.Name)
 		}
 	}
-	for v.MayFail < len(able) && tolerates(reach, v.MayFail+1, v.Needed) {
+	// Operators retire machines on the strength of MayFail. What other replicas have relayed about a voter
+	// can be seconds old, so MayFail counts only the voters that this replica reaches itself.
+	confirmed := slices.DeleteFunc(slices.Clone(able), func(m api.Member) bool {
+		return isBlocked(f, f.Status.ID, m.ID)
+	})
+	reach = reachability(f, confirmed)
+	for v.MayFail < len(confirmed) && tolerates(reach, v.MayFail+1, v.Needed) {
 		v.MayFail++
 	}
 	return v
@@ -54,21 +61,22 @@ func VotingOf(f Facts) api.Voting {
 
 // reachability returns, for each voter, a bit set of the voters that it can reach, including itself.
 func reachability(f Facts, voters []api.Member) []uint {
-	blocked := func(a, b api.Member) bool {
-		// A peer that merely does not respond is not counted as partitioned. If the peer is hung,
-		// it will soon be reported as unhealthy instead.
-		reason := f.Reports[a.ID].Refused[b.ID]
-		return reason != "" && reason != Silent
-	}
 	reach := make([]uint, len(voters))
 	for i, a := range voters {
 		for k, b := range voters {
-			if !blocked(a, b) && !blocked(b, a) {
+			if !isBlocked(f, a.ID, b.ID) && !isBlocked(f, b.ID, a.ID) {
 				reach[i] |= 1 << k
 			}
 		}
 	}
 	return reach
+}
+
+// isBlocked reports whether one replica cannot connect to another. A peer that merely does not respond
+// is not counted as partitioned. If the peer is hung, it will soon be reported as unhealthy instead.
+func isBlocked(f Facts, from, to string) bool {
+	reason := f.Reports[from].Refused[to]
+	return reason != "" && reason != Silent
 }
 
 // hasQuorum reports whether some live voter can reach enough live voters to form a quorum. The

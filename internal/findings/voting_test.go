@@ -35,12 +35,17 @@ func TestVotingOf(t *testing.T) {
 			f.join("r5", "voter")
 			f.join("r6", "reader")
 		}, api.Voting{Voters: 5, Able: 5, Needed: 3, MayFail: 2, Critical: []string{}}},
-		"a ring of four": {func(f *Facts) {
+		"a partition between two others": {func(f *Facts) {
+			f.join("r4", "voter")
+			f.rejectBoth(Partition, 1, 3)
+		},
+			api.Voting{Voters: 4, Able: 4, Needed: 3, MayFail: 1, Critical: []string{}}},
+		"a ring of four, with a voter known only through others": {func(f *Facts) {
 			f.join("r4", "voter")
 			f.rejectBoth(Partition, 0, 2)
 			f.rejectBoth(Partition, 1, 3)
 		},
-			api.Voting{Voters: 4, Able: 4, Needed: 3, MayFail: 1, Critical: []string{}}},
+			api.Voting{Voters: 4, Able: 4, Needed: 3, Critical: []string{}}},
 		"none": {func(f *Facts) { f.Status.Members = nil }, api.Voting{Critical: []string{}}},
 	} {
 		f := threeVoters()
