@@ -1,6 +1,10 @@
 package gossip
 
-import "github.com/hashicorp/memberlist"
+import (
+	"cmp"
+
+	"github.com/hashicorp/memberlist"
+)
 
 // NodeMeta implements memberlist.Delegate.
 func (g *Gossip) NodeMeta(int) []byte {
@@ -14,7 +18,10 @@ func (g *Gossip) NodeMeta(int) []byte {
 	if g.callbacks.Keys == nil || len(b) > maxUnsealed {
 		return b
 	}
-	return seal(b, g.callbacks.Keys.Get(me.Cluster).Sign(signed(g.name, g.at, b)...))
+	// A replica receives a cluster's keys before it becomes a member. If it restarts in between, it
+	// may already be a server, whose announcements must be signed.
+	cluster := cmp.Or(me.Cluster, g.callbacks.Keys.Cluster())
+	return seal(b, g.callbacks.Keys.Get(cluster).Sign(signed(g.name, g.at, b)...))
 }
 
 // NotifyMsg implements memberlist.Delegate. Replicas send no user messages.

@@ -75,6 +75,9 @@ func (s *Store) Get(cluster string) Keys {
 	return Keys{}
 }
 
+// Cluster returns the ID of the cluster whose keys are stored, or "". It does not block.
+func (s *Store) Cluster() string { return s.now().Cluster }
+
 func (s *Store) now() Keys {
 	if k := s.current.Load(); k != nil {
 		return *k

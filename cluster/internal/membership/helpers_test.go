@@ -148,7 +148,7 @@ type client struct {
 	overPort *rpc.Client
 }
 
-func (c client) AskKeys(ctx context.Context, address string) (keys.Keys, peers.Hello, error) {
+func (c client) AskKeys(ctx context.Context, address string) (rpc.FetchedKeys, peers.Hello, error) {
 	return c.overPort.AskKeys(ctx, address)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -162,7 +163,7 @@ func TestAcceptKeys(t *testing.T) {
 		if c.want {
 			want = c.given
 		}
-		if got := r.acceptKeys(c.given); got != c.want || !r.keys.Get(want.Cluster).Equal(want) {
+		if got := r.acceptKeys(rpc.FetchedKeys{Keys: c.given}); got != c.want || !r.keys.Get(want.Cluster).Equal(want) {
 			t.Errorf("%s: accepted = %v, stored keys %+v", name, got, r.keys.Get(want.Cluster))
 		}
 	}

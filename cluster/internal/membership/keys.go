@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 )
 
 // fetchTimeout bounds each search for keys.
@@ -75,12 +76,12 @@ func (m *Membership) askKeys(
 	port string,
 	addresses []string,
 	mostReached int,
-) (k keys.Keys, other peers.Hello, usable bool) {
+) (k rpc.FetchedKeys, other peers.Hello, usable bool) {
 	k, other, err := m.client.AskKeys(ctx, port)
 	if err != nil {
-		return keys.Keys{}, peers.Hello{}, false
+		return rpc.FetchedKeys{}, peers.Hello{}, false
 	}
-	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k, addresses) > mostReached
+	return k, other, m.data.Cluster() != "" || m.countOpened(ctx, k.Keys, addresses) > mostReached
 }
 
 // countOpened tries the gossip keys in k at each address, and counts the addresses at which k's own
@@ -145,14 +146,19 @@ func (m *Membership) canFetchKeysAt(ctx context.Context, addresses []string) boo
 // acceptKeys stores k if it is newer than the stored keys and belongs to this replica's cluster. A
 // replica without a cluster accepts the keys of any cluster. acceptKeys reports whether it stored
 // k.
-func (m *Membership) acceptKeys(k keys.Keys) (newer bool) {
+//
+// A replica without a leader also prefers the leader's keys to its own, whatever their steps. It may
+// once have been the leader itself, and have changed the keys without anyone receiving them.
+func (m *Membership) acceptKeys(k rpc.FetchedKeys) (newer bool) {
 	own := m.data.Cluster()
+	overrides := k.FromLeader && !m.leadership.Term().HasLeader()
 	err := m.keys.Update(func(now keys.Keys) (keys.Keys, error) {
-		newer = (own == "" || own == k.Cluster) && (now.Cluster != k.Cluster || k.Step > now.Step)
+		newer = (own == "" || own == k.Cluster) &&
+			(now.Cluster != k.Cluster || k.Step > now.Step || (overrides && !k.Equal(now)))
 		if !newer {
 			return now, nil
 		}
-		return k, nil
+		return k.Keys, nil
 	})
 	return newer && err == nil
 }

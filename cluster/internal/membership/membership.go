@@ -13,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -50,7 +51,7 @@ type Port interface {
 type Client interface {
 	Get(ctx context.Context, id, path string) ([]byte, error)
 	Stats(ctx context.Context, id string, about ...string) (peers.Stats, error)
-	AskKeys(ctx context.Context, address string) (keys.Keys, peers.Hello, error)
+	AskKeys(ctx context.Context, address string) (rpc.FetchedKeys, peers.Hello, error)
 }
 
 // Raft is the part of *raft.Raft that Membership uses.

@@ -52,10 +52,17 @@ func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys
 	return has, json.Unmarshal(answer, &has)
 }
 
+// FetchedKeys is the response to a GET request for KeysPath.
+type FetchedKeys struct {
+	keys.Keys
+	// FromLeader is set if the replica that responded is the leader.
+	FromLeader bool `json:"from_leader,omitempty"`
+}
+
 // AskKeys fetches the cluster's keys from the replica at an address, and also returns that
 // replica's Hello. The caller authenticates with its certificate, so AskKeys fails with
 // keys.ErrPlain without TLS.
-func (c *Client) AskKeys(ctx context.Context, address string) (k keys.Keys, other peers.Hello, err error) {
+func (c *Client) AskKeys(ctx context.Context, address string) (k FetchedKeys, other peers.Hello, err error) {
 	other, err = c.port.Probe(ctx, "", address)
 	if err != nil {
 		return k, other, err

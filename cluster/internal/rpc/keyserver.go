@@ -116,7 +116,7 @@ func (s *keyServer) respond(w http.ResponseWriter, to port.Remote, cluster strin
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(k)
+	_ = json.NewEncoder(w).Encode(FetchedKeys{Keys: k, FromLeader: s.leader() == s.self().ID})
 }
 
 // keySender holds the facts that decide whether to accept keys from a replica.

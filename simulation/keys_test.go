@@ -1,0 +1,59 @@
+package simulation_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/simnet"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// A leader creates the first gossip key, and dies before anyone has received it. The next leader
+// creates another key under the same step number, and removes the old leader. When that replica
+// returns, it must give up its own key.
+func TestRemovedLeaderGivesUpUndistributedKeys(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3, clusterTLSFlags(w, api.TLSPrefer)...)
+		old := c.AwaitLeader()
+		time.Sleep(2 * time.Second) // Every replica receives the keys.
+		w.Partition(old)
+		w.Must(old.Post("/cluster/keyring?action=install"))
+		old.Kill()
+		w.Heal()
+		next := c.Without(old).AwaitLeader()
+		w.Await("the old leader is removed", func() error { return next.Post("/cluster/remove?name=" + old.Name()) })
+		w.Must(next.Post("/cluster/keyring?action=install"))
+		time.Sleep(2 * time.Second)
+		w.Must(old.Start())
+		w.Await("the old leader rejoins", c.Healthy)
+	})
+}
+
+// A new replica receives the keys and is added, but dies before it learns that. It returns at another
+// address, still without a cluster, and the leader must believe its announcement.
+func TestNewcomerMovesBeforeItLearnsThatItWasAdded(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		w.Net.SetNormal(simnet.Link{Delay: 5 * time.Millisecond})
+		c := w.StartCluster(3)
+		leader := c.AwaitLeader()
+		time.Sleep(2 * time.Second) // The cluster begins to require the keys.
+		newcomer := w.AddReplica("r4", "-join=r1,r2,r3", "-reader")
+		w.Must(newcomer.Start())
+		for state, _ := leader.Inspect(); len(state.Servers) < 4; state, _ = leader.Inspect() {
+			time.Sleep(time.Millisecond)
+		}
+		newcomer.Kill()
+		state, _ := newcomer.Inspect()
+		if _, err := os.Stat(filepath.Join(newcomer.DataPath(), "keys.json")); err != nil || state.Cluster != "" {
+			w.Fatalf("want the keys but no cluster, got %v and cluster %q", err, state.Cluster)
+		}
+		newcomer.Move()
+		w.Must(newcomer.Start())
+		w.Await("the newcomer catches up", newcomer.Ready)
+	})
+}
