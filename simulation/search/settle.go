@@ -121,6 +121,9 @@ func (g *group) followAdvice() bool {
 		g.recoverFromSurvivor() // No replica is left that knows the cluster.
 		return true
 	}
+	if g.keepLargestSide() {
+		return true
+	}
 	if g.id == "" && slices.ContainsFunc(g.nodes, (*node).hasStaleJoin) {
 		g.Logf("correct -join, because addresses have changed before the cluster formed")
 		for _, n := range g.nodes {
@@ -143,6 +146,20 @@ func (g *group) followAdvice() bool {
 				act()
 				return true
 			}
+		}
+	}
+	return false
+}
+
+// keepLargestSide changes the operator's choice between the sides of a split brain, if another side
+// works and has more machines. It reports whether the choice has changed.
+func (g *group) keepLargestSide() bool {
+	g.observe()
+	size := func(cluster string) int { return len(g.where(func(n *node) bool { return n.state.Cluster == cluster })) }
+	for _, n := range g.nodes {
+		if n.isObsolete() && n.open && n.state.Leads && size(n.state.Cluster) > size(g.id) {
+			g.adopt(n.state.Cluster)
+			return true
 		}
 	}
 	return false
