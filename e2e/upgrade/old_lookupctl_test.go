@@ -197,8 +197,10 @@ func hasFields(is, was any, path string) error {
 		return nil
 	}
 	empty := func(v any) bool { return v == nil || reflect.ValueOf(v).IsZero() }
-	// lookupctl prints the zero value for a field that the replica did not send.
-	if reflect.TypeOf(is) != reflect.TypeOf(was) || empty(is) && !empty(was) {
+	// lookupctl prints the zero value for a field that the replica did not send. A measured duration,
+	// however, may be under a millisecond at one replica and not at the other.
+	measured := strings.HasSuffix(path, "_ms")
+	if reflect.TypeOf(is) != reflect.TypeOf(was) || (empty(is) && !empty(was) && !measured) {
 		return fmt.Errorf("%s is %#v, and was %#v", path, is, was)
 	}
 	return nil
