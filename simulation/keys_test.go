@@ -1,12 +1,16 @@
 package simulation_test
 
 import (
+	"encoding/base64"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/simnet"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
@@ -55,5 +59,33 @@ func TestNewcomerMovesBeforeItLearnsThatItWasAdded(t *testing.T) {
 		newcomer.Move()
 		w.Must(newcomer.Start())
 		w.Await("the newcomer catches up", newcomer.Ready)
+	})
+}
+
+// Without TLS, a voter with the wrong keys cannot fetch the right ones. Every replica must name that
+// cause, and not report the voter as down.
+func TestWrongKeysAreReportedWithoutTLS(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		leader := c.AwaitLeader()
+		wrong := c.Without(leader)[0]
+		time.Sleep(2 * time.Second) // The cluster begins to require the keys.
+		w.Must(wrong.Stop())
+		keys := fmt.Sprintf(`{"cluster_id":%q,"step":2,"required":true,"members":{"keys":[%q]}}`,
+			statusOf(w, leader).ClusterID, base64.StdEncoding.EncodeToString(make([]byte, 32)))
+		w.Must(os.WriteFile(filepath.Join(wrong.DataPath(), "keys.json"), []byte(keys), 0o600))
+		w.Must(wrong.Start())
+		time.Sleep(5 * time.Second)
+		for range 10 {
+			for _, r := range c {
+				found := findings.WithoutNotes(statusOf(w, r).Findings)
+				if len(found) != 1 || found[0].Kind != findings.KeyMismatch ||
+					!slices.Equal(found[0].Where, []string{wrong.Name()}) {
+					w.Errorf("%s reports %+v", r, found)
+				}
+			}
+			time.Sleep(time.Second)
+		}
 	})
 }

@@ -28,7 +28,7 @@ var checksum = regexp.MustCompile(`,\s*"checksum":\s*"[^"]*"`)
 // changeKeys replaces the third replica's shared keys with different ones.
 func (s *scene) changeKeys() error {
 	r := s.Replicas[2]
-	// A new leader sends the keys to every replica that has not confirmed them, which would repair r.
+	// The keys are not required until every replica has confirmed them.
 	if _, err := fleet.Until(s.ctx, stepTimeout, s.keysConfirmed); err != nil {
 		return err
 	}

@@ -11,13 +11,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/netlab"
 )
 
-// TestMachines covers dead and hung replicas, and faults of disks and clocks.
+// TestMachines covers dead and hung replicas, wrong keys, and faults of disks and clocks.
 func TestMachines(t *testing.T) {
 	s := newScene(t)
 	own := s.ownDisk(t, 2)
 	harness.Needs(t, s.Replicas[2].MaySlowSyncs())
 	s.form(t)
 	s.inject(t, []fault{
+		// With TLS, the replica would fetch the correct keys by itself.
+		{"a replica has other keys", "problem other_keys r3", 0, (*scene).changeKeys, nil},
 		{"a replica is dead", "problem replica_down r3", 0, kill(3), nil},
 		{"a replica hangs", "problem replica_down r3", 0, func(s *scene) error {
 			s.hung = s.Replicas[2]
@@ -47,9 +49,6 @@ func TestLinks(t *testing.T) {
 	}
 	s.form(t)
 	s.inject(t, []fault{
-		// A new leader redistributes the correct keys, so this must precede the faults that cause
-		// an election.
-		{"a replica has other keys", "problem other_keys r3", 0, (*scene).changeKeys, nil},
 		{"a certificate has expired", "problem certificate r3", 0, func(s *scene) error {
 			return errors.Join(s.Security.Reissue(func(p *fleet.Credentials) { p.Expired = "r3" }), s.restart(3))
 		}, func(s *scene) error { return s.Security.Reissue(func(p *fleet.Credentials) { p.Expired = "" }) }},

@@ -85,7 +85,11 @@ func (p *Port) accept(raw net.Conn) {
 		_ = c.Close()
 		return
 	}
-	p.noteConnection(req.from.ID)
+	// A probe is not authenticated, so it succeeds even between replicas that reject each other. If it
+	// counted as a connection, it would hide for how long their calls have been failing.
+	if req.kind != kindProbe {
+		p.noteConnection(req.from.ID)
+	}
 	p.dispatch(c, req)
 }
 
