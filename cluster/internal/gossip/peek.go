@@ -57,7 +57,13 @@ func pullMembers(ctx context.Context, conn net.Conn, ring keys.Ring) ([]Member, 
 		if err != nil {
 			return nil, err
 		}
-		return decodeMembers(bytes.NewReader(plain))
+		members, err := decodeMembers(bytes.NewReader(plain))
+		if errors.Is(err, errRejected) {
+			// This replica has keys from the middle of a rotation. It can read the response, but the
+			// other side has already dropped the key that encrypted the request.
+			err = errEncrypted
+		}
+		return members, err
 	}
 	members, err := decodeMembers(response)
 	if len(ring.Keys) > 0 && (err == nil || errors.Is(err, errRejected)) {
