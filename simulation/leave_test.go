@@ -1,11 +1,15 @@
 package simulation_test
 
 import (
+	"context"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
@@ -53,5 +57,28 @@ func TestRepeatedLeaveWaitsForItsCommit(t *testing.T) {
 		slow.Disk.Repair()
 		w.Must(slow.Start())
 		w.Await("the replica leaves", func() error { return leaving.Post("/cluster/leave") })
+	})
+}
+
+// If only the last sync fails, the data path already says that the replica has left. The replica must
+// not rejoin as if nothing had happened, because its next restart would then erase a voter.
+func TestLeaveWhoseLastSyncFails(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		leaving := c.Without(c.AwaitLeader())[0]
+		time.Sleep(10 * time.Second) // The replicas finish writing to their data paths.
+		leaving.Disk.Slow(20 * time.Millisecond)
+		w.Go(func(ctx context.Context) {
+			for await.Sleep(ctx, time.Millisecond) {
+				if _, err := os.Stat(filepath.Join(leaving.DataPath(), "replica.json.tmp")); err == nil {
+					leaving.Disk.Fail(syscall.EIO) // The sync of the file has already begun.
+					time.Sleep(30 * time.Millisecond)
+					leaving.Disk.Repair()
+					return
+				}
+			}
+		})
+		w.Must(leaving.Post("/cluster/leave"))
 	})
 }

@@ -8,11 +8,20 @@ import "github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 func (m *Membership) RestartBlank(addresses []string) error {
 	m.left.Store(true)
 	err := m.data.Enter(storage.Leaving, func(me *storage.Identity) { me.Given, me.Peers = addresses, nil })
-	if err != nil {
+	if err != nil && !m.isStoredAsLeaving() {
 		return err
 	}
 	m.RequestRestart()
 	return nil
+}
+
+// isStoredAsLeaving reports whether the next start would discard this replica's data. That can be the
+// case even after a failed write, if only the final sync of the directory failed. The replica must then
+// not carry on as a member.
+func (m *Membership) isStoredAsLeaving() bool {
+	var stored storage.Identity
+	_, err := m.data.ReadJSON(storage.IdentityFile, &stored)
+	return err == nil && stored.Phase == storage.Leaving
 }
 
 // Restart returns a channel that is closed when this replica must be closed and opened again,
