@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/internal/await"
 )
 
 // fetchTimeout bounds each search for keys.
@@ -29,13 +30,14 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	defer cancel()
 	ports := m.clusterPorts(addresses, m.peers.All())
 	newer, reasons := make([]bool, len(ports)), make([]string, len(ports))
+	var round fetchRound
 	var wg sync.WaitGroup
 	for i, address := range ports {
 		wg.Go(func() {
 			var other peers.Hello
 			var probeErr error
 			if m.tls != nil { // Keys travel only over TLS.
-				newer[i], other = m.fetchFrom(ctx, address, addresses)
+				newer[i], other = m.fetchFrom(ctx, &round, address, addresses)
 			} else {
 				other, probeErr = m.port.Probe(ctx, "", address)
 			}
@@ -52,11 +54,30 @@ func (m *Membership) FetchKeys(ctx context.Context, addresses []string) (found b
 	return false, cmp.Or(reasons...)
 }
 
+// fetchRound coordinates the concurrent requests of one FetchKeys.
+type fetchRound struct {
+	mu await.Mutex
+	// heardLeader is set once the leader has sent usable keys. Later responses are then ignored, or a
+	// replica with abandoned keys could undo the leader's response in every round.
+	heardLeader bool
+}
+
 // fetchFrom fetches and stores the keys of the replica at a cluster port, and reports whether they are
 // newer. It also returns that replica's Hello, provided that the replica sent its keys.
-func (m *Membership) fetchFrom(ctx context.Context, port string, addresses []string) (newer bool, other peers.Hello) {
+func (m *Membership) fetchFrom(
+	ctx context.Context,
+	round *fetchRound,
+	port string,
+	addresses []string,
+) (newer bool, other peers.Hello) {
 	k, other, usable := m.askKeys(ctx, port, addresses, m.seeds.Survey().MostReached())
-	if !usable || !m.acceptKeys(k) {
+	round.mu.Lock()
+	defer round.mu.Unlock()
+	if !usable || round.heardLeader {
+		return false, other
+	}
+	round.heardLeader = k.FromLeader
+	if !m.acceptKeys(k) {
 		return false, other
 	}
 	if m.data.Cluster() != "" {
