@@ -424,7 +424,7 @@ paths:
         | is refused by the cluster that it is to join | `waiting_for` in /cluster/status gives the reason and the fix |
         | has not caught up since its start | wait. It is looking for its cluster or receiving the log; see `waiting_for` |
         | is waiting to be promoted to voter | wait. It has joined and caught up, but does not vote yet |
-        | was removed from its cluster | it was removed or is about to leave. Run `lookupctl leave`, and then rejoin or stop it |
+        | was removed from its cluster | it was removed or is about to leave. Run `lookupctl leave`, and then rejoin or stop it. If its cluster is gone, stop it and move its data path away |
         | its disk is full | free some space. It recovers automatically |
         | has had no leader for … | reported after `-isolation-timeout`. Check which members are alive, and whether this replica can reach their cluster ports |
         | has had no response from the leader for … | likewise, if the leader can reach this replica but not the reverse. Check the route to the leader's cluster port |

@@ -451,7 +451,7 @@ func timingOptions() []option {
 			group: groupTiming,
 			arg:   "N",
 			usage: "number of REGISTER commands per nsqd that may be acknowledged before they are committed " +
-				"(at most 4,096 across all nsqds); 0 waits for every commit",
+				"(at most 8,192 across all nsqds); 0 waits for every commit",
 			field:  countField(func(c *Config) *int { return &c.RegisterWindow }),
 			preset: "256",
 			check:  checkOf(notNegative[int]),

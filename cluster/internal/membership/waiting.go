@@ -56,7 +56,7 @@ func (s situation) waitsFor() string {
 			"a key rotation, move its data path away and start it again"
 	case s.removed:
 		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
-			"to join another cluster, run lookupctl leave first"
+			"to join another cluster, run lookupctl leave first, or stop it and move its data path away"
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:

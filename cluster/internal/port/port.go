@@ -97,8 +97,8 @@ type Handlers struct {
 	// belongs to no cluster. The callback either makes the replica join that cluster, or returns the
 	// reason for not joining. The callback may wait for the disk.
 	Invited func(cluster string) error
-	// Connected is called for each new connection to or from a replica. The callback must not
-	// block.
+	// Connected is called for each new connection to or from a replica, except for probes. The
+	// callback must not block.
 	Connected func(id string)
 }
 
