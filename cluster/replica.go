@@ -131,8 +131,8 @@ func (r *Replica) Join(ctx context.Context, address string) (member bool, err er
 // and a new ID, and waits for Join.
 //
 // Leave first checks that the rest of the cluster keeps its quorum. If force is true, Leave removes
-// dead voters when that is necessary to keep the quorum. Leave may block for seconds, even after
-// ctx is canceled. If the error is permanent (api.AsPermanent), nothing was changed.
+// dead voters when that is necessary to keep the quorum. Leave may block for seconds. If the error
+// is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Leave(ctx context.Context, force bool) error {
 	return r.membership.Leave(ctx, r.leader, force)
 }

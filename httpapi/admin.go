@@ -39,7 +39,9 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	if force {
 		before = s.cfg.Replica.Status(r.Context()).Members
 	}
-	err := s.cfg.Replica.Leave(r.Context(), force)
+	// Use the server's context, so that the replica leaves even if the client disconnects, but a
+	// shutdown does not have to wait.
+	err := s.cfg.Replica.Leave(s.base, force)
 	left := api.Left{Message: "LEFT"}
 	if force {
 		// Find out which members were removed by force, by comparing the members before and after

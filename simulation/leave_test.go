@@ -82,3 +82,21 @@ func TestLeaveWhoseLastSyncFails(t *testing.T) {
 		w.Must(leaving.Post("/cluster/leave"))
 	})
 }
+
+// A replica that is trying to leave without a leader still shuts down cleanly.
+func TestStopDuringLeave(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		leaving := c.Without(c.AwaitLeader())[0]
+		for _, r := range c.Without(leaving) {
+			r.Kill()
+		}
+		nsqd := w.StartNsqd(w.AddMachine("nsqd"), leaving.TCPAddress())
+		nsqd.Create("orders", "") // Leave first waits for this change.
+		time.Sleep(time.Second)
+		w.Go(func(context.Context) { _ = leaving.Post("/cluster/leave") })
+		time.Sleep(time.Millisecond)
+		w.Must(leaving.Stop())
+	})
+}

@@ -15,11 +15,9 @@ import (
 // The replica must then be closed and opened again; see Restart. The replica comes back with no
 // data and a new ID, and waits to be told to join a cluster.
 //
-// Leave may block for seconds. It ignores the cancellation of ctx, because a replica must not stay
-// half removed. If the error is permanent (api.AsPermanent), nothing was changed. After any
-// other error the replica keeps its data, and rejoins if it has already been removed.
+// Leave may block for seconds. If the error is permanent (api.AsPermanent), nothing was changed.
+// After any other error the replica keeps its data, and rejoins if it has already been removed.
 func (m *Membership) Leave(ctx context.Context, leader Leader, force bool) error {
-	ctx = context.WithoutCancel(ctx)
 	_, in := m.servers.All()[m.data.ID]
 	voters := m.servers.Voters()
 	d := departure{
