@@ -155,7 +155,9 @@ func (g *group) followAdvice() bool {
 // works and has more machines. It reports whether the choice has changed.
 func (g *group) keepLargestSide() bool {
 	g.observe()
-	size := func(cluster string) int { return len(g.where(func(n *node) bool { return n.state.Cluster == cluster })) }
+	size := func(cluster string) int {
+		return len(g.where(func(n *node) bool { return n.state.Cluster == cluster }))
+	}
 	for _, n := range g.nodes {
 		if n.isObsolete() && n.open && n.state.Leads && size(n.state.Cluster) > size(g.id) {
 			g.adopt(n.state.Cluster)
