@@ -114,6 +114,8 @@ func (g *group) install(name, address string, reader bool) *node {
 	n.Instruments.TrailingLogs = g.setup.TrailingLogs
 	n.repairDisk()
 	g.nodes = append(g.nodes, n)
+	// The leader may add this machine even if it is retired before the monitor's next sample.
+	g.configurations.settled = nil
 	g.publish()
 	return n
 }
