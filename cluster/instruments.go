@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -96,9 +95,6 @@ type Inspection struct {
 // Inspect returns the replica's internal state. It does not block, has no side effects, and may be
 // called after Close.
 func (r *Replica) Inspect() Inspection {
-	stats := r.raft.Stats()
-	logTerm, _ := strconv.ParseUint(stats["last_log_term"], 10, 64)
-	snapshotTerm, _ := strconv.ParseUint(stats["last_snapshot_term"], 10, 64)
 	servers := make(map[string]bool)
 	for id, server := range r.servers.All() {
 		servers[id] = server.Suffrage == raft.Voter
@@ -115,7 +111,7 @@ func (r *Replica) Inspect() Inspection {
 		Ready:       ready,
 		Left:        r.self.left.Load(),
 		LastIndex:   r.raft.LastIndex(),
-		LastTerm:    max(logTerm, snapshotTerm),
+		LastTerm:    raftnet.LastTerm(r.raft),
 		Servers:     servers,
 		Registry:    r.registry.State(),
 		Pending:     r.journal.Length(),

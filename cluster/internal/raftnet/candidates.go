@@ -44,9 +44,14 @@ func (t *Transport) admitCandidate(request any) {
 
 // isBehind reports whether the server's log is less up to date than a log with the given last entry.
 func isBehind(server *raft.Raft, lastTerm, lastIndex uint64) bool {
-	// The library reveals the term of its last entry only as text.
+	return cmp.Or(cmp.Compare(LastTerm(server), lastTerm), cmp.Compare(server.LastIndex(), lastIndex)) < 0
+}
+
+// LastTerm returns the term of the last entry in the server's log or in its newest snapshot.
+func LastTerm(server *raft.Raft) uint64 {
+	// The library exposes these terms only as text.
 	stats := server.Stats()
 	logTerm, _ := strconv.ParseUint(stats["last_log_term"], 10, 64)
 	snapshotTerm, _ := strconv.ParseUint(stats["last_snapshot_term"], 10, 64)
-	return cmp.Or(cmp.Compare(max(logTerm, snapshotTerm), lastTerm), cmp.Compare(server.LastIndex(), lastIndex)) < 0
+	return max(logTerm, snapshotTerm)
 }
