@@ -24,7 +24,8 @@ type testCluster struct {
 	// drops is the filter that the drop method has installed.
 	drops atomic.Pointer[func(message) bool]
 	alter func(i int, cfg *Config)
-	log   *output.Text // of every replica; shown when the test fails
+	// log holds the output of every replica. It is shown when the test fails.
+	log *output.Text
 }
 
 func newTestCluster(t testing.TB, n int, alter func(i int, cfg *Config)) *testCluster {

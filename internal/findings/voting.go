@@ -47,8 +47,8 @@ func VotingOf(f Facts) api.Voting {
 			v.Critical = append(v.Critical, m.Name)
 		}
 	}
-	// Operators retire machines on the strength of MayFail. What other replicas have relayed about a voter
-	// can be seconds old, so MayFail counts only the voters that this replica reaches itself.
+	// Operators use MayFail to decide whether to retire a machine. Relayed reports can be seconds old,
+	// so MayFail counts only the voters that this replica can reach directly.
 	confirmed := slices.DeleteFunc(slices.Clone(able), func(m api.Member) bool {
 		return isBlocked(f, f.Status.ID, m.ID)
 	})

@@ -6,8 +6,8 @@ import "slices"
 // at most this many changes ahead of the last change that was applied locally.
 //
 // Reads wait for every acknowledged change, so this limit bounds read latency. It is still large
-// enough to keep full batches in flight: on a saturated replica, each busy nsqd sends about five
-// commands during one commit, and a command that has to wait costs a timer and a context switch.
+// enough to keep full batches in flight on a saturated replica, where each command that has to
+// wait costs a timer and a context switch.
 //
 // Every change in the journal counts, including those from restores and reopened sessions.
 // IDENTIFY, PING and session ends are never delayed, because no client waits for their commit.
