@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -89,5 +90,18 @@ func TestRaftLogsReplicaNames(t *testing.T) {
 		if !named {
 			w.Errorf("no line names %s", gone)
 		}
+	})
+}
+
+// A replica that is diagnosing a silent address still shuts down cleanly.
+func TestStopDuringJoin(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		r := w.AddReplica("r1", "-bootstrap-expect=0")
+		w.Must(r.Start())
+		w.AddMachine("silent").PowerOff()
+		w.Go(func(context.Context) { _ = r.Post("/cluster/join?address=silent") })
+		time.Sleep(100 * time.Millisecond)
+		w.Must(r.Stop())
 	})
 }

@@ -168,7 +168,6 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 	if failure == nil {
 		return api.Errorf(api.ErrRefused, "only this replica is at %s: give another replica's gossip address", address)
 	}
-	ctx = context.WithoutCancel(ctx)
 	if wrong := cmp.Or(m.port.WrongPort(ctx, address), m.diagnoseLockoutAt(ctx, address)); wrong != "" {
 		return api.Errorf(api.ErrNoAnswer, "%s", wrong)
 	}
