@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -39,13 +39,12 @@ func (l *localStats) ClusterID() string { return l.data.Cluster() }
 func (l *localStats) Stats() peers.Stats {
 	term, cluster := l.leadership.Term(), l.data.Cluster()
 	led, _ := term.Established()
-	lastTerm, _ := strconv.ParseUint(l.raft.Stats()["last_log_term"], 10, 64)
 	return peers.Stats{
 		ID:            l.data.ID,
 		Cluster:       cluster,
 		HasState:      cluster != "",
 		LastIndex:     l.raft.LastIndex(),
-		LastTerm:      lastTerm,
+		LastTerm:      raftnet.LastTerm(l.raft),
 		AppliedIndex:  l.appliedIndex(),
 		LastContactMS: l.lastContactMS(),
 		Leader:        term.Own,

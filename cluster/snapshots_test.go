@@ -51,6 +51,35 @@ func spansOf(t testing.TB, dir string) storage.LogState {
 	return s.Found
 }
 
+// Elections and promotions compare the last terms that replicas report, so the term of an installed
+// snapshot must count before the next entry arrives.
+func TestLastTermAfterInstallingASnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newGapCluster(t)
+		if _, err := c.leader().Transfer(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		leader := c.leader()
+		change(t, leader, fsm.CreateTopic("in-the-new-term"))
+		compact(t, leader)
+		snapshotted := leader.raft.LastIndex()
+
+		c.drop(message.replicates)
+		behind := c.start(2)
+		c.drop(func(m message) bool { return m.replicates() && behind.raft.LastIndex() >= snapshotted })
+		eventually.True(t, eventually.Soon, "the snapshot is installed", func() error {
+			if last := behind.raft.LastIndex(); last < snapshotted {
+				return fmt.Errorf("the log ends at %d, want %d", last, snapshotted)
+			}
+			return nil
+		})
+		if got, want := behind.local.Stats().LastTerm, leader.local.Stats().LastTerm; got != want {
+			t.Errorf("got the last term %d, want %d", got, want)
+		}
+		c.heal()
+	})
+}
+
 func TestRestartsAfterInstallingASnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newGapCluster(t)

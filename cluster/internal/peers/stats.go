@@ -13,7 +13,7 @@ type Stats struct {
 	Cluster string `json:"cluster"`
 	// HasState is true if the replica's log or a snapshot contains an entry.
 	HasState bool `json:"has_state"`
-	// LastIndex and LastTerm describe the last entry in the replica's log.
+	// LastIndex and LastTerm describe the last entry in the replica's log or newest snapshot.
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
 	// AppliedIndex is the last entry that the replica's registry has applied.
