@@ -18,13 +18,10 @@ func TestEmptyReplicaWithStaleJoinAddresses(t *testing.T) {
 		for _, r := range c {
 			r.Flags = []string{"-bootstrap-expect=3"}
 		}
-		joinFlag := func() string {
-			return fmt.Sprintf("-join=%s,%s,%s", c[0].Machine.Addr(), c[1].Machine.Addr(), c[2].Machine.Addr())
-		}
 		start := func(r *simulation.Replica, join string) {
 			w.Must(r.Start(join, fmt.Sprint("-broadcast-address=", r.Machine.Addr())))
 		}
-		stale := joinFlag()
+		stale := joinByIP(c)
 		for _, r := range c {
 			start(r, stale)
 		}
@@ -36,7 +33,7 @@ func TestEmptyReplicaWithStaleJoinAddresses(t *testing.T) {
 			r.Move()
 		}
 		for _, r := range moved {
-			start(r, joinFlag())
+			start(r, joinByIP(c))
 		}
 		w.Await("the cluster finds the moved replicas", c.Healthy)
 
@@ -51,4 +48,45 @@ func TestEmptyReplicaWithStaleJoinAddresses(t *testing.T) {
 		w.Must(err)
 		w.AwaitWithin(time.Minute, "the replica rejoins", c.Healthy)
 	})
+}
+
+// If -join lists IP addresses and every replica moves at once, nothing leads the replicas to each
+// other. Correcting -join on one of them is enough, and doctor says so.
+func TestAllReplicasMoveAwayFromTheirJoinAddresses(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.AddCluster("r", 3)
+		for _, r := range c {
+			r.Flags = []string{"-bootstrap-expect=3"}
+		}
+		stale := joinByIP(c)
+		for _, r := range c {
+			w.Must(r.Start(stale))
+		}
+		w.Await("the cluster forms", c.Healthy)
+		for _, r := range c {
+			r.Kill()
+			r.Move()
+		}
+		for _, r := range c {
+			w.Must(r.Start(stale))
+		}
+		time.Sleep(20 * time.Second)
+		const advice = "if r2 and r3 are running at new addresses, restart r1 with those addresses in -join"
+		if out, _ := c[0].Lookupctl("doctor"); !strings.Contains(out, advice) {
+			w.Fatalf("doctor does not suggest correcting -join:\n%s", out)
+		}
+		w.Must(c[0].Stop())
+		w.Must(c[0].Start(joinByIP(c)))
+		w.Await("the cluster recovers", c.Healthy)
+	})
+}
+
+// joinByIP returns a -join flag that lists the current IP addresses of the replicas.
+func joinByIP(c simulation.Cluster) string {
+	var addresses []string
+	for _, r := range c {
+		addresses = append(addresses, r.Machine.Addr().String())
+	}
+	return "-join=" + strings.Join(addresses, ",")
 }

@@ -73,6 +73,8 @@ func (c *checker) addDown(severity api.Severity, down []api.Member) {
 				m.Name, Quote(m.Name))
 		}
 	case c.voting.Able < c.voting.Needed:
+		f.Do += fmt.Sprintf("; if %s %s running at %s, restart %s with %s in -join", names, isOrAre(n),
+			plural(n, "a new address", "new addresses"), c.Status.Name, plural(n, "that address", "those addresses"))
 		f.Do += "; if a majority of the voters lost their data, restarting will not help; " +
 			"in that case, rebuild the cluster from one surviving replica: `raftlookupd recover -help`"
 	}
