@@ -52,7 +52,12 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 // entry committed before that time. A state read after the call is at least that fresh. FreshAsOf
 // returns the zero time if this replica has not caught up since it started. FreshAsOf does not
 // block.
-func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
+func (r *Replica) FreshAsOf() time.Time {
+	if r.overlay != nil {
+		return r.overlay.FreshAsOf()
+	}
+	return r.reads.FreshAsOf()
+}
 
 // indexWait is how long Fingerprint waits for an index.
 const indexWait = time.Second
@@ -98,6 +103,7 @@ func newOverlay(
 		Journal:  j,
 		Registry: registry,
 		// A full disk is not a loss of quorum, so it must not turn the overlay on.
-		Connected: func() bool { return space.Full() != nil || reader.ConnectedToLeader() },
+		Connected:    func() bool { return space.Full() != nil || reader.ConnectedToLeader() },
+		RegistryAsOf: reader.FreshAsOf,
 	}
 }

@@ -96,6 +96,9 @@ func (w *Watcher) Take() (newest *State, changed []string) {
 	return w.registry.renewState(w.registry.head.Load()), changed
 }
 
+// State returns the latest state of the watched registry. Unlike Take, it consumes no changes.
+func (w *Watcher) State() *State { return w.registry.State() }
+
 // Watchers returns the number of active subscriptions, counting each key of each Watcher.
 func (r *Registry) Watchers() int {
 	r.watchers.mu.Lock()

@@ -57,6 +57,7 @@ func (s *Server) findHistory(r *http.Request, o readOptions, f history.Filter) (
 		if err != nil {
 			return found, err
 		}
+		state = withAllCommitted(state, change)
 		found = api.History{Index: state.Index(), Records: state.History(f)}
 		if len(found.Records) > 0 || f.After == 0 {
 			return found, nil

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -14,6 +15,9 @@ import (
 type overlaid struct {
 	*fakeReplica
 	more *fakeReplica
+	// base is the committed state that the overlay was copied from. If it is nil, the overlay is
+	// always up to date.
+	base *fsm.State
 }
 
 func (o *overlaid) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
@@ -21,7 +25,7 @@ func (o *overlaid) ReadFresh(ctx context.Context, level consistency.Level, topic
 	if level != consistency.Local || err != nil {
 		return s, err
 	}
-	return o.more.registry.State().Over(s), nil
+	return o.more.registry.State().Over(cmp.Or(o.base, s)), nil
 }
 
 func (o *overlaid) Ready() (bool, string) { return true, "serves an overlay" }
@@ -29,7 +33,7 @@ func (o *overlaid) Ready() (bool, string) { return true, "serves an overlay" }
 // A response that includes uncommitted changes is marked by a header, has no ETag, and reports only
 // committed indexes.
 func TestOverlayResponses(t *testing.T) {
-	o := &overlaid{newFakeReplica(t), newFakeReplica(t)}
+	o := &overlaid{fakeReplica: newFakeReplica(t), more: newFakeReplica(t)}
 	for _, f := range []*fakeReplica{o.fakeReplica, o.more} {
 		f.apply(t, fsm.CreateTopic("t"))
 	}
@@ -61,9 +65,10 @@ func TestOverlayResponses(t *testing.T) {
 }
 
 // A stream sends only committed changes, because its client may resume at a replica that lacks the
-// uncommitted ones.
+// uncommitted ones. It also ignores the overlay's base, which may be outdated.
 func TestWatchIgnoresOverlay(t *testing.T) {
-	o := &overlaid{newFakeReplica(t), newFakeReplica(t)}
+	o := &overlaid{fakeReplica: newFakeReplica(t), more: newFakeReplica(t)}
+	o.base = o.registry.State()
 	var want []string
 	// The last topic is on a second page, for which the registry is read again.
 	for n := range watchPage + 1 {

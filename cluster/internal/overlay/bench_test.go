@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -40,7 +41,13 @@ func BenchmarkStart(b *testing.B) {
 	}
 	add(fsm.CreateTopic("pending"))
 	for b.Loop() {
-		o := &Overlay{Log: slog.New(slog.DiscardHandler), Replica: "id", Journal: j, Registry: registry}
+		o := &Overlay{
+			Log:          slog.New(slog.DiscardHandler),
+			Replica:      "id",
+			Journal:      j,
+			Registry:     registry,
+			RegistryAsOf: time.Now,
+		}
 		if s := o.Start(); s.Committed() == s {
 			b.Fatal("the pending topic is missing")
 		}

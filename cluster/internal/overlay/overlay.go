@@ -34,8 +34,14 @@ type Overlay struct {
 	Registry *fsm.Registry
 	// Connected reports whether this replica can commit changes. It must not block.
 	Connected func() bool
+	// RegistryAsOf returns a time at which Registry contained every committed entry. It must not
+	// block.
+	RegistryAsOf func() time.Time
 
 	on atomic.Bool
+	// origin describes the state that the private registry is copied from. It is nil if there is no
+	// copy.
+	origin atomic.Pointer[origin]
 	// leaderless is how long there has been no leader. Only Run's goroutine uses it.
 	leaderless time.Duration
 
@@ -60,6 +66,24 @@ type layers struct {
 	top *fsm.State
 	// The both field combines top with the committed state; see fsm.State.Over.
 	both *fsm.State
+}
+
+// origin identifies a committed state, and a time at which that state was up to date.
+type origin struct {
+	// index is 0 if the state has not been chosen yet.
+	index uint64
+	asOf  time.Time
+}
+
+// FreshAsOf returns a time t such that any state read afterwards contains every entry committed before
+// t. That time can be earlier than RegistryAsOf, because the private registry does not receive the
+// entries that are committed while the Overlay is ending. FreshAsOf does not block.
+func (o *Overlay) FreshAsOf() time.Time {
+	asOf := o.RegistryAsOf()
+	if from := o.origin.Load(); from != nil && from.index != o.Registry.Head().Index() {
+		return from.asOf
+	}
+	return asOf
 }
 
 // On reports whether reads include pending changes. It does not block.
@@ -131,7 +155,7 @@ func (o *Overlay) renew() {
 	o.until = 0
 	o.rounds = 0
 	if o.layers.copied != nil && o.layers.committed.Index() != o.Registry.Head().Index() {
-		o.layers = layers{}
+		o.discardCopy()
 	}
 	o.state()
 }
@@ -154,7 +178,7 @@ func (o *Overlay) end() {
 		o.rounds = 1
 	default:
 		o.on.Store(false)
-		o.layers = layers{}
+		o.discardCopy()
 		o.until = 0
 		o.rounds = 0
 		o.Log.Info("pending changes are committed; reads use the replicated registry again")
@@ -170,7 +194,7 @@ func (o *Overlay) state() *fsm.State {
 	if l.copied == nil || !o.extend() {
 		if err := o.rebuild(); err != nil {
 			o.Log.Error("failed to apply pending changes; reads will not include them", "error", err)
-			o.layers = layers{}
+			o.discardCopy()
 			return o.Registry.State()
 		}
 	}
@@ -179,6 +203,12 @@ func (o *Overlay) state() *fsm.State {
 		l.both = top.Over(l.committed)
 	}
 	return l.both
+}
+
+// discardCopy releases the private registry. The caller must hold o.mu.
+func (o *Overlay) discardCopy() {
+	o.layers = layers{}
+	o.origin.Store(nil)
 }
 
 // extend applies the journal's new changes to the copy. It returns false if some of those changes
@@ -193,7 +223,11 @@ var errOtherIncarnation = errors.New("the registry does not know this replica's 
 // rebuild copies the replicated registry, and applies all pending changes to the copy.
 func (o *Overlay) rebuild() error {
 	for {
+		// Publish the time before choosing the state, or FreshAsOf could return a later time in between.
+		asOf := o.RegistryAsOf()
+		o.origin.Store(&origin{asOf: asOf})
 		committed := o.Registry.State()
+		o.origin.Store(&origin{index: committed.Index(), asOf: asOf})
 		me, _ := committed.Replica(o.Replica)
 		if !o.Journal.Owns(me.ID, me.Incarnation) {
 			return errOtherIncarnation

@@ -43,11 +43,12 @@ func newStartingReplica(t *testing.T) *replica {
 	r := &replica{t: t}
 	r.connected.Store(true)
 	r.Overlay = &Overlay{
-		Log:       slog.New(slog.DiscardHandler),
-		Replica:   "id",
-		Journal:   j,
-		Registry:  fsm.New(),
-		Connected: r.connected.Load,
+		Log:          slog.New(slog.DiscardHandler),
+		Replica:      "id",
+		Journal:      j,
+		Registry:     fsm.New(),
+		Connected:    r.connected.Load,
+		RegistryAsOf: time.Now,
 	}
 	r.sessions = journal.NewSessions(journal.Config{
 		RegisterWindow:  2,

@@ -282,7 +282,12 @@ func TestWatchIsolation(t *testing.T) {
 				var evicted atomic.Int32
 				sessions := journal.NewSessions(journal.Config{RegisterWindow: 1, InactiveTimeout: time.Hour},
 					r.journal, nil, func() fsm.Kind { return fsm.KindDetach })
-				pending := &overlay.Overlay{Log: r.log, Journal: r.journal, Registry: r.registry}
+				pending := &overlay.Overlay{
+					Log:          r.log,
+					Journal:      r.journal,
+					Registry:     r.registry,
+					RegistryAsOf: r.FreshAsOf,
+				}
 				if _, err := sessions.Open(fsm.ProducerInfo{BroadcastAddress: "nsqd"}, func() {
 					evicted.Add(1)
 				}); err != nil {

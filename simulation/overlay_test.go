@@ -1,0 +1,75 @@
+package simulation_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// isolateWithOverlay partitions a follower until its lookups include an uncommitted change. Meanwhile
+// the majority adds the channel "missed" to the topic "orders". The index result is the last change
+// to that topic that the follower has seen.
+func isolateWithOverlay(w *simulation.World) (isolated *simulation.Replica, index string) {
+	c := w.StartCluster(3, "-without-quorum=overlay")
+	leader := c.AwaitLeader()
+	isolated = c.Without(leader)[0]
+	nsqd := w.StartNsqd(w.AddMachine("nsqd"), isolated.TCPAddress())
+	w.Must(isolated.Post("/topic/create?topic=orders"))
+	time.Sleep(time.Second)
+	w.Partition(isolated)
+	nsqd.Create("pending", "")
+	w.Must(leader.Post("/channel/create?topic=orders&channel=missed"))
+	time.Sleep(5 * time.Second)
+	response, err := isolated.Get("/lookup?topic=orders")
+	w.Must(err)
+	if response.Header.Get("X-Raftlookup-Overlay") == "" {
+		w.Fatalf("the overlay is off: %v", response.Header)
+	}
+	return isolated, response.Header.Get("X-Raftlookup-Index")
+}
+
+// The overlay keeps its old copy of the registry for a moment after the partition has healed. A long
+// poll must not miss the changes that arrive in that moment.
+func TestLongPollsWakeWhileTheOverlayEnds(t *testing.T) {
+	t.Parallel()
+	for _, target := range []string{"/lookup?topic=orders", "/cluster/history?topic=orders"} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			isolated, index := isolateWithOverlay(w)
+			w.Go(func(context.Context) {
+				time.Sleep(time.Second)
+				w.Heal()
+			})
+			began := time.Now()
+			response, err := isolated.Do(w.Context(), http.MethodGet, target+"&wait=1m&index="+index, nil)
+			w.Must(err)
+			if took := time.Since(began); took > 10*time.Second || !strings.Contains(string(response.Body), "missed") {
+				w.Errorf("%s returned %d %s after %s", target, response.Code, response.Body, took)
+			}
+		})
+	}
+}
+
+// A response from the overlay's old copy must not pass for a fresh one.
+func TestMaxStaleHoldsWhileTheOverlayEnds(t *testing.T) {
+	t.Parallel()
+	// The copy is outdated only if the replica reconnects before it catches up, so try a few schedules.
+	for seed := range uint64(3) {
+		simulation.Run(t, seed, func(w *simulation.World) {
+			isolated, _ := isolateWithOverlay(w)
+			w.Heal()
+			for began := time.Now(); time.Since(began) < 10*time.Second; time.Sleep(10 * time.Millisecond) {
+				if response, err := isolated.Get("/lookup?topic=orders&max_stale=1s"); err == nil {
+					if !strings.Contains(string(response.Body), "missed") {
+						w.Errorf("got %s, which lacks a channel that was created over 5 s ago", response.Body)
+					}
+					return
+				}
+			}
+			w.Errorf("the replica is still stale")
+		})
+	}
+}
