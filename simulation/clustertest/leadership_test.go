@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +35,34 @@ func TestLeaderThatRefusesConnectionsIsReplaced(t *testing.T) {
 			})
 			w.create(r, "meanwhile")
 		}
+		w.Heal()
+		w.commitAtEach(c)
+	})
+}
+
+// Followers that started at almost the same time check the leader at almost the same time. The second
+// must not start a competing election while the first is still writing its own vote, or the old leader
+// wins again after every check.
+func TestFollowersInStepReplaceALeaderThatRefusesConnections(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		closed := c.AwaitLeader()
+		followers := c.Without(closed)
+		// The follower with the lower ID is the successor, so it must check first.
+		slices.SortFunc(followers, func(a, b replica) int { return strings.Compare(w.status(a).ID, w.status(b).ID) })
+		for _, r := range followers {
+			r.Kill()
+			w.Must(r.Start())
+			time.Sleep(2*time.Second + 20*time.Millisecond)
+		}
+		w.commitAtEach(c)
+		for _, r := range followers {
+			r.Disk.Slow(50 * time.Millisecond)
+			w.Net.SetOneWay(r.Machine, closed.Machine, simnet.Link{RefusedPorts: []uint16{clusterPort}})
+		}
+		w.awaitStatus(followers[0], "another replica leads", func(s api.Status) bool {
+			return s.Leader != "" && s.Leader != closed.Name()
+		})
 		w.Heal()
 		w.commitAtEach(c)
 	})

@@ -39,6 +39,8 @@ type Access struct {
 	paused func(since time.Time) bool
 	// fault is nil while the leader accepts connections.
 	fault atomic.Pointer[accessFault]
+	// campaigned is when this replica last started an election to replace a leader, or nil.
+	campaigned atomic.Pointer[time.Time]
 }
 
 // Dialer opens a new connection to a replica. *port.Port implements it.
@@ -125,6 +127,7 @@ func (a *Access) replace(ctx context.Context, leader string) {
 	if nextLeader(len(voters), answers) != me || a.leadership.Term().Leader != leader {
 		return
 	}
+	a.campaigned.Store(new(time.Now()))
 	a.campaign("a majority of voters cannot connect to the leader", leader)
 }
 
@@ -132,7 +135,8 @@ func (a *Access) replace(ctx context.Context, leader string) {
 // is true if the voter cannot connect.
 type accessAnswer struct {
 	answer
-	// Follows is true if the voter still receives that leader's heartbeats.
+	// Follows is true if the voter still receives that leader's heartbeats, or has just started an
+	// election to replace it.
 	Follows bool `json:"follows"`
 }
 
@@ -165,7 +169,14 @@ func (a *Access) answer(ctx context.Context, leader string) accessAnswer {
 		defer cancel()
 		ended = a.connect(ctx, leader) != nil
 	}
-	return accessAnswer{a.ownAnswer(ended), known == leader}
+	return accessAnswer{a.ownAnswer(ended), known == leader || (known == "" && a.isCampaigning())}
+}
+
+// isCampaigning reports whether this replica has just started an election. The other voters learn of the
+// election only after this replica has written its own vote, and must not start a second one meanwhile.
+func (a *Access) isCampaigning() bool {
+	began := a.campaigned.Load()
+	return began != nil && time.Since(*began) < a.peers.ScaleTimeout(accessLimit)
 }
 
 // Serve tells another voter whether this replica can connect to the leader whose ID is in the
