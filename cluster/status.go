@@ -64,7 +64,7 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	} else {
 		s.LeaderlessMS = max(1, time.Since(term.Since).Milliseconds())
 	}
-	r.watcher.Judge(&s, state, seen)
+	r.watcher.Judge(&s, state, seen, r.membership.LockedOut())
 	r.cfg.Errors.Discount(s.Findings)
 	return s
 }

@@ -89,3 +89,34 @@ func TestWrongKeysAreReportedWithoutTLS(t *testing.T) {
 		}
 	})
 }
+
+// A replica is removed and misses a key rotation, but a connection that it opened earlier still works.
+// It sees a healthy leader over that connection, and must still report that it is locked out.
+func TestLockoutIsReportedOverAnOldConnection(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(4, "-without-quorum=overlay")
+		time.Sleep(5 * time.Second) // Every replica has the keys, and has called the others.
+		leader := c.AwaitLeader()
+		removed := c.Without(leader)[0]
+		for _, r := range c.Without(removed) {
+			w.Net.SetOneWay(r.Machine, removed.Machine, simnet.Link{FilteredPorts: []uint16{4162}})
+		}
+		w.Net.ResetConnections(leader.Machine, removed.Machine)
+		time.Sleep(5 * time.Second)
+		w.Must(leader.Post("/cluster/keyring?action=rotate"))
+		// The new voter replaces the one that the leader cannot reach.
+		added := w.AddReplica("r5", "-join="+leader.Name())
+		w.Must(added.Start())
+		w.Await("the new replica votes", added.Ready)
+		time.Sleep(10 * time.Second)
+		w.Heal()
+		time.Sleep(10 * time.Second)
+		found := statusOf(w, removed).Findings
+		if !slices.ContainsFunc(found, func(f api.Finding) bool {
+			return f.Kind == findings.KeyMismatch && slices.Equal(f.Where, []string{removed.Name()})
+		}) {
+			w.Errorf("the findings are %+v", found)
+		}
+	})
+}

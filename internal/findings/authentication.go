@@ -20,9 +20,10 @@ func (c *checker) checkMemberKeys() {
 	}
 	// A replica sends its full report only to peers that it trusts. A full report always includes
 	// the clock, so a report without the clock means that the sender does not trust this replica.
+	// However, a connection that was authenticated before a key rotation still carries full reports.
 	distrustsUs := func(m api.Member) bool {
 		r, responded := c.Reports[m.ID]
-		return responded && r.ClockMS == 0 && m.Key != ownKey && m.Key != ""
+		return responded && (r.ClockMS == 0 || c.KeysDiffer) && m.Key != ownKey && m.Key != ""
 	}
 	if ownKey == "" || !slices.ContainsFunc(c.members, distrustsUs) {
 		return

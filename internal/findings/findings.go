@@ -22,6 +22,9 @@ type Facts struct {
 	// Closed explains why this replica could not open its cluster or gossip port. It is empty if
 	// there was no such failure.
 	Closed string
+	// KeysDiffer is true if this replica has no leader, and the members that it last contacted
+	// use different keys.
+	KeysDiffer bool
 	// Registry lists the nsqds, topics and channels that may need attention.
 	Registry Registry
 	// HasLeader records, by replica ID, whether each replica has a leader. It omits replicas that do

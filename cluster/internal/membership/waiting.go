@@ -20,13 +20,19 @@ func (m *Membership) WaitingFor() string {
 		removed:   m.servers.Removed(),
 		hasLeader: m.leadership.Term().HasLeader(),
 		seesOther: m.SeesOtherCluster(),
-		otherKeys: m.port.KeysDiffer() || m.gossip.KeysDiffer(),
+		otherKeys: m.LockedOut(),
 	}
 	s.catchingUp = s.removed && s.hasLeader && m.journal.Applied.Load() == 0
 	if s.seesOther {
 		s.joinsOther = m.JoinsOtherCluster()
 	}
 	return s.waitsFor()
+}
+
+// LockedOut reports whether this replica has no leader, and the members that it last contacted use
+// different keys. It does not block.
+func (m *Membership) LockedOut() bool {
+	return !m.leadership.Term().HasLeader() && (m.port.KeysDiffer() || m.gossip.KeysDiffer())
 }
 
 // situation describes a replica that has joined a cluster at some point.

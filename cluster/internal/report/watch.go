@@ -61,16 +61,17 @@ type Watcher struct {
 }
 
 // Judge adds the findings and the summary to an otherwise complete status. The seen argument holds
-// the probe results by replica ID.
-func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.Seen) {
+// the probe results by replica ID, and keysDiffer is passed on as findings.Facts.KeysDiffer.
+func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.Seen, keysDiffer bool) {
 	f := findings.Facts{
-		Status:    *s,
-		Now:       time.Now(),
-		Reports:   make(map[string]findings.Report),
-		SlowWrite: storage.SlowWrite,
-		Links:     w.links(seen),
-		Closed:    w.closed,
-		Registry:  w.registryOf(state),
+		Status:     *s,
+		Now:        time.Now(),
+		Reports:    make(map[string]findings.Report),
+		SlowWrite:  storage.SlowWrite,
+		Links:      w.links(seen),
+		Closed:     w.closed,
+		KeysDiffer: keysDiffer,
+		Registry:   w.registryOf(state),
 	}
 	f.HasLeader = make(map[string]bool)
 	for id, p := range seen {
