@@ -52,12 +52,12 @@ func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic 
 // entry committed before that time. A state read after the call is at least that fresh. FreshAsOf
 // returns the zero time if this replica has not caught up since it started. FreshAsOf does not
 // block.
-func (r *Replica) FreshAsOf() time.Time {
-	if r.overlay != nil {
-		return r.overlay.FreshAsOf()
-	}
-	return r.reads.FreshAsOf()
-}
+func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
+
+// OverlayOutdated reports whether the overlay lacks committed entries. If it does, the asOf result
+// replaces that of an earlier FreshAsOf for any overlay that is read after the call. OverlayOutdated does
+// not block.
+func (r *Replica) OverlayOutdated() (asOf time.Time, outdated bool) { return r.overlay.Outdated() }
 
 // indexWait is how long Fingerprint waits for an index.
 const indexWait = time.Second

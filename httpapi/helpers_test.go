@@ -158,6 +158,8 @@ func (f *fakeReplica) FreshAsOf() time.Time {
 	return time.Now().Add(-f.contact)
 }
 
+func (f *fakeReplica) OverlayOutdated() (time.Time, bool) { return time.Time{}, false }
+
 func (f *fakeReplica) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return f.registry.Watch(keys...) }
 
 func (f *fakeReplica) LastUpdate(k fsm.SessionKey) time.Time {

@@ -57,7 +57,9 @@ func (s *Server) findHistory(r *http.Request, o readOptions, f history.Filter) (
 		if err != nil {
 			return found, err
 		}
-		state = withAllCommitted(state, change)
+		if isOverlay(state) { // An overlay has no history of its own, and may lack the newest records.
+			state = change.State()
+		}
 		found = api.History{Index: state.Index(), Records: state.History(f)}
 		if len(found.Records) > 0 || f.After == 0 {
 			return found, nil

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -82,4 +84,55 @@ func TestWatchIgnoresOverlay(t *testing.T) {
 	cfg := quick(o.fakeReplica)
 	cfg.Replica = o
 	openWatch(t, start(t, cfg), "", "").expect(want...)
+}
+
+// outdatedOverlay is a replica whose registry is up to date, but whose overlay is an hour old.
+type outdatedOverlay struct{ *overlaid }
+
+func (outdatedOverlay) OverlayOutdated() (time.Time, bool) { return time.Now().Add(-time.Hour), true }
+
+// The age of an outdated overlay counts only against the responses that depend on it.
+func TestOutdatedOverlay(t *testing.T) {
+	o := &overlaid{fakeReplica: newFakeReplica(t), more: newFakeReplica(t)}
+	for _, f := range []*fakeReplica{o.fakeReplica, o.more} {
+		f.apply(t, fsm.CreateTopic("changed"))
+		f.apply(t, fsm.CreateTopic("unchanged"))
+	}
+	o.base = o.registry.State()
+	o.more.apply(t, fsm.CreateChannel("unchanged", "pending"))
+	o.apply(t, fsm.CreateChannel("changed", "committed"))
+	s := start(t, Config{Replica: outdatedOverlay{o}})
+
+	const stale = "/lookup?topic=changed&max_stale=1m"
+	if a := get(t, s, stale); a.code != 503 {
+		t.Errorf("%s: got the status %d, want 503", stale, a.code)
+	}
+	for target, channel := range map[string]string{
+		"/lookup?topic=changed&max_stale=1m&consistency=leader": "committed",
+		"/lookup?topic=changed&max_stale=1m&index=2":            "committed",
+		"/lookup?topic=unchanged&max_stale=1m&index=3&wait=1ms": "pending",
+	} {
+		get(t, s, target).expect(t, target, 200, fmt.Sprintf(`{"channels":[%q],"producers":[]}`, channel))
+	}
+}
+
+// reconnecting is a replica that is stale when it is first asked, and fresh from then on.
+type reconnecting struct {
+	*overlaid
+	asked atomic.Bool
+}
+
+func (r *reconnecting) FreshAsOf() time.Time {
+	if r.asked.Swap(true) {
+		return time.Now()
+	}
+	return time.Now().Add(-time.Hour)
+}
+
+// A leader read that is repeated after an election must not fall back to the overlay.
+func TestRepeatedLeaderReadIgnoresOverlay(t *testing.T) {
+	o := &overlaid{fakeReplica: newFakeReplica(t), more: newFakeReplica(t)}
+	o.more.apply(t, fsm.CreateTopic("pending"))
+	const target = "/topics?consistency=leader&max_stale=1m"
+	get(t, start(t, Config{Replica: &reconnecting{overlaid: o}}), target).expect(t, target, 200, `{"topics":[]}`)
 }

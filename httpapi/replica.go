@@ -41,6 +41,9 @@ type Replica interface {
 	// FreshAsOf returns a time t such that any state read afterwards contains everything that was
 	// committed by t. It returns the zero time if no such time is known.
 	FreshAsOf() time.Time
+	// OverlayOutdated reports whether the overlay lacks committed entries. If it does, the asOf result
+	// replaces that of an earlier FreshAsOf for any overlay that is read afterwards.
+	OverlayOutdated() (asOf time.Time, outdated bool)
 	// Position returns the applied index, the cluster ID and the leader's name, which is empty if
 	// there is no leader. lastContact is the time since this replica was last caught up with the
 	// leader: 0 on the leader, and negative if the replica has never caught up.

@@ -45,8 +45,11 @@ type view struct {
 	state *fsm.State
 	// asOf is a time at which the state was up to date: it contains everything committed before
 	// then. It is zero if no such time is known.
-	asOf  time.Time
-	level consistency.Level
+	asOf time.Time
+	// registryAsOf is the same for the replicated registry. It is later than asOf if the state is an
+	// outdated overlay.
+	registryAsOf time.Time
+	level        consistency.Level
 	// maxStale is the staleness that the client accepts, or negative for any.
 	maxStale time.Duration
 	// current is set if this replica is the leader and the state contains everything that was
@@ -100,16 +103,13 @@ func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
 	return v, err
 }
 
-// viewAt reads the state at a consistency level. It reads the replica's freshness first and the
-// state second, because the opposite order could overstate how fresh the state is.
-func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
-	v = view{level: level, maxStale: o.maxStale, asOf: s.cfg.Replica.FreshAsOf()}
-	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
+// viewAt returns a view at a consistency level, and tries to keep it within the client's max_stale.
+func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (view, error) {
+	v, err := s.readView(ctx, level, o)
 	// The read may have waited for an election, so the replica may be fresher now than when the
 	// read began.
 	if err == nil && level == consistency.Leader && v.tooStale() {
-		v.asOf = s.cfg.Replica.FreshAsOf()
-		v.state, err = s.cfg.Replica.ReadFresh(ctx, consistency.Local, o.waitsFor())
+		v, err = s.readView(ctx, level, o)
 	}
 	if err == nil && o.maxStale >= 0 && level != consistency.Linearizable &&
 		isTooStale(v.age()+leaseWait, o.maxStale) && s.leads() {
@@ -120,6 +120,22 @@ func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOpt
 	}
 	return v, err
 }
+
+// readView reads the state once. It reads the replica's freshness first and the state second, because
+// the opposite order could overstate how fresh the state is.
+func (s *Server) readView(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
+	asOf := s.cfg.Replica.FreshAsOf()
+	overlayAsOf, outdated := s.cfg.Replica.OverlayOutdated()
+	v = view{level: level, maxStale: o.maxStale, asOf: asOf, registryAsOf: asOf}
+	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
+	if err == nil && outdated && isOverlay(v.state) {
+		v.asOf = overlayAsOf
+	}
+	return v, err
+}
+
+// isOverlay reports whether a state includes uncommitted changes.
+func isOverlay(state *fsm.State) bool { return state.Committed() != state }
 
 // leads reports whether this replica is the leader, as far as it knows.
 func (s *Server) leads() bool {
@@ -169,7 +185,7 @@ func (s *Server) responseFrom(v view, o *readOptions) response {
 		contact:     v.age(),
 		level:       v.level,
 		unconfirmed: v.unconfirmed,
-		overlay:     v.state.Committed() != v.state,
+		overlay:     isOverlay(v.state),
 	}
 	switch {
 	case body == nil:

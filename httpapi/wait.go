@@ -175,7 +175,13 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	if err != nil {
 		return response{}, err
 	}
-	v.state = withAllCommitted(v.state, r.change)
+	if isOverlay(v.state) {
+		// Keep the overlay, with its pending changes, unless it lacks a committed change to this resource.
+		if latest := r.change.State(); r.options.modified(latest) > r.options.modified(v.state) {
+			v.state = latest
+		}
+		v.asOf = v.registryAsOf
+	}
 	waited := time.Since(r.options.asked)
 	f := waitFacts{
 		after:    r.options.after.index,
@@ -194,19 +200,6 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	}
 	r.recheck = min(r.options.wait-waited, v.lasts(f.applied < f.after))
 	return response{form: formNone}, nil
-}
-
-// withAllCommitted returns the state, unless it is an overlay that lacks committed changes. In that
-// case it returns the watched registry's state instead. A Watcher is woken only once for each change,
-// so its owner would otherwise miss those changes.
-func withAllCommitted(state *fsm.State, w *fsm.Watcher) *fsm.State {
-	if state.Committed() == state {
-		return state
-	}
-	if latest := w.State(); latest.Index() > state.Index() {
-		return latest
-	}
-	return state
 }
 
 // lasts returns how long a long poll can wait for a change before it must repeat its consistency

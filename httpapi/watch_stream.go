@@ -147,7 +147,9 @@ func (c *watcher) sendChanges(ctx context.Context, first bool) error {
 			}
 			// Send only committed changes. If an uncommitted change were sent and then lost, a
 			// client that resumes the stream would never learn of the loss.
-			state = withAllCommitted(state, c.changes).Committed()
+			if isOverlay(state) {
+				state = c.changes.State()
+			}
 		}
 		id := c.sentIndex
 		if i == len(names)-1 && !ready {

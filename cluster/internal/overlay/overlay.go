@@ -75,15 +75,18 @@ type origin struct {
 	asOf  time.Time
 }
 
-// FreshAsOf returns a time t such that any state read afterwards contains every entry committed before
-// t. That time can be earlier than RegistryAsOf, because the private registry does not receive the
-// entries that are committed while the Overlay is ending. FreshAsOf does not block.
-func (o *Overlay) FreshAsOf() time.Time {
-	asOf := o.RegistryAsOf()
-	if from := o.origin.Load(); from != nil && from.index != o.Registry.Head().Index() {
-		return from.asOf
+// Outdated reports whether the private registry lacks committed entries, and if so, when it was last
+// known to be up to date. The private registry receives no entries while the Overlay is ending.
+// Outdated does not block.
+func (o *Overlay) Outdated() (asOf time.Time, outdated bool) {
+	if o == nil {
+		return time.Time{}, false
 	}
-	return asOf
+	from := o.origin.Load()
+	if from == nil || from.index == o.Registry.Head().Index() {
+		return time.Time{}, false
+	}
+	return from.asOf, true
 }
 
 // On reports whether reads include pending changes. It does not block.
@@ -223,7 +226,7 @@ var errOtherIncarnation = errors.New("the registry does not know this replica's 
 // rebuild copies the replicated registry, and applies all pending changes to the copy.
 func (o *Overlay) rebuild() error {
 	for {
-		// Publish the time before choosing the state, or FreshAsOf could return a later time in between.
+		// Publish the time before choosing the state, so that Outdated misses no entry in between.
 		asOf := o.RegistryAsOf()
 		o.origin.Store(&origin{asOf: asOf})
 		committed := o.Registry.State()
