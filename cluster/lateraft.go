@@ -14,6 +14,11 @@ import (
 // a log.
 type lateRaft struct{ atomic.Pointer[raft.Raft] }
 
+func (l *lateRaft) leads() bool {
+	r := l.Load()
+	return r != nil && r.State() == raft.Leader
+}
+
 func (l *lateRaft) CurrentTerm() uint64 {
 	if r := l.Load(); r != nil {
 		return r.CurrentTerm()

@@ -224,7 +224,7 @@ func assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	}
 
 	measures := measure.New()
-	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout)
+	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout, late.leads)
 	stateMachine := newRaftFSM(registry, applied, dispatcher)
 	if applying := cfg.Instruments.Applying; applying != nil {
 		stateMachine.observe = func(entry *raft.Log) { applying(data.Identity().Cluster, entry) }

@@ -58,13 +58,15 @@ func (s *raftStores) forRaft(
 	disk *storage.DiskWatch,
 	measures *measure.Measures,
 	timeout *elections.Timeout,
+	leads func() bool,
 ) (raft.LogStore, raft.StableStore) {
 	watched := &storage.WatchedLog{LogStore: measures.Log(s.Log), DiskWatch: disk}
 	s.RaftLog = watched
-	log := &storage.SpaceGuard{
+	guarded := &storage.SpaceGuard{
 		LogStore: &storage.TruncationWatch{LogStore: watched, Dir: s.data.Dir, Failed: disk.Failed, Space: s.Space},
 		Space:    s.Space,
 	}
+	log := &storage.ConfigurationWatch{LogStore: guarded, Disk: disk, Leads: leads}
 	return log, &storage.WatchedStable{StableStore: s.Stable, DiskWatch: disk, Voted: timeout.Voted}
 }
 

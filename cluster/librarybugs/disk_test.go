@@ -64,6 +64,24 @@ func TestPlainLogFailsInSilence(t *testing.T) {
 	})
 }
 
+// A leader adopts a new configuration although it has failed to write the entry.
+func TestPlainLeaderKeepsAnUnwrittenConfiguration(t *testing.T) {
+	proof(t, func(t *testing.T, network *plainraft.Network) {
+		leader := network.Start(plainraft.Options{})
+		leader.Lead()
+		leader.Log.SetFault(func(func() error) error { return plainraft.ErrInjected })
+		if leader.AddNonvoter("unwritten", "unwritten", 0, 0).Error() == nil {
+			t.Fatal("the change succeeded")
+		}
+		eventually.True(t, eventually.Soon, "the node uses the configuration", func() error {
+			if servers := leader.GetConfiguration().Configuration().Servers; len(servers) != 2 {
+				return fmt.Errorf("the servers are %v", servers)
+			}
+			return nil
+		})
+	})
+}
+
 // If a write fails after the log's tail was truncated, the node still counts the truncated entries.
 func TestPlainNodeCountsRemovedEntries(t *testing.T) {
 	proof(t, func(t *testing.T, network *plainraft.Network) {

@@ -3,6 +3,7 @@ package search
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -108,6 +109,8 @@ func (g *group) converged() error {
 			return fmt.Errorf("%s is not ready, or has the wrong role", n)
 		case n.state.Term != leader.state.Term || len(n.state.Servers) != len(g.nodes):
 			return fmt.Errorf("%s is in term %d with %d servers", n, n.state.Term, len(n.state.Servers))
+		case !maps.Equal(n.state.Servers, leader.state.Servers):
+			return fmt.Errorf("%s does not have the leader's configuration", n)
 		}
 	}
 	return nil
