@@ -34,7 +34,7 @@ var (
 	errNotEncrypted = errors.New("its gossip is not encrypted, but this replica's is")
 )
 
-// pullMembers asks the replica at the other end of conn for its living members.
+// pullMembers asks the replica at the other end of conn for its members; see decodeMembers.
 func pullMembers(ctx context.Context, conn net.Conn, ring keys.Ring) ([]Member, error) {
 	if err := conn.SetDeadline(time.Now().Add(seedTimeout)); err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func newAEAD(key keys.Key) (cipher.AEAD, error) {
 // decrypt a request.
 var errRejected = errors.New("it rejected the request")
 
-// decodeMembers decodes a push/pull response, and returns the valid nodes that are alive.
+// decodeMembers decodes a push/pull response, and returns the valid nodes that are alive or have left.
 func decodeMembers(response io.Reader) ([]Member, error) {
 	checked, err := readStream(response, time.Now())
 	if err != nil {
@@ -157,14 +157,15 @@ func decodeMembers(response io.Reader) ([]Member, error) {
 		}
 		ip, validIP := netip.AddrFromSlice(n.Addr)
 		meta, err := decodeMeta(n.Meta)
-		if err != nil || !validIP || memberlist.NodeStateType(n.State) != memberlist.StateAlive {
+		state := memberlist.NodeStateType(n.State)
+		if err != nil || !validIP || (state != memberlist.StateAlive && state != memberlist.StateLeft) {
 			continue
 		}
 		members = append(members, Member{
 			Meta:         meta,
 			Node:         n.Name,
 			Gossip:       netip.AddrPortFrom(ip.Unmap(), n.Port).String(),
-			Alive:        true,
+			Alive:        state == memberlist.StateAlive,
 			announcement: string(n.Meta),
 		})
 	}

@@ -289,7 +289,9 @@ func (g *Gossip) peekOnce(ctx context.Context, address string, ip netip.AddrPort
 		return c
 	}
 	defer func() { _ = conn.Close() }()
-	c.members, c.Err = pullMembers(ctx, conn, ring)
+	if c.members, c.Err = pullMembers(ctx, conn, ring); c.Err == nil {
+		c.members, c.Err = livingMembers(c.members, ip)
+	}
 	switch {
 	case errors.Is(c.Err, os.ErrDeadlineExceeded):
 		c.State = Stalled
@@ -304,6 +306,20 @@ func (g *Gossip) peekOnce(ctx context.Context, address string, ip netip.AddrPort
 		c.Cluster = commonestCluster(c.responder())
 	}
 	return c
+}
+
+var errShuttingDown = errors.New("the replica there is shutting down")
+
+// livingMembers returns the live ones among the members that the replica at an address has listed. It
+// fails if that replica has itself left gossip. The replica would otherwise look like a load balancer in
+// front of the other members, which may belong to any cluster.
+func livingMembers(listed []Member, at netip.AddrPort) ([]Member, error) {
+	isThere := func(m Member) bool { return m.Gossip == at.String() }
+	living := slices.DeleteFunc(slices.Clone(listed), func(m Member) bool { return !m.Alive })
+	if slices.ContainsFunc(listed, isThere) && !slices.ContainsFunc(living, isThere) {
+		return nil, errShuttingDown
+	}
+	return living, nil
 }
 
 // listensAt reports whether an address leads to this replica's own gossip port.

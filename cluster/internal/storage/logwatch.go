@@ -94,14 +94,11 @@ func (w *DiskWatch) SaveTerm(votes *VoteStore, term uint64) error {
 // errStalled is the error with which heartbeats fail while a write is stalled.
 var errStalled = errors.New("heartbeat withheld because a log write is stalled")
 
-// Stalled returns an error while a log write has been running for longer than stallLimit, or is
-// waiting for disk space. It does not block.
+// Stalled returns an error while a log write has been running for longer than stallLimit. It does
+// not block.
 func (w *DiskWatch) Stalled() error {
 	if w == nil {
 		return nil
-	}
-	if w.Space != nil && w.Space.awaited.Load() {
-		return errStalled
 	}
 	if began := w.began.Load(); began != nil && time.Since(*began) > stallLimit {
 		return errStalled

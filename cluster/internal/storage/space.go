@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -46,9 +45,6 @@ type Space struct {
 	// Blocked lets a select statement detect that Raft's main loop is waiting for disk space.
 	// Receiving from the channel blocks at all other times.
 	Blocked chan struct{}
-
-	// awaited is true while Raft's main loop is waiting for disk space.
-	awaited atomic.Bool
 
 	mu sync.Mutex
 	// err is the error of the write that did not fit, or nil while there is space.
@@ -122,8 +118,6 @@ func (s *Space) await() bool {
 	if s == nil {
 		return false
 	}
-	s.awaited.Store(true)
-	defer s.awaited.Store(false)
 	s.mu.Lock()
 	again := s.freed
 	full := s.err != nil
