@@ -160,7 +160,7 @@ func (n *node) wipe() {
 	// Do not leave this to the monitor. If the cluster is lost, a new one can form and serve the
 	// workload before the monitor's next sample.
 	n.group.checkQuorumSurvives()
-	if n.join == nil && len(n.group.nodes) > 1 {
+	if n.join == nil && len(n.group.nodes) > 1 && n.group.id != "" {
 		n.configure(false) // Without -join, the first machine of a cluster would found another one.
 	}
 }
