@@ -98,3 +98,23 @@ func TestNoTransferToAReplicaWithAFullDisk(t *testing.T) {
 		}
 	})
 }
+
+// A leader that knows that its disk is full does not attempt a membership change, because the failed
+// write would shut it down.
+func TestMembershipChangeOnAFullDisk(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newTestCluster(t, 4, keepDeadVoters)
+		dead := c.follower()
+		c.stop(c.index(dead))
+		c.awaitDead(dead.ID())
+		time.Sleep(5 * time.Second) // The leader has nothing more to write.
+		full := c.leader()
+		c.disks[c.index(full)].fill()
+		full.stores.Space.Fill(syscall.ENOSPC)
+		_, _ = full.Remove(t.Context(), dead.Name(), "", false)
+		if len(full.Failed()) > 0 {
+			t.Errorf("the leader has shut down: %v", <-full.Failed())
+		}
+		c.disks[c.index(full)].repair()
+	})
+}

@@ -2,7 +2,6 @@ package simulation_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -48,47 +47,15 @@ func awaitSameServers(w *simulation.World, c simulation.Cluster) {
 // A leader must not keep using a configuration that it has failed to write to its log.
 func TestDiskErrorDuringAMembershipChange(t *testing.T) {
 	t.Parallel()
-	simulation.Run(t, 1, func(w *simulation.World) {
-		c, leader := failMembershipChange(w, syscall.EIO)
-		leader.Disk.Repair()
-		time.Sleep(5 * time.Second)
-		if !leader.Running() {
-			w.Must(leader.Start())
-		}
-		awaitSameServers(w, c)
-	})
-}
-
-// If the disk is only full, the replica keeps running, and the other voters replace it as the leader.
-func TestFullDiskDuringAMembershipChange(t *testing.T) {
-	t.Parallel()
-	simulation.Run(t, 1, func(w *simulation.World) {
-		c, leader := failMembershipChange(w, syscall.ENOSPC)
-		other := c.Without(leader)[0]
-		w.Await("the others accept changes", func() error { return other.Post("/topic/create?topic=orders") })
-		time.Sleep(15 * time.Second) // This is longer than a write may hang.
-		_, err := leader.Get("/topics")
-		w.Must(err)
-		leader.Disk.Repair()
-		w.Await("the old leader catches up", func() error {
-			_, err := leader.Get("/lookup?topic=orders")
-			return err
+	for _, fault := range []error{syscall.EIO, syscall.ENOSPC} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			c, leader := failMembershipChange(w, fault)
+			leader.Disk.Repair()
+			time.Sleep(5 * time.Second)
+			if !leader.Running() {
+				w.Must(leader.Start())
+			}
+			awaitSameServers(w, c)
 		})
-		awaitSameServers(w, c)
-	})
-}
-
-// A leader that is waiting for disk space can still be stopped.
-func TestStopWhileAMembershipChangeWaitsForSpace(t *testing.T) {
-	t.Parallel()
-	simulation.Run(t, 1, func(w *simulation.World) {
-		c, leader := failMembershipChange(w, syscall.ENOSPC)
-		// As on any full disk, the replica may fail to write its last vote.
-		if err := leader.Stop(); err != nil && !errors.Is(err, syscall.ENOSPC) {
-			w.Errorf("the shutdown failed: %v", err)
-		}
-		leader.Disk.Repair()
-		w.Must(leader.Start())
-		awaitSameServers(w, c)
-	})
+	}
 }

@@ -1,6 +1,7 @@
 package duties
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -29,14 +30,19 @@ func (l *Leader) reconfigure(check func() error, change func() raft.IndexFuture)
 			return err
 		}
 	}
-	return awaitCommit(change())
+	return l.commitChange(change)
 }
 
-// awaitCommit waits for a configuration change to be committed.
-func awaitCommit(change raft.IndexFuture) error {
+// commitChange makes a configuration change, and waits until it is committed.
+func (l *Leader) commitChange(change func() raft.IndexFuture) error {
 	ctx, cancel := context.WithTimeout(context.Background(), configTimeout)
 	defer cancel()
-	return await.Future(ctx, change)
+	if l.disk.DiskFull() != nil {
+		// Failing to write a configuration would shut this replica down; see storage.ConfigurationWatch.
+		// Failing to write a barrier only makes it step down, so that another voter can make the change.
+		return cmp.Or[error](await.Future(ctx, l.raft.Barrier(configTimeout)), api.ErrDiskFull)
+	}
+	return await.Future(ctx, change())
 }
 
 // removeServer removes a server from Raft's configuration, unless the check function returns an
@@ -49,7 +55,7 @@ func (l *Leader) removeServer(id string, check func() error) error {
 
 // removeLocked removes a server as one step of a larger change. The caller holds l.reconfiguring.
 func (l *Leader) removeLocked(id string) error {
-	return awaitCommit(l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout))
+	return l.commitChange(func() raft.IndexFuture { return l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout) })
 }
 
 // pilotRaft validates each of autopilot's decisions again before passing it to Raft, because

@@ -6,13 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ConfigurationWatch keeps a leader from using a Raft configuration that is not in its log.
+// ConfigurationWatch shuts a leader down if it fails to write a Raft configuration.
 //
-// hashicorp/raft adopts a new configuration even if it fails to store the entry (raft.go,
-// appendConfigurationEntry). The replica would count votes and commits by a configuration that no other
-// replica has, and eventually save that configuration in a snapshot. On a full disk, the write therefore
-// waits for space, and the other voters elect a new leader meanwhile. Any other failure shuts the replica
-// down, because only a restart reloads the configuration from the log.
+// hashicorp/raft adopts a new configuration even if it cannot store the entry (raft.go,
+// appendConfigurationEntry). The replica would count votes and commits by a configuration that no log
+// contains, and eventually save that configuration in a snapshot. Only a restart reloads the configuration
+// from the log.
+//
+// A full disk is fatal too. Waiting for space would be unsafe, because the change was checked against the
+// voters that were alive when it was requested.
 type ConfigurationWatch struct {
 	raft.LogStore
 	Disk *DiskWatch
@@ -33,15 +35,8 @@ func (w *ConfigurationWatch) StoreLogs(entries []*raft.Log) error {
 	}
 	err := w.LogStore.StoreLogs(entries)
 	// A leader writes each configuration on its own.
-	if err == nil || len(entries) != 1 || entries[0].Type != raft.LogConfiguration || !w.Leads() {
-		return err
-	}
-	for IsDiskFull(err) && w.Disk.Space.await() {
-		err = w.LogStore.StoreLogs(entries)
-	}
-	w.failure = err
-	// If the disk is still full, the wait has ended because the replica is already shutting down.
-	if err != nil && !IsDiskFull(err) {
+	if err != nil && len(entries) == 1 && entries[0].Type == raft.LogConfiguration && w.Leads() {
+		w.failure = err
 		w.Disk.fail(fmt.Errorf("cannot write a membership change (%w); shutting down because the log must be "+
 			"reloaded: %s", err, makeRoom))
 	}

@@ -8,14 +8,15 @@
 //
 // An entry that Raft appends passes through these layers, outermost first:
 //
-//	SpaceGuard       rejects entries while the disk is full
-//	TruncationWatch  shuts the replica down if truncated entries cannot be replaced
-//	WatchedLog       shuts the replica down if writes hang or keep failing
-//	AnchoredLog      prevents holes, and stands in for the last entry of a snapshot
-//	coveredLog       keeps the term in raft.db ahead of the entries; see VoteStore
-//	CountedLog       tracks the size of the log, and caches the newest entries
-//	checksummedLog   adds and verifies a checksum for each entry
-//	bbolt            raft.db
+//	ConfigurationWatch  shuts a leader down if it cannot write a configuration
+//	SpaceGuard          rejects entries while the disk is full
+//	TruncationWatch     shuts the replica down if truncated entries cannot be replaced
+//	WatchedLog          shuts the replica down if writes hang or keep failing
+//	AnchoredLog         prevents holes, and stands in for the last entry of a snapshot
+//	coveredLog          keeps the term in raft.db ahead of the entries; see VoteStore
+//	CountedLog          tracks the size of the log, and caches the newest entries
+//	checksummedLog      adds and verifies a checksum for each entry
+//	bbolt               raft.db
 //
 // The term and the vote go through WatchedStable and VoteStore to a separate file, and snapshots go
 // through SnapshotStore. Several layers work around bugs in hashicorp/raft; their comments name the
