@@ -52,6 +52,9 @@ func Start(ctx context.Context, lab *netlab.Lab, programs Programs, n int, args 
 	return f, f.Form(ctx)
 }
 
+// AllowSlowResponses lengthens the timeout of all requests to replicas. Call it before the first request.
+func (f *Fleet) AllowSlowResponses() { f.client.Timeout = f.patient.Timeout }
+
 // New prepares n replicas named r1, r2 and so on, without starting them. args are passed to every
 // replica.
 func New(lab *netlab.Lab, programs Programs, n int, args ...string) (*Fleet, error) {

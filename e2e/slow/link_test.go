@@ -39,6 +39,9 @@ func TestSlowLinks(t *testing.T) {
 		quiet = 5 * time.Minute
 	}
 	f := harness.NewFleet(t, 3)
+	// On a new connection, a follower's status takes just over a second. A timeout would close the
+	// connection, so every retry would time out too.
+	f.AllowSlowResponses()
 	for _, r := range f.Replicas {
 		harness.Needs(t, f.Lab.Distance(r.Node, oneWay))
 	}
