@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,14 +64,14 @@ func TestNewcomerMovesBeforeItLearnsThatItWasAdded(t *testing.T) {
 }
 
 // Without TLS, a voter with the wrong keys cannot fetch the right ones. Every replica must name that
-// cause, and not report the voter as down.
+// cause and the voter's data path, and not report the voter as down.
 func TestWrongKeysAreReportedWithoutTLS(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
 		c := w.StartCluster(3)
 		leader := c.AwaitLeader()
 		wrong := c.Without(leader)[0]
-		time.Sleep(2 * time.Second) // The cluster begins to require the keys.
+		time.Sleep(3 * time.Second) // The cluster begins to require the keys, and the replicas exchange reports.
 		w.Must(wrong.Stop())
 		keys := fmt.Sprintf(`{"cluster_id":%q,"step":2,"required":true,"members":{"keys":[%q]}}`,
 			statusOf(w, leader).ClusterID, base64.StdEncoding.EncodeToString(make([]byte, 32)))
@@ -81,7 +82,8 @@ func TestWrongKeysAreReportedWithoutTLS(t *testing.T) {
 			for _, r := range c {
 				found := findings.WithoutNotes(statusOf(w, r).Findings)
 				if len(found) != 1 || found[0].Kind != findings.KeyMismatch ||
-					!slices.Equal(found[0].Where, []string{wrong.Name()}) {
+					!slices.Equal(found[0].Where, []string{wrong.Name()}) ||
+					!strings.Contains(found[0].Do, wrong.DataPath()) {
 					w.Errorf("%s reports %+v", r, found)
 				}
 			}

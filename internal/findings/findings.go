@@ -13,8 +13,11 @@ type Facts struct {
 	Status api.Status
 	// Now is the time on the replica's own clock.
 	Now time.Time
-	// Reports holds, by replica ID, the latest report of each replica that has ever responded.
+	// Reports holds, by replica ID, the latest report of each replica that has responded recently.
 	Reports map[string]Report
+	// LastDataPaths holds, by replica ID, the data path that a replica reported before it stopped
+	// responding.
+	LastDataPaths map[string]string
 	// SlowWrite is the write latency at which a disk is reported as slow. Zero disables the check.
 	SlowWrite time.Duration
 	// Links holds the round-trip times that were measured between voters.

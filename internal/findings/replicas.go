@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -229,10 +230,7 @@ func (c *checker) checkedResetAdvice(m api.Member) string {
 
 // resetAdvice explains how to make a replica discard its data and fetch it again from the cluster.
 func (c *checker) resetAdvice(m api.Member) string {
-	path := c.Reports[m.ID].DataPath
-	if path == "" {
-		path = "/var/lib/raftlookupd"
-	}
+	path := cmp.Or(c.Reports[m.ID].DataPath, c.LastDataPaths[m.ID], "/var/lib/raftlookupd")
 	script := fmt.Sprintf("systemctl stop raftlookupd; mv %s %s; systemctl start raftlookupd",
 		Quote(path), Quote(path+".old"))
 	return fmt.Sprintf("run this on %s to move the data aside and resync from the other replicas: `sudo sh -c %s`",

@@ -74,7 +74,9 @@ func (w *Watcher) Judge(s *api.Status, state *fsm.State, seen map[string]peers.S
 		Registry:   w.registryOf(state),
 	}
 	f.HasLeader = make(map[string]bool)
+	f.LastDataPaths = make(map[string]string)
 	for id, p := range seen {
+		f.LastDataPaths[id] = p.Last.Report.DataPath
 		if p.Stats.Cluster != "" {
 			contact := time.Duration(p.Stats.LastContactMS) * time.Millisecond
 			f.HasLeader[id] = contact >= 0 && contact < leaderSilence
