@@ -24,7 +24,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
-	"github.com/raftlookupd/raftlookupd/internal/listen/rawtcp"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 	"github.com/raftlookupd/raftlookupd/internal/tlsclients"
@@ -75,8 +74,6 @@ type Daemon struct {
 	lastBackup   lastBackup
 
 	listeners
-	// httpActivity makes the nsqds' connections yield while HTTP clients are active.
-	httpActivity rawtcp.Activity
 
 	replica *cluster.Replica
 	tcp     *tcpproto.Server
@@ -96,7 +93,6 @@ func NewOn(h host.Host, cfg config.Config, log *slog.Logger) *Daemon {
 		cfg:            cfg,
 		networks:       &networks.File{},
 		reloadRequests: make(chan struct{}, 1),
-		httpActivity:   rawtcp.NewActivity(),
 	}
 	d.log = d.errorLog.Watch(log)
 	d.addresses.Store(&api.Addresses{})

@@ -12,15 +12,10 @@ import (
 
 // Listener wraps the TCP connections that l accepts. The wrapped connections implement host.TCPConn
 // and syscall.Conn, and their reads and writes return the same errors as those of a *net.TCPConn.
-// Other kinds of connections are returned unchanged. Input is reported to activity, which may be the zero value.
-func Listener(l net.Listener, activity Activity) net.Listener {
-	return &listener{Listener: l, activity: activity}
-}
+// Other kinds of connections are returned unchanged.
+func Listener(l net.Listener) net.Listener { return &listener{l} }
 
-type listener struct {
-	net.Listener
-	activity Activity
-}
+type listener struct{ net.Listener }
 
 // Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
@@ -33,7 +28,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, tcp.Close())
 	}
-	c := &conn{TCPConn: tcp, socket: socket, activity: l.activity}
+	c := &conn{TCPConn: tcp, socket: socket}
 	c.in.tryOnce = c.in.receive
 	c.out.tryOnce = c.out.send
 	return c, nil
@@ -41,47 +36,40 @@ func (l *listener) Accept() (net.Conn, error) {
 
 type conn struct {
 	*net.TCPConn
-	socket   syscall.RawConn
-	in, out  direction
-	activity Activity
+	socket  syscall.RawConn
+	in, out direction
 }
 
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
-		return c.TCPConn.Read(p)
+		return 0, nil
 	}
-	return c.readResult(c.in.transfer(p, c.socket.Read, true))
-}
-
-// readResult converts the result of a transfer to that of Read.
-func (c *conn) readResult(n int, err error) (int, error) {
+	n, err := c.in.transfer(p, c.socket.Read)
 	if err != nil {
 		return 0, c.opError("read", err)
 	}
 	if n == 0 {
 		return 0, io.EOF
 	}
-	c.activity.report()
 	return n, nil
 }
 
 // Write implements net.Conn.
 func (c *conn) Write(p []byte) (int, error) {
 	if len(p) == 0 {
-		return c.TCPConn.Write(p)
+		return 0, nil
 	}
-	n, err := c.out.transfer(p, c.socket.Write, true)
-	if err != nil {
-		return n, c.opError("write", err)
-	}
-	return n, nil
+	n, err := c.out.transfer(p, c.socket.Write)
+	return n, c.opError("write", err)
 }
 
 // opError wraps an error in the same way as the net package. Callers rely on that: net/http, for
-// example, inspects the name of the operation.
+// example, inspects the name of the operation. A nil error stays nil.
 func (c *conn) opError(op string, err error) error {
 	switch cause := err.(type) {
+	case nil:
+		return nil
 	case *net.OpError:
 		err = cause.Err
 	case syscall.Errno:

@@ -5,7 +5,7 @@ package rawtcp
 import "net"
 
 // Listener returns l unchanged.
-func Listener(l net.Listener, _ Activity) net.Listener { return l }
+func Listener(l net.Listener) net.Listener { return l }
 
 // YieldingListener returns l unchanged.
-func YieldingListener(l net.Listener, _ Activity) net.Listener { return l }
+func YieldingListener(l net.Listener) net.Listener { return l }

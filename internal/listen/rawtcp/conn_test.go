@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,8 +20,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
+// serverConn is what the connections of both listeners implement.
+type serverConn interface {
+	net.Conn
+	syscall.Conn
+	CloseWrite() error
+}
+
 // connect returns both ends of a connection to a listener that wrap has wrapped.
-func connect(t *testing.T, wrap func(net.Listener) net.Listener) (server, client host.TCPConn) {
+func connect(t *testing.T, wrap func(net.Listener) net.Listener) (server serverConn, client host.TCPConn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -37,24 +46,20 @@ func connect(t *testing.T, wrap func(net.Listener) net.Listener) (server, client
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { accepted.Close() })
-	return accepted.(host.TCPConn), dialed.(host.TCPConn)
+	return accepted.(serverConn), dialed.(host.TCPConn)
 }
 
-func raw(l net.Listener) net.Listener { return Listener(l, Activity{}) }
+var wrappers = map[string]func(net.Listener) net.Listener{"Listener": Listener, "YieldingListener": YieldingListener}
 
-// yielding returns a YieldingListener whose other clients are active for the next thousand quiet periods.
-func yielding(l net.Listener) net.Listener {
-	others := Activity{input: make(chan struct{}, 1000)}
-	for range cap(others.input) {
-		others.input <- struct{}{}
+// forEachWrapper runs a test on a connection of each kind of listener.
+func forEachWrapper(t *testing.T, test func(t *testing.T, server serverConn, client host.TCPConn)) {
+	t.Helper()
+	for name, wrap := range wrappers {
+		t.Run(name, func(t *testing.T) {
+			server, client := connect(t, wrap)
+			test(t, server, client)
+		})
 	}
-	return YieldingListener(l, others)
-}
-
-var wrappers = map[string]func(net.Listener) net.Listener{
-	"Listener":                      raw,
-	"YieldingListener":              yielding,
-	"YieldingListener, others idle": func(l net.Listener) net.Listener { return YieldingListener(l, NewActivity()) },
 }
 
 func TestConn(t *testing.T) {
@@ -71,16 +76,16 @@ func TestConn(t *testing.T) {
 // A read that follows a short one waits for its turn. Whatever ends an ordinary read must end that wait too.
 func TestWaitForATurnEnds(t *testing.T) {
 	for name, c := range map[string]struct {
-		end  func(server, client host.TCPConn)
+		end  func(server serverConn, client host.TCPConn)
 		want error
 	}{
-		"input":        {func(_, c host.TCPConn) { c.Write([]byte("x")) }, nil},
-		"end of input": {func(_, c host.TCPConn) { c.CloseWrite() }, io.EOF},
-		"Close":        {func(s, _ host.TCPConn) { s.Close() }, net.ErrClosed},
-		"deadline":     {func(s, _ host.TCPConn) { s.SetReadDeadline(time.Now()) }, os.ErrDeadlineExceeded},
+		"input":        {func(_ serverConn, c host.TCPConn) { c.Write([]byte("x")) }, nil},
+		"end of input": {func(_ serverConn, c host.TCPConn) { c.CloseWrite() }, io.EOF},
+		"Close":        {func(s serverConn, _ host.TCPConn) { s.Close() }, net.ErrClosed},
+		"deadline":     {func(s serverConn, _ host.TCPConn) { s.SetReadDeadline(time.Now()) }, os.ErrDeadlineExceeded},
 	} {
 		for _, early := range []bool{true, false} {
-			server, client := connect(t, yielding)
+			server, client := connect(t, YieldingListener)
 			buffer := make([]byte, 8)
 			client.Write([]byte("x"))
 			if early && name == "end of input" { // One event then reports both.
@@ -104,32 +109,75 @@ func TestWaitForATurnEnds(t *testing.T) {
 
 // A write that is larger than the socket's buffers takes several system calls and waits in between.
 func TestLargeWrite(t *testing.T) {
-	server, client := connect(t, raw)
-	sent := make([]byte, 16<<20)
-	rand.NewChaCha8([32]byte{}).Read(sent)
-	go func() {
-		defer server.Close()
-		if n, err := server.Write(sent); n != len(sent) || err != nil {
-			t.Errorf("wrote %d of %d bytes: %v", n, len(sent), err)
+	forEachWrapper(t, func(t *testing.T, server serverConn, client host.TCPConn) {
+		sent := make([]byte, 16<<20)
+		rand.NewChaCha8([32]byte{}).Read(sent)
+		go func() {
+			defer server.Close()
+			if n, err := server.Write(sent); n != len(sent) || err != nil {
+				t.Errorf("wrote %d of %d bytes: %v", n, len(sent), err)
+			}
+		}()
+		if received, err := io.ReadAll(client); err != nil || !bytes.Equal(received, sent) {
+			t.Errorf("received %d bytes that differ from those sent: %v", len(received), err)
 		}
-	}()
-	if received, err := io.ReadAll(client); err != nil || !bytes.Equal(received, sent) {
-		t.Errorf("received %d bytes that differ from those sent: %v", len(received), err)
-	}
+	})
 }
 
 // The deadline that ended one wait must not affect later calls once it has been replaced.
 func TestDeadlineIsReplacedAfterAWait(t *testing.T) {
-	server, client := connect(t, raw)
-	server.SetDeadline(time.Now().Add(10 * time.Millisecond))
-	if _, err := server.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("read without input: %v", err)
+	forEachWrapper(t, func(t *testing.T, server serverConn, client host.TCPConn) {
+		server.SetDeadline(time.Now().Add(10 * time.Millisecond))
+		if _, err := server.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatalf("read without input: %v", err)
+		}
+		server.SetDeadline(time.Time{})
+		client.Write([]byte("x"))
+		if _, err := server.Read(make([]byte, 1)); err != nil {
+			t.Fatalf("read without a deadline: %v", err)
+		}
+	})
+}
+
+// A write to a client that does not read waits until one of these things happens.
+func TestWaitForRoomEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		end  func(server serverConn, client host.TCPConn)
+		want error
+	}{
+		"reset":    {func(_ serverConn, c host.TCPConn) { c.SetLinger(0); c.Close() }, syscall.ECONNRESET},
+		"Close":    {func(s serverConn, _ host.TCPConn) { s.Close() }, net.ErrClosed},
+		"deadline": {func(s serverConn, _ host.TCPConn) { s.SetWriteDeadline(time.Now()) }, os.ErrDeadlineExceeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server, client := connect(t, YieldingListener)
+			time.AfterFunc(50*time.Millisecond, func() { c.end(server, client) })
+			var err error
+			for chunk := make([]byte, 1<<20); err == nil; {
+				_, err = server.Write(chunk)
+			}
+			if !errors.Is(err, c.want) && runtime.GOOS == "linux" {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+		})
 	}
-	server.SetDeadline(time.Time{})
-	client.Write([]byte("x"))
-	if _, err := server.Read(make([]byte, 1)); err != nil {
-		t.Fatalf("read without a deadline: %v", err)
+}
+
+// The kernel's view of the peer decides whether an nsqd is unlisted, so it must stay available.
+func TestPeerCanBeQueried(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux reports the peer's state")
 	}
+	forEachWrapper(t, func(t *testing.T, server serverConn, client host.TCPConn) {
+		if host.PeerClosed(server) {
+			t.Error("an open peer counts as closed")
+		}
+		client.Close()
+		server.Read(make([]byte, 1))
+		if !host.PeerClosed(server) {
+			t.Error("a closed peer counts as open")
+		}
+	})
 }
 
 func TestErrorsMatchPackageNet(t *testing.T) {
@@ -137,14 +185,17 @@ func TestErrorsMatchPackageNet(t *testing.T) {
 	write := func(c net.Conn) error { _, err := c.Write([]byte("x")); return err }
 	past := time.Unix(1, 0)
 	reset := func(c host.TCPConn) { c.SetLinger(0); c.Close() }
-	for name, fail := range map[string]func(server, client host.TCPConn) error{
-		"end of input":        func(s, c host.TCPConn) error { c.CloseWrite(); return read(s) },
-		"read after a reset":  func(s, c host.TCPConn) error { reset(c); return read(s) },
-		"write after a reset": func(s, c host.TCPConn) error { reset(c); read(s); return write(s) },
-		"read after Close":    func(s, _ host.TCPConn) error { s.Close(); return read(s) },
-		"write after Close":   func(s, _ host.TCPConn) error { s.Close(); return write(s) },
-		"late read":           func(s, c host.TCPConn) error { write(c); s.SetDeadline(past); return read(s) },
-		"late write":          func(s, _ host.TCPConn) error { s.SetDeadline(past); return write(s) },
+	for name, fail := range map[string]func(server serverConn, client host.TCPConn) error{
+		"end of input":           func(s serverConn, c host.TCPConn) error { c.CloseWrite(); return read(s) },
+		"read after a reset":     func(s serverConn, c host.TCPConn) error { reset(c); return read(s) },
+		"write after a reset":    func(s serverConn, c host.TCPConn) error { reset(c); read(s); return write(s) },
+		"read after Close":       func(s serverConn, _ host.TCPConn) error { s.Close(); return read(s) },
+		"write after Close":      func(s serverConn, _ host.TCPConn) error { s.Close(); return write(s) },
+		"second Close":           func(s serverConn, _ host.TCPConn) error { s.Close(); return s.Close() },
+		"write after CloseWrite": func(s serverConn, _ host.TCPConn) error { s.CloseWrite(); return write(s) },
+		"CloseWrite after Close": func(s serverConn, _ host.TCPConn) error { s.Close(); return s.CloseWrite() },
+		"late read":              func(s serverConn, c host.TCPConn) error { write(c); s.SetDeadline(past); return read(s) },
+		"late write":             func(s serverConn, _ host.TCPConn) error { s.SetDeadline(past); return write(s) },
 	} {
 		describe := func(wrap func(net.Listener) net.Listener) string {
 			server, client := connect(t, wrap)
@@ -162,14 +213,14 @@ func TestErrorsMatchPackageNet(t *testing.T) {
 	}
 }
 
-// Every client of a yielding listener gets its turn, also once the listener is closed.
+// Every client of a yielding listener gets its turn, also in a large crowd and once the listener is closed.
 func TestYieldingListenerServesEveryClient(t *testing.T) {
-	const clients, commands = 40, 50
+	const clients, commands = 300, 20
 	plain, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := yielding(plain)
+	l := YieldingListener(plain)
 	defer l.Close()
 	var dialed []net.Conn
 	for range clients {

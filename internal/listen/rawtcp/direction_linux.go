@@ -25,17 +25,15 @@ type direction struct {
 	buf   []byte
 	done  int // bytes transferred so far
 	errno syscall.Errno
-	waits bool
 }
 
 // transfer reads into p or writes p, depending on the direction. rawIO is the Read or Write method
-// of a syscall.RawConn. Unless waits is set, a read without input returns EAGAIN.
-func (d *direction) transfer(p []byte, rawIO func(attempt func(fd uintptr) bool) error, waits bool) (int, error) {
+// of a syscall.RawConn.
+func (d *direction) transfer(p []byte, rawIO func(attempt func(fd uintptr) bool) error) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.buf = p
 	d.done = 0
-	d.waits = waits
 	err := rawIO(d.tryOnce)
 	d.buf = nil
 	if err == nil && d.errno != 0 {
@@ -44,7 +42,7 @@ func (d *direction) transfer(p []byte, rawIO func(attempt func(fd uintptr) bool)
 	return d.done, err
 }
 
-func (d *direction) receive(fd uintptr) bool { return d.call(unix.SYS_RECVFROM, fd, 0) || !d.waits }
+func (d *direction) receive(fd uintptr) bool { return d.call(unix.SYS_RECVFROM, fd, 0) }
 
 func (d *direction) send(fd uintptr) bool {
 	for d.call(unix.SYS_SENDTO, fd, unix.MSG_NOSIGNAL) {

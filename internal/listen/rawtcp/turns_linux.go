@@ -4,13 +4,11 @@ package rawtcp
 
 import (
 	"errors"
-	"os"
+	"net"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,235 +20,145 @@ const (
 	// Each roundTime of CPU time that the process uses meanwhile adds readsPerRound to the next round, so that the
 	// other sockets cannot starve these connections. Elapsed time would also count other processes.
 	roundTime = 2 * time.Millisecond
-	// Turns end after a quietPeriod in which the other clients have sent nothing.
-	quietPeriod = time.Second
-	// More than maxWithoutTurns connections always take turns. A command of each would otherwise delay the sockets
-	// that report no activity, such as Raft's, by more than 50 ms.
-	maxWithoutTurns = 2000
+	// gatherTime is how long the commands of a large crowd may collect. Waking a thread for each of them would cost
+	// a tenth more CPU time. The smallest such crowd can still send 128,000 commands per second.
+	gatherTime = 2 * time.Millisecond
 )
 
 // turns keeps the clients of one listener from delaying the other sockets of the process.
 //
 // Go's network poller wakes goroutines in the order in which their sockets became ready. If a thousand clients each
 // send a command as soon as they have the previous response, any other socket waits for a thousand commands. So
-// these connections wait for input in an epoll set of their own, and only a few of them are woken at a time.
+// these connections wait in an epoll set of their own, and only a few of them are woken at a time.
 type turns struct {
-	// set is the epoll set. The network poller reports when it has events.
-	set *os.File
-	// A byte that is written to this pipe is reported after every socket that was ready before it.
-	reader, writer *os.File
-	closing, done  chan struct{}
-	closeOnce      sync.Once
-	// active is set while the connections take turns.
-	active atomic.Bool
-	others Activity
-	// lastWait is how long the last yield took.
-	lastWait time.Duration
+	set  *epollSet
+	done chan struct{}
+
+	// These fields belong to the goroutine that wakes the sockets.
+	others *yielder
+	crowd  crowd
+	events [readsPerRound]unix.EpollEvent
 
 	mu sync.Mutex
-	// waiters maps a socket's descriptor to its waiter.
-	waiters map[int32]*waiter
+	// sockets maps a descriptor to its socket.
+	sockets map[int]*socket
+	// isReleased is set once no socket may be added. The turns end when the last one is closed.
+	isReleased bool
 }
 
-func newTurns(others Activity) (*turns, error) {
-	set, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+func newTurns() (*turns, error) {
+	set, err := newEpollSet()
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.SetNonblock(set, true); err != nil {
-		return nil, errors.Join(err, unix.Close(set))
+	others, err := newYielder()
+	if err != nil {
+		set.close()
+		return nil, err
 	}
-	t := &turns{
-		set:     os.NewFile(uintptr(set), "epoll"),
-		closing: make(chan struct{}),
-		done:    make(chan struct{}),
-		others:  others,
-		waiters: make(map[int32]*waiter),
-	}
-	if t.reader, t.writer, err = os.Pipe(); err != nil {
-		return nil, errors.Join(err, t.set.Close())
-	}
+	t := &turns{set: set, done: make(chan struct{}), others: others, sockets: make(map[int]*socket)}
 	go t.run()
 	return t, nil
 }
 
-// close makes the connections wait in the network poller from now on. It is idempotent.
-func (t *turns) close() {
-	t.closeOnce.Do(func() { close(t.closing) })
-	_, _, _ = t.set.Close(), t.reader.Close(), t.writer.Close()
-	<-t.done
-}
-
-// run makes the connections take turns whenever there are many or the other clients are active, until close.
 func (t *turns) run() {
 	defer close(t.done)
-	for {
-		select {
-		case <-t.closing:
+	defer t.set.close()
+	defer t.others.close()
+	t.set.watch(func() {
+		t.runRounds()
+		if t.crowd.isLarge(time.Now()) {
+			t.serveCrowd()
+		}
+	})
+}
+
+// serveCrowd looks for events at intervals, for as long as the crowd is large.
+func (t *turns) serveCrowd() {
+	t.set.mute()
+	defer t.set.unmute()
+	for t.crowd.isLarge(time.Now()) {
+		time.Sleep(gatherTime)
+		t.runRounds()
+	}
+}
+
+// runRounds wakes sockets until none has an event.
+func (t *turns) runRounds() {
+	for allowed := readsPerRound; ; {
+		events := t.set.poll(t.events[:])
+		if len(events) == 0 {
 			return
-		case <-t.others.input:
 		}
-		t.active.Store(true)
-		for busy := true; busy; {
-			busy = t.runRounds(quietPeriod) && (t.others.hadInput() || t.isCrowded())
-		}
-		t.deactivate()
-	}
-}
-
-func (t *turns) isCrowded() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.waiters) > maxWithoutTurns
-}
-
-// deactivate sends the connections that are waiting for their turn back to the network poller.
-func (t *turns) deactivate() {
-	t.active.Store(false)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, w := range t.waiters {
-		w.wake()
-	}
-}
-
-// runRounds wakes the connections that have input, for the given period. It returns false once the set is closed.
-func (t *turns) runRounds(period time.Duration) (open bool) {
-	set, err := t.set.SyscallConn()
-	if err != nil || t.set.SetReadDeadline(time.Now().Add(period)) != nil {
-		return false
-	}
-	var events [readsPerRound]unix.EpollEvent
-	ready, allowed := 0, readsPerRound
-	poll := func(fd uintptr) (done bool) {
-		n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT,
-			fd, uintptr(unsafe.Pointer(&events[0])), readsPerRound, 0, 0, 0)
-		if errno != 0 {
-			n = 0
-		}
-		ready = int(n)
-		return ready > 0 || errno == unix.EINTR
-	}
-	for {
-		if err := set.Read(poll); err != nil {
-			return errors.Is(err, os.ErrDeadlineExceeded)
-		}
-		t.wake(events[:ready])
-		switch allowed -= ready; {
+		t.wake(events)
+		switch allowed -= len(events); {
 		case allowed <= 0:
-			allowed = readsPerRound * (1 + int(t.yield()/roundTime))
-		case ready < readsPerRound:
+			allowed = readsPerRound * (1 + int(t.others.yield()/roundTime))
+		case len(events) < readsPerRound:
 			runtime.Gosched() // The goroutines that have been woken go first.
 		}
 	}
 }
 
-// yield lets the other sockets go first, and returns the CPU time that they took. Reading that clock makes the kernel
-// switch processes more often, which costs about 5% of the throughput. So yield measures only after a long wait,
-// and otherwise returns 0.
-func (t *turns) yield() time.Duration {
-	clock := cpuTime
-	if t.lastWait < roundTime {
-		clock = func() time.Duration { return 0 }
-	}
-	began, before := time.Now(), clock()
-	t.awaitPoller()
-	runtime.Gosched()
-	t.lastWait = time.Since(began)
-	return clock() - before
-}
-
-// cpuTime returns the CPU time that the process has used.
-func cpuTime() time.Duration {
-	var used unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &used) // Every kernel that Go supports has this clock.
-	return time.Duration(used.Nano())
-}
-
 func (t *turns) wake(events []unix.EpollEvent) {
+	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, event := range events {
-		switch w := t.waiters[event.Fd]; {
-		case w == nil:
-		case event.Events == unix.EPOLLIN:
-			w.wake()
-		default: // An end of input, an error or urgent data may remain after a short read, without another event.
-			w.dismiss()
+		if s := t.sockets[int(event.Fd)]; s != nil {
+			s.notify(event.Events)
+			t.crowd.add(&s.counted, now)
 		}
 	}
 }
 
-// awaitPoller returns once the network poller has reported every socket that is ready now, or at once after close.
-func (t *turns) awaitPoller() {
-	pipe, err := t.reader.SyscallConn()
-	if err != nil {
-		return
-	}
-	var marker [1]byte
-	sent := false
-	_ = pipe.Read(func(fd uintptr) (done bool) {
-		if sent {
-			_, err := syscall.Read(int(fd), marker[:])
-			return err != syscall.EAGAIN
-		}
-		_, err := t.writer.Write(marker[:])
-		sent = true
-		return err != nil
-	})
-}
-
-// add puts a socket into the set. It returns nil if that fails, or if the set is closed.
-func (t *turns) add(socket syscall.RawConn) *waiter {
-	w := &waiter{turns: t, woken: make(chan struct{}, 1)}
-	set, err := t.set.SyscallConn()
-	if err != nil || socket.Control(func(fd uintptr) { w.fd = int32(fd) }) != nil {
-		return nil
-	}
+// add returns a socket with a duplicate of the given descriptor. The caller should close the original, which
+// removes it from the network poller.
+func (t *turns) add(original syscall.RawConn) (*socket, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET, Fd: w.fd}
-	closed := set.Control(func(fd uintptr) { err = unix.EpollCtl(int(fd), unix.EPOLL_CTL_ADD, int(w.fd), &event) })
-	if closed != nil || err != nil {
-		return nil
+	if t.isReleased {
+		return nil, net.ErrClosed
 	}
-	if t.waiters[w.fd] = w; len(t.waiters) > maxWithoutTurns {
-		t.others.report()
+	var fd int
+	var err error
+	errControl := original.Control(func(from uintptr) { fd, err = unix.FcntlInt(from, unix.F_DUPFD_CLOEXEC, 0) })
+	if err := errors.Join(errControl, err); err != nil {
+		return nil, err
 	}
-	return w
-}
-
-// waiter is one connection's place in turns.
-type waiter struct {
-	turns *turns
-	fd    int32
-	woken chan struct{}
-	// dismissed is set for good, and hasDeadline for a while, if reads must wait in the network poller.
-	dismissed, hasDeadline atomic.Bool
-}
-
-// takesTurns reports whether a read must wait for woken instead of the network poller.
-func (w *waiter) takesTurns() bool {
-	return w.turns.active.Load() && !w.dismissed.Load() && !w.hasDeadline.Load()
-}
-
-func (w *waiter) wake() {
-	select {
-	case w.woken <- struct{}{}:
-	default:
+	if err := t.set.add(fd, socketEvents); err != nil {
+		return nil, errors.Join(err, unix.Close(fd))
 	}
+	t.sockets[fd] = newSocket(fd)
+	return t.sockets[fd], nil
 }
 
-func (w *waiter) dismiss() {
-	w.dismissed.Store(true)
-	w.wake()
+// closeSocket removes a socket and closes it. It returns net.ErrClosed if that has been done before.
+func (t *turns) closeSocket(s *socket) error {
+	t.mu.Lock()
+	if t.sockets[s.fd] == s {
+		delete(t.sockets, s.fd)
+		t.set.remove(s.fd)
+	}
+	t.mu.Unlock()
+	defer t.endIfUnused()
+	return s.close()
 }
 
-// leave must be called before the socket is closed, because its descriptor may then be reused.
-func (w *waiter) leave() {
-	w.turns.mu.Lock()
-	defer w.turns.mu.Unlock()
-	if w.turns.waiters[w.fd] == w {
-		delete(w.turns.waiters, w.fd)
+// release lets the turns end once their sockets are closed. It is idempotent.
+func (t *turns) release() {
+	t.mu.Lock()
+	t.isReleased = true
+	t.mu.Unlock()
+	t.endIfUnused()
+}
+
+func (t *turns) endIfUnused() {
+	t.mu.Lock()
+	isUnused := t.isReleased && len(t.sockets) == 0
+	t.mu.Unlock()
+	if isUnused {
+		t.set.interrupt()
+		<-t.done
 	}
 }

@@ -3,13 +3,15 @@
 package rawtcp
 
 import (
-	"io"
 	"net"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // The connections that yield are not starved by other work that always has more to do.
@@ -20,7 +22,7 @@ func TestLongWaitEarnsALongerRound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := yielding(plain)
+	l := YieldingListener(plain)
 	defer l.Close()
 	var dialed []net.Conn
 	var reads sync.WaitGroup
@@ -58,62 +60,123 @@ func TestLongWaitEarnsALongerRound(t *testing.T) {
 	}
 }
 
-// Turns begin with another client's input and end after a quiet period. A read that waits at either moment goes on.
-func TestTurnsFollowTheOtherClients(t *testing.T) {
-	others := NewActivity()
-	otherServer, otherClient := connect(t, func(l net.Listener) net.Listener { return Listener(l, others) })
-	server, client := connect(t, func(l net.Listener) net.Listener { return YieldingListener(l, others) })
-	// Hide ReadFrom and WriteTo, which would bypass Read and Write.
-	go io.Copy(struct{ io.Writer }{server}, struct{ io.Reader }{server})
-	echoOnceTurnsAre := func(want bool) {
-		t.Helper()
-		deadline := time.Now().Add(20 * quietPeriod)
-		for server.(*yieldingConn).waiter.takesTurns() != want {
-			if time.Now().After(deadline) {
-				t.Fatalf("taking turns is not %t", want)
-			}
-			time.Sleep(time.Millisecond)
+func TestCrowd(t *testing.T) {
+	for name, c := range map[string]struct {
+		connections, commands int
+		interval              time.Duration
+		large                 bool
+	}{
+		"a mass registration":        {1000, 10000, 50 * time.Microsecond, true},
+		"the smallest large crowd":   {minCrowd, minCrowd, time.Microsecond, true},
+		"fewer, however busy":        {minCrowd - 1, 100000, time.Microsecond, false},
+		"PINGs of 10,000 idle nsqds": {10000, 20000, 15 * time.Second / 10000, false},
+	} {
+		var active crowd
+		counted := make([]crowdPeriod, c.connections)
+		now := time.Now()
+		for i := range c.commands {
+			now = now.Add(c.interval)
+			active.add(&counted[i%c.connections], now)
 		}
-		client.SetDeadline(deadline)
-		for range 3 {
-			client.Write([]byte("x"))
-			if _, err := client.Read(make([]byte, 1)); err != nil {
-				t.Fatal(err)
-			}
+		if got := active.isLarge(now); got != c.large {
+			t.Errorf("%s: large is %t", name, got)
+		}
+		if active.isLarge(now.Add(crowdWindow)) {
+			t.Errorf("%s: still large after a quiet window", name)
 		}
 	}
-	echoOnceTurnsAre(false)
-	otherClient.Write([]byte("x"))
-	if _, err := otherServer.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
-	echoOnceTurnsAre(true)
-	echoOnceTurnsAre(false)
 }
 
-func TestManyConnectionsAlwaysTakeTurns(t *testing.T) {
-	plain, err := net.Listen("tcp", "127.0.0.1:0")
+// An event that arrives while the set is muted is reported afterwards, and not before.
+func TestMutedSetReportsLater(t *testing.T) {
+	set, err := newEpollSet()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := YieldingListener(plain, NewActivity())
-	defer l.Close()
-	var last *yieldingConn
-	for range maxWithoutTurns + 1 {
-		client, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		client.Close()
-		server, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer server.Close()
-		last = server.(*yieldingConn)
+	defer set.close()
+	ready, err := unix.Eventfd(1, unix.EFD_CLOEXEC)
+	if err != nil {
+		t.Fatal(err)
 	}
-	time.Sleep(quietPeriod + quietPeriod/2)
-	if !last.waiter.turns.active.Load() {
-		t.Error("the connections do not take turns")
+	defer unix.Close(ready)
+	rings := func() bool {
+		n, err := unix.EpollWait(set.bellFD, make([]unix.EpollEvent, 1), 0)
+		return n == 1 && err == nil
+	}
+	set.mute()
+	if err := set.add(ready, unix.EPOLLIN|unix.EPOLLET); err != nil {
+		t.Fatal(err)
+	}
+	if rings() {
+		t.Error("a muted set reports an event")
+	}
+	if set.unmute(); !rings() {
+		t.Error("the event was lost")
+	}
+}
+
+// Closing the listener and its connections, in either order, releases every descriptor.
+func TestNoDescriptorIsLeft(t *testing.T) {
+	open := func() int {
+		entries, err := os.ReadDir("/proc/self/fd")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(entries)
+	}
+	use := func(listenerFirst bool) {
+		var l net.Listener
+		server, client := connect(t, func(plain net.Listener) net.Listener {
+			l = YieldingListener(plain)
+			return l
+		})
+		if listenerFirst {
+			l.Close()
+		}
+		server.Close()
+		client.Close()
+		l.Close()
+	}
+	use(true) // Starts Go's network poller.
+	before := open()
+	use(true)
+	use(false)
+	if after := open(); after > before {
+		t.Errorf("%d descriptors are open, and were %d", after, before)
+	}
+}
+
+// A connection that has taken the last descriptor cannot be duplicated, and works without turns.
+func TestConnectionWithoutASpareDescriptor(t *testing.T) {
+	var l net.Listener
+	connect(t, func(plain net.Listener) net.Listener {
+		l = YieldingListener(plain)
+		return l
+	})
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	lowestFree, err := unix.Dup(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	unix.Close(lowestFree)
+	var limit unix.Rlimit
+	unix.Getrlimit(unix.RLIMIT_NOFILE, &limit)
+	unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(lowestFree + 1), Max: limit.Max})
+	server, err := l.Accept()
+	unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	if _, yields := server.(*yieldingConn); yields {
+		t.Fatal("the descriptor was duplicated")
+	}
+	client.Write([]byte("x"))
+	if _, err := server.Read(make([]byte, 1)); err != nil {
+		t.Error(err)
 	}
 }

@@ -3,22 +3,22 @@
 package rawtcp
 
 import (
+	"cmp"
 	"net"
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // YieldingListener is like Listener, for clients that send one command at a time. However many of them are busy,
-// the other connections of the process do not wait for them. Yielding costs throughput, so it begins when others
-// reports input, and ends after a quiet period. Thousands of connections always yield.
-func YieldingListener(l net.Listener, others Activity) net.Listener {
-	return &yieldingListener{Listener: Listener(l, Activity{}), others: others}
-}
+// the other connections of the process do not wait for them. Beyond net.Conn, its connections implement only
+// CloseWrite and syscall.Conn. They keep working after the listener is closed.
+func YieldingListener(l net.Listener) net.Listener { return &yieldingListener{Listener: Listener(l)} }
 
 type yieldingListener struct {
 	net.Listener
-	others Activity
 
 	mu     sync.Mutex
 	closed bool
@@ -36,11 +36,13 @@ func (l *yieldingListener) Accept() (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.turns == nil && !l.closed {
-		l.turns, _ = newTurns(l.others)
+		l.turns, _ = newTurns()
 	}
 	if l.turns != nil {
-		if w := l.turns.add(c.socket); w != nil {
-			return &yieldingConn{conn: c, waiter: w}, nil
+		if s, err := l.turns.add(c.socket); err == nil {
+			_ = c.TCPConn.Close()
+			c.socket = s
+			return &yieldingConn{conn: c, socket: s, turns: l.turns}, nil
 		}
 	}
 	return c, nil
@@ -52,61 +54,69 @@ func (l *yieldingListener) Close() error {
 	defer l.mu.Unlock()
 	l.closed = true
 	if l.turns != nil {
-		l.turns.close()
+		defer l.turns.release()
 	}
 	return l.Listener.Close()
 }
 
-// yieldingConn waits for its turn before it reads. Deadlines, errors and Close are left to the net package, by
-// going back to the network poller.
+// yieldingConn is a connection whose socket takes turns.
 type yieldingConn struct {
-	*conn
-	waiter *waiter
+	// conn transfers data through socket. Its TCPConn is closed, and supplies only the addresses.
+	conn   *conn
+	socket *socket
+	turns  *turns
 
 	// reading is held for a whole Read.
 	reading sync.Mutex
-	// drained is set if the last read has emptied the socket, so that new input causes an event.
-	drained bool
+	// isDrained is set if the last read has emptied the socket, so that new input causes an event.
+	isDrained bool
 }
 
 // Read implements net.Conn.
 func (c *yieldingConn) Read(p []byte) (int, error) {
 	c.reading.Lock()
 	defer c.reading.Unlock()
-	for len(p) > 0 && c.waiter.takesTurns() {
-		if c.drained {
-			<-c.waiter.woken
-		}
-		n, err := c.in.transfer(p, c.socket.Read, false)
-		c.drained = n < len(p)
-		if err != syscall.EAGAIN { //nolint:errorlint // transfer does not wrap errors.
-			return c.readResult(n, err)
-		}
+	if c.isDrained && len(p) > 0 {
+		c.socket.awaitInput()
 	}
-	c.drained = false
-	return c.conn.Read(p)
+	n, err := c.conn.Read(p)
+	c.isDrained = err == nil && n < len(p)
+	return n, err
 }
+
+// Write implements net.Conn.
+func (c *yieldingConn) Write(p []byte) (int, error) { return c.conn.Write(p) }
+
+// LocalAddr implements net.Conn.
+func (c *yieldingConn) LocalAddr() net.Addr { return c.conn.LocalAddr() }
+
+// RemoteAddr implements net.Conn.
+func (c *yieldingConn) RemoteAddr() net.Addr { return c.conn.RemoteAddr() }
 
 // SetDeadline implements net.Conn.
 func (c *yieldingConn) SetDeadline(t time.Time) error {
-	defer c.noteDeadline(t)
-	return c.conn.SetDeadline(t)
+	return cmp.Or(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
 // SetReadDeadline implements net.Conn.
 func (c *yieldingConn) SetReadDeadline(t time.Time) error {
-	defer c.noteDeadline(t)
-	return c.conn.SetReadDeadline(t)
+	return c.conn.opError("set", c.socket.setDeadline(&c.socket.input, t))
 }
 
-func (c *yieldingConn) noteDeadline(t time.Time) {
-	c.waiter.hasDeadline.Store(!t.IsZero())
-	c.waiter.wake()
+// SetWriteDeadline implements net.Conn.
+func (c *yieldingConn) SetWriteDeadline(t time.Time) error {
+	return c.conn.opError("set", c.socket.setDeadline(&c.socket.output, t))
+}
+
+// SyscallConn implements syscall.Conn.
+func (c *yieldingConn) SyscallConn() (syscall.RawConn, error) { return c.socket, nil }
+
+// CloseWrite shuts down the writing side, like the method of *net.TCPConn.
+func (c *yieldingConn) CloseWrite() error {
+	var err error
+	errControl := c.socket.Control(func(fd uintptr) { err = unix.Shutdown(int(fd), unix.SHUT_WR) })
+	return c.conn.opError("close", cmp.Or(errControl, err))
 }
 
 // Close implements net.Conn.
-func (c *yieldingConn) Close() error {
-	c.waiter.leave()
-	defer c.waiter.dismiss()
-	return c.conn.Close()
-}
+func (c *yieldingConn) Close() error { return c.conn.opError("close", c.turns.closeSocket(c.socket)) }
