@@ -139,6 +139,35 @@ func TestDeadlineIsReplacedAfterAWait(t *testing.T) {
 	})
 }
 
+// An earlier deadline that has been postponed or removed must not end a wait, and the new one must.
+func TestPostponedDeadline(t *testing.T) {
+	const first, second = 200 * time.Millisecond, 400 * time.Millisecond
+	forEachWrapper(t, func(t *testing.T, server serverConn, client host.TCPConn) {
+		buffer := make([]byte, 2)
+		readWithin := func(limit time.Duration) {
+			client.Write([]byte("x"))
+			for { // A slow machine may miss the deadline.
+				server.SetReadDeadline(time.Now().Add(limit))
+				if _, err := server.Read(buffer); !errors.Is(err, os.ErrDeadlineExceeded) {
+					return
+				}
+			}
+		}
+		readWithin(first)
+		postponed := time.Now().Add(second)
+		server.SetReadDeadline(postponed)
+		if _, err := server.Read(buffer); !errors.Is(err, os.ErrDeadlineExceeded) || time.Now().Before(postponed) {
+			t.Errorf("%v before the deadline: %v", time.Until(postponed), err)
+		}
+		readWithin(first)
+		server.SetReadDeadline(time.Time{})
+		time.AfterFunc(second, func() { client.Write([]byte("x")) })
+		if _, err := server.Read(buffer); err != nil {
+			t.Errorf("without a deadline: %v", err)
+		}
+	})
+}
+
 // A write to a client that does not read waits until one of these things happens.
 func TestWaitForRoomEnds(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -4,7 +4,7 @@
 // The net package assumes that any system call may block, and so announces each call to the Go
 // scheduler. On a busy server, this makes the scheduler poll every 20 µs and move work to other
 // threads. Calls on a non-blocking socket cannot block, so rawtcp makes them without notifying the
-// scheduler. With Listener, the net package still handles waiting, deadlines and Close.
+// scheduler. With Listener, Go's network poller still does the waiting.
 //
 // A YieldingListener takes its sockets out of Go's network poller, and decides itself when to wake
 // them. That keeps a mass of busy clients from delaying the other sockets of the process, and from

@@ -41,7 +41,7 @@ type turns struct {
 
 	mu sync.Mutex
 	// sockets maps a descriptor to its socket.
-	sockets map[int]*socket
+	sockets map[int]*turnSocket
 	// isReleased is set once no socket may be added. The turns end when the last one is closed.
 	isReleased bool
 }
@@ -56,7 +56,7 @@ func newTurns() (*turns, error) {
 		set.close()
 		return nil, err
 	}
-	t := &turns{set: set, done: make(chan struct{}), others: others, sockets: make(map[int]*socket)}
+	t := &turns{set: set, done: make(chan struct{}), others: others, sockets: make(map[int]*turnSocket)}
 	go t.run()
 	return t, nil
 }
@@ -114,7 +114,7 @@ func (t *turns) wake(events []unix.EpollEvent) {
 
 // add returns a socket with a duplicate of the given descriptor. The caller should close the original, which
 // removes it from the network poller.
-func (t *turns) add(original syscall.RawConn) (*socket, error) {
+func (t *turns) add(original syscall.RawConn) (*turnSocket, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.isReleased {
@@ -129,20 +129,19 @@ func (t *turns) add(original syscall.RawConn) (*socket, error) {
 	if err := t.set.add(fd, socketEvents); err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
-	t.sockets[fd] = newSocket(fd)
+	t.sockets[fd] = newTurnSocket(t, fd)
 	return t.sockets[fd], nil
 }
 
-// closeSocket removes a socket and closes it. It returns net.ErrClosed if that has been done before.
-func (t *turns) closeSocket(s *socket) error {
+// remove must be called before a socket is closed, because its descriptor may then be reused. It is idempotent.
+func (t *turns) remove(s *turnSocket) {
 	t.mu.Lock()
 	if t.sockets[s.fd] == s {
 		delete(t.sockets, s.fd)
 		t.set.remove(s.fd)
 	}
 	t.mu.Unlock()
-	defer t.endIfUnused()
-	return s.close()
+	t.endIfUnused()
 }
 
 // release lets the turns end once their sockets are closed. It is idempotent.

@@ -3,18 +3,12 @@
 package rawtcp
 
 import (
-	"cmp"
 	"net"
 	"sync"
-	"syscall"
-	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // YieldingListener is like Listener, for clients that send one command at a time. However many of them are busy,
-// the other connections of the process do not wait for them. Beyond net.Conn, its connections implement only
-// CloseWrite and syscall.Conn. They keep working after the listener is closed.
+// the other connections of the process do not wait for them. Its connections keep working after it is closed.
 func YieldingListener(l net.Listener) net.Listener { return &yieldingListener{Listener: Listener(l)} }
 
 type yieldingListener struct {
@@ -40,9 +34,9 @@ func (l *yieldingListener) Accept() (net.Conn, error) {
 	}
 	if l.turns != nil {
 		if s, err := l.turns.add(c.socket); err == nil {
-			_ = c.TCPConn.Close()
+			_ = c.socket.close()
 			c.socket = s
-			return &yieldingConn{conn: c, socket: s, turns: l.turns}, nil
+			return &yieldingConn{conn: c, turn: s}, nil
 		}
 	}
 	return c, nil
@@ -61,10 +55,8 @@ func (l *yieldingListener) Close() error {
 
 // yieldingConn is a connection whose socket takes turns.
 type yieldingConn struct {
-	// conn transfers data through socket. Its TCPConn is closed, and supplies only the addresses.
-	conn   *conn
-	socket *socket
-	turns  *turns
+	*conn
+	turn *turnSocket
 
 	// reading is held for a whole Read.
 	reading sync.Mutex
@@ -77,46 +69,9 @@ func (c *yieldingConn) Read(p []byte) (int, error) {
 	c.reading.Lock()
 	defer c.reading.Unlock()
 	if c.isDrained && len(p) > 0 {
-		c.socket.awaitInput()
+		c.turn.awaitInput()
 	}
 	n, err := c.conn.Read(p)
 	c.isDrained = err == nil && n < len(p)
 	return n, err
 }
-
-// Write implements net.Conn.
-func (c *yieldingConn) Write(p []byte) (int, error) { return c.conn.Write(p) }
-
-// LocalAddr implements net.Conn.
-func (c *yieldingConn) LocalAddr() net.Addr { return c.conn.LocalAddr() }
-
-// RemoteAddr implements net.Conn.
-func (c *yieldingConn) RemoteAddr() net.Addr { return c.conn.RemoteAddr() }
-
-// SetDeadline implements net.Conn.
-func (c *yieldingConn) SetDeadline(t time.Time) error {
-	return cmp.Or(c.SetReadDeadline(t), c.SetWriteDeadline(t))
-}
-
-// SetReadDeadline implements net.Conn.
-func (c *yieldingConn) SetReadDeadline(t time.Time) error {
-	return c.conn.opError("set", c.socket.setDeadline(&c.socket.input, t))
-}
-
-// SetWriteDeadline implements net.Conn.
-func (c *yieldingConn) SetWriteDeadline(t time.Time) error {
-	return c.conn.opError("set", c.socket.setDeadline(&c.socket.output, t))
-}
-
-// SyscallConn implements syscall.Conn.
-func (c *yieldingConn) SyscallConn() (syscall.RawConn, error) { return c.socket, nil }
-
-// CloseWrite shuts down the writing side, like the method of *net.TCPConn.
-func (c *yieldingConn) CloseWrite() error {
-	var err error
-	errControl := c.socket.Control(func(fd uintptr) { err = unix.Shutdown(int(fd), unix.SHUT_WR) })
-	return c.conn.opError("close", cmp.Or(errControl, err))
-}
-
-// Close implements net.Conn.
-func (c *yieldingConn) Close() error { return c.conn.opError("close", c.turns.closeSocket(c.socket)) }

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socket is a non-blocking descriptor that Go's network poller does not know. It implements syscall.RawConn, and
-// waits for the events that are passed to notify.
-type socket struct {
+// turnSocket is a socket that Go's network poller does not know. It waits for the events that its turns report.
+type turnSocket struct {
+	turns         *turns
 	input, output readiness
 	// isIrregular is set for good by an end of input, an error or urgent data. Those may remain after a short read,
 	// without another event.
@@ -35,8 +35,9 @@ type readiness struct {
 	deadline time.Time
 }
 
-func newSocket(fd int) *socket {
-	return &socket{
+func newTurnSocket(t *turns, fd int) *turnSocket {
+	return &turnSocket{
+		turns:  t,
 		input:  readiness{changed: make(chan struct{}, 1)},
 		output: readiness{changed: make(chan struct{}, 1)},
 		fd:     fd,
@@ -47,7 +48,7 @@ func newSocket(fd int) *socket {
 const socketEvents = unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET
 
 // notify wakes the calls that wait for the given epoll events. It does not block.
-func (s *socket) notify(events uint32) {
+func (s *turnSocket) notify(events uint32) {
 	if events&^(unix.EPOLLIN|unix.EPOLLOUT) != 0 {
 		s.isIrregular.Store(true)
 	}
@@ -60,7 +61,7 @@ func (s *socket) notify(events uint32) {
 }
 
 // Control implements syscall.RawConn. use must not block.
-func (s *socket) Control(use func(fd uintptr)) error {
+func (s *turnSocket) Control(use func(fd uintptr)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isClosed {
@@ -71,17 +72,17 @@ func (s *socket) Control(use func(fd uintptr)) error {
 }
 
 // Read implements syscall.RawConn.
-func (s *socket) Read(attempt func(fd uintptr) (done bool)) error {
+func (s *turnSocket) Read(attempt func(fd uintptr) (done bool)) error {
 	return s.retry(&s.input, attempt)
 }
 
 // Write implements syscall.RawConn.
-func (s *socket) Write(attempt func(fd uintptr) (done bool)) error {
+func (s *turnSocket) Write(attempt func(fd uintptr) (done bool)) error {
 	return s.retry(&s.output, attempt)
 }
 
 // awaitInput spares a read that would find nothing. It may be called only after a read has emptied the socket.
-func (s *socket) awaitInput() {
+func (s *turnSocket) awaitInput() {
 	if s.isIrregular.Load() {
 		return
 	}
@@ -92,7 +93,7 @@ func (s *socket) awaitInput() {
 }
 
 // retry calls attempt now and after each change of r, until it is done.
-func (s *socket) retry(r *readiness, attempt func(fd uintptr) (done bool)) error {
+func (s *turnSocket) retry(r *readiness, attempt func(fd uintptr) (done bool)) error {
 	for {
 		s.mu.Lock()
 		deadline, err := r.deadline, s.obstacle(r)
@@ -106,22 +107,27 @@ func (s *socket) retry(r *readiness, attempt func(fd uintptr) (done bool)) error
 }
 
 // obstacle returns the error that ends a wait for r, or nil. The caller must hold s.mu.
-func (s *socket) obstacle(r *readiness) error {
+func (s *turnSocket) obstacle(r *readiness) error {
 	switch {
 	case s.isClosed:
 		return net.ErrClosed
-	case !r.deadline.IsZero() && time.Until(r.deadline) <= 0:
+	case hasPassed(r.deadline):
 		return os.ErrDeadlineExceeded
 	}
 	return nil
 }
 
-func (s *socket) setDeadline(r *readiness, deadline time.Time) error {
+func (s *turnSocket) setReadDeadline(t time.Time) error { return s.setDeadline(&s.input, t) }
+
+func (s *turnSocket) setWriteDeadline(t time.Time) error { return s.setDeadline(&s.output, t) }
+
+func (s *turnSocket) setDeadline(r *readiness, deadline time.Time) error {
 	defer r.wake()
 	return s.Control(func(uintptr) { r.deadline = deadline })
 }
 
-func (s *socket) close() error {
+func (s *turnSocket) close() error {
+	s.turns.remove(s)
 	defer s.input.wake()
 	defer s.output.wake()
 	return s.Control(func(fd uintptr) {
