@@ -13,8 +13,9 @@ import (
 )
 
 // Listener wraps the TCP connections that l accepts. Beyond net.Conn, the wrapped connections implement CloseWrite
-// and syscall.Conn, and their reads and writes return the same errors as those of a *net.TCPConn.
-// Other kinds of connections are returned unchanged.
+// and syscall.Conn, and their reads and writes return the same errors as those of a *net.TCPConn. Only after Close
+// may a deadline still be set, and be reported instead of net.ErrClosed. Other kinds of connections are
+// returned unchanged.
 func Listener(l net.Listener) net.Listener { return &listener{l} }
 
 type listener struct{ net.Listener }
@@ -121,3 +122,5 @@ func (c *conn) opError(op string, err error) error {
 	}
 	return &net.OpError{Op: op, Net: "tcp", Source: c.local, Addr: c.remote, Err: err}
 }
+
+func hasPassed(deadline time.Time) bool { return !deadline.IsZero() && time.Until(deadline) <= 0 }

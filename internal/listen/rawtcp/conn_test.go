@@ -250,6 +250,8 @@ func TestYieldingListenerServesEveryClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := YieldingListener(plain)
+	var servers sync.WaitGroup
+	defer servers.Wait()
 	defer l.Close()
 	var dialed []net.Conn
 	for range clients {
@@ -262,11 +264,10 @@ func TestYieldingListenerServesEveryClient(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		go func() {
+		servers.Go(func() {
 			defer server.Close()
-			// Hide ReadFrom and WriteTo, which would bypass Write.
-			io.Copy(struct{ io.Writer }{server}, struct{ io.Reader }{server})
-		}()
+			io.Copy(server, server)
+		})
 		dialed = append(dialed, client)
 	}
 	converse := func() {
@@ -286,6 +287,7 @@ func TestYieldingListenerServesEveryClient(t *testing.T) {
 		conversations.Wait()
 	}
 	converse()
+	time.Sleep(250 * time.Millisecond) // The crowd disperses.
 	l.Close()
 	converse()
 }

@@ -34,7 +34,8 @@ func (c *crowd) add(counted *crowdPeriod, now time.Time) {
 		return
 	}
 	*counted = c.period
-	if c.size++; c.size == minCrowd {
+	c.size++
+	if c.size == minCrowd {
 		c.largeUntil = now.Add(crowdWindow)
 	}
 }

@@ -14,13 +14,13 @@ import (
 
 // epollSet is an epoll set that a goroutine can wait for in Go's network poller.
 //
-// That poller wakes a thread for every event on a descriptor that it knows, even if no goroutine is waiting. It
-// therefore knows only the bell, a second epoll set that contains the first, and that can be muted.
+// That poller wakes a thread for every event on its descriptors, even if no goroutine is waiting. So
+// the set is nested in an outer set, which can be muted, and only the outer set is in the poller.
 type epollSet struct {
-	fd      int
-	bellFD  int
-	bell    *os.File
-	rawBell syscall.RawConn
+	fd       int
+	outerFD  int
+	outer    *os.File
+	rawOuter syscall.RawConn
 }
 
 func newEpollSet() (*epollSet, error) {
@@ -28,17 +28,17 @@ func newEpollSet() (*epollSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	bellFD, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	outerFD, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
 	// NewFile gives only non-blocking descriptors to the network poller.
-	errNonblock := unix.SetNonblock(bellFD, true)
-	errAdd := unix.EpollCtl(bellFD, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN})
-	s := &epollSet{fd: fd, bellFD: bellFD, bell: os.NewFile(uintptr(bellFD), "epoll")}
-	s.rawBell, err = s.bell.SyscallConn()
-	// Setting a deadline fails if the network poller has not accepted the bell.
-	if err := errors.Join(err, errNonblock, errAdd, s.bell.SetReadDeadline(time.Time{})); err != nil {
+	errNonblock := unix.SetNonblock(outerFD, true)
+	errAdd := unix.EpollCtl(outerFD, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN})
+	s := &epollSet{fd: fd, outerFD: outerFD, outer: os.NewFile(uintptr(outerFD), "epoll")}
+	s.rawOuter, err = s.outer.SyscallConn()
+	// Setting a deadline fails if the network poller has not accepted the outer set.
+	if err := errors.Join(err, errNonblock, errAdd, s.outer.SetReadDeadline(time.Time{})); err != nil {
 		s.close()
 		return nil, err
 	}
@@ -65,23 +65,24 @@ func (s *epollSet) poll(buffer []unix.EpollEvent) []unix.EpollEvent {
 // watch calls drain now and whenever new events arrive, until interrupt is called. drain must poll until no event
 // is left.
 func (s *epollSet) watch(drain func()) {
-	_ = s.rawBell.Read(func(uintptr) (done bool) {
+	_ = s.rawOuter.Read(func(uintptr) (done bool) {
 		drain()
 		return false
 	})
 }
 
-func (s *epollSet) interrupt() { _ = s.bell.SetReadDeadline(time.Unix(1, 0)) }
+func (s *epollSet) interrupt() { _ = s.outer.SetReadDeadline(time.Unix(1, 0)) }
 
 // mute keeps events from waking a thread, until unmute is called.
-func (s *epollSet) mute() { s.ringFor(0) }
+func (s *epollSet) mute() { s.setOuterEvents(0) }
 
-func (s *epollSet) unmute() { s.ringFor(unix.EPOLLIN) }
+// unmute may not report the events that arrived meanwhile, so the caller must poll afterwards.
+func (s *epollSet) unmute() { s.setOuterEvents(unix.EPOLLIN) }
 
-func (s *epollSet) ringFor(events uint32) {
+func (s *epollSet) setOuterEvents(events uint32) {
 	// Modifying an existing entry allocates nothing, and so cannot fail.
-	_ = unix.EpollCtl(s.bellFD, unix.EPOLL_CTL_MOD, s.fd, &unix.EpollEvent{Events: events})
+	_ = unix.EpollCtl(s.outerFD, unix.EPOLL_CTL_MOD, s.fd, &unix.EpollEvent{Events: events})
 }
 
 // close must not be called before watch has returned.
-func (s *epollSet) close() { _, _ = s.bell.Close(), unix.Close(s.fd) }
+func (s *epollSet) close() { _, _ = s.outer.Close(), unix.Close(s.fd) }

@@ -55,7 +55,7 @@ type lazyDeadline struct {
 
 	mu       sync.Mutex
 	deadline time.Time
-	timer    time.Time
+	armedFor time.Time
 	isInCall bool
 }
 
@@ -66,7 +66,7 @@ func (d *lazyDeadline) set(deadline time.Time) error {
 	if !d.isInCall {
 		return nil
 	}
-	return d.advanceTimer()
+	return d.armIfEarlier()
 }
 
 // enforce runs call, which must wait in the poller. Calls must not overlap.
@@ -77,7 +77,8 @@ func (d *lazyDeadline) enforce(call func() error) error {
 		}
 		err := call()
 		hasFired := errors.Is(err, os.ErrDeadlineExceeded)
-		if d.end(hasFired); !hasFired {
+		d.end(hasFired)
+		if !hasFired {
 			return err
 		}
 	}
@@ -90,7 +91,7 @@ func (d *lazyDeadline) begin() error {
 		return os.ErrDeadlineExceeded
 	}
 	d.isInCall = true
-	return d.advanceTimer()
+	return d.armIfEarlier()
 }
 
 func (d *lazyDeadline) end(hasFired bool) {
@@ -98,18 +99,16 @@ func (d *lazyDeadline) end(hasFired bool) {
 	defer d.mu.Unlock()
 	d.isInCall = false
 	if hasFired {
-		d.timer = time.Time{}
-		_ = d.setTimer(d.timer) // It fails only after Close, which the next call reports.
+		d.armedFor = time.Time{}
+		_ = d.setTimer(d.armedFor) // It fails only after Close, which the next call reports.
 	}
 }
 
-// advanceTimer sets the timer to the deadline if that is earlier. The caller must hold d.mu.
-func (d *lazyDeadline) advanceTimer() error {
-	if d.deadline.IsZero() || (!d.timer.IsZero() && !d.deadline.Before(d.timer)) {
+// armIfEarlier sets the timer to the deadline if that is earlier. The caller must hold d.mu.
+func (d *lazyDeadline) armIfEarlier() error {
+	if d.deadline.IsZero() || (!d.armedFor.IsZero() && !d.deadline.Before(d.armedFor)) {
 		return nil
 	}
-	d.timer = d.deadline
-	return d.setTimer(d.timer)
+	d.armedFor = d.deadline
+	return d.setTimer(d.armedFor)
 }
-
-func hasPassed(deadline time.Time) bool { return !deadline.IsZero() && time.Until(deadline) <= 0 }

@@ -65,21 +65,22 @@ func (t *turns) run() {
 	defer close(t.done)
 	defer t.set.close()
 	defer t.others.close()
-	t.set.watch(func() {
-		t.runRounds()
-		if t.crowd.isLarge(time.Now()) {
-			t.serveCrowd()
-		}
-	})
+	t.set.watch(func() { serveCrowds(t.set, t.runRounds, t.isCrowded) })
 }
 
-// serveCrowd looks for events at intervals, for as long as the crowd is large.
-func (t *turns) serveCrowd() {
-	t.set.mute()
-	defer t.set.unmute()
-	for t.crowd.isLarge(time.Now()) {
-		time.Sleep(gatherTime)
-		t.runRounds()
+func (t *turns) isCrowded() bool { return t.crowd.isLarge(time.Now()) && !t.isUnused() }
+
+// serveCrowds drains the set, and does so at intervals for as long as it is crowded.
+func serveCrowds(set *epollSet, drain func(), isCrowded func() bool) {
+	drain()
+	for isCrowded() {
+		set.mute()
+		for isCrowded() {
+			time.Sleep(gatherTime)
+			drain()
+		}
+		set.unmute()
+		drain()
 	}
 }
 
@@ -105,9 +106,13 @@ func (t *turns) wake(events []unix.EpollEvent) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, event := range events {
-		if s := t.sockets[int(event.Fd)]; s != nil {
-			s.notify(event.Events)
-			t.crowd.add(&s.counted, now)
+		s := t.sockets[int(event.Fd)]
+		if s == nil {
+			continue
+		}
+		s.notify(event.Events)
+		if event.Events&unix.EPOLLIN != 0 {
+			t.crowd.add(&s.lastCountedIn, now)
 		}
 	}
 }
@@ -115,16 +120,17 @@ func (t *turns) wake(events []unix.EpollEvent) {
 // add returns a socket with a duplicate of the given descriptor. The caller should close the original, which
 // removes it from the network poller.
 func (t *turns) add(original syscall.RawConn) (*turnSocket, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.isReleased {
-		return nil, net.ErrClosed
-	}
+	// Duplicating may have to grow the descriptor table, which is slow, so t.mu is not held yet.
 	var fd int
 	var err error
 	errControl := original.Control(func(from uintptr) { fd, err = unix.FcntlInt(from, unix.F_DUPFD_CLOEXEC, 0) })
 	if err := errors.Join(errControl, err); err != nil {
 		return nil, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.isReleased {
+		return nil, errors.Join(net.ErrClosed, unix.Close(fd))
 	}
 	if err := t.set.add(fd, socketEvents); err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
@@ -136,12 +142,11 @@ func (t *turns) add(original syscall.RawConn) (*turnSocket, error) {
 // remove must be called before a socket is closed, because its descriptor may then be reused. It is idempotent.
 func (t *turns) remove(s *turnSocket) {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	if t.sockets[s.fd] == s {
 		delete(t.sockets, s.fd)
 		t.set.remove(s.fd)
 	}
-	t.mu.Unlock()
-	t.endIfUnused()
 }
 
 // release lets the turns end once their sockets are closed. It is idempotent.
@@ -152,11 +157,14 @@ func (t *turns) release() {
 	t.endIfUnused()
 }
 
-func (t *turns) endIfUnused() {
+func (t *turns) isUnused() bool {
 	t.mu.Lock()
-	isUnused := t.isReleased && len(t.sockets) == 0
-	t.mu.Unlock()
-	if isUnused {
+	defer t.mu.Unlock()
+	return t.isReleased && len(t.sockets) == 0
+}
+
+func (t *turns) endIfUnused() {
+	if t.isUnused() {
 		t.set.interrupt()
 		<-t.done
 	}

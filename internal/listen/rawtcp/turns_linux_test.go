@@ -3,6 +3,7 @@
 package rawtcp
 
 import (
+	"encoding/binary"
 	"net"
 	"os"
 	"runtime"
@@ -87,31 +88,35 @@ func TestCrowd(t *testing.T) {
 	}
 }
 
-// An event that arrives while the set is muted is reported afterwards, and not before.
-func TestMutedSetReportsLater(t *testing.T) {
+// An event that arrives just before the set is unmuted wakes nobody, and must be served all the same.
+func TestEventAtTheEndOfACrowd(t *testing.T) {
 	set, err := newEpollSet()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer set.close()
-	ready, err := unix.Eventfd(1, unix.EFD_CLOEXEC)
+	source, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer unix.Close(ready)
-	rings := func() bool {
-		n, err := unix.EpollWait(set.bellFD, make([]unix.EpollEvent, 1), 0)
-		return n == 1 && err == nil
-	}
-	set.mute()
-	if err := set.add(ready, unix.EPOLLIN|unix.EPOLLET); err != nil {
+	defer unix.Close(source)
+	if err := set.add(source, unix.EPOLLIN|unix.EPOLLET); err != nil {
 		t.Fatal(err)
 	}
-	if rings() {
-		t.Error("a muted set reports an event")
-	}
-	if set.unmute(); !rings() {
-		t.Error("the event was lost")
+	served, checks := 0, 0
+	drain := func() { served += len(set.poll(make([]unix.EpollEvent, 1))) }
+	serveCrowds(set, drain, func() bool {
+		checks++
+		if checks == 3 {
+			unix.Write(source, binary.NativeEndian.AppendUint64(nil, 1))
+			if n, _ := unix.EpollWait(set.outerFD, make([]unix.EpollEvent, 1), 0); n > 0 {
+				t.Error("the set is not muted during a crowd")
+			}
+		}
+		return checks < 3
+	})
+	if served != 1 {
+		t.Errorf("%d events were served, want 1", served)
 	}
 }
 

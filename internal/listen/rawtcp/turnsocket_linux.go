@@ -16,11 +16,11 @@ import (
 type turnSocket struct {
 	turns         *turns
 	input, output readiness
-	// isIrregular is set for good by an end of input, an error or urgent data. Those may remain after a short read,
+	// mustReadFirst is set for good by an end of input, an error or urgent data. Those may remain after a short read,
 	// without another event.
-	isIrregular atomic.Bool
-	// counted belongs to the crowd.
-	counted crowdPeriod
+	mustReadFirst atomic.Bool
+	// Only the goroutine of the turns uses lastCountedIn.
+	lastCountedIn crowdPeriod
 
 	// mu guards the deadlines and isClosed. It is held while fd is in use, because a closed descriptor is reused.
 	mu       sync.Mutex
@@ -50,7 +50,7 @@ const socketEvents = unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLPRI | unix.EPOLLRD
 // notify wakes the calls that wait for the given epoll events. It does not block.
 func (s *turnSocket) notify(events uint32) {
 	if events&^(unix.EPOLLIN|unix.EPOLLOUT) != 0 {
-		s.isIrregular.Store(true)
+		s.mustReadFirst.Store(true)
 	}
 	if events != unix.EPOLLOUT {
 		s.input.wake()
@@ -83,7 +83,7 @@ func (s *turnSocket) Write(attempt func(fd uintptr) (done bool)) error {
 
 // awaitInput spares a read that would find nothing. It may be called only after a read has emptied the socket.
 func (s *turnSocket) awaitInput() {
-	if s.isIrregular.Load() {
+	if s.mustReadFirst.Load() {
 		return
 	}
 	s.mu.Lock()
@@ -96,7 +96,7 @@ func (s *turnSocket) awaitInput() {
 func (s *turnSocket) retry(r *readiness, attempt func(fd uintptr) (done bool)) error {
 	for {
 		s.mu.Lock()
-		deadline, err := r.deadline, s.obstacle(r)
+		deadline, err := r.deadline, s.waitError(r)
 		done := err != nil || attempt(uintptr(s.fd))
 		s.mu.Unlock()
 		if done {
@@ -106,8 +106,8 @@ func (s *turnSocket) retry(r *readiness, attempt func(fd uintptr) (done bool)) e
 	}
 }
 
-// obstacle returns the error that ends a wait for r, or nil. The caller must hold s.mu.
-func (s *turnSocket) obstacle(r *readiness) error {
+// waitError returns the error that ends a wait for r, or nil. The caller must hold s.mu.
+func (s *turnSocket) waitError(r *readiness) error {
 	switch {
 	case s.isClosed:
 		return net.ErrClosed
@@ -128,6 +128,7 @@ func (s *turnSocket) setDeadline(r *readiness, deadline time.Time) error {
 
 func (s *turnSocket) close() error {
 	s.turns.remove(s)
+	defer s.turns.endIfUnused()
 	defer s.input.wake()
 	defer s.output.wake()
 	return s.Control(func(fd uintptr) {
