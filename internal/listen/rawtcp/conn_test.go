@@ -215,16 +215,20 @@ func TestErrorsMatchPackageNet(t *testing.T) {
 	past := time.Unix(1, 0)
 	reset := func(c host.TCPConn) { c.SetLinger(0); c.Close() }
 	for name, fail := range map[string]func(server serverConn, client host.TCPConn) error{
-		"end of input":           func(s serverConn, c host.TCPConn) error { c.CloseWrite(); return read(s) },
-		"read after a reset":     func(s serverConn, c host.TCPConn) error { reset(c); return read(s) },
-		"write after a reset":    func(s serverConn, c host.TCPConn) error { reset(c); read(s); return write(s) },
-		"read after Close":       func(s serverConn, _ host.TCPConn) error { s.Close(); return read(s) },
-		"write after Close":      func(s serverConn, _ host.TCPConn) error { s.Close(); return write(s) },
-		"second Close":           func(s serverConn, _ host.TCPConn) error { s.Close(); return s.Close() },
-		"write after CloseWrite": func(s serverConn, _ host.TCPConn) error { s.CloseWrite(); return write(s) },
-		"CloseWrite after Close": func(s serverConn, _ host.TCPConn) error { s.Close(); return s.CloseWrite() },
-		"late read":              func(s serverConn, c host.TCPConn) error { write(c); s.SetDeadline(past); return read(s) },
-		"late write":             func(s serverConn, _ host.TCPConn) error { s.SetDeadline(past); return write(s) },
+		"end of input":        func(s serverConn, c host.TCPConn) error { c.CloseWrite(); return read(s) },
+		"read after a reset":  func(s serverConn, c host.TCPConn) error { reset(c); return read(s) },
+		"write after a reset": func(s serverConn, c host.TCPConn) error { reset(c); read(s); return write(s) },
+		"read after Close":    func(s serverConn, _ host.TCPConn) error { s.Close(); return read(s) },
+		"write after Close":   func(s serverConn, _ host.TCPConn) error { s.Close(); return write(s) },
+		"second Close":        func(s serverConn, _ host.TCPConn) error { s.Close(); return s.Close() },
+		"half-closed write":   func(s serverConn, _ host.TCPConn) error { s.CloseWrite(); return write(s) },
+		"late CloseWrite":     func(s serverConn, _ host.TCPConn) error { s.Close(); return s.CloseWrite() },
+		"late read": func(s serverConn, c host.TCPConn) error {
+			write(c)
+			s.SetDeadline(past)
+			return read(s)
+		},
+		"late write": func(s serverConn, _ host.TCPConn) error { s.SetDeadline(past); return write(s) },
 	} {
 		describe := func(wrap func(net.Listener) net.Listener) string {
 			server, client := connect(t, wrap)
