@@ -63,6 +63,8 @@ type Overlay struct {
 	// origin describes the state that the view is copied from. It is nil if there is no view.
 	origin atomic.Pointer[origin]
 
+	requests requests
+
 	// stepping serializes the transitions between phases, and guards progress. It is locked before mu.
 	stepping await.Mutex
 	progress progress
@@ -74,8 +76,6 @@ type Overlay struct {
 	doubts doubts
 	// writes holds the HTTP writes that a new view must repeat.
 	writes []write
-	// pendingDeletions counts the deletions that have been requested and have no result yet.
-	pendingDeletions int
 }
 
 // origin identifies a committed state, and a time at which that state was up to date.

@@ -203,7 +203,7 @@ func (o *Overlay) handOver() {
 	o.cfg.Sessions.Mirror(nil)
 	o.origin.Store(nil)
 	o.view = nil
-	if o.pendingDeletions == 0 { // A pending deletion needs its marks. The next hand-over clears the others.
+	if !o.requests.includeDeletion() { // A pending deletion needs its marks. The next hand-over clears the others.
 		o.cfg.Sessions.UndeleteRegistered(o.cfg.Registry)
 	}
 	if lost := o.discardWrites(); lost > 0 {

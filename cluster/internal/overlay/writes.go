@@ -23,7 +23,8 @@ type write struct {
 	index uint64
 	// applied is set once the write has been applied to a view.
 	applied bool
-	// knownIndex is the last index that this view had from the registry or the disk.
+	// knownIndex is the last index that precedes the write: the registry's when the request arrived, or the
+	// one that the view had from the registry or the disk.
 	knownIndex uint64
 }
 
@@ -46,19 +47,15 @@ func (o *Overlay) Stalled() bool { return o.stalled.Load() }
 // effect on the sessions at once, or what they hold back could follow it into the log and undo it. The caller
 // must call done when the write has its result.
 func (o *Overlay) ObserveRequest(c fsm.Change) (done func()) {
-	d, ok := DeletionOf(c)
-	if !ok || o == nil {
+	if o == nil {
 		return func() {}
 	}
-	o.addPendingDeletions(1)
-	o.cfg.Sessions.Delete(d)
-	return func() { o.addPendingDeletions(-1) }
-}
-
-func (o *Overlay) addPendingDeletions(n int) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.pendingDeletions += n
+	r := &request{Change: c, arrivalIndex: o.cfg.Registry.Head().Index()}
+	o.requests.add(r)
+	if d, ok := DeletionOf(c); ok {
+		o.cfg.Sessions.Delete(d)
+	}
+	return func() { o.requests.remove(r) }
 }
 
 // DeletionOf returns what a write deletes, and whether it is a deletion.
@@ -116,7 +113,8 @@ func (o *Overlay) addWrite(c fsm.Change, index uint64) {
 	if len(o.writes) == maxWrites {
 		o.writes = o.writes[1:]
 	}
-	o.writes = append(o.writes, write{Change: c, madeAt: time.Now(), index: index})
+	o.writes = append(o.writes,
+		write{Change: c, madeAt: time.Now(), index: index, knownIndex: o.requests.arrivalIndexOf(c)})
 	if o.view != nil {
 		o.applyNewWrites()
 	}
@@ -131,7 +129,7 @@ func (o *Overlay) applyNewWrites() {
 			continue
 		}
 		w.applied = true
-		w.knownIndex = o.view.known.Index()
+		w.knownIndex = max(w.knownIndex, o.view.known.Index())
 		o.view.write(w.Change, w.madeAt)
 		if d, ok := DeletionOf(w.Change); ok { // The request may be seconds old.
 			o.cfg.Sessions.MirrorSurvivors(d)

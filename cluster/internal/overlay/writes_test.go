@@ -152,3 +152,21 @@ func TestPendingDeletionKeepsItsMark(t *testing.T) {
 		r.expect(time.Second, "orders")
 	})
 }
+
+// A view may lag behind the registry. What the registry had when a deletion arrived is no later change.
+func TestDeletionOutranksWhatTheRegistryHadOnArrival(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		r.setConnected(true)
+		r.atPeer(fsm.CreateChannel("orders", "old"))
+		deletion := fsm.DeleteTopic("orders")
+		done := r.ObserveRequest(deletion)
+		r.mu.Lock()
+		r.stalled = true
+		r.mu.Unlock()
+		r.WriteLocally(deletion)
+		done()
+		time.Sleep(time.Second)
+		r.expectChannels("orders")
+	})
+}
