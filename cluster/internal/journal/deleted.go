@@ -145,7 +145,11 @@ func (ss *Sessions) forget(d fsm.Deletion, deletedAt time.Time) []name {
 
 // markDeleted marks the names that the deletions cover, in each session for which affected returns true.
 func (ss *Sessions) markDeleted(affected func(*inspected, name) bool, deletions ...fsm.Deletion) {
-	for _, session := range ss.All() {
+	sessions := ss.All()
+	if ss.cfg.FirstHand { // Mirror may still pass on the names of a session that has ended.
+		sessions = append(sessions, ss.journal.endedSessions()...)
+	}
+	for _, session := range sessions {
 		s := &inspected{Session: session}
 		s.mu.Lock()
 		for _, d := range deletions {

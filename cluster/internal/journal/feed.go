@@ -98,7 +98,9 @@ func (ss *Sessions) Mirror(f *Feed) {
 	if f != nil && previous == nil {
 		for _, s := range ss.journal.endedSessions() {
 			s.mu.Lock()
-			if !s.detached {
+			if s.detached { // Reads have listed its pending names so far.
+				s.mirror(new(fsm.Detach(0)))
+			} else {
 				f.noteRemoval(s.info, fsm.CloseSession(s.number))
 			}
 			s.mu.Unlock()

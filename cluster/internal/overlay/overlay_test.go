@@ -311,3 +311,17 @@ func TestPendingRegistrationOutlivesABrokenConnection(t *testing.T) {
 		r.expect(time.Second, "replies#ephemeral", 1)
 	})
 }
+
+// Such an nsqd stays listed in the view too, for the grace period, but not under a topic that was deleted.
+func TestViewKeepsAPendingOrphan(t *testing.T) {
+	run(t, func(r *replica) {
+		r.setConnected(false)
+		r.connect(1, "orders", "deleted").Detach()
+		r.ObserveRequest(fsm.DeleteTopic("deleted"))
+		r.expect(2*After, "orders", 1)
+		r.expectPhase(alone)
+		r.expect(0, "deleted")
+		time.Sleep(grace)
+		r.expect(time.Second, "orders")
+	})
+}
