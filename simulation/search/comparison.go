@@ -127,6 +127,8 @@ func (g *group) checkUnlisted(s *sighting, e entry) {
 	// An abandoned IDENTIFY lists the nsqd without topics. The replica has not learned of it from the others yet.
 	if s.shows[e] && (e.Topic != "" || s.shows[entry{Topic: steadyTopic, Nsqd: e.Nsqd}]) {
 		s.reference.firstShown[e] = cmp.Or(s.reference.firstShown[e], s.began)
+	} else if s.shows[e] {
+		s.reference.firstShownBare[e] = cmp.Or(s.reference.firstShownBare[e], s.began)
 	}
 	if s.began.Sub(valid) <= soon {
 		return
@@ -139,7 +141,7 @@ func (g *group) checkUnlisted(s *sighting, e entry) {
 	since := latest(valid, s.reference.servingSince)
 	// Nor does a replica that has never heard from the nsqd, when it learns of it from the others.
 	if d.contact(n).lastResponse.Before(n.startedAt) {
-		since = latest(since, s.reference.firstShown[e])
+		since = latest(since, cmp.Or(s.reference.firstShown[e], s.reference.firstShownBare[e]))
 	}
 	deadline := since.Add(g.setup.grace() + lossNoticed)
 	// An nsqd that reconnects in time keeps its old topics until its first PING.

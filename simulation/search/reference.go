@@ -36,6 +36,8 @@ type reference struct {
 	acknowledged map[entry]time.Time
 	// firstShown holds when the daemon was first seen to list each nsqd, and each of its topics, during that life.
 	firstShown map[entry]time.Time
+	// firstShownBare is like firstShown, for an nsqd that was listed without its topics.
+	firstShownBare map[entry]time.Time
 }
 
 func (n *node) referenceAddress(port int) string { return fmt.Sprint(n.Name(), ":", port) }
@@ -60,13 +62,14 @@ func (n *node) startReference() {
 	n.Machine.PowerOn()
 	ctx, stop := context.WithCancel(g.Context())
 	r := &reference{
-		server:       nsqlookupd.New(g.setup.inactiveTimeout(), g.setup.tombstoneLifetime()),
-		process:      n.Machine.NewProcess(),
-		stop:         stop,
-		servingSince: time.Now().Add(n.startDelay()),
-		listedSince:  make(map[entry]time.Time),
-		acknowledged: make(map[entry]time.Time),
-		firstShown:   make(map[entry]time.Time),
+		server:         nsqlookupd.New(g.setup.inactiveTimeout(), g.setup.tombstoneLifetime()),
+		process:        n.Machine.NewProcess(),
+		stop:           stop,
+		servingSince:   time.Now().Add(n.startDelay()),
+		listedSince:    make(map[entry]time.Time),
+		acknowledged:   make(map[entry]time.Time),
+		firstShownBare: make(map[entry]time.Time),
+		firstShown:     make(map[entry]time.Time),
 	}
 	nsqds, err := r.process.Listen("tcp", fmt.Sprint(":", referenceTCPPort))
 	g.Must(err)
