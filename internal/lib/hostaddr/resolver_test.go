@@ -13,29 +13,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
-// silence makes DNS unresponsive and counts the queries. It changes net.DefaultResolver, so its
-// callers must not run in parallel.
-func silence(t *testing.T) (asked chan struct{}) {
-	t.Helper()
-	asked = make(chan struct{}, 1000)
-	before := net.DefaultResolver
-	net.DefaultResolver = &net.Resolver{
-		PreferGo: true,
-		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			asked <- struct{}{}
-			<-ctx.Done()
-			return nil, ctx.Err()
-		},
-	}
-	t.Cleanup(func() { net.DefaultResolver = before })
-	return asked
+// silentDNS is a network whose name servers never respond.
+type silentDNS struct{ host.Network }
+
+func (silentDNS) LookupNetIP(ctx context.Context, _, _ string) ([]netip.Addr, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
 }
 
+func (silentDNS) InterfaceAddrs() ([]net.Addr, error) { return net.InterfaceAddrs() }
+
 func TestNamesOutliveNameServers(t *testing.T) {
-	silence(t)
 	outer := ips("203.0.113.7")
 	changes := 0
-	n := NewResolver(host.Host{}, map[string][]netip.Addr{"lookup1.example": outer}, func() { changes++ })
+	silent := host.Host{Network: silentDNS{}}
+	n := NewResolver(silent, map[string][]netip.Addr{"lookup1.example": outer}, func() { changes++ })
 	if got := n.LookUpOwn(t.Context(), "lookup1.example"); !slices.Equal(got, outer) {
 		t.Errorf("the machine's own name resolves to %v", got)
 	}
