@@ -13,9 +13,9 @@ import (
 )
 
 // Listener wraps the TCP connections that l accepts. Beyond net.Conn, the wrapped connections implement CloseWrite
-// and syscall.Conn, and their reads and writes return the same errors as those of a *net.TCPConn. Only after Close
-// may a deadline still be set, and be reported instead of net.ErrClosed. Other kinds of connections are
-// returned unchanged.
+// and syscall.Conn, and their reads and writes return the same errors as those of a *net.TCPConn. After Close,
+// however, setting a deadline succeeds, and an expired deadline takes precedence over net.ErrClosed. Other kinds of
+// connections are returned unchanged.
 func Listener(l net.Listener) net.Listener { return &listener{l} }
 
 type listener struct{ net.Listener }

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// turnSocket is a socket that Go's network poller does not know. It waits for the events that its turns report.
+// turnSocket is a socket that is not registered with Go's network poller. It gets its epoll events from turns.
 type turnSocket struct {
 	turns         *turns
 	input, output readiness
@@ -81,7 +81,7 @@ func (s *turnSocket) Write(attempt func(fd uintptr) (done bool)) error {
 	return s.retry(&s.output, attempt)
 }
 
-// awaitInput spares a read that would find nothing. It may be called only after a read has emptied the socket.
+// awaitInput waits for an event, which saves a read that would return EAGAIN. The socket must have been drained.
 func (s *turnSocket) awaitInput() {
 	if s.mustReadFirst.Load() {
 		return
