@@ -20,9 +20,9 @@ type orphanTick struct {
 	// hasLeader is true if a leader was known throughout the interval. Orphans do not age without a
 	// leader, because their nsqds cannot register anywhere then.
 	hasLeader bool
-	// isolated is true if no leader has been known for the isolation timeout. This replica has then
-	// disconnected its nsqds. The grace period therefore starts over, so that the nsqds have time
-	// to come back.
+	// isolated is true if this replica has disconnected its nsqds, because no leader has been known
+	// for the isolation timeout. The grace period then starts over, so that the nsqds have time to
+	// come back. A replica with the overlay keeps its nsqds.
 	isolated bool
 	// isLeader is true if this replica was the leader, in a single term, throughout the interval.
 	// In log format 0, orphans age only while isLeader is true, because that format does not record
@@ -132,7 +132,7 @@ func (l *Leader) WatchOrphans(ctx context.Context) error {
 		watch.step(orphanTick{
 			step:     step,
 			groups:   groups,
-			isolated: l.Isolation.IsIsolated(),
+			isolated: !l.Overlay && l.Isolation.IsIsolated(),
 			returned: l.Returned.Take(),
 		}, term.HasLeader(), term.Led())
 		if term.Own {

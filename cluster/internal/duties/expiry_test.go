@@ -1,10 +1,13 @@
 package duties
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -100,6 +103,24 @@ func TestOrphanExpiry(t *testing.T) {
 		if w.ages[group] != c.age || w.ages[old] != c.ageOfFormat0 {
 			t.Errorf("step %d: %s and %s, want %s and %s", i, w.ages[group], w.ages[old], c.age, c.ageOfFormat0)
 		}
+	}
+}
+
+// Isolation restarts the grace period only where it disconnects nsqds.
+func TestOrphansOfAnIsolatedReplica(t *testing.T) {
+	for _, overlay := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			l := leads(t, "y", "z")
+			l.Overlay = overlay
+			l.Isolation = isolated(true)
+			l.registers(t, "z")
+			l.ProposeCommands(fsm.LoseReplica("z", 1))
+			watch := func(ctx context.Context) { _ = l.WatchOrphans(ctx) }
+			leadertest.During(t, watch, func() { time.Sleep(2 * l.ReplicaGrace) })
+			if expired := l.Registry.Head().Counts().Orphans == 0; expired != overlay {
+				t.Errorf("overlay = %v: expired = %v", overlay, expired)
+			}
+		})
 	}
 }
 
