@@ -2,6 +2,7 @@ package duties
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -39,6 +40,10 @@ type Config struct {
 // Leader performs the leader's duties while this replica leads.
 type Leader struct {
 	Config
+
+	// These fields belong to markAlone.
+	alone          aloneReplicas
+	aloneCheckedAt time.Time
 }
 
 // Seen holds information about applied entries. Every replica records this information, so that any

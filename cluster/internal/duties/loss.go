@@ -28,10 +28,19 @@ func (l *Leader) markLost(ctx context.Context) {
 }
 
 // markAlone declares a replica lost that responds to heartbeats but cannot commit. It runs until ctx is canceled.
+//
+// Such a replica may be the very one that keeps starting elections, so the delays go on after a prompt re-election.
 func (l *Leader) markAlone(ctx context.Context) {
-	alone := make(aloneReplicas)
+	if time.Since(l.aloneCheckedAt) > aloneDelay {
+		l.alone = make(aloneReplicas)
+	}
 	await.Tick(ctx, l.RaftTimeout, func(time.Duration) {
-		if due := alone.due(l.unableToCommit(ctx), l.ReplicaGrace/2, time.Now()); len(due) > 0 {
+		alone := l.unableToCommit(ctx)
+		if ctx.Err() != nil {
+			return // The end of the term may have cut the calls short.
+		}
+		l.aloneCheckedAt = time.Now()
+		if due := l.alone.due(alone, l.ReplicaGrace/2, l.aloneCheckedAt); len(due) > 0 {
 			l.declareLost(due)
 		}
 	})

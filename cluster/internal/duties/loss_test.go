@@ -2,11 +2,45 @@ package duties
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
+
+func TestLossOfAReplicaThatCannotCommit(t *testing.T) {
+	for name, tc := range map[string]struct {
+		betweenTerms time.Duration
+		wantLost     bool
+	}{
+		"a prompt re-election continues the delay": {time.Second, true},
+		"a later term starts it again":             {time.Minute, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := leads(t, "y", "z")
+				l.Overlay = true
+				l.registers(t, "z")
+				l.Others["z"].Stats.Report.Overlay = true
+				isLostAfterShortTerm := func() bool {
+					leadertest.During(t, l.markAlone, func() { time.Sleep(aloneDelay * 3 / 4) })
+					z, _ := l.Registry.Head().Replica("z")
+					return z.Lost
+				}
+				if isLostAfterShortTerm() {
+					t.Fatal("lost before the delay is over")
+				}
+				time.Sleep(tc.betweenTerms)
+				if got := isLostAfterShortTerm(); got != tc.wantLost {
+					t.Errorf("lost = %v, want %v", got, tc.wantLost)
+				}
+			})
+		})
+	}
+}
 
 func TestNewlyLost(t *testing.T) {
 	known := []fsm.Replica{{ID: "leader"}, {ID: "silent"}, {ID: "removed"}, {ID: "removed silent"},
