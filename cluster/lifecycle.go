@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 )
 
 const (
@@ -145,9 +146,9 @@ func (r *Replica) watchFindings(ctx context.Context) error {
 func (r *Replica) Failed() <-chan error { return r.lifecycle.failure }
 
 // Close stops the replica. Close first waits up to 2 s for acknowledged changes to commit, and
-// transfers leadership. Close blocks for 20 s at most. The sessions stay in the registry, and
-// become orphans when the replica restarts or is declared lost. Later calls return the result of
-// the first call.
+// transfers leadership. Close blocks for 20 s at most, apart from pauses of the process. The
+// sessions stay in the registry, and become orphans when the replica restarts or is declared lost.
+// Later calls return the result of the first call.
 func (r *Replica) Close() error {
 	r.lifecycle.close.Do(func() { r.lifecycle.closeErr = runWithin(closeLimit, r.shutdown) })
 	return r.lifecycle.closeErr
@@ -160,12 +161,12 @@ var errCloseTimeout = errors.New("close replica: not done")
 func runWithin(limit time.Duration, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
-	t := time.NewTimer(limit)
-	defer t.Stop()
+	late, cancel := pause.WithTimeout(context.Background(), limit)
+	defer cancel()
 	select {
 	case err := <-done:
 		return err
-	case <-t.C:
+	case <-late.Done():
 		return fmt.Errorf("%w in %s", errCloseTimeout, limit)
 	}
 }

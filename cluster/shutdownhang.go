@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 )
 
 // stopRaft shuts Raft down, and waits for closeWait at most.
@@ -19,7 +21,7 @@ import (
 // does not need a clean Close. TestPlainPipelineStrandsAFollower demonstrates the issue, and
 // TestCloseWhenTheLogHangs covers a hung disk, which has the same effect.
 func stopRaft(node *raft.Raft, transport *raftnet.Transport, p *port.Port, stores *raftStores) error {
-	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	ctx, cancel := pause.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	stores.Space.Close() // Raft's main loop may be waiting for disk space.
 	future := node.Shutdown()
@@ -27,7 +29,7 @@ func stopRaft(node *raft.Raft, transport *raftnet.Transport, p *port.Port, store
 	p.Close() // Raft's goroutines may be waiting for other replicas.
 	if err := await.Future(ctx, future); err != nil {
 		stores.inUse = true
-		return fmt.Errorf("stop Raft: %w", err)
+		return fmt.Errorf("stop Raft: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	return nil
 }

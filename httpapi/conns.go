@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 	"github.com/raftlookupd/raftlookupd/internal/listen/connset"
 )
 
@@ -53,11 +54,11 @@ func (c *conns) finish(ctx context.Context) {
 // still running.
 func (c *conns) forceClose(d time.Duration) int {
 	c.all.Close()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+	late, cancel := pause.WithTimeout(context.Background(), d)
+	defer cancel()
 	select {
 	case <-c.all.Drained():
-	case <-timer.C:
+	case <-late.Done():
 	}
 	return c.all.Len()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 	"github.com/raftlookupd/raftlookupd/internal/listen/connset"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
@@ -215,12 +216,12 @@ func (s *Server) Close() error {
 	s.stop()
 	s.listeners.Close()
 	s.conns.Close()
-	t := time.NewTimer(closeTimeout)
-	defer t.Stop()
+	late, cancel := pause.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
 	for _, drained := range []<-chan struct{}{s.listeners.Drained(), s.conns.Drained()} {
 		select {
 		case <-drained:
-		case <-t.C:
+		case <-late.Done():
 			return fmt.Errorf("close nsqd server: %w", ErrCloseTimeout)
 		}
 	}

@@ -136,7 +136,7 @@ func (n *node) checkExit() {
 	}
 	n.exited = time.Now()
 	n.noteExit()
-	if !n.crashed() {
+	if !n.crashed() || n.shutdownTimedOutInPause() {
 		return
 	}
 	advisesReset := n.advisesReset()
@@ -151,6 +151,14 @@ func (n *node) checkExit() {
 	misconfigured := err != nil && errors.Is(n.Err(), syscall.EROFS)
 	blamesDisk := (!g.setup.Recommended || n.claimed || misconfigured) && g.hadDiskFault(n, time.Now().Add(-diskWindow))
 	g.verify(checkNoExit, !advisesReset && blamesDisk, "%s has exited: %v", n, n.Err())
+}
+
+// shutdownTimedOutInPause reports whether the daemon's shutdown ran into its time limit because of a pause that has
+// just ended. A real pause does not use up that limit, but in a simulated one the timers still fire.
+func (n *node) shutdownTimedOutInPause() bool {
+	reason := n.Err().Error()
+	timedOut := strings.HasPrefix(reason, "close replica: not done") || reason == "stop Raft: context deadline exceeded"
+	return timedOut && time.Since(n.resumedAt) <= 2*monitorInterval
 }
 
 // advisesReset reports whether the daemon has exited with the advice to start it on an empty data path.

@@ -114,12 +114,12 @@ func (d *Daemon) Run(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 	}
-	late := time.NewTimer(stopLimit)
-	defer late.Stop()
+	late, cancel := pause.WithTimeout(context.WithoutCancel(ctx), stopLimit)
+	defer cancel()
 	select {
 	case err := <-ended:
 		return err
-	case <-late.C:
+	case <-late.Done():
 		return fmt.Errorf("shutdown did not complete within %s", stopLimit)
 	}
 }

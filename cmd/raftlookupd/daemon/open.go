@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
@@ -85,12 +86,12 @@ func (o *opening) awaitServing(ctx context.Context) bool {
 // alive. If the replica opens after that, the replica is closed immediately.
 func (d *Daemon) abandon(o *opening) error {
 	o.cancel()
-	late := time.NewTimer(openLimit)
-	defer late.Stop()
+	late, cancel := pause.WithTimeout(context.Background(), openLimit)
+	defer cancel()
 	select {
 	case <-o.done:
 		return o.close()
-	case <-late.C:
+	case <-late.Done():
 	}
 	go func() {
 		<-o.done

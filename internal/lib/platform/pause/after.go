@@ -1,6 +1,7 @@
 package pause
 
 import (
+	"context"
 	"sync"
 	"time"
 )
@@ -27,4 +28,15 @@ func AfterFunc(d time.Duration, f func()) (stop func()) {
 		f()
 	}()
 	return sync.OnceFunc(func() { close(stopped) })
+}
+
+// WithTimeout is like context.WithTimeout, but measures d as AfterFunc does. The context has no deadline. Once d
+// has passed, it is canceled with the cause context.DeadlineExceeded.
+func WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	stop := AfterFunc(d, func() { cancel(context.DeadlineExceeded) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
 }

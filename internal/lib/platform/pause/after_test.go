@@ -1,6 +1,8 @@
 package pause
 
 import (
+	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -28,4 +30,17 @@ func TestAfterFunc(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWithTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		ctx, cancel := WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		<-ctx.Done()
+		took, cause := time.Since(began), context.Cause(ctx)
+		if took != 20*time.Second || !errors.Is(cause, context.DeadlineExceeded) {
+			t.Errorf("ended after %s with %v", took, cause)
+		}
+	})
 }

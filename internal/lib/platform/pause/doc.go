@@ -2,5 +2,5 @@
 // CPU starvation. After a pause, waiting clients may have given up and the state of other replicas
 // may be stale. The package only detects pauses; callers decide how to react.
 //
-// Watch.Run runs on the caller's goroutine. AfterFunc starts one goroutine.
+// Watch.Run runs on the caller's goroutine. AfterFunc and WithTimeout start one goroutine.
 package pause

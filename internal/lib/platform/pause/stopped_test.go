@@ -88,15 +88,15 @@ func child() {
 	os.Exit(0)
 }
 
-// longPause is both the duration of the AfterFunc and the length of the pause.
+// longPause is both the timeout and the length of the pause.
 const longPause = 2 * time.Second
 
-// TestAfterFuncOfAStoppedProcess stops a process that has just called AfterFunc. The time of the pause must not count.
-func TestAfterFuncOfAStoppedProcess(t *testing.T) {
+// TestTimeoutOfAStoppedProcess stops a process that has just called WithTimeout. The pause must not count.
+func TestTimeoutOfAStoppedProcess(t *testing.T) {
 	if os.Getenv("PAUSE_TEST_CHILD") != "" {
 		stopMyself()
 	}
-	cmd := exec.Command(os.Args[0], "-test.run=^TestAfterFuncOfAStoppedProcess$")
+	cmd := exec.Command(os.Args[0], "-test.run=^TestTimeoutOfAStoppedProcess$")
 	cmd.Env = append(os.Environ(), "PAUSE_TEST_CHILD=1")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -121,16 +121,15 @@ func TestAfterFuncOfAStoppedProcess(t *testing.T) {
 	}
 }
 
-// stopMyself pauses this process, and exits with 0 if most of the AfterFunc's duration still passes
+// stopMyself pauses this process, and exits with 0 if most of the timeout still passes
 // after it resumes.
 func stopMyself() {
-	called := make(chan struct{})
-	AfterFunc(longPause, func() { close(called) })
+	ctx, _ := WithTimeout(context.Background(), longPause)
 	if err := syscall.Kill(os.Getpid(), syscall.SIGSTOP); err != nil {
 		os.Exit(4)
 	}
 	resumed := time.Now()
-	<-called
+	<-ctx.Done()
 	if time.Since(resumed) < longPause/4 {
 		os.Exit(3)
 	}
