@@ -31,7 +31,7 @@ func (l *Leader) markLost(ctx context.Context) {
 //
 // Such a replica may be the very one that keeps starting elections, so the delays go on after a prompt re-election.
 func (l *Leader) markAlone(ctx context.Context) {
-	if time.Since(l.aloneCheckedAt) > aloneDelay {
+	if time.Since(l.aloneCheckedAt) > aloneDelay/2 {
 		l.alone = make(aloneReplicas)
 	}
 	await.Tick(ctx, l.RaftTimeout, func(time.Duration) {
