@@ -219,7 +219,8 @@ func (s *Session) present(yield func(fsm.Change) bool) {
 			return
 		}
 	}
-	if s.settled && !yield(fsm.Settle(0)) {
+	// A session that has ended must not supersede the nsqd's other sessions, which may know more by now.
+	if s.settled && !s.closed && !yield(fsm.Settle(0)) {
 		return
 	}
 	if !s.active {
@@ -340,9 +341,9 @@ func (s *Session) End(how fsm.Kind) {
 	s.closed = true
 	s.detached = how == fsm.KindDetach
 	s.closedAt = time.Now()
-	s.sessions.remove(s.number)
-	// Queueing the change fails only during shutdown.
+	// Queueing the change fails only during shutdown. It comes first, so that markDeleted always finds the session.
 	_ = s.appendAcked(fsm.Change{Kind: how})
+	s.sessions.remove(s.number)
 	if s.held != nil {
 		s.withdrawOpening()
 		s.releaseInfo()

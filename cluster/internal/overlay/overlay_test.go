@@ -312,7 +312,28 @@ func TestPendingRegistrationOutlivesABrokenConnection(t *testing.T) {
 	})
 }
 
-// Such an nsqd stays listed in the view too, for the grace period, but not under a topic that was deleted.
+// A connection that has broken says nothing about the topics that the nsqd has registered elsewhere.
+func TestBrokenSessionHidesNoOtherSession(t *testing.T) {
+	for name, settlesBeforeTheCut := range map[string]bool{"committed PING": true, "pending PING": false} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(r *replica) {
+				s := r.connect(1, "orders")
+				if settlesBeforeTheCut {
+					s.Ping()
+				}
+				r.connectToPeer(1, "orders", "new")
+				time.Sleep(time.Second)
+				r.setConnected(false)
+				s.Ping()
+				s.Detach()
+				r.expect(10*After, "new", 1)
+				r.expectPhase(alone)
+			})
+		})
+	}
+}
+
+// An nsqd whose connection broke stays listed in the view for the grace period, but not under a deleted topic.
 func TestViewKeepsAPendingOrphan(t *testing.T) {
 	run(t, func(r *replica) {
 		r.setConnected(false)

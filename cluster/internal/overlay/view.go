@@ -80,12 +80,16 @@ func newView(cfg *Config) (*view, error) {
 		v.tombstones[e.ID] = tombstone{Event: e, since: cfg.TombstoneSince(known, e)}
 	}
 	v.command(fsm.RaiseFormat(fsm.MaxFormat))
+	// This replica is lost first. Its copied sessions may have ended, and must not supersede those of the others.
+	self, wasMember := known.Replica(cfg.ID)
+	if wasMember && !self.Lost {
+		v.command(fsm.LoseReplica(self.ID, self.Incarnation))
+	}
 	for _, r := range known.Replicas() {
-		if !r.Lost {
+		if !r.Lost && r.ID != cfg.ID {
 			v.command(fsm.LoseReplica(r.ID, r.Incarnation))
 		}
 	}
-	self, wasMember := known.Replica(cfg.ID)
 	v.blank = !wasMember
 	v.feed = journal.NewFeed(cfg.ID, cfg.Name, self.Incarnation+1)
 	v.operator = journal.NewFeed("operator", cfg.Name, 1)

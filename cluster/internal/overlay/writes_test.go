@@ -157,13 +157,14 @@ func TestPendingDeletionKeepsItsMark(t *testing.T) {
 func TestDeletionOutranksWhatTheRegistryHadOnArrival(t *testing.T) {
 	run(t, func(r *replica) {
 		r.isolate()
+		time.Sleep(period / 2) // No step may rebuild the view before the write.
+		r.mu.Lock()
+		r.stalled = true
+		r.mu.Unlock()
 		r.setConnected(true)
 		r.atPeer(fsm.CreateChannel("orders", "old"))
 		deletion := fsm.DeleteTopic("orders")
 		done := r.ObserveRequest(deletion)
-		r.mu.Lock()
-		r.stalled = true
-		r.mu.Unlock()
 		r.WriteLocally(deletion)
 		done()
 		time.Sleep(time.Second)
