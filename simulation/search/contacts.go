@@ -178,6 +178,23 @@ func (d *nsqd) noteBacklog() {
 	}
 }
 
+// noteLastPings records that a lookupd may list a silent nsqd until its last PING is -inactive-producer-timeout old.
+// A loop with a backlog sends its PING at a random moment, so a replica may have got one that its reference has not.
+func (d *nsqd) noteLastPings() {
+	g := d.group
+	for _, n := range g.nodes {
+		c := d.contact(n)
+		isOpen := c.connected && n.Running() && !c.connectedAt.Before(n.startedAt)
+		if !isOpen || time.Since(c.lastPing) >= g.setup.inactiveTimeout() || d.heldUp.Before(c.lastPing.Add(-soon)) {
+			continue
+		}
+		g.lastValid[entry{Nsqd: d.name()}] = time.Now()
+		for topic := range c.registered {
+			g.lastValid[entry{Topic: topic, Nsqd: d.name()}] = time.Now()
+		}
+	}
+}
+
 // noteCreation records that a name was sent to a replica. A request that was not acknowledged may take
 // effect at any later time.
 func (g *group) noteCreation(name entry, acknowledged bool) {

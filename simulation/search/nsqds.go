@@ -228,6 +228,9 @@ func (d *nsqd) has(name entry) bool {
 
 // noteValid records that a lookupd may list what the nsqd has now.
 func (d *nsqd) noteValid() {
+	if d.hung || d.vanished {
+		d.noteLastPings()
+	}
 	if d.process == nil {
 		return
 	}
