@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -58,7 +59,7 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	if err != nil {
 		return err
 	}
-	done := make(changeResult, 1)
+	done, withheld := make(changeResult, 1), r.journal.Withholds()
 	number, err := r.journal.AppendForClient(c, done)
 	queued(number)
 	if err != nil {
@@ -66,10 +67,14 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	}
 	r.journal.Hurry(number)
 	write := &queuedWrite{Change: c, number: number, done: done}
-	if r.overlay != nil {
-		return r.awaitOrWithdraw(ctx, write)
+	if r.overlay == nil {
+		return r.await(ctx, write, func() {})
 	}
-	return r.await(ctx, write, func() {})
+	err = r.awaitOrWithdraw(ctx, write)
+	if (err == nil || errors.Is(err, fsm.ErrNodeUnknown)) && (withheld || r.journal.Withholds()) {
+		return cmp.Or(r.checkOvertaken(c), err)
+	}
+	return err
 }
 
 // queuedWrite is an HTTP write in the journal.

@@ -111,7 +111,7 @@ func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
 // searchText joins the fields of an nsqd that FindProducers searches.
 func searchText(info ProducerInfo) string {
 	return strings.Join([]string{
-		info.Producer().String(), info.node(), info.Hostname, info.Version, info.TopologyZone, info.TopologyRegion,
+		info.Producer().String(), info.Node(), info.Hostname, info.Version, info.TopologyZone, info.TopologyRegion,
 	}, "\n")
 }
 

@@ -41,7 +41,7 @@ func (r *Registry) drain(c *Change) error {
 		}
 	}
 	r.producers.Scan(func(p *producer) bool {
-		if p.primary().info.node() == c.Name && !slices.Contains(found, p.key) {
+		if p.primary().info.Node() == c.Name && !slices.Contains(found, p.key) {
 			found = append(found, p.key)
 		}
 		return true

@@ -27,8 +27,8 @@ func (i ProducerInfo) Producer() ProducerKey {
 	return ProducerKey{Address: i.BroadcastAddress, Port: i.TCPPort}
 }
 
-// node returns the name of the producer in /topic/tombstone: its broadcast address and HTTP port.
-func (i ProducerInfo) node() string {
+// Node returns the name of the producer in /topic/tombstone: its broadcast address and HTTP port.
+func (i ProducerInfo) Node() string {
 	return i.BroadcastAddress + ":" + strconv.Itoa(i.HTTPPort)
 }
 

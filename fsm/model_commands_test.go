@@ -33,7 +33,7 @@ func (m *model) drain(c Change) error {
 		}
 	}
 	retired := c.Kind == KindDrain && slices.ContainsFunc(m.departed, func(s *modelSession) bool {
-		return s.info.node() == c.Name && len(m.of(s.producer())) == 0
+		return s.info.Node() == c.Name && len(m.of(s.producer())) == 0
 	})
 	if !known && !retired {
 		return ErrNodeUnknown

@@ -263,6 +263,6 @@ func (w *releaseWriter) change(l *life) Change {
 	case n == 28:
 		return CreateTopic(w.topic())
 	default:
-		return Tombstone([]string{AllTopics, w.topic()}[w.rnd.IntN(2)], w.info().node())
+		return Tombstone([]string{AllTopics, w.topic()}[w.rnd.IntN(2)], w.info().Node())
 	}
 }

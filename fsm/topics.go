@@ -331,7 +331,7 @@ func (r *Registry) setTombstone(name, node string) {
 	var hidden *producer
 	r.eachTopic(name, func(t *topic) {
 		for k := range t.holders.byProducer() {
-			if p := r.producer(k); p.primary().info.node() == node {
+			if p := r.producer(k); p.primary().info.Node() == node {
 				t = r.mutableTopic(t)
 				r.dropTombstone(t, k)
 				r.addTombstone(t, tombstone{producer: k, id: r.nextSerial()})

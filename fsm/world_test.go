@@ -331,11 +331,11 @@ func drawChange(t *rapid.T, kind Kind, session uint64) Change {
 		channel := rapid.SampledFrom(append([]string{""}, channelNames...)).Draw(t, "channel or none")
 		return PruneChannel(drawTopicOrAll(t), channel)
 	case KindDrain:
-		return Drain(drawInfo(t).node(), rapid.SampledFrom([]string{"", "old", "slow"}).Draw(t, "reason"))
+		return Drain(drawInfo(t).Node(), rapid.SampledFrom([]string{"", "old", "slow"}).Draw(t, "reason"))
 	case KindUndrain:
-		return Undrain(drawInfo(t).node())
+		return Undrain(drawInfo(t).Node())
 	default:
-		return Tombstone(drawTopicOrAll(t), drawInfo(t).node())
+		return Tombstone(drawTopicOrAll(t), drawInfo(t).Node())
 	}
 }
 

@@ -2,14 +2,10 @@ package networks
 
 import (
 	"net/netip"
-	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
-
-// nodeName returns the name that /topic/tombstone uses for the nsqd.
-func nodeName(n fsm.ProducerInfo) string { return n.BroadcastAddress + ":" + strconv.Itoa(n.HTTPPort) }
 
 // Client describes a client that requests a list of nsqds.
 type Client struct {
@@ -167,14 +163,14 @@ func (f *File) Translates(remote string) bool { return f.translatingView(remote)
 // If several nsqds match, what the client sees wins, and then the HTTP port.
 func (f *File) Announced(remote, node string, nsqds []fsm.ProducerInfo) string {
 	for _, through := range []*Network{f.translatingView(remote).translator, nil} {
-		for _, name := range []func(fsm.ProducerInfo) string{nodeName, producerName} {
+		for _, name := range []func(fsm.ProducerInfo) string{fsm.ProducerInfo.Node, producerName} {
 			for _, n := range nsqds {
 				seen := n
 				if through != nil {
 					through.translate(&seen)
 				}
 				if name(seen) == node {
-					return nodeName(n)
+					return n.Node()
 				}
 			}
 		}

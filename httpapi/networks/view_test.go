@@ -121,9 +121,9 @@ func TestAddresses(t *testing.T) {
 			if got := fmt.Sprint(seen.BroadcastAddress, " ", seen.TCPPort, " ", seen.HTTPPort); got != want {
 				t.Errorf("%s sees %s as %s, want %s", remote, announced, got, want)
 			}
-			for _, name := range []string{nodeName(seen), producerName(seen), producerName(n)} {
+			for _, name := range []string{seen.Node(), producerName(seen), producerName(n)} {
 				got := f.Announced(remote, name, []fsm.ProducerInfo{{BroadcastAddress: "other"}, n})
-				if got != nodeName(n) {
+				if got != n.Node() {
 					t.Errorf("%s sends %s, which is taken for %s", remote, name, got)
 				}
 			}

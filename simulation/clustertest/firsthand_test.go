@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -323,4 +324,40 @@ func TestSlowWriteIsNotDiscarded(t *testing.T) {
 			w.Errorf("the replica advises repeating a write that has succeeded")
 		}
 	})
+}
+
+// A write that is waiting when commits resume precedes what the sessions have held back. It must not succeed
+// without having an effect.
+func TestWriteThatOvertakesItsNsqdMustBeRepeated(t *testing.T) {
+	for name, tc := range map[string]struct{ write, wantError, listing string }{
+		"drain":     {"/producer/drain?node=nsqd-1:4151", "NOT_COMMITTED", "/publishers"},
+		"tombstone": {"/topic/tombstone?topic=orders&node=nsqd-1:4151", "repeat the request", "/lookup?topic=orders"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.startCluster(3, recommended)
+				leader := c.AwaitLeader()
+				for _, r := range c.Without(leader) {
+					r.Disk.Fail(syscall.ENOSPC)
+					time.AfterFunc(4*time.Second, r.Disk.Repair)
+				}
+				w.connect(leader, 2)
+				time.Sleep(3 * time.Second)
+				w.connect(leader, 1, "REGISTER orders")
+				if err := leader.Post(tc.write); err == nil || !strings.Contains(err.Error(), tc.wantError) {
+					w.Fatalf("the first attempt: %v", err)
+				}
+				time.Sleep(time.Second)
+				w.Must(leader.Post(tc.write))
+				time.Sleep(5 * time.Second)
+				for _, r := range c {
+					response, err := r.Get(tc.listing)
+					w.Must(err)
+					if strings.Contains(string(response.Body), "nsqd-1") {
+						w.Errorf("%s at %s: %s", tc.listing, r, response.Body)
+					}
+				}
+			})
+		})
+	}
 }
