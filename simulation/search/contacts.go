@@ -52,10 +52,13 @@ func (d *nsqd) contact(n *node) *contact {
 
 // isConnected reports whether the nsqd has a connection to a running replica. Behind a balancer, that is unknown.
 func (d *nsqd) isConnected() bool {
-	return d.mode == Balancer || slices.ContainsFunc(d.group.nodes, func(n *node) bool {
-		c := d.contact(n)
-		return c.connected && n.Running() && !c.connectedAt.Before(n.startedAt)
-	})
+	return d.mode == Balancer || slices.ContainsFunc(d.group.nodes, d.isConnectedTo)
+}
+
+// isConnectedTo reports whether the nsqd has a connection to the daemon that is running on a node.
+func (d *nsqd) isConnectedTo(n *node) bool {
+	c := d.contact(n)
+	return c.connected && n.Running() && !c.connectedAt.Before(n.startedAt)
 }
 
 // nodeAt returns the node with a TCP address, or nil.
@@ -184,8 +187,8 @@ func (d *nsqd) noteLastPings() {
 	g := d.group
 	for _, n := range g.nodes {
 		c := d.contact(n)
-		isOpen := c.connected && n.Running() && !c.connectedAt.Before(n.startedAt)
-		if !isOpen || time.Since(c.lastPing) >= g.setup.inactiveTimeout() || d.heldUp.Before(c.lastPing.Add(-soon)) {
+		if !d.isConnectedTo(n) || time.Since(c.lastPing) >= g.setup.inactiveTimeout() ||
+			d.heldUp.Before(c.lastPing.Add(-soon)) {
 			continue
 		}
 		g.lastValid[entry{Nsqd: d.name()}] = time.Now()
