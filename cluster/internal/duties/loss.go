@@ -29,7 +29,7 @@ func (l *Leader) markLost(ctx context.Context) {
 
 // markAlone declares a replica lost that responds to heartbeats but cannot commit. It runs until ctx is canceled.
 //
-// Such a replica may be the very one that keeps starting elections, so the delays go on after a prompt re-election.
+// Such a replica may itself trigger repeated elections, so the timers survive a quick re-election of this leader.
 func (l *Leader) markAlone(ctx context.Context) {
 	if time.Since(l.aloneCheckedAt) > aloneDelay/2 {
 		l.alone = make(aloneReplicas)

@@ -80,7 +80,7 @@ func newView(cfg *Config) (*view, error) {
 		v.tombstones[e.ID] = tombstone{Event: e, since: cfg.TombstoneSince(known, e)}
 	}
 	v.command(fsm.RaiseFormat(fsm.MaxFormat))
-	// This replica is lost first. Its copied sessions may have ended, and must not supersede those of the others.
+	// Declare this replica lost first. Its copied sessions may have ended, and must not supersede other replicas'.
 	self, wasMember := known.Replica(cfg.ID)
 	if wasMember && !self.Lost {
 		v.command(fsm.LoseReplica(self.ID, self.Incarnation))
