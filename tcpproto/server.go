@@ -25,8 +25,8 @@ const (
 	// identifyTimeout bounds the time from accept until IDENTIFY is complete.
 	identifyTimeout = 15 * time.Second
 	// writeTimeout bounds the time to write one response. It exceeds nsqd's PING interval of 15 s, so
-	// that the deadline of an idle connection is renewed before it expires. On a plain
-	// *net.TCPConn, each expiry wakes a thread, which adds half to the CPU time of 10,000 idle ones.
+	// that the deadline of an idle connection is renewed before it expires. Each expiry
+	// wakes a thread, which would add half to the CPU time of 10,000 idle ones.
 	writeTimeout = 20 * time.Second
 	// lingerTimeout is how long a client has to read a fatal error and disconnect.
 	lingerTimeout = 500 * time.Millisecond

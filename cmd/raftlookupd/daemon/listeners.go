@@ -12,7 +12,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/listen/dualport"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
-	"github.com/raftlookupd/raftlookupd/internal/listen/rawtcp"
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 	"github.com/raftlookupd/raftlookupd/tcpproto"
 )
@@ -127,7 +126,7 @@ func portOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 func (d *Daemon) tcpListener() net.Listener {
 	proxies := prefixes(d.cfg.Security.ProxyProtocolFrom)
 	required := d.cfg.Security.Required
-	l := d.withLimits(rawtcp.YieldingListener(d.tcpPort), gate.Config{
+	l := d.withLimits(d.tcpPort, gate.Config{
 		Name:     "TCP",
 		Allow:    prefixes(d.cfg.Security.AllowNsqd),
 		Proxies:  proxies,
@@ -144,7 +143,7 @@ func (d *Daemon) tcpListener() net.Listener {
 // response to nsqds that connect to this port by mistake.
 func (d *Daemon) httpListener() net.Listener {
 	nsqds := d.Addresses().TCP
-	limited := d.withLimits(rawtcp.Listener(d.httpPort), gate.Config{Name: "HTTP"})
+	limited := d.withLimits(d.httpPort, gate.Config{Name: "HTTP"})
 	l := wrongport.HTTP(limited, tcpproto.WrongPort(nsqds),
 		"an nsqd connected to the HTTP port: nsqds must connect to "+nsqds,
 		gate.NewRejections("HTTP", d.log, nil, nil))

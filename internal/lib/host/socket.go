@@ -8,7 +8,6 @@ import (
 
 // TCPConn is the part of *net.TCPConn that simulated connections also implement. Use this interface in type
 // assertions, instead of the concrete type.
-// The connections of the nsqd and HTTP ports do not implement it; see internal/listen/rawtcp.
 type TCPConn interface {
 	net.Conn
 	CloseWrite() error
