@@ -19,8 +19,10 @@ const (
 	Second = "v0.2.0"
 	// Third is the release whose programs report their version as 0.2.0.
 	Third = "v0.3.0"
+	// Fourth is the last release without undelete.
+	Fourth = "v0.4.0"
 	// Last is the newest release.
-	Last = "v0.4.0"
+	Last = "v0.5.0"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -29,7 +31,7 @@ const (
 )
 
 // All returns the tags of all releases, oldest first.
-func All() []string { return []string{First, Second, Third, Last} }
+func All() []string { return []string{First, Second, Third, Fourth, Last} }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
 var ErrNoHistory = errors.New(
