@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -112,6 +113,16 @@ func sampleDrained(t testing.TB) *Registry {
 	return l.r
 }
 
+// sampleDeleted returns sampleFormat1 after the deletion of a topic with a channel that an nsqd had
+// and one that none had.
+func sampleDeleted(t testing.TB) *Registry {
+	l := &tape{t: t, r: sampleFormat1(t)}
+	l.index = l.r.State().Index()
+	e := l.journal("e")
+	e.send(Register(e.identify(nsqd("h6")), "gone", "held"), CreateChannel("gone", "unheld"), DeleteTopic("gone"))
+	return l.r
+}
+
 // golden returns the named encodings that must never change, because existing logs and snapshots
 // contain them.
 func golden(t testing.TB) []string {
@@ -134,6 +145,7 @@ func golden(t testing.TB) []string {
 		line(fmt.Sprint("snapshot of format ", i+1), b.Bytes())
 	}
 	line("snapshot with annotations", snapshot(t, sampleDrained(t).State()))
+	line("snapshot with deleted names", snapshot(t, sampleDeleted(t).State()))
 	return lines
 }
 
@@ -196,6 +208,11 @@ func TestGoldenIsRead(t *testing.T) {
 		if r.State().Format() != want.State().Format() {
 			t.Fatalf("the %s has format %d", name, r.State().Format())
 		}
+	}
+	removal, _ := restored(t, bytesOf["snapshot with deleted names"]).State().LastRemoval(Name{Topic: "gone"}, 0)
+	want := []RemovedName{{Name{"gone", ""}, false}, {Name{"gone", "held"}, true}, {Name{"gone", "unheld"}, false}}
+	if !slices.Equal(removal.Names, want) {
+		t.Errorf("the deleted names are %v, want %v", removal.Names, want)
 	}
 }
 
