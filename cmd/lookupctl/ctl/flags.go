@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
 )
 
 // normalizeFlags rewrites long flags that have one dash, such as -addr, to the two-dash form that
@@ -21,8 +23,8 @@ func normalizeFlags(root *cobra.Command, args []string) []string {
 	return addDashes(cmd, args)
 }
 
-// addDashes returns a copy of args in which the long flags of cmd have two dashes. The copy is
-// never nil, because cobra treats nil as a request to use os.Args.
+// addDashes returns a copy of args in which the long flags of cmd have two dashes, and its durations
+// have no days. The copy is never nil, because cobra treats nil as a request to use os.Args.
 func addDashes(cmd *cobra.Command, args []string) []string {
 	cmd.InitDefaultHelpFlag() // This also merges the inherited flags into cmd.Flags.
 	flags := cmd.Flags()
@@ -38,8 +40,15 @@ func addDashes(cmd *cobra.Command, args []string) []string {
 		if len(name) > 1 && name[0] != '-' && (flags.Lookup(name) != nil || flags.ShorthandLookup(name[:1]) == nil) {
 			args[i] = "-" + args[i]
 		}
-		if takesNextArg(flags, args[i]) {
-			i++
+		flag, value, hasValue := strings.Cut(args[i], "=")
+		f := flags.Lookup(strings.TrimPrefix(flag, "--"))
+		isDuration := f != nil && f.Value.Type() == "duration"
+		if hasValue && isDuration {
+			args[i] = flag + "=" + quantity.ExpandDays(value)
+		} else if takesNextArg(flags, args[i]) {
+			if i++; isDuration && i < len(args) {
+				args[i] = quantity.ExpandDays(args[i])
+			}
 		}
 	}
 	return args

@@ -20,6 +20,9 @@ func TestNormalizeFlags(t *testing.T) {
 		"-help":                               "--help",
 		"-version":                            "--version",
 		"topics -adr a":                       "topics --adr a",
+		"token create 1d --expires 90d":       "token create 1d --expires 2160h",
+		"can-restart -wait=1d12h r1":          "can-restart --wait=24h12h r1",
+		"shadow --for 1day --every":           "",
 
 		// These must not change.
 		"-o json topics":                 "",
