@@ -220,7 +220,7 @@ func splitList(s string) []string {
 	for part := range strings.FieldsFuncSeq(s, func(r rune) bool {
 		return r == ',' || r == ';' || unicode.IsSpace(r)
 	}) {
-		if part = strings.Trim(part, `"'`); part != "" {
+		if part = strings.Trim(part, anyQuotes); part != "" {
 			list = append(list, part)
 		}
 	}

@@ -165,6 +165,9 @@ func (f settingsFile) syntax(wrong toml.ParseError) error {
 		switch {
 		case strings.ContainsRune(line, '\u00a0'):
 			what = "the line contains a no-break space"
+		case strings.ContainsAny(line, typographicQuotes):
+			what = "the line contains typographic quotes"
+			parts[3] = strings.NewReplacer("“", `"`, "”", `"`).Replace(parts[3]) // They may be inside a list.
 		case strings.HasPrefix(strings.TrimSpace(f.text), "{"):
 			what = "this looks like JSON, but the file must be TOML"
 		case parts[2] == ":":
@@ -172,7 +175,7 @@ func (f settingsFile) syntax(wrong toml.ParseError) error {
 		case parts[2] == "=":
 			what = "TOML needs quotes around this value"
 		}
-		value := strings.Trim(parts[3], "\"'“”\u00a0 ")
+		value := strings.Trim(parts[3], anyQuotes+"\u00a0 ")
 		if _, err := strconv.Atoi(value); err != nil && value != "true" && value != "false" &&
 			!strings.HasPrefix(value, "[") {
 			value = strconv.Quote(value)

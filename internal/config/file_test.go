@@ -28,7 +28,7 @@ func TestInvalidTOML(t *testing.T) {
 		"log_level\u00a0= \"info\"": "" +
 			`the line contains a no-break space: write log_level = "info"`,
 		"log_level = “info”": "" +
-			`TOML needs quotes around this value: write log_level = "info"`,
+			`the line contains typographic quotes: write log_level = "info"`,
 		"; x": "line 1: invalid TOML: ",
 		"log_prefix = \"\"\"\ntcp_address = \"x\"\n": "invalid TOML: ",
 		"a = " + strings.Repeat("[", 50) +

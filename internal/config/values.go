@@ -10,6 +10,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/keyfile"
 )
 
+const (
+	// typographicQuotes are what word processors and chat programs make of ASCII quotes.
+	typographicQuotes = "“”„‘’‚«»"
+	anyQuotes         = `"'` + typographicQuotes
+)
+
 // cleanValue strips the quotes and surrounding whitespace that were not meant to be part of a
 // value. It rejects unexpanded shell syntax, and a secret that was passed in place of its file's
 // path.
@@ -26,6 +32,13 @@ func (p *parser) cleanValue(o option, text string, at place) (string, error) {
 	if n := len(inner); n > 1 && (inner[0] == '"' || inner[0] == '\'') && inner[0] == inner[n-1] {
 		text, inner = inner[1:n-1], strings.TrimSpace(inner[1:n-1])
 		p.warn("%s: ignoring the quotes around the value: remove them", at)
+	}
+	// Only an opening quote counts in a path, because the name of a file may end with an apostrophe.
+	if strings.TrimLeft(inner, typographicQuotes) != inner ||
+		(!o.isPath() && strings.TrimRight(inner, typographicQuotes) != inner) {
+		inner = strings.TrimSpace(strings.Trim(inner, anyQuotes))
+		text = inner
+		p.warn("%s: ignoring the typographic quotes around the value: remove them", at)
 	}
 	if o.name == "log-prefix" {
 		return text, nil

@@ -48,6 +48,13 @@ func TestValuesAreCleanedOrRejected(t *testing.T) {
 		{"join", "[::1]", `["[::1]"]`},
 		{"join", "[fe80::1],[::1]", `["[fe80::1]", "[::1]"]`},
 		{"join", "http://a:4163", "write a:4163"},
+		{"join", "“a”,‘b’", `["a", "b"]`},
+		{"join", "„a,b“", `["a", "b"]`},
+		{"broadcast-address", "“lookup1”", `"lookup1"`},
+		{"broadcast-address", `"lookup1”`, `"lookup1"`},
+		{"broadcast-address", "« lookup1 »", `"lookup1"`},
+		{"data-path", "“/data”", `"/data"`},
+		{"data-path", "/home/James’", `"/home/James’"`},
 		{"backup-max-age", "1d", `"24h0m"`},
 		{"backup-max-age", "1.5d30m", `"36h30m"`},
 		{"backup-max-age", "1day", "must be a duration"},
@@ -150,5 +157,12 @@ func TestStrayArguments(t *testing.T) {
 		"tcp-https", "-max-topics=5"}, nil, io.Discard)
 	if err != nil || got.Reader || got.Security.Required != "tcp-https" || got.Security.MaxTopics != 5 {
 		t.Errorf("words that are values: %+v, %v", got, err)
+	}
+}
+
+func TestTypographicQuotesAreNamed(t *testing.T) {
+	c, err := Parse([]string{"-join=“a,b”"}, nil, io.Discard)
+	if got := strings.Join(c.Log.Warnings, ";"); err != nil || !strings.Contains(got, "-join: ignoring the typographic") {
+		t.Errorf("warnings %q, error %v", got, err)
 	}
 }
