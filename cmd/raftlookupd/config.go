@@ -29,7 +29,8 @@ the files as the service's user. If you give it settings that name neither one
 of the service's files nor its data path, it checks only those settings.
 
 The exit code is 0 if everything is valid, and otherwise the code with which
-the daemon would exit. Nothing is started or changed.
+the daemon would exit. It is 2 if systemd ignores a line that turns on a
+protection. Nothing is started or changed.
 `
 
 // showConfig runs "raftlookupd config".

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
 )
 
@@ -82,6 +83,36 @@ func TestShowConfigOfTheService(t *testing.T) {
 		}
 		if _, stderr, err := show(broken, "-name=other"); err != nil || !strings.Contains(stderr, layout.Defaults) {
 			t.Errorf("%s, for another replica: %v, %s", broken, err, stderr)
+		}
+	}
+}
+
+// A line that systemd ignores fails the check if it leaves a protection off.
+func TestShowConfigNamesIgnoredLines(t *testing.T) {
+	layout := systemd.Layout{Defaults: filepath.Join(t.TempDir(), "raftlookupd")}
+	for _, c := range []struct {
+		settings, cause string
+		fails           bool
+	}{
+		{"export RAFTLOOKUPD_AUTH_FILE=/etc/auth.toml", `"export"`, true},
+		{"\ufeffRAFTLOOKUPD_ALLOW_NSQD=10.0.0.0/8", "byte order mark", true},
+		{"RAFTLOOKUPD_TLS_REQUIRED: true", "NAME=value", true},
+		{"export RAFTLOOKUPD_TLS_REQUIRED=false", `"export"`, false},
+		{"export RAFTLOOKUPD_NAME=a", `"export"`, false},
+		{"export RAFTLOOKUPD_MAX_TOPICS=5\nRAFTLOOKUPD_MAX_TOPICS=6", `"export"`, false},
+	} {
+		if err := os.WriteFile(layout.Defaults, []byte(c.settings), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out, said strings.Builder
+		err := showConfig(layout, nil, nil, &out, &said)
+		exitCode(&said, err)
+		if (err != nil) != c.fails || !strings.Contains(said.String(), c.cause) {
+			t.Errorf("%q: error %v, and it said %s", c.settings, err, &said)
+		}
+		// The service itself never sees the line, so a restart would succeed.
+		if _, err := config.ParseService(layout.Load()); err != nil {
+			t.Errorf("%q: the restart check fails: %v", c.settings, err)
 		}
 	}
 }

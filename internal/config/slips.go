@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
 	"github.com/raftlookupd/raftlookupd/internal/lib/spelling"
 )
 
@@ -68,6 +70,29 @@ func (p *parser) checkPrefix(key, value string) {
 	for _, o := range p.options {
 		if o.env() == envPrefix+name {
 			p.noteSlip(o, value, "%s: no such setting: did you mean %s?", p.variable(key), o.env())
+		}
+	}
+}
+
+// attemptedVariable matches the name and the value in a malformed assignment to one of our variables.
+var attemptedVariable = regexp.MustCompile(envPrefix + `(\w+)[\s\x{a0}:=]*(.*)`)
+
+// noteIgnoredLine notes a line of an environment file that systemd ignores.
+func (p *parser) noteIgnoredLine(line systemd.Variable) {
+	why := "it is not of the form NAME=value"
+	switch {
+	case strings.HasPrefix(line.Value, "export"):
+		why = `it begins with "export": remove that word`
+	case strings.HasPrefix(line.Value, "\ufeff"):
+		why = "it begins with a byte order mark: save the file as UTF-8 without one"
+	}
+	problem := fmt.Sprintf("%s, line %d: systemd ignores this line, because %s", line.File, line.Line, why)
+	p.warn("%s", problem)
+	if parts := attemptedVariable.FindStringSubmatch(line.Value); parts != nil && parts[1] == "CONFIG" {
+		p.noteUnreadSettings(valuesIn(strings.Trim(parts[2], anyQuotes)), "%s", problem)
+	} else if parts != nil {
+		if o, ok := p.guessOption(parts[1]); ok {
+			p.noteSlip(o, parts[2], "%s (until then, -%s is off)", problem, o.name)
 		}
 	}
 }

@@ -70,13 +70,19 @@ func (s Source) Merged() (args, environ []string) {
 }
 
 // Parse is like the function Parse. For a service, it also names the line on which each variable is
-// set, and rejects paths that the unit does not let the replica use.
+// set, and rejects what the replica itself cannot notice: paths that the unit does not let it use, and
+// protections in lines that systemd ignores.
 func (s Source) Parse(out io.Writer) (cfg Config, err error) {
 	if s.Service != nil && s.Service.Err != nil {
 		return Config{}, s.Service.Err
 	}
 	p := s.newParser()
 	args, environ := s.Merged()
+	if s.Service != nil {
+		for _, line := range s.Service.Ignored {
+			p.noteIgnoredLine(line)
+		}
+	}
 	s.Do(func() { cfg, err = p.parse(args, environ, out) })
 	if err == nil && s.Service != nil && s.Service.Unsupported == "" {
 		err = p.checkSandbox(s.Service)
@@ -94,7 +100,6 @@ func (s Source) newParser() *parser {
 	if s.Service == nil {
 		return p
 	}
-	p.warnings = slices.Clone(s.Service.Warnings)
 	for name, v := range s.Service.Env {
 		if !slices.ContainsFunc(s.Environ, func(own string) bool { return strings.HasPrefix(own, name+"=") }) {
 			p.origins[name] = place{file: v.File, line: v.Line}

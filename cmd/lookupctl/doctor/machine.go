@@ -49,7 +49,7 @@ func configErrors(err error) (found []Finding) {
 		found = append(found, Finding{
 			Severity: api.Problem,
 			What:     "the configuration is invalid: " + line,
-			Why:      "the replica cannot start",
+			Why:      "the replica cannot start, or starts without a protection",
 			Do:       "correct the setting; to list the flags, run: `raftlookupd -help`",
 		})
 	}

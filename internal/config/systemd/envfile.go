@@ -1,7 +1,6 @@
 package systemd
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 )
@@ -30,8 +29,7 @@ func (s *Service) readEnvironmentFile(path string) {
 		if name = strings.Trim(name, blanks); assigns && isVariableName(name) {
 			s.Env[name] = Variable{Value: value, File: path, Line: number}
 		} else {
-			s.Warnings = append(s.Warnings, fmt.Sprintf(
-				"%s, line %d: systemd ignores this line, because it is not of the form NAME=value", path, number))
+			s.Ignored = append(s.Ignored, Variable{Value: strings.Trim(line, blanks), File: path, Line: number})
 		}
 	}
 }

@@ -40,8 +40,8 @@ type Service struct {
 	Args []string
 	// Env holds the variables by name.
 	Env map[string]Variable
-	// Warnings describes the lines that systemd ignores.
-	Warnings []string
+	// Ignored holds the lines of the environment files that systemd ignores, each as a Value.
+	Ignored []Variable
 	// Err is set if one of the files cannot be read. The other fields are then incomplete.
 	Err error
 	// Unsupported names a feature of the unit whose effect this package cannot work out, or is empty.

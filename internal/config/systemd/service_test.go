@@ -82,8 +82,8 @@ func TestEnvironmentFileSyntax(t *testing.T) {
 		if got := strings.Join(s.Environ(), "|"); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
-		if want := 2 * strings.Count(text, "export"); len(s.Warnings) != want {
-			t.Errorf("%q: warnings %q, want %d", text, s.Warnings, want)
+		if want := 2 * strings.Count(text, "export"); len(s.Ignored) != want {
+			t.Errorf("%q: ignored %v, want %d", text, s.Ignored, want)
 		}
 	}
 }
