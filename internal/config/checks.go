@@ -135,9 +135,6 @@ func cidr(network string) error {
 
 // hostOnly accepts a hostname or an IP address without a scheme or a port.
 func hostOnly(address string) error {
-	if err := notEmpty(address); err != nil {
-		return err
-	}
 	if host, port := split(address); port != "" || host != strings.Trim(address, "[]") || !validHost(host) {
 		return fmt.Errorf("must be only a hostname or IP address, not %q%s", address, suggestAddress(host))
 	}

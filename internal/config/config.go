@@ -28,7 +28,8 @@ type Lookup struct {
 	// TCPAddress and HTTPAddress are listen addresses, as host:port.
 	TCPAddress  string
 	HTTPAddress string
-	// BroadcastAddress is a host without a port.
+	// BroadcastAddress is a host without a port. It is empty if it was not set and the hostname cannot
+	// serve as an address.
 	BroadcastAddress string
 	Nsqds            Nsqds
 }
@@ -136,46 +137,4 @@ type Reads struct {
 	// Consistency is the name of a consistency.Level.
 	Consistency   string
 	WithoutQuorum api.WithoutQuorum
-}
-
-// Default returns the Config for an empty command line on a machine with the given hostname.
-func Default(hostname string) Config {
-	c := defaults(hostname)
-	c.complete(nil)
-	return c
-}
-
-// defaults returns the presets of the options table and the defaults that are derived from the
-// hostname. Defaults that depend on other settings are added later, by Config.complete.
-func defaults(hostname string) Config {
-	var c Config
-	for _, o := range options() {
-		if o.preset != "" {
-			_ = o.field.set(&c, o.preset) // TestOptionsAreWellFormed checks that every preset parses.
-		}
-	}
-	c.Name = hostname
-	c.BroadcastAddress = hostname
-	return c
-}
-
-// complete fills in the defaults that depend on other settings.
-func (c *Config) complete(given given) {
-	c.given = given
-	if c.ClusterAdvertiseAddress == "" {
-		c.ClusterAdvertiseAddress = c.BroadcastAddress
-		delete(given, "cluster-advertise-address")
-	}
-	if c.GossipAdvertiseAddress == "" {
-		c.GossipAdvertiseAddress = c.BroadcastAddress
-		delete(given, "gossip-advertise-address")
-	}
-	if c.Security.RequiresClientCertificate() && c.Security.Cert != "" && !given.Given("tls-required") {
-		// A client certificate policy implies that TLS is required, as in nsqd. Otherwise a
-		// plaintext client could bypass the policy.
-		c.Security.Required = "true"
-	}
-	if !given.Given("bootstrap-expect") && len(c.Join) == 0 {
-		c.BootstrapExpect = 1
-	}
 }

@@ -30,6 +30,7 @@ func readExample(t *testing.T) (text string, settings map[string]any) {
 func TestExampleFileShowsEveryOptionWithItsDefault(t *testing.T) {
 	_, settings := readExample(t)
 	preset := Default("")
+	preset.Name = "" // The example selects the computed default.
 	for _, o := range options() {
 		value, ok := settings[o.key()]
 		delete(settings, o.key())

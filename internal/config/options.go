@@ -119,7 +119,7 @@ func lookupOptions() []option {
 			arg:             "HOST",
 			usage:           "hostname or IP address that this replica advertises to nsqds and other replicas",
 			field:           textField(func(c *Config) *string { return &c.BroadcastAddress }),
-			checkValue:      checkOf(hostOnly),
+			checkValue:      optional(checkOf(hostOnly)),
 			isCommon:        true,
 			computedDefault: hostnameDefault,
 		},
@@ -519,7 +519,7 @@ func timingOptions() []option {
 			group: groupTiming,
 			arg:   "DURATION",
 			usage: "how long a replica without a leader keeps its nsqds before it disconnects them so that " +
-				"they fail over; must be below -replica-grace",
+				"they fail over; must be below -replica-grace, and is half of that if the default is not",
 			field:      durationField(func(c *Config) *duration { return &c.IsolationTimeout }),
 			preset:     "30s",
 			checkValue: checkOf(positive),

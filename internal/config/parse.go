@@ -31,8 +31,7 @@ func ParseFor(hostname string, args, environ []string, out io.Writer) (Config, e
 }
 
 func newParser() *parser {
-	// If the hostname is unavailable, Validate asks for the flags whose defaults depend on it.
-	hostname, _ := os.Hostname()
+	hostname, _ := os.Hostname() // The defaults are valid without one.
 	return &parser{
 		options: options(),
 		config:  defaults(hostname),

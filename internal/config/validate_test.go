@@ -59,7 +59,7 @@ func TestValidateRejects(t *testing.T) {
 			func(c *Config) { c.Name = "a@" }, func(c *Config) { c.Name = "a[" }, func(c *Config) { c.Name = "`{" },
 		},
 		"-data-path: ":         {func(c *Config) { c.DataPath = "" }},
-		"-broadcast-address: ": {func(c *Config) { c.BroadcastAddress = "" }},
+		"-broadcast-address: ": {func(c *Config) { c.BroadcastAddress = "a b" }},
 		"-tcp-address: ": {
 			func(c *Config) { c.TCPAddress = "" }, func(c *Config) { c.TCPAddress = "localhost" },
 			func(c *Config) { c.TCPAddress = "localhost:" }, func(c *Config) { c.TCPAddress = ":-1" },

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
@@ -34,7 +35,7 @@ func (d *Daemon) network() cluster.Network {
 		n.Gossip = cluster.GossipConfig{Bind: loopback + ":0", Advertise: loopback, Given: true}
 		return n
 	}
-	broadcast := d.explicitAddress("broadcast-address", d.cfg.BroadcastAddress, d.host.Hostname())
+	broadcast := d.explicitAddress("broadcast-address", d.cfg.BroadcastAddress, d.presetHost())
 	gossip := d.explicitAddress("gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress)
 	n.ClusterAdvertise = advertiseAddress(d.explicitAddress("cluster-advertise-address", d.cfg.ClusterAdvertiseAddress,
 		d.cfg.BroadcastAddress), d.cfg.ClusterAddress, broadcast)
@@ -92,10 +93,23 @@ func (d *Daemon) explicitAddress(name, address, preset string) string {
 
 // broadcast returns the host at which nsqds and clients reach this replica.
 func (d *Daemon) broadcast() string {
-	if hostaddr.IsUnspecified(d.cfg.BroadcastAddress) {
-		return d.host.Hostname()
+	if d.cfg.BroadcastAddress == "" || hostaddr.IsUnspecified(d.cfg.BroadcastAddress) {
+		return d.ownHost()
 	}
 	return d.cfg.BroadcastAddress
+}
+
+// presetHost returns the default of -broadcast-address.
+func (d *Daemon) presetHost() string { return config.Default(d.host.Hostname()).BroadcastAddress }
+
+// ownHost returns the hostname, or an IP address of this machine if the hostname cannot serve as an address.
+func (d *Daemon) ownHost() string {
+	if name := d.presetHost(); name != "" {
+		return name
+	}
+	noDNS := func(context.Context, string) []netip.Addr { return nil }
+	return advertiseAddress("", d.cfg.HTTPAddress,
+		hostaddr.GatherFacts(d.host, nil, d.cfg.HTTPAddress, noDNS).Choose().String())
 }
 
 // warnAboutUnspecified logs a warning for each advertise address that is unspecified, such as

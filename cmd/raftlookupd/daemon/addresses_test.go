@@ -11,6 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // An explicit address is advertised unchanged, even if it equals the default, which is the
@@ -95,5 +96,19 @@ func TestFallBackToLoopback(t *testing.T) {
 			t.Errorf("%q: others can connect to %s", line, host)
 		}
 		_ = l.Close()
+	}
+}
+
+// A hostname that cannot serve as an address is never announced.
+func TestUnusableHostname(t *testing.T) {
+	for _, hostname := range []string{"Anna's MacBook", ""} {
+		cfg, err := config.ParseFor(hostname, nil, nil, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := NewOn(simnet.New(1).Add(hostname, "10.0.0.7").Host(), cfg, discard)
+		if got := d.broadcast(); got != "10.0.0.7" {
+			t.Errorf("%q: announces %q", hostname, got)
+		}
 	}
 }

@@ -137,9 +137,6 @@ func (d *Daemon) run(ctx context.Context) error {
 		d.log.Info("on " + runtime.GOOS + " " + lacks)
 	}
 	hostname := d.host.Hostname()
-	if hostname == "" {
-		return errors.New("cannot determine the hostname")
-	}
 	d.warnAboutUnspecified()
 	if err := d.loadFiles(); err != nil {
 		return FileError{err}
