@@ -112,6 +112,7 @@ func (r *Replica) startTasks() {
 		sender.Send,
 		sender.Collect,
 		r.sessions.WatchSilence,
+		r.limiter.Run,
 		r.watchIsolation,
 		r.overlay.Run,
 		func(ctx context.Context) error { return r.leadership.Follow(ctx, r.raft) },

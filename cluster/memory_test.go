@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,14 +16,27 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
+// modelHeap is the heap of a replica whose registry takes the given percentage of its estimated size, on top
+// of the 4 MiB of an idle process.
+type modelHeap struct {
+	replica *cluster.Replica
+	percent int64
+}
+
+func (h modelHeap) Live() int64 { return 4<<20 + h.replica.Registry().Head().Footprint()*h.percent/100 }
+
+func (modelHeap) Collect() {}
+
 // startWithLittleMemory starts three replicas with the smallest budget, which holds about 2,500 topics with a
-// channel.
-func (w *world) startWithLittleMemory() []*cluster.Replica {
+// channel if the estimate of their size is exact.
+func (w *world) startWithLittleMemory() []*cluster.Replica { return w.startWithHeap(100) }
+
+func (w *world) startWithHeap(percent int64) []*cluster.Replica {
 	// No test reaches the limit on registrations. It makes sessions consult the limiter; see LimitMemory.
 	daemons := w.AddCluster("r", 3,
 		"-without-quorum=overlay", "-register-window=256", "-max-registrations-per-nsqd=1000000")
 	for _, d := range daemons {
-		d.Instruments.Opened = func(r *cluster.Replica) { r.LimitMemory(16 << 20) }
+		d.Instruments.Opened = func(r *cluster.Replica) { r.LimitMemory(16<<20, modelHeap{r, percent}) }
 	}
 	return w.form(daemons)
 }
@@ -91,7 +105,8 @@ func TestMemoryLimit(t *testing.T) {
 		r := w.follower()
 		healthy := cluster.MustOpenSession(t, r, 1)
 		cluster.MustRegister(t, healthy, "orders", "billing")
-		accepted := fillMemory(t, r, cluster.MustOpenSession(t, r, 2))
+		runaway := cluster.MustOpenSession(t, r, 2)
+		accepted := fillMemory(t, r, runaway)
 		w.checkSameState()
 		checkWithinBudget(t, r, 101)
 		awaitMemoryFinding(t, w.leader(), 3, api.Problem)
@@ -112,11 +127,53 @@ func TestMemoryLimit(t *testing.T) {
 		for i := range accepted["round0-"] {
 			cluster.MustChange(t, r, fsm.DeleteTopic(fmt.Sprint("round0-", i)))
 			if i == 200 {
+				cluster.EndSession(runaway)
 				awaitMemoryFinding(t, r, 3, api.Warning)
 			}
 		}
 		awaitMemoryFinding(t, r, 3, "")
 		cluster.MustChange(t, r, fsm.CreateTopic("new"))
+	})
+}
+
+// The estimate assumes the longest names. With shorter ones, the heap decides.
+func TestMemoryLimitFollowsTheHeap(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		r := w.startWithHeap(50)[0]
+		fillMemory(t, r, cluster.MustOpenSession(t, r, 1))
+		if used, budget := r.Registry().Head().Footprint(), r.MemoryBudget(); used < budget*195/100 {
+			t.Errorf("topics are rejected at %d bytes of a budget of %d", used/2, budget)
+		}
+		checkWithinBudget(t, r, 202)
+	})
+}
+
+// A topic that was rejected during an outage is listed afterwards, and the finding stays until then.
+func TestRejectedNsqdRegistersAgain(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		all := w.startWithLittleMemory()
+		r := all[0]
+		nsqd := w.StartNsqd(w.AddMachine("n1"), w.daemon(r).TCPAddress())
+		w.stop(all[1], all[2])
+		time.Sleep(5 * time.Second)
+		runaway := cluster.MustOpenSession(t, r, 1)
+		flood(t, runaway, "alone-")
+		cluster.EndSession(runaway)
+		nsqd.Create("orders", "billing")
+		producer := fsm.ProducerKey{Address: "n1", Port: 4150}
+		isListed := func() bool { return r.Registry().State().Holds("orders", producer) }
+		time.Sleep(2 * time.Second)
+
+		w.startAgain(all[1])
+		for began := time.Now(); !isListed(); time.Sleep(500 * time.Millisecond) {
+			reported := slices.ContainsFunc(r.Status(t.Context()).Findings, func(f api.Finding) bool {
+				return f.Kind == findings.MemoryLimit && f.Severity == api.Problem
+			})
+			if !isListed() && (!reported || time.Since(began) > time.Minute) {
+				t.Fatalf("the topic is hidden after %s; reported: %t", time.Since(began), reported)
+			}
+		}
+		awaitMemoryFinding(t, r, 1, "")
 	})
 }
 

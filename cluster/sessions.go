@@ -32,6 +32,9 @@ func newSessions(
 	}
 	if cfg.Limits.max() != (limits.Max{}) { // Without limits, keep the check off the REGISTER path.
 		settings.Admit = limiter.Admit
+		settings.Rejected = func(s *Session, nsqd fsm.ProducerKey, c fsm.Change, err error) {
+			limiter.Rejected(s, nsqd, c, err)
+		}
 		settings.Unregistered = limiter.Unregistered
 	}
 	return journal.NewSessions(settings, j, space, func() fsm.Kind {

@@ -163,7 +163,21 @@ func (s *Session) admit(c *fsm.Change) (queued func(number uint64), err error) {
 	if after == before {
 		after = 0
 	}
-	return s.sessions.cfg.Admit(*c, after)
+	queued, err = s.sessions.cfg.Admit(*c, after)
+	if err != nil && s.sessions.cfg.Rejected != nil {
+		s.sessions.cfg.Rejected(s, s.info.Producer(), *c, err)
+	}
+	return queued, err
+}
+
+// Evict closes the connection, which makes the nsqd reconnect and register everything again.
+func (s *Session) Evict() { s.evict() }
+
+// Size returns how many topics and channels the nsqd has registered, and whether the session is open.
+func (s *Session) Size() (registrations int, open bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.names.len(), !s.closed
 }
 
 // reopen registers the session and all its topics again under a new session number. droppedNumber

@@ -57,6 +57,8 @@ type Config struct {
 	// Admit succeeds, the session calls the returned function with the change's number, or with 0
 	// if the change could not be queued. Admit may block briefly.
 	Admit func(c fsm.Change, registrations int) (queued func(number uint64), err error)
+	// Rejected, if set, is called with each error of Admit. It must not block.
+	Rejected func(s *Session, nsqd fsm.ProducerKey, c fsm.Change, err error)
 	// Unregistered, if set, is called for an UNREGISTER while the sessions are holding. It must not block.
 	Unregistered func(topic, channel string)
 }

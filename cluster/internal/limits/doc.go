@@ -7,7 +7,11 @@
 // reserved in the leader's ledger, which sees the new names of all replicas. If the leader does not
 // respond in time, the local check alone decides.
 //
-// The memory limit is checked only locally, against an estimate of the registry's size. The budget
-// leaves room to restart, to serve a second copy of the registry, and to delete names. A name that
-// exists is always admitted, so that nsqds can reconnect to a full replica.
+// The memory limit is checked only locally. A new name is rejected if both an estimate of the registry's
+// size and the live heap have reached the budget, which leaves room to restart, to serve a second copy of
+// the registry, and to delete names. A name that exists is always admitted, so that nsqds can reconnect
+// to a full replica.
+//
+// An nsqd registers each name once per connection, and ignores the response. The Limiter therefore closes
+// the connection of a rejected nsqd as soon as there is room.
 package limits

@@ -151,24 +151,47 @@ func (l *ledger) observe(source ledgerSource) {
 
 // add stores a reservation unless it would exceed a limit. The caller holds the lock.
 func (l *ledger) add(state *fsm.State, limits Max, r *reservation) limitFlag {
-	topic, channel := r.name.Topic, r.name.Channel
-	hasTopic, hasChannel, channels := state.Size(topic, channel)
-	addsTopic := !hasTopic && !l.newTopics[topic]
-	addsChannel := channel != "" && !hasChannel && !l.newChannels[topic][channel]
-	switch {
-	case addsTopic && exceeds(state.Counts().Topics+len(l.newTopics)+1, limits.Topics):
-		return maxTopics
-	case addsChannel && exceeds(channels+len(l.newChannels[topic])+1, limits.ChannelsPerTopic):
-		return maxChannelsPerTopic
-	case (addsTopic || addsChannel) && !limits.Memory.fits(state.Head, l.pendingBytes()):
-		return maxMemory
-	}
+	isNew, exceeded := l.check(state, limits, r.name)
 	// The memory limit need not be exact, so it alone is no reason to reserve a name that exists.
-	if addsTopic || addsChannel || limits.countsNames() {
+	if exceeded == withinLimits && (isNew || limits.countsNames()) {
 		l.reservations = append(l.reservations, r)
 		l.count(state, r.name)
 	}
-	return withinLimits
+	return exceeded
+}
+
+// check reports whether a name is neither in the registry nor reserved, and which limit it would exceed.
+// The caller holds the lock.
+func (l *ledger) check(state *fsm.State, limits Max, name registryName) (isNew bool, exceeded limitFlag) {
+	hasTopic, hasChannel, channels := state.Size(name.Topic, name.Channel)
+	addsTopic := !hasTopic && !l.newTopics[name.Topic]
+	addsChannel := name.Channel != "" && !hasChannel && !l.newChannels[name.Topic][name.Channel]
+	isNew = addsTopic || addsChannel
+	switch {
+	case addsTopic && exceeds(state.Counts().Topics+len(l.newTopics)+1, limits.Topics):
+		exceeded = maxTopics
+	case addsChannel && exceeds(channels+len(l.newChannels[name.Topic])+1, limits.ChannelsPerTopic):
+		exceeded = maxChannelsPerTopic
+	case isNew && !limits.Memory.fits(state.Head, l.pendingBytes()):
+		exceeded = maxMemory
+	}
+	return isNew, exceeded
+}
+
+// admits reports whether a name is within the limits, without reserving it.
+func (l *ledger) admits(source ledgerSource, limits Max, name registryName) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, exceeded := l.check(l.refresh(source), limits, name)
+	return exceeded == withinLimits
+}
+
+// hasRoom reports whether a new name fits in memory, after the given number of other new names.
+func (l *ledger) hasRoom(source ledgerSource, memory Memory, others int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	state := l.refresh(source)
+	return memory.fits(state.Head, l.pendingBytes()+int64(others)*pendingWeight*nameBytes)
 }
 
 // pendingBytes returns what the reserved names count against the memory limit. Until the replica has

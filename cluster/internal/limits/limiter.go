@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
@@ -26,6 +27,14 @@ const (
 	maxRegistrations    limitFlag = "max-registrations-per-nsqd"
 	maxMemory           limitFlag = "memory"
 )
+
+// checkInterval is how often Run looks for room.
+const checkInterval = time.Second
+
+// memoryError is a rejection because of the memory limit.
+type memoryError struct{ error }
+
+func (e memoryError) Unwrap() error { return e.error }
 
 func exceeds(count, limit int) bool { return limit > 0 && count > limit }
 
@@ -55,23 +64,26 @@ type Config struct {
 	// Background runs the RPCs to the leader, which may outlive the change that started them.
 	Background *await.Group
 	Log        *slog.Logger
+	// Heap measures the memory in use. If it is nil, the heap of this process is measured.
+	Heap Heap
 }
 
 // Limiter enforces the limits on the changes of this replica's clients. It is safe for concurrent use.
 type Limiter struct {
 	Config
 
-	ledger ledger
-	leader *grantClient
-	memory *memoryWatch
+	ledger  ledger
+	leader  *grantClient
+	memory  *memoryWatch
+	retries retries
 }
 
-// New returns a Limiter. The caller must call Observe after each applied entry, and route GrantsPath to
-// ServeGrants.
+// New returns a Limiter. The caller must call Observe after each applied entry, call Run, and route
+// GrantsPath to ServeGrants.
 func New(cfg Config) *Limiter {
 	return &Limiter{
 		Config: cfg,
-		memory: newMemoryWatch(cfg.Max.Memory, cfg.Conditions),
+		memory: newMemoryWatch(cfg.Max.Memory, cmp.Or[Heap](cfg.Heap, processHeap{})),
 		leader: &grantClient{
 			max:        cfg.Max,
 			leadership: cfg.Leadership,
@@ -86,7 +98,46 @@ func New(cfg Config) *Limiter {
 // name to the registry, and checks the registry against the memory limit. Observe does not block.
 func (l *Limiter) Observe() {
 	l.ledger.observe(l.position)
-	l.memory.observe(l.Registry.Head())
+	if l.Max.Memory.limit > 0 {
+		l.measure()
+		l.memory.requestSnapshot(l.Registry.Head())
+	}
+}
+
+// measure updates the memory budget. While the replica cannot commit, the heap also holds the view, for
+// which the budget has already left room, so the budget from before the outage stays in force.
+func (l *Limiter) measure() {
+	if !l.Journal.Withholds() || l.Journal.Applied.Load() == 0 {
+		l.memory.measure(l.Registry.Head())
+	}
+}
+
+// current returns the limits with the memory budget that is in force.
+func (l *Limiter) current() Max {
+	limits := l.Max
+	limits.Memory.budget = l.memory.budget.Load()
+	return limits
+}
+
+// Run keeps the finding about the memory limit current, and makes rejected nsqds register again once there
+// is room. It returns nil when ctx is canceled.
+func (l *Limiter) Run(ctx context.Context) error {
+	if l.Max == (Max{}) {
+		return nil
+	}
+	await.Tick(ctx, checkInterval, func(time.Duration) {
+		if l.Max.Memory.limit > 0 {
+			l.measure()
+		}
+		waiting := l.retry()
+		limits := l.current()
+		full := l.isMemoryTight() && !l.ledger.hasRoom(l.position, limits.Memory, 0)
+		limits.Memory.report(l.Conditions, l.Registry.Head(), full, waiting)
+		if (full || waiting) && !l.Journal.Withholds() {
+			l.memory.refresh()
+		}
+	})
+	return nil
 }
 
 // SnapshotDue returns a channel that is signaled when the registry has grown by so much of its memory
@@ -100,7 +151,7 @@ func (l *Limiter) SnapshotDue() <-chan struct{} { return l.memory.snapshotDue }
 // If Admit succeeds, the caller must call the returned function with the change's number in the
 // journal, or with 0 if the change was not queued.
 func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), err error) {
-	limits := l.Max
+	limits := l.current()
 	if exceeds(registrations, limits.Registrations) {
 		return nil, l.reject(c, maxRegistrations)
 	}
@@ -134,11 +185,11 @@ func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), e
 
 // needsReservation reports whether a new name could exceed a limit. Reservations are slow enough to be
 // worth avoiding on a replica that merely runs in a container.
-func (l *Limiter) needsReservation() bool {
-	if l.Max.countsNames() {
-		return true
-	}
-	memory := l.Max.Memory
+func (l *Limiter) needsReservation() bool { return l.Max.countsNames() || l.isMemoryTight() }
+
+// isMemoryTight reports whether only the ledger can tell if a new name fits in memory.
+func (l *Limiter) isMemoryTight() bool {
+	memory := l.current().Memory
 	return memory.limit > 0 && (l.Journal.Withholds() || !memory.isAmple(l.Registry.Head(), l.Journal.Length()))
 }
 
@@ -169,8 +220,8 @@ func (l *Limiter) reject(c fsm.Change, flag limitFlag) error {
 	l.Counters.Add(counters.Limits, listener, string(flag))
 	switch flag {
 	case maxMemory:
-		l.memory.report(full)
-		return l.Max.Memory.exceeded()
+		return memoryError{api.Errorf(api.ErrLimit, "the registry is as large as this replica's memory limit of "+
+			"%d MiB allows: delete unused topics, or raise the limit", l.Max.Memory.limit>>20)}
 	case maxTopics:
 		return api.Errorf(api.ErrLimit, "there are %d topics already, and -%s allows no more", l.Max.Topics, flag)
 	case maxChannelsPerTopic:

@@ -2,8 +2,6 @@ package limits
 
 import (
 	"fmt"
-	"math"
-	"sync"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -26,9 +24,6 @@ const (
 	// names, which this replica sees only once they are committed. The fourth share covers the
 	// registrations that come with the names.
 	pendingWeight = 4
-	// snapshotSteps is how many snapshots are taken while the registry grows to its budget. A restarted
-	// replica admits names before it has replayed its log, so its snapshot must not be much too small.
-	snapshotSteps = 8
 	// nameBytes is the most that one change adds to the registry's names.
 	nameBytes = fsm.TopicBytes + fsm.ChannelBytes
 )
@@ -64,96 +59,37 @@ func (m Memory) fits(registry *fsm.Head, pending int64) bool {
 	return m.limit == 0 || registry.Footprint()+pending+nameBytes <= m.budget
 }
 
-func (m Memory) exceeded() error {
-	return api.Errorf(api.ErrLimit, "the registry is as large as this replica's memory limit of %d MiB allows: "+
-		"delete unused topics, or raise the limit", m.limit>>20)
-}
-
-// pressure is how close the registry is to its budget.
-type pressure int
-
-const (
-	relaxed pressure = iota
-	nearlyFull
-	full
-)
-
-// memoryWatch follows the registry's footprint. It keeps the finding about the memory limit current, and
-// asks for snapshots.
-type memoryWatch struct {
-	memory      Memory
-	conditions  *findings.Conditions
-	snapshotDue chan struct{}
-
-	// lowest is the smallest footprint since the last request for a snapshot. Only observe uses it.
-	lowest int64
-
-	mu       sync.Mutex
-	reported pressure
-}
-
-func newMemoryWatch(memory Memory, conditions *findings.Conditions) *memoryWatch {
-	return &memoryWatch{
-		memory:      memory,
-		conditions:  conditions,
-		snapshotDue: make(chan struct{}, 1),
-		lowest:      math.MaxInt64,
-	}
-}
-
-// observe must be called after each entry. It does not block.
-func (w *memoryWatch) observe(registry *fsm.Head) {
-	budget, footprint := w.memory.budget, registry.Footprint()
-	switch {
-	case budget == 0:
-		return
-	case !w.memory.fits(registry, 0):
-		w.report(full)
-	case footprint >= budget/100*warnPercent:
-		w.report(nearlyFull)
-	default:
-		w.report(relaxed)
-	}
-	w.lowest = min(w.lowest, footprint)
-	if footprint-w.lowest >= budget/snapshotSteps {
-		w.lowest = footprint
-		select {
-		case w.snapshotDue <- struct{}{}:
-		default:
-		}
-	}
-}
-
-func (w *memoryWatch) report(p pressure) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if p == w.reported {
-		return
-	}
-	w.reported = p
-	if p == relaxed {
-		w.conditions.Clear(findings.MemoryLimit, "")
-		return
-	}
+// report sets or clears the finding. waiting is true if a rejected nsqd has not registered again yet.
+func (m Memory) report(conditions *findings.Conditions, registry *fsm.Head, full, waiting bool) {
 	c := findings.Condition{
 		Kind:     findings.MemoryLimit,
-		Severity: api.Warning,
-		What:     findings.Replica + " is close to its memory limit",
-		Why: fmt.Sprintf("the registry has reached %d%% of the size that the limit of %d MiB allows; "+
-			"at 100%%, %s rejects new topics and channels", warnPercent, w.memory.limit>>20, findings.Replica),
+		Severity: api.Problem,
 		Do: "find the client that creates the topics, and stop it: `lookupctl nodes`; " +
 			"then list the topics to keep in a file, and delete the rest: `lookupctl apply -f FILE --prune`; " +
 			"if all topics are needed, raise the memory limit of every replica and restart them one at a time",
 	}
-	if p == full {
-		c.Severity = api.Problem
+	switch {
+	case full:
 		c.What = findings.Replica + " rejects new topics and channels: it has reached its memory limit"
-		c.Why = fmt.Sprintf("the registry is as large as the limit of %d MiB allows; "+
-			"existing topics and deletions still work; an nsqd does not repeat a rejected registration "+
-			"until it reconnects", w.memory.limit>>20)
+		c.Why = fmt.Sprintf("the registry is as large as the limit of %d MiB allows; existing topics and deletions "+
+			"still work; rejected nsqds are made to register again once there is room", m.limit>>20)
+	case waiting:
+		c.What = findings.Replica + " has rejected topics or channels that their nsqds have not registered again"
+		c.Why = fmt.Sprintf("the registry had reached the size that the memory limit of %d MiB allows; "+
+			"consumers may not find these nsqds until they have reconnected", m.limit>>20)
+		c.Do = "wait a minute; if this finding stays, there is still too little room: " + c.Do
+	case m.limit > 0 && registry.Footprint() >= m.budget/100*warnPercent:
+		c.Severity = api.Warning
+		c.What = findings.Replica + " is close to its memory limit"
+		c.Why = fmt.Sprintf("the registry has reached %d%% of the size that the limit of %d MiB allows; "+
+			"at 100%%, %s rejects new topics and channels", warnPercent, m.limit>>20, findings.Replica)
+	default:
+		conditions.Clear(findings.MemoryLimit, "")
+		return
 	}
-	w.conditions.Set(c)
+	conditions.Set(c)
 }
 
-// Budget returns the largest fsm.Head.Footprint that the memory limit allows, or 0 if there is no limit.
+// Budget returns the fsm.Head.Footprint that the memory limit allows whatever the size of the heap, or 0 if
+// there is no limit.
 func (m Max) Budget() int64 { return m.Memory.budget }

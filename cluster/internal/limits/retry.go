@@ -1,0 +1,115 @@
+package limits
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+const (
+	// reconnectTime is how long an nsqd may take to register again. It needs two PINGs, 15 s apart, to
+	// notice a closed connection and to replace it.
+	reconnectTime = time.Minute
+	// An nsqd that is rejected again after reconnecting is left alone for minRetryPause, and then for twice
+	// as long each time, because it cannot register anything while it reconnects.
+	minRetryPause = 15 * time.Second
+	maxRetryPause = 10 * time.Minute
+	// maxAwaited bounds how many of an nsqd's rejected names must fit before the nsqd registers again.
+	maxAwaited = 64
+)
+
+// Session is the connection of an nsqd.
+type Session interface {
+	// Size returns how many topics and channels the nsqd has registered, and whether the session is open.
+	Size() (registrations int, open bool)
+	// Evict closes the connection without blocking.
+	Evict()
+}
+
+// rejection describes the rejected REGISTERs of one connection.
+type rejection struct {
+	session Session
+	// name is the last rejected name, and earlier counts those before it, up to maxAwaited.
+	name    registryName
+	earlier int
+	// memory is set if the memory limit has rejected any of them.
+	memory bool
+	// The session is not evicted until pause has passed since its first rejection.
+	since time.Time
+	pause time.Duration
+	// endedAt is zero while the session is open.
+	endedAt time.Time
+}
+
+// retries holds the nsqds that have to register again. The zero value is empty.
+type retries struct {
+	mu     sync.Mutex
+	byNsqd map[fsm.ProducerKey]*rejection
+}
+
+// Rejected records that Admit has rejected a REGISTER of a session with the given error. It does not block.
+func (l *Limiter) Rejected(s Session, nsqd fsm.ProducerKey, c fsm.Change, err error) {
+	l.retries.mu.Lock()
+	defer l.retries.mu.Unlock()
+	r := l.retries.byNsqd[nsqd]
+	switch {
+	case r == nil:
+		r = &rejection{session: s, since: time.Now()}
+	case r.session != s:
+		r = &rejection{session: s, since: time.Now(), pause: min(max(2*r.pause, minRetryPause), maxRetryPause)}
+	default:
+		r.earlier = min(r.earlier+1, maxAwaited)
+	}
+	r.name = registryName{Topic: strings.Clone(c.Topic), Channel: strings.Clone(c.Channel)}
+	r.memory = r.memory || errors.As(err, new(memoryError))
+	if l.retries.byNsqd == nil {
+		l.retries.byNsqd = make(map[fsm.ProducerKey]*rejection)
+	}
+	l.retries.byNsqd[nsqd] = r
+}
+
+// retry evicts the rejected nsqds for which there is room now, and forgets those that have registered again
+// or have stopped. It reports whether the memory limit has rejected any of the remaining ones.
+func (l *Limiter) retry() (waiting bool) {
+	l.retries.mu.Lock()
+	defer l.retries.mu.Unlock()
+	for nsqd, r := range l.retries.byNsqd {
+		registrations, open := r.session.Size()
+		switch {
+		case !r.endedAt.IsZero():
+			if time.Since(r.endedAt) >= reconnectTime || l.isSettled(nsqd, r.name) {
+				delete(l.retries.byNsqd, nsqd)
+				continue
+			}
+		case !open:
+			r.endedAt = time.Now()
+		case time.Since(r.since) >= r.pause && l.hasRoomFor(r, registrations):
+			l.Log.Info("disconnecting an nsqd, so that it repeats the registrations that a limit rejected",
+				"nsqd", nsqd.String())
+			r.session.Evict()
+			r.endedAt = time.Now()
+		}
+		waiting = waiting || r.memory
+	}
+	return waiting
+}
+
+// hasRoomFor reports whether the rejected names of a session with that many registrations would be admitted.
+func (l *Limiter) hasRoomFor(r *rejection, registrations int) bool {
+	limits := l.current()
+	return !exceeds(registrations+r.earlier+1, limits.Registrations) &&
+		l.ledger.admits(l.position, limits, r.name) &&
+		(!r.memory || r.earlier == 0 || l.ledger.hasRoom(l.position, limits.Memory, r.earlier))
+}
+
+// isSettled reports whether an nsqd is listed for a name, or has left the registry.
+func (l *Limiter) isSettled(nsqd fsm.ProducerKey, name registryName) bool {
+	state := l.Registry.State()
+	if _, listed := state.Producer(nsqd); !listed {
+		return !l.Journal.Withholds()
+	}
+	return name.existsIn(state) && state.Holds(name.Topic, nsqd)
+}
