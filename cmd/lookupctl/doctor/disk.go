@@ -31,10 +31,7 @@ func (m machine) checkDataPath(ctx context.Context) []Finding {
 	if !m.Given("data-path") && service != nil && service.StateDirectory() != "" {
 		m.DataPath = service.StateDirectory()
 	} else if !m.Given("data-path") {
-		places, err := datapath.Find(os.Getenv(datapath.Variable))
-		if err != nil {
-			return unwritable(m.DataPath, err)
-		}
+		places := datapath.Find(os.Getenv(datapath.Variable))
 		temporary := false
 		if m.DataPath, temporary = places.Choose(len(m.Join) == 0); temporary {
 			return []Finding{{

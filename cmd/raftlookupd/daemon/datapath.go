@@ -36,10 +36,7 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 		return remove, nil
 	}
 	for begin := time.Now(); ; {
-		places, err := datapath.Find(os.Getenv(datapath.Variable))
-		if err != nil {
-			return remove, err
-		}
+		places := datapath.Find(os.Getenv(datapath.Variable))
 		d.cfg.DataPath, d.temporary = places.Choose(d.standalone())
 		patience := handoverPatience(places.At(d.cfg.DataPath))
 		if !d.temporary {

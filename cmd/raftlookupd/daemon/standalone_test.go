@@ -16,11 +16,7 @@ func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	cfg := testConfig(t, "r1")
 	cfg.DataPath = config.Default("").DataPath
 	patience := func() time.Duration {
-		places, err := datapath.Find("")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return handoverPatience(places.Working)
+		return handoverPatience(datapath.Find("").Working)
 	}
 	first := start(t, cfg)
 	if got := patience(); got != signalWait {

@@ -2,9 +2,10 @@ package datapath
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // Variable is the environment variable in which systemd lists a service's state directories; see
@@ -18,15 +19,21 @@ const (
 	system = "/var/lib/raftlookupd"
 	// lock is the file that a replica locks in its data path.
 	lock = "lock"
+	// minFree is the free space that a new replica needs to become ready, in bytes.
+	minFree = 2 << 20
 )
 
 // Place is a candidate for the data directory.
 type Place struct {
 	// Path is absolute, or empty if there is no such candidate.
-	Path   string
+	Path string
+	// Exists reports that the directory exists, and is writable or holds a replica's data.
 	Exists bool
-	// Writable reports that this user can write to the directory or create it.
+	// Writable reports that this user can write to the directory or create it, on a file system that
+	// can hold a data path.
 	Writable bool
+	// Full reports that the directory holds no data yet, and that its disk has no room for any.
+	Full bool
 	// InUse reports that another process keeps its data there.
 	InUse bool
 	// Claimed reports that another process is using the directory and is not shutting down. See
@@ -52,18 +59,19 @@ type Places struct {
 // precedence. If the working directory is /, as is usual under a service manager, no directory is
 // created there.
 func (p Places) Choose(isAlone bool) (path string, temporary bool) {
-	directory := filepath.Dir(p.Working.Path)
+	place, directory := p.Working, filepath.Dir(p.Working.Path)
 	switch {
 	case p.Working.Exists:
-		return p.Working.Path, isAlone && p.Working.InUse
 	case p.State.Writable:
-		return p.State.Path, isAlone && p.State.InUse
+		place = p.State
 	case p.Working.Writable && directory != filepath.Dir(directory):
-		return p.Working.Path, false
 	case p.System.Writable:
-		return p.System.Path, isAlone && p.System.InUse
+		place = p.System
+	default:
+		return p.Working.Path, isAlone
 	}
-	return p.Working.Path, isAlone
+	// A full disk is no reason to settle elsewhere, because the next start would come back here.
+	return place.Path, isAlone && (place.InUse || place.Full)
 }
 
 // At returns the place with the given path, which is a result of Choose.
@@ -78,28 +86,33 @@ func (p Places) At(path string) Place {
 }
 
 // Find inspects the candidates. stateDirectory is the value of STATE_DIRECTORY.
-func Find(stateDirectory string) (Places, error) {
-	working, err := filepath.Abs(dirName)
-	if err != nil {
-		return Places{}, fmt.Errorf("find the working directory: %w", err)
+func Find(stateDirectory string) Places {
+	p := Places{Working: Place{Path: dirName}, System: look(system)}
+	if working, err := filepath.Abs(dirName); err == nil { // The working directory may have been deleted.
+		p.Working = look(working)
 	}
-	p := Places{Working: look(working), System: look(system)}
 	if dirs := filepath.SplitList(stateDirectory); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
 		p.State = look(dirs[0])
 	}
-	return p, nil
+	return p
 }
 
 func look(path string) Place {
 	info, err := os.Stat(path)
-	p := Place{Path: path, Exists: err == nil && info.IsDir()}
+	isDir := err == nil && info.IsDir()
+	used := false
+	if isDir {
+		used, _ = Stored(path)
+	}
 	parent := path
 	for errors.Is(err, os.ErrNotExist) && parent != filepath.Dir(parent) {
 		parent = filepath.Dir(parent)
 		_, err = os.Stat(parent)
 	}
-	if f, err := os.CreateTemp(parent, ".raftlookupd-*"); err == nil {
-		p.Writable = errors.Join(f.Close(), os.Remove(f.Name())) == nil
+	p := Place{Path: path, Writable: probe(parent, used) == nil}
+	p.Exists = isDir && (used || p.Writable)
+	if free, err := platform.FreeSpace(parent); err == nil && p.Writable && !used {
+		p.Full = free < minFree
 	}
 	// Testing a lock briefly acquires it, which could make a starting replica fail. Therefore test
 	// the replica's lock only if no process has claimed the directory.
@@ -108,15 +121,40 @@ func look(path string) Place {
 	return p
 }
 
+// probe returns an error unless a replica can keep its files in a directory. Shared folders and network
+// file systems may refuse locks, memory maps or syncs. If the directory holds data, probe tries none of
+// these, so that a passing fault cannot make a replica start empty somewhere else.
+func probe(dir string, holdsData bool) (err error) {
+	f, err := os.CreateTemp(dir, ".raftlookupd-*")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
+	if holdsData {
+		return nil
+	}
+	return checkFileSystem(f)
+}
+
+// checkFileSystem tries on a new file what a replica needs of its file system. Tests replace it.
+var checkFileSystem = func(f *os.File) error {
+	dir, err := os.Open(filepath.Dir(f.Name()))
+	if err != nil {
+		return err
+	}
+	return errors.Join(platform.Lock(f), platform.CheckMappable(f), platform.Sync(dir), dir.Close())
+}
+
 // Temporary creates a directory for the data of a single run. The caller must remove it.
 func Temporary() (path string, err error) {
 	// A container may have /dev/shm but no /tmp.
-	for _, parent := range []string{"", "/dev/shm"} {
-		path, failed := os.MkdirTemp(parent, "raftlookupd-")
-		if failed == nil {
-			return path, nil
+	err = errors.New("no writable directory with free space was found: set -data-path")
+	for _, parent := range []string{os.TempDir(), "/dev/shm"} {
+		if place := look(filepath.Join(parent, "raftlookupd-new")); place.Writable && !place.Full {
+			if path, err = os.MkdirTemp(parent, "raftlookupd-"); err == nil {
+				break
+			}
 		}
-		err = errors.Join(err, failed)
 	}
-	return "", fmt.Errorf("no writable directory was found: set -data-path: %w", err)
+	return path, err
 }

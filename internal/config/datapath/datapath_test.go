@@ -1,8 +1,11 @@
 package datapath
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
@@ -28,6 +31,7 @@ func TestChoose(t *testing.T) {
 		"a unit of root":              {Places{free(root), Place{}, free(system)}, system, system},
 		"a unit of another user":      {Places{shut(root), Place{}, shut(system)}, "", root},
 		"its StateDirectory is shut":  {Places{shut(root), shut(state), old(system)}, system, system},
+		"a full disk":                 {Places{Place{Path: here, Writable: true, Full: true}, Place{}, free(system)}, "", here},
 		"a second one in a directory": {Places{used(here), Place{}, free(system)}, "", here},
 		"a second one as a service":   {Places{free(root), Place{}, used(system)}, "", system},
 		"a second one with its state": {Places{free(here), used(state), free(system)}, "", state},
@@ -48,9 +52,9 @@ func TestFind(t *testing.T) {
 	check := func(when string, path string, want Place) {
 		t.Helper()
 		want.Path = path
-		p, err := Find(state + string(filepath.ListSeparator) + dir)
-		if got := map[string]Place{working: p.Working, state: p.State}[path]; err != nil || got != want {
-			t.Errorf("%s: %+v, want %+v (%v)", when, got, want, err)
+		p := Find(state + string(filepath.ListSeparator) + dir)
+		if got := map[string]Place{working: p.Working, state: p.State}[path]; got != want {
+			t.Errorf("%s: %+v, want %+v", when, got, want)
 		}
 	}
 	check("nothing there", working, Place{Writable: true})
@@ -76,5 +80,63 @@ func TestFind(t *testing.T) {
 	left, err := os.ReadDir(dir)
 	if err != nil || len(left) != 2 {
 		t.Errorf("left behind: %v (%v)", left, err)
+	}
+}
+
+// A folder that refuses locks or memory maps is passed over, even if a failed start has left files in
+// it. A replica's data is never passed over.
+func TestFolderThatCannotHoldADataPath(t *testing.T) {
+	shared, state := t.TempDir(), t.TempDir()
+	t.Chdir(shared)
+	original := checkFileSystem
+	t.Cleanup(func() { checkFileSystem = original })
+	checkFileSystem = func(f *os.File) error {
+		if strings.HasPrefix(f.Name(), shared) {
+			return errors.ErrUnsupported
+		}
+		return original(f)
+	}
+	working := filepath.Join(shared, dirName)
+	for _, c := range []struct{ identity, want string }{
+		{"", filepath.Join(state, "new")},
+		{`{"id":"a","cluster_id":""}`, filepath.Join(state, "new")},
+		{`{"id":"a","cluster_id":"c"}`, working},
+		{`{"id":"a","clu`, working},
+	} {
+		if c.identity != "" {
+			writeIdentity(t, working, c.identity)
+		}
+		places := Find("")
+		places.System = look(filepath.Join(state, "new"))
+		if got, temporary := places.Choose(true); got != c.want || temporary {
+			t.Errorf("identity %q: chose %s, temporary %v; want %s", c.identity, got, temporary, c.want)
+		}
+	}
+}
+
+func writeIdentity(t *testing.T, dir, text string) {
+	t.Helper()
+	err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, identityFile), []byte(text), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestDeletedWorkingDirectory(t *testing.T) {
+	gone, state := t.TempDir(), t.TempDir()
+	t.Chdir(gone)
+	if err := os.Remove(gone); err != nil {
+		t.Skip(err) // Windows does not allow it.
+	}
+	if got, temporary := Find(state).Choose(true); got != state || temporary {
+		t.Errorf("chose %s, temporary %v", got, temporary)
+	}
+}
+
+func TestStoredPeers(t *testing.T) {
+	dir := t.TempDir()
+	writeIdentity(t, dir, `{"given":["a:1"],"peers":["b:1"],"former":[{"addresses":["c:1"]}]}`)
+	if used, peers := Stored(dir); !used || !slices.Equal(peers, []string{"a:1", "b:1", "c:1"}) {
+		t.Errorf("used %v, peers %q", used, peers)
 	}
 }

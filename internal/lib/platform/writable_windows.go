@@ -14,3 +14,6 @@ func CheckWritable(dir string) error {
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
+
+// CheckMappable returns nil, because Windows itself provides memory maps for its file systems.
+func CheckMappable(*os.File) error { return nil }
