@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 const (
@@ -129,6 +130,10 @@ func (g *Gossip) hasFound(contacts []Contact) bool {
 	return count[Responded] > 0 || count[Self] == len(contacts) || (count[Self] > 0 && g.list.NumMembers() > 1)
 }
 
+// PrivatePortsHint is the advice for a join address that refuses connections.
+const PrivatePortsHint = "if a standalone replica runs there, it listens only where its client ports do, until " +
+	"you set its -cluster-address and -gossip-address"
+
 // diagnose logs at the given level why no replica responds, and keeps the reason for JoinProblem.
 func (g *Gossip) diagnose(ctx context.Context, contacts []Contact, level slog.Level) {
 	var err error
@@ -145,6 +150,8 @@ func (g *Gossip) diagnose(ctx context.Context, contacts []Contact, level slog.Le
 		g.log.Error("-join has the wrong port: " + wrong)
 	} else if host, ok := errors.AsType[unknownHost](err); ok {
 		wrong = host.Error()
+	} else if platform.IsRefused(err) {
+		wrong = PrivatePortsHint
 	}
 	g.problem.Store(&wrong)
 }
@@ -187,8 +194,8 @@ func (g *Gossip) JoinSoon() {
 	}
 }
 
-// JoinProblem returns why joining fails: a wrong port, a missing key or certificate, or a host name
-// that does not resolve. JoinProblem returns "" once a replica responds, and does not block.
+// JoinProblem returns why joining fails: a wrong or closed port, a missing key or certificate, or a host
+// name that does not resolve. JoinProblem returns "" once a replica responds, and does not block.
 func (g *Gossip) JoinProblem() string { return *g.problem.Load() }
 
 // lacksKey is the fallback explanation for a failed join, used when the only known fact is that the

@@ -202,8 +202,8 @@ func (m *Membership) checkContacts(ctx context.Context, address string, contacts
 	}
 	return api.Errorf(api.ErrNoResponse,
 		"no replica responds at gossip address %s (%s): "+
-			"is it the -gossip-address of a running replica, port %d by default?",
-		address, api.OneLine(failure), gossip.DefaultPort)
+			"is it the -gossip-address of a running replica, port %d by default? Also, %s",
+		address, api.OneLine(failure), gossip.DefaultPort, gossip.PrivatePortsHint)
 }
 
 // isServerAddress reports whether the gossip address belongs to another server of this cluster. It

@@ -83,7 +83,8 @@ func (m machine) checkSeed(ctx context.Context, seed string) (found []Finding) {
 				What:     fmt.Sprintf("a -join address does not respond: %s (%s): %v", address, seed, err),
 				Why:      "this replica cannot join the cluster through that address",
 				Do: "start the replica at that address; " +
-					"if it is already running, open its ports 4162 (TCP) and 4163 (TCP and UDP) to this machine",
+					"if it is already running, open its ports 4162 (TCP) and 4163 (TCP and UDP) to this machine, " +
+					"in the firewall and with its -cluster-address and -gossip-address",
 			})
 			continue
 		}

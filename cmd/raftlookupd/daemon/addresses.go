@@ -38,10 +38,10 @@ func (d *Daemon) network() cluster.Network {
 	broadcast := d.explicitAddress("broadcast-address", d.cfg.BroadcastAddress, d.presetHost())
 	gossip := d.explicitAddress("gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress)
 	n.ClusterAdvertise = advertiseAddress(d.explicitAddress("cluster-advertise-address", d.cfg.ClusterAdvertiseAddress,
-		d.cfg.BroadcastAddress), d.cfg.ClusterAddress, broadcast)
+		d.cfg.BroadcastAddress), d.clusterAddress, broadcast)
 	n.Gossip = cluster.GossipConfig{
-		Bind:      d.cfg.GossipAddress,
-		Advertise: advertiseAddress(gossip, d.cfg.GossipAddress, broadcast),
+		Bind:      d.gossipAddress,
+		Advertise: advertiseAddress(gossip, d.gossipAddress, broadcast),
 		Given:     gossip != "",
 		Join:      d.cfg.Join,
 	}

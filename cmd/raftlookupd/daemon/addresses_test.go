@@ -54,6 +54,7 @@ func TestAnnouncedAddresses(t *testing.T) {
 		d := New(cfg, slog.New(slog.NewTextHandler(&log, nil)))
 		d.tcpPort = listening(t)
 		d.httpPort = listening(t)
+		d.clusterAddress, d.gossipAddress = cfg.ClusterAddress, cfg.GossipAddress
 		n := d.clusterConfig().Network
 		if n.ClusterAdvertise != c.cluster || n.Gossip.Advertise != c.gossip || n.Clients.Host != c.clients {
 			t.Errorf("%s: %q, %q, %q; want %q, %q, %q",

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
-	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/listen/dualport"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
@@ -20,9 +19,6 @@ import (
 // value equals the timeout for an nsqd's protocol magic.
 const handshakeTimeout = 5 * time.Second
 
-// loopback is where a standalone replica listens when its default cluster ports are in use.
-const loopback = "127.0.0.1"
-
 // listeners holds the daemon's TCP ports. They are opened before the replica, so that a port
 // conflict is reported without first reading the log.
 type listeners struct {
@@ -30,6 +26,10 @@ type listeners struct {
 	// whyUnreachable is the error that made the replica fall back to loopback, or "". See
 	// fallBackToLoopback.
 	whyUnreachable string
+	// clusterAddress and gossipAddress are the listen addresses in effect. See chooseClusterAddresses.
+	clusterAddress, gossipAddress string
+	// warnedOfOpenPorts outlasts the restarts of the replica.
+	warnedOfOpenPorts bool
 }
 
 func (d *Daemon) listen() error {
@@ -40,17 +40,20 @@ func (d *Daemon) listen() error {
 	}{
 		{&d.tcpPort, "for nsqds on -tcp-address", d.cfg.TCPAddress},
 		{&d.httpPort, "for HTTP on -http-address", d.cfg.HTTPAddress},
-		{&d.clusterPort, "for replicas on -cluster-address", d.cfg.ClusterAddress},
 	} {
 		made, err := d.host.Listen("tcp", l.address)
-		if l.to == &d.clusterPort {
-			made, err = d.fallBackToLoopback(made, err)
-		}
 		if err != nil {
 			return errors.Join(fmt.Errorf("listen %s %s: %w", l.what, l.address, err), d.close())
 		}
 		*l.to = made
 	}
+	d.chooseClusterAddresses()
+	made, err := d.fallBackToLoopback(d.host.Listen("tcp", d.clusterAddress))
+	if err != nil {
+		return errors.Join(fmt.Errorf("listen for replicas on -cluster-address %s: %w", d.clusterAddress, err),
+			d.close())
+	}
+	d.clusterPort = made
 	return nil
 }
 
@@ -63,40 +66,6 @@ func (l listeners) close() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// fallBackToLoopback takes the cluster port's listener and the error from opening it, and normally
-// returns both unchanged. The exception is a standalone replica with default addresses, which needs
-// neither the cluster port nor the gossip port. If either port is in use, fallBackToLoopback
-// listens on a free loopback port instead, and sets whyUnreachable.
-func (d *Daemon) fallBackToLoopback(made net.Listener, err error) (net.Listener, error) {
-	preset := config.Default("")
-	if !d.standalone() || d.isSet("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) ||
-		d.isSet("gossip-address", d.cfg.GossipAddress, preset.GossipAddress) {
-		return made, err
-	}
-	if err == nil {
-		if err = d.checkGossipPort(d.cfg.GossipAddress); err == nil {
-			return made, nil
-		}
-		_ = made.Close()
-	}
-	d.whyUnreachable = err.Error()
-	d.log.Warn("no other replica can join this one, because the cluster or gossip port is unavailable", "error", err)
-	return d.host.Listen("tcp", loopback+":0")
-}
-
-// checkGossipPort returns an error if gossip cannot listen on an address.
-func (d *Daemon) checkGossipPort(address string) error {
-	stream, err := d.host.Listen("tcp", address)
-	if err != nil {
-		return err
-	}
-	packets, err := d.host.ListenPacket("udp", address)
-	if err == nil {
-		err = packets.Close()
-	}
-	return errors.Join(err, stream.Close())
 }
 
 // keepPorts writes the actual ports into the configuration, so that a port that was configured as 0

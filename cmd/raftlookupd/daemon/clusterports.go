@@ -1,0 +1,124 @@
+package daemon
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+)
+
+// loopback is where a standalone replica listens when its default cluster ports are in use.
+const loopback = "127.0.0.1"
+
+// exposure ranks listen addresses by who can connect to them.
+type exposure int
+
+const (
+	thisMachine exposure = iota
+	privateNetwork
+	publicNetwork
+	everyInterface
+)
+
+func exposureOf(address string) exposure {
+	ip, err := netip.ParseAddr(hostaddr.HostOf(address))
+	switch {
+	case hostaddr.HostOf(address) == "" || hostaddr.IsUnspecified(address):
+		return everyInterface
+	case hostaddr.IsLoopback(address):
+		return thisMachine
+	case err == nil && hostaddr.Reachable(ip) && !ip.IsPrivate():
+		return publicNetwork
+	}
+	return privateNetwork
+}
+
+// chooseClusterAddresses decides where the cluster and gossip ports listen, once the client ports are
+// open. Whoever reaches them can join and change the registry, so a replica that has no use for them
+// opens them no more widely than its client ports. It may read the data path.
+func (d *Daemon) chooseClusterAddresses() {
+	d.clusterAddress, d.gossipAddress = d.cfg.ClusterAddress, d.cfg.GossipAddress
+	clients := d.httpPort.Addr().String()
+	if tcp := d.tcpPort.Addr().String(); exposureOf(tcp) > exposureOf(clients) {
+		clients = tcp
+	}
+	if exposureOf(clients) >= max(exposureOf(d.clusterAddress), exposureOf(d.gossipAddress)) {
+		return
+	}
+	if !d.isForCluster() {
+		host := hostaddr.HostOf(clients)
+		if ip, err := netip.ParseAddr(host); err != nil || ip.IsLinkLocalUnicast() {
+			host = loopback // Gossip cannot use an address with a zone.
+		}
+		d.clusterAddress, d.gossipAddress = withHost(d.clusterAddress, host), withHost(d.gossipAddress, host)
+		d.log.Info("like clients, other replicas can connect only at " + host +
+			"; to change that, set -cluster-address and -gossip-address")
+	} else if !d.warnedOfOpenPorts && d.cfg.ClusterTLS.Mode != api.TLSRequire && d.cfg.ClusterTLS.GossipKeys == "" {
+		d.warnedOfOpenPorts = true
+		d.log.Warn("the cluster ports are open more widely than the client ports, and any replica that reaches "+
+			"them can join and change the registry", "cluster_address", d.clusterAddress,
+			"gossip_address", d.gossipAddress, "do", "set -cluster-address and -gossip-address to a private "+
+				"address, or protect them with -cluster-tls=require or -gossip-key-file")
+	}
+}
+
+// isForCluster reports whether the settings or the data path speak of peers or of the cluster ports.
+// Peers at loopback addresses do not count, because they need no open port.
+func (d *Daemon) isForCluster() bool {
+	if !d.standalone() || d.cfg.Given("bootstrap-expect") || d.clusterPortsAreSet() ||
+		d.cfg.Given("cluster-advertise-address") || d.cfg.Given("gossip-advertise-address") ||
+		d.cfg.ClusterTLS.Mode.Enabled() || d.cfg.ClusterTLS.GossipKeys != "" {
+		return true
+	}
+	_, peers := datapath.Stored(d.cfg.DataPath)
+	return slices.ContainsFunc(peers, func(address string) bool { return !hostaddr.IsLoopback(address) })
+}
+
+func (d *Daemon) clusterPortsAreSet() bool {
+	preset := config.Default("")
+	return d.isSet("cluster-address", d.cfg.ClusterAddress, preset.ClusterAddress) ||
+		d.isSet("gossip-address", d.cfg.GossipAddress, preset.GossipAddress)
+}
+
+// withHost replaces the host of a valid listen address.
+func withHost(address, host string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return net.JoinHostPort(host, port)
+}
+
+// fallBackToLoopback takes the cluster port's listener and the error from opening it, and normally
+// returns both unchanged. The exception is a standalone replica with default addresses, which needs
+// neither the cluster port nor the gossip port. If either port is in use, fallBackToLoopback
+// listens on a free loopback port instead, and sets whyUnreachable.
+func (d *Daemon) fallBackToLoopback(made net.Listener, err error) (net.Listener, error) {
+	if !d.standalone() || d.clusterPortsAreSet() {
+		return made, err
+	}
+	if err == nil {
+		if err = d.checkGossipPort(d.gossipAddress); err == nil {
+			return made, nil
+		}
+		_ = made.Close()
+	}
+	d.whyUnreachable = err.Error()
+	d.log.Warn("no other replica can join this one, because the cluster or gossip port is unavailable", "error", err)
+	return d.host.Listen("tcp", loopback+":0")
+}
+
+// checkGossipPort returns an error if gossip cannot listen on an address.
+func (d *Daemon) checkGossipPort(address string) error {
+	stream, err := d.host.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	packets, err := d.host.ListenPacket("udp", address)
+	if err == nil {
+		err = packets.Close()
+	}
+	return errors.Join(err, stream.Close())
+}
