@@ -46,6 +46,8 @@ type migratingCluster struct{ r *Replica }
 
 func (c migratingCluster) ID() string { return c.r.data.Cluster() }
 
+func (c migratingCluster) ReplicaID() string { return c.r.data.ID }
+
 func (c migratingCluster) Members() (ips []netip.Addr) {
 	for _, m := range c.r.members.All() {
 		if m.Alive && m.ID != c.r.data.ID && m.Cluster != "" && m.Cluster == c.ID() {

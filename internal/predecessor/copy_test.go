@@ -27,6 +27,7 @@ type fakeCluster struct {
 }
 
 func (*fakeCluster) ID() string            { return "own" }
+func (*fakeCluster) ReplicaID() string     { return "me" }
 func (*fakeCluster) Members() []netip.Addr { return nil }
 func (*fakeCluster) LostVoters() []Voter   { return nil }
 

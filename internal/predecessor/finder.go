@@ -31,6 +31,16 @@ type Finder struct {
 	LookUp func(ctx context.Context, host string) []netip.Addr
 	// IsOwn reports whether an address belongs to this machine.
 	IsOwn func(netip.Addr) bool
+	// Bound is the address of this replica's HTTP port, unless that listens on every interface.
+	Bound netip.Addr
+
+	// id is this replica's ID.
+	id string
+}
+
+// listensAt reports whether an address is known to lead to this replica's HTTP port without asking.
+func (f Finder) listensAt(ip netip.Addr) bool {
+	return ip == f.Bound || ((!f.Bound.IsValid() || f.Bound.IsUnspecified()) && f.IsOwn(ip))
 }
 
 // program is what listens on a machine's HTTP port.
@@ -42,6 +52,8 @@ const (
 	replica
 	// member is a live replica of this replica's cluster.
 	member
+	// self is this replica. Behind a NAT or a proxy, only its ID gives it away.
+	self
 )
 
 // machine is what a probe has found on another machine.
@@ -70,7 +82,8 @@ func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 			lookup, cancel := context.WithTimeout(ctx, probeTimeout)
 			defer cancel()
 			switch m.ips = f.LookUp(lookup, m.host); {
-			case slices.ContainsFunc(m.ips, f.IsOwn):
+			case slices.ContainsFunc(m.ips, f.listensAt):
+				m.runs = self
 			case overlap(m.ips, members):
 				m.runs = member
 			default:
@@ -82,7 +95,8 @@ func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 	var others []machine
 	for _, m := range machines {
 		listedTwice := slices.ContainsFunc(others, func(o machine) bool { return overlap(m.ips, o.ips) })
-		if !listedTwice && !slices.ContainsFunc(m.ips, f.IsOwn) {
+		isOwn := m.runs == self || (m.runs == unknown && slices.ContainsFunc(m.ips, f.IsOwn))
+		if !listedTwice && !isOwn {
 			others = append(others, m)
 		}
 	}
@@ -99,7 +113,7 @@ func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.A
 	found := make([]program, len(ips))
 	var wg sync.WaitGroup
 	for i, ip := range ips {
-		wg.Go(func() { found[i] = programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port))) })
+		wg.Go(func() { found[i] = f.programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port))) })
 	}
 	wg.Wait()
 	i := slices.IndexFunc(found, func(p program) bool { return p != unknown })
@@ -109,10 +123,11 @@ func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.A
 	return found[i], netip.AddrPortFrom(ips[i], uint16(f.Port))
 }
 
-func programAt(ctx context.Context, client *http.Client, address netip.AddrPort) program {
+func (f Finder) programAt(ctx context.Context, client *http.Client, address netip.AddrPort) program {
 	var info struct {
 		Version     string `json:"version"`
 		Raftlookupd string `json:"raftlookupd_version"`
+		ID          string `json:"id"`
 		// Before version 1.0, nsqlookupd nests its response under "data".
 		Data struct {
 			Version string `json:"version"`
@@ -121,6 +136,8 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 	switch {
 	case get(ctx, client, address, "/info", probeTimeout, &info) != nil:
 		return unknown
+	case info.ID != "" && info.ID == f.id:
+		return self
 	case info.Raftlookupd != "":
 		return replica
 	case info.Version+info.Data.Version != "":
@@ -130,9 +147,9 @@ func programAt(ctx context.Context, client *http.Client, address netip.AddrPort)
 }
 
 // clusterAt returns the cluster ID of the replica at the given address, or "" if the ID is unknown.
-// The second result reports whether that replica has seen an nsqlookupd at the address where this
-// replica now listens.
-func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id string, replacesThis bool) {
+// The second result reports whether that replica is of another cluster than own, and has seen an
+// nsqlookupd at the address where this replica now listens.
+func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort, own string) (id string, replacesThis bool) {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
 	var status struct {
@@ -142,7 +159,7 @@ func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort) (id strin
 	if get(ctx, client, address, "/cluster/status", statusTimeout, &status) != nil {
 		return "", false
 	}
-	return status.ClusterID, slices.ContainsFunc(status.Replaces, func(a netip.AddrPort) bool {
-		return int(a.Port()) == f.Port && f.IsOwn(a.Addr())
+	return status.ClusterID, status.ClusterID != own && slices.ContainsFunc(status.Replaces, func(a netip.AddrPort) bool {
+		return int(a.Port()) == f.Port && (f.listensAt(a.Addr()) || f.programAt(ctx, client, a) == self)
 	})
 }

@@ -79,15 +79,24 @@ func TestFirstReplica(t *testing.T) {
 	}
 }
 
+// Lookupds may share a machine and a port, each on an address of its own.
+func TestNsqlookupdOnAnotherAddressOfThisMachine(t *testing.T) {
+	finder := finderFor(serve(t, map[string]string{"/info": `{"version":"1.3.0"}`}), "lookup1 lookup2")
+	finder.Bound, finder.IsOwn = ownIP, func(netip.Addr) bool { return true }
+	if found := finder.probe(t.Context(), nil); len(found) != 1 || found[0].runs != nsqlookupd {
+		t.Errorf("found %+v", found)
+	}
+}
+
 // A replica gives up its data only for another cluster that has seen an nsqlookupd on its machine.
 func TestSuperseded(t *testing.T) {
 	for status, want := range map[string]bool{
-		`{"cluster_id":"new","replaces":["10.0.0.1:PORT"]}`: true,
-		`{"cluster_id":"new","replaces":["10.0.0.3:PORT"]}`: false,
-		`{"cluster_id":"new","replaces":["10.0.0.1:1"]}`:    false,
-		`{"cluster_id":"new"}`:                              false,
-		`{"cluster_id":"own","replaces":["10.0.0.1:PORT"]}`: false,
-		`{"cluster_id":"","replaces":["10.0.0.1:PORT"]}`:    false,
+		`{"cluster_id":"new","replaces":["10.0.0.1:PORT"]}`:  true,
+		`{"cluster_id":"new","replaces":["127.0.0.1:PORT"]}`: false,
+		`{"cluster_id":"new","replaces":["10.0.0.1:1"]}`:     false,
+		`{"cluster_id":"new"}`:                               false,
+		`{"cluster_id":"own","replaces":["10.0.0.1:PORT"]}`:  false,
+		`{"cluster_id":"","replaces":["10.0.0.1:PORT"]}`:     false,
 	} {
 		other := serve(t, map[string]string{"/info": `{"raftlookupd_version":"0.4.0"}`, "/cluster/status": status})
 		m := NewMigration(finderFor(other, "lookup1 lookup2"), 2, discard, nil)

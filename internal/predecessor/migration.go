@@ -22,6 +22,8 @@ const probeInterval = 2 * time.Second
 type Cluster interface {
 	// ID returns the cluster's ID, or "" while the replica belongs to none.
 	ID() string
+	// ReplicaID returns this replica's ID.
+	ReplicaID() string
 	// Members returns the IP addresses of the other members that are alive.
 	Members() []netip.Addr
 	// LostVoters returns the other voters if there is no leader, and nil otherwise.
@@ -71,6 +73,8 @@ type Migration struct {
 	running int
 	// replicas is the result of the Replicas method.
 	replicas int
+	// silent is the result of the Silent method.
+	silent []string
 	// first is set if this replica is the first to be migrated. See Nsqlookupds.
 	first   bool
 	verdict Verdict
@@ -131,6 +135,16 @@ func (m *Migration) Replicas() int {
 	return m.replicas
 }
 
+// Silent returns the addresses (host:port) at which the last probe found no lookupd.
+func (m *Migration) Silent() []string {
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.silent
+}
+
 // TakeVerdict returns the result of the last Run, and clears it.
 func (m *Migration) TakeVerdict() Verdict {
 	if m == nil {
@@ -156,6 +170,7 @@ func (m *Migration) Run(ctx context.Context, cluster Cluster) (restart bool) {
 	defer cancel()
 	defer m.probedOnce.Do(func() { close(m.probed) })
 
+	m.finder.id = cluster.ReplicaID()
 	sources := make(map[string]context.CancelCauseFunc)
 	wasStranded := false
 	for round := 0; ; round++ {
@@ -211,7 +226,7 @@ func (m *Migration) survey(ctx context.Context, cluster Cluster) (machines []mac
 		if at.runs != replica || cluster.ID() == "" {
 			continue
 		}
-		switch id, replacesThis := m.finder.clusterAt(ctx, at.address); {
+		switch id, replacesThis := m.finder.clusterAt(ctx, at.address, cluster.ID()); {
 		case id == cluster.ID():
 			machines[i].runs = member
 		case id != "" && replacesThis:
@@ -231,8 +246,11 @@ func (m *Migration) record(machines []machine) (all bool) {
 	}
 	m.running = 0
 	m.replicas = 0
+	m.silent = nil
 	for _, at := range machines {
 		switch at.runs {
+		case unknown:
+			m.silent = append(m.silent, net.JoinHostPort(at.host, strconv.Itoa(m.finder.Port)))
 		case nsqlookupd:
 			m.running++
 			m.pending[at.host] = at.address

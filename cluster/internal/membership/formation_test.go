@@ -28,6 +28,7 @@ type nsqlookupds struct {
 }
 
 func (n nsqlookupds) Nsqlookupds(context.Context) (int, bool) { return n.running, n.all }
+func (nsqlookupds) Silent() []string                          { return nil }
 func (n nsqlookupds) Replicas() int                           { return n.replicas }
 
 // The second replica of a migration reaches the first one's HTTP port, but a firewall blocks gossip.

@@ -14,6 +14,8 @@ type Predecessors interface {
 	// Replicas returns how many of the other hosts in -join have a raftlookupd responding on their
 	// HTTP port.
 	Replicas() int
+	// Silent returns the HTTP addresses at which no lookupd responds.
+	Silent() []string
 }
 
 // isFirst reports whether this replica is the first to start in an in-place migration from
@@ -41,6 +43,8 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 	}
 	n, all := m.Predecessors.Nsqlookupds(ctx)
 	switch {
+	case n == 0 && len(m.livingOthers())+m.Predecessors.Replicas() == 0 && len(m.JoinAddresses) > 0:
+		return why + "; if this is a migration in place, " + m.whereNsqlookupdsAreMissing()
 	case n == 0:
 		return why
 	case all:
@@ -53,6 +57,14 @@ func (m *Membership) explainMigration(ctx context.Context, why string) string {
 			"replicas too", n)
 	}
 	return fmt.Sprintf("nsqlookupd responds on only %d of the %d other machines, so this replica cannot tell whether "+
-		"it is the first: start the lookupds on the rest, and make sure that their HTTP port is reachable",
-		n, me.Expect-1)
+		"it is the first: %s", n, me.Expect-1, m.whereNsqlookupdsAreMissing())
+}
+
+func (m *Membership) whereNsqlookupdsAreMissing() string {
+	tried := "-join names too few other machines"
+	if silent := m.Predecessors.Silent(); len(silent) > 0 {
+		tried = "no lookupd responds at " + listAddresses(silent)
+	}
+	return tried + " (all lookupds must be running and reachable on the same HTTP port; otherwise see " +
+		"https://github.com/raftlookupd/raftlookupd/blob/main/docs/migrating.md#move-to-other-machines-or-ports)"
 }

@@ -195,15 +195,5 @@ func checkBroadcastAddress(
 func (m machine) isOwn(address string) bool {
 	at, err := netip.ParseAddrPort(address)
 	_, port, _ := net.SplitHostPort(m.GossipAddress)
-	if err != nil || fmt.Sprint(at.Port()) != port {
-		return false
-	}
-	if at.Addr().IsLoopback() {
-		return true
-	}
-	all, _ := m.host.InterfaceAddrs()
-	return slices.ContainsFunc(all, func(a net.Addr) bool {
-		own, err := netip.ParsePrefix(a.String())
-		return err == nil && own.Addr().Unmap() == at.Addr().Unmap()
-	})
+	return err == nil && fmt.Sprint(at.Port()) == port && hostaddr.IsOwn(m.host, at.Addr().Unmap())
 }

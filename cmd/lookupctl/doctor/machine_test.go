@@ -169,6 +169,9 @@ func TestIsOwn(t *testing.T) {
 		t.Skip(err)
 	}
 	for _, a := range all {
+		if a.(*net.IPNet).IP.IsLinkLocalUnicast() {
+			continue // It means nothing without a zone.
+		}
 		ip := a.(*net.IPNet).IP.String()
 		if !m.isOwn(net.JoinHostPort(ip, "4163")) || m.isOwn(net.JoinHostPort(ip, "4173")) {
 			t.Errorf("%s: only port 4163 belongs to this replica", ip)

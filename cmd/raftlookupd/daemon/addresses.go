@@ -57,6 +57,7 @@ func (d *Daemon) currentMigration() *predecessor.Migration {
 	finder := predecessor.Finder{
 		Hosts:  d.cfg.Join,
 		Port:   portOf(d.httpPort),
+		Bound:  d.httpPort.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap(),
 		Host:   d.host,
 		IsOwn:  func(ip netip.Addr) bool { return hostaddr.IsOwn(d.host, ip) },
 		LookUp: func(ctx context.Context, name string) []netip.Addr { return hostaddr.LookUp(ctx, d.host, name) },

@@ -34,8 +34,8 @@ type AddressFacts struct {
 	Joined bool
 	// Hostname holds the addresses to which this machine resolves its own hostname.
 	Hostname []netip.Addr
-	// Outer holds the addresses in Hostname that are not on any local interface, as happens behind
-	// a NAT.
+	// Outer holds the addresses in Hostname that this machine does not send from: the outer address
+	// of a NAT, or a secondary address.
 	Outer []netip.Addr
 	// Routed holds the source address of the default route, followed by the other interface
 	// addresses.
@@ -151,7 +151,7 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	}
 	f.Hostname = <-named
 	for _, ip := range f.Hostname {
-		if Reachable(ip) && !IsOwn(h, ip) {
+		if Reachable(ip) && !isPrimary(h, ip) {
 			f.Outer = append(f.Outer, ip)
 		}
 	}
@@ -175,8 +175,42 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 
 // IsOwn reports whether ip is an address of this machine. It does not use DNS.
 func IsOwn(h host.Host, ip netip.Addr) bool {
-	return ip.Unmap().IsLoopback() ||
-		SourceFor(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String()) == ip
+	return ip.Unmap().IsLoopback() || isPrimary(h, ip) || isSecondary(h, ip)
+}
+
+// isPrimary reports whether a connection to ip would also come from ip.
+func isPrimary(h host.Host, ip netip.Addr) bool {
+	return SourceFor(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String()) == ip
+}
+
+// isSecondary reports whether this machine can send a packet from an IPv4 address to itself. Linux never
+// picks the second address in a subnet as a source. Listing the interfaces would find it, but the systemd
+// unit forbids that, and binding proves nothing if ip_nonlocal_bind is set.
+func isSecondary(h host.Host, ip netip.Addr) bool {
+	if !ip.Is4() || !Reachable(ip) {
+		return false
+	}
+	c, err := h.ListenPacket("udp4", netip.AddrPortFrom(ip, 0).String())
+	if err != nil {
+		return false
+	}
+	defer func() { _ = c.Close() }()
+	_, err = c.WriteTo([]byte{0}, c.LocalAddr())
+	return err == nil
+}
+
+// IsElsewhere reports whether any of the addresses, with or without a port, may belong to another
+// machine. It waits at most resolveWait for DNS.
+func IsElsewhere(h host.Host, addresses []string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), resolveWait)
+	defer cancel()
+	return slices.ContainsFunc(addresses, func(address string) bool {
+		if IsLoopback(address) {
+			return false
+		}
+		ips := LookUp(ctx, h, HostOf(address))
+		return len(ips) == 0 || slices.ContainsFunc(ips, func(ip netip.Addr) bool { return !IsOwn(h, ip) })
+	})
 }
 
 // SourceFor returns the local address that a connection to address would use, or the zero address

@@ -1,10 +1,13 @@
 package hostaddr
 
 import (
+	"context"
+	"net"
 	"net/netip"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func ips(texts ...string) []netip.Addr {
@@ -93,6 +96,23 @@ func TestIsLoopback(t *testing.T) {
 func TestIsOwn(t *testing.T) {
 	for ip, want := range map[string]bool{"127.0.0.1": true, "127.0.1.1": true, "203.0.113.7": false} {
 		if got := IsOwn(host.Host{}, netip.MustParseAddr(ip)); got != want {
+			t.Errorf("%s: %v, want %v", ip, got, want)
+		}
+	}
+}
+
+// primaryOnly is a network that, like Linux, sends from the primary address even to a secondary one.
+type primaryOnly struct{ host.Network }
+
+func (n primaryOnly) DialContext(ctx context.Context, network, _ string) (net.Conn, error) {
+	return n.Network.DialContext(ctx, network, "10.0.0.1:9")
+}
+
+func TestSecondaryAddressIsOwn(t *testing.T) {
+	h := simnet.New(1).Add("r1", "10.0.0.1", "10.0.0.2").Host()
+	h.Network = primaryOnly{h.Network}
+	for ip, want := range map[string]bool{"10.0.0.1": true, "10.0.0.2": true, "10.0.0.3": false} {
+		if got := IsOwn(h, netip.MustParseAddr(ip)); got != want {
 			t.Errorf("%s: %v, want %v", ip, got, want)
 		}
 	}
