@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
@@ -49,6 +50,11 @@ func (r *Replica) watchAddress(ctx context.Context) error {
 		lost := slices.DeleteFunc(slices.Clone(r.cfg.own), r.isOwn)
 		others := r.peerAddresses()
 		switch {
+		case r.cfg.OnPeerElsewhere != nil && r.stores.Space.Full() == nil && r.seesPeerElsewhere():
+			r.log.Warn("-broadcast-address is a loopback address, but a replica on another machine has appeared: " +
+				"restarting to advertise an address that it can reach")
+			r.cfg.OnPeerElsewhere()
+			r.membership.RequestRestart()
 		// A standalone replica keeps its connections, since no other replica needs its address.
 		case len(lost) == 0 || len(others) == 0:
 			r.cfg.Conditions.Clear(findings.Address, "")
@@ -65,6 +71,13 @@ func (r *Replica) watchAddress(ctx context.Context) error {
 }
 
 func (r *Replica) isOwn(ip netip.Addr) bool { return hostaddr.IsOwn(r.cfg.Host, ip) }
+
+// seesPeerElsewhere reports whether gossip lists a live replica on another machine.
+func (r *Replica) seesPeerElsewhere() bool {
+	return slices.ContainsFunc(r.members.All(), func(m gossip.Member) bool {
+		return m.Alive && m.ID != r.data.ID && !r.isOwn(gossipIP(m.Gossip))
+	})
+}
 
 // peerAddresses returns the gossip addresses of the replicas that this one knows or looks for.
 func (r *Replica) peerAddresses() []string {

@@ -29,6 +29,9 @@ type Network struct {
 	// Former carries over the result of Replica.OwnAddresses when a replica is reopened within one
 	// process.
 	Former []netip.Addr
+	// OnPeerElsewhere is set if the advertised addresses work only within this machine. When a replica
+	// on another machine appears, this one calls the function and asks to be reopened with others.
+	OnPeerElsewhere func()
 
 	// configured holds the advertised addresses as they were before findAddress filled them in.
 	configured advertised

@@ -1,6 +1,11 @@
 package config
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+)
 
 // checkUnit warns about a duration without a unit. A missing unit is not an error, because files
 // written for nsqlookupd or for earlier releases may contain such durations.
@@ -21,6 +26,19 @@ func (c *Config) warnAboutRisks(warn func(format string, args ...any)) {
 	if at, ok := c.given["inactive-producer-timeout"]; ok && c.InactiveTimeout < twoPings {
 		warn("%s: nsqds send a PING every 15 seconds, so with %v lookups will omit healthy nsqds: use 30s or more",
 			at, c.InactiveTimeout)
+	}
+	if slices.ContainsFunc(c.Join, func(address string) bool { return !hostaddr.IsLoopback(address) }) {
+		for _, a := range []struct{ name, address, effect string }{
+			{"broadcast-address", c.BroadcastAddress, "replicas on other machines are given another address, but " +
+				"nsqds there cannot fetch the channels of new topics from this replica"},
+			{"cluster-advertise-address", c.ClusterAdvertiseAddress, "replicas on other machines cannot reach it"},
+			{"gossip-advertise-address", c.GossipAdvertiseAddress, "replicas on other machines cannot reach it"},
+		} {
+			if c.Given(a.name) && hostaddr.IsLoopback(a.address) {
+				warn("%s: %s is a loopback address: %s: omit it, or set an address of this machine",
+					c.Place(a.name), a.address, a.effect)
+			}
+		}
 	}
 	if c.Security.RequiresClientCertificate() && !c.Given("tls-required") {
 		warn("%s: %s also closes plain HTTP. nsqd cannot present a certificate, so it will create new topics without "+

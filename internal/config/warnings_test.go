@@ -52,3 +52,18 @@ func TestUnknownCommand(t *testing.T) {
 			[]string{`unknown command "` + args[0] + `": the commands are config, healthcheck and recover`})
 	}
 }
+
+func TestLoopbackAddressForOtherMachines(t *testing.T) {
+	for line, want := range map[string]string{
+		"-join=a -broadcast-address=127.0.0.1":                 "-broadcast-address",
+		"-join=a -cluster-advertise-address=localhost:4162":    "-cluster-advertise-address",
+		"-join=127.0.0.1:5163 -broadcast-address=127.0.0.1":    "",
+		"-broadcast-address=127.0.0.1 -bootstrap-expect=1":     "",
+		"-join=a -gossip-advertise-address=[::1]:4163 -reader": "-gossip-advertise-address",
+	} {
+		c, err := Parse(strings.Fields(line), nil, io.Discard)
+		if got, _, _ := strings.Cut(strings.Join(c.Log.Warnings, ""), ":"); err != nil || got != want {
+			t.Errorf("%s: warnings %q, %v", line, c.Log.Warnings, err)
+		}
+	}
+}

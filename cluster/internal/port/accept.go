@@ -103,6 +103,10 @@ func (p *Port) admit(req request) error {
 	// The dialer is asking which replica listens here.
 	case req.target == "" && req.kind == kindProbe:
 		return nil
+	case req.target != me.ID && from.ID == me.ID && !isCopy:
+		return wrongTarget("connection is %s %.8s… (%s), but its address leads back to the dialer: if that replica "+
+			"is running, set its -cluster-advertise-address and -gossip-advertise-address to an address of its machine",
+			OtherReplicaText, req.target, req.hello.Seeks)
 	case req.target != me.ID:
 		return wrongTarget("connection is %s %.8s…, but this is %.8s…", OtherReplicaText, req.target, me.ID)
 	case me.Cluster != "" && from.Cluster != "" && me.Cluster != from.Cluster:

@@ -87,7 +87,7 @@ func TestMachine(t *testing.T) {
 			}
 		}
 		cancel()
-		if all := strings.Join(got, "\n"); c.want == "" && all != "" || !strings.HasPrefix(all, c.want) {
+		if all := strings.Join(got, "\n"); c.want == "" && all != "" || !strings.Contains("\n"+all, "\n"+c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

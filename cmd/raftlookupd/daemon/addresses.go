@@ -5,9 +5,11 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
@@ -36,6 +38,12 @@ func (d *Daemon) network() cluster.Network {
 		return n
 	}
 	broadcast := d.explicitAddress("broadcast-address", d.cfg.BroadcastAddress, d.presetHost())
+	if hostaddr.IsLoopback(broadcast) && d.hasPeersElsewhere() {
+		// nsqds are still told the loopback address, as nsqlookupd told them.
+		broadcast, n.Clients.Host = "", d.ownHost()
+	} else if hostaddr.IsLoopback(broadcast) {
+		n.OnPeerElsewhere = func() { d.metPeerElsewhere.Store(true) }
+	}
 	gossip := d.explicitAddress("gossip-advertise-address", d.cfg.GossipAdvertiseAddress, d.cfg.BroadcastAddress)
 	n.ClusterAdvertise = advertiseAddress(d.explicitAddress("cluster-advertise-address", d.cfg.ClusterAdvertiseAddress,
 		d.cfg.BroadcastAddress), d.clusterAddress, broadcast)
@@ -46,6 +54,13 @@ func (d *Daemon) network() cluster.Network {
 		Join:      d.cfg.Join,
 	}
 	return n
+}
+
+// hasPeersElsewhere reports whether the replica knows of, or looks for, replicas on other machines. It may
+// block on DNS.
+func (d *Daemon) hasPeersElsewhere() bool {
+	_, stored := datapath.Stored(d.cfg.DataPath)
+	return d.metPeerElsewhere.Load() || hostaddr.IsElsewhere(d.host, slices.Concat(stored, d.cfg.Join))
 }
 
 // currentMigration returns the state of the migration from nsqlookupd. That state is reused when

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -28,8 +29,11 @@ type listeners struct {
 	whyUnreachable string
 	// clusterAddress and gossipAddress are the listen addresses in effect. See chooseClusterAddresses.
 	clusterAddress, gossipAddress string
-	// warnedOfOpenPorts outlasts the restarts of the replica.
+
+	// These fields outlast the restarts of the replica.
 	warnedOfOpenPorts bool
+	// metPeerElsewhere is set by cluster.Network.OnPeerElsewhere.
+	metPeerElsewhere atomic.Bool
 }
 
 func (d *Daemon) listen() error {
@@ -58,7 +62,7 @@ func (d *Daemon) listen() error {
 }
 
 // close closes the listeners that are open.
-func (l listeners) close() error {
+func (l *listeners) close() error {
 	var errs []error
 	for _, made := range []net.Listener{l.tcpPort, l.httpPort, l.clusterPort} {
 		if made != nil {

@@ -1,0 +1,125 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+)
+
+// startNsqlookupd serves what a migration reads from an nsqlookupd with one topic, until stop is called.
+func (w *world) startNsqlookupd(r replica, port int) (stop func()) {
+	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"version":"1.3.0","topics":["orders"],"channels":[]}`)
+	})}
+	listener := w.listen(r.Machine, port)
+	go func() { _ = s.Serve(listener) }()
+	w.T.Cleanup(func() { _ = s.Close() })
+	return func() { _ = s.Close() }
+}
+
+func (w *world) awaitCopy(r replica) {
+	w.Await(r.Name()+" has the nsqlookupds' topic", func() error {
+		topics, err := r.Topics()
+		if !slices.Equal(topics, []string{"orders"}) {
+			return fmt.Errorf("topics %q, error %w", topics, err)
+		}
+		return nil
+	})
+}
+
+// hairpin is the network of a machine whose connections to an outer address come back to itself.
+type hairpin struct {
+	host.Network
+	outer, inner string
+}
+
+func (h hairpin) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if network == "tcp" {
+		address = strings.Replace(address, h.outer, h.inner, 1)
+	}
+	return h.Network.DialContext(ctx, network, address)
+}
+
+func TestFirstReplicaRecognizesItselfByItsID(t *testing.T) {
+	simulate(t, func(w *world) {
+		const outer = "198.51.100.1"
+		c := w.AddCluster("r", 3)
+		w.Net.SetName("r1", outer)
+		w.startNsqlookupd(c[1], 4161)
+		w.startNsqlookupd(c[2], 4161)
+		c[0].AlterHost = func(h *host.Host) { h.Network = hairpin{h.Network, outer, c[0].Machine.Addr().String()} }
+		w.Must(c[0].Start())
+		w.awaitLine(c[0], "finished copying", "1 of 1 topics")
+	})
+}
+
+func TestMigrationWithLoopbackBroadcastAddress(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.AddCluster("r", 3, "-broadcast-address=127.0.0.1")
+		stop := []func(){func() {}, w.startNsqlookupd(c[1], 4161), w.startNsqlookupd(c[2], 4161)}
+		for i, r := range c {
+			stop[i]()
+			w.start(r)
+			w.awaitCopy(r)
+		}
+		w.Await("the cluster is healthy", c.Healthy)
+		w.awaitStatus(c[0], "no address is loopback", advertisesNoLoopback)
+	})
+}
+
+func advertisesNoLoopback(s api.Status) bool {
+	return !slices.ContainsFunc(s.Members, func(m api.Member) bool {
+		a := m.Addresses
+		return slices.ContainsFunc([]string{a.TCP, a.HTTP, a.Cluster, a.Gossip}, hostaddr.IsLoopback)
+	})
+}
+
+// A replica without -join learns only when another one arrives that loopback will not do.
+func TestLoopbackBroadcastAddressLastsUntilAnotherMachineJoins(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne("-broadcast-address=127.0.0.1")
+		second := w.Install(r.Machine, append(secondPorts, "-join=r1", "-broadcast-address=127.0.0.1")...)
+		w.start(second)
+		w.awaitVoter(second, r)
+		for _, m := range w.status(r).Members {
+			if !hostaddr.IsLoopback(m.Addresses.Cluster) {
+				w.Errorf("on one machine, %s advertises %s", m.Name, m.Addresses.Cluster)
+			}
+		}
+		peer := w.startJoining("r2", "-broadcast-address=127.0.0.1")
+		w.awaitReady(peer, r, second)
+		w.awaitStatus(peer, "no address is loopback", advertisesNoLoopback)
+		w.awaitVoter(peer, r)
+		w.create(peer, "orders")
+	})
+}
+
+func TestAddressThatLeadsBackNamesTheFlag(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.startOne("-cluster-advertise-address=127.0.0.1")
+		w.awaitLine(w.startJoining("r2"), "leads back", "-cluster-advertise-address")
+	})
+}
+
+func TestMigrationNamesTheAddressesThatItTried(t *testing.T) {
+	for name, port := range map[string]int{"one on another port": 4161, "both on other ports": 5161} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.AddCluster("r", 3)
+				w.startNsqlookupd(c[1], port)
+				w.startNsqlookupd(c[2], 6161)
+				w.Must(c[0].Start())
+				w.awaitWaitingFor(c[0], "r3:4161", "same HTTP port", "migrating.md#move-to-other-machines-or-ports")
+			})
+		})
+	}
+}
