@@ -16,6 +16,9 @@ const (
 	anyQuotes         = `"'` + typographicQuotes
 )
 
+// trailingComment matches a comment, which systemd and Docker pass on as part of the value.
+var trailingComment = regexp.MustCompile(`[ \t]+#.*`)
+
 // cleanValue strips the quotes and surrounding whitespace that were not meant to be part of a
 // value. It rejects unexpanded shell syntax, and a secret that was passed in place of its file's
 // path.
@@ -27,6 +30,10 @@ func (p *parser) cleanValue(o option, text string, at place) (string, error) {
 		if _, err := os.Lstat(text); err == nil {
 			return text, nil // An existing path is used as it is.
 		}
+	}
+	if _, list := o.field.(listField); list && trailingComment.MatchString(text) {
+		text = trailingComment.ReplaceAllString(text, "")
+		p.warn("%s: ignoring the comment after the value: put it on a line of its own", at)
 	}
 	inner := strings.TrimSpace(text)
 	if n := len(inner); n > 1 && (inner[0] == '"' || inner[0] == '\'') && inner[0] == inner[n-1] {

@@ -49,6 +49,7 @@ func TestValuesAreCleanedOrRejected(t *testing.T) {
 		{"join", "[fe80::1],[::1]", `["[fe80::1]", "[::1]"]`},
 		{"join", "http://a:4163", "write a:4163"},
 		{"join", "“a”,‘b’", `["a", "b"]`},
+		{"join", "a,b # the old ones", `["a", "b"]`},
 		{"join", "„a,b“", `["a", "b"]`},
 		{"broadcast-address", "“lookup1”", `"lookup1"`},
 		{"broadcast-address", `"lookup1”`, `"lookup1"`},
