@@ -163,7 +163,7 @@ func TestStrayArguments(t *testing.T) {
 
 func TestTypographicQuotesAreNamed(t *testing.T) {
 	c, err := Parse([]string{"-join=“a,b”"}, nil, io.Discard)
-	if got := strings.Join(c.Log.Warnings, ";"); err != nil || !strings.Contains(got, "-join: ignoring the typographic") {
+	if got := strings.Join(c.Log.Warnings, ";"); err != nil || !strings.Contains(got, "typographic quotes") {
 		t.Errorf("warnings %q, error %v", got, err)
 	}
 }

@@ -159,7 +159,10 @@ func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort, own strin
 	if get(ctx, client, address, "/cluster/status", statusTimeout, &status) != nil {
 		return "", false
 	}
-	return status.ClusterID, status.ClusterID != own && slices.ContainsFunc(status.Replaces, func(a netip.AddrPort) bool {
+	if status.ClusterID == own {
+		return own, false
+	}
+	return status.ClusterID, slices.ContainsFunc(status.Replaces, func(a netip.AddrPort) bool {
 		return int(a.Port()) == f.Port && (f.listensAt(a.Addr()) || f.programAt(ctx, client, a) == self)
 	})
 }

@@ -16,6 +16,7 @@ func TestChoose(t *testing.T) {
 	free := func(path string) Place { return Place{Path: path, Writable: true} }
 	old := func(path string) Place { return Place{Path: path, Writable: true, Exists: true} }
 	used := func(path string) Place { return Place{Path: path, Writable: true, Exists: true, InUse: true} }
+	full := Place{Path: here, Writable: true, Full: true}
 	shut := func(path string) Place { return Place{Path: path} }
 	for name, c := range map[string]struct {
 		places          Places
@@ -31,7 +32,7 @@ func TestChoose(t *testing.T) {
 		"a unit of root":              {Places{free(root), Place{}, free(system)}, system, system},
 		"a unit of another user":      {Places{shut(root), Place{}, shut(system)}, "", root},
 		"its StateDirectory is shut":  {Places{shut(root), shut(state), old(system)}, system, system},
-		"a full disk":                 {Places{Place{Path: here, Writable: true, Full: true}, Place{}, free(system)}, "", here},
+		"a full disk":                 {Places{full, Place{}, free(system)}, "", here},
 		"a second one in a directory": {Places{used(here), Place{}, free(system)}, "", here},
 		"a second one as a service":   {Places{free(root), Place{}, used(system)}, "", system},
 		"a second one with its state": {Places{free(here), used(state), free(system)}, "", state},
