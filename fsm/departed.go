@@ -43,36 +43,3 @@ const detailsKind history.Kind = 255
 func usualDetails(p history.Producer) history.NsqdDetails {
 	return history.NsqdDetails{Hostname: p.Address, HTTPPort: p.Port + 1}
 }
-
-// withDetails returns the records as a snapshot stores them.
-func withDetails(records []history.Record) []history.Record {
-	stored := make([]history.Record, 0, len(records))
-	for _, r := range records {
-		stored = append(stored, r)
-		if r.Departure() && r.Nsqd != usualDetails(r.Producer) {
-			stored = append(stored, history.Record{
-				Index:    r.Index,
-				Time:     r.Time,
-				Kind:     detailsKind,
-				Producer: history.Producer{Address: r.Nsqd.Hostname, Port: r.Nsqd.HTTPPort},
-			})
-		}
-	}
-	return stored
-}
-
-// foldDetails reverses withDetails. It reuses the memory of its argument.
-func foldDetails(stored []history.Record) []history.Record {
-	records := stored[:0]
-	for _, r := range stored {
-		if r.Departure() {
-			r.Nsqd = usualDetails(r.Producer)
-		}
-		if r.Kind != detailsKind {
-			records = append(records, r)
-		} else if last := len(records) - 1; last >= 0 && records[last].Departure() {
-			records[last].Nsqd = history.NsqdDetails{Hostname: r.Producer.Address, HTTPPort: r.Producer.Port}
-		}
-	}
-	return records
-}

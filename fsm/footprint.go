@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/raftlookupd/raftlookupd/internal/history"
+
 // These are the approximate sizes in memory of the registry's elements, in bytes, if every name has
 // the maximum length. TestFootprint compares them with the heap.
 const (
@@ -16,4 +18,23 @@ func (h *Head) Footprint() int64 {
 	c := h.counts
 	return int64(c.Topics)*TopicBytes + int64(c.Channels)*ChannelBytes +
 		int64(c.Sessions+c.Orphans)*sessionBytes + h.holderBytes
+}
+
+// HistoryBytes estimates the memory that the history occupies, without the names that deletions removed.
+func (r *Registry) HistoryBytes() int64 { return int64(r.notes.log.Bytes()) }
+
+// SetBudget makes the names that deletions removed yield to the registry, so that both fit in the given
+// bytes. It affects only what LastRemoval knows, so replicas with different budgets still agree.
+func (r *Registry) SetBudget(bytes int64) { r.budget.Store(bytes) }
+
+// roomForRemoved returns how many bytes of removed names to keep beside the given registry. A third of the
+// budget holds all the names of a full registry. The minimum lets even a full registry undo
+// small deletions.
+func (r *Registry) roomForRemoved(h *Head) int {
+	budget := r.budget.Load()
+	if budget == 0 {
+		return history.MaxRemovedBytes
+	}
+	free := budget - h.Footprint() - r.HistoryBytes()
+	return int(min(max(free, budget/16), budget/3, history.MaxRemovedBytes))
 }

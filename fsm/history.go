@@ -3,6 +3,8 @@ package fsm
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
+	"iter"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -174,13 +176,38 @@ func (s *State) producerNamed(name string) string {
 	return name
 }
 
+// storedRecords yields the records as a snapshot stores them, each followed by its extra records.
+func storedRecords(records []history.Record) iter.Seq[*history.Record] {
+	return func(yield func(*history.Record) bool) {
+		var extra history.Record
+		for i := range records {
+			r := &records[i]
+			more := yield(r)
+			if more && r.Departure() && r.Nsqd != usualDetails(r.Producer) {
+				details := history.Producer{Address: r.Nsqd.Hostname, Port: r.Nsqd.HTTPPort}
+				extra = history.Record{Index: r.Index, Time: r.Time, Kind: detailsKind, Producer: details}
+				more = yield(&extra)
+			}
+			for rest := r.Removed; more && rest != ""; rest = rest[len(extra.Topic):] {
+				extra = history.Record{Index: r.Index, Time: r.Time, Kind: removedKind, Topic: rest[:min(len(rest), maxID)]}
+				more = yield(&extra)
+			}
+			if !more {
+				return
+			}
+		}
+	}
+}
+
 // appendRecords encodes the history for a snapshot. The encoding includes a checksum, because the
 // fingerprint does not cover the history.
 func appendRecords(b []byte, records []history.Record) []byte {
-	records = withDetails(withRemoved(records))
-	b = binary.AppendUvarint(b, uint64(len(records)))
-	for i := range records {
-		r := &records[i]
+	var count uint64
+	for range storedRecords(records) {
+		count++
+	}
+	b = binary.AppendUvarint(b, count)
+	for r := range storedRecords(records) {
 		//nolint:forbidigo // The time is only displayed.
 		b = binary.AppendVarint(binary.AppendUvarint(b, r.Index), r.Time.UnixMilli())
 		b = appendBool(append(b, byte(r.Kind)), r.Unlisted)
@@ -192,14 +219,21 @@ func appendRecords(b []byte, records []history.Record) []byte {
 	return appendCRC(b, 0)
 }
 
-// records decodes the rest of the input as a history.
-func (d *decoder) records() ([]history.Record, error) {
+// records decodes the rest of the input as a history, with at most maxRemoved bytes of removed names. The
+// snapshot may come from a replica with much more memory, so the other names are never copied.
+func (d *decoder) records(maxRemoved int) ([]history.Record, error) {
 	end := max(0, len(d.rest)-crcLength)
-	if sum := appendCRC([]byte(d.rest[:end]), 0); string(sum) != d.rest {
+	var sum uint32
+	chunk := make([]byte, min(end, frameChunk))
+	for at := 0; at < end; at += len(chunk) {
+		sum = crc32.Update(sum, castagnoli, chunk[:copy(chunk, d.rest[at:end])])
+	}
+	if string(binary.BigEndian.AppendUint32(nil, sum)) != d.rest[end:] {
 		return nil, fmt.Errorf("%w: checksum of the history does not match", errMalformed)
 	}
 	d.rest = d.rest[:end]
 	records := []history.Record{}
+	removed := make(map[int][]string)
 	for n := d.number(); n > 0 && !d.failed; n-- {
 		r := history.Record{
 			Index:    d.number(),
@@ -210,9 +244,23 @@ func (d *decoder) records() ([]history.Record, error) {
 		}
 		r.Producer.Address = keep(r.Producer.Address)
 		for _, text := range []*string{&r.Topic, &r.Channel, &r.Replica, &r.Address, &r.Caller} {
-			*text = keep(d.readString(maxID))
+			if *text = d.readString(maxID); r.Kind != removedKind {
+				*text = keep(*text)
+			}
 		}
-		records = append(records, r)
+		if r.Departure() {
+			r.Nsqd = usualDetails(r.Producer)
+		}
+		switch last := len(records) - 1; {
+		case r.Kind != removedKind && r.Kind != detailsKind:
+			records = append(records, r)
+		case last < 0:
+		case r.Kind == detailsKind && records[last].Departure():
+			records[last].Nsqd = history.NsqdDetails{Hostname: r.Producer.Address, HTTPPort: r.Producer.Port}
+		case r.Kind == removedKind && records[last].Deletion():
+			removed[last] = append(removed[last], r.Topic)
+		}
 	}
-	return foldRemoved(foldDetails(records)), nil
+	joinRemoved(records, removed, maxRemoved)
+	return records, nil
 }

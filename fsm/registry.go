@@ -30,6 +30,8 @@ type Registry struct {
 	// The modified ring holds the names of recently modified topics.
 	modified ring[string]
 	watchers watchers
+	// budget is the argument of SetBudget, or 0.
+	budget atomic.Int64
 
 	// mu guards the fields below. It is held while an entry is applied or a State is built.
 	mu sync.Mutex
@@ -274,6 +276,7 @@ func (r *Registry) publish() {
 	r.fingerprints.add(r.index, r.sum)
 	r.modified.add(r.index, r.touchedTopics...)
 	h := r.newHead()
+	r.notes.log.TrimRemoved(r.roomForRemoved(h))
 	if r.eagerBuilds.Load() > 0 {
 		r.eagerBuilds.Add(-1)
 		// Publish the State before the head, so that readers never have to wait for it.

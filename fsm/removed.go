@@ -75,7 +75,7 @@ type RemovedName struct {
 // deletions after that index are ignored.
 func (s *State) LastRemoval(name Name, upTo uint64) (Removal, bool) {
 	for _, r := range slices.Backward(s.History(history.Filter{Topic: name.Topic})) {
-		if (r.Kind != history.TopicDeleted && r.Kind != history.ChannelDeleted) || (upTo > 0 && r.Index > upTo) {
+		if !r.Deletion() || (upTo > 0 && r.Index > upTo) {
 			continue
 		}
 		exact := name == Name{r.Topic, r.Channel}
@@ -127,33 +127,19 @@ func durable(names []RemovedName) []RemovedName {
 // field of the record before them. Releases that do not know this kind skip the extra records.
 const removedKind history.Kind = 254
 
-// withRemoved returns the records as a snapshot stores them.
-func withRemoved(records []history.Record) []history.Record {
-	stored := make([]history.Record, 0, len(records))
-	for _, r := range records {
-		stored = append(stored, r)
-		for rest := r.Removed; rest != ""; {
-			n := min(len(rest), maxID)
-			stored = append(stored, history.Record{Index: r.Index, Time: r.Time, Kind: removedKind, Topic: rest[:n]})
-			rest = rest[n:]
+// joinRemoved sets the Removed field of the newest records from their parts, up to a total of limit bytes.
+func joinRemoved(records []history.Record, parts map[int][]string, limit int) {
+	for i := range slices.Backward(records) {
+		var size int
+		for _, part := range parts[i] {
+			size += len(part)
+		}
+		if limit -= size; limit < 0 {
+			return
+		}
+		records[i].Removed = strings.Join(parts[i], "")
+		if len(parts[i]) == 1 { // Join has not copied it out of the frame.
+			records[i].Removed = keep(parts[i][0])
 		}
 	}
-	return stored
-}
-
-// foldRemoved reverses withRemoved. It reuses the memory of its argument.
-func foldRemoved(stored []history.Record) []history.Record {
-	records := stored[:0]
-	for len(stored) > 0 {
-		r := stored[0]
-		var parts []string
-		for stored = stored[1:]; len(stored) > 0 && stored[0].Kind == removedKind; stored = stored[1:] {
-			parts = append(parts, stored[0].Topic)
-		}
-		if r.Kind == history.TopicDeleted || r.Kind == history.ChannelDeleted {
-			r.Removed = strings.Join(parts, "")
-		}
-		records = append(records, r)
-	}
-	return records
 }

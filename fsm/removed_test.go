@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -85,6 +87,49 @@ func TestRemovedNamesSurviveASnapshotInPieces(t *testing.T) {
 	}
 	if removal, _ := l.r.State().LastRemoval(Name{Topic: "t"}, 0); len(removal.Names) != 201 {
 		t.Errorf("%d names, want the topic and 200 channels", len(removal.Names))
+	}
+}
+
+// A budget bounds the removed names, also those in a larger replica's snapshot, and changes nothing else.
+func TestRemovedNamesFitTheBudget(t *testing.T) {
+	const budget, rounds = 3 << 20, 40
+	large, small := newTape(t), newTape(t)
+	small.r.SetBudget(budget)
+	for _, l := range []*tape{large, small} {
+		l.decide(RaiseFormat(2))
+		a := l.journal("a")
+		for round := range rounds {
+			var changes []Change
+			for i := range 1000 {
+				changes = append(changes, CreateChannel(fmt.Sprintf("%032d%032d", round, i), strings.Repeat("c", 64)))
+			}
+			a.send(append(changes, DeleteTopic(AllTopics))...)
+		}
+	}
+	data := snapshot(t, large.r.State())
+	follower := New()
+	follower.SetBudget(budget)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	if err := follower.Restore(bytes.NewReader(data)); err != nil {
+		t.Fatal(err)
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 3*uint64(len(data)) {
+		t.Errorf("restoring %d bytes has allocated %d", len(data), allocated)
+	}
+	for name, r := range map[string]*Registry{"applied": small.r, "restored": follower} {
+		kept := 0
+		for _, record := range r.State().History(history.Filter{}) {
+			kept += len(record.Removed)
+		}
+		last, _ := r.State().LastRemoval(Name{Topic: AllTopics}, 0)
+		if kept > budget/3 || last.Partial || len(last.Names) != 2000 {
+			t.Errorf("%s: %d bytes of names are kept, and %d names of the last deletion", name, kept, len(last.Names))
+		}
+		if r.Head().Fingerprint() != large.r.Head().Fingerprint() {
+			t.Errorf("%s: the fingerprint depends on the budget", name)
+		}
 	}
 }
 

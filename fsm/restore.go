@@ -2,12 +2,12 @@ package fsm
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
@@ -16,7 +16,8 @@ import (
 // snapshot first, so the registry is unchanged after an error. The error is ErrTooNew, ErrCorrupt
 // or an error from src.
 func (r *Registry) Restore(src io.Reader) error {
-	b := &builder{r: newRegistry(), frames: frameReader{r: bufio.NewReaderSize(src, 64<<10)}}
+	b := &builder{r: newRegistry(), frames: frameReader{r: bufio.NewReaderSize(src, frameChunk)}}
+	b.r.SetBudget(r.budget.Load())
 	h, err := b.build()
 	if errors.Is(err, errMalformed) {
 		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -124,7 +125,7 @@ func (b *builder) history(d *decoder) (err error) {
 	if b.records != nil {
 		return fmt.Errorf("%w: two histories", errMalformed)
 	}
-	b.records, err = d.records()
+	b.records, err = d.records(b.r.roomForRemoved(b.r.newHead()))
 	return err
 }
 
@@ -294,14 +295,17 @@ func (b *builder) tombstones(t *topic, d *decoder) error {
 	return nil
 }
 
-// frameReader reads frames. Its buffer grows with the data that actually arrives, so a forged
-// length cannot force a large allocation.
-type frameReader struct {
-	r   *bufio.Reader
-	buf bytes.Buffer
-}
+// frameReader reads frames.
+type frameReader struct{ r *bufio.Reader }
 
-const maxFrame = 1 << 30
+const (
+	maxFrame = 1 << 30
+	// frameChunk is the size of a frameReader's buffer.
+	frameChunk = 64 << 10
+	// maxFrameAhead bounds the allocation that a forged length can cause, once the first chunk has arrived.
+	// Up to this size, which covers the largest history, a frame is read without a second copy.
+	maxFrameAhead = 32 << 20
+)
 
 func (f *frameReader) next() (*decoder, error) {
 	head, err := f.r.Peek(binary.MaxVarintLen64) // Peek returns fewer bytes near the end of the input.
@@ -314,11 +318,19 @@ func (f *frameReader) next() (*decoder, error) {
 	}
 	// Discard cannot fail after Peek.
 	_, _ = f.r.Discard(size)
-	f.buf.Reset()
-	if _, err := io.CopyN(&f.buf, f.r, int64(n)); err != nil {
-		return nil, truncated(err)
+	var frame strings.Builder
+	for frame.Len() < int(n) {
+		chunk, err := f.r.Peek(min(int(n)-frame.Len(), frameChunk))
+		if err != nil {
+			return nil, truncated(err)
+		}
+		if frame.Len() == 0 {
+			frame.Grow(min(int(n), maxFrameAhead))
+		}
+		frame.Write(chunk)
+		_, _ = f.r.Discard(len(chunk))
 	}
-	return &decoder{rest: f.buf.String()}, nil
+	return &decoder{rest: frame.String()}, nil
 }
 
 // truncated converts an unexpected EOF to errMalformed and passes other errors through.

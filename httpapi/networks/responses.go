@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // Response is a response body as one client sees it.
@@ -83,7 +84,7 @@ func encode(value any) Response {
 
 // maxCacheBytes bounds the total size of the cached responses and of the original bodies that the
 // cache keys point to.
-const maxCacheBytes = 32 << 20
+var maxCacheBytes = platform.MemoryShare(32<<20, 16)
 
 // cache stores rewritten responses, because many clients share the same view.
 type cache struct {

@@ -6,7 +6,7 @@
 // what happens by itself, each of the two has that limit. Thousands of reconnecting nsqds or
 // expiring channels therefore do not evict the record of who deleted a topic. A full Log uses up to
 // 5 MiB with typical names and 38 MiB in the worst case, plus up to 16 MiB for the names that
-// deletions removed.
+// deletions removed. A replica with little memory keeps fewer of those names.
 //
 // The package starts no goroutines and does not read the clock.
 package history

@@ -63,6 +63,9 @@ type NsqdDetails struct {
 // Departure reports whether the record is about the end of an nsqd's session.
 func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind == NsqdExpired }
 
+// Deletion reports whether the record is about the deletion of a topic or channel.
+func (r *Record) Deletion() bool { return r.Kind == TopicDeleted || r.Kind == ChannelDeleted }
+
 // routine reports whether the record is a by-product of normal traffic, although its kind also
 // records what operators do.
 func (r *Record) routine() bool {
@@ -78,6 +81,13 @@ func (r *Record) routine() bool {
 	default:
 		return false
 	}
+}
+
+// size estimates the memory that a record occupies in a Log, without the Removed field.
+func (r *Record) size() int {
+	const fixed = 208
+	return fixed + len(r.Topic) + len(r.Channel) + len(r.Producer.Address) + len(r.Address) + len(r.Caller) +
+		len(r.Nsqd.Hostname)
 }
 
 // Node returns broadcast_address:http_port of the nsqd in a departure record.
@@ -124,6 +134,8 @@ type Log struct {
 	lastSequence uint64
 	// removedBytes is the total length of Record.Removed.
 	removedBytes int
+	// recordBytes is the total size of the records without that field.
+	recordBytes int
 }
 
 // ring holds the most recent records of one kind.
@@ -159,6 +171,7 @@ func (l *Log) Replace(records []Record) {
 	l.routine = [len(names)]ring{}
 	l.lastSequence = 0
 	l.removedBytes = 0
+	l.recordBytes = 0
 	for i := range records {
 		l.add(&records[i])
 	}
@@ -182,12 +195,21 @@ func (l *Log) add(r *Record) {
 	if len(of.records) < Kept {
 		of.records = append(of.records, numbered{*r, l.lastSequence})
 	} else {
+		l.recordBytes -= of.records[of.oldestPosition].size()
 		l.removedBytes -= len(of.records[of.oldestPosition].Removed)
 		of.records[of.oldestPosition] = numbered{*r, l.lastSequence}
 		of.oldestPosition = (of.oldestPosition + 1) % Kept
 	}
 	l.removedBytes += len(r.Removed)
-	l.trimRemoved()
+	l.recordBytes += r.size()
+	l.trimRemoved(MaxRemovedBytes)
+}
+
+// Bytes estimates the memory that the records occupy, without their Removed fields.
+func (l *Log) Bytes() int {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.recordBytes
 }
 
 // Filter selects records. A zero field matches everything.

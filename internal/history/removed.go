@@ -9,9 +9,15 @@ import (
 // topics with a few channels each.
 const MaxRemovedBytes = 16 << 20
 
-// trimRemoved clears Record.Removed in the oldest records until the rest fits MaxRemovedBytes.
-func (l *Log) trimRemoved() {
-	if l.removedBytes <= MaxRemovedBytes {
+// TrimRemoved clears Record.Removed in the oldest records until the rest fits in the given bytes.
+func (l *Log) TrimRemoved(limit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.trimRemoved(limit)
+}
+
+func (l *Log) trimRemoved(limit int) {
+	if l.removedBytes <= limit {
 		return
 	}
 	var deletions []*numbered
@@ -20,7 +26,7 @@ func (l *Log) trimRemoved() {
 	}
 	slices.SortFunc(deletions, func(a, b *numbered) int { return cmp.Compare(a.number, b.number) })
 	for _, r := range deletions {
-		if l.removedBytes <= MaxRemovedBytes {
+		if l.removedBytes <= limit {
 			return
 		}
 		l.removedBytes -= len(r.Removed)

@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 const (
@@ -24,11 +25,12 @@ const (
 	MaxChangeBytes = 64 << 10
 	// maxHeaderBytes is the space that an entry needs in addition to its changes.
 	maxHeaderBytes = 128
-	// maxQueuedBytes bounds the size of the queue. When the queue is full, new changes are rejected
-	// with ErrOverloaded. Session ends are always accepted, because there is at most one per
-	// connection.
-	maxQueuedBytes = 64 << 20
 )
+
+// maxQueuedBytes bounds the size of the queue. When the queue is full, new changes are rejected
+// with ErrOverloaded. Session ends are always accepted, because there is at most one per
+// connection.
+var maxQueuedBytes = max(4<<20, platform.MemoryShare(64<<20, 8))
 
 // Journal is the queue of this replica's changes, numbered consecutively from 1. A change leaves
 // the queue when the local registry has applied it. A Journal is safe for concurrent use, and only

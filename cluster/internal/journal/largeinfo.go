@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
-const (
-	// largeInfo is the size in bytes at which an IDENTIFY counts as large. A real nsqd sends about
-	// 200 bytes.
-	largeInfo = 4 << 10
-	// maxLargeInfos bounds the total size of the large IDENTIFYs that this replica has accepted.
-	maxLargeInfos = 32 << 20
-)
+// largeInfo is the size in bytes at which an IDENTIFY counts as large. A real nsqd sends about
+// 200 bytes.
+const largeInfo = 4 << 10
+
+// maxLargeInfos bounds the total size of the large IDENTIFYs that this replica has accepted.
+var maxLargeInfos = platform.MemoryShare(32<<20, 32)
 
 // infoBudget bounds the memory used by large IDENTIFYs. For compatibility with nsqlookupd we accept
 // up to 64 KiB each, but every replica keeps that data in memory and in its snapshots for as long

@@ -2,10 +2,10 @@ package journal
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// clientShare limits each client to 1/64 of the journal's free space, which is about 1 MiB when the
+// clientShare limits each client to a part of the journal's free space, which is about 1 MiB when the
 // journal is empty. Shares shrink as the journal fills, so greedy clients always leave room for
 // others.
-const clientShare = 64
+var clientShare = maxQueuedBytes >> 20
 
 // shareOf returns the counter of queued bytes for the client that requested a change. Each session
 // is one client, and all HTTP requests together count as one more. Changes that no client

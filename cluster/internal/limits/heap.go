@@ -75,15 +75,17 @@ func newMemoryWatch(memory Memory, heap Heap) *memoryWatch {
 }
 
 // measure updates the budget if the heap has been measured anew. It does not block.
-func (w *memoryWatch) measure(registry *fsm.Head) {
+func (w *memoryWatch) measure(registry *fsm.Registry) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if live := w.heap.Live(); live != w.live {
 		w.live = live
 		free := w.memory.budget + idleHeapBytes - live
-		w.allowed = [2]int64{registry.Footprint() + free, w.allowed[0]}
+		w.allowed = [2]int64{registry.Head().Footprint() + free, w.allowed[0]}
 	}
-	w.budget.Store(max(w.memory.budget, w.allowed[0], w.allowed[1]))
+	// An operator cannot shorten the history, so it never takes the whole budget.
+	estimated := w.memory.budget - min(registry.HistoryBytes(), w.memory.budget/2)
+	w.budget.Store(max(estimated, w.allowed[0], w.allowed[1]))
 }
 
 // refresh has the heap measured, at most once per refreshInterval.

@@ -81,6 +81,7 @@ type Limiter struct {
 // New returns a Limiter. The caller must call Observe after each applied entry, call Run, and route
 // GrantsPath to ServeGrants.
 func New(cfg Config) *Limiter {
+	cfg.Registry.SetBudget(cfg.Max.Budget())
 	return &Limiter{
 		Config: cfg,
 		memory: newMemoryWatch(cfg.Max.Memory, cmp.Or[Heap](cfg.Heap, processHeap{})),
@@ -108,7 +109,7 @@ func (l *Limiter) Observe() {
 // which the budget has already left room, so the budget from before the outage stays in force.
 func (l *Limiter) measure() {
 	if !l.Journal.Withholds() || l.Journal.Applied.Load() == 0 {
-		l.memory.measure(l.Registry.Head())
+		l.memory.measure(l.Registry)
 	}
 }
 

@@ -13,6 +13,10 @@ import (
 // is no limit or no cgroup support.
 func MemoryLimit() int64 { return memoryLimit(os.DirFS("/")) }
 
+// MemoryShare returns the bound for a cache or queue: most bytes, or one in every n bytes of the memory limit
+// if that is less.
+func MemoryShare(most, n int) int { return int(min(int64(most), MemoryLimit()/int64(n))) }
+
 // memoryLimit reads the limits of both cgroup v1 and v2 from the file system at root.
 func memoryLimit(root fs.FS) int64 {
 	const mounted = "sys/fs/cgroup"
