@@ -8,16 +8,24 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/backup"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
-// Backup returns the index of the registry's newest state, and a function that writes that state in
+// Backup returns a header for the registry's newest state, and a function that writes that state in
 // the format defined by the snapfile package. The function may be called later and more than once,
-// and blocks only on its writer. Backup itself blocks and fails under the same conditions as Read.
-func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error) {
-	state, err := r.Read(ctx, "")
+// and blocks only on its writer. Backup waits up to a second for the leader to confirm that the state
+// is current. Failing that, it marks the file as unconfirmed, because this copy may be the last one.
+func (r *Replica) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) error, error) {
+	currentAt := time.Now()
+	state, err := r.ReadFresh(ctx, consistency.Linearizable, "")
+	unconfirmed := err != nil
+	if unconfirmed {
+		currentAt = r.FreshAsOf()
+		state, err = r.Read(ctx, "")
+	}
 	if err != nil {
-		return 0, nil, err
+		return snapfile.Header{}, nil, err
 	}
 	counts := state.Counts()
 	h := snapfile.Header{
@@ -31,8 +39,10 @@ func (r *Replica) Backup(ctx context.Context) (index uint64, write func(io.Write
 		Channels:    counts.Channels,
 		Producers:   counts.Producers,
 		Sessions:    counts.Sessions,
+		Unconfirmed: unconfirmed,
+		CurrentAt:   currentAt.UTC().Truncate(time.Second),
 	}
-	return state.Index(), func(w io.Writer) error { return backup.Write(w, h, state) }, nil
+	return h, func(w io.Writer) error { return backup.Write(w, h, state) }, nil
 }
 
 // RestoreBackup replaces the registry's topics and channels with the ones in a file that Backup wrote.

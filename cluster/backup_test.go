@@ -19,7 +19,8 @@ import (
 // takeBackup returns a backup of a replica's registry.
 func takeBackup(t testing.TB, r *Replica) []byte {
 	t.Helper()
-	index, write, err := r.Backup(t.Context())
+	described, write, err := r.Backup(t.Context())
+	index := described.Index
 	if err != nil {
 		t.Fatal(err)
 	}

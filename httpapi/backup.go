@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
 const (
@@ -29,9 +30,9 @@ const (
 
 // Backups saves and restores the whole registry.
 type Backups interface {
-	// Backup returns the registry's index and a function that writes the registry as of that index.
-	// Backup blocks for at most 250 ms, and the returned function blocks only on its writer.
-	Backup(ctx context.Context) (index uint64, write func(io.Writer) error, err error)
+	// Backup returns a description of the registry and a function that writes that registry.
+	// Backup blocks for under 2 s, and the returned function blocks only on its writer.
+	Backup(ctx context.Context) (snapfile.Header, func(io.Writer) error, error)
 	// RestoreBackup restores the topics and channels in a backup. The method reads the whole body
 	// before it changes anything, and wraps any read error. The call blocks until the restore is
 	// complete or ctx is canceled. The history attributes the changes to the given requester.
@@ -43,13 +44,17 @@ type Backups interface {
 }
 
 func (s *Server) snapshot(w http.ResponseWriter, r *http.Request, _ query) response {
-	index, write, err := s.cfg.Replica.Backup(r.Context())
+	file, write, err := s.cfg.Replica.Backup(r.Context())
 	if err != nil {
 		return s.adminResponse(w, r, "", err, nil)
 	}
+	s.lastSnapshotStale.Store(file.Unconfirmed)
 	h := w.Header()
+	if file.Unconfirmed {
+		h.Set(headerUnconfirmed, "true")
+	}
 	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="raftlookupd-%d.snapshot"`, index))
+	h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="raftlookupd-%d.snapshot"`, file.Index))
 	if err := write(chunkWriter{s, w}); err != nil {
 		s.log.Warn("HTTP: failed to send a snapshot", "to", r.RemoteAddr, "error", err)
 		// Set a deadline in the past, so that net/http cannot write the final chunk of the body.
@@ -60,9 +65,9 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request, _ query) respo
 }
 
 // snapshotSaved records a backup. A download does not count as one, because the client may fail to
-// store it.
+// store it. Nor does an unconfirmed snapshot, which curl and lookupctl 0.5.0 report like any other.
 func (s *Server) snapshotSaved(w http.ResponseWriter, r *http.Request, _ query) response {
-	if s.cfg.OnSnapshotSaved != nil {
+	if s.cfg.OnSnapshotSaved != nil && !s.lastSnapshotStale.Load() {
 		s.cfg.OnSnapshotSaved()
 	}
 	return s.adminResponse(w, r, "", nil, map[string]string{"message": "RECORDED"})

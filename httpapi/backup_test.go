@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -33,8 +34,8 @@ type fakeBackups struct {
 
 func newFakeBackups() *fakeBackups { return &fakeBackups{got: make(chan string, 10)} }
 
-func (f *fakeBackups) Backup(context.Context) (uint64, func(io.Writer) error, error) {
-	return 42, func(w io.Writer) error {
+func (f *fakeBackups) Backup(context.Context) (snapfile.Header, func(io.Writer) error, error) {
+	return snapfile.Header{Index: 42}, func(w io.Writer) error {
 		if n, err := io.WriteString(w, f.text); err != nil || n != len(f.text) {
 			return errors.Join(err, fmt.Errorf("wrote %d of %d", n, len(f.text)))
 		}

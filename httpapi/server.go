@@ -24,6 +24,9 @@ var ErrStuck = errors.New("HTTP handlers did not stop")
 
 // Server serves the HTTP API. Create one with New.
 type Server struct {
+	// lastSnapshotStale is set if the last snapshot that this replica sent was unconfirmed.
+	lastSnapshotStale atomic.Bool
+
 	// Networks determines the addresses at which each client sees nsqds. To use a networks file,
 	// set it before calling Serve.
 	Networks *networks.File

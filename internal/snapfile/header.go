@@ -46,6 +46,12 @@ type Header struct {
 	Producers int    `json:"producers"`
 	// Sessions is the number of sessions, excluding orphaned ones.
 	Sessions int `json:"sessions"`
+	// Unconfirmed is set if no leader confirmed that the registry holds everything committed before
+	// TakenAt. Releases before 0.6.0 never set it.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// CurrentAt is when the registry was last known to be current. It is zero if that is unknown, as it
+	// is before 0.6.0.
+	CurrentAt time.Time `json:"current_at,omitzero"`
 }
 
 // encode returns the first two lines of the file.

@@ -28,6 +28,7 @@ func TestBackupHeader(t *testing.T) {
 			Index:       s.Registry.Index,
 			Fingerprint: s.Registry.Fingerprint,
 			TakenAt:     h.TakenAt,
+			CurrentAt:   h.TakenAt,
 			TakenBy:     "r1",
 			Version:     s.Version,
 			Topics:      s.Registry.Topics,

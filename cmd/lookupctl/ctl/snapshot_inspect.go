@@ -41,6 +41,9 @@ func (p *program) inspect(_ context.Context, args []string) error {
 		pg.fact("Taken", plain, "%s, %s ago, by %s (version %s)",
 			h.TakenAt.Format(time.RFC3339), humanDuration(p.clock().Sub(h.TakenAt)), orDash(h.TakenBy),
 			orDash(h.Version))
+		if h.Unconfirmed {
+			pg.fact("Stale", bad, "%s", p.staleness(h))
+		}
 		pg.fact("Contents", plain, "%s, %s, %s from %s",
 			findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"),
 			findings.Count(h.Producers, "producer"), findings.Count(h.Sessions, "session"))

@@ -50,12 +50,31 @@ func (p *program) saveAndPrune(ctx context.Context, dir string, keepFiles int, f
 	// The new backup always remains, even if the clock was set back and others appear to be newer.
 	others, err := listBackups(dir, name)
 	if err == nil {
-		err = p.deleteBackups(dir, others[:max(0, len(others)+1-keepFiles)])
+		excess := max(0, len(others)+1-keepFiles)
+		if isUnconfirmed(filepath.Join(dir, name)) {
+			others = withoutLastConfirmed(dir, others)
+		}
+		err = p.deleteBackups(dir, others[:min(excess, len(others))])
 	}
 	if err != nil {
 		return fmt.Errorf("the snapshot is saved, but old ones could not be deleted: %w", err)
 	}
 	return nil
+}
+
+// withoutLastConfirmed omits the newest backup that was current, which stale ones must not push out.
+func withoutLastConfirmed(dir string, backups []fs.FileInfo) []fs.FileInfo {
+	for i, backup := range slices.Backward(backups) {
+		if h, err := verifyFile(filepath.Join(dir, backup.Name())); err == nil && !h.Unconfirmed {
+			return slices.Delete(backups, i, i+1)
+		}
+	}
+	return backups
+}
+
+func isUnconfirmed(path string) bool {
+	h, _ := verifyFile(path)
+	return h.Unconfirmed
 }
 
 func isFull(err error) bool {
@@ -84,12 +103,15 @@ func (p *program) makeRoom(dir string, keep int, size, free int64) error {
 	}
 	total := len(all)
 	for i, backup := range slices.Backward(all) {
-		err := verifyFile(filepath.Join(dir, backup.Name()))
+		h, err := verifyFile(filepath.Join(dir, backup.Name()))
 		// A file that cannot be read, or that a newer version wrote, may be good too.
 		if !errors.Is(err, snapfile.ErrDamaged) && !errors.Is(err, snapfile.ErrNotSnapshot) {
 			all = slices.Delete(all, i, i+1)
 		}
 		if err == nil {
+			if h.Unconfirmed {
+				all = withoutLastConfirmed(dir, all)
+			}
 			break
 		}
 	}
@@ -108,14 +130,13 @@ func (p *program) makeRoom(dir string, keep int, size, free int64) error {
 	return p.deleteBackups(dir, all[:doomed])
 }
 
-func verifyFile(path string) error {
+func verifyFile(path string) (snapfile.Header, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return err
+		return snapfile.Header{}, err
 	}
 	defer func() { _ = file.Close() }()
-	_, err = verifySnapshot(file)
-	return err
+	return verifySnapshot(file)
 }
 
 // blocksFor returns the space that a file takes on a typical file system.

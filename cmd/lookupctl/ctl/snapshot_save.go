@@ -34,8 +34,10 @@ time>.snap, and then all but the newest N files with such a name are deleted.
 If the volume is full, save first deletes the oldest ones to make room, but
 never the newest intact one. No other failure deletes a snapshot.
 
-save tells the cluster about each snapshot that it has stored. The cluster then
-warns if no other follows within its -backup-max-age.`,
+save uses the first replica whose registry the leader confirms as current, and
+tells the cluster, which warns if no other backup follows within its
+-backup-max-age. If there is no such replica, save stores the newest registry
+that it finds and warns. That snapshot does not count as a backup.`,
 		Example: `  lookupctl snapshot save registry.snap
   lookupctl snapshot save --keep 168 /var/backups/nsq   # a week of hourly backups
   lookupctl snapshot save - | ssh backup 'cat > registry.snap'   # without a local file`,
@@ -58,7 +60,7 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	case path == "-" || (err == nil && p.isStdout(info)):
 		if saved, err = p.fetch(ctx, path, p.stdout); err == nil {
 			p.note("saved %s at index %d", humanBytes(saved.Bytes), saved.Snapshot.Index)
-			p.recordBackup(ctx)
+			p.recordBackup(ctx, saved.Snapshot)
 		}
 		return err
 	case err != nil || info.Mode().IsRegular():
@@ -73,12 +75,17 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	if err != nil {
 		return err
 	}
-	p.recordBackup(ctx)
+	p.recordBackup(ctx, saved.Snapshot)
 	return p.showSaved(saved)
 }
 
-// recordBackup tells the cluster that a snapshot has been stored. Replicas before 0.5.0 lack the route.
-func (p *program) recordBackup(ctx context.Context) {
+// recordBackup tells the cluster that a snapshot has been stored, unless it may be stale. Replicas
+// before 0.5.0 lack the route.
+func (p *program) recordBackup(ctx context.Context, h snapfile.Header) {
+	if h.Unconfirmed {
+		p.warn("the snapshot is saved, but does not count as a backup: " + p.staleness(h) + "; see 'lookupctl doctor'")
+		return
+	}
 	err := p.client.do(ctx, http.MethodPost, "/cluster/snapshot/saved", nil, nil)
 	if r, ok := errors.AsType[*responseError](err); err != nil && (!ok || r.status != http.StatusNotFound) {
 		p.warn(fmt.Sprintf("the snapshot is saved, but the cluster may report the backup as overdue: %v", err))
@@ -175,6 +182,8 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 	}
 	var n atomic.Int64
 	defer p.progress(func() string { return "received " + humanBytes(n.Load()) })()
+	confirmed, currentAt := p.client.chooseBackupSource(ctx)
+	source := p.client.serving()
 	err := p.client.download(ctx, "/cluster/snapshot", &n, func(body io.Reader) (err error) {
 		copied := &progressReader{Reader: io.TeeReader(body, w), n: new(atomic.Int64), onProgress: func() {}}
 		saved.Snapshot, err = verifySnapshot(copied)
@@ -190,6 +199,10 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 		return err
 	})
 	saved.Bytes = n.Load()
+	// Releases before 0.6.0 do not mark a stale file.
+	if h := &saved.Snapshot; !h.Unconfirmed && h.CurrentAt.IsZero() && (!confirmed || p.client.serving() != source) {
+		h.Unconfirmed, h.CurrentAt = true, currentAt
+	}
 	if err != nil {
 		return saved, fmt.Errorf("save snapshot: %w", err)
 	}

@@ -1,0 +1,58 @@
+package ctl
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
+)
+
+func snapshotWith(t *testing.T, h snapfile.Header) string {
+	t.Helper()
+	var file bytes.Buffer
+	w, err := snapfile.NewWriter(&file, h)
+	if err != nil || w.Close() != nil {
+		t.Fatal("cannot write a snapshot: ", err)
+	}
+	return file.String()
+}
+
+func TestSavePrefersAConfirmedReplica(t *testing.T) {
+	unmarked := snapshotWith(t, snapfile.Header{Index: 1})
+	marked := snapshotWith(t, snapfile.Header{Index: 1, Unconfirmed: true})
+	current := snapshotWith(t, snapfile.Header{Index: 2, CurrentAt: time.Now()})
+	denied := reply(403, `{"message":"FORBIDDEN"}`)
+	for name, stale := range map[string]routes{
+		"0.5.0":               {"GET /cluster/snapshot": ok(unmarked), "GET /channels": reply(503, `{}`)},
+		"0.5.0 without reads": {"GET /cluster/snapshot": ok(unmarked), "GET /channels": denied},
+		"without reads":       {"GET /cluster/snapshot": ok(marked), "GET /channels": denied},
+	} {
+		a, b := serve(t, stale), serve(t, routes{"GET /cluster/snapshot": ok(current), "GET /channels": denied})
+		r := lookupctl(t, a, "snapshot", "save", "-")
+		if r.code != 0 || !strings.Contains(r.stderr.String(), "does not count") || len(a.asked("POST")) != 0 {
+			t.Errorf("%s, alone: exit code %d, %s", name, r.code, r.stderr.String())
+		}
+		r = (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
+		if r.stdout.String() != current || len(b.asked("POST")) != 1 {
+			t.Errorf("%s, with a current replica: %s", name, r.stderr.String())
+		}
+	}
+}
+
+func TestStaleSnapshotsSpareTheLastConfirmedOne(t *testing.T) {
+	dir, stale := t.TempDir(), snapshotWith(t, snapfile.Header{Unconfirmed: true})
+	const good, bad = "registry-19990101T000000Z.snap", "registry-19990102T000000Z.snap"
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, good), snapshotBytes(t, "body"), 0o600),
+		os.WriteFile(filepath.Join(dir, bad), []byte(stale), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	lookupctl(t, saves(t, ok(stale)), "snapshot", "save", "--keep=2", dir)
+	if got := files(t, dir); !strings.Contains(got, good) || strings.Contains(got, bad) {
+		t.Errorf("the directory has %s", got)
+	}
+}
