@@ -153,7 +153,8 @@ func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
 		s.Name = m.Name
 		s.Addresses = m.Addresses(m.Gossip)
 		s.Leaving = m.Left
-		if m.Alive && !m.IsOf(r.data.Cluster()) {
+		// To a replica with an empty data path no cluster is foreign: the member may hold the last copy of the data.
+		if own := r.data.Cluster(); m.Alive && own != "" && !m.IsOf(own) {
 			s.Alive = false
 			s.Health = api.HealthOtherCluster
 			s.GoneMS = 0

@@ -12,9 +12,13 @@ import (
 // joinGrace is how long a new replica may take to join a cluster before that is reported.
 const joinGrace = 5 * time.Second
 
-// outsideClusterImpact is the impact of a replica that is not in a cluster. The text follows the
-// replica's name in a finding's Why field.
-const outsideClusterImpact = " cannot serve lookups or accept nsqds"
+// outsideClusterImpact describes the impact of a replica that is not in a cluster.
+func (c *checker) outsideClusterImpact(id, name string) string {
+	if r := c.Reports[id]; r.WithoutQuorum == api.WithoutQuorumOverlay && !r.LookupsFail {
+		return name + " lists only the nsqds that are connected to it, and HTTP writes through it do not last"
+	}
+	return name + " cannot serve lookups or accept nsqds"
+}
 
 // checkNoCluster reports that this replica has not joined a cluster, or has joined one but has not
 // received any of its log yet.
@@ -28,7 +32,7 @@ func (c *checker) checkNoCluster() {
 		Kind:     NoCluster,
 		Where:    []string{s.Name},
 		What:     Replica + notInCluster,
-		Why:      s.Name + outsideClusterImpact,
+		Why:      c.outsideClusterImpact(s.ID, s.Name),
 		Do: s.Name + " keeps trying on its own; " +
 			"to point it at an existing cluster, pass the address of any member: `lookupctl join ADDRESS`",
 	}
@@ -52,7 +56,8 @@ func (c *checker) checkNoCluster() {
 	if others := c.leaderlessCluster(); s.ClusterID == "" && len(others) > 0 {
 		f.Why += fmt.Sprintf("; only a leader can admit %s, and the existing cluster (%s) has no leader",
 			s.Name, joinNames(others))
-		f.Do = "start the voters that are down; if a majority of the voters lost their data, " + recoverAdvice
+		f.Do = "keep the data on " + joinNames(others) + ", which may be the last copy; " +
+			"start the voters that are down; if a majority of the voters lost their data, " + recoverAdvice
 	}
 	c.add(f)
 }
@@ -80,7 +85,7 @@ func (c *checker) checkUnknownReplicas() {
 				Kind:     NoCluster,
 				Where:    []string{m.Name},
 				What:     Replica + " tried to join, but was rejected",
-				Why:      m.Name + outsideClusterImpact,
+				Why:      c.outsideClusterImpact(m.ID, m.Name),
 				Do: fmt.Sprintf("find the cause in the log of %[1]s, or in its web console at %[2]s; "+
 					"fix the cause, then restart %[1]s", m.Name, m.Addresses.HTTP),
 			})

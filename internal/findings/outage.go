@@ -59,6 +59,9 @@ func whyNeeded(s *api.Status, name string) (reasons []string) {
 	fit, faults := splitVoters(s, func(m api.Member) bool { return m.Name != name })
 	voters := len(fit) + len(faults) + 1
 	switch needed := voters/2 + 1; {
+	case voters == 2:
+		return append(reasons, strings.Join(append(faults,
+			"a cluster of two voters tolerates no restart, because quorum needs both; add a third voter"), "; "))
 	case len(fit) < needed:
 		return append(reasons, fmt.Sprintf("without it %s %s healthy, but quorum needs %d (%s)",
 			Count(len(fit), "voter"), isOrAre(len(fit)), needed,
