@@ -58,7 +58,7 @@ var faults = []struct {
 		fault:       func(f *findings.Facts) { f.Status.Members[2].Divergences = 1 },
 		level:       "problem",
 		headline:    "lookup3",
-		destructive: "mv /var/lib/raftlookupd",
+		destructive: "mv -- *",
 	},
 	{
 		fault:       deleteHeldTopic,

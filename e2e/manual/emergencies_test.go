@@ -9,6 +9,12 @@ func TestLosingAReplica(t *testing.T) {
 	s := newCluster(t, "lookup4")
 	blocks := steps(t, "docs/emergencies.md#losing-a-replica", 2)
 
+	// The manual advises a volume of its own for the data path.
+	s.on("lookup3").run("systemctl stop raftlookupd; mount --bind /var/lib/raftlookupd /var/lib/raftlookupd")
+	s.start("lookup3")
+	s.awaitVoters(replicas...)
+	s.keepBusy("nsqd1")
+
 	const id = "lookupctl --addr lookup3 -o json status | jq .id"
 	oldID := s.admin.run(id)
 	s.admin.run(blocks[0])
@@ -33,6 +39,12 @@ func TestLosingAReplica(t *testing.T) {
 
 func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s := newCluster(t)
+	for _, name := range replicas {
+		s.on(name).run("systemctl stop raftlookupd; mount --bind /var/lib/raftlookupd /var/lib/raftlookupd")
+		s.start(name)
+		s.awaitVoters(replicas...)
+	}
+	s.keepBusy("nsqd1")
 	s.admin.run("lookupctl channel create invoices archive")
 	s.on("lookup2").powerOff()
 	s.on("lookup3").powerOff()
@@ -46,6 +58,9 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	// A replica that returns with its old data stays out until its data path is emptied.
 	s.on("lookup2").powerOn()
 	s.on("lookup3").powerOn()
+	for _, name := range replicas[1:] {
+		s.on(name).run("mount --bind /var/lib/raftlookupd /var/lib/raftlookupd")
+	}
 	s.start("lookup2")
 	s.admin.prints("curl -s -o /dev/null -w '%{http_code}' lookup2:4161/readyz", "503")
 	s.awaitVoters("lookup1")

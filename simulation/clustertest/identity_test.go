@@ -48,7 +48,7 @@ func (w *world) checkClones(imageFlags, cloneFlags []string) {
 	}
 	w.launch(c...)
 	for _, r := range c {
-		w.awaitProblem(r, "several machines run the same replica", "mv "+r.DataPath())
+		w.awaitProblem(r, "several machines run the same replica", "cd "+r.DataPath())
 	}
 	w.checkError(join(c[1], "r1"), "copies of the data path")
 	for _, r := range slices.Backward(c) {
