@@ -105,6 +105,13 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 	})
 }
 
+// isRegistryWrite reports whether a POST to path changes topics, channels or nsqds. A replica that cannot commit
+// queues such a write or applies it only locally, whereas it rejects an operation on the cluster.
+func isRegistryWrite(path string) bool {
+	return path == applyPath || path == drainPath ||
+		strings.HasPrefix(path, "/topic/") || strings.HasPrefix(path, "/channel/")
+}
+
 // tryEach calls tryReplica with each replica's base URL until one call succeeds. tryEach fails over
 // if a replica does not respond or is unavailable. A POST under /cluster/ is not idempotent, so
 // such a request fails over only if the replica has certainly not started the operation. A write to
@@ -124,7 +131,7 @@ func (c *client) tryEach(ctx context.Context, method, path string, tryReplica fu
 	for i := range int64(len(c.addrs)) {
 		at := (first + i) % int64(len(c.addrs))
 		var err error
-		if method == http.MethodPost && commandToCheck[path] != "" {
+		if method == http.MethodPost && isRegistryWrite(path) {
 			err = c.checkCanCommit(ctx, c.addrs[at], path)
 		}
 		if err == nil {

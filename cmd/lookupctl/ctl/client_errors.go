@@ -68,7 +68,7 @@ func (r *responseError) advice() string {
 }
 
 // commandToCheck maps the path of a registry write to the command that shows whether it was
-// applied.
+// applied. It only supplies advice; see isRegistryWrite.
 var commandToCheck = map[string]string{
 	"/topic/create":     "topics",
 	"/topic/delete":     "topics",
@@ -91,7 +91,7 @@ func adviceOnUnknownOutcome(path string) string {
 // write certainly failed. Without a leader, a replica queues a registry write for the next leader,
 // but it drops a membership change.
 func (r *responseError) pending() string {
-	queued := r.code == "NOT_COMMITTED" || (r.code == "NO_LEADER" && commandToCheck[r.path] != "")
+	queued := r.code == "NOT_COMMITTED" || (r.code == "NO_LEADER" && isRegistryWrite(r.path))
 	if queued && !r.dropped && !isLocalOnly(r) {
 		return "; " + adviceOnUnknownOutcome(r.path)
 	}
