@@ -175,13 +175,13 @@ func parseAddress(address string, secure bool) (endpoint, error) {
 // Run waits for any ConnectToNSQD calls in progress before it returns. Run leaves the connections
 // open; stop the consumer to close them.
 func (d *Discovery) Run(ctx context.Context, consumer Consumer) error {
-	views := make(chan view)
+	listings := make(chan listing)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		newSource(d, views).run(ctx)
+		newSource(d, listings).run(ctx)
 	}()
-	newConnector(d, consumer).run(ctx, views)
+	newConnector(d, consumer).run(ctx, listings)
 	<-done
 	return context.Cause(ctx)
 }

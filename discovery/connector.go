@@ -16,8 +16,8 @@ const (
 	lastRetry  = 15 * time.Second
 )
 
-// view is a list of the topic's producers at one moment.
-type view struct {
+// listing is a list of the topic's producers at one moment.
+type listing struct {
 	// producers holds the host:port addresses from the response that has just arrived.
 	producers []string
 	// listedEarlier holds the addresses from the most recent responses of the other polled servers.
@@ -28,7 +28,7 @@ type view struct {
 	// producer. If complete is false, a producer that is in neither field may still be listed by a
 	// server.
 	complete bool
-	// overlay is set if the view is a replica's overlay response; see isOverlay.
+	// overlay is set if the listing is a replica's overlay response; see isOverlay.
 	overlay bool
 	// gone is set if a stream has reported that the topic does not exist.
 	gone bool
@@ -62,7 +62,7 @@ type outcome struct {
 	err     error
 }
 
-// connector keeps a consumer connected to the producers in the latest view. Its fields belong to
+// connector keeps a consumer connected to the producers in the latest listing. Its fields belong to
 // the goroutine that calls the run method.
 type connector struct {
 	d         *Discovery
@@ -89,9 +89,9 @@ func newConnector(d *Discovery, consumer Consumer) *connector {
 	return &connector{d: d, consumer: consumer, producers: make(map[string]*producer), outcomes: make(chan outcome)}
 }
 
-// run processes views until ctx is canceled, and then waits for the ConnectToNSQD calls in
+// run processes listings until ctx is canceled, and then waits for the ConnectToNSQD calls in
 // progress.
-func (c *connector) run(ctx context.Context, views <-chan view) {
+func (c *connector) run(ctx context.Context, listings <-chan listing) {
 	c.retry = time.NewTimer(0)
 	defer c.retry.Stop()
 	c.expiry = time.NewTimer(0)
@@ -99,7 +99,7 @@ func (c *connector) run(ctx context.Context, views <-chan view) {
 	for {
 		c.connect()
 		select {
-		case v := <-views:
+		case v := <-listings:
 			c.update(v, time.Now())
 			c.expire(time.Now())
 		case <-c.expiry.C:
@@ -117,10 +117,10 @@ func (c *connector) run(ctx context.Context, views <-chan view) {
 	}
 }
 
-// update queues a connection attempt for every producer that a view lists. That includes connected
-// producers, because a connection may have been lost without notice. If the view is complete,
-// update also starts the Linger period of each producer that has just disappeared from the view.
-func (c *connector) update(v view, now time.Time) {
+// update queues a connection attempt for every producer that a listing lists. That includes connected
+// producers, because a connection may have been lost without notice. If the listing is complete,
+// update also starts the Linger period of each producer that has just disappeared from the listing.
+func (c *connector) update(v listing, now time.Time) {
 	c.setPaused(!v.complete, now)
 	listed := make(map[string]bool, len(v.producers))
 	for _, address := range v.listedEarlier {

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// poll returns one server's /lookup response, or an empty view on error. Only the first in a series
+// poll returns one server's /lookup response, or an empty listing on error. Only the first in a series
 // of errors is logged.
-func (s *source) poll(ctx context.Context, srv *server) view {
+func (s *source) poll(ctx context.Context, srv *server) listing {
 	a, err := s.lookup(ctx, srv.base)
 	if err != nil && !srv.failing && ctx.Err() == nil {
 		s.d.log.Warn("cannot look up producers", "address", srv.base, "error", err)
@@ -32,30 +32,30 @@ func isFresh(h http.Header) bool {
 }
 
 // lookup sends the same request as queryLookupd in go-nsq's consumer.go.
-func (s *source) lookup(ctx context.Context, base string) (view, error) {
+func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	resp, err := s.get(ctx, base+"/lookup", "", "application/vnd.nsq; version=1.0")
 	if err != nil {
-		return view{}, err
+		return listing{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	// An overlay follows its nsqds first-hand, so it is up to date even without a leader.
-	v := view{overlay: isOverlay(resp.Header)}
+	v := listing{overlay: isOverlay(resp.Header)}
 	v.complete = v.overlay || isFresh(resp.Header)
 	switch resp.StatusCode {
 	case http.StatusNotFound: // The topic does not exist yet.
 		return v, nil
 	case http.StatusOK:
 	default:
-		return view{}, statusError(resp)
+		return listing{}, statusError(resp)
 	}
 	body, err := readResponse(resp)
 	if err != nil {
-		return view{}, err
+		return listing{}, err
 	}
 	if v.producers, err = addressesIn(body); err != nil {
-		return view{}, err
+		return listing{}, err
 	}
 	return v, nil
 }

@@ -42,17 +42,17 @@ func (s *source) pollOthers(ctx context.Context, followed *server, results chan<
 	}
 }
 
-// merger adds the producers in other replicas' overlay responses to a stream's view.
+// merger adds the producers in other replicas' overlay responses to a stream's listing.
 type merger struct {
-	streamed view
+	streamed listing
 	polled   pollResults
 	// deleted holds the producers that the topic had when the stream last reported its deletion.
 	deleted   map[string]bool
 	deletedAt time.Time
 }
 
-// addStreamed records the stream's newest view, and returns the combined view.
-func (m *merger) addStreamed(v view, now time.Time) view {
+// addStreamed records the stream's newest listing, and returns the combined listing.
+func (m *merger) addStreamed(v listing, now time.Time) listing {
 	if v.gone && len(m.streamed.producers) > 0 {
 		m.deleted, m.deletedAt = make(map[string]bool), now
 		for _, address := range m.streamed.producers {
@@ -63,21 +63,21 @@ func (m *merger) addStreamed(v view, now time.Time) view {
 	return m.combined(now)
 }
 
-// addPolled records a server's response, and returns the combined view. changed is false if that
+// addPolled records a server's response, and returns the combined listing. changed is false if that
 // server has added nothing to the stream, either now or in its previous response.
-func (m *merger) addPolled(from *server, response view, now time.Time) (v view, changed bool) {
+func (m *merger) addPolled(from *server, response listing, now time.Time) (v listing, changed bool) {
 	if !response.overlay {
-		response = view{}
+		response = listing{}
 	}
 	previous := m.polled[from]
-	m.polled[from] = pollResult{view: response, received: now}
+	m.polled[from] = pollResult{listing: response, received: now}
 	v = m.combined(now)
 	v.producers = slices.Concat(v.producers, m.withoutDeleted(response.producers, now))
 	v.previousPollAt = previous.received
 	return v, len(previous.producers)+len(response.producers) > 0
 }
 
-func (m *merger) combined(now time.Time) view {
+func (m *merger) combined(now time.Time) listing {
 	v := m.streamed
 	for _, r := range m.polled {
 		v.listedEarlier = append(v.listedEarlier, m.withoutDeleted(r.producers, now)...)

@@ -24,7 +24,7 @@ const (
 	// firstDelay to lastDelay. For nsqlookupd, the upper limit is PollInterval instead.
 	firstDelay = 250 * time.Millisecond
 	lastDelay  = 2 * time.Second
-	// refreshInterval is how often an unchanged view is resent, in case the consumer has lost a
+	// refreshInterval is how often an unchanged listing is resent, in case the consumer has lost a
 	// connection.
 	refreshInterval = 10 * time.Second
 )
@@ -34,13 +34,13 @@ var (
 	errSilent  = errors.New("stream timed out")
 )
 
-// source follows one replica at a time and sends views of the producers. Its fields belong to the
+// source follows one replica at a time and sends listings of the producers. Its fields belong to the
 // goroutine that calls the run method. The exception is that each goroutine of tryServer or
 // pollOthers owns the server that it is asking.
 type source struct {
-	d      *Discovery
-	views  chan<- view
-	client *http.Client
+	d        *Discovery
+	listings chan<- listing
+	client   *http.Client
 	// order is shuffled, to spread clients across the servers.
 	order []*server
 	// merger outlives a stream, so that a failover loses nothing that other replicas have listed.
@@ -60,8 +60,8 @@ type server struct {
 	failing bool
 }
 
-func newSource(d *Discovery, views chan<- view) *source {
-	s := &source{d: d, views: views, client: d.cfg.Client, merger: merger{polled: pollResults{}}}
+func newSource(d *Discovery, listings chan<- listing) *source {
+	s := &source{d: d, listings: listings, client: d.cfg.Client, merger: merger{polled: pollResults{}}}
 	if s.client == nil {
 		s.client = d.cfg.TLS.newClient()
 	}
@@ -89,8 +89,8 @@ func (s *source) run(ctx context.Context) {
 			return
 		}
 		s.d.log.Warn("lost the connection to a replica; failing over", "replica", found.from.base, "error", err)
-		// Send an incomplete view, which pauses the Linger countdown during the failover.
-		s.send(ctx, view{})
+		// Send an incomplete listing, which pauses the Linger countdown during the failover.
+		s.send(ctx, listing{})
 		s.moveToEnd(found.from, time.Since(began))
 		sleep(ctx, rand.N(reconnectSpread))
 	}
@@ -124,13 +124,13 @@ func jitter(d time.Duration) time.Duration { return d - d/10 + rand.N(d/5+1) }
 type result struct {
 	from *server
 	*stream
-	response view
+	response listing
 }
 
 // find returns the first stream that delivers the topic's state, or nil if ctx is canceled. The
 // servers are tried in order. The attempt on the next server starts as soon as an earlier server
 // fails or has not responded within attemptDelay. find keeps retrying all of the servers. In the
-// meantime, it sends views built from their /lookup responses.
+// meantime, it sends listings built from their /lookup responses.
 func (s *source) find(ctx context.Context) *stream {
 	searching, stop := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -167,17 +167,17 @@ func (s *source) find(ctx context.Context) *stream {
 type pollResults map[*server]pollResult
 
 type pollResult struct {
-	view
+	listing
 	received time.Time
 }
 
-// add stores one server's response, and returns a view that combines the latest responses of all
+// add stores one server's response, and returns a listing that combines the latest responses of all
 // servers. serverCount is the total number of servers. An overlay response makes up for servers
 // that have failed, because it includes the nsqds that they had.
-func (r pollResults) add(from *server, response view, serverCount int, now time.Time) view {
+func (r pollResults) add(from *server, response listing, serverCount int, now time.Time) listing {
 	v := response
 	v.previousPollAt = r[from].received
-	r[from] = pollResult{view: response, received: now}
+	r[from] = pollResult{listing: response, received: now}
 	anyOverlay := v.overlay
 	for srv, other := range r {
 		if srv != from {
@@ -235,10 +235,10 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// send blocks until the connector receives the view or ctx is canceled.
-func (s *source) send(ctx context.Context, v view) {
+// send blocks until the connector receives the listing or ctx is canceled.
+func (s *source) send(ctx context.Context, v listing) {
 	select {
-	case s.views <- v:
+	case s.listings <- v:
 	case <-ctx.Done():
 	}
 }

@@ -27,7 +27,7 @@ type stream struct {
 	end     func(error)
 	body    io.Closer
 	silence *time.Timer
-	now     view
+	now     listing
 }
 
 func (t *stream) close() {
@@ -94,7 +94,7 @@ func (s *source) begin(t *stream) error {
 	return nil
 }
 
-// next reads an event and updates the stream's current view. The first result reports whether the
+// next reads an event and updates the stream's current listing. The first result reports whether the
 // event was about the topic.
 func (t *stream) next() (news bool, err error) {
 	e, err := t.events.next()
@@ -107,14 +107,14 @@ func (t *stream) next() (news bool, err error) {
 		t.now.gone = false
 		return true, err
 	case e.kind == "gone":
-		t.now = view{complete: true, gone: true}
+		t.now = listing{complete: true, gone: true}
 		return true, nil
 	}
 	// This is a heartbeat or a resync event. A topic event follows each resync.
 	return false, nil
 }
 
-// follow sends the stream's views, combined with the other replicas' overlay responses. It returns
+// follow sends the stream's listings, combined with the other replicas' overlay responses. It returns
 // the error that closed the stream.
 func (s *source) follow(ctx context.Context, t *stream) error {
 	polling, stop := context.WithCancel(ctx)
@@ -126,7 +126,7 @@ func (s *source) follow(ctx context.Context, t *stream) error {
 		delete(m.polled, t.from) // pollOthers does not update it.
 	}
 	s.send(ctx, m.addStreamed(t.now, time.Now()))
-	streamed, polled, ended := make(chan view), make(chan result), make(chan error)
+	streamed, polled, ended := make(chan listing), make(chan result), make(chan error)
 	all.Go(func() { ended <- t.read(streamed) })
 	all.Go(func() { s.pollOthers(polling, t.from, polled) })
 	for {
@@ -143,9 +143,9 @@ func (s *source) follow(ctx context.Context, t *stream) error {
 	}
 }
 
-// read sends a view after each event about the topic, and at every refreshInterval. It returns the
+// read sends a listing after each event about the topic, and at every refreshInterval. It returns the
 // error that closed the stream.
-func (t *stream) read(views chan<- view) error {
+func (t *stream) read(listings chan<- listing) error {
 	for {
 		sent := time.Now()
 		for news := false; !news && time.Since(sent) < refreshInterval; {
@@ -154,7 +154,7 @@ func (t *stream) read(views chan<- view) error {
 				return err
 			}
 		}
-		views <- t.now
+		listings <- t.now
 	}
 }
 

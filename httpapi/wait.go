@@ -173,7 +173,7 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	}()
 	// Read the position before the state, so that the state is at least as new as the position.
 	applied, cluster, _, _ := r.s.cfg.Replica.Position()
-	v, err := r.s.view(ctx, &r.options)
+	v, err := r.s.reading(ctx, &r.options)
 	if err != nil {
 		return response{}, err
 	}
@@ -215,7 +215,7 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 // check. A client takes the lack of a response to mean that nothing has changed. The poll must
 // therefore end as soon as this replica can no longer guarantee that at the requested consistency
 // level.
-func (v view) lasts(behind bool) time.Duration {
+func (v reading) lasts(behind bool) time.Duration {
 	switch {
 	case behind:
 		return behindPeriod

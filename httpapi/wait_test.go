@@ -225,25 +225,25 @@ func (f *fakeReplica) stage(t testing.TB, changes ...fsm.Change) {
 func TestRecheckTime(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
-		v         view
+		v         reading
 		behind    bool
 		min, most time.Duration
 	}{
-		"behind": {view{asOf: now, maxStale: time.Hour}, true, behindPeriod, behindPeriod},
-		"confirmed": {view{level: consistency.Linearizable, maxStale: -1}, false,
+		"behind": {reading{asOf: now, maxStale: time.Hour}, true, behindPeriod, behindPeriod},
+		"confirmed": {reading{level: consistency.Linearizable, maxStale: -1}, false,
 			confirmPeriod, confirmPeriod},
-		"of the leader": {view{asOf: now, level: consistency.Leader, maxStale: -1},
+		"of the leader": {reading{asOf: now, level: consistency.Leader, maxStale: -1},
 			false, confirmPeriod, confirmPeriod},
-		"of the leader, fresh": {view{
+		"of the leader, fresh": {reading{
 			asOf:     now,
 			level:    consistency.Leader,
 			maxStale: time.Second,
 		}, false, leastPeriod, time.Second},
-		"of any age":      {view{asOf: now, maxStale: -1}, false, maxWait, maxWait},
-		"fresh as of now": {view{asOf: now, maxStale: 0}, false, leastPeriod, leastPeriod},
-		"an hour old, two asked": {view{asOf: now.Add(-time.Hour), maxStale: 2 * time.Hour},
+		"of any age":      {reading{asOf: now, maxStale: -1}, false, maxWait, maxWait},
+		"fresh as of now": {reading{asOf: now, maxStale: 0}, false, leastPeriod, leastPeriod},
+		"an hour old, two asked": {reading{asOf: now.Add(-time.Hour), maxStale: 2 * time.Hour},
 			false, leastPeriod, time.Hour},
-		"too old": {view{asOf: now.Add(-time.Hour), maxStale: time.Minute}, false,
+		"too old": {reading{asOf: now.Add(-time.Hour), maxStale: time.Minute}, false,
 			leastPeriod, leastPeriod},
 	} {
 		if got := c.v.lasts(c.behind); got < c.min || got > c.most {

@@ -114,7 +114,7 @@ func (s *Server) age() time.Duration {
 	if s.cfg.Replica.UsesView() {
 		return -1
 	}
-	return view{asOf: s.cfg.Replica.FreshAsOf()}.age()
+	return reading{asOf: s.cfg.Replica.FreshAsOf()}.age()
 }
 
 // watchQuery holds the parameters of a /watch request.

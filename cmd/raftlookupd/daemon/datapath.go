@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// handoverWait is how long startup waits for another process to release the data path. That
+	// releaseWait is how long startup waits for another process to release the data path. That
 	// process may be the previous run of this replica, which closes its ports before it releases
 	// the data path.
-	handoverWait = 3 * time.Second
+	releaseWait = 3 * time.Second
 	// signalWait is how long startup waits for the data path when another process holds it and does
 	// not appear to be shutting down. A script may have signaled that process only a moment ago.
-	signalWait    = 200 * time.Millisecond
-	handoverCheck = 20 * time.Millisecond
+	signalWait   = 200 * time.Millisecond
+	releaseCheck = 20 * time.Millisecond
 )
 
 // standalone reports whether the replica is configured to run alone: it neither joins nor waits for
@@ -38,7 +38,7 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 	for begin := time.Now(); ; {
 		places := datapath.Find(os.Getenv(datapath.Variable))
 		d.cfg.DataPath, d.temporary = places.Choose(d.standalone())
-		patience := handoverPatience(places.At(d.cfg.DataPath))
+		patience := releasePatience(places.At(d.cfg.DataPath))
 		if !d.temporary {
 			if release, ok := datapath.Claim(d.cfg.DataPath); ok || !d.standalone() {
 				context.AfterFunc(ctx, release)
@@ -48,7 +48,7 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 			d.temporary = true // Another process has started at the same moment.
 			patience = signalWait
 		}
-		if time.Since(begin) >= patience || !await.Sleep(ctx, handoverCheck) {
+		if time.Since(begin) >= patience || !await.Sleep(ctx, releaseCheck) {
 			break
 		}
 	}
@@ -62,14 +62,14 @@ func (d *Daemon) chooseDataPath(ctx context.Context) (remove func(), err error) 
 	return func() { _ = os.RemoveAll(d.cfg.DataPath) }, nil
 }
 
-// handoverPatience returns how long startup waits for an unavailable directory before it falls back
+// releasePatience returns how long startup waits for an unavailable directory before it falls back
 // to a temporary one.
-func handoverPatience(place datapath.Place) time.Duration {
+func releasePatience(place datapath.Place) time.Duration {
 	switch {
 	case place.Claimed:
 		return signalWait
 	case place.InUse:
-		return handoverWait
+		return releaseWait
 	}
 	return 0
 }

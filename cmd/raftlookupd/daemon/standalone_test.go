@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
 )
 
-// Startup waits the full handover time for the default directory only if the process that holds it
+// Startup waits the full releaseWait for the default directory only if the process that holds it
 // is shutting down.
 func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -16,7 +16,7 @@ func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	cfg := testConfig(t, "r1")
 	cfg.DataPath = config.Default("").DataPath
 	patience := func() time.Duration {
-		return handoverPatience(datapath.Find("").Working)
+		return releasePatience(datapath.Find("").Working)
 	}
 	first := start(t, cfg)
 	if got := patience(); got != signalWait {
@@ -28,7 +28,7 @@ func TestSecondLookupdDoesNotWaitForTheFirst(t *testing.T) {
 	// shutting down.
 	cfg.DataPath = "./raftlookupd.data/"
 	start(t, cfg)
-	if got := patience(); got != handoverWait {
+	if got := patience(); got != releaseWait {
 		t.Errorf("startup waits %s for a stopping replica", got)
 	}
 }

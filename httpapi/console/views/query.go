@@ -29,15 +29,15 @@ const (
 	filterUnlisted   filter = "unlisted"
 )
 
-// view describes one value of the view parameter.
-type view struct {
+// viewSpec describes one value of the view parameter.
+type viewSpec struct {
 	requires string // a parameter that must not be empty, if any
 	filters  []filter
 	sorts    []string // the columns of the main list
 	build    func(*builder, *Views)
 }
 
-var viewsByName = map[string]view{
+var viewsByName = map[string]viewSpec{
 	"dashboard": {
 		build: func(b *builder, v *Views) { v.Dashboard = b.dashboard() },
 	},
@@ -75,7 +75,7 @@ var viewsByName = map[string]view{
 
 // Query is a valid request for a view. Create it with ParseQuery.
 type Query struct {
-	view  view
+	view  viewSpec
 	topic string
 	nsqd  string
 	// text is the search text, converted to lower case.

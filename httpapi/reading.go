@@ -22,7 +22,7 @@ const (
 	pendingChannelsWait = 10 * time.Millisecond
 	// leaseWait is how long a read on the leader may wait for committed entries to be applied. The
 	// read waits only if the state's age plus leaseWait would exceed the client's max_stale; see
-	// currentView.
+	// currentReading.
 	leaseWait = 250 * time.Millisecond
 )
 
@@ -35,15 +35,15 @@ var (
 func (s *Server) readNow(r *http.Request, o *readOptions) response {
 	// Use the server's context rather than the request's. The request's context is canceled when
 	// the client half-closes the connection, but such a client can still read the response.
-	v, err := s.view(s.base, o)
+	v, err := s.reading(s.base, o)
 	if err != nil {
 		return s.requestError(r, err)
 	}
 	return s.responseFrom(v, o)
 }
 
-// view is a state of the registry, together with what is known about its staleness.
-type view struct {
+// reading is a state of the registry, together with what is known about its staleness.
+type reading struct {
 	state *fsm.State
 	// asOf is a time at which the state was up to date: it contains everything committed before
 	// then. It is zero if no such time is known.
@@ -62,7 +62,7 @@ type view struct {
 }
 
 // age returns an upper bound on the state's staleness, or a negative value if that is unknown.
-func (v view) age() time.Duration {
+func (v reading) age() time.Duration {
 	if v.asOf.IsZero() {
 		return -1
 	}
@@ -70,7 +70,7 @@ func (v view) age() time.Duration {
 }
 
 // tooStale reports whether the state may be older than the client accepts.
-func (v view) tooStale() bool {
+func (v reading) tooStale() bool {
 	return v.maxStale >= 0 && v.level != consistency.Linearizable && !v.current && isTooStale(v.age(), v.maxStale)
 }
 
@@ -79,7 +79,7 @@ func (v view) tooStale() bool {
 func isTooStale(age, allowed time.Duration) bool { return allowed >= 0 && (age < 0 || age > allowed) }
 
 // result returns the label under which the read is counted.
-func (v view) result() metrics.ReadResult {
+func (v reading) result() metrics.ReadResult {
 	switch {
 	case v.tooStale():
 		return metrics.ReadStale
@@ -89,50 +89,50 @@ func (v view) result() metrics.ReadResult {
 	return metrics.ReadOK
 }
 
-// view returns the state to serve a read from. /channels first attempts a linearizable read, unless
+// reading returns the state to serve a read from. /channels first attempts a linearizable read, unless
 // the client chose a level.
-func (s *Server) view(ctx context.Context, o *readOptions) (view, error) {
+func (s *Server) reading(ctx context.Context, o *readOptions) (reading, error) {
 	if !o.channels || o.given || o.level == consistency.Linearizable {
-		return s.viewAt(ctx, o.level, o)
+		return s.readingAt(ctx, o.level, o)
 	}
 	if s.cfg.Overlay && o.level == consistency.Local {
 		return s.firstHandChannels(ctx, o)
 	}
 	try, cancel := context.WithTimeout(ctx, channelsWait)
 	defer cancel()
-	if v, err := s.viewAt(try, consistency.Linearizable, o); err == nil {
+	if v, err := s.readingAt(try, consistency.Linearizable, o); err == nil {
 		return v, nil
 	}
-	v, err := s.viewAt(ctx, o.level, o)
+	v, err := s.readingAt(ctx, o.level, o)
 	v.unconfirmed = true
 	return v, err
 }
 
-// firstHandChannels returns the view for /channels with the overlay. nsqd holds back a new topic's first
+// firstHandChannels returns the reading for /channels with the overlay. nsqd holds back a new topic's first
 // message until all its lookupds have responded, so this replica must not wait for a commit. The local read
 // includes the channels that are still pending here.
-func (s *Server) firstHandChannels(ctx context.Context, o *readOptions) (view, error) {
+func (s *Server) firstHandChannels(ctx context.Context, o *readOptions) (reading, error) {
 	confirmed := s.cfg.Replica.Confirm(ctx) == nil
 	ctx, cancel := context.WithTimeout(ctx, pendingChannelsWait)
 	defer cancel()
-	v, err := s.viewAt(ctx, consistency.Local, o)
+	v, err := s.readingAt(ctx, consistency.Local, o)
 	if v.unconfirmed = !confirmed; confirmed {
 		v.level = consistency.Linearizable
 	}
 	return v, err
 }
 
-// viewAt returns a view at a consistency level, and tries to keep it within the client's max_stale.
-func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOptions) (view, error) {
-	v, err := s.readView(ctx, level, o)
+// readingAt returns a reading at a consistency level, and tries to keep it within the client's max_stale.
+func (s *Server) readingAt(ctx context.Context, level consistency.Level, o *readOptions) (reading, error) {
+	v, err := s.takeReading(ctx, level, o)
 	// The read may have waited for an election, so the replica may be fresher now than when the
 	// read began.
 	if err == nil && level == consistency.Leader && v.tooStale() {
-		v, err = s.readView(ctx, level, o)
+		v, err = s.takeReading(ctx, level, o)
 	}
 	if err == nil && o.maxStale >= 0 && level != consistency.Linearizable &&
 		isTooStale(v.age()+leaseWait, o.maxStale) && s.leads() {
-		v = s.currentView(ctx, v, o)
+		v = s.currentReading(ctx, v, o)
 	}
 	if err != nil {
 		s.metrics.Read(level, metrics.ReadFailed)
@@ -140,12 +140,12 @@ func (s *Server) viewAt(ctx context.Context, level consistency.Level, o *readOpt
 	return v, err
 }
 
-// readView reads the state once. It reads the replica's freshness first and the state second, because
+// takeReading reads the state once. It reads the replica's freshness first and the state second, because
 // the opposite order could overstate how fresh the state is.
-func (s *Server) readView(ctx context.Context, level consistency.Level, o *readOptions) (v view, err error) {
+func (s *Server) takeReading(ctx context.Context, level consistency.Level, o *readOptions) (v reading, err error) {
 	asOf := s.cfg.Replica.FreshAsOf()
 	overlayAsOf, outdated := s.cfg.Replica.OverlayOutdated()
-	v = view{level: level, maxStale: o.maxStale, asOf: asOf, registryAsOf: asOf}
+	v = reading{level: level, maxStale: o.maxStale, asOf: asOf, registryAsOf: asOf}
 	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
 	if err == nil && outdated && isOverlay(v.state) {
 		v.asOf = overlayAsOf
@@ -162,11 +162,11 @@ func (s *Server) leads() bool {
 	return leader != "" && leader == s.cfg.Info.Name
 }
 
-// currentView returns a view that includes everything committed so far. currentView is needed for a
+// currentReading returns a reading that includes everything committed so far. currentReading is needed for a
 // client whose max_stale is so small that v could become too stale while the response is built.
-// Only a leader that holds its lease can provide such a view without a round trip, so on any other
-// replica currentView returns v.
-func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
+// Only a leader that holds its lease can provide such a reading without a round trip, so on any other
+// replica currentReading returns v.
+func (s *Server) currentReading(ctx context.Context, v reading, o *readOptions) reading {
 	ctx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
 	asked := time.Now()
@@ -181,9 +181,9 @@ func (s *Server) currentView(ctx context.Context, v view, o *readOptions) view {
 // noChannels is the body of /channels for a topic that has none, or does not exist.
 const noChannels = `{"channels":[]}`
 
-// responseFrom builds the response from a view. It checks the view's age last, since rendering the
+// responseFrom builds the response from a reading. It checks the reading's age last, since rendering the
 // body takes time.
-func (s *Server) responseFrom(v view, o *readOptions) response {
+func (s *Server) responseFrom(v reading, o *readOptions) response {
 	applied, cluster, leader, _ := s.cfg.Replica.Position()
 	body, modified, seen := s.bodyFor(o, v.state)
 	s.metrics.Read(v.level, v.result())
