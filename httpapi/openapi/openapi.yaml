@@ -2366,6 +2366,9 @@ components:
         kind:
           description: such as `slow_disk`
           type: string
+        cause:
+          description: only for the kind `certificate`, where it is `cluster_expiry`, `client_expiry` or `distrust`
+          type: string
         where:
           description: names of the affected replicas
           type: array

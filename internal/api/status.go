@@ -110,6 +110,9 @@ type Finding struct {
 	Check string `json:"check,omitempty"`
 	// Kind identifies the type of fault, such as "slow_disk".
 	Kind string `json:"kind"`
+	// Cause tells apart the faults that share the kind "certificate". It is empty for other kinds, and
+	// in releases up to 0.5.0.
+	Cause Cause `json:"cause,omitempty"`
 	// Where names the affected replicas.
 	Where []string `json:"where"`
 	// Topics lists the topics mentioned in the finding's text. A client sees the finding only if it
@@ -126,6 +129,19 @@ type Finding struct {
 	// Offline lists all the nsqds of an nsqd_gone finding, whose text names only the first few.
 	Offline []OfflineNsqd `json:"offline,omitempty"`
 }
+
+// Cause is the fault behind a finding of the kind "certificate".
+type Cause string
+
+// These are the values of Finding.Cause.
+const (
+	// CauseClusterExpiry is the expiry of certificates of which at least one secures the cluster port.
+	CauseClusterExpiry Cause = "cluster_expiry"
+	// CauseClientExpiry is the expiry of certificates that only clients see.
+	CauseClientExpiry Cause = "client_expiry"
+	// CauseDistrust means that replicas reject each other's certificates.
+	CauseDistrust Cause = "distrust"
+)
 
 // OfflineNsqd is an nsqd that disconnected without being drained, and has not come back.
 type OfflineNsqd struct {

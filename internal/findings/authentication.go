@@ -102,6 +102,7 @@ func (c *checker) addRejected(kind string, culprits []api.Member) {
 		"the other replicas reject connections from "+names,
 		names+" reject each other's connections") + "; " + c.impact()
 	if kind == Certificate {
+		f.Cause = api.CauseDistrust
 		f.What = plural(n,
 			Replica+" and its peers "+mutualDistrust,
 			Replica+" "+mutualDistrust)

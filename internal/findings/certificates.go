@@ -19,8 +19,7 @@ const (
 )
 
 // These phrases appear in the details of a Certificate finding, and state what the certificate is
-// used for. They must not change, because kindOf searches for them, even in findings from other
-// releases.
+// used for. lookupctl up to 0.5.0 searches for them, because it does not know api.Finding.Cause.
 const (
 	ForClients  = "for clients"
 	ForReplicas = "for other replicas"
@@ -116,7 +115,11 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 // predicate is the end of the headline.
 func renewalFinding(certs []certificate, predicate string) api.Finding {
 	var details, owners []string
+	cause := api.CauseClientExpiry
 	for _, cert := range certs {
+		if cert.use == ForReplicas {
+			cause = api.CauseClusterExpiry
+		}
 		details = append(details, fmt.Sprintf("%s's certificate %s", cert.owner.Name, cert.use))
 		if !slices.Contains(owners, cert.owner.Name) {
 			owners = append(owners, cert.owner.Name)
@@ -124,6 +127,7 @@ func renewalFinding(certs []certificate, predicate string) api.Finding {
 	}
 	return api.Finding{
 		Kind:  Certificate,
+		Cause: cause,
 		Where: owners,
 		What:  fmt.Sprintf("%s %s: %s", Count(len(certs), "TLS certificate"), predicate, joinNames(details)),
 		Do: "issue new certificates on the machine that holds the CA's key: `lookupctl tls renew`; " +

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -127,17 +128,30 @@ const (
 
 // kindOf returns the row that applies to a finding.
 func kindOf(f api.Finding) kind {
-	// Client and cluster certificates share one kind, so only the text tells them apart.
-	if f.Kind == Certificate && strings.Contains(f.What, ForClients) && !strings.Contains(f.What, ForReplicas) {
-		return clientCertificate
-	}
-	if f.Kind == Certificate && strings.Contains(f.What, mutualDistrust) {
-		return distrust
+	if f.Kind == Certificate {
+		switch cmp.Or(f.Cause, legacyCause(f.What)) {
+		case api.CauseClientExpiry:
+			return clientCertificate
+		case api.CauseDistrust:
+			return distrust
+		}
 	}
 	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == f.Kind }); i >= 0 {
 		return kinds[i]
 	}
 	return laterKind
+}
+
+// legacyCause returns the cause of a Certificate finding from a release up to 0.5.0, which sends none.
+// The phrases are those releases' own, and do not follow the current wording.
+func legacyCause(what string) api.Cause {
+	switch {
+	case strings.Contains(what, "for clients") && !strings.Contains(what, "for other replicas"):
+		return api.CauseClientExpiry
+	case strings.Contains(what, "do not trust each other's certificates"):
+		return api.CauseDistrust
+	}
+	return api.CauseClusterExpiry
 }
 
 // Kinds returns every kind of finding, in the order in which the manual lists them.

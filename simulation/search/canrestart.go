@@ -3,7 +3,6 @@ package search
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
@@ -73,7 +72,7 @@ func rulesOutVoter(f api.Finding) bool {
 	case findings.SlowDisk, findings.ReplicationStalled, findings.ClockSkew:
 		return f.Severity == api.Problem
 	case findings.Certificate:
-		return f.Severity == api.Problem && !strings.Contains(f.What, findings.ForClients)
+		return f.Severity == api.Problem && f.Cause != api.CauseClientExpiry
 	}
 	return false
 }
