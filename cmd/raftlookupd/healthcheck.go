@@ -25,7 +25,7 @@ Usage: raftlookupd healthcheck [-http-address HOST:PORT] [-config FILE]
 Without an argument, it checks /readyz on the local replica. It finds the
 address as the daemon does: from -http-address, RAFTLOOKUPD_HTTP_ADDRESS or the
 -config file (RAFTLOOKUPD_CONFIG), and otherwise 0.0.0.0:4161. Without any of
-these, it uses the settings of raftlookupd.service, if that is installed. The
+these, it uses the settings of raftlookupd.service, if it can read them. The
 daemon's other flags are accepted and ignored. Pass /livez to check only that
 the process is running.
 
@@ -40,12 +40,7 @@ same way. For a path that needs a token, use -token-file FILE.
 // shell or HTTP client. The command does not validate unrelated settings, so that a typo in the
 // configuration file cannot make a running replica look unhealthy.
 func healthcheck(layout systemd.Layout, args, environ []string, out io.Writer) error {
-	if len(args) == 0 || (len(args) == 1 && strings.HasPrefix(args[0], "/")) {
-		var flags []string
-		flags, environ = config.FindSource(layout, nil, environ).Merged()
-		args = append(flags, args...)
-	}
-	h, err := config.ParseHealth(args, environ)
+	h, err := findHealth(layout, args, environ)
 	if errors.Is(err, flag.ErrHelp) {
 		_, err := io.WriteString(out, healthcheckHelp)
 		return err
@@ -62,6 +57,18 @@ func healthcheck(layout systemd.Layout, args, environ []string, out io.Writer) e
 		return fmt.Errorf("healthcheck: %w", err)
 	}
 	return nil
+}
+
+// findHealth decides what to check. The user has not asked for the service's settings and may not be allowed
+// to read them, so an error in them does not count.
+func findHealth(layout systemd.Layout, args, environ []string) (config.Health, error) {
+	if len(args) == 0 || (len(args) == 1 && strings.HasPrefix(args[0], "/")) {
+		flags, merged := config.FindSource(layout, nil, environ).Merged()
+		if h, err := config.ParseHealth(append(flags, args...), merged); err == nil {
+			return h, nil
+		}
+	}
+	return config.ParseHealth(args, environ)
 }
 
 // ready returns an error unless the replica responds with 200. HTTP proxy settings are ignored,

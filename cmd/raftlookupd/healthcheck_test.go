@@ -98,3 +98,18 @@ func TestHealthcheckOverTLS(t *testing.T) {
 		}
 	}
 }
+
+func TestHealthcheckWithoutTheServicesFile(t *testing.T) {
+	dir := t.TempDir()
+	layout := systemd.Layout{Defaults: filepath.Join(dir, "raftlookupd")}
+	// Not even root can read a directory as a file.
+	if err := os.WriteFile(layout.Defaults, []byte("RAFTLOOKUPD_CONFIG="+dir), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if h, err := findHealth(layout, []string{"/livez"}, nil); err != nil || h.URL != "http://127.0.0.1:4161/livez" {
+		t.Errorf("got %+v and %v, want the default address", h, err)
+	}
+	if _, err := findHealth(layout, []string{"-config", dir}, nil); err == nil {
+		t.Error("a file that the user has named is ignored")
+	}
+}
