@@ -66,18 +66,20 @@ func (r *Record) Departure() bool { return r.Kind == NsqdDisconnected || r.Kind 
 // Deletion reports whether the record is about the deletion of a topic or channel.
 func (r *Record) Deletion() bool { return r.Kind == TopicDeleted || r.Kind == ChannelDeleted }
 
+// Expired reports whether the leader made the change because something had expired.
+func (r *Record) Expired() bool { return r.Caller == Expiry && r.Address == "" }
+
 // routine reports whether the record is a by-product of normal traffic, although its kind also
 // records what operators do.
 func (r *Record) routine() bool {
-	expired := r.Caller == Expiry && r.Address == ""
 	switch r.Kind {
 	case TopicCreated, ChannelCreated, TopicDeleted, ChannelDeleted:
-		return expired || r.Producer != (Producer{})
+		return r.Expired() || r.Producer != (Producer{})
 	case Unregistered:
 		// An nsqd unregisters a durable name only when an operator deletes it there.
 		return strings.HasSuffix(cmp.Or(r.Channel, r.Topic), "#ephemeral")
 	case NsqdUndrained:
-		return expired
+		return r.Expired()
 	default:
 		return false
 	}
