@@ -182,7 +182,7 @@ func (l *lifecycle) secure() {
 	const nsqadminLists = "curl -fsS app:4171/api/nodes | jq -e '.message == \"\" and (.nodes | length) == 1'\n"
 	l.admin.run(blocks[1])
 	l.admin.eventually(nsqadminLists +
-		"lookupctl -o json tls status --since 15s | jq -e '.safe and .plain_clients != []'")
+		"lookupctl -o json tls status --since 15s | jq -e '.safe_with_ca and (.safe | not)'")
 
 	l.admin.run(blocks[2])
 	l.awaitVoters(replicas...)

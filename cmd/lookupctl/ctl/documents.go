@@ -243,12 +243,13 @@ type Certificate struct {
 // TLSStatus is what `tls status` prints.
 type TLSStatus struct {
 	// Safe is true if TLS can be required everywhere: -cluster-tls=require would cut off no replica,
-	// and -tls-required would cut off no known client that trusts the CA. Clients count only if a
-	// replica has -tls-cert.
+	// and -tls-required would cut off no known client. Clients count only if a replica has -tls-cert.
 	Safe bool `json:"safe"`
 	// ClusterSafe is true if -cluster-tls=require would cut off no replica.
-	ClusterSafe bool         `json:"cluster_safe"`
-	Replicas    []ReplicaTLS `json:"replicas"` // sorted by name and ID
+	ClusterSafe bool `json:"cluster_safe"`
+	// SafeWithCA is like Safe, but assumes that the clients that follow a redirect trust the CA.
+	SafeWithCA bool         `json:"safe_with_ca"`
+	Replicas   []ReplicaTLS `json:"replicas"` // sorted by name and ID
 	// PlainClients lists the clients that used plain HTTP within --since, most recent first.
 	PlainClients []api.PlainClient `json:"plain_clients"`
 }

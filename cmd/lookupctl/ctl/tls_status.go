@@ -40,10 +40,10 @@ recently used plain HTTP. Each replica with -tls-cert remembers its last 10
 plain HTTP clients for a day. The last lines tell you whether it is safe to set
 -cluster-tls=require and -tls-required, or what to do first.
 
-nsqadmin, go-nsq and Prometheus follow the redirect to HTTPS, so they are listed
-but are no obstacle. They must trust the CA, which status cannot check. The same
-goes for nsqds, which are not listed. Health checks are not listed either,
-because they are never redirected.`,
+nsqadmin, go-nsq and Prometheus follow the redirect to HTTPS, but only if they
+trust the CA, which status cannot check. While they are listed, 'safe' is false
+and 'safe_with_ca' is true. nsqds need the CA too, and are not listed. Health
+checks are not listed either, because they are never redirected.`,
 		Example: `  lookupctl tls status
   lookupctl tls status --since 24h   # includes clients that connect rarely
   lookupctl -o json tls status | jq -e .safe`,
@@ -89,14 +89,14 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 		Replicas:     []ReplicaTLS{},
 		PlainClients: recentPlainClients(members, window),
 	}
-	status.Safe = !slices.ContainsFunc(status.PlainClients, needsHTTPSAddress)
+	status.SafeWithCA = !slices.ContainsFunc(status.PlainClients, needsHTTPSAddress)
 	for _, m := range members {
 		lacks := clusterTLSProblem(m, withoutTLS, now)
 		status.ClusterSafe = status.ClusterSafe && lacks == ""
 		if lacks == "" && offersHTTPS {
 			lacks = httpsProblem(m.ClientTLS, window)
 		}
-		status.Safe = status.Safe && lacks == ""
+		status.SafeWithCA = status.SafeWithCA && lacks == ""
 		status.Replicas = append(status.Replicas, ReplicaTLS{
 			Name:       m.Name,
 			ID:         m.ID,
@@ -105,6 +105,7 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 			Lacks:      lacks,
 		})
 	}
+	status.Safe = status.SafeWithCA && len(status.PlainClients) == 0
 	return status
 }
 
@@ -222,6 +223,9 @@ func writeTLSVerdict(pg *page, status TLSStatus, window time.Duration) {
 		return
 	case status.Safe:
 		pg.paragraph("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
+		return
+	case status.SafeWithCA:
+		pg.paragraph("It is safe to require TLS only if the listed clients trust the CA.")
 		return
 	case status.ClusterSafe:
 		pg.line("Not yet safe to set -tls-required, although -cluster-tls=require is:")

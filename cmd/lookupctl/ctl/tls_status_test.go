@@ -70,6 +70,7 @@ func TestTLSStatusChecksClients(t *testing.T) {
 		return fmt.Sprintf(`{"name":%q,"role":"voter","alive":true,"applied_index":9,"client_tls":%s,`+
 			`"cluster_tls":{"mode":"prefer","not_after":"2100-01-01T00:00:00Z"}}`, name, clientTLS)
 	}
+	const onlyWithCA = "only if the listed clients trust the CA"
 	for _, c := range []struct {
 		name, r1, r2, since string
 		safe                bool
@@ -78,7 +79,7 @@ func TestTLSStatusChecksClients(t *testing.T) {
 		{"no plain client", quiet, quiet, "10m", true, "\nIt is safe to require TLS.\n"},
 		{"a client of another replica", quiet, plain(5000), "10m", false, "10.0.0.9      curl/8      /lookup"},
 		{"a client of both", plain(9000), plain(5000), "10m", false, "10.0.0.9"},
-		{"a client that follows the redirect", nsqadmin, quiet, "10m", true, "-http-client-tls-root-ca-file"},
+		{"a client that follows the redirect", nsqadmin, quiet, "10m", false, onlyWithCA},
 		{"both kinds of client", nsqadmin, plain(5000), "10m", false, "the CA, https://"},
 		{"a client that has moved", quiet, plain(3_600_000), "10m", true, "It is safe"},
 		{"a longer window", quiet, plain(3_600_000), "2h", false, "Not yet safe to set -tls-required"},
@@ -97,7 +98,8 @@ func TestTLSStatusChecksClients(t *testing.T) {
 				t.Errorf("exit code %d, want %q once:\n%s%s", r.code, c.want, r.stdout.String(), r.stderr.String())
 			}
 			r = lookupctl(t, s, "-o", "json", "tls", "status", "--since", c.since)
-			want := fmt.Sprintf(`{"safe":%t,"cluster_safe":true,`, c.safe)
+			want := fmt.Sprintf(`{"safe":%t,"cluster_safe":true,"safe_with_ca":%t,`,
+				c.safe, c.safe || c.want == onlyWithCA)
 			if !strings.HasPrefix(r.stdout.String(), want) {
 				t.Errorf("got %s, want %s", r.stdout.String(), want)
 			}
