@@ -82,8 +82,9 @@ func (m *diskMonitor) checkWrites() {
 		return
 	}
 	defer space.Time()()
-	if err := storage.Probe(m.data.Host, m.data.Dir); !storage.IsDiskFull(err) {
-		space.Note(err)
+	// The open files still work if the directory was moved or has lost its permissions, so that is no fault.
+	if fault := storage.FaultOf(storage.Probe(m.data.Host, m.data.Dir)); !storage.IsDiskFull(fault) {
+		space.Note(fault)
 	}
 }
 
@@ -116,7 +117,8 @@ func (m *diskMonitor) awaitRecovery(ctx context.Context, retry time.Duration) bo
 // write while the disk is unusable, until ctx is canceled.
 func (m *diskMonitor) persist(ctx context.Context, write func() error) error {
 	for space := m.stores.Space; ; {
-		if err := write(); !space.Tolerant || !space.Note(err) || !await.Sleep(ctx, diskRetry) {
+		err := write()
+		if !space.Tolerant || !errors.Is(err, ErrData) || !space.Note(err) || !await.Sleep(ctx, diskRetry) {
 			return err
 		}
 	}

@@ -90,7 +90,7 @@ func inspect(dir string) (*Survivor, error) {
 	}
 	r := replay{registry: fsm.New()}
 	if err := contents.Replay(r.restore, r.apply); err != nil {
-		return nil, d.Damaged("the log or the newest snapshot", err)
+		return nil, err
 	}
 	s := &Survivor{
 		Name:      d.Name,

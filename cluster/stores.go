@@ -77,11 +77,11 @@ func (s *raftStores) close() error {
 	}
 	// Ignore the error, because startRaft has already reported it.
 	_ = s.votes.Wait()
-	err := s.Stable.Retire()
-	if s.Space.Tolerant && s.Space.Tolerates(err) {
-		err = nil // The next start finds the votes as a crash would have left them.
+	err := errors.Join(s.Stable.Retire(), s.Close())
+	if s.Space.Tolerant {
+		return nil // At worst, the next start finds the files as a crash would have left them.
 	}
-	return errors.Join(err, s.Close())
+	return err
 }
 
 // openKeys opens the cluster's keys in the data path, and reads the gossip key file if there is one.

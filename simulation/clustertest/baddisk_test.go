@@ -32,6 +32,7 @@ var diskFaults = []diskFault{
 	{"hung", nil, "its disk hangs", findings.SlowDisk},
 	{"full", syscall.ENOSPC, "its disk is full", findings.DiskFull},
 	{"failing", syscall.EIO, "its disk has failed (input/output error)", findings.DiskFailed},
+	{"corrupt", syscall.EBADMSG, "its disk has failed (" + syscall.EBADMSG.Error() + ")", findings.DiskFailed},
 	{"read-only", syscall.EROFS, "its disk has failed (read-only file system)", findings.DiskFailed},
 }
 

@@ -20,8 +20,15 @@ type Contents struct {
 }
 
 // Replay calls the restore function with the newest snapshot, if there is one. Replay then calls
-// the apply function with each later entry.
-func (c *Contents) Replay(restore func(raft.SnapshotMeta, io.Reader) error, apply func(*raft.Log) error) (err error) {
+// the apply function with each later entry. Errors wrap ErrData.
+func (c *Contents) Replay(restore func(raft.SnapshotMeta, io.Reader) error, apply func(*raft.Log) error) error {
+	if err := c.replay(restore, apply); err != nil {
+		return c.data.Damaged("the log or the newest snapshot", err)
+	}
+	return nil
+}
+
+func (c *Contents) replay(restore func(raft.SnapshotMeta, io.Reader) error, apply func(*raft.Log) error) (err error) {
 	if s := c.snapshot; s != nil {
 		if err := s.readState(func(state io.Reader) error { return restore(s.SnapshotMeta, state) }); err != nil {
 			return err

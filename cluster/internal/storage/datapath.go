@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -37,14 +36,6 @@ const (
 	IncomingPattern = "incoming-*.tmp"
 )
 
-// moveAway is the advice that is appended to an error about corrupt data.
-const moveAway = "move the data path away and restart; a cluster member recovers its data from the other " +
-	"replicas, and a standalone replica starts empty until its nsqds register again"
-
-// CheckDisk is the advice that is appended to an error about data that is inaccessible but may be
-// intact.
-const CheckDisk = "check the disk and the file permissions, or choose another -data-path"
-
 // DataPath is a replica's data directory, locked against other processes. A DataPath is safe for
 // concurrent use, except for CountStart and Close.
 type DataPath struct {
@@ -71,15 +62,6 @@ type DataPath struct {
 	fsync func(*os.File) error
 }
 
-// ErrData is wrapped by every error about the content or the accessibility of a data path.
-var ErrData = errors.New("data path")
-
-// DataError returns an error that wraps ErrData and names the directory. The format should end with
-// advice, such as CheckDisk.
-func DataError(dir, format string, args ...any) error {
-	return fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
-}
-
 // OpenDataPath locks dir and reads its Identity. If dir does not exist, it is created with a random
 // ID and the given name. If nameGiven is true and the stored name differs, a replica without a
 // cluster is renamed, and a cluster member gets an error. A replica in the Leaving phase is reset.
@@ -89,7 +71,8 @@ func OpenDataPath(dir, name string, nameGiven bool) (*DataPath, error) {
 }
 
 // OpenDataPathOn is like OpenDataPath, but every sync of the data path and of its Stores goes through h.
-func OpenDataPathOn(h host.Host, dir, name string, nameGiven bool) (*DataPath, error) {
+func OpenDataPathOn(h host.Host, dir, name string, nameGiven bool) (_ *DataPath, err error) {
+	defer func() { err = checkSetting(dir, err) }()
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, DataError(dir, "cannot be created: %w: choose another -data-path", err)
 	}
@@ -145,7 +128,7 @@ func OpenUnchanged(dir string) (*DataPath, error) {
 
 // BelongsToAnother returns the error for a replica that is started under another name than the stored one.
 func (d *DataPath) BelongsToAnother(name string) error {
-	return DataError(d.Dir, "belongs to replica %q, not to %q: start with -name %s, or choose another -data-path",
+	return d.refuse("belongs to replica %q, not to %q: start with -name %s, or choose another -data-path",
 		d.current.Name, name, d.current.Name)
 }
 
@@ -158,9 +141,13 @@ func (d *DataPath) takeLock(f *os.File) error {
 	}
 	_ = f.Close()
 	if errors.Is(err, platform.ErrLocked) {
-		return DataError(d.Dir, "is in use by another process: stop that process, or choose another -data-path")
+		return d.refuse("is in use by another process: stop that process, or choose another -data-path")
 	}
-	return DataError(d.Dir, "cannot be locked: %w: choose a -data-path on a local file system", err)
+	err = DataError(d.Dir, "cannot be locked: %w: choose a -data-path on a local file system", err)
+	if isAbsent(d.Path(IdentityFile)) { // Nothing shows that this file system has ever supported locks.
+		return OperatorError{err}
+	}
+	return err
 }
 
 // RemoveLeftovers deletes incomplete and partly deleted snapshots, which hashicorp/raft never

@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	bolterrors "go.etcd.io/bbolt/errors"
-
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // Unreadable data may be intact, so the error must not advise moving it away.
@@ -21,7 +19,7 @@ func TestAdviceAboutDamage(t *testing.T) {
 		&fs.PathError{Op: "stat", Path: "raft.db", Err: syscall.ENOENT}: moveAway,
 		errors.New("entry 5: unexpected EOF"):                           moveAway,
 	}
-	for _, err := range platform.AccessErrors() {
+	for _, err := range []error{syscall.EACCES, syscall.EIO, syscall.EMFILE, syscall.ENOMEM, syscall.EBADMSG} {
 		cases[&fs.PathError{Op: "read", Path: "raft.db", Err: err}] = CheckDisk
 	}
 	for err, advice := range cases {

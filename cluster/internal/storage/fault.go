@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
@@ -17,9 +18,12 @@ var (
 	ErrDiskHangs  = errors.New("the disk hangs")
 )
 
-// IsDiskFull reports whether err means that the disk is full or a quota is exhausted.
+// IsDiskFull reports whether err means that the disk is full or a quota is exhausted. It also checks
+// the error's text, because bbolt does not wrap every system error.
 func IsDiskFull(err error) bool {
-	return causeIn(err, append(platform.FullErrors(), ErrDiskFull)) != nil
+	return err != nil && slices.ContainsFunc(append(platform.FullErrors(), ErrDiskFull), func(full error) bool {
+		return errors.Is(err, full) || strings.Contains(err.Error(), full.Error())
+	})
 }
 
 // IsRejection reports whether a write was not attempted because the disk has a known fault.
@@ -30,16 +34,34 @@ func IsRejection(err error) bool {
 // IsReadOnly reports whether err means that the file system is read-only.
 func IsReadOnly(err error) bool { return errors.Is(err, platform.ErrReadOnly) }
 
-// FaultOf returns the fault of the disk that err reveals. The result names no path, so that any client
-// may see it. It is nil for an error that a working disk can cause, such as a missing permission.
+// FaultOf returns the fault of the disk behind an error of opening or probing a data path. Every
+// error about the data path is a fault unless it is an OperatorError. The result is nil for that, and
+// for an error about anything else, such as a port that is in use.
 func FaultOf(err error) error {
+	if _, mistake := errors.AsType[OperatorError](err); mistake || (!errors.Is(err, ErrData) && !IsRejection(err)) {
+		return nil
+	}
+	return asFault(err)
+}
+
+// asFault words an error of the store as a fault. The result names no path, so that any client may
+// see it.
+func asFault(err error) error {
 	if IsDiskFull(err) {
 		return ErrDiskFull
 	}
-	if cause := causeIn(err, platform.FailureErrors()); cause != nil {
-		return diskFailure{cause}
+	if errors.Is(err, ErrDiskHangs) {
+		return ErrDiskHangs
 	}
-	return causeIn(err, []error{ErrDiskFailed, ErrDiskHangs})
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return diskFailure{errno}
+	}
+	if known, ok := errors.AsType[diskFailure](err); ok {
+		return known
+	}
+	// A message ends with its innermost cause.
+	parts := strings.Split(strings.TrimSuffix(err.Error(), ": "+CheckDisk), ": ")
+	return diskFailure{errors.New(parts[len(parts)-1])}
 }
 
 // CauseOf returns the system's error behind a fault, or the fault itself if there is none.
@@ -56,26 +78,19 @@ type diskFailure struct{ cause error }
 func (f diskFailure) Error() string   { return ErrDiskFailed.Error() + " (" + f.cause.Error() + ")" }
 func (f diskFailure) Unwrap() []error { return []error{ErrDiskFailed, f.cause} }
 
-// causeIn returns the first of the causes that err wraps, or nil. It also checks the error's text,
-// because bbolt does not wrap every system error.
-func causeIn(err error, causes []error) error {
-	if err == nil {
-		return nil
-	}
-	i := slices.IndexFunc(causes, func(c error) bool {
-		return errors.Is(err, c) || strings.Contains(err.Error(), c.Error())
-	})
-	if i < 0 {
-		return nil
-	}
-	return causes[i]
-}
-
 // probeSize is one block of most file systems.
 const probeSize = 4096
 
-// Probe writes, syncs and deletes a small file in dir. It blocks if the disk hangs.
+// Probe writes, syncs and deletes a small file in dir. It blocks if the disk hangs. Errors wrap
+// ErrData.
 func Probe(h host.Host, dir string) error {
+	if err := writeProbe(h, dir); err != nil {
+		return checkSetting(dir, DataError(dir, "is not writable: %w: %s", err, CheckDisk))
+	}
+	return nil
+}
+
+func writeProbe(h host.Host, dir string) error {
 	f, err := os.CreateTemp(dir, IncomingPattern)
 	if err != nil {
 		return err

@@ -51,9 +51,9 @@ func (d *DataPath) unusable(file string, err error) error {
 		return DataError(d.Dir, "cannot read %s: %w: %s", file, err, CheckDisk)
 	}
 	if file == PeersFile {
-		return DataError(d.Dir, "%s is corrupt (%w): it will be rebuilt", file, err)
+		return d.refuse("%s is corrupt (%w): it will be rebuilt", file, err)
 	}
-	return DataError(d.Dir, "%s is corrupt (%w): %s", file, err, moveAway)
+	return d.refuse("%s is corrupt (%w): %s", file, err, moveAway)
 }
 
 // tooNew returns the error for a file with an unknown format version. err is the result of
@@ -61,10 +61,10 @@ func (d *DataPath) unusable(file string, err error) error {
 func (d *DataPath) tooNew(file string, err error) error {
 	const newer = "was written by a newer version of raftlookupd: upgrade this replica"
 	if errors.Is(err, errChecksum) {
-		return DataError(d.Dir, "%s is corrupt (%w), or %s; if no newer version has run here, %s",
+		return d.refuse("%s is corrupt (%w), or %s; if no newer version has run here, %s",
 			file, err, newer, moveAway)
 	}
-	return DataError(d.Dir, newer)
+	return d.refuse(newer)
 }
 
 func readSmallFile(path string) ([]byte, error) {

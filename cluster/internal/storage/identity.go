@@ -109,7 +109,7 @@ func (d *DataPath) load(name string, nameGiven bool) (err error) {
 func (d *DataPath) create(name string) error {
 	for _, file := range []string{LogFile, SnapshotDir} {
 		if _, err := os.Stat(d.Path(file)); err == nil {
-			return DataError(d.Dir, "contains %s but no %s, so the replica's ID is unknown: %s",
+			return d.refuse("contains %s but no %s, so the replica's ID is unknown: %s",
 				file, IdentityFile, moveAway)
 		}
 	}

@@ -50,6 +50,9 @@ func checkRejection(t testing.TB, err error, before map[string]string, dir strin
 	if !errors.Is(err, storage.ErrData) || strings.Contains(text, "\n") || !strings.Contains(text, dir) {
 		t.Errorf("want a one-line ErrData that names %s, got %q", dir, text)
 	}
+	if _, ok := errors.AsType[storage.OperatorError](err); !ok || storage.FaultOf(err) != nil {
+		t.Errorf("the error counts as a fault of the disk: %v", err)
+	}
 	for _, a := range advice {
 		if !strings.Contains(text, a) {
 			t.Errorf("error does not contain %q: %s", a, text)

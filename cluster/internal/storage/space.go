@@ -78,9 +78,10 @@ func (s *Space) WarnOfWrite(log *slog.Logger, what string, err error) {
 	}
 }
 
-// Tolerates reports whether err is a fault that the replica waits out.
+// Tolerates reports whether the replica waits out an error of its store. A tolerant Space waits out
+// every error, whatever its cause.
 func (s *Space) Tolerates(err error) bool {
-	return s != nil && (IsDiskFull(err) || (s.Tolerant && FaultOf(err) != nil))
+	return s != nil && (IsDiskFull(err) || (s.Tolerant && err != nil))
 }
 
 // Note records the fault that the error of a write reveals, and reports whether the replica tolerates
@@ -91,7 +92,7 @@ func (s *Space) Note(err error) (tolerated bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if fault := FaultOf(err); !s.closed && s.fault.Swap(&fault) == nil {
+	if fault := asFault(err); !s.closed && s.fault.Swap(&fault) == nil {
 		s.cleared = make(chan struct{})
 		select {
 		case s.Broke <- struct{}{}:

@@ -2,8 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
-	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -84,7 +82,7 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 	defer func() {
 		// bbolt panics if its freelist is corrupt.
 		if p := recover(); p != nil {
-			err = DataError(d.Dir, "cannot open %s: %v: %s", LogFile, p, moveAway)
+			err = d.refuse("cannot open %s: %v: %s", LogFile, p, moveAway)
 		}
 	}()
 	bolt, err := raftboltdb.New(raftboltdb.Options{
@@ -98,12 +96,8 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 		},
 	})
 	if err != nil {
-		advice := moveAway
-		if errno := syscall.Errno(0); errors.As(err, &errno) {
-			// The file may be intact, so do not advise the operator to discard it.
-			advice = CheckDisk
-		}
-		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, advice)
+		// The file has passed verification, so do not advise the operator to discard it.
+		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, CheckDisk)
 	}
 	synced := &syncedBolt{BoltStore: bolt, host: d.Host, path: s.logPath}
 	if s.Stable, err = openVotes(d, checksummedNumbers{synced}, s.Found); err != nil {
@@ -120,15 +114,5 @@ func (s *Stores) openLog(d *DataPath) (err error) {
 // LastIndex returns the index of the newest entry on disk, in the log or in a snapshot.
 func (s *Stores) LastIndex() (uint64, error) {
 	last, err := s.Log.LastIndex()
-	if err != nil {
-		return 0, fmt.Errorf("read the log's last index: %w", err)
-	}
-	list, err := s.Snapshots.List()
-	if err != nil {
-		return 0, fmt.Errorf("list snapshots: %w", err)
-	}
-	for _, snapshot := range list {
-		last = max(last, snapshot.Index)
-	}
-	return last, nil
+	return max(last, s.Snapshots.Newest().Index), err
 }

@@ -13,10 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // Verify reads and checks the whole log and the newest snapshot, without writing. Verify runs
@@ -91,25 +89,6 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 	state.term = vote.term
 	state.recordedEnd, err = recordedLogEnd(path, store)
 	return state, err
-}
-
-// Damaged returns an error that wraps ErrData and reports that a part of the data path is corrupt
-// or unreadable. partName names that part. The advice depends on err.
-func (d *DataPath) Damaged(partName string, err error) error {
-	if unreachable(err) {
-		return DataError(d.Dir, "%s cannot be read (%w): %s", partName, err, CheckDisk)
-	}
-	return DataError(d.Dir, "%s is truncated or corrupt (%w): %s", partName, err, moveAway)
-}
-
-// unreachable reports whether err means that the data is inaccessible, but possibly intact.
-func unreachable(err error) bool {
-	for _, reason := range append(platform.AccessErrors(), bolterrors.ErrTimeout) {
-		if errors.Is(err, reason) {
-			return true
-		}
-	}
-	return false
 }
 
 // readOnly returns the options with which Verify opens LogFile.

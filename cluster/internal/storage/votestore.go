@@ -80,7 +80,7 @@ func openVotes(d *DataPath, stableStore raft.StableStore, logState LogState) (*V
 	v := &VoteStore{data: d, stableStore: stableStore, sync: d.Host.SyncData, settled: make(chan struct{})}
 	older, err := readOlderBallot(stableStore)
 	if err != nil {
-		return nil, err
+		return nil, d.Damaged(LogFile, err)
 	}
 	raw, err := os.ReadFile(d.Path(VotesFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -66,16 +66,6 @@ func FullErrors() []error { return []error{unix.ENOSPC, unix.EDQUOT} }
 // ErrReadOnly is the error of a write to a read-only file system.
 const ErrReadOnly = unix.EROFS
 
-// FailureErrors lists the errors of a disk or a network file system that has failed or gone away.
-func FailureErrors() []error {
-	return []error{ErrReadOnly, unix.EIO, unix.ENXIO, unix.ENODEV, unix.ESTALE, unix.ENOTCONN, unix.ETIMEDOUT}
-}
-
-// AccessErrors lists the errors that mean data is inaccessible, as opposed to corrupt.
-func AccessErrors() []error {
-	return []error{unix.EACCES, unix.EPERM, unix.EIO, unix.EMFILE, unix.ENFILE, unix.ENOMEM}
-}
-
 // IsRefused reports whether err means that a connection was refused.
 func IsRefused(err error) bool { return errors.Is(err, unix.ECONNREFUSED) }
 

@@ -77,19 +77,6 @@ func FullErrors() []error {
 // ErrReadOnly is the error of a write to a read-only file system.
 const ErrReadOnly = windows.ERROR_WRITE_PROTECT
 
-// FailureErrors lists the errors of a disk or a network file system that has failed or gone away.
-func FailureErrors() []error {
-	return []error{ErrReadOnly, windows.ERROR_IO_DEVICE, windows.ERROR_NOT_READY, windows.ERROR_CRC,
-		windows.ERROR_WRITE_FAULT, windows.ERROR_DEV_NOT_EXIST, windows.ERROR_NETNAME_DELETED}
-}
-
-// AccessErrors lists the errors that mean data is inaccessible, as opposed to corrupt.
-func AccessErrors() []error {
-	return []error{windows.ERROR_ACCESS_DENIED, windows.ERROR_SHARING_VIOLATION,
-		windows.ERROR_LOCK_VIOLATION, windows.ERROR_NOT_READY,
-		windows.ERROR_IO_DEVICE, windows.ERROR_TOO_MANY_OPEN_FILES, windows.ERROR_NOT_ENOUGH_MEMORY}
-}
-
 // IsRefused reports whether err means that a connection was refused.
 func IsRefused(err error) bool { return errors.Is(err, windows.WSAECONNREFUSED) }
 
