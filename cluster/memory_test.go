@@ -16,14 +16,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
-// modelHeap is the heap of a replica whose registry takes the given percentage of its estimated size, on top
-// of the 4 MiB of an idle process.
+// modelHeap is the heap of a replica whose registry takes the given percentage of its estimated size.
 type modelHeap struct {
 	replica *cluster.Replica
 	percent int64
 }
 
-func (h modelHeap) Live() int64 { return 4<<20 + h.replica.Registry().Head().Footprint()*h.percent/100 }
+func (h modelHeap) Live() int64 { return h.replica.Registry().Head().Footprint()*h.percent/100 }
 
 func (modelHeap) Collect() {}
 

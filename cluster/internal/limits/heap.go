@@ -12,8 +12,6 @@ import (
 )
 
 const (
-	// idleHeapBytes is the part of programBytes that is on the heap.
-	idleHeapBytes = 4 << 20
 	// refreshInterval is how often a replica that is short of room forces a garbage collection. Left to
 	// itself, an idle process would not notice for two minutes that its heap has shrunk.
 	refreshInterval = 10 * time.Second
@@ -80,7 +78,7 @@ func (w *memoryWatch) measure(registry *fsm.Registry) {
 	defer w.mu.Unlock()
 	if live := w.heap.Live(); live != w.live {
 		w.live = live
-		free := w.memory.budget + idleHeapBytes - live
+		free := w.memory.budget - live
 		w.allowed = [2]int64{registry.Head().Footprint() + free, w.allowed[0]}
 	}
 	// An operator cannot shorten the history, so it never takes the whole budget.
