@@ -65,6 +65,9 @@ func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.
 	}
 	var changes changeSet
 	for _, n := range removal.Names {
+		if n.Held {
+			done.Channels = append(done.Channels, api.RegistryName(n.Name))
+		}
 		if !exists(state, n.Name) {
 			changes.add(registryChange{Action: "create", Topic: n.Topic, Channel: n.Channel})
 			done.Created = append(done.Created, api.RegistryName(n.Name))
@@ -99,7 +102,8 @@ func noDeletion(name fsm.Name, upTo uint64) error {
 		what += " up to index " + strconv.FormatUint(upTo, 10)
 	}
 	return api.Errorf(api.ErrNoDeletion, "the history has no deletion of %s; check the name with 'lookupctl history', "+
-		"or use a backup with 'lookupctl snapshot restore --topic'", what)
+		"or use a backup with 'lookupctl snapshot restore --topic'; if only the nsqds have lost a channel, "+
+		"use 'lookupctl channel create'", what)
 }
 
 // nsqdsAfterUndelete returns the values of Undeleted.Nsqds and Undeleted.Missing.

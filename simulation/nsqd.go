@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -26,7 +27,7 @@ const PingInterval = 15 * time.Second
 // and waits up to a second for each response. It ignores what a response says. If there is none, it closes that
 // connection, reconnects when it has another command to send, and then registers everything again.
 //
-// It carries no messages. Its HTTP API has only /ping, /topic/create and /channel/create.
+// It carries no messages. Its HTTP API has only /ping, /stats, and routes to create and pause.
 type Nsqd struct {
 	Machine *simnet.Machine
 
@@ -410,7 +411,25 @@ func (n *Nsqd) handler() http.Handler {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "OK") })
+	mux.HandleFunc("GET /stats", n.serveStats)
+	// Without messages, pausing has no effect.
+	mux.HandleFunc("POST /topic/pause", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("POST /topic/unpause", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("POST /topic/create", create)
 	mux.HandleFunc("POST /channel/create", create)
 	return mux
+}
+
+// serveStats lists the topics and their channels.
+func (n *Nsqd) serveStats(w http.ResponseWriter, _ *http.Request) {
+	var topics []nsqdapi.Topic
+	for _, name := range n.Registrations() { // A topic sorts directly before its channels.
+		if _, channel, isChannel := strings.Cut(name, " "); isChannel {
+			last := &topics[len(topics)-1]
+			last.Channels = append(last.Channels, nsqdapi.Channel{Name: channel})
+		} else {
+			topics = append(topics, nsqdapi.Topic{Name: name})
+		}
+	}
+	_ = json.NewEncoder(w).Encode(map[string]any{"topics": topics})
 }

@@ -40,7 +40,7 @@ func TestUndeleteBringsBackChannelsAndNsqds(t *testing.T) {
 		n1.Create("orders", "billing")
 		n1.Create("other", "")
 		w.StartNsqd(w.AddMachine("n2"), c[2].TCPAddress()).Create("orders", "billing")
-		mustLookupctl(w, c[0], "channel create orders unused")
+		mustLookupctl(w, c[0], "channel create --skip-nsqds orders unused")
 		w.Await("the nsqds are listed", lists(c, "orders", "n1", "n2"))
 
 		mustLookupctl(w, c[0], "topic delete orders")
@@ -182,5 +182,27 @@ func TestUndeletedTopicSurvivesTheLossOfQuorum(t *testing.T) {
 		if _, err := c[0].Lookupctl("topic", "undelete", "orders"); err == nil {
 			w.Errorf("undelete succeeded without a quorum")
 		}
+	})
+}
+
+// Creating a channel also creates the topic, but without its nsqds. That must not hide the deletion.
+func TestUndeleteAfterAChannelWasCreatedAgain(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		for _, name := range []string{"n1", "n2"} {
+			n := w.StartNsqd(w.AddMachine(name), c.TCPAddresses()...)
+			n.Create("orders", "audit")
+			n.Create("orders", "billing")
+		}
+		w.Await("the nsqds are listed", lists(c, "orders", "n1", "n2"))
+		time.Sleep(time.Second)
+		mustLookupctl(w, c[0], "topic delete orders")
+		mustLookupctl(w, c[1], "channel create orders billing")
+		if out := mustLookupctl(w, c[2], "topic undelete orders"); !strings.Contains(out, "n1:4150, n2:4150") {
+			w.Errorf("undelete printed:\n%s", out)
+		}
+		w.Await("the channels are back", exports(c, "orders=audit,billing"))
+		w.Must(lists(c, "orders", "n1", "n2")())
 	})
 }

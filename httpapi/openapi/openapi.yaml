@@ -3207,6 +3207,10 @@ components:
             if none
           type: array
           items: {$ref: '#/components/schemas/RegistryName'}
+        channels:
+          description: the file's durable channels, after a restore of chosen topics; omitted if none
+          type: array
+          items: {$ref: '#/components/schemas/RegistryName'}
         removed:
           description: >-
             `topic` and `channel` of every removed name, with an empty channel for a topic; omitted if none
@@ -3235,6 +3239,10 @@ components:
           format: date-time
         created:
           description: '`topic` and `channel` of every name that was missing, with an empty channel for a topic'
+          type: array
+          items: {$ref: '#/components/schemas/RegistryName'}
+        channels:
+          description: the channels that nsqds had until the deletion; omitted if none
           type: array
           items: {$ref: '#/components/schemas/RegistryName'}
         partial:

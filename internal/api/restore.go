@@ -24,6 +24,9 @@ type RestoreReport struct {
 	// Created lists the topics and channels that were missing, each topic before its channels. It is
 	// set only in a dry run and in a restore of chosen topics.
 	Created []RegistryName `json:"created,omitempty"`
+	// Channels lists the durable channels that the file has for the chosen topics, whether or not they
+	// were missing. It is not set in a dry run or a whole restore.
+	Channels []RegistryName `json:"channels,omitempty"`
 	// Removed lists the topics and channels that the restore removed, sorted by topic. A removed
 	// topic is listed after its channels.
 	Removed []RegistryName `json:"removed,omitempty"`

@@ -16,6 +16,8 @@ type Undeleted struct {
 	DeletedAt    time.Time `json:"deleted_at"`
 	// Created lists the topics and channels that were missing, each topic before its channels.
 	Created []RegistryName `json:"created"`
+	// Channels lists the channels that nsqds had until the deletion. Replicas before 0.6.0 omit it.
+	Channels []RegistryName `json:"channels,omitempty"`
 	// Partial reports that the history does not know all that the deletion removed.
 	Partial bool `json:"partial"`
 	// Nsqds lists the nsqds that have the topic or channel now, as broadcast_address:tcp_port.

@@ -38,6 +38,18 @@ func chosenTopics(o api.RestoreOptions, wanted []topicContents) (names []string)
 	return names
 }
 
+// chosenChannels returns the channels to restore, or nil if the whole backup is restored.
+func chosenChannels(o api.RestoreOptions, wanted []topicContents) (names []api.RegistryName) {
+	if len(o.Topics) > 0 {
+		for c := range additionsTo(nil, wanted) {
+			if c.Channel != "" {
+				names = append(names, api.RegistryName{Topic: c.Topic, Channel: c.Channel})
+			}
+		}
+	}
+	return names
+}
+
 // changesFor returns the changes of a restore.
 func changesFor(o api.RestoreOptions, state *fsm.State, wanted []topicContents) iter.Seq[fsm.Change] {
 	present := contentsOf(state)

@@ -105,6 +105,7 @@ func (r *Restorer) Restore(
 	}
 	state := r.Registry.State()
 	p.done.Index = state.Index()
+	p.done.Channels = chosenChannels(o, wanted)
 	p.done.OverLimits = r.exceededLimits(state)
 	r.Log.Info("restored the registry from a file", "file_cluster_id", header.ClusterID, "file_index", header.Index,
 		"taken_at", header.TakenAt, "taken_by", header.TakenBy, "result", fmt.Sprintf("%+v", p.done.Restored))

@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
-	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
 func (p *program) applyCommand() *cobra.Command {
@@ -28,11 +27,7 @@ topic, in the format that 'lookupctl export' prints:
 
     [topics]
     orders = ["audit", "billing"]
-    "orders.eu" = []
-
-If nsqds already have the topic, apply also creates a missing channel on them
-through their HTTP API, as nsqadmin does. Otherwise the channel would not
-receive their messages. --skip-nsqds turns this off.
+    "orders.eu" = []` + nsqdChannelsHelp + `
 
 Topics and channels that are not in the file are listed but kept. --prune
 deletes them, unless they exist on an nsqd, which would register them again. In
@@ -57,6 +52,7 @@ unless you pass --skip-nsqds without --prune.`,
 			if err != nil {
 				return fmt.Errorf("%w; nothing was changed", err)
 			}
+			o.SkipNsqds = p.flags.skipNsqds
 			return p.apply(ctx, declared, o, dry)
 		}),
 	}
@@ -64,7 +60,7 @@ unless you pass --skip-nsqds without --prune.`,
 	cmd.Flags().BoolVar(&o.Prune, "prune", false,
 		"delete topics and channels that are neither in the file nor on an nsqd")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the differences, and exit with 3 if changes are needed")
-	cmd.Flags().BoolVar(&o.SkipNsqds, "skip-nsqds", false, "create channels only in the registry")
+	p.addSkipNsqds(cmd)
 	_ = cmd.MarkFlagFilename("file", "toml")
 	return cmd
 }
@@ -109,9 +105,10 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	// missed is set if a channel could not be created on an nsqd.
 	var missed error
 	if !dry {
-		if missed, err = p.applyChanges(ctx, changes); err != nil {
+		if err := p.applyChanges(ctx, changes); err != nil {
 			return err
 		}
+		missed = p.putDeclared(ctx, declared, changes)
 	}
 	if err := p.show(Applied{dry, changes}, func(pg *page) {
 		if !dry {
@@ -122,8 +119,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	}
 	switch held := n[topology.Held]; {
 	case missed != nil:
-		return fmt.Errorf("%w; the channel will not receive that nsqd's messages%s, then run apply again", missed,
-			adviceOnNsqd(missed))
+		return missed
 	case dry && n[topology.Create]+n[topology.Delete]+held > 0:
 		return driftError{
 			fmt.Sprintf("the registry differs: %d to create, %d to delete, %d still on nsqds; nothing was changed",
@@ -152,50 +148,37 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 }
 
 // applyChanges performs the given creations and deletions. If the server does not support
-// applyPath, as with nsqlookupd, applyChanges sends one request per change. A failure to create a
-// channel on an nsqd does not stop the remaining changes. The most recent such failure is returned
-// as missed.
-func (p *program) applyChanges(ctx context.Context, changes []topology.Change) (missed, err error) {
+// applyPath, as with nsqlookupd, applyChanges sends one request per change.
+func (p *program) applyChanges(ctx context.Context, changes []topology.Change) error {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete
 	})
-	if _, err = p.applyInBatches(ctx, changes); isApplyUnsupported(err) {
+	_, err := p.applyInBatches(ctx, changes)
+	if isApplyUnsupported(err) {
 		err = p.applyOneByOne(ctx, changes)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; run the command again to resume", err)
+		return fmt.Errorf("%w; run the command again to resume", err)
 	}
-	return p.createOnNsqds(ctx, slices.DeleteFunc(changes, func(c topology.Change) bool {
-		return c.Action != topology.Create || len(c.Nsqds) == 0
-	}))
+	return nil
 }
 
-// createOnNsqds creates each change's channel on the change's nsqds. It continues after a failure,
-// and returns the most recent one as missed.
-func (p *program) createOnNsqds(ctx context.Context, changes []topology.Change) (missed, err error) {
-	nsqds := p.nsqdAPI()
-	defer nsqds.HTTP.CloseIdleConnections()
-	var mu sync.Mutex // guards missed
-	err = forEach(ctx, p, "creating channels on nsqds", changes, func(ctx context.Context, c topology.Change) error {
-		if failure := p.createAt(ctx, nsqds, c); failure != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			missed = failure
-		}
-		return nil
-	})
-	return missed, err
-}
-
-// createAt creates a channel on each nsqd that lacks it, and returns the last failure.
-func (p *program) createAt(ctx context.Context, nsqds nsqdapi.Client, c topology.Change) (missed error) {
-	for _, nsqd := range c.Nsqds {
-		if failure := nsqds.CreateChannel(ctx, nsqd, c.Topic, c.Channel); failure != nil {
-			p.note("channel %s of topic %s: %v", c.Channel, c.Topic, failure)
-			missed = failure
+// putDeclared creates the declared channels on the nsqds.
+func (p *program) putDeclared(ctx context.Context, declared topology.Topics, changes []topology.Change) error {
+	var wanted []api.RegistryName
+	for topic, channels := range declared {
+		for _, channel := range channels {
+			wanted = append(wanted, api.RegistryName{Topic: topic, Channel: channel})
 		}
 	}
-	return missed
+	var missing []api.MissingChannel
+	for _, c := range changes {
+		if c.Action == topology.Create {
+			name := api.RegistryName{Topic: c.Topic, Channel: c.Channel}
+			missing = append(missing, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
+		}
+	}
+	return p.putChannels(ctx, wanted, missing)
 }
 
 // applyOneByOne sends one request per change.

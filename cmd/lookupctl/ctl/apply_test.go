@@ -18,6 +18,7 @@ func declaring(t *testing.T) *fake {
 		"GET /topics": ok(`{"topics":["same","changed","old","temp#ephemeral"]}`),
 		"GET /channels?consistency=linearizable&topic=same":    ok(`{"channels":["a"]}`),
 		"GET /channels?consistency=linearizable&topic=changed": ok(`{"channels":["used","old","tail#ephemeral"]}`),
+		"GET /nodes":    ok(`{"producers":[]}`),
 		"GET /channels": ok(`{"channels":[]}`),
 		"GET /debug": ok(
 			`{"client::":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151}],` +
@@ -104,8 +105,8 @@ func TestApplyInOneRequest(t *testing.T) {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
 	}
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	// The extra GETs are for /debug, which shows what each nsqd has, and for the status before the write.
-	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 4 || len(posts) != 1 {
+	// The extra GETs are for /debug and /nodes, which show what each nsqd has, and for the status before the write.
+	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 5 || len(posts) != 1 {
 		t.Errorf("asked %q, posted %q", gets, posts)
 	}
 }
@@ -113,7 +114,8 @@ func TestApplyInOneRequest(t *testing.T) {
 // apply creates a declared channel on each nsqd that has the topic, because an nsqd fetches
 // channels only when it creates a topic.
 func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
-	nsqd, gone := serve(t, routes{"POST /channel/create": ok("")}), strings.TrimPrefix(dead(t), "http://")
+	nsqd := nsqdWith(t, `{"topic_name":"same","channels":[{"channel_name":"other"}]}`)
+	gone := strings.TrimPrefix(dead(t), "http://")
 	row := func(address string) string {
 		host, port, _ := strings.Cut(address, ":")
 		return `{"broadcast_address":"` + host + `","tcp_port":4150,"http_port":` + port + `}`
@@ -123,14 +125,16 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	file := writeFile(t, "[topics]\nsame = [\"a\"]\nchanged = [\"old\", \"used\"]\nold = []\n")
 	r := &run{names: []string{nsqd.host(), "n1"}}
 	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
-		"+ channel a of topic same, also on 127.0.0.1:4150\n1 created, 0 deleted\n", "")
+		"+ channel a of topic same, also on 127.0.0.1:4150\n1 created, 0 deleted\n",
+		"topic same on 127.0.0.1:4150: created a, with 0 waiting messages, but none that the topic's other channels "+
+			"have already taken\n")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}
 	lookupctl(t, a, "apply", "--skip-nsqds", "-f", file).want(t, 0, "0 created, 0 deleted\n", "")
 	a.set("GET /debug", ok(`{"topic:same:":[`+row(gone)+`]}`))
 	if r := lookupctl(t, a, "apply", "-f", file); r.code != 1 ||
-		!strings.Contains(r.stderr.String(), "connection refused; the channel will not receive that nsqd's messages") {
+		!strings.Contains(r.stderr.String(), "connection refused; a missing channel will not receive that nsqd's messages") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

@@ -122,7 +122,7 @@ func TestChanges(t *testing.T) {
 		{[]string{"topic", "delete", "t"}, "/topic/delete?topic=t", 0, "deleted topic t\n", ""},
 		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t",
 			0, "tombstoned n:4151 for topic t\n", ""},
-		{[]string{"channel", "create", "t", "c"}, "/channel/create?channel=c&topic=t", 0,
+		{[]string{"channel", "create", "--skip-nsqds", "t", "c"}, "/channel/create?channel=c&topic=t", 0,
 			"created channel c of topic t\n", ""},
 		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0,
 			"deleted channel c of topic t\n", ""},

@@ -1,6 +1,10 @@
 package ctl
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
 
 func (p *program) channelCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -11,13 +15,7 @@ quorum has committed the change. 'lookupctl channels TOPIC' lists channels.`,
 		Example: `  lookupctl channel create greetings archive
   lookupctl channel delete greetings archive`,
 	}
-	cmd.AddCommand(p.changeCommand("/channel/create", &cobra.Command{
-		Use:   "create TOPIC CHANNEL",
-		Short: "Create a channel, and its topic if needed",
-		Long: `create creates a channel, and also its topic if necessary. It succeeds if the
-channel already exists.`,
-		Example: "  lookupctl channel create greetings archive",
-	}), p.changeCommand("/channel/delete", &cobra.Command{
+	cmd.AddCommand(p.channelCreate(), p.changeCommand("/channel/delete", &cobra.Command{
 		Use:   "delete TOPIC CHANNEL",
 		Short: "Delete a channel",
 		Long: `delete removes a channel and its nsqd registrations from the registry. It does
@@ -35,9 +33,23 @@ deletion.`,
 its topic if necessary, and registers the connected nsqds that still have it.
 
 If the channel was deleted on the nsqds too, as nsqadmin does, its messages are
-gone. If it was in use, undelete creates it again on the topic's nsqds through
-their HTTP API, so that it receives new messages. --skip-nsqds turns this off.`,
+gone.` + nsqdChannelsHelp,
 		Example: "  lookupctl channel undelete greetings archive",
 	}))
+	return cmd
+}
+
+func (p *program) channelCreate() *cobra.Command {
+	cmd := p.changeCommand("/channel/create", &cobra.Command{
+		Use:   "create TOPIC CHANNEL",
+		Short: "Create a channel, and its topic if needed",
+		Long: `create creates a channel, and also its topic if necessary. It succeeds if the
+channel already exists, and only warns if an nsqd is unreachable.` + nsqdChannelsHelp,
+		Example: "  lookupctl channel create greetings archive",
+	})
+	cmd.PostRunE = func(cmd *cobra.Command, args []string) error {
+		return p.putChannels(cmd.Context(), []api.RegistryName{{Topic: args[0], Channel: args[1]}}, nil)
+	}
+	p.addSkipNsqds(cmd)
 	return cmd
 }

@@ -46,6 +46,9 @@ func TestFailover(t *testing.T) {
 			continue
 		}
 		b := serve(t, routes{call: ok(`{"id":"1","topics":[],"channels":[],"producers":[],"message":"DONE"}`)})
+		if strings.HasPrefix(args, "channel create") {
+			args += " --skip-nsqds"
+		}
 		for _, first := range []string{gone, serve(t, routes{call: reply(503, `{"message":"NO_LEADER"}`)}).URL} {
 			r := (&run{env: []string{"LOOKUPCTL_ADDR=" + first + "," + b.URL}}).do(t, strings.Fields(args)...)
 			if r.code != 0 || r.stderr.String() != "" {

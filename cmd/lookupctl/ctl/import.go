@@ -27,7 +27,8 @@ and creates the ones that this cluster lacks. It changes nothing if any of the
 nsqlookupds is unreachable. It is safe to run more than once.
 
 Ephemeral topics and channels are skipped, because nsqds register them. A
-tombstone is copied only if its nsqd has registered the topic in this cluster.`,
+tombstone is copied only if its nsqd has registered the topic in this cluster.
+import creates no channels on nsqds, but names the ones that they lack.`,
 		Example: `  lookupctl import --from nsqlookupd1:4161,nsqlookupd2:4161 --dry-run   # preview
   lookupctl --addr lookup1 import --from http://nsqlookupd1:4161,http://nsqlookupd2:4161`,
 		Args: expectArgs(),
@@ -84,6 +85,12 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 				k.name, err, findings.Count(result.Topics.Created, "topic"),
 				findings.Count(result.Channels.Created, "channel"))
 		}
+	}
+	if !dry {
+		defer p.reportLacking(ctx, func(topic string) bool {
+			_, imported := found[entry{topic: topic}]
+			return imported
+		})
 	}
 	return p.show(result, func(pg *page) {
 		created := "CREATED"

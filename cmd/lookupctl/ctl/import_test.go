@@ -54,6 +54,7 @@ func cluster(t *testing.T) *fake {
 				`"tombstones":[false]},` +
 				`{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,"topics":["shared"],` +
 				`"tombstones":[true]}]}`),
+		"GET /debug":            ok(`{}`),
 		"POST /topic/create":    ok(""),
 		"POST /channel/create":  ok(""),
 		"POST /topic/tombstone": ok(""),
@@ -89,7 +90,7 @@ func TestImport(t *testing.T) {
 		if strings.Contains(call, "topic=mine") {
 			t.Error("import fetched the channels of a topic that it does not import")
 		}
-		if call != statusPath && !strings.Contains(call, "consistency=linearizable") {
+		if call != statusPath && call != debugPath && !strings.Contains(call, "consistency=linearizable") {
 			t.Errorf("%s is not a linearizable read", call)
 		}
 	}

@@ -95,6 +95,8 @@ type flags struct {
 	timeout   time.Duration
 	// longTimeout applies to slow operations such as join, leave and snapshot restore.
 	longTimeout time.Duration
+	// skipNsqds belongs to the commands that call putChannels.
+	skipNsqds bool
 }
 
 // maxResponse limits the size of a response, in bytes. The limit leaves room for a /nodes response

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
@@ -34,6 +35,9 @@ lookups without a restart.
 With --topic, restore creates only the chosen topics and their channels, and
 deletes nothing. --dry-run names what a restore would create and delete.
 
+A whole restore only names the channels that nsqds lack, because old channels
+would fill up unread. The next paragraph applies with --topic.` + nsqdChannelsHelp + `
+
 A restore ignores -max-topics and -max-channels-per-topic, but warns if the
 result exceeds them. The file is verified before it is sent, and again by the
 replica. Restoring a snapshot from a different cluster requires --force.
@@ -54,6 +58,7 @@ FILE can be a pipe, or - for standard input.`,
 		"restore only this `topic`, and delete nothing; repeatable and comma-separated; * matches any characters")
 	cmd.Flags().BoolVar(&o.Foreign, "force", false, "accept a snapshot from a different cluster")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would change without changing anything")
+	p.addSkipNsqds(cmd)
 	return cmd
 }
 
@@ -94,7 +99,17 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 	for _, limit := range done.OverLimits {
 		p.note("lookupctl: warning: %s; new ones are rejected until you raise the limit or delete some", limit)
 	}
-	return p.show(done, func(pg *page) { showRestore(pg, found, done) })
+	if err := p.show(done, func(pg *page) { showRestore(pg, found, done) }); err != nil || dryRun || p.flags.skipNsqds {
+		return err
+	}
+	await.Sleep(ctx, p.pollEvery) // The other replicas are still registering their nsqds again.
+	if len(o.Topics) == 0 {
+		p.reportLacking(ctx, func(string) bool { return true })
+		return nil
+	}
+	p.note(lostMessages)
+	// Replicas before 0.6.0 report only what they have created.
+	return p.putChannels(ctx, append(done.Channels, done.Created...), nil)
 }
 
 func showRestore(pg *page, file Saved, done api.RestoreReport) {

@@ -25,7 +25,7 @@ func TestRestore(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, restoredJSON)
 	}
-	a := serve(t, routes{"POST /cluster/restore": takes})
+	a := serve(t, routes{"POST /cluster/restore": takes, "GET /topics": ok(`{"topics":[]}`), "GET /debug": ok(`{}`)})
 	r := &run{names: []string{path, "FILE"}}
 	r.do(t, "--addr", dead(t), "--addr", a.URL, "snapshot", "restore", path).want(t, 0,
 		`restored FILE, taken 2024-02-28T10:30:00Z by r1; the registry is at index 77

@@ -36,8 +36,7 @@ channels that it had, and lists the connected nsqds that still have it. It needs
 no backup and deletes nothing. The history keeps the last 1024 deletions.
 
 If the topic was deleted on the nsqds too, as nsqadmin does, its messages are
-gone. An nsqd that has created the topic again since then gets back the channels
-that were in use, through its HTTP API. --skip-nsqds turns this off.
+gone. Only channels that were in use are created again on the nsqds.` + nsqdChannelsHelp + `
 
 The TOPIC * undoes a deletion of all topics.`,
 		Example: `  lookupctl topic undelete greetings

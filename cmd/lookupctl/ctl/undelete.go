@@ -2,14 +2,12 @@ package ctl
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -17,7 +15,6 @@ import (
 // returns cmd.
 func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Command {
 	var index uint64
-	var skipNsqds bool
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
 		name := api.RegistryName{Topic: args[0]}
 		if len(args) > 1 {
@@ -32,26 +29,23 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 		if err := c.do(ctx, http.MethodPost, path, query, &done); err != nil {
 			return err
 		}
-		if err := p.show(done, func(pg *page) { showUndeleted(pg, name, done, skipNsqds) }); err != nil {
+		if err := p.show(done, func(pg *page) { showUndeleted(pg, name, done) }); err != nil {
 			return err
 		}
 		if done.Partial {
 			p.warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
-		if skipNsqds {
-			return nil
-		}
-		return p.createMissing(ctx, done.Missing)
+		return p.putChannels(ctx, append(done.Channels, name), done.Missing)
 	})
 	cmd.ValidArgsFunction = cobra.NoFileCompletions // The name is not in the registry.
 	cmd.Flags().Uint64Var(&index, "index", 0,
 		"undo the last deletion up to this log `index`, which 'lookupctl history' shows")
-	cmd.Flags().BoolVar(&skipNsqds, "skip-nsqds", false, "create channels only in the registry")
+	p.addSkipNsqds(cmd)
 	return cmd
 }
 
-func showUndeleted(pg *page, name api.RegistryName, done api.Undeleted, skipNsqds bool) {
+func showUndeleted(pg *page, name api.RegistryName, done api.Undeleted) {
 	for _, created := range done.Created {
 		pg.line("+ %s", created)
 	}
@@ -59,28 +53,10 @@ func showUndeleted(pg *page, name api.RegistryName, done api.Undeleted, skipNsqd
 	if len(done.Nsqds) > 0 {
 		pg.line("listed on %s", abbreviate(done.Nsqds, maxNsqdsListed))
 	} else if len(done.Missing) == 0 {
-		pg.line("no connected nsqd has it; messages that were deleted on an nsqd cannot be brought back")
+		pg.line("no connected nsqd has it")
 	}
 	for _, m := range done.Missing {
-		action := "creating it there, without its old messages"
-		if skipNsqds {
-			action = "it receives no messages there"
-		}
-		pg.line("%s is missing on %s; %s", m.RegistryName, abbreviate(m.Nodes, maxNsqdsListed), action)
+		pg.line("%s is missing on %s", m.RegistryName, abbreviate(m.Nodes, maxNsqdsListed))
 	}
-}
-
-// createMissing creates channels on the nsqds that lack them. An nsqd fetches a topic's channels only
-// when it creates the topic, so it would not notice that they are back in the registry.
-func (p *program) createMissing(ctx context.Context, missing []api.MissingChannel) error {
-	changes := make([]topology.Change, len(missing))
-	for i, m := range missing {
-		changes[i] = topology.Change{Action: topology.Create, Topic: m.Topic, Channel: m.Channel, Nsqds: m.Nodes}
-	}
-	missed, err := p.createOnNsqds(ctx, changes)
-	if missed != nil {
-		return fmt.Errorf("%w; the channel is back in the registry, but will not receive that nsqd's messages%s, "+
-			"then run undelete again", missed, adviceOnNsqd(missed))
-	}
-	return err
+	pg.paragraph(lostMessages)
 }

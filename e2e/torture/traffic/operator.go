@@ -51,6 +51,9 @@ func (t *Traffic) administer(ctx context.Context, replica *fleet.Replica, o hist
 	if what == "channel" {
 		args = append(args, o.Channel)
 	}
+	if o.Action == history.CreateChannel {
+		args = append(args, "--skip-nsqds") // The history would lack the nsqds' registrations of the channel.
+	}
 	o.Start = t.now()
 	failure := t.command(ctx, replica, true, args...)
 	o.End = t.now()
