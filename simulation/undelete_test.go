@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -205,4 +206,43 @@ func TestUndeleteAfterAChannelWasCreatedAgain(t *testing.T) {
 		w.Await("the channels are back", exports(c, "orders=audit,billing"))
 		w.Must(lists(c, "orders", "n1", "n2")())
 	})
+}
+
+// The advice for a live topic that has lost its channels brings them back. Meanwhile, no finding advises
+// deleting them again.
+func TestDoctorReportsATopicWithoutChannels(t *testing.T) {
+	t.Parallel()
+	for deletion, channel := range map[string]string{"topic": "", "channel": "billing"} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			c := w.StartCluster(1)
+			doctor := func() string {
+				time.Sleep(10 * time.Second)
+				out, _ := c[0].Lookupctl("doctor")
+				return out
+			}
+			n := w.StartNsqd(w.AddMachine("n1"), c.TCPAddresses()...)
+			n.Create("orders", "billing")
+			n.Create("never", "")
+			w.Await("the channel is registered", exports(c, "never= orders=billing"))
+			w.Must(c[0].Post("/" + deletion + "/delete?topic=orders&channel=" + channel))
+			n.Delete("orders", channel)
+			n.Create("orders", "")
+
+			out := doctor()
+			undo := regexp.MustCompile(deletion + ` undelete orders.* --index \d+`).FindString(out)
+			if undo == "" || strings.Contains(out, "never") {
+				w.Errorf("after the deletion, doctor printed:\n%s", out)
+				return
+			}
+			mustLookupctl(w, c[0], undo+" --skip-nsqds")
+			if out := doctor(); !strings.Contains(out, "channel create orders billing") ||
+				strings.Contains(out, "delete orders") {
+				w.Errorf("with the channel in the registry only, doctor printed:\n%s", out)
+			}
+			mustLookupctl(w, c[0], undo)
+			if out := doctor(); strings.Contains(out, "orders") {
+				w.Errorf("after the undelete, doctor printed:\n%s", out)
+			}
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,7 +19,23 @@ type UnheldChannel struct {
 	// Deleted is true if the channel was deleted on the nsqds, and false if it was never created
 	// there.
 	Deleted bool
+	// New is true if the channel was created or restored within GoneFor.
+	New bool
 }
+
+// BareTopic is a topic that nsqds have, and that a deletion has left without channels.
+type BareTopic struct {
+	Topic string
+	// Channel is set if the deletion was that of the last channel.
+	Channel string
+	// Index and At identify the deletion.
+	Index uint64
+	At    time.Time
+}
+
+// DeletionSettles is the delay before the effects of a deletion are reported. It gives the client time
+// to delete the topic on the nsqds too.
+const DeletionSettles = 3 * time.Second
 
 // registrationGrace is how long nsqds may take to connect to replicas that have just started.
 const registrationGrace = 30 * time.Second
@@ -82,13 +99,22 @@ func (c *checker) checkUnheldChannels() {
 // unheldFinding returns a note about channels that no nsqd holds. statePhrase is the phrase that
 // follows "N channels" in the headline.
 func unheldFinding(channels []UnheldChannel, statePhrase string) api.Finding {
-	var topics, names, commands []string
+	var topics, names, creations, deletions []string
 	for i, c := range channels[:min(len(channels), maxTopics)] {
 		topics = append(topics, c.Topic)
 		names = append(names, c.Topic+"/"+c.Channel)
 		if i < maxCommands {
-			commands = append(commands, "`lookupctl channel delete "+quoteArgs(c.Topic, c.Channel)+"`")
+			creations = append(creations, "`lookupctl channel create "+quoteArgs(c.Topic, c.Channel)+"`")
 		}
+		if i < maxCommands && !c.New {
+			deletions = append(deletions, "`lookupctl channel delete "+quoteArgs(c.Topic, c.Channel)+"`")
+		}
+	}
+	do := "if consumers need " + plural(len(channels), "the channel, create it", "the channels, create them") +
+		" on the nsqds: repeat the undelete, apply or restore --topic, which gives waiting messages to all the " +
+		"channels that it creates, or run " + strings.Join(creations, "; ")
+	if len(deletions) > 0 {
+		do += "; if not, clean up the registry: " + strings.Join(deletions, "; ")
 	}
 	list := strings.Join(names, ", ")
 	if more := len(channels) - len(names); more > 0 {
@@ -99,15 +125,15 @@ func unheldFinding(channels []UnheldChannel, statePhrase string) api.Finding {
 		Kind:     ChannelUnheld,
 		Topics:   distinct(topics),
 		What:     fmt.Sprintf("%s %s: %s", Count(len(channels), "channel"), statePhrase, list),
-		Why: "the next nsqd that creates the topic will also create every channel that the registry lists for it; " +
-			"a channel without consumers fills that nsqd's disk",
-		Do: "if no consumer needs " + plural(len(channels), "the channel, delete it", "the channels, delete them") +
-			" from the registry: " + strings.Join(commands, "; "),
+		Why: "such a channel receives no messages now; the next nsqd that creates the topic will create it, " +
+			"and without consumers it fills that nsqd's disk",
+		Do: do,
 	}
 }
 
-// checkDeletedTopics reports topics that were deleted in the registry while nsqds still hold them.
-// That is usually an accident, so the advice starts with how to undo it.
+// checkDeletedTopics reports topics that were deleted in the registry while nsqds still hold them,
+// or that are in use again without their channels. That is usually an accident, so
+// the advice starts with how to undo it.
 func (c *checker) checkDeletedTopics() {
 	nsqds := make(map[string][]string)
 	more := make(map[string]bool)
@@ -139,6 +165,18 @@ func (c *checker) checkDeletedTopics() {
 				"only if you meant to delete the topic and its messages, delete it on each nsqd too: " +
 				"`curl -X POST " + Quote(deleteURL) + "`",
 		})
+	}
+	for _, b := range c.Registry.Bare {
+		if nsqds[b.Topic] == nil && c.Now.Sub(b.At) >= DeletionSettles {
+			c.add(api.Finding{
+				Kind:   TopicDeleted,
+				Topics: []string{b.Topic},
+				What:   "a topic exists on nsqds, but has lost all its channels to a deletion: " + b.Topic,
+				Why:    "its messages pile up on the nsqds, and the first channel to be created takes them all",
+				Do: "unless you meant to delete the channels, undo the deletion: " +
+					"`" + Undelete(b.Topic, b.Channel, "--index", strconv.FormatUint(b.Index, 10)) + "`",
+			})
+		}
 	}
 }
 

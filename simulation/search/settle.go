@@ -330,6 +330,13 @@ func (g *group) isTrue(f api.Finding) bool {
 	case findings.ChannelUnheld:
 		// The nsqds delete channels that the registry keeps.
 		return len(g.nsqds) > 0
+	case findings.TopicDeleted:
+		// A deletion has removed the last channel of a topic that an nsqd still has.
+		return slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool {
+			return d.has(entry{Topic: f.Topics[0]}) && !slices.ContainsFunc(channelNames, func(channel string) bool {
+				return d.has(entry{Topic: f.Topics[0], Channel: channel})
+			})
+		})
 	case findings.RestartBlocked:
 		return slices.ContainsFunc(g.nodes, func(n *node) bool {
 			return n.damaged && slices.Contains(f.Where, n.Name())

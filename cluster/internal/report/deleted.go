@@ -15,9 +15,6 @@ import (
 )
 
 const (
-	// deletionSettles is the delay before a topic is reported as deleted from the registry but
-	// still present on nsqds. The delay gives the client time to delete the topic on the nsqds too.
-	deletionSettles = 3 * time.Second
 	// deletionsSeen is how many of the latest deletions are checked against the nsqds.
 	deletionsSeen = 100
 	// maxReportedTopics is the maximum number of topics in a report, and nsqdsTold is the maximum
@@ -55,7 +52,7 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 	})
 	for _, last := range deletions {
 		switch age := now.Sub(last.Time); {
-		case age < deletionSettles:
+		case age < findings.DeletionSettles:
 			settled = false
 		case age < findings.GoneFor && reported < maxReportedTopics:
 			if still := stillWith(last.Topic, state, connected); len(still) > 0 {
@@ -98,4 +95,33 @@ func newest(records []history.Record) map[string]history.Record {
 		by[r.Topic] = r
 	}
 	return by
+}
+
+// bareTopics returns the topics that have nsqds but no channel, because a recent deletion removed
+// channels that were in use. After nsqadmin deletes a busy topic, publishers recreate it that way.
+func bareTopics(state *fsm.State, now time.Time) (found []findings.BareTopic) {
+	bare := make(map[string]bool)
+	state.Sizes(func(topic string, channels, producers int) bool {
+		if channels == 0 && producers > 0 && !fsm.IsEphemeral(topic) {
+			bare[topic] = true
+		}
+		return true
+	})
+	var deletions []history.Record
+	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
+		deletions = append(deletions, state.History(history.Filter{Kind: kind})...)
+	}
+	slices.SortFunc(deletions, func(a, b history.Record) int { return cmp.Compare(b.Index, a.Index) })
+	for _, r := range deletions {
+		if !bare[r.Topic] || now.Sub(r.Time) >= findings.GoneFor || len(found) == maxReportedTopics {
+			continue
+		}
+		// nsqadmin sends a deletion to every replica, so the newest one may have removed no channel.
+		removal, _ := state.LastRemoval(fsm.Name{Topic: r.Topic, Channel: r.Channel}, r.Index)
+		if slices.ContainsFunc(removal.Names, func(n fsm.RemovedName) bool { return n.Held }) {
+			found = append(found, findings.BareTopic{Topic: r.Topic, Channel: r.Channel, Index: r.Index, At: r.Time})
+			delete(bare, r.Topic)
+		}
+	}
+	return found
 }

@@ -36,15 +36,18 @@ func TestDeletedTopics(t *testing.T) {
 	}{
 		{"nothing is deleted", func() {}, nil},
 		{"just deleted", func() { tp.send("a", fsm.DeleteTopic("t")) }, nil},
-		{"the nsqd still has it", func() { tp.now = tp.now.Add(deletionSettles) }, still},
+		{"the nsqd still has it", func() { tp.now = tp.now.Add(findings.DeletionSettles) }, still},
 		{"registered again", func() { tp.send("a", fsm.Register(id, "t", "")) }, nil},
-		{"deleted again", func() { tp.send("a", fsm.DeleteTopic("t")); tp.now = tp.now.Add(deletionSettles) }, still},
-		{"and a day later", func() { tp.now = tp.now.Add(findings.GoneFor - deletionSettles - 1) }, still},
+		{"deleted again", func() {
+			tp.send("a", fsm.DeleteTopic("t"))
+			tp.now = tp.now.Add(findings.DeletionSettles)
+		}, still},
+		{"and a day later", func() { tp.now = tp.now.Add(findings.GoneFor - findings.DeletionSettles - 1) }, still},
 		{"then it is forgotten", func() { tp.now = tp.now.Add(1) }, nil},
 		{"once more", func() {
 			tp.send("a", fsm.CreateTopic("t"))
 			tp.send("a", fsm.DeleteTopic("t"))
-			tp.now = tp.now.Add(deletionSettles)
+			tp.now = tp.now.Add(findings.DeletionSettles)
 		}, still},
 		{"deleted at the nsqd", func() { must(session.Unregister("t", "")) }, nil},
 	} {

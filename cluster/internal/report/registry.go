@@ -51,13 +51,14 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	found.Gone, found.MoreGone = goneNsqds(state, nsqds, idle, now)
 	found.Sole = soleNsqds(state, nsqds)
 	found.Drains = unclearDrains(state, nsqds)
-	found.Unheld = unheldChannels(state)
+	found.Unheld = unheldChannels(state, now)
+	found.Bare = bareTopics(state, now)
 	return found
 }
 
 // unheldChannels returns the channels that no nsqd has registered, although some nsqd has their
 // topic.
-func unheldChannels(state *fsm.State) []findings.UnheldChannel {
+func unheldChannels(state *fsm.State, now time.Time) []findings.UnheldChannel {
 	lastChange := make(map[fsm.Name]history.Record)
 	for _, kind := range []history.Kind{history.ChannelCreated, history.Unregistered} {
 		for _, r := range state.History(history.Filter{Kind: kind}) {
@@ -72,6 +73,7 @@ func unheldChannels(state *fsm.State) []findings.UnheldChannel {
 			Topic:   name.Topic,
 			Channel: name.Channel,
 			Deleted: lastChange[name].Kind == history.Unregistered,
+			New:     lastChange[name].Kind == history.ChannelCreated && now.Sub(lastChange[name].Time) < findings.GoneFor,
 		})
 	}
 	return unheld

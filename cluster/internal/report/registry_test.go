@@ -106,8 +106,15 @@ var registries = map[string]struct {
 		tp.send("a", fsm.Unregister(s, "t", "c"))
 		tp.send("a", fsm.CreateChannel("t", "new"))
 	}, findings.Registry{
-		Unheld: []findings.UnheldChannel{{Topic: "t", Channel: "c", Deleted: true}, {Topic: "t", Channel: "new"}},
+		Unheld: []findings.UnheldChannel{
+			{Topic: "t", Channel: "c", Deleted: true},
+			{Topic: "t", Channel: "new", New: true},
+		},
 	}},
+	"a channel was declared days ago": {func(tp *tape, _ uint64) {
+		tp.send("a", fsm.CreateChannel("t", "old"))
+		tp.now = tp.now.Add(findings.GoneFor)
+	}, findings.Registry{Unheld: []findings.UnheldChannel{{Topic: "t", Channel: "old"}}}},
 	"it was the last with an ephemeral topic": {func(tp *tape, _ uint64) {
 		tp.send("b", fsm.CloseSession(tp.connect("b", 2, "e#ephemeral")))
 	}, findings.Registry{Gone: []findings.GoneNsqd{{Name: "n2:4150", At: went}}}},
