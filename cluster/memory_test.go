@@ -22,7 +22,7 @@ type modelHeap struct {
 	percent int64
 }
 
-func (h modelHeap) Live() int64 { return h.replica.Registry().Head().Footprint()*h.percent/100 }
+func (h modelHeap) Live() int64 { return h.replica.Registry().Head().Footprint() * h.percent / 100 }
 
 func (modelHeap) Collect() {}
 
