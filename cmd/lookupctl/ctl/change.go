@@ -15,9 +15,8 @@ import (
 
 // changeCommand sets up cmd to POST its arguments to path, and returns cmd.
 func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command {
-	var yes bool
 	if cmd.Name() == "delete" {
-		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation on a terminal")
+		acceptYes(cmd)
 	}
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
 		c := Changed{Done: cmd.Name() + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
@@ -46,15 +45,9 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		if err != nil {
 			return err
 		}
-		var question string
 		var warning []string
 		if cmd.Name() == "delete" {
-			question, warning = p.stillOnNsqds(ctx, c.Topic, c.Channel)
-		}
-		if question != "" && !yes {
-			if err := p.confirm(ctx, question); err != nil {
-				return err
-			}
+			warning = p.stillOnNsqds(ctx, c.Topic, c.Channel)
 		}
 		if err := p.client.do(ctx, http.MethodPost, path,
 			params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
@@ -75,6 +68,11 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		})
 	})
 	return cmd
+}
+
+// acceptYes adds the flag with which scripts skip the questions of release 0.5.0.
+func acceptYes(cmd *cobra.Command) {
+	cmd.Flags().BoolP("yes", "y", false, "has no effect, because lookupctl never asks")
 }
 
 // nsqlookupd responds with 200 when the topic to delete does not exist, and when the nsqd to
@@ -139,14 +137,13 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 // maxNsqdsListed is how many nsqds a warning lists.
 const maxNsqdsListed = 5
 
-// stillOnNsqds returns the question to ask before deleting a topic or channel that exists on nsqds,
-// and the lines of the warning to print afterwards. Both are empty if no nsqd has the topic or
-// channel, or if the replica cannot tell. Call this method before the deletion, because the deletion
-// also removes the registrations.
-func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) (question string, warning []string) {
+// stillOnNsqds returns the lines of the warning about deleting a topic or channel that exists on nsqds.
+// There are none if no nsqd has it, or if the replica cannot tell. Call this method before the deletion,
+// because the deletion also removes the registrations.
+func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []string {
 	nodes, err := p.client.nodes(ctx, linearizable)
 	if err != nil {
-		return "", nil
+		return nil
 	}
 	var nsqds []string
 	for _, n := range withTopic(nodes, topic) {
@@ -164,11 +161,11 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) (ques
 		}
 	}
 	if len(nsqds) == 0 {
-		return "", nil
+		return nil
 	}
 	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind, params("topic", topic, "channel", channel).Encode())
 	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, abbreviate(p.names.ofAll(nsqds), maxNsqdsListed))
-	return fmt.Sprintf("The %s. If you delete it, %s. Delete it?", held, effect), []string{
+	return []string{
 		fmt.Sprintf("lookupctl: warning: %s, but %s", held, effect),
 		"  to undo: " + p.pastable(findings.Undelete(topic, channel)),
 		"  to delete it and its messages, run for each nsqd: curl -X POST " + findings.Quote(url),

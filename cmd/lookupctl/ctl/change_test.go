@@ -1,8 +1,11 @@
 package ctl
 
 import (
+	"context"
+	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 // forChange extends the NO_LEADER error text with the advice that lookupctl adds for a write to
@@ -137,31 +140,24 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func TestDeleteAsksOnATerminal(t *testing.T) {
-	const question = "The topic t1 still exists on n2:4150. If you delete it, consumers no longer find its " +
-		"messages. Delete it? [y/N] "
-	for _, c := range []struct {
-		args, response string
-		asks, deletes  bool
-	}{
-		{"topic delete t1", "y\n", true, true},
-		{"topic delete t1", " YES\r\n", true, true},
-		{"topic delete t1", "\n", true, false},
-		{"topic delete t1", "yellow\n", true, false},
-		{"topic delete t1", "", true, false},
-		{"topic delete t1 --yes", "", false, true},
-		{"topic delete idle", "", false, true},
-	} {
+// A script may have inherited a terminal, at which nobody would answer a question.
+func TestDeleteDoesNotAskOnATerminal(t *testing.T) {
+	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer terminal.Close()
+	for _, flag := range []string{"--yes=false", "--yes"} {
 		a := serve(t, routes{
-			"GET /topics":        ok(`{"topics":["t1","idle"]}`),
+			"GET /topics":        ok(`{"topics":["t1"]}`),
 			"GET /nodes":         ok(nodesJSON),
 			"POST /topic/delete": ok(""),
 		})
-		r := &run{stdin: strings.NewReader(c.response), settings: func(s *settings) { s.interactive = true }}
-		r.do(t, append([]string{"--addr", a.URL}, strings.Fields(c.args)...)...)
-		asked, deleted := strings.HasPrefix(r.stderr.String(), question), len(a.asked("POST")) > 0
-		if asked != c.asks || deleted != c.deletes || (r.code == 0) != c.deletes {
-			t.Errorf("%+v: deleted %t, exit code %d, stderr %q", c, deleted, r.code, r.stderr.String())
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		code := Run(ctx, []string{"--addr", a.URL, "topic", "delete", "t1", flag}, nil, terminal, terminal, terminal)
+		cancel()
+		if code != 0 || len(a.asked("POST")) != 1 {
+			t.Errorf("%s: exit code %d after %q", flag, code, a.asked("POST"))
 		}
 	}
 }

@@ -22,9 +22,8 @@ quorum has committed the change. 'lookupctl channels TOPIC' lists channels.`,
 not delete the channel from the nsqds, which register it again when they
 reconnect. Use nsqadmin to delete it from both.
 
-If an nsqd still has the channel, delete asks first on a terminal. In a script,
-it prints a warning and exits with 0. 'lookupctl channel undelete' undoes a
-deletion.`,
+If an nsqd still has the channel, delete prints a warning and exits with 0.
+'lookupctl channel undelete' undoes a deletion.`,
 		Example: "  lookupctl channel delete greetings archive",
 	}), p.undeleteCommand("/channel/undelete", &cobra.Command{
 		Use:   "undelete TOPIC CHANNEL",

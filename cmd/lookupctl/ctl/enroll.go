@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -16,7 +17,7 @@ import (
 )
 
 func (p *program) enrollCommand() *cobra.Command {
-	var all, keep, yes bool
+	var all, keep bool
 	cmd := &cobra.Command{
 		Use:   "enroll [NODE…]",
 		Short: "Point running nsqds at every replica",
@@ -27,8 +28,8 @@ addresses are removed only after the nsqd has connected to every replica, so it
 never drops out of lookups.
 
 Without --keep, every other address is removed, including the lookupds of other
-clusters. enroll warns about each one that may still be running, and on a
-terminal it asks first.
+clusters. enroll warns about each one that may still be running, and prints the
+commands that put it back.
 
 The change is lost when the nsqd restarts. enroll prints the nsqd flags that
 make it permanent.
@@ -43,17 +44,17 @@ use its HTTP address (host:port).`,
 			if all == (len(args) > 0) {
 				return usagef("enroll requires either NODE or --all")
 			}
-			return p.enroll(ctx, args, keep, yes)
+			return p.enroll(ctx, args, keep)
 		}),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "enroll every registered nsqd")
 	cmd.Flags().BoolVar(&keep, "keep", false, "add the replicas' addresses without removing any others")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation on a terminal")
+	acceptYes(cmd)
 	return cmd
 }
 
 // enroll reconfigures the named nsqds, or all registered nsqds if no names are given.
-func (p *program) enroll(ctx context.Context, names []string, keep, yes bool) error {
+func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	s, err := p.client.status(ctx)
 	if err != nil {
 		return err
@@ -88,11 +89,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep, yes bool) er
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if p.warn(warnings...); len(warnings) > 0 && !yes {
-		if err := p.confirm(ctx, "Remove "+findings.Count(len(warnings), "lookupd")+" from the nsqds?"); err != nil {
-			return err
-		}
-	}
+	p.warn(warnings...)
 	var mu sync.Mutex // guards result and failures
 	err = forEach(ctx, p, "reconfiguring nsqds", nodes, func(ctx context.Context, node string) error {
 		n, err := c.Enroll(ctx, node)
@@ -100,6 +97,12 @@ func (p *program) enroll(ctx context.Context, names []string, keep, yes bool) er
 		defer mu.Unlock()
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%w%s", err, adviceOnTLS(err)))
+		}
+		isRemoved := func(address string) bool { return !slices.Contains(n.After, address) }
+		if len(warnings) > 0 && slices.ContainsFunc(n.Before, isRemoved) {
+			before, _ := json.Marshal(n.Before) // Strings always encode.
+			p.note("  to undo: curl -X PUT -d %s %s", findings.Quote(string(before)),
+				findings.Quote("http://"+node+"/config/nsqlookupd_tcp_addresses"))
 		}
 		if err == nil || !slices.Equal(n.Before, n.After) {
 			result.Nsqds = append(result.Nsqds, n)

@@ -62,30 +62,25 @@ func TestEnrollWarnsAboutRunningLookupds(t *testing.T) {
 			`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"sessions":[{"replica":"r1"}]}]}`),
 	})
 	for _, c := range []struct {
-		name, flag, response string
-		warnings, changes    int
-		exitCode             int
+		flag              string
+		warnings, changes int
 	}{
-		{name: "a script", flag: "--keep=false", warnings: 1, changes: 2},
-		{name: "confirmed", flag: "--keep=false", response: "y\n", warnings: 1, changes: 2},
-		{name: "declined", flag: "--keep=false", response: "n\n", warnings: 1, exitCode: 1},
-		{name: "confirmed in advance", flag: "--yes", response: "n\n", warnings: 1, changes: 2},
-		{name: "kept", flag: "--keep", response: "n\n", changes: 1},
+		{flag: "--keep=false", warnings: 1, changes: 2},
+		{flag: "--yes", warnings: 1, changes: 2},
+		{flag: "--keep", changes: 1},
 	} {
 		nsqd := serve(t, routes{
 			"GET /info":                            ok(`{"broadcast_address":"n1","tcp_port":4150}`),
 			"GET /config/nsqlookupd_tcp_addresses": ok(fmt.Sprintf("[%q,%q,%q]", running, stopped, alias)),
 			"PUT /config/nsqlookupd_tcp_addresses": ok(`[]`),
 		})
-		r := &run{
-			stdin:    strings.NewReader(c.response),
-			settings: func(s *settings) { s.interactive = c.response != "" },
-		}
+		r := &run{}
 		stderr := r.do(t, "--addr", replica.URL, "enroll", c.flag, nsqd.host()).stderr.String()
-		if changes := len(nsqd.asked("PUT")); r.code != c.exitCode || changes != c.changes ||
+		if changes := len(nsqd.asked("PUT")); r.code != 0 || changes != c.changes ||
+			strings.Count(stderr, `to undo: curl -X PUT -d '["`+running) != c.warnings ||
 			strings.Count(stderr, "warning: ") != c.warnings ||
 			strings.Count(stderr, running+" will be removed from 1 nsqd, but it is running") != c.warnings {
-			t.Errorf("%s: exit code %d after %d changes:\n%s", c.name, r.code, changes, stderr)
+			t.Errorf("%s: exit code %d after %d changes:\n%s", c.flag, r.code, changes, stderr)
 		}
 	}
 }

@@ -71,9 +71,7 @@ type program struct {
 type settings struct {
 	// width is the width of the terminal on stdout, or 0 if there is none.
 	width int
-	// interactive is true if a person can answer questions.
-	interactive bool
-	clock       func() time.Time
+	clock func() time.Time
 	// limit is the maximum size of a response, in bytes.
 	limit         int64
 	progressEvery time.Duration
@@ -111,7 +109,6 @@ func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *progra
 		stderr: stderr,
 		settings: settings{
 			width:          terminalWidth(stdout),
-			interactive:    isInteractive(stdin, stdout, stderr),
 			clock:          time.Now,
 			limit:          maxResponse,
 			progressEvery:  time.Second,

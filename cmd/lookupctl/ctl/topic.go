@@ -24,9 +24,8 @@ once a quorum has committed the change. To list topics, run 'lookupctl topics'.`
 registry. It does not delete the topic from the nsqds, which register it again
 when they reconnect. Use nsqadmin to delete it from both.
 
-If an nsqd still has the topic, delete asks first on a terminal. In a script, or
-if the topic does not exist, it prints a warning and exits with 0.
-'lookupctl topic undelete' undoes a deletion.`,
+If an nsqd still has the topic, or if the topic does not exist, delete prints a
+warning and exits with 0. 'lookupctl topic undelete' undoes a deletion.`,
 		Example: "  lookupctl topic delete greetings",
 	}), p.undeleteCommand("/topic/undelete", &cobra.Command{
 		Use:   "undelete TOPIC",
