@@ -189,7 +189,8 @@ func storedRecords(records []history.Record) iter.Seq[*history.Record] {
 				more = yield(&extra)
 			}
 			for rest := r.Removed; more && rest != ""; rest = rest[len(extra.Topic):] {
-				extra = history.Record{Index: r.Index, Time: r.Time, Kind: removedKind, Topic: rest[:min(len(rest), maxID)]}
+				part := rest[:min(len(rest), maxID)]
+				extra = history.Record{Index: r.Index, Time: r.Time, Kind: removedKind, Topic: part}
 				more = yield(&extra)
 			}
 			if !more {
