@@ -73,7 +73,8 @@ func unheldChannels(state *fsm.State, now time.Time) []findings.UnheldChannel {
 			Topic:   name.Topic,
 			Channel: name.Channel,
 			Deleted: lastChange[name].Kind == history.Unregistered,
-			New:     lastChange[name].Kind == history.ChannelCreated && now.Sub(lastChange[name].Time) < findings.GoneFor,
+			New: lastChange[name].Kind == history.ChannelCreated &&
+				now.Sub(lastChange[name].Time) < findings.GoneFor,
 		})
 	}
 	return unheld

@@ -134,7 +134,8 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	lookupctl(t, a, "apply", "--skip-nsqds", "-f", file).want(t, 0, "0 created, 0 deleted\n", "")
 	a.set("GET /debug", ok(`{"topic:same:":[`+row(gone)+`]}`))
 	if r := lookupctl(t, a, "apply", "-f", file); r.code != 1 ||
-		!strings.Contains(r.stderr.String(), "connection refused; a missing channel will not receive that nsqd's messages") {
+		!strings.Contains(r.stderr.String(),
+			"connection refused; a missing channel will not receive that nsqd's messages") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

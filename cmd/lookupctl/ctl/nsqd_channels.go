@@ -61,7 +61,8 @@ func (p *program) putChannels(ctx context.Context, wanted []api.RegistryName, mi
 				mu.Lock()
 				defer mu.Unlock()
 				if required[nsqd] {
-					missed = fmt.Errorf("the registry is changed, but nsqd %s still lacks channels", p.names.nameOf(nsqd))
+					missed = fmt.Errorf("the registry is changed, but nsqd %s still lacks channels",
+						p.names.nameOf(nsqd))
 				}
 			}
 			return nil // The other nsqds must still get their channels.

@@ -74,10 +74,11 @@ func TestCommandsShareTheStepOnNsqds(t *testing.T) {
 func TestPausingOnNsqds(t *testing.T) {
 	const unpause = "/topic/unpause?topic=t"
 	for name, c := range map[string]struct{ topic, failing, want, says string }{
-		"empty":     {`{"topic_name":"t"}`, "", "pause a b unpause", ""},
-		"paused":    {`{"topic_name":"t","paused":true}`, "", "a b", "stays paused"},
-		"flowing":   {`{"topic_name":"t","channels":[{"channel_name":"a"}]}`, "", "b", "already taken"},
-		"behind":    {`{"topic_name":"t","depth":5,"channels":[{"channel_name":"a"}]}`, "", "pause b unpause", "5 wait"},
+		"empty":   {`{"topic_name":"t"}`, "", "pause a b unpause", ""},
+		"paused":  {`{"topic_name":"t","paused":true}`, "", "a b", "stays paused"},
+		"flowing": {`{"topic_name":"t","channels":[{"channel_name":"a"}]}`, "", "b", "already taken"},
+		"behind": {`{"topic_name":"t","depth":5,"channels":[{"channel_name":"a"}]}`, "", "pause b unpause",
+			"5 wait"},
 		"complete":  {`{"topic_name":"t","channels":[{"channel_name":"a"},{"channel_name":"b"}]}`, "", "", ""},
 		"gone":      {`{"topic_name":"other"}`, "", "", ""},
 		"no pause":  {backlogged, "/topic/pause", "pause unpause", "run the command again"},
