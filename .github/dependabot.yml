@@ -4,7 +4,7 @@ updates:
 - package-ecosystem: github-actions
   directory: /
   schedule: {interval: monthly}
-# The modules in e2e/older pin old NSQ releases on purpose, so they are not listed.
+# The modules in e2e/internal/oldnsq pin old NSQ releases on purpose, so they are not listed.
 - package-ecosystem: gomod
   directories: [/, /deploy, /e2e, /examples, /tools]
   schedule: {interval: weekly}

@@ -1,4 +1,5 @@
 // Package e2e is the root of the black-box tests, which run the real raftlookupd together with the
 // real nsqlookupd, nsqd, nsqadmin, nsq_to_file and go-nsq. The tests are in the suites below this
-// directory and share the harness package. README.md lists the suites and explains how to run them.
+// directory and share the libraries in internal. README.md lists the suites and explains how to run
+// them.
 package e2e

@@ -17,7 +17,7 @@ fi
 
 # The suites mostly wait, so they run in two lanes. Those that start ten clusters at a time share one
 # lane, because two of them together overload two cores.
-wide=(faults diagnosis parity environments slow manual)
+wide=(partitions diagnosis parity environments slowio manual)
 mapfile -t others < <(go list ./... | grep -vE "/e2e/($(IFS='|' && echo "${wide[*]}"))$")
 
 status=0

@@ -28,7 +28,8 @@ jobs:
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
     - run: sudo -E env "PATH=$PATH" make test-tools ${{ matrix.target }}
-    # docs/simulation.md and e2e/torture/README.md explain the results. Failing fuzz inputs are in testdata/fuzz.
+    # simulation/README.md and e2e/cmd/torture/README.md explain the results.
+    # Failing fuzz inputs are in testdata/fuzz.
     - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       if: failure()
       with:

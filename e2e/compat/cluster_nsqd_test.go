@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestClusterNsqds runs real nsqds that connect to one replica, to all of them, or through a proxy.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // lifetime is short because the tests wait for it. An expiry may be off by precision, and polling

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestNsqadminTests repeats NSQ's own tests of nsqadmin (nsqio/nsq v1.3.0, nsqadmin/http_test.go)

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/logscan"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/logscan"
 )
 
 // secured is a replica that requires TLS, and the directory with its CA and certificates.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // electionTimeout is enough to elect another leader on a busy machine. It is shorter than the

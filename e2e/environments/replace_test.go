@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 func must(t *testing.T, errs ...error) {

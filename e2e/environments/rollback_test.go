@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestMigrationRetry migrates some machines in place, rolls them back while keeping their data

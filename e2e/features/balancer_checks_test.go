@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // haproxySettings puts two listeners in front of one TCP port. They send versions 1 and 2 of the

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestRecoveredChannelsGetEveryMessage has nsqadmin delete a topic on two nsqds. Publishers recreate it,

@@ -6,8 +6,8 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/raftlookupd/raftlookupd/e2e/browser"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/browser"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestConsole keeps a replica's console open in a browser while nsqds come and go, and while the

@@ -12,7 +12,7 @@ import (
 	"github.com/nsqio/go-nsq"
 
 	"github.com/raftlookupd/raftlookupd/discovery"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestDiscoveryAfterDeletion deletes one topic and tombstones another in nsqadmin while go-nsq

@@ -14,8 +14,8 @@ import (
 	"github.com/nsqio/go-nsq"
 
 	"github.com/raftlookupd/raftlookupd/discovery"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/releases"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 )
 
 // producerPool is a pool of go-nsq producers that publishes continuously.

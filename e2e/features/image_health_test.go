@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 	"github.com/raftlookupd/raftlookupd/testkit/subprocess"
 )
 

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestExpiryAndRestoreInAMixedCluster leaves ephemeral names in a 0.3.0 cluster and upgrades one

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 const backlog = "published before the deletion"

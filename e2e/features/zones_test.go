@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // startNsqdAt starts an nsqd that listens on the given addresses. args determine what it

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // documented returns the first code block of a language below a heading of docs/deploying.md.

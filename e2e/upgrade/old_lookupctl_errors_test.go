@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/releases"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 )
 
 // TestOldLookupctlReadsErrors checks that each release's lookupctl can parse the error of a replica

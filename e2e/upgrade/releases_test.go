@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/releases"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 )
 
 // mixableReleases can share a cluster with this version, and can run on a data path that it has

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // TestRollbackToFirstRelease copies topics and channels from a cluster with a newer log format to

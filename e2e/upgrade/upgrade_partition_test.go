@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
 // partitionTimeout bounds each wait of TestUpgradeDuringPartition. An nsqd needs up to two PINGs,

@@ -17,12 +17,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/e2e/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/netlab"
-	"github.com/raftlookupd/raftlookupd/e2e/releases"
-	"github.com/raftlookupd/raftlookupd/e2e/torture"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/fault"
-	"github.com/raftlookupd/raftlookupd/e2e/torture/plot"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/netlab"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/torture"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/torture/fault"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/torture/plot"
 	"github.com/raftlookupd/raftlookupd/testkit/check"
 	"github.com/raftlookupd/raftlookupd/testkit/history"
 )

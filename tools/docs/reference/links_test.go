@@ -266,7 +266,7 @@ func TestCompatibilityIsTested(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	older, err := os.ReadDir(root + "/e2e/older")
+	older, err := os.ReadDir(root + "/e2e/internal/oldnsq")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,5 @@
+// Package console tests the web console in a real Chromium.
+//
+// The tests use the real HTTP API on a scripted registry. Unlike a test cluster, that registry can be
+// given any history and any fault. The features package tests the console against a cluster.
+package console

@@ -1,0 +1,4 @@
+// Package partitions tests that nsqds stay listed, and that replicas catch up, when a replica is cut
+// off from the others by a partition or a pause. Most tests run the real programs with default flags
+// in network namespaces. ../README.md explains how to run them.
+package partitions

@@ -1,0 +1,3 @@
+// Package restarts tests the starts and stops of replicas on loopback: forming and growing a cluster,
+// kills, rolling restarts, long absences, and starts from a moved or copied data path.
+package restarts
