@@ -32,7 +32,7 @@ func TestDoctor(t *testing.T) {
 			`{"problems":1,"warnings":0,"findings":[{"severity":"problem","check":"configuration",`+
 				`"kind":"configuration","where":[],"topics":[],`+
 				`"what":"the configuration is invalid: -raft-timeout: must be from 50ms to 10s, not 1ms",`+
-				`"why":"the replica cannot start",`+
+				`"why":"the replica cannot start, or starts without a protection",`+
 				"\"do\":\"correct the setting; to list the flags, run: `raftlookupd -help`\""+
 				`}],`+
 				`"checks":["configuration"],"not_checked":[]}`+"\n",
