@@ -1329,10 +1329,13 @@ paths:
       summary: Download a snapshot of the registry
       description: >-
         Returns a file for /cluster/restore, as `application/octet-stream`. If the replica cannot send all of it,
-        it aborts the connection.
+        it aborts the connection. It waits up to a second for the leader to confirm that its registry is current.
+        Failing that, it still sends the file, and sets `X-Raftlookup-Unconfirmed`.
       responses:
         '200':
           description: The snapshot.
+          headers:
+            X-Raftlookup-Unconfirmed: {$ref: '#/components/headers/X-Raftlookup-Unconfirmed'}
           content: &binary
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -1352,10 +1355,11 @@ paths:
       summary: Record that a snapshot was stored
       description: >-
         Sets `last_backup` in the status of every replica. The cluster then expects another backup within
-        `-backup-max-age`. This needs no quorum. `lookupctl snapshot save` calls it.
+        `-backup-max-age`. This needs no quorum. `lookupctl snapshot save` calls it. Nothing is recorded if the last
+        snapshot that this replica sent was unconfirmed.
       responses:
         '200':
-          description: The backup was recorded.
+          description: The request was accepted.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/BackupResult'}
@@ -1746,7 +1750,7 @@ components:
       required: true
       schema: {$ref: '#/components/schemas/ConsistencyLevel'}
     X-Raftlookup-Unconfirmed:
-      description: '`true` if /channels responded without confirmation from a majority'
+      description: '`true` if /channels or /cluster/snapshot responded without confirmation from a majority'
       schema: {type: boolean}
     X-Raftlookup-Overlay:
       description: '`true` if the response includes [uncommitted changes](../cluster.md#without-a-quorum)'
