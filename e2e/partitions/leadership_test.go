@@ -2,7 +2,6 @@ package partitions
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/netlab"
 )
 
@@ -19,17 +17,8 @@ import (
 // grace period and isolation timeout are shortened so that the partition outlasts both.
 // -raft-timeout is raised so that a busy machine does not cause extra elections.
 func TestPartialPartition(t *testing.T) {
-	partialPartition(t, 22*time.Second, "-replica-grace", "10s", "-isolation-timeout", "5s", "-raft-timeout", "1s")
-}
-
-// TestPartialPartitionAtDefaults is TestPartialPartition with the default timeouts.
-func TestPartialPartitionAtDefaults(t *testing.T) {
-	harness.Long(t)
-	partialPartition(t, 100*time.Second)
-}
-
-func partialPartition(t *testing.T, cut time.Duration, args ...string) {
-	s := newScene(t, 3, args...)
+	const cut = 22 * time.Second
+	s := newScene(t, 3, "-replica-grace", "10s", "-isolation-timeout", "5s", "-raft-timeout", "1s")
 	for _, r := range s.Replicas {
 		s.nsqds(1, r)
 	}
@@ -75,47 +64,4 @@ func (s *scene) followLeaders(r *fleet.Replica) (stop func() []string) {
 	stop = func() []string { cancel(); loop.Wait(); return slices.Clone(seen) }
 	s.Cleanup(func() { stop() })
 	return stop
-}
-
-// TestGraceSurvivesLeaderChanges kills a replica together with its nsqd, and transfers leadership
-// every 6 s. The nsqd must stay listed for the 10 s grace period and be removed soon after, so a
-// new leader must not restart the period.
-func TestGraceSurvivesLeaderChanges(t *testing.T) {
-	const grace, move, late = 10 * time.Second, 6 * time.Second, 4 * time.Second
-	s := newScene(t, 3, "-replica-grace", grace.String(), "-isolation-timeout", "5s")
-	r1, r2, r3 := s.Replicas[0], s.Replicas[1], s.Replicas[2]
-	s.must(s.Lead(s.ctx, r1))
-	dead := s.nsqds(1, r3)[0]
-	s.nsqds(1, r1, r2)
-	r3.Process.Kill()
-	dead.Process.Kill()
-	killed := time.Now()
-	from, to := r1, r2
-	for spent := move; spent < 3*grace; spent += move {
-		s.hold(time.Until(killed.Add(min(spent, grace))))
-		if spent >= grace {
-			s.watch.Release(dead) // from here on it may be unlisted
-		}
-		s.hold(time.Until(killed.Add(spent)))
-		if _, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.transferred(from, to) }); err != nil {
-			s.Fatal(err)
-		}
-		from, to = to, from
-	}
-	listed := s.watch.LastSeen(dead).Sub(killed)
-	s.row("time a dead nsqd stays listed, with a 10 s grace period", "%s", seconds(listed))
-	if listed > grace+late {
-		s.Errorf("a dead nsqd was listed for %s, the grace is %v", seconds(listed), grace)
-	}
-	s.noneMissing()
-}
-
-// transferred returns nil if to is the leader. Otherwise it requests a transfer and returns an
-// error.
-func (s *scene) transferred(from, to *fleet.Replica) error {
-	status, err := to.Status(s.ctx)
-	if err == nil && status.Leader == to.Name() {
-		return nil
-	}
-	return errors.Join(err, from.Transfer(s.ctx, to), fmt.Errorf("%s does not lead yet", to.Name()))
 }

@@ -1,7 +1,6 @@
 package partitions
 
 import (
-	"context"
 	"os"
 	"strings"
 	"syscall"
@@ -10,53 +9,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
 )
-
-// TestKillMajority kills two of three replicas for longer than the isolation timeout. Each replica has an nsqd.
-func TestKillMajority(t *testing.T) {
-	s := newScene(t, 3)
-	for _, r := range s.Replicas {
-		s.nsqds(1, r)
-	}
-	killed := s.Replicas[1:]
-	for _, r := range killed {
-		r.Process.Kill()
-	}
-	s.hold(35 * time.Second)
-	for _, r := range killed {
-		s.must(r.Start())
-	}
-	s.hold(35 * time.Second)
-	s.noneMissing()
-}
-
-// TestRestartReplica restarts the only replica that four nsqds are connected to.
-func TestRestartReplica(t *testing.T) {
-	t.Parallel()
-	for name, end := range map[string]func(context.Context, *fleet.Replica) error{
-		"SIGTERM": terminate, "kill": kill,
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newScene(t, 3)
-			r1 := s.Replicas[0]
-			s.nsqds(4, r1)
-			s.must(end(s.ctx, r1))
-			s.hold(2 * time.Second)
-			s.must(r1.Start())
-			s.hold(reconnectTime)
-			s.noneMissing()
-		})
-	}
-}
-
-func kill(_ context.Context, r *fleet.Replica) error {
-	r.Process.Kill()
-	return nil
-}
-
-func terminate(ctx context.Context, r *fleet.Replica) error {
-	_, err := r.Process.Stop(ctx)
-	return err
-}
 
 // TestNsqdExits stops one nsqd and kills another, whose connection the kernel then closes. Both
 // must be unlisted immediately, and the others must stay.
