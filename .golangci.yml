@@ -102,7 +102,7 @@ linters:
           - *internal
           - *testkit
         cluster-foundation:
-          files: ["${config-path}/cluster/internal/{storage,keys,gossip,peers,servers,port,rpc,raftnet,journal,overlay}/**"]
+          files: ["${config-path}/cluster/internal/{storage,keys,gossip,peers,servers,port,rpc,raftnet,journal,local}/**"]
           list-mode: lax
           deny:
           - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/duties, desc: &upper it is built on this package}

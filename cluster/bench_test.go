@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -267,7 +267,7 @@ func BenchmarkHandOver(b *testing.B) {
 // BenchmarkVisible measures the time from a REGISTER at one replica until all three list it, in an idle cluster.
 func BenchmarkVisible(b *testing.B) {
 	c := newBenchCluster(b)
-	sessions := make([]*journal.Session, len(c.replicas))
+	sessions := make([]*local.Session, len(c.replicas))
 	for i, r := range c.replicas {
 		sessions[i] = session(b, r, i)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -59,7 +59,7 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	if err != nil {
 		return err
 	}
-	done, withheld := make(changeResult, 1), r.journal.Withholds()
+	done, withheld := make(changeResult, 1), r.sessions.Withholds()
 	number, err := r.journal.AppendForClient(c, done)
 	queued(number)
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 		return r.await(ctx, write, func() {})
 	}
 	err = r.awaitOrWithdraw(ctx, write)
-	if (err == nil || errors.Is(err, fsm.ErrNodeUnknown)) && (withheld || r.journal.Withholds()) {
+	if (err == nil || errors.Is(err, fsm.ErrNodeUnknown)) && (withheld || r.sessions.Withholds()) {
 		return cmp.Or(r.checkOvertaken(c), err)
 	}
 	return err
@@ -93,7 +93,7 @@ func (r *Replica) cannotCommit() error {
 		return r.disk.unavailable()
 	case r.overlay == nil:
 		return nil
-	case !term.HasLeader() && time.Since(term.StartedAt) >= overlay.After:
+	case !term.HasLeader() && time.Since(term.StartedAt) >= local.After:
 		return api.ErrNoLeader
 	case r.overlay.Stalled() && time.Since(term.StartedAt) >= journal.MaxCommitWait: // A new leader gets its chance.
 		return api.ErrNotCommitted
@@ -125,7 +125,7 @@ func (r *Replica) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
 	withdraw := func() {
 		r.journal.Withdraw(w.number)
 		// The kernel would deliver the original when the network heals. Only a deletion is worth a new connection.
-		if _, deletes := overlay.DeletionOf(w.Change); deletes {
+		if _, deletes := local.DeletionOf(w.Change); deletes {
 			go r.router.recall()
 		}
 	}
@@ -133,13 +133,13 @@ func (r *Replica) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
 	// A client that has only half-closed its connection cancels ctx too, so ignore ctx at first.
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	var local bool
+	var shown bool
 	err := r.await(patient, w, func() {
 		context.AfterFunc(ctx, cancel)
-		local = r.overlay.WriteLocally(w.Change)
+		shown = r.overlay.WriteLocally(w.Change)
 	})
 	if !errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrNotCommitted) {
-		if local {
+		if shown {
 			r.overlay.ObserveLateCommit(w.Change)
 		} else if err == nil {
 			r.overlay.ObserveWrite(w.Change)
@@ -147,7 +147,7 @@ func (r *Replica) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
 		return err
 	}
 	withdraw()
-	if local || r.overlay.WriteLocally(w.Change) {
+	if shown || r.overlay.WriteLocally(w.Change) {
 		return errors.Join(err, api.ErrLocalOnly)
 	}
 	return err

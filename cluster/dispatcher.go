@@ -8,6 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -23,7 +24,7 @@ type dispatcher struct {
 	log      *slog.Logger
 	seen     *duties.Seen
 	journal  *journal.Journal
-	sessions *journal.Sessions
+	sessions *local.Sessions
 	limiter  *limits.Limiter
 	// firstHand is set if the replica uses the overlay.
 	firstHand bool

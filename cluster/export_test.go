@@ -11,6 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
@@ -35,13 +36,13 @@ func (r *Replica) Data() *storage.DataPath              { return r.data }
 func (r *Replica) Detector() *peers.FailureDetector     { return r.detector }
 func (r *Replica) Directory() *servers.Directory        { return r.directory }
 func (r *Replica) Duties() *duties.Leader               { return r.leader }
-func (r *Replica) EndFacts() journal.EndFacts           { return r.endings.facts() }
+func (r *Replica) EndFacts() local.EndFacts             { return r.endings.facts() }
 func (r *Replica) Format() journal.FormatAt             { return r.format() }
 func (r *Replica) Forwarder() *rpc.Forwarder            { return r.router.forwarder }
 func (r *Replica) Gossip() *gossip.Gossip               { return r.gossip }
 func (r *Replica) Journal() *journal.Journal            { return r.journal }
 func (r *Replica) Keys() *keys.Store                    { return r.keys }
-func (r *Replica) LastTerm() uint64                     { return r.local.Stats().LastTerm }
+func (r *Replica) LastTerm() uint64                     { return r.raftStats.Stats().LastTerm }
 func (r *Replica) Local() port.Local                    { return r.self }
 func (r *Replica) Members() *gossip.Members             { return r.members }
 func (r *Replica) Membership() *membership.Membership   { return r.membership }

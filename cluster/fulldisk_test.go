@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -15,7 +15,7 @@ import (
 )
 
 // checkFull waits until the replica reports a full disk, and checks that it accepts no changes then.
-func checkFull(t *testing.T, r *Replica, s *journal.Session) {
+func checkFull(t *testing.T, r *Replica, s *local.Session) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "not ready", func() error {
 		if ready, reason := r.Ready(); ready || !strings.Contains(reason, "disk is full") {

@@ -19,6 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -205,7 +206,7 @@ func nsqd(n int) fsm.ProducerInfo {
 	}
 }
 
-func session(t testing.TB, r *Replica, n int) *journal.Session {
+func session(t testing.TB, r *Replica, n int) *local.Session {
 	t.Helper()
 	s, err := r.OpenSession(nsqd(n), func() {})
 	if err != nil {
@@ -215,9 +216,9 @@ func session(t testing.TB, r *Replica, n int) *journal.Session {
 }
 
 // endSession ends a session whose nsqd has closed the connection to a healthy replica.
-func endSession(s *journal.Session) { s.End(fsm.KindCloseSession) }
+func endSession(s *local.Session) { s.End(fsm.KindCloseSession) }
 
-func register(t testing.TB, s *journal.Session, topic, channel string) {
+func register(t testing.TB, s *local.Session, topic, channel string) {
 	t.Helper()
 	if pending, err := s.Register(topic, channel); pending || err != nil {
 		t.Fatalf("REGISTER %s %s: pending %v, error %v", topic, channel, pending, err)

@@ -88,7 +88,7 @@ func appliedIndex(queued, applied uint64, read func(index uint64, entry *raft.Lo
 
 // stats returns the complete Stats that this replica sends to other replicas, including its report.
 func (r *Replica) stats() peers.Stats {
-	s := r.local.Stats()
+	s := r.raftStats.Stats()
 	ready, fault, reason := r.readiness()
 	if !ready {
 		s.Unready = reason

@@ -94,7 +94,7 @@ func TestFingerprintAtABarrier(t *testing.T) {
 			t.Fatalf("the barrier is entry %d, the registry at %d", barrier, before.Index())
 		}
 		eventually.True(t, eventually.Soon, "the barrier counts as applied", func() error {
-			if at := r.local.appliedIndex(); at < barrier {
+			if at := r.raftStats.appliedIndex(); at < barrier {
 				return fmt.Errorf("entry %d does", at)
 			}
 			return nil

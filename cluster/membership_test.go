@@ -21,7 +21,7 @@ func TestResetAfterACrash(t *testing.T) {
 		mustClose(t, r)
 		r = open(t, cfg)
 		if r.ID() == id || r.data.Cluster() != "" || r.registry.State().Counts().Topics != 0 {
-			t.Errorf("it is not blank: id %s, %+v", r.ID(), r.local.Stats())
+			t.Errorf("it is not blank: id %s, %+v", r.ID(), r.raftStats.Stats())
 		}
 		if got := r.gossip.Addresses(); len(got) != 1 || got[0] != "127.0.0.1:1" {
 			t.Errorf("it looks at %v", got)

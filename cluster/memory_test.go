@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -41,7 +41,7 @@ func (w *world) startWithHeap(percent int64) []*cluster.Replica {
 }
 
 // flood registers new topics until one is rejected, and returns how many were accepted.
-func flood(t *testing.T, s *journal.Session, prefix string) (accepted int) {
+func flood(t *testing.T, s *local.Session, prefix string) (accepted int) {
 	t.Helper()
 	for ; accepted < 10_000; accepted++ {
 		if _, err := s.Register(fmt.Sprint(prefix, accepted), "c"); err != nil {
@@ -57,7 +57,7 @@ func flood(t *testing.T, s *journal.Session, prefix string) (accepted int) {
 
 // fillMemory floods a replica until it rejects topics although none is pending, and returns their prefixes
 // and numbers.
-func fillMemory(t *testing.T, r *cluster.Replica, s *journal.Session) map[string]int {
+func fillMemory(t *testing.T, r *cluster.Replica, s *local.Session) map[string]int {
 	t.Helper()
 	accepted := make(map[string]int)
 	for round := 0; ; round++ {

@@ -25,7 +25,7 @@ func RegisterMetrics(to prometheus.Registerer, r *Replica) {
 		Registry:   r.registry,
 		Journal:    r.journal,
 		Overlay:    r.overlay,
-		Local:      r.local,
+		Local:      r.raftStats,
 		Reads:      r.reads,
 		Watcher:    r.watcher,
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -234,7 +235,9 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		Background:       &life.background,
 		Log:              log,
 	})
+	var sessions *local.Sessions
 	limiter := limits.New(limits.Config{
+		Withholds:  func() bool { return sessions.Withholds() },
 		Max:        cfg.Limits.max(),
 		Counters:   cfg.Limits.Counters,
 		Conditions: cfg.Conditions,
@@ -255,7 +258,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		journal:     pending,
 		left:        &self.left,
 	}
-	sessions := newSessions(cfg, pending, stores.Space, limiter, endings)
+	sessions = newSessions(cfg, pending, stores.Space, limiter, endings)
 	seen := duties.NewSeen()
 	readOverlay := newOverlay(cfg, overlayParts{
 		id:         data.ID,
@@ -331,7 +334,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		Members:    members,
 		Peers:      table,
 	})
-	local := &localStats{
+	raftStats := &localStats{
 		Configuration: configuration,
 		data:          data,
 		log:           stores.Log,
@@ -346,7 +349,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 	}
 	detector := peers.NewFailureDetector(peers.DetectorConfig{
 		ID:      data.ID,
-		Local:   local,
+		Local:   raftStats,
 		Table:   table,
 		Members: members,
 		Pinger:  gossiper,
@@ -517,9 +520,9 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		overlay:  readOverlay,
 		restorer: restorer,
 
-		local:    local,
-		reporter: reporter,
-		watcher:  report.NewWatcher(data.Name, cfg.Without.Ports, configuration, terms, directory),
-		measures: measures,
+		raftStats: raftStats,
+		reporter:  reporter,
+		watcher:   report.NewWatcher(data.Name, cfg.Without.Ports, configuration, terms, directory),
+		measures:  measures,
 	}, nil
 }

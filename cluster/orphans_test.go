@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -20,7 +20,7 @@ import (
 )
 
 // connected is an nsqd's session at a replica.
-type connected struct{ *journal.Session }
+type connected struct{ *local.Session }
 
 // connect opens a session of the n-th nsqd at a replica, and registers the topic "topic".
 func connect(t testing.TB, r *cluster.Replica, n int) connected {

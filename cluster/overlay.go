@@ -8,7 +8,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -18,7 +18,7 @@ import (
 type overlayParts struct {
 	id, name string
 	journal  *journal.Journal
-	sessions *journal.Sessions
+	sessions *local.Sessions
 	registry *fsm.Registry
 	reads    *reads.Reads
 	seen     *duties.Seen
@@ -28,11 +28,11 @@ type overlayParts struct {
 }
 
 // newOverlay returns nil unless cfg enables the overlay.
-func newOverlay(cfg Config, p overlayParts) *overlay.Overlay {
+func newOverlay(cfg Config, p overlayParts) *local.Overlay {
 	if !cfg.Limits.Overlay {
 		return nil
 	}
-	return overlay.New(overlay.Config{
+	return local.New(local.Config{
 		ID:                p.id,
 		Name:              p.name,
 		Grace:             cfg.ReplicaGrace,
@@ -48,17 +48,17 @@ func newOverlay(cfg Config, p overlayParts) *overlay.Overlay {
 	})
 }
 
-// stored implements overlay.Config.Stored. It stops at the first entry that it cannot read, which Raft
+// stored implements local.Config.Stored. It stops at the first entry that it cannot read, which Raft
 // may have replaced in the meantime.
-func (p overlayParts) stored(after uint64) iter.Seq[overlay.StoredEntry] {
-	return func(yield func(overlay.StoredEntry) bool) {
+func (p overlayParts) stored(after uint64) iter.Seq[local.StoredEntry] {
+	return func(yield func(local.StoredEntry) bool) {
 		for index := after + 1; index <= p.lastStored; index++ {
 			var entry raft.Log
 			if p.log.GetLog(index, &entry) != nil {
 				return
 			}
 			millis := entry.AppendedAt.UnixMilli() //nolint:forbidigo // See storedTombstoneSince.
-			stored := overlay.StoredEntry{Index: index, Millis: millis, Data: entry.Data}
+			stored := local.StoredEntry{Index: index, Millis: millis, Data: entry.Data}
 			if entry.Type == raft.LogCommand && !yield(stored) {
 				return
 			}
@@ -66,7 +66,7 @@ func (p overlayParts) stored(after uint64) iter.Seq[overlay.StoredEntry] {
 	}
 }
 
-// tombstoneSince implements overlay.Config.TombstoneSince.
+// tombstoneSince implements local.Config.TombstoneSince.
 func (p overlayParts) tombstoneSince(state *fsm.State, e fsm.Event) time.Time {
 	if since := p.seen.Tombstones.Seen(e.ID); !since.IsZero() {
 		return since

@@ -22,7 +22,7 @@ func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 // api.ErrNoLeader or api.ErrNotConfirmed if it cannot get a read index in time.
 //
 // With Limits.Overlay, a local read also includes what this replica knows first-hand, and succeeds
-// even if the replica has not caught up. See overlay.Overlay.Read.
+// even if the replica has not caught up. See local.Overlay.Read.
 func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
 	if r.overlay == nil || level != consistency.Local || r.self.left.Load() {
 		return r.reads.ReadFresh(ctx, level, topic)
@@ -71,7 +71,7 @@ func (r *Replica) Fingerprint(ctx context.Context, index uint64) (at uint64, fp 
 		s := r.registry.Head()
 		return s.Index(), s.Fingerprint(), nil
 	}
-	if r.local.appliedIndex() < index {
+	if r.raftStats.appliedIndex() < index {
 		ctx, cancel := context.WithTimeout(ctx, indexWait)
 		defer cancel()
 		if r.applied.Wait(ctx, index) != nil {

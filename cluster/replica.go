@@ -14,9 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/proposals"
@@ -79,19 +79,19 @@ type Replica struct {
 	applied    *await.Progress
 	dispatcher *dispatcher
 	notifier   *commitNotifier
-	sessions   *journal.Sessions
+	sessions   *local.Sessions
 	endings    *sessionEndings
 	limiter    *limits.Limiter
 	reads      *reads.Reads
 	// overlay is nil unless Limits.Overlay is set.
-	overlay  *overlay.Overlay
+	overlay  *local.Overlay
 	restorer *backup.Restorer
 
 	// These fields provide the status and the metrics.
-	local    *localStats
-	reporter *report.Reporter
-	watcher  *report.Watcher
-	measures *measure.Measures
+	raftStats *localStats
+	reporter  *report.Reporter
+	watcher   *report.Watcher
+	measures  *measure.Measures
 }
 
 // ErrData means that the data path cannot be used. The error's text says what to do. Nothing in the

@@ -11,7 +11,7 @@ import (
 const maxResyncTopics = 32
 
 // Resync makes every replica register its connected nsqds again for the given topics; see
-// journal.Sessions.Resync. It blocks until this replica has queued its own registrations.
+// local.Sessions.Resync. It blocks until this replica has queued its own registrations.
 //
 // Resync covers all topics instead if it is given none, fsm.AllTopics or very many, and while the
 // replicas run different versions, because 0.4.0 ignores the resync of a single topic.

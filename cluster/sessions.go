@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -22,8 +23,8 @@ func newSessions(
 	space *storage.Space,
 	limiter *limits.Limiter,
 	endings *sessionEndings,
-) *journal.Sessions {
-	settings := journal.Config{
+) *local.Sessions {
+	settings := local.SessionConfig{
 		RegisterWindow:  cfg.Limits.RegisterWindow,
 		CommitTimeout:   cfg.CommitTimeout,
 		ReplicaGrace:    cfg.ReplicaGrace,
@@ -37,10 +38,10 @@ func newSessions(
 		}
 		settings.Unregistered = limiter.Unregistered
 	}
-	return journal.NewSessions(settings, j, space, func() fsm.Kind {
+	return local.NewSessions(settings, j, space, func() fsm.Kind {
 		f := endings.facts()
 		f.FirstHand = cfg.Limits.Overlay
-		return journal.EndOf(f)
+		return local.EndOf(f)
 	})
 }
 
@@ -53,7 +54,7 @@ func (r *Replica) watchIsolation(ctx context.Context) error {
 }
 
 // Session represents the connection of one nsqd.
-type Session = journal.Session
+type Session = local.Session
 
 // OpenSession starts the session of an nsqd that has connected to this replica. OpenSession waits
 // for a commit only if the producer info is 4 KiB or larger, and then for no longer than the commit
@@ -128,7 +129,7 @@ func (f nsqdFacts) rejection() error {
 	return api.ErrIsolated
 }
 
-// sessionEndings gathers the facts that journal.EndOf needs when an nsqd disconnects. EndOf uses
+// sessionEndings gathers the facts that local.EndOf needs when an nsqd disconnects. EndOf uses
 // them to decide whether the session ends immediately or becomes an orphan.
 type sessionEndings struct {
 	raftTimeout time.Duration
@@ -146,12 +147,12 @@ type sessionEndings struct {
 }
 
 // facts returns the current facts. It does not block.
-func (e *sessionEndings) facts() journal.EndFacts {
+func (e *sessionEndings) facts() local.EndFacts {
 	now := time.Now()
-	recent := journal.RecentContact(e.raftTimeout)
+	recent := local.RecentContact(e.raftTimeout)
 	unready := e.lastUnready.Load()
 	term := e.leadership.Term()
-	return journal.EndFacts{
+	return local.EndFacts{
 		Leads:    term.Own,
 		Leader:   term.HasLeader(),
 		Contact:  now.Sub(e.raft.LastContact()),

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -20,7 +20,7 @@ func TestSessionEndingFacts(t *testing.T) {
 		w.startCluster(3)
 		r := w.follower()
 		r.SetEndingsPaused(func(since time.Time) bool {
-			return wasPaused.Load() && time.Since(since) >= journal.RecentContact(r.Config().RaftTimeout)
+			return wasPaused.Load() && time.Since(since) >= local.RecentContact(r.Config().RaftTimeout)
 		})
 		eventually.True(t, eventually.Soon, "a healthy follower", func() error {
 			if f := r.EndFacts(); f.Leads || !f.Leader || f.Contact <= 0 || f.Contact > f.Recent ||

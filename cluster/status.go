@@ -40,8 +40,8 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 		Reason:    reason,
 		Progress: api.Progress{
 			CommitIndex:   r.raft.CommitIndex(),
-			AppliedIndex:  r.local.appliedIndex(),
-			LastContactMS: r.local.lastContactMS(),
+			AppliedIndex:  r.raftStats.appliedIndex(),
+			LastContactMS: r.raftStats.lastContactMS(),
 		},
 		Incarnation: r.journal.Incarnation(),
 		Divergences: r.dispatcher.divergences.Load(),

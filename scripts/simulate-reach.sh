@@ -4,7 +4,7 @@
 source "$(dirname "$0")/common.bash"
 
 module=github.com/raftlookupd/raftlookupd
-packages=$(go list ./fsm ./cluster/internal/{journal,reads,proposals,duties,roster,leadership,raftnet} | paste -sd,)
+packages=$(go list ./fsm ./cluster/internal/{journal,local,reads,proposals,duties,roster,leadership,raftnet} | paste -sd,)
 GOCOVERDIR=$(mktemp -d)
 export GOCOVERDIR
 trap 'rm -rf "$GOCOVERDIR"' EXIT

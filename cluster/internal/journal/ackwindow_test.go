@@ -20,7 +20,7 @@ func TestAckWindow(t *testing.T) {
 		}
 		rooms := make(map[uint64]<-chan struct{})
 		for _, n := range rapid.SliceOfN(rapid.Uint64Range(MaxUnapplied-10, most), 1, 50).Draw(t, "numbers") {
-			rooms[n] = j.ackable(n)
+			rooms[n] = j.Ackable(n)
 		}
 		applied := rapid.SliceOfN(rapid.Uint64Range(0, changes), 1, 10).Draw(t, "applied")
 		slices.Sort(applied)

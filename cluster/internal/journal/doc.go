@@ -13,15 +13,9 @@
 // registration produces few entries. If the outcome of a batch is unknown, the Sender resends the batch,
 // and the registry skips the numbers that it has already applied.
 //
-// A Session represents the connection of one nsqd, and Sessions tracks all of them. A command may
-// be acknowledged before it is committed, within two limits: Config.RegisterWindow per session and
-// MaxUnapplied per replica. EndOf decides whether a disconnect unlists the nsqd immediately or
-// after a grace period.
-//
-// With Config.FirstHand, reads do not depend on commits. They get the sessions' unapplied additions
-// from Journal.Pending, or all that the sessions know from a Feed. While the replica cannot commit,
-// Sessions.Hold keeps additions out of the journal, and Sessions.Release later queues their net effect.
+// The journal is only a queue. The local package decides what goes into it, and when a command is
+// acknowledged.
 //
 // The package does not depend on Raft, other replicas or the NSQ protocol. It starts no
-// long-running goroutines; the caller runs Sender.Send, Sender.Collect and Sessions.WatchSilence.
+// long-running goroutines; the caller runs Sender.Send and Sender.Collect.
 package journal

@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-
-	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
 // topicChange returns a change that differs for each n.
@@ -46,16 +43,6 @@ type httpRequest struct{}
 
 func (httpRequest) Complete(uint64, error) {}
 
-// testConfig returns limits that no test reaches by accident.
-func testConfig() Config {
-	return Config{
-		RegisterWindow:  256,
-		CommitTimeout:   eventually.Soon,
-		ReplicaGrace:    time.Hour,
-		InactiveTimeout: time.Hour,
-	}
-}
-
 func nsqd(n int) fsm.ProducerInfo {
 	return fsm.ProducerInfo{
 		RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", 50000+n),
@@ -72,11 +59,4 @@ func largeNsqd(n int) fsm.ProducerInfo {
 	info := nsqd(n)
 	info.Hostname = strings.Repeat("h", 60<<10)
 	return info
-}
-
-func register(t testing.TB, s *Session, topic, channel string) {
-	t.Helper()
-	if pending, err := s.Register(topic, channel); pending || err != nil {
-		t.Fatalf("REGISTER %s %s: pending %v, error %v", topic, channel, pending, err)
-	}
 }

@@ -57,8 +57,8 @@ type Journal struct {
 	batching batching
 	// bytes is the total size of the queued changes.
 	bytes int
-	// httpBytes is the total size of the queued changes that came from HTTP requests; see shareOf.
-	httpBytes int
+	// httpShare is the share of all HTTP requests, which together count as one client.
+	httpShare Share
 	// spare is the unused remainder of the current encoding buffer.
 	spare []byte
 	// scratch is reused to join the changes of a batch.
@@ -71,14 +71,8 @@ type Journal struct {
 	ends   sessionEnds
 	// deadlines holds, by change number, when a change is withdrawn unless it has been applied.
 	deadlines map[uint64]time.Time
-	deletions recentDeletions
-	// samples dates the queued changes, in their order; see SampleTime.
-	samples []timeSample
 	// overdue is the number of a change that a client has given up waiting for; see Overdue.
 	overdue atomic.Uint64
-	// heldUntil is the number of the last change that the sessions have released, or the highest possible
-	// number while they are holding.
-	heldUntil atomic.Uint64
 	// fromClients is the number of queued changes that clients requested.
 	fromClients int
 }
@@ -89,8 +83,8 @@ type queued struct {
 	// owner receives the change's result. It may be nil.
 	owner Completer
 	topic scope
-	// fromClient is set if the change counts against a client's share of the journal.
-	fromClient bool
+	// share is nil unless a client requested the change.
+	share *Share
 	// withdrawn is set if the change has been replaced with a no-op.
 	withdrawn bool
 }
@@ -111,15 +105,15 @@ func New(id string, incarnation uint64) *Journal {
 		unsent:      make(chan struct{}, 1),
 		ends:        sessionEnds{detaches: make(map[uint64]time.Time)},
 		deadlines:   make(map[uint64]time.Time),
-		deletions:   make(recentDeletions),
 		MaxBatch:    MaxBatchChanges,
 		LateClose:   LateClose{After: CloseAge, Paused: func(time.Time) bool { return false }},
 	}
 }
 
-// add queues a change and returns its number. A change that the registry would find malformed is
-// rejected here, because it would block all later changes.
-func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, error) {
+// Add queues a change and returns its number. The owner may be nil, and so may the share of the client that
+// requested the change. The error is api.ErrOverloaded if that share or the journal is full, api.ErrClosed, or
+// one of Check.
+func (j *Journal) Add(c *fsm.Change, owner Completer, share *Share) (uint64, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	encoded := j.encode(c)
@@ -132,20 +126,22 @@ func (j *Journal) add(c *fsm.Change, owner Completer, fromClient bool) (uint64, 
 	if j.bytes > maxQueuedBytes && c.Kind != fsm.KindCloseSession && c.Kind != fsm.KindDetach {
 		return 0, api.ErrOverloaded
 	}
-	if fromClient {
-		share := j.shareOf(owner)
-		if *share+len(encoded) > j.maxShare() {
+	if share != nil {
+		if share.bytes+len(encoded) > j.maxShare() {
 			return 0, api.ErrOverloaded
 		}
-		*share += len(encoded)
+		share.bytes += len(encoded)
 		j.fromClients++
 	}
-	number := j.push(queued{change: encoded, owner: owner, topic: scopeOf(c), fromClient: fromClient})
+	number := j.push(queued{change: encoded, owner: owner, topic: scopeOf(c), share: share})
 	j.ends.queued(number, c.Kind)
 	return number, nil
 }
 
-// check returns an error if the registry would reject an entry that contains the encoded change.
+// Check returns api.ErrTooLarge or api.ErrInvalid if the registry would reject an entry with the change. Such
+// an entry would block all later changes.
+func Check(c fsm.Change) error { return check(fsm.AppendChange(nil, &c)) }
+
 func check(encoded []byte) error {
 	if len(encoded) > MaxChangeBytes {
 		return api.ErrTooLarge
@@ -293,6 +289,13 @@ func (j *Journal) Owns(id string, incarnation uint64) bool {
 	return j.id == id && j.incarnation == incarnation
 }
 
+// ID returns the ID of the replica whose changes these are.
+func (j *Journal) ID() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.id
+}
+
 // Incarnation returns the incarnation under which changes are sent.
 func (j *Journal) Incarnation() uint64 {
 	j.mu.Lock()
@@ -311,8 +314,8 @@ func (j *Journal) Observe(last uint64, resultOf func(number uint64) error) {
 	j.queue = j.queue[n:]
 	for _, q := range done {
 		j.bytes -= len(q.change)
-		if q.fromClient {
-			*j.shareOf(q.owner) -= len(q.change)
+		if q.share != nil {
+			q.share.bytes -= len(q.change)
 			j.fromClients--
 		}
 	}

@@ -32,9 +32,9 @@ func scopeOf(c *fsm.Change) scope {
 
 func hashOf(topic string) scope { return max(firstHash, scope(maphash.String(hashSeed, topic))) }
 
-// maxScan bounds the changes that AckedFor scans. The backlog exceeds this bound only while commits
+// MaxScan bounds the changes that a read scans. The backlog exceeds this bound only while commits
 // are stalled.
-const maxScan = 4 * MaxUnapplied
+const MaxScan = 4 * MaxUnapplied
 
 // AckedFor returns the highest acknowledged change number that a read of the given topic must
 // include. An empty topic means all topics. If the read does not have to wait, the result is 0 or a
@@ -48,7 +48,7 @@ func (j *Journal) AckedFor(topic string) uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	n := min(int(max(acked+1, j.first)-j.first), len(j.queue))
-	if n > maxScan {
+	if n > MaxScan {
 		return acked
 	}
 	for i := n - 1; i >= 0; i-- {

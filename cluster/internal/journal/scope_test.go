@@ -60,11 +60,11 @@ func TestAckedFor(t *testing.T) {
 // A long backlog is not scanned, because the scan would hold the journal's lock and delay nsqds.
 func TestAckedForOfALongBacklog(t *testing.T) {
 	j := New("id", 1)
-	for range maxScan + 1 {
+	for range MaxScan + 1 {
 		mustAppend(t, j, fsm.Register(1, "a", ""), nil)
 	}
-	j.Ack(maxScan + 1)
-	if got := j.AckedFor("b"); got != maxScan+1 {
+	j.Ack(MaxScan + 1)
+	if got := j.AckedFor("b"); got != MaxScan+1 {
 		t.Errorf("%d, want all that was acknowledged", got)
 	}
 }

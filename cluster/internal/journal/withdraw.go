@@ -11,6 +11,14 @@ import (
 // noOp is a change that has no effect in any release, because there is no session 0.
 var noOp = fsm.AppendChange(nil, new(fsm.Settle(0)))
 
+// Probe queues a no-op, even if the journal is full, and returns its number. Once that is applied, this replica
+// has shown that it can commit, and has caught up.
+func (j *Journal) Probe() uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.push(queued{change: noOp, topic: noTopic})
+}
+
 // Withdraw replaces a queued change with a no-op. The numbers must stay consecutive, so the change
 // cannot simply be removed. If the original has already reached the leader, it may be applied instead.
 func (j *Journal) Withdraw(number uint64) {
@@ -45,8 +53,8 @@ func (j *Journal) withdraw(number uint64) {
 	q := &j.queue[number-j.first]
 	freed := len(q.change) - len(noOp)
 	j.bytes -= freed
-	if q.fromClient {
-		*j.shareOf(q.owner) -= freed
+	if q.share != nil {
+		q.share.bytes -= freed
 	}
 	q.change = noOp
 	q.withdrawn = true

@@ -60,8 +60,8 @@ func TestWithdrawAt(t *testing.T) {
 				if created != c.created || !errors.Is(result.err, c.want) {
 					t.Errorf("created %v with result %v, want %v with %v", created, result.err, c.created, c.want)
 				}
-				if j.bytes != 0 || j.httpBytes != 0 {
-					t.Errorf("the empty journal counts %d bytes, %d of them for HTTP", j.bytes, j.httpBytes)
+				if j.bytes != 0 || j.httpShare.bytes != 0 {
+					t.Errorf("the empty journal counts %d bytes, %d of them for HTTP", j.bytes, j.httpShare.bytes)
 				}
 			})
 		})

@@ -57,6 +57,8 @@ type Config struct {
 	Counters *counters.Set
 	// Conditions receives the finding about the memory limit. It may be nil.
 	Conditions *findings.Conditions
+	// Withholds reports whether acknowledged names are missing from both the journal and the registry.
+	Withholds  func() bool
 	Journal    *journal.Journal
 	Registry   *fsm.Registry
 	Leadership *servers.Leadership
@@ -108,7 +110,7 @@ func (l *Limiter) Observe() {
 // measure updates the memory budget. While the replica cannot commit, the heap also holds the view, for
 // which the budget has already left room, so the budget from before the outage stays in force.
 func (l *Limiter) measure() {
-	if !l.Journal.Withholds() || l.Journal.Applied.Load() == 0 {
+	if !l.Withholds() || l.Journal.Applied.Load() == 0 {
 		l.memory.measure(l.Registry)
 	}
 }
@@ -134,7 +136,7 @@ func (l *Limiter) Run(ctx context.Context) error {
 		limits := l.current()
 		full := l.isMemoryTight() && !l.ledger.hasRoom(l.position, limits.Memory, 0)
 		limits.Memory.report(l.Conditions, l.Registry.Head(), full, waiting)
-		if (full || waiting) && !l.Journal.Withholds() {
+		if (full || waiting) && !l.Withholds() {
 			l.memory.refresh()
 		}
 	})
@@ -169,7 +171,7 @@ func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), e
 		return nil, l.reject(c, exceeded)
 	}
 	term := l.Leadership.Term()
-	if isNew && limits.countsNames() && term.HasLeader() && !term.Own && !l.Journal.Withholds() {
+	if isNew && limits.countsNames() && term.HasLeader() && !term.Own && !l.Withholds() {
 		timeout := grantTimeout
 		if c.Kind == fsm.KindRegister {
 			timeout = registerGrantTimeout
@@ -191,7 +193,7 @@ func (l *Limiter) needsReservation() bool { return l.Max.countsNames() || l.isMe
 // isMemoryTight reports whether only the ledger can tell if a new name fits in memory.
 func (l *Limiter) isMemoryTight() bool {
 	memory := l.current().Memory
-	return memory.limit > 0 && (l.Journal.Withholds() || !memory.isAmple(l.Registry.Head(), l.Journal.Length()))
+	return memory.limit > 0 && (l.Withholds() || !memory.isAmple(l.Registry.Head(), l.Journal.Length()))
 }
 
 // Unregistered releases the reservation of an ephemeral name whose REGISTER has been held back, and will
@@ -206,7 +208,7 @@ func (l *Limiter) Unregistered(topic, channel string) {
 // publishes a state before the journal learns that the changes are applied, so this order
 // guarantees that the state includes the last applied change.
 func (l *Limiter) position() (applied uint64, state *fsm.State) {
-	if !l.Journal.Withholds() { // Otherwise the position says nothing about held names; keep them reserved.
+	if !l.Withholds() { // Otherwise the position says nothing about held names; keep them reserved.
 		applied = l.Journal.Applied.Load()
 	}
 	return applied, l.Registry.Read()

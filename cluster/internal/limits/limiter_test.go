@@ -49,6 +49,7 @@ func TestAdmit(t *testing.T) {
 	} {
 		limiter := New(Config{
 			Max:        c.limits,
+			Withholds:  func() bool { return false },
 			Journal:    journal.New("id", 1),
 			Registry:   f.registry,
 			Leadership: servers.NewLeadership("id", noLeader{}),

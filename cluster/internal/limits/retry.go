@@ -109,7 +109,7 @@ func (l *Limiter) hasRoomFor(r *rejection, registrations int) bool {
 func (l *Limiter) isSettled(nsqd fsm.ProducerKey, name registryName) bool {
 	state := l.Registry.State()
 	if _, listed := state.Producer(nsqd); !listed {
-		return !l.Journal.Withholds()
+		return !l.Withholds()
 	}
 	return name.existsIn(state) && state.Holds(name.Topic, nsqd)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/overlay"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -39,7 +39,7 @@ type Replica struct {
 	Registry   *fsm.Registry
 	Journal    *journal.Journal
 	// Overlay may be nil.
-	Overlay *overlay.Overlay
+	Overlay *local.Overlay
 	Local   interface{ Stats() peers.Stats }
 	Reads   interface{ Age() time.Duration }
 	Watcher Watcher

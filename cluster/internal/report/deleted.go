@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -33,7 +33,7 @@ type deletedTopics struct {
 
 // look recomputes d.found. The work is skipped if the state is unchanged and nothing was found last
 // time.
-func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now time.Time) {
+func (d *deletedTopics) look(state *fsm.State, sessions *local.Sessions, now time.Time) {
 	if d.index == state.Index() && len(d.found) == 0 {
 		return
 	}
@@ -69,7 +69,7 @@ func (d *deletedTopics) look(state *fsm.State, sessions *journal.Sessions, now t
 // stillWith returns the nsqds that have registered a topic on their connection, although the
 // registry no longer lists the topic for them. The result is sorted by address and holds at most
 // nsqdsTold nsqds.
-func stillWith(topic string, state *fsm.State, connected []*journal.Session) (still []findings.Deleted) {
+func stillWith(topic string, state *fsm.State, connected []*local.Session) (still []findings.Deleted) {
 	for _, s := range connected {
 		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {
 			still = append(still, findings.Deleted{

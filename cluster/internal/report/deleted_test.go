@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -15,7 +16,7 @@ func TestDeletedTopics(t *testing.T) {
 	still := []findings.Deleted{{Topic: "t", Nsqd: "n1:4151", Name: "n1:4150"}}
 	tp := newTape(t, "a")
 	id := tp.connect("a", 1, "t")
-	sessions := journal.NewSessions(journal.Config{RegisterWindow: 9, CommitTimeout: time.Minute},
+	sessions := local.NewSessions(local.SessionConfig{RegisterWindow: 9, CommitTimeout: time.Minute},
 		journal.New("a", 1), nil, nil)
 	session, err := sessions.Open(nsqdInfo(1), func() {})
 	if err != nil {
@@ -61,7 +62,7 @@ func TestDeletedTopics(t *testing.T) {
 // A report must stay small, because other replicas read at most 64 KB of it.
 func TestManyDeletedTopics(t *testing.T) {
 	tp := newTape(t, "a")
-	sessions := journal.NewSessions(journal.Config{RegisterWindow: 99, CommitTimeout: time.Minute},
+	sessions := local.NewSessions(local.SessionConfig{RegisterWindow: 99, CommitTimeout: time.Minute},
 		journal.New("a", 1), nil, nil)
 	for n := range 9 {
 		session, err := sessions.Open(nsqdInfo(n), func() {})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -44,7 +45,7 @@ type ReporterConfig struct {
 	Data      *storage.DataPath
 	Registry  *fsm.Registry
 	Journal   *journal.Journal
-	Sessions  *journal.Sessions
+	Sessions  *local.Sessions
 	Servers   *servers.Configuration
 	Directory *servers.Directory
 	Peers     *peers.Table

@@ -1,0 +1,242 @@
+package local
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// The restart of a lost replica orphans its sessions anew, which does not prolong their grace period.
+func TestRestartOfAnotherReplicaKeepsTheGracePeriod(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(2, "orders")
+		r.command(fsm.LoseReplica("peer", 1))
+		time.Sleep(grace / 2)
+		r.peer = NewFeed("peer", "r2", 2)
+		r.atPeer(fsm.CreateTopic("other"))
+		r.expect(grace/2, "orders", 2)
+		time.Sleep(6 * time.Second)
+		r.expect(0, "orders")
+		r.expectPhase(replicating)
+	})
+}
+
+// An nsqd that this replica knows only from its disk has stopped along with a peer. The return of the quorum
+// orphans its session, or the leader does so a little later. Neither starts the grace period again.
+func TestReturnOfQuorumKeepsTheGracePeriod(t *testing.T) {
+	for _, lossDelay := range []time.Duration{0, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			before := start(t, 1, nil)
+			before.connectToPeer(2, "orders")
+			r := start(t, 2, before.log)
+			time.Sleep(grace / 2)
+			r.setConnected(true)
+			time.Sleep(lossDelay)
+			r.command(fsm.LoseReplica("peer", 1))
+			r.expect(grace/2-2*time.Second, "orders", 2)
+			time.Sleep(5 * time.Second)
+			r.expect(time.Second, "orders")
+			r.command(fsm.ExpireReplica("peer", 1))
+			time.Sleep(time.Second)
+			r.expectPhase(replicating)
+		})
+	}
+}
+
+// A deletion that the replica learns of late removes a name that was held back before it, but not one that was
+// registered after it. A snapshot hides its entries, but its history tells when which names were deleted.
+func TestLateDeletionsKeepTheirOrder(t *testing.T) {
+	for _, inSnapshot := range []bool{false, true} {
+		run(t, func(r *replica) {
+			r.isolate()
+			s := r.connect(1, "earlier", "held")
+			time.Sleep(time.Second)
+			for _, topic := range []string{"earlier", "held", "later"} {
+				r.atPeer(fsm.CreateTopic(topic))
+				r.atPeer(fsm.DeleteTopic(topic))
+			}
+			time.Sleep(time.Second)
+			r.connect(2, "later").Close()
+			r.unregister(s, "earlier")
+			if inSnapshot {
+				r.installSnapshot()
+			}
+			r.setConnected(true)
+			time.Sleep(5 * time.Second)
+			if got := r.cfg.Registry.State().TopicNames(); !slices.Equal(got, []string{"later"}) {
+				t.Errorf("in a snapshot: %v; the registry has the topics %q, want only the later one", inSnapshot, got)
+			}
+		})
+	}
+}
+
+// A snapshot may cover a restore, but one in which another nsqd has merely created a deleted topic again must
+// not bring back the deleted channels.
+func TestSnapshotKeepsDeletions(t *testing.T) {
+	run(t, func(r *replica) {
+		r.register(r.connect(1), "orders", "deleted")
+		r.connectToPeer(1, "orders")
+		time.Sleep(period)
+		r.isolate()
+		r.atPeer(fsm.DeleteTopic("orders"))
+		r.connectToPeer(2, "orders")
+		r.installSnapshot()
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		if ports, channels := r.lookup("orders"); !slices.Equal(ports, []int{2}) || len(channels) > 0 {
+			t.Errorf("the topic has the nsqds %v and the channels %q, want only nsqd 2", ports, channels)
+		}
+	})
+}
+
+// A deleted ephemeral topic stays out of the view, although a hung nsqd has not unregistered it.
+func TestDeletedEphemeralTopicStaysDeleted(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "replies#ephemeral")
+		time.Sleep(period)
+		r.atPeer(fsm.DeleteTopic("replies#ephemeral"))
+		r.isolate()
+		r.expect(time.Second, "replies#ephemeral")
+	})
+}
+
+// What an nsqd has unregistered does not come back from a dead replica's session when the nsqd then vanishes.
+func TestRemovalOutlivesItsSession(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders", "other")
+		r.connectToPeer(1, "orders", "other")
+		r.isolate()
+		r.unregister(s, "orders")
+		s.Detach()
+		r.command(fsm.LoseReplica("peer", 1))
+		r.setConnected(true)
+		r.expect(10*time.Second, "orders")
+	})
+}
+
+// An nsqd reconnects without one of its topics, and never sends a PING. The topic expires all the same.
+func TestOrphansOfAnUnsettledNsqdExpire(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(1, "deleted", "kept")
+		r.setConnected(false)
+		r.connect(1, "kept")
+		r.expect(grace-time.Second, "deleted", 1)
+		time.Sleep(2 * time.Second)
+		r.expect(time.Second, "deleted")
+		r.expect(0, "kept", 1)
+	})
+}
+
+// An nsqd has moved to a peer, which fails just as the old orphan is overdue. The new orphan has its own grace period.
+func TestOverdueOrphanDoesNotTakeANewOneWithIt(t *testing.T) {
+	run(t, func(r *replica) {
+		setStalled := func(stalled bool) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.stalled = stalled
+		}
+		r.connect(1, "orders").Detach()
+		time.Sleep(period)
+		r.atPeer(fsm.Register(r.atPeer(fsm.OpenSession(infoOf(1))), "orders", ""))
+		setStalled(true)
+		for began := time.Now(); r.cfg.Journal.Length() == 0 && time.Since(began) < 2*grace; {
+			time.Sleep(period)
+		}
+		r.command(fsm.LoseReplica("peer", 1))
+		setStalled(false)
+		r.expect(grace/2, "orders", 1)
+	})
+}
+
+// A peer that commits is alive, so its sessions need not wait for the leader to find the dead replicas.
+func TestCommitConfirmsAPeer(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(2, "orders")
+		r.isolate()
+		time.Sleep(grace)
+		r.setConnected(true)
+		r.expect(r.cfg.LossDelay/4, "orders")
+		r.atPeer(fsm.CreateTopic("other"))
+		time.Sleep(r.cfg.LossDelay / 4)
+		r.expect(0, "orders", 2)
+	})
+}
+
+// What the sessions have held back does not undo a deletion that was queued before its release.
+func TestReleaseKeepsAQueuedDeletion(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		r.connect(1, "orders")
+		deletion := fsm.DeleteTopic("orders")
+		r.ObserveRequest(deletion)
+		if _, err := r.cfg.Journal.AppendForClient(deletion, nil); err != nil {
+			t.Fatal(err)
+		}
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		r.expect(time.Second, "orders")
+	})
+}
+
+// During a mass registration, a read adds the pending registrations at once.
+func TestReadDoesNotWaitForABacklog(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		time.Sleep(period)
+		r.mu.Lock()
+		r.stalled = true
+		r.mu.Unlock()
+		for n := range maxAwaited + 1 {
+			r.register(s, "orders", fmt.Sprint("c", n))
+		}
+		began := time.Now()
+		ports, channels := r.lookup("orders")
+		if len(ports) != 1 || len(channels) != maxAwaited+1 || time.Since(began) > 0 {
+			t.Errorf("got the nsqds %v and %d channels after %s", ports, len(channels), time.Since(began))
+		}
+	})
+}
+
+// An nsqd that unregisters more than its share of the journal holds does not keep the replica on its view.
+func TestManyRemovalsDoNotPreventTheHandOver(t *testing.T) {
+	run(t, func(r *replica) {
+		const channels = 9000
+		topic := strings.Repeat("t", fsm.MaxNameLength)
+		s := r.connect(1)
+		for n := range channels {
+			r.register(s, topic, fmt.Sprintf("%064d", n))
+		}
+		time.Sleep(time.Second)
+		r.isolate()
+		for n := range channels {
+			if _, err := s.Unregister(topic, fmt.Sprintf("%064d", n)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		r.expectPhase(replicating)
+	})
+}
+
+// The successor of a stand-in does not bring back what was deleted before it took over.
+func TestSuccessorKeepsDeletions(t *testing.T) {
+	run(t, func(r *replica) {
+		standIn := start(r.t, 1, nil)
+		time.Sleep(After + 2*period)
+		standIn.connect(1, "kept", "deleted").Close()
+		time.Sleep(time.Second)
+		r.atPeer(fsm.CreateTopic("deleted"))
+		r.atPeer(fsm.DeleteTopic("deleted"))
+		r.Succeed(standIn.Overlay)
+		time.Sleep(time.Second)
+		if got := r.cfg.Registry.State().TopicNames(); !slices.Equal(got, []string{"kept"}) {
+			t.Errorf("the registry has the topics %q, want only the kept one", got)
+		}
+	})
+}

@@ -1,0 +1,205 @@
+package local
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
+)
+
+// An nsqlookupd forgets a name that an operator deletes, even if an nsqd still has it, until the nsqd
+// registers the name again. A session keeps such a name for Resync, but marks it as deleted, so that
+// neither a reopened session nor a Feed brings it back.
+
+// Delete records that a client of this replica has just deleted a topic or channel.
+func (ss *Sessions) Delete(d fsm.Deletion) {
+	ss.noteDeletion(d)
+	ss.forget(d, time.Now())
+	ss.markDeleted(func(*inspected, name) bool { return true }, d)
+}
+
+// recentDeletions maps each name that a client has deleted to the newest change that was queued at the time.
+type recentDeletions map[fsm.Deletion]uint64
+
+// noteDeletion remembers a deletion until the changes that precede it have been applied or withdrawn.
+func (ss *Sessions) noteDeletion(d fsm.Deletion) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	applied := ss.journal.Applied.Load()
+	maps.DeleteFunc(ss.deletions, func(_ fsm.Deletion, newest uint64) bool { return newest <= applied })
+	if !ss.Holding() { // No addition is queued while the sessions are holding.
+		ss.deletions[d] = ss.journal.Newest()
+	}
+}
+
+// surviving returns what the deletions have left of a name that the change with this number adds.
+func (all recentDeletions) surviving(n name, number uint64) name {
+	switch {
+	case all[fsm.Deletion{Topic: fsm.AllTopics}] >= number || all[fsm.Deletion{Topic: n.topic}] >= number:
+		return name{}
+	case all[fsm.Deletion{Topic: n.topic, Channel: n.channel}] >= number:
+		return name{topic: n.topic}
+	}
+	return n
+}
+
+// ObserveDeletions records the deletions of an entry that the registry and the journal have applied. The
+// entry may be older than what the sessions have heard from their nsqds, so names with a pending REGISTER
+// are not affected. ObserveDeletions does not block.
+func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
+	var deletions []fsm.Deletion
+	for _, d := range o.Deleted {
+		if o.Replica != ss.journal.ID() { // Delete has seen to this replica's own deletions, in their proper order.
+			ss.withdrawNames(d, history.At(o.Millis))
+		}
+		// Ephemeral names lose their last nsqd too often to visit every session each time.
+		if o.ClientDeleted || !(fsm.IsEphemeral(d.Topic) || fsm.IsEphemeral(d.Channel)) {
+			deletions = append(deletions, d)
+		}
+	}
+	if len(deletions) > 0 {
+		ss.markDeleted(func(s *inspected, n name) bool {
+			// The same entry may have registered the name again.
+			return s.committed(n) && !s.isRegistered(registry.State(), n)
+		}, deletions...)
+	}
+}
+
+// ObserveHistory applies the deletions in a state's history to the names that are held back.
+func (ss *Sessions) ObserveHistory(state *fsm.State) {
+	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
+		for _, record := range state.History(history.Filter{Kind: kind}) {
+			ss.withdrawNames(fsm.Deletion{Topic: record.Topic, Channel: record.Channel}, record.Time)
+		}
+	}
+}
+
+// ObserveSnapshot records the deletions that a snapshot may have covered.
+func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
+	ss.ObserveHistory(state)
+	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
+	ss.markDeleted(func(s *inspected, n name) bool {
+		if known[s.number] {
+			return !s.isRegistered(state, n) && s.committed(n)
+		}
+		return !n.existsIn(state) && n == n.durablePart() && s.committed(n)
+	}, fsm.Deletion{Topic: fsm.AllTopics})
+}
+
+// clockTolerance is how far the leader's clock may be ahead before a deletion hits a later registration.
+const clockTolerance = 250 * time.Millisecond
+
+// withdrawNames applies a deletion in the log to the names that are held back. The log cannot tell which came
+// first, so the leader's clock is compared with this replica's. A wrong clock matters only for a name that was
+// both registered and deleted during an outage.
+func (ss *Sessions) withdrawNames(d fsm.Deletion, deletedAt time.Time) {
+	if names := ss.forget(d, deletedAt.Add(-clockTolerance)); len(names) > 0 {
+		withdrawn := make(map[name]bool, len(names))
+		for _, n := range names {
+			withdrawn[n] = true
+		}
+		ss.markDeleted(func(_ *inspected, n name) bool { return withdrawn[n] }, d)
+	}
+}
+
+// inspected is a session whose lock is held while many of its names are examined.
+type inspected struct {
+	*Session
+	// queued holds the names that the session's queued REGISTERs add. It is nil until it is needed.
+	queued map[name]bool
+}
+
+// committed reports whether the session's last REGISTER of a name is known to have been applied.
+func (s *inspected) committed(n name) bool {
+	if s.held != nil {
+		return !s.held.added.contains(n)
+	}
+	if s.queued == nil {
+		s.queued = make(map[name]bool)
+		if s.unapplied > 0 {
+			s.collectRegisters()
+		}
+	}
+	return !s.queued[n]
+}
+
+// collectRegisters fills s.queued.
+func (s *inspected) collectRegisters() {
+	for q := range s.sessions.journal.Queued("", math.MaxInt) {
+		if q.Owner == journal.Completer(s.Session) && q.Kind == fsm.KindRegister {
+			n := nameIn(q)
+			s.queued[n], s.queued[name{topic: n.topic}] = true, true
+		}
+	}
+}
+
+// forget removes the names that a deletion covers from those that outlive their sessions, and returns them.
+func (ss *Sessions) forget(d fsm.Deletion, deletedAt time.Time) []name {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return ss.durable.remove(d, deletedAt)
+}
+
+// markDeleted marks the names that the deletions cover, in each session for which affected returns true.
+func (ss *Sessions) markDeleted(affected func(*inspected, name) bool, deletions ...fsm.Deletion) {
+	sessions := ss.All()
+	if ss.cfg.FirstHand { // Mirror may still pass on the names of a session that has ended.
+		sessions = append(sessions, ss.ended()...)
+	}
+	for _, session := range sessions {
+		s := &inspected{Session: session}
+		s.mu.Lock()
+		for _, d := range deletions {
+			for n := range s.names.coveredBy(d) {
+				if affected(s, n) {
+					s.markDeleted(n)
+				}
+			}
+		}
+		s.mu.Unlock()
+	}
+}
+
+// markDeleted marks one name. The caller must hold s.mu.
+func (s *Session) markDeleted(n name) {
+	if s.deleted == nil {
+		s.deleted = make(map[name]bool)
+	}
+	s.deleted[n] = true
+}
+
+// undelete clears the marks of a name that the nsqd has registered again. The caller must hold s.mu.
+func (s *Session) undelete(topic, channel string) {
+	delete(s.deleted, name{topic, ""})
+	delete(s.deleted, name{topic, channel})
+}
+
+// UndeleteRegistered clears the marks of the names that the registry still has for their sessions, because the
+// deletion was never committed. No deletion that was passed to Delete may be pending.
+func (ss *Sessions) UndeleteRegistered(registry *fsm.Registry) {
+	for _, s := range ss.All() {
+		s.mu.Lock()
+		// Read the state under the lock, so that it includes every committed deletion that has left a mark.
+		maps.DeleteFunc(s.deleted, func(n name, _ bool) bool { return s.isRegistered(registry.State(), n) })
+		s.mu.Unlock()
+	}
+}
+
+// maxUnregistered bounds Session.unregistered.
+const maxUnregistered = 1024
+
+// noteUnregistered records an UNREGISTER for a later Feed, and drops the marks of the names that the
+// session has lost. The caller must hold s.mu.
+func (s *Session) noteUnregistered(topic, channel string) {
+	if s.sessions.cfg.FirstHand && len(s.unregistered) < maxUnregistered {
+		s.unregistered = append(s.unregistered, name{topic, channel})
+	}
+	for n := range s.deleted {
+		if n.topic == topic && (channel == "" || n.channel == channel) {
+			delete(s.deleted, n)
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package local
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// maxDurable bounds the names that are remembered for nsqds that come and go while holding.
+const maxDurable = 1 << 16
+
+// durableSet holds the durable names that were registered while the sessions were holding. An nsqlookupd
+// keeps such a name after its nsqd has gone. The zero value is empty.
+type durableSet struct {
+	// registeredAt holds the time of the last REGISTER, by topic and channel. The empty channel is the topic.
+	registeredAt map[string]map[string]time.Time
+	size         int
+}
+
+// durableNames owns the changes that create the names of a durableSet.
+type durableNames struct{}
+
+// Complete implements journal.Completer.
+func (durableNames) Complete(uint64, error) {}
+
+// keep remembers the durable part of a registered name.
+func (ss *Sessions) keep(n name, registeredAt time.Time) {
+	if n = n.durablePart(); n.topic == "" {
+		return
+	}
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.durable.add(n, registeredAt)
+}
+
+// InheritNames takes over the durable names of the sessions that have served in place of these. Release queues
+// them.
+func (ss *Sessions) InheritNames(previous *Sessions) {
+	previous.mu.Lock()
+	defer previous.mu.Unlock()
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for topic, channels := range previous.durable.registeredAt {
+		for channel, registeredAt := range channels {
+			ss.durable.add(name{topic, channel}, registeredAt)
+		}
+	}
+}
+
+func (set *durableSet) add(n name, registeredAt time.Time) {
+	if set.size >= maxDurable {
+		return
+	}
+	if set.registeredAt == nil {
+		set.registeredAt = make(map[string]map[string]time.Time)
+	}
+	channels := set.registeredAt[n.topic]
+	if channels == nil {
+		channels = make(map[string]time.Time)
+		set.registeredAt[n.topic] = channels
+	}
+	before := len(channels)
+	for _, channel := range []string{"", n.channel} {
+		if registeredAt.After(channels[channel]) {
+			channels[channel] = registeredAt
+		}
+	}
+	set.size += len(channels) - before
+}
+
+// remove removes the names that a deletion covers, unless they were registered after it. It returns them.
+func (set *durableSet) remove(d fsm.Deletion, deletedAt time.Time) (removed []name) {
+	topics := []string{d.Topic}
+	if d.Topic == fsm.AllTopics {
+		topics = slices.Collect(maps.Keys(set.registeredAt))
+	}
+	for _, topic := range topics {
+		channels := set.registeredAt[topic]
+		for channel, registeredAt := range channels {
+			if (d.Channel == "" || d.Channel == channel) && !registeredAt.After(deletedAt) {
+				delete(channels, channel)
+				removed = append(removed, name{topic, channel})
+			}
+		}
+		if len(channels) == 0 {
+			delete(set.registeredAt, topic)
+		}
+	}
+	set.size -= len(removed)
+	return removed
+}
+
+// creations yields the changes that create the names.
+func (set *durableSet) creations(yield func(fsm.Change) bool) {
+	for topic, channels := range set.registeredAt {
+		if len(channels) == 1 && !yield(fsm.CreateTopic(topic)) {
+			return
+		}
+		for channel := range channels {
+			if channel != "" && !yield(fsm.CreateChannel(topic, channel)) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package local
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// While a replica cannot commit, its sessions can hold their additions back, and later send only what
+// is still true. Replaying the history instead would bring back stopped nsqds and deleted topics.
+//
+// Removals are queued at once, because the leader may still hear a replica that cannot apply entries,
+// and would keep its dead sessions listed. Only what the registry may have needs to be removed, so the
+// queue stays bounded however long the outage lasts.
+
+// placeholder marks the number of a session whose OpenSession is held back.
+const placeholder = 1 << 63
+
+// held is the difference between a session and what it has told the journal.
+type held struct {
+	// unknown is set if the registry does not have the session at all.
+	unknown bool
+	// sent holds the names that the registry may have for the session.
+	sent nameSet
+	// added holds the names whose REGISTER is held back.
+	added nameSet
+}
+
+// Holding reports whether the sessions are holding their additions back.
+func (ss *Sessions) Holding() bool { return ss.probe.Load() != 0 }
+
+// Withholds reports whether some acknowledged additions have been held back and are not applied yet.
+func (ss *Sessions) Withholds() bool { return ss.heldUntil.Load() > ss.journal.Applied.Load() }
+
+// Hold makes the sessions hold their additions back, including those that are already queued. It
+// returns the number of a probe: a no-op that is applied once this replica can commit again and has
+// caught up. Hold and Release must be called alternately, from one goroutine.
+func (ss *Sessions) Hold() (probe uint64) {
+	probe = ss.journal.Probe()
+	ss.heldUntil.Store(math.MaxUint64)
+	ss.probe.Store(probe)
+	for _, w := range ss.withdrawAdditions() {
+		n := w.name
+		ss.keep(w.surviving, w.queuedBy)
+		if s := w.session; s != nil {
+			s.mu.Lock()
+			if h := s.hold(); s.names.contains(n) {
+				h.added.add(n.topic, n.channel)
+			} else if s.names.contains(name{n.topic, ""}) { // The REGISTER of a channel has added the topic too.
+				h.added.add(n.topic, "")
+			}
+			s.mu.Unlock()
+		}
+	}
+	for _, s := range ss.ended() {
+		s.mu.Lock()
+		s.withdrawOpening()
+		s.mu.Unlock()
+	}
+	return probe
+}
+
+// withdrawnAddition is a change that withdrawAdditions has withdrawn.
+type withdrawnAddition struct {
+	// session is nil for a change that only creates the name.
+	session *Session
+	name    name
+	// surviving is the part of the name that no later deletion has removed.
+	surviving name
+	// queuedBy is no earlier than the time at which the change was queued.
+	queuedBy time.Time
+}
+
+// withdrawAdditions withdraws and returns the queued changes that add a name on behalf of an nsqd. It
+// also withdraws each Settle, which would drop the orphans that still have those names.
+func (ss *Sessions) withdrawAdditions() (withdrawn []withdrawnAddition) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, q := range slices.Collect(ss.journal.Queued("", math.MaxInt)) {
+		s, _ := q.Owner.(*Session)
+		if q.Owner == (durableNames{}) || (s != nil && (q.Kind == fsm.KindRegister || q.Kind == fsm.KindSettle)) {
+			n := nameIn(q)
+			withdrawn = append(withdrawn,
+				withdrawnAddition{s, n, ss.deletions.surviving(n, q.Number), ss.queuedBy(q.Number)})
+			ss.journal.Withdraw(q.Number)
+		}
+	}
+	return withdrawn
+}
+
+// ended returns the sessions whose end is queued.
+func (ss *Sessions) ended() (ended []*Session) {
+	for q := range ss.journal.Queued("", math.MaxInt) {
+		if s, ok := q.Owner.(*Session); ok && (q.Kind == fsm.KindCloseSession || q.Kind == fsm.KindDetach) {
+			ended = append(ended, s)
+		}
+	}
+	return ended
+}
+
+// withdrawOpening keeps an ended session from appearing in the registry, if it is not there yet. The
+// registry then ignores the session's other changes. The caller must hold s.mu.
+func (s *Session) withdrawOpening() { s.sessions.journal.Withdraw(s.number) }
+
+// Release queues what the sessions have held back, and returns the number of the last change.
+func (ss *Sessions) Release() uint64 {
+	ss.mu.Lock() // No session may get a placeholder number after this; see beginHeld.
+	ss.overdrawn.Store(false)
+	ss.probe.Store(0)
+	ss.mu.Unlock()
+	for _, s := range ss.All() {
+		s.mu.Lock()
+		err := s.release()
+		s.mu.Unlock()
+		if err != nil {
+			s.evict() // The nsqd registers everything when it reconnects.
+		}
+	}
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for c := range ss.durable.creations {
+		_, _ = ss.journal.Append(c, durableNames{}) // Like a restarted nsqlookupd, a full journal forgets them.
+	}
+	ss.durable = durableSet{}
+	last := ss.journal.Newest()
+	ss.journal.Ack(last)
+	ss.heldUntil.Store(last)
+	return last
+}
+
+// release queues what the session has held back. The caller must hold s.mu.
+func (s *Session) release() error {
+	h := s.held
+	s.held = nil
+	switch {
+	case h == nil || s.closed:
+		return nil
+	case h.unknown:
+		return s.reopenLocked(s.number)
+	}
+	if err := s.queueAll(s.registrations(&h.added)); err != nil || !s.settled {
+		return err
+	}
+	_, err := s.queue(new(fsm.Settle(0)), false)
+	return err
+}
+
+// beginHeld adds a new session under a placeholder number and returns the number of the probe. It
+// returns 0 if the sessions are not holding. The caller must hold s.mu.
+func (s *Session) beginHeld() (probe uint64, err error) {
+	ss := s.sessions
+	if !ss.Holding() {
+		return 0, nil
+	}
+	if err := journal.Check(fsm.OpenSession(s.info)); err != nil {
+		return 0, err
+	}
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if probe = ss.probe.Load(); probe != 0 {
+		ss.placeholders++
+		s.number = placeholder | ss.placeholders
+		s.hold().unknown = true
+		ss.byNumber[s.number] = s
+	}
+	return probe, nil
+}
+
+// hold returns s.held, and creates it if necessary. The caller must hold s.mu.
+func (s *Session) hold() *held {
+	if s.held == nil {
+		s.held = &held{sent: s.names.clone()}
+	}
+	return s.held
+}
+
+// holdBack reports whether a change must stay out of the journal, and records it for release.
+// isHolding is the result of Sessions.Holding. The caller must hold s.mu, and must not have applied
+// the change to s.names yet.
+func (s *Session) holdBack(c *fsm.Change, isHolding bool) bool {
+	if s.held == nil && !isHolding {
+		return false
+	}
+	h, n := s.hold(), name{c.Topic, c.Channel}
+	switch c.Kind {
+	case fsm.KindRegister:
+		h.added.add(n.topic, n.channel)
+		s.sessions.keep(n, time.Now())
+		return true
+	case fsm.KindUnregister:
+		sent := h.sent.contains(n)
+		h.sent.remove(n.topic, n.channel)
+		h.added.remove(n.topic, n.channel)
+		if unregistered := s.sessions.cfg.Unregistered; unregistered != nil {
+			unregistered(n.topic, n.channel)
+		}
+		return h.unknown || !sent
+	}
+	return h.unknown || c.Kind == fsm.KindSettle
+}

@@ -1,0 +1,348 @@
+package local
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+func TestNextPhase(t *testing.T) {
+	for _, c := range []struct {
+		from  phase
+		facts facts
+		want  phase
+	}{
+		{replicating, facts{committed: true}, replicating},
+		{replicating, facts{stuck: true}, alone},
+		{alone, facts{agrees: true}, alone},
+		{alone, facts{stuck: true, committed: true}, alone},
+		{alone, facts{committed: true, agrees: true}, rejoining},
+		{rejoining, facts{committed: true}, rejoining},
+		{rejoining, facts{agrees: true}, rejoining},
+		{rejoining, facts{stuck: true}, alone},
+		{rejoining, facts{committed: true, agrees: true}, replicating},
+	} {
+		if got := c.from.next(c.facts); got != c.want {
+			t.Errorf("phase %d with %+v leads to %d, want %d", c.from, c.facts, got, c.want)
+		}
+	}
+}
+
+func TestNilOverlayIsReplicating(t *testing.T) {
+	var o *Overlay
+	if o.On() || o.Alone() || o.Impaired() || o.Starting() || o.Run(t.Context()) != nil {
+		t.Error("a nil overlay is not off")
+	}
+}
+
+// An ordinary election does not switch to the view, but its registrations are listed all the same.
+func TestElection(t *testing.T) {
+	run(t, func(r *replica) {
+		r.setConnected(false)
+		r.connect(1, "orders")
+		r.expect(After-2*period, "orders", 1)
+		r.expectPhase(replicating)
+	})
+}
+
+// However much the nsqds do, they never wait, and the journal does not grow.
+func TestAloneKeepsNoHistory(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		r.isolate()
+		began, length := time.Now(), r.cfg.Journal.Length()
+		for n := range 1000 {
+			channel := fmt.Sprint("c", n, "#ephemeral")
+			r.register(s, "orders", channel)
+			if _, err := s.Unregister("orders", channel); err != nil {
+				t.Fatal(err)
+			}
+			r.connect(2, "orders").Close()
+		}
+		if grown := r.cfg.Journal.Length() - length; grown != 0 || time.Since(began) > 0 {
+			t.Errorf("the journal has grown by %d changes, and the nsqds have waited %s", grown, time.Since(began))
+		}
+		r.expect(0, "orders", 1)
+	})
+}
+
+// An nsqd that is known only second-hand expires a grace period after the registry last confirmed it. It
+// does not come back while the new leader's grace period runs, but does once it is confirmed again.
+func TestSecondHandExpires(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders")
+		r.connectToPeer(2, "orders")
+		r.setConnected(false)
+		r.expect(grace-period, "orders", 1, 2)
+		time.Sleep(3 * period)
+		r.expect(time.Minute, "orders", 1)
+		r.setConnected(true)
+		r.expect(time.Second, "orders", 1)
+		r.command(fsm.LoseReplica("peer", 1))
+		r.expect(grace/2, "orders", 1)
+		r.expectPhase(rejoining)
+		r.atPeer(fsm.CreateTopic("other")) // The peer is back.
+		time.Sleep(time.Second)
+		r.expect(0, "orders", 1, 2)
+		r.expectPhase(replicating)
+	})
+}
+
+// The switch to the view does not start an orphan's grace period again.
+func TestOrphanKeepsItsAge(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(2, "orders")
+		r.command(fsm.LoseReplica("peer", 1))
+		r.expect(grace/2, "orders", 2)
+		r.setConnected(false)
+		time.Sleep(grace/2 + 2*orphanPeriod)
+		r.expect(0, "orders")
+	})
+}
+
+// An nsqd that stopped during an outage is removed from the registry, where the session of a dead replica
+// would keep it listed.
+func TestStoppedNsqdDoesNotComeBack(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		r.connectToPeer(1, "orders")
+		r.isolate()
+		s.Close()
+		r.expect(time.Second, "orders")
+		r.setConnected(true)
+		r.expect(time.Second, "orders")
+		r.command(fsm.LoseReplica("peer", 1))
+		r.expect(time.Second, "orders")
+		r.expectPhase(replicating)
+	})
+}
+
+// A topic that an nsqd gave up during an outage does not come back through the session of a dead replica,
+// whether the nsqd unregistered it or restarted without it.
+func TestUnregisteredTopicDoesNotComeBack(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		run(t, func(r *replica) {
+			s := r.connect(1, "orders", "other")
+			r.connectToPeer(1, "orders", "other")
+			r.isolate()
+			if restarts {
+				s.Close()
+				s = r.connect(1, "other")
+			} else if _, err := s.Unregister("orders", ""); err != nil {
+				t.Fatal(err)
+			}
+			r.setConnected(true)
+			r.expect(time.Second, "orders")
+			r.command(fsm.LoseReplica("peer", 1))
+			r.expect(10*time.Second, "orders")
+			s.Ping()
+			r.expect(time.Second, "orders")
+			r.expect(0, "other", 1)
+			r.expectPhase(replicating)
+		})
+	}
+}
+
+// An nsqd that goes silent before its first PING is unlisted when it becomes inactive here, although a dead
+// replica still has an active session for it.
+func TestInactiveNsqdIsUnlisted(t *testing.T) {
+	run(t, func(r *replica) {
+		go func() { _ = r.cfg.Sessions.WatchSilence(r.t.Context()) }()
+		r.connect(1, "orders")
+		r.connectToPeer(1, "orders")
+		r.setConnected(false)
+		r.expect(inactive, "orders", 1)
+		time.Sleep(2 * time.Second)
+		r.expect(time.Second, "orders")
+	})
+}
+
+// An nsqd that has vanished may keep an open but inactive session at a peer. That is no sign of life, so the
+// orphan that the view has expired must not come back at the hand-over.
+func TestInactiveSessionDoesNotReviveAnOrphan(t *testing.T) {
+	run(t, func(r *replica) {
+		r.atPeer(fsm.SetActive(r.connectToPeer(1, "orders"), false))
+		r.connect(1, "orders").Detach()
+		time.Sleep(period)
+		r.isolate()
+		time.Sleep(grace)
+		r.expect(0, "orders")
+		r.setConnected(true)
+		r.expect(20*time.Second, "orders")
+
+		for _, group := range r.cfg.Registry.State().Orphans() {
+			r.command(fsm.ExpireOrphans(group))
+		}
+		r.expect(time.Second, "orders")
+		r.expectPhase(replicating)
+	})
+}
+
+// The durable names of an nsqd that came and went are committed, unless they were deleted meanwhile.
+func TestNamesOutliveTheirNsqd(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		r.connect(1, "kept", "deleted", "gone#ephemeral").Close()
+		time.Sleep(time.Second)
+		r.atPeer(fsm.CreateTopic("deleted"))
+		r.atPeer(fsm.DeleteTopic("deleted"))
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		r.expectPhase(replicating)
+		if got := r.cfg.Registry.State().TopicNames(); len(got) != 1 || got[0] != "kept" {
+			t.Errorf("the registry has the topics %q, want only the kept one", got)
+		}
+	})
+}
+
+// A tombstone of the registry ends on time, and stays ended although a restarted leader clears it late.
+func TestTombstoneExpires(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(period)
+		r.atPeer(fsm.Tombstone("orders", nodeOf(1)))
+		r.setConnected(false)
+		r.expect(lifetime-time.Second, "orders")
+		time.Sleep(2 * time.Second)
+		r.expect(time.Second, "orders", 1)
+		r.setConnected(true)
+		r.expect(10*time.Second, "orders", 1)
+		for e := range r.cfg.Registry.State().Tombstones {
+			r.command(fsm.ClearTombstone(e.Topic, e.Producer, e.ID))
+		}
+		r.expect(time.Second, "orders", 1)
+		r.expectPhase(replicating)
+	})
+}
+
+// A write that cannot be committed applies to the view until the hand-over, and never to the registry.
+func TestLocalWrites(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders", "hidden")
+		r.isolate()
+		r.WriteLocally(fsm.Tombstone("hidden", nodeOf(1)))
+		r.WriteLocally(fsm.CreateChannel("orders", "local"))
+		if _, channels := r.lookup("orders"); len(channels) != 1 {
+			t.Errorf("the view has the channels %q, want the local one", channels)
+		}
+		r.expect(lifetime-period, "hidden")
+		time.Sleep(3 * period)
+		r.expect(0, "hidden", 1)
+		if r.WriteLocally(fsm.Drain(nodeOf(1), "")) {
+			t.Error("a drain was applied locally, although nsqlookupd has no such write")
+		}
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		if _, channels := r.lookup("orders"); len(channels) != 0 || r.On() {
+			t.Errorf("after the hand-over there are the channels %q, want none", channels)
+		}
+	})
+}
+
+// After a restart, the last known registry includes the stored log, which Raft has not applied.
+func TestRestartAlone(t *testing.T) {
+	run(t, func(before *replica) {
+		before.connect(1, "orders")
+		time.Sleep(period)
+		before.setConnected(false)
+		r := start(before.t, 2, before.log)
+		time.Sleep(After + 2*period)
+		r.connect(2, "orders")
+		r.expect(grace-time.Second, "orders", 1, 2)
+		r.expect(0, "unknown")
+		time.Sleep(2 * time.Second)
+		r.expect(0, "orders", 2)
+	})
+}
+
+// A replica that has never caught up serves the topics that its own nsqds have registered, and no others.
+func TestBlankReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, 1, nil)
+		time.Sleep(After + 2*period)
+		expectError := func(topic string) {
+			t.Helper()
+			if _, err := r.Read(t.Context(), topic); !errors.Is(err, api.ErrNotReady) {
+				t.Errorf("read %q: got error %v, want ErrNotReady", topic, err)
+			}
+		}
+		expectError("")
+		s := r.connect(1, "orders")
+		r.expect(0, "orders", 1)
+		expectError("other")
+		s.Close()
+		r.expect(0, "orders")
+		expectError("other")
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		r.expect(0, "other")
+	})
+}
+
+// An nsqd that reconnects registers a topic only through its channels. The topic must outlive the channel,
+// even if neither change has been committed when the replica switches to the view.
+func TestTopicOutlivesItsPendingChannel(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		r.setConnected(false)
+		r.register(s, "orders", "archive")
+		if _, err := s.Unregister("orders", "archive"); err != nil {
+			t.Fatal(err)
+		}
+		r.isolate()
+		r.setConnected(true)
+		r.expect(5*time.Second, "orders", 1)
+		r.expectPhase(replicating)
+	})
+}
+
+// An nsqd whose connection breaks stays listed, also before its registration is committed.
+func TestPendingRegistrationOutlivesABrokenConnection(t *testing.T) {
+	run(t, func(r *replica) {
+		r.setConnected(false)
+		r.connect(1, "replies#ephemeral").Detach()
+		r.expect(After/2, "replies#ephemeral", 1)
+		r.setConnected(true)
+		r.expect(time.Second, "replies#ephemeral", 1)
+	})
+}
+
+// A connection that has broken says nothing about the topics that the nsqd has registered elsewhere.
+func TestBrokenSessionHidesNoOtherSession(t *testing.T) {
+	for name, settlesBeforeTheCut := range map[string]bool{"committed PING": true, "pending PING": false} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(r *replica) {
+				s := r.connect(1, "orders")
+				if settlesBeforeTheCut {
+					s.Ping()
+				}
+				r.connectToPeer(1, "orders", "new")
+				time.Sleep(time.Second)
+				r.setConnected(false)
+				s.Ping()
+				s.Detach()
+				r.expect(10*After, "new", 1)
+				r.expectPhase(alone)
+			})
+		})
+	}
+}
+
+// An nsqd whose connection broke stays listed in the view for the grace period, but not under a deleted topic.
+func TestViewKeepsAPendingOrphan(t *testing.T) {
+	run(t, func(r *replica) {
+		r.setConnected(false)
+		r.connect(1, "orders", "deleted").Detach()
+		r.ObserveRequest(fsm.DeleteTopic("deleted"))
+		r.expect(2*After, "orders", 1)
+		r.expectPhase(alone)
+		r.expect(0, "deleted")
+		time.Sleep(grace)
+		r.expect(time.Second, "orders")
+	})
+}

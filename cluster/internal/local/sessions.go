@@ -1,0 +1,216 @@
+package local
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+)
+
+// Sessions tracks the open sessions of this replica.
+type Sessions struct {
+	cfg     SessionConfig
+	journal *journal.Journal
+	space   *storage.Space
+	endOf   func() fsm.Kind
+
+	mu       sync.Mutex
+	byNumber map[uint64]*Session
+	// placeholders counts the sessions that were opened while holding.
+	placeholders uint64
+	durable      durableSet
+	deletions    recentDeletions
+	// samples dates the queued changes, in their order; see SampleTime.
+	samples []timeSample
+
+	// probe is the result of Hold, or 0 unless the sessions are holding.
+	probe atomic.Uint64
+	// heldUntil is the number of the last change that the sessions have released, or the highest possible
+	// number while they are holding.
+	heldUntil atomic.Uint64
+	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
+	overdrawn atomic.Bool
+	// feed is the argument of the last Mirror.
+	feed atomic.Pointer[Feed]
+
+	infos infoBudget
+}
+
+// SessionConfig holds the limits of sessions.
+type SessionConfig struct {
+	// RegisterWindow is how many of a session's changes may be acknowledged before they are
+	// applied. If it is 0, every command waits for its commit.
+	RegisterWindow int
+	// CommitTimeout bounds how long a REGISTER or UNREGISTER blocks.
+	CommitTimeout time.Duration
+	// ReplicaGrace is how long the registry keeps a detached session listed.
+	ReplicaGrace time.Duration
+	// InactiveTimeout is how long an nsqd may go without a PING before it is marked inactive.
+	InactiveTimeout time.Duration
+
+	// FirstHand is set if local reads include what the sessions have registered, whether or not it has
+	// been applied. Slow commits and a full disk then neither delay nor reject a command.
+	FirstHand bool
+
+	// Admit, if set, returns an error if a REGISTER must not be queued. registrations is how many
+	// topics and channels the session would have afterwards, or 0 if the REGISTER adds none. If
+	// Admit succeeds, the session calls the returned function with the change's number, or with 0
+	// if the change could not be queued. Admit may block briefly.
+	Admit func(c fsm.Change, registrations int) (queued func(number uint64), err error)
+	// Rejected, if set, is called with each error of Admit. It must not block.
+	Rejected func(s *Session, nsqd fsm.ProducerKey, c fsm.Change, err error)
+	// Unregistered, if set, is called for an UNREGISTER while the sessions are holding. It must not block.
+	Unregistered func(topic, channel string)
+}
+
+// NewSessions returns an empty set of sessions that append their changes to the given journal.
+// Sessions reject registrations while diskSpace reports a full disk; if that argument is nil, the
+// disk never counts as full. endOf decides how to end a session whose nsqd has closed the
+// connection; see EndOf.
+func NewSessions(cfg SessionConfig, j *journal.Journal, diskSpace *storage.Space, endOf func() fsm.Kind) *Sessions {
+	return &Sessions{
+		cfg:       cfg,
+		journal:   j,
+		space:     diskSpace,
+		endOf:     endOf,
+		byNumber:  make(map[uint64]*Session),
+		deletions: make(recentDeletions),
+	}
+}
+
+// Open starts a session for an nsqd. The call blocks only if the info is large (4 KiB or more), and
+// then for at most the commit timeout. evict closes the connection, and must be non-blocking,
+// idempotent and safe for concurrent use.
+func (ss *Sessions) Open(info fsm.ProducerInfo, evict func()) (*Session, error) {
+	large, ok := ss.infos.take(info)
+	if !ok {
+		return nil, api.ErrOverloaded
+	}
+	s := &Session{sessions: ss, info: info, evict: evict, active: true, large: large}
+	number, err := s.begin()
+	if err != nil {
+		ss.infos.release(large)
+		return nil, err
+	}
+	if large > 0 {
+		s.awaitLarge(number)
+	}
+	ss.journal.Ack(number)
+	return s, nil
+}
+
+// Resume opens a session that continues one of a stand-in, with its names and the time since its last PING.
+// After an error, the caller must disconnect the nsqd.
+func (ss *Sessions) Resume(previous *Session) (*Session, error) {
+	previous.mu.Lock()
+	registrations := slices.Collect(previous.registrations(&previous.names))
+	settled, lastPing, silence := previous.settled, previous.lastPing, previous.silence
+	previous.mu.Unlock()
+	s, err := ss.Open(previous.info, previous.evict)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range registrations {
+		if _, err := s.Register(c.Topic, c.Channel); err != nil {
+			s.Detach()
+			return nil, err
+		}
+	}
+	if settled {
+		s.Ping()
+	}
+	s.mu.Lock()
+	s.lastPing, s.silence = lastPing, 0
+	s.mu.Unlock()
+	s.addSilence(silence, ss.cfg.InactiveTimeout)
+	return s, nil
+}
+
+// begin queues the OpenSession change, or holds it back, and adds the session to the set.
+func (s *Session) begin() (uint64, error) {
+	s.resetSilence()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	number, err := s.beginHeld()
+	if number == 0 && err == nil {
+		err = s.open(true)
+		number = s.number
+	}
+	if err != nil {
+		return 0, err
+	}
+	s.mirror(nil)
+	return number, nil
+}
+
+// renumber moves a session from its current number to a new one. The caller must hold s.mu.
+func (ss *Sessions) renumber(s *Session, number uint64) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	delete(ss.byNumber, s.number)
+	ss.byNumber[number] = s
+	s.number = number
+}
+
+func (ss *Sessions) remove(number uint64) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	delete(ss.byNumber, number)
+}
+
+// Reopen registers the session with the given number again. It is called when the registry has
+// dropped a session whose connection is still open. Reopen does not block.
+func (ss *Sessions) Reopen(number uint64) {
+	if s := ss.Get(number); s != nil {
+		s.reopen(number)
+	}
+}
+
+// Get returns the session with this number, or nil.
+func (ss *Sessions) Get(number uint64) *Session {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return ss.byNumber[number]
+}
+
+// IsOpen reports whether a session of the registry is one of the open sessions.
+func (ss *Sessions) IsOpen(key fsm.SessionKey) bool {
+	return ss.journal.Owns(key.Replica, key.Incarnation) && ss.Get(key.Number) != nil
+}
+
+// All returns the open sessions in no particular order.
+func (ss *Sessions) All() []*Session {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	all := make([]*Session, 0, len(ss.byNumber))
+	for _, s := range ss.byNumber {
+		all = append(all, s)
+	}
+	return all
+}
+
+// WatchSilence marks sessions inactive when their nsqds stop sending PINGs. It returns nil when ctx
+// is canceled.
+func (ss *Sessions) WatchSilence(ctx context.Context) error {
+	timeout := ss.cfg.InactiveTimeout
+	await.Tick(ctx, await.Period(timeout), func(step time.Duration) {
+		for _, s := range ss.All() {
+			s.addSilence(step, timeout)
+		}
+	})
+	return nil
+}
+
+// EvictAll closes all connections, so that the nsqds connect to other replicas.
+func (ss *Sessions) EvictAll() {
+	for _, s := range ss.All() {
+		s.evict()
+	}
+}

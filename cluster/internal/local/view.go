@@ -1,0 +1,239 @@
+package local
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// view is a private registry: the last known registry, under what this replica knows first-hand.
+type view struct {
+	// base is the replicated state that the view was copied from.
+	base *fsm.State
+	// known is base with the entries that are only on disk.
+	known    *fsm.State
+	registry *fsm.Registry
+	// feed carries the sessions' changes, and operator carries the HTTP writes.
+	feed, operator *Feed
+	// blank is set if this replica has never caught up with its cluster, so that it knows only its own
+	// nsqds.
+	blank bool
+	// incomplete is set if the registry has confirmed a session that the view has dropped.
+	incomplete bool
+	builtAt    time.Time
+	buildTime  time.Duration
+
+	// detachedAt holds when each of the feed's sessions became an orphan.
+	detachedAt map[fsm.SessionKey]time.Time
+	// tombstones holds the view's tombstones by ID.
+	tombstones map[uint64]tombstone
+	// lifted holds the IDs of the registry's tombstones that have ended in the view.
+	lifted map[uint64]bool
+	// waiting holds the tombstones of a stand-in whose nsqds the view does not list yet.
+	waiting []tombstone
+
+	// latest is the last state of the private registry, and served is its overlay on base.
+	latest, served *fsm.State
+}
+
+// tombstone is a tombstone of the view.
+type tombstone struct {
+	fsm.Event
+	since time.Time
+	// node is the argument of the HTTP write that set the tombstone in the view. It is empty for a
+	// tombstone that was copied from the registry.
+	node string
+}
+
+// newView copies the last known registry, and orphans all its sessions.
+func newView(cfg *Config) (*view, error) {
+	caughtUp := cfg.Journal.Applied.Load() > 0
+	v := &view{
+		base:       cfg.Registry.State(),
+		registry:   fsm.New(),
+		detachedAt: make(map[fsm.SessionKey]time.Time),
+		tombstones: make(map[uint64]tombstone),
+		lifted:     make(map[uint64]bool),
+	}
+	var snapshot bytes.Buffer
+	if _, err := v.base.WriteTo(&snapshot); err != nil {
+		return nil, fmt.Errorf("write snapshot: %w", err)
+	}
+	if err := v.registry.Restore(&snapshot); err != nil {
+		return nil, err
+	}
+	if !caughtUp {
+		for e := range cfg.Stored(v.base.Index()) {
+			if _, err := v.registry.ApplyAt(e.Millis, e.Index, e.Data); err != nil {
+				break // Serve what precedes the entry. Raft reports it, should it be committed.
+			}
+		}
+	}
+	known := v.registry.State()
+	v.known = known
+	for e := range known.Tombstones {
+		v.tombstones[e.ID] = tombstone{Event: e, since: cfg.TombstoneSince(known, e)}
+	}
+	v.command(fsm.RaiseFormat(fsm.MaxFormat))
+	// Declare this replica lost first. Its copied sessions may have ended, and must not supersede other replicas'.
+	self, wasMember := known.Replica(cfg.ID)
+	if wasMember && !self.Lost {
+		v.command(fsm.LoseReplica(self.ID, self.Incarnation))
+	}
+	for _, r := range known.Replicas() {
+		if !r.Lost && r.ID != cfg.ID {
+			v.command(fsm.LoseReplica(r.ID, r.Incarnation))
+		}
+	}
+	v.blank = !wasMember
+	v.feed = NewFeed(cfg.ID, cfg.Name, self.Incarnation+1)
+	v.operator = NewFeed("operator", cfg.Name, 1)
+	return v, nil
+}
+
+// apply applies an entry, and returns its events. The entries are built here from valid changes, so they
+// cannot fail.
+func (v *view) apply(entry []byte) []fsm.Event {
+	outcome, err := v.registry.Apply(v.registry.Head().Index()+1, entry)
+	if err != nil {
+		return nil
+	}
+	return outcome.Events
+}
+
+// command applies a command that in the replicated registry only the leader may propose.
+func (v *view) command(c fsm.Change) { v.noteLifted(v.apply(fsm.EncodeCommands(c))) }
+
+// drain applies the feed's new entries, and returns the removals among them.
+func (v *view) drain() []Removal {
+	entries, removals := v.feed.Take()
+	for _, entry := range entries {
+		v.noteLifted(v.apply(entry))
+	}
+	v.waiting = slices.DeleteFunc(v.waiting, func(t tombstone) bool {
+		listed := v.registry.State().Holds(t.Topic, t.Producer)
+		if listed {
+			v.write(fsm.Tombstone(t.Topic, t.node), t.since)
+		}
+		return listed
+	})
+	return removals
+}
+
+// expireOrphans drops the copied sessions that are hidden, and the feed's orphans after the grace period.
+func (v *view) expireOrphans(grace time.Duration, hidden func(fsm.Session) bool) {
+	if v.registry.Head().Counts().Orphans == 0 {
+		return
+	}
+	var due []fsm.SessionKey
+	detachedAt := make(map[fsm.SessionKey]time.Time)
+	for s := range v.registry.State().Sessions {
+		if s.Orphan && v.feed.Owns(s.Key) {
+			detachedAt[s.Key] = cmp.Or(v.detachedAt[s.Key], time.Now())
+			if time.Since(detachedAt[s.Key]) >= grace {
+				due = append(due, s.Key)
+			}
+		} else if s.Orphan && hidden(s) {
+			due = append(due, s.Key)
+		}
+	}
+	v.detachedAt = detachedAt
+	if len(due) > 0 {
+		v.noteLifted(v.registry.DropSessions(due))
+	}
+}
+
+// state returns the view's current state.
+func (v *view) state() *fsm.State {
+	if s := v.registry.State(); s != v.latest {
+		v.latest = s
+		v.served = s.Over(v.base)
+	}
+	return v.served
+}
+
+// noteLifted forgets the tombstones that the events have ended.
+func (v *view) noteLifted(events []fsm.Event) {
+	for _, e := range events {
+		if t, ok := v.tombstones[e.ID]; ok && e.Kind == fsm.TombstoneGone {
+			delete(v.tombstones, e.ID)
+			if t.node == "" {
+				v.lifted[e.ID] = true
+			}
+		}
+	}
+}
+
+// write applies an HTTP write that was made at the given time.
+func (v *view) write(c fsm.Change, madeAt time.Time) {
+	v.operator.Add(c)
+	entries, _ := v.operator.Take()
+	events := v.apply(entries[0])
+	if c.Kind != fsm.KindTombstone {
+		v.noteLifted(events)
+		return
+	}
+	for _, e := range events {
+		switch e.Kind {
+		case fsm.TombstoneSet:
+			v.tombstones[e.ID] = tombstone{Event: e, since: madeAt, node: c.Name}
+		case fsm.TombstoneGone: // The new tombstone replaces this one.
+			delete(v.tombstones, e.ID)
+		}
+	}
+}
+
+// inherit takes over what has happened to tombstones in the previous view. The feed must have been drained.
+func (v *view) inherit(previous *view) {
+	v.lift(previous.lifted)
+	v.waiting = previous.waiting
+	for _, t := range previous.tombstones {
+		if t.node != "" {
+			v.write(fsm.Tombstone(t.Topic, t.node), t.since)
+		}
+	}
+}
+
+// succeed is like inherit for the view of a stand-in. A tombstone needs its nsqd, whose session is resumed only
+// afterwards, so drain sets it.
+func (v *view) succeed(standIn *view) {
+	v.lift(standIn.lifted)
+	for _, t := range standIn.tombstones {
+		if t.node != "" {
+			v.waiting = append(v.waiting, t)
+		}
+	}
+}
+
+// lift clears the registry's tombstones with these IDs.
+func (v *view) lift(ids map[uint64]bool) {
+	for id := range ids {
+		if t, ok := v.tombstones[id]; ok {
+			v.command(fsm.ClearTombstone(t.Topic, t.Producer, id))
+		}
+	}
+}
+
+// expireTombstones clears the tombstones whose lifetime is over.
+func (v *view) expireTombstones(lifetime time.Duration) {
+	v.waiting = slices.DeleteFunc(v.waiting, func(t tombstone) bool { return time.Since(t.since) >= lifetime })
+	for id, t := range v.tombstones {
+		if time.Since(t.since) >= lifetime {
+			v.command(fsm.ClearTombstone(t.Topic, t.Producer, id))
+		}
+	}
+}
+
+// hasLifted reports whether the registry has a tombstone that has ended in the view.
+func (v *view) hasLifted(registry *fsm.State) bool {
+	for e := range registry.Tombstones {
+		if v.lifted[e.ID] {
+			return true
+		}
+	}
+	return false
+}

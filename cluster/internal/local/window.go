@@ -1,0 +1,72 @@
+package local
+
+import "time"
+
+// patience is how long a command waits for the window without any change being applied, if
+// SessionConfig.FirstHand is set. A replica that is merely busy applies a batch within that time, and needs
+// the backpressure. After a longer wait the cause is the disk or replication, which must not hold up
+// an nsqd: it talks to all its lookupds from one loop.
+const patience = 50 * time.Millisecond
+
+// unhindered reports whether commands must be acknowledged without waiting for any commit.
+func (ss *Sessions) unhindered() bool {
+	return ss.Holding() || (ss.cfg.FirstHand && ss.journal.Overdue())
+}
+
+// awaitWindow blocks until the change with this number may be acknowledged. That requires at most
+// RegisterWindow unapplied changes in the session, and at most journal.MaxUnapplied in the replica. The
+// result is false if the commit timeout, measured from began, expires first.
+//
+// With SessionConfig.FirstHand the limits give way when commits stall, unless the operator has asked with a
+// RegisterWindow of 0 that every command wait for its commit.
+func (s *Session) awaitWindow(number uint64, began time.Time) bool {
+	ss, j := s.sessions, s.sessions.journal
+	room, below := j.Ackable(number), s.overWindow()
+	if (room == nil && below == nil) || ss.unhindered() {
+		return true
+	}
+	j.Hurry(number)
+	yields := ss.cfg.FirstHand && ss.cfg.RegisterWindow > 0
+	nextCheck := func() time.Duration {
+		left := ss.cfg.CommitTimeout - time.Since(began)
+		if yields {
+			return min(left, patience)
+		}
+		return left
+	}
+	applied, t := j.Applied.Load(), time.NewTimer(nextCheck())
+	defer t.Stop()
+	for room != nil || below != nil {
+		select {
+		case <-room:
+			room = nil
+		case <-below:
+			below = s.overWindow()
+		case <-t.C:
+			if !yields {
+				return false
+			}
+			if j.Applied.Load() == applied || nextCheck() <= 0 {
+				j.GiveUp(number)
+				return true
+			}
+			applied = j.Applied.Load()
+			t.Reset(nextCheck())
+		}
+	}
+	return true
+}
+
+// overWindow returns nil if the session has at most RegisterWindow unapplied changes. If the
+// session has more, overWindow returns a channel that is closed when the caller should check again.
+func (s *Session) overWindow() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.unapplied <= s.sessions.cfg.RegisterWindow {
+		return nil
+	}
+	if s.windowOpened == nil {
+		s.windowOpened = make(chan struct{})
+	}
+	return s.windowOpened
+}

@@ -1,0 +1,215 @@
+package local
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+)
+
+// A REGISTER is acknowledged once few enough changes are unapplied, both in its session and in the
+// whole replica. If that takes longer than the commit timeout, the result is pending.
+func TestRegisterWaitsForItsWindow(t *testing.T) {
+	const timeout = time.Minute
+	for name, c := range map[string]struct {
+		window    int // the session's window; it has two unapplied changes including this one
+		others    int // unrelated changes that are queued between those two
+		applied   uint64
+		firstHand bool
+		took      time.Duration
+		pending   bool
+	}{
+		"within both":                        {window: 2},
+		"beyond that of the session":         {window: 1, applied: 1, took: time.Second},
+		"not applied in time":                {window: 1, took: timeout, pending: true},
+		"each commit is awaited":             {window: 0, applied: 2, took: time.Second},
+		"applied, but not enough":            {window: 0, applied: 1, took: timeout, pending: true},
+		"first-hand, with stalled commits":   {window: 1, firstHand: true, took: patience},
+		"first-hand, each commit is awaited": {window: 0, firstHand: true, applied: 2, took: time.Second},
+		"within that of the replica":         {window: 2, others: journal.MaxUnapplied - 2},
+		"beyond that of the replica":         {window: 2, others: journal.MaxUnapplied - 1, applied: 1, took: time.Second},
+		"beyond that of the replica by more": {
+			window:  2,
+			others:  journal.MaxUnapplied,
+			applied: 1,
+			took:    timeout,
+			pending: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cfg := testConfig()
+				cfg.RegisterWindow, cfg.CommitTimeout, cfg.FirstHand = c.window, timeout, c.firstHand
+				s, j := loneSession(t, cfg, func() {})
+				for n := range c.others {
+					mustAppend(t, j, topicChange(n), nil)
+				}
+				time.AfterFunc(time.Second, func() { j.Observe(c.applied, ok) })
+				began := time.Now()
+				pending, err := s.Register("topic", "")
+				if took := time.Since(began); pending != c.pending || err != nil || took != c.took {
+					t.Errorf("after %s: pending %v, error %v; want %v after %s", took, pending, err, c.pending, c.took)
+				}
+				if acked := j.Acked.Load() == j.Newest(); acked == c.pending {
+					t.Errorf("reads wait for the change: %v, want the opposite", acked)
+				}
+				j.Observe(j.Newest(), ok)
+				if n := s.Unapplied(); n != 0 {
+					t.Errorf("%d changes are unapplied", n)
+				}
+			})
+		})
+	}
+}
+
+// Once a command has given up on the window, later ones do not wait either, until its change is applied.
+func TestFirstHandWaitsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.RegisterWindow, cfg.FirstHand = 1, true
+		s, j := loneSession(t, cfg, func() {})
+		for range 2 {
+			began := time.Now()
+			for range 10 {
+				if pending, err := s.Register("topic", ""); pending || err != nil {
+					t.Fatalf("pending %v, error %v", pending, err)
+				}
+			}
+			if took := time.Since(began); took != patience {
+				t.Errorf("ten commands took %s, want %s", took, patience)
+			}
+			j.Observe(j.Newest(), ok)
+		}
+	})
+}
+
+// When commits stall, an nsqd that fills its share of the journal is not rejected. It makes the sessions hold.
+func TestFirstHandOverdrawsItsShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.RegisterWindow, cfg.FirstHand = 1, true
+		s, _ := loneSession(t, cfg, func() {})
+		for i := range 9000 {
+			long := fmt.Sprintf("%064d", i)
+			if _, err := s.Register(long, long); err != nil {
+				t.Fatalf("REGISTER %d: %v", i, err)
+			}
+		}
+		if !s.sessions.Overrun() {
+			t.Error("the sessions report no overrun")
+		}
+		if s.sessions.Hold(); s.sessions.Overrun() {
+			t.Error("the sessions report an overrun although they are holding")
+		}
+	})
+}
+
+// nsqd disconnects after one second, however that time is divided between the limits and the commit.
+func TestCommitTimeoutIncludesTheWaitForLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.RegisterWindow = 0
+		cfg.CommitTimeout = 900 * time.Millisecond
+		cfg.Admit = func(fsm.Change, int) (func(uint64), error) {
+			await.Sleep(t.Context(), 200*time.Millisecond)
+			return func(uint64) {}, nil
+		}
+		s, _ := loneSession(t, cfg, func() {})
+		began := time.Now()
+		pending, err := s.Register("topic", "")
+		if took := time.Since(began); !pending || err != nil || took != cfg.CommitTimeout {
+			t.Errorf("after %s: pending %v, error %v; want pending after %s", took, pending, err, cfg.CommitTimeout)
+		}
+	})
+}
+
+// A change that a client is waiting for is sent without the batching delay.
+func TestRegisterThatWaitsIsSentAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.RegisterWindow = 0
+		j := journal.New("id", 1)
+		mustAppend(t, j, fsm.OpenReplica("r1"), nil)
+		s, err := NewSessions(cfg, j, nil, closes).Open(nsqdInfo(1), func() {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sender := journal.NewSender(j, instantLeader{j, fsm.New()},
+			func() journal.FormatAt { return journal.FormatAt{} }, nil)
+		go func() { _ = sender.Send(t.Context()) }()
+		go func() { _ = sender.Collect(t.Context()) }()
+		if err := j.Wait(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		register(t, s, "topic", "")
+		if took := time.Since(began); took != 0 {
+			t.Errorf("blocked for %s, want no wait", took)
+		}
+	})
+}
+
+// While the disk is full, a REGISTER is rejected and nothing is queued.
+func TestRegisterWithAFullDisk(t *testing.T) {
+	j, space := journal.New("id", 1), storage.NewSpace()
+	s, err := NewSessions(testConfig(), j, space, closes).Open(nsqdInfo(1), func() {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	space.Note(storage.ErrDiskFull)
+	if pending, err := s.Register("topic", ""); pending || !errors.Is(err, api.ErrDiskFull) {
+		t.Errorf("pending %v, error %v", pending, err)
+	}
+	checkQueued(t, j, fsm.OpenSession(nsqdInfo(1)))
+	space.Clear()
+	register(t, s, "topic", "")
+}
+
+// Admit learns how many registrations a session would have, or 0 if a REGISTER adds none.
+func TestLimitsOfASession(t *testing.T) {
+	const unasked = -1
+	errLimit := errors.New("too many")
+	asked := unasked
+	cfg := testConfig()
+	var queued uint64
+	cfg.Admit = func(_ fsm.Change, registrations int) (func(uint64), error) {
+		asked = registrations
+		if registrations > 5 {
+			return nil, errLimit
+		}
+		return func(number uint64) { queued = number }, nil
+	}
+	s, j := loneSession(t, cfg, func() {})
+	for i, c := range []struct {
+		do             func(topic, channel string) (bool, error)
+		topic, channel string
+		asked          int
+	}{
+		{s.Register, "a", "", 1}, {s.Register, "a", "", 0},
+		{s.Register, "a", "y", 2}, {s.Register, "a", "x", 3}, {s.Register, "a", "y", 0}, {s.Register, "a", "", 0},
+		{s.Register, "b", "x", 5}, // a topic and a channel
+		{s.Register, "c", "", 6},
+		{s.Unregister, "a", "none", unasked}, {s.Unregister, "none", "", unasked}, {s.Register, "c", "", 6},
+		{s.Unregister, "a", "x", unasked}, {s.Register, "c", "x", 6}, {s.Register, "a", "x", 5},
+		{s.Unregister, "a", "", unasked}, {s.Register, "a", "", 3},
+	} {
+		asked = unasked
+		before := j.Length()
+		_, err := c.do(c.topic, c.channel)
+		rejected := c.asked > 5
+		if asked != unasked && !rejected && queued != j.Newest() {
+			t.Errorf("step %d: queued was called with %d, want %d", i, queued, j.Newest())
+		}
+		if asked != c.asked || errors.Is(err, errLimit) != rejected || (j.Length() == before) != rejected {
+			t.Errorf("step %d: Admit got %d registrations, want %d; error %v, %d changes queued",
+				i, asked, c.asked, err, j.Length()-before)
+		}
+	}
+}

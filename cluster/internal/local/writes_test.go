@@ -1,0 +1,173 @@
+package local
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+func (r *replica) expectChannels(topic string, want ...string) {
+	r.t.Helper()
+	if _, got := r.lookup(topic); !slices.Equal(got, want) {
+		r.t.Errorf("%s has the channels %q, want %q", topic, got, want)
+	}
+}
+
+// A deletion reaches the view only once it is overdue. What was registered since the request stays, even if
+// its nsqd has gone.
+func TestOverdueDeletionSparesLaterRegistrations(t *testing.T) {
+	for _, c := range []struct {
+		deletion fsm.Change
+		ports    []int
+		channels []string
+	}{
+		{fsm.DeleteTopic("orders"), []int{2}, []string{"kept", "new"}},
+		{fsm.DeleteTopic(fsm.AllTopics), []int{2}, []string{"kept", "new"}},
+		{fsm.DeleteChannel("orders", "new"), []int{1, 2}, []string{"kept", "new", "old"}},
+		{fsm.DeleteChannel("orders", "kept"), []int{1, 2}, []string{"kept", "new", "old"}},
+		{fsm.DeleteChannel("orders", "old"), []int{1, 2}, []string{"kept", "new"}},
+	} {
+		run(t, func(r *replica) {
+			r.register(r.connect(1), "orders", "old")
+			time.Sleep(time.Second)
+			r.setConnected(false)
+			r.ObserveRequest(c.deletion)
+			time.Sleep(time.Second)
+			r.register(r.connect(2), "orders", "new")
+			gone := r.connect(3)
+			r.register(gone, "orders", "kept")
+			gone.Close()
+			time.Sleep(2 * time.Second)
+			r.WriteLocally(c.deletion)
+			r.expect(time.Second, "orders", c.ports...)
+			r.expectChannels("orders", c.channels...)
+		})
+	}
+}
+
+// The writes that a stand-in has applied to its view last until its successor's hand-over.
+func TestSuccessorKeepsLocalWrites(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(1, "orders")
+		r.atPeer(fsm.CreateChannel("orders", "old"))
+		r.isolate()
+		standIn := start(r.t, 2, slices.Clone(r.log))
+		time.Sleep(After + 2*period)
+		s := standIn.connect(2, "orders")
+		for _, c := range []fsm.Change{
+			fsm.DeleteChannel("orders", "old"),
+			fsm.CreateChannel("orders", "new"),
+			fsm.Tombstone("orders", nodeOf(1)),
+			fsm.Tombstone("orders", nodeOf(2)),
+		} {
+			standIn.ObserveRequest(c)
+			standIn.WriteLocally(c)
+		}
+		time.Sleep(lifetime / 2)
+		r.Succeed(standIn.Overlay)
+		time.Sleep(2 * period)
+		if _, err := r.cfg.Sessions.Resume(s); err != nil {
+			t.Fatal(err)
+		}
+		r.expectChannels("orders", "new")
+		r.expect(lifetime/2-time.Second, "orders")
+		time.Sleep(2 * time.Second)
+		r.expect(0, "orders", 1, 2)
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		r.expectChannels("orders", "old")
+	})
+}
+
+// A name that is still queued when the sessions begin to hold is as old as its change, so a deletion through
+// another replica removes it only if it came later. That also holds for a name that has been released once.
+func TestQueuedNameKeepsItsAge(t *testing.T) {
+	for _, released := range []bool{false, true} {
+		t.Run(fmt.Sprint("released=", released), func(t *testing.T) { testQueuedNameKeepsItsAge(t, released) })
+	}
+}
+
+func testQueuedNameKeepsItsAge(t *testing.T, released bool) {
+	run(t, func(r *replica) {
+		if released {
+			r.isolate()
+			r.connect(1, "deleted").Close()
+			r.stepping.Lock()
+			r.rejoin()
+			r.progress.stuckFor = 0
+			r.stepping.Unlock()
+		} else {
+			r.setConnected(false)
+			r.connect(1, "deleted").Close()
+		}
+		time.Sleep(time.Second)
+		for _, topic := range []string{"deleted", "recreated"} {
+			r.atPeer(fsm.CreateTopic(topic))
+			r.atPeer(fsm.DeleteTopic(topic))
+		}
+		r.connect(2, "recreated").Close()
+		time.Sleep(5 * time.Second)
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		if got := r.cfg.Registry.State().TopicNames(); !slices.Equal(got, []string{"recreated"}) {
+			r.t.Errorf("the registry has the topics %q, want only the recreated one", got)
+		}
+	})
+}
+
+// A deletion that the hand-over has discarded does not unlist the nsqd in the next outage.
+func TestDiscardedDeletionLeavesNoMark(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(time.Second)
+		r.isolate()
+		deletion := fsm.DeleteTopic("orders")
+		done := r.ObserveRequest(deletion)
+		r.WriteLocally(deletion)
+		done()
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		r.expectPhase(replicating)
+		r.isolate()
+		r.expect(time.Second, "orders", 1)
+	})
+}
+
+// A deletion that is still pending at the hand-over applies to the view of the next outage.
+func TestPendingDeletionKeepsItsMark(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(time.Second)
+		r.isolate()
+		deletion := fsm.DeleteTopic("orders")
+		defer r.ObserveRequest(deletion)()
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		r.expectPhase(replicating)
+		r.isolate()
+		r.WriteLocally(deletion)
+		r.expect(time.Second, "orders")
+	})
+}
+
+// A view may lag behind the registry. What the registry had when a deletion arrived is no later change.
+func TestDeletionOutranksWhatTheRegistryHadOnArrival(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		time.Sleep(period / 2) // No step may rebuild the view before the write.
+		r.mu.Lock()
+		r.stalled = true
+		r.mu.Unlock()
+		r.setConnected(true)
+		r.atPeer(fsm.CreateChannel("orders", "old"))
+		deletion := fsm.DeleteTopic("orders")
+		done := r.ObserveRequest(deletion)
+		r.WriteLocally(deletion)
+		done()
+		time.Sleep(time.Second)
+		r.expectChannels("orders")
+	})
+}
