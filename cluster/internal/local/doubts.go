@@ -17,8 +17,8 @@ const maxRemembered = 1 << 16
 type doubts struct {
 	cfg   *Config
 	nsqds map[fsm.ProducerKey]*nsqdDoubts
-	// observations counts the calls of observe.
-	observations uint64
+	// scans counts the calls of scan.
+	scans uint64
 }
 
 // nsqdDoubts holds the doubts about the sessions of one nsqd.
@@ -43,19 +43,19 @@ type doubt struct {
 	// orphan is set if the registry shows the session as an orphan, and alwaysOrphan if it has done so ever
 	// since the doubt began.
 	orphan, alwaysOrphan bool
-	// observation is the last call of doubts.observe that has doubted the session.
-	observation uint64
+	// lastScan is the last scan that found the session unconfirmed.
+	lastScan uint64
 }
 
 // evidence tells what a state of the registry proves.
 type evidence struct {
 	// asOf is when the state was up to date.
 	asOf time.Time
-	// own is set if the live sessions of this replica are accurate, because it has committed what it knows.
-	own bool
-	// others is set if those of the other replicas are, because a leader has had time to declare the dead
-	// replicas lost.
-	others bool
+	// selfCurrent is true if this replica's live sessions can be trusted, because it has committed what it knows.
+	selfCurrent bool
+	// peersCurrent is true if the other replicas' sessions can be trusted, because a leader has had time to
+	// declare the dead replicas lost.
+	peersCurrent bool
 	// freshHead is the registry as it was when it last became fresh. A replica that has committed since is
 	// alive, and has sent its removals.
 	freshHead *fsm.Head
@@ -63,14 +63,14 @@ type evidence struct {
 	orphansOnly bool
 }
 
-// observe brings the doubts in line with a state. It reports whether that has cleared a hidden session.
-func (all *doubts) observe(state *fsm.State, e evidence) (cleared bool) {
-	all.observations++
+// scan brings the doubts in line with a state. It reports whether a hidden session turned out to be live.
+func (all *doubts) scan(state *fsm.State, e evidence) (foundLive bool) {
+	all.scans++
 	for s := range state.Sessions {
 		n := all.nsqds[s.Producer]
 		if all.confirms(e, state.Head, s, n) {
 			if n != nil {
-				cleared = cleared || all.hides(n.sessions[s.Key])
+				foundLive = foundLive || all.hides(n.sessions[s.Key])
 				n.stoppedAt = time.Time{}
 			}
 			continue
@@ -85,20 +85,20 @@ func (all *doubts) observe(state *fsm.State, e evidence) (cleared bool) {
 			d = &doubt{confirmedAt: e.asOf, outdated: n.outdated, alwaysOrphan: true}
 			n.sessions[s.Key] = d
 		}
-		d.observation = all.observations
+		d.lastScan = all.scans
 		d.orphan = s.Orphan
 		d.alwaysOrphan = d.alwaysOrphan && s.Orphan
 	}
 	for key, n := range all.nsqds {
-		maps.DeleteFunc(n.sessions, func(_ fsm.SessionKey, d *doubt) bool { return d.observation != all.observations })
-		if e.own && e.others && !all.isStopping(n) {
+		maps.DeleteFunc(n.sessions, func(_ fsm.SessionKey, d *doubt) bool { return d.lastScan != all.scans })
+		if e.selfCurrent && e.peersCurrent && !all.isStopping(n) {
 			n.outdated = false
 		}
 		if len(n.sessions) == 0 && !n.outdated {
 			delete(all.nsqds, key)
 		}
 	}
-	return cleared
+	return foundLive
 }
 
 // confirms reports whether the evidence shows a session to be live and accurate. n may be nil.
@@ -107,9 +107,9 @@ func (all *doubts) confirms(e evidence, head *fsm.Head, s fsm.Session, n *nsqdDo
 	case s.Orphan || (n != nil && all.isStopping(n)):
 		return false
 	case s.Key.Replica == all.cfg.ID:
-		return e.own
-	case e.others || !e.own:
-		return e.others
+		return e.selfCurrent
+	case e.peersCurrent || !e.selfCurrent:
+		return e.peersCurrent
 	}
 	before, _ := e.freshHead.Replica(s.Key.Replica)
 	now, _ := head.Replica(s.Key.Replica)
@@ -176,7 +176,7 @@ func (all *doubts) isHidden(s fsm.Session) bool {
 // the nsqd may have been connected all along, out of this replica's sight, and only the view drops it on time.
 func (n *nsqdDoubts) mayUnlist(d *doubt) bool { return n.local || d.alwaysOrphan }
 
-// revives reports whether the state that was last observed may list something that the view has dropped, or list
+// revives reports whether the state that was last scanned may list something that the view has dropped, or list
 // it for longer than the view would. That is not so for a live session that has merely gone unconfirmed, if the
 // view has the nsqd first-hand.
 func (all *doubts) revives(view *fsm.State) bool {

@@ -18,11 +18,11 @@ const (
 func (o *Overlay) evidence(p phase, committed bool) evidence {
 	// A leader whose followers' disks are full is fresh, but cannot declare a replica lost.
 	e := evidence{
-		asOf:        o.cfg.Replication.FreshAsOf(),
-		own:         p != alone && committed,
-		others:      p != alone && o.progress.freshFor >= o.cfg.LossDelay,
-		freshHead:   o.progress.freshHead,
-		orphansOnly: p == replicating,
+		asOf:         o.cfg.Replication.FreshAsOf(),
+		selfCurrent:  p != alone && committed,
+		peersCurrent: p != alone && o.progress.freshFor >= o.cfg.LossDelay,
+		freshHead:    o.progress.freshHead,
+		orphansOnly:  p == replicating,
 	}
 	if e.asOf.IsZero() { // The replica has just started, and cannot tell how old its registry is.
 		e.asOf = time.Now()
@@ -40,7 +40,7 @@ func (o *Overlay) watchOrphans(committed bool) {
 	defer o.mu.Unlock()
 	if o.cfg.Registry.Head().Counts().Orphans > 0 || len(o.doubts.nsqds) > 0 {
 		registry := o.cfg.Registry.State()
-		o.doubts.observe(registry, o.evidence(replicating, committed))
+		o.doubts.scan(registry, o.evidence(replicating, committed))
 		o.unlistAbandoned(registry)
 	}
 }
@@ -61,8 +61,7 @@ func (o *Overlay) maintain(p phase, committed bool) (agrees bool) {
 	if trusted {
 		registry = o.cfg.Registry.State()
 	}
-	o.viewState() // Note the removals that precede the state.
-	if o.doubts.observe(registry, e) {
+	if o.scan(registry, e) {
 		o.view.incomplete = true
 	}
 	view := o.expire()
@@ -71,6 +70,12 @@ func (o *Overlay) maintain(p phase, committed bool) (agrees bool) {
 	}
 	o.unlistAbandoned(registry)
 	return !o.doubts.revives(view) && !o.view.hasLifted(registry)
+}
+
+// scan is doubts.scan after the removals that precede the state. The caller must hold o.mu.
+func (o *Overlay) scan(state *fsm.State, e evidence) (foundLive bool) {
+	o.viewState()
+	return o.doubts.scan(state, e)
 }
 
 // isRebuildDue reports whether the view lacks something that the registry has, and is old enough to be
@@ -105,8 +110,7 @@ func (o *Overlay) rebuild(e evidence, onSwitch func()) bool {
 	if previous != nil {
 		o.noteRemovals(previous.drain())
 	}
-	o.viewState()
-	o.doubts.observe(v.known, e)
+	o.scan(v.known, e)
 	o.expire()
 	if previous != nil {
 		v.inherit(previous)

@@ -168,7 +168,7 @@ func (o *Overlay) Succeed(standIn *Overlay) {
 	standIn.mu.Unlock()
 	o.mu.Lock()
 	o.writes = writes
-	o.doubts.nsqds, o.doubts.observations = inherited.nsqds, inherited.observations
+	o.doubts.nsqds, o.doubts.scans = inherited.nsqds, inherited.scans
 	o.mu.Unlock()
 	o.cfg.Sessions.InheritNames(standIn.cfg.Sessions)
 	o.cfg.Sessions.ObserveHistory(o.cfg.Registry.State())

@@ -1,0 +1,64 @@
+package local
+
+import (
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// An nsqd has expired in the view. A session that it opened and lost out of this replica's sight does not
+// bring it back.
+func TestUnseenOrphanDoesNotReviveAnExpiredNsqd(t *testing.T) {
+	run(t, func(r *replica) {
+		first := r.connectToPeer(2, "orders")
+		r.isolate()
+		time.Sleep(grace)
+		r.expect(0, "orders")
+		r.atPeer(fsm.Detach(first))
+		r.atPeer(fsm.Detach(r.connectToPeer(2, "orders")))
+		r.setConnected(true)
+		r.expect(5*time.Second, "orders")
+	})
+}
+
+// Until what was held back is applied, only the present view has the names of the nsqds that came and went.
+func TestViewIsKeptUntilTheReleaseIsApplied(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		r.connect(1, "orders").Close()
+		time.Sleep(period / 4)
+		r.setConnected(true)
+		time.Sleep(period / 2) // The probe is applied, and the next step will release.
+		r.mu.Lock()
+		r.stalled = true
+		r.mu.Unlock()
+		time.Sleep(period)
+		r.atPeer(fsm.CreateTopic("other"))
+		time.Sleep(time.Second)
+		r.expectPhase(rejoining)
+		state, _ := r.Read(t.Context(), "orders")
+		if exists, _, _ := state.Size("orders", ""); !exists {
+			t.Error("the view has lost the topic")
+		}
+	})
+}
+
+// An nsqd that stops just before the view is dropped does not come back through its session at the peer.
+func TestRemovalPrecedesTheLastScan(t *testing.T) {
+	for delay := period / 2; delay < time.Second; delay += period {
+		run(t, func(r *replica) {
+			r.connectToPeer(1, "orders")
+			s := r.connect(1, "orders")
+			r.isolate()
+			r.setConnected(true)
+			time.Sleep(delay)
+			if r.On() {
+				r.atPeer(fsm.CreateTopic("other")) // This confirms the peer's sessions.
+				s.Close()
+				time.Sleep(period) // A read would note the removal itself.
+				r.expect(time.Second, "orders")
+			}
+		})
+	}
+}
