@@ -83,18 +83,6 @@ func (s *Server) Disconnect(others ...*Server) {
 	}
 }
 
-// slowLog is the log of a newcomer. Like a disk, it takes a moment to store entries.
-//
-// A leader of hashicorp/raft sends a promotion before it begins to count the new voter, and so drops an instant
-// acknowledgment. If the quorum needs that voter, the promotion then commits only with the next entry.
-type slowLog struct{ raft.LogStore }
-
-// StoreLogs implements raft.LogStore.
-func (l slowLog) StoreLogs(entries []*raft.Log) error {
-	time.Sleep(time.Microsecond)
-	return l.LogStore.StoreLogs(entries)
-}
-
 // start returns a server with the given election timeout.
 func start(t testing.TB, id raft.ServerID, machine raft.FSM, timeout time.Duration, voters []raft.ServerID) *Server {
 	t.Helper()
@@ -116,11 +104,7 @@ func start(t testing.TB, id raft.ServerID, machine raft.FSM, timeout time.Durati
 			t.Fatal(err)
 		}
 	}
-	var log raft.LogStore = store
-	if len(voters) == 0 {
-		log = slowLog{store}
-	}
-	r, err := raft.NewRaft(c, machine, log, store, snapshots, network)
+	r, err := raft.NewRaft(c, machine, store, store, snapshots, network)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,7 +86,11 @@ func (l *Leader) promote(ctx context.Context, id string) error {
 		}
 		return l.makeRoomFor(ctx, id, available)
 	}, func() raft.IndexFuture {
-		return l.Raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, configTimeout)
+		promotion := l.Raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, configTimeout)
+		// Raft sends the promotion before it counts the new voter, and drops an acknowledgment that
+		// arrives in between. The acknowledgment of a later entry makes up for it.
+		l.Raft.Barrier(configTimeout)
+		return promotion
 	})
 	if err == nil {
 		l.Log.Info("promoted a replica to a voter", "name", l.Directory.NameOf(id), "id", id)

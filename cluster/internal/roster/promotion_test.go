@@ -3,9 +3,12 @@ package roster
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-metrics"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -128,6 +131,37 @@ func TestNewReplicaIsPromoted(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if !l.Servers.Voters()["new"] {
 			t.Errorf("servers %v", l.Servers.All())
+		}
+	})
+}
+
+// stalledLeader is a sink for Raft's metrics. It holds a leader up just after the leader has handed an
+// entry to its replicators. In a synctest bubble, the followers then always respond first.
+type stalledLeader struct{ metrics.BlackholeSink }
+
+func (*stalledLeader) AddSampleWithLabels(key []string, _ float32, _ []metrics.Label) {
+	if slices.Contains(key, "dispatchLog") {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// The new voter is needed for the quorum, and acknowledges its promotion before Raft has begun to count it.
+// The sink is global, so this test must not run in parallel with others.
+func TestPromotionThatIsAcknowledgedEarly(t *testing.T) {
+	if _, err := metrics.NewGlobal(&metrics.Config{FilterDefault: true}, new(stalledLeader)); err != nil {
+		t.Fatal(err)
+	}
+	defer metrics.NewGlobal(new(metrics.Config), new(metrics.BlackholeSink))
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y")
+		l.Newcomer(t, "new")
+		if err := l.Raft.AddNonvoter("new", "new", 0, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		l.Cluster.Raft.Disconnect(l.Others["y"].Server)
+		if err := l.promote(t.Context(), "new"); err != nil {
+			t.Error(err)
 		}
 	})
 }
