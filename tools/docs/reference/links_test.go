@@ -18,6 +18,7 @@ var (
 	code      = regexp.MustCompile("(?m)^(?:    |\t).*$|`[^`]*`")
 	link      = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	namedSpot = regexp.MustCompile(`<a id="([^"]+)">`)
 	noAnchor  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 	mentioned = regexp.MustCompile(`\b((?:docs|e2e|bench|examples)/[\w/.-]+\.md(?:#[\w-]+)?)`)
 	goTest    = regexp.MustCompile(`\[(Test\w+)\]\((\S+_test\.go)\)`)
@@ -44,7 +45,7 @@ func readSite(t *testing.T, other func(path, text string)) site {
 		isPage := filepath.Ext(name) == ".md"
 		if !isPage &&
 			!slices.Contains([]string{"", ".go", ".tmpl", ".sh", ".toml", ".yml", ".yaml",
-				".service", ".default", ".conf"}, filepath.Ext(name)) {
+				".service", ".default", ".conf", ".cfg", ".env"}, filepath.Ext(name)) {
 			return nil
 		}
 		text, err := os.ReadFile(name)
@@ -65,7 +66,8 @@ func readSite(t *testing.T, other func(path, text string)) site {
 	return s
 }
 
-// anchors returns the anchors that GitHub generates for a page's headings.
+// anchors returns the anchors that GitHub generates for a page's headings, and those that the page
+// sets itself.
 func anchors(text string) []string {
 	var all []string
 	times := map[string]int{}
@@ -75,6 +77,9 @@ func anchors(text string) []string {
 			name = fmt.Sprintf("%s-%d", name, times[name]-1)
 		}
 		all = append(all, name)
+	}
+	for _, spot := range namedSpot.FindAllStringSubmatch(text, -1) {
+		all = append(all, spot[1])
 	}
 	return all
 }
@@ -140,11 +145,12 @@ func TestLinks(t *testing.T) {
 
 func TestBrokenLinksAreFound(t *testing.T) {
 	const text = "# A `b`-c: d_e?\n## Twice\n## Twice\n```\n# no heading\n[x](no-link)\n```\n    [x](no-link)\n" +
-		"`[x](no-link)`"
+		"`[x](no-link)` <a id=\"moved\"></a>"
 	for target, good := range map[string]bool{
 		"#a-b-c-d_e":            true,
 		"#twice":                true,
 		"#twice-1":              true,
+		"#moved":                true,
 		"#twice-2":              false,
 		"#no-heading":           false,
 		"p.md":                  true,
