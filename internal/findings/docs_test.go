@@ -7,16 +7,14 @@ import (
 	"testing"
 )
 
-// The monitoring page of the manual explains each kind of finding.
-func TestMonitoringPageHasTheKinds(t *testing.T) {
-	page, err := os.ReadFile("../../docs/monitoring.md")
+// The reference explains each kind of finding.
+func TestReferenceHasTheKinds(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## What is wrong\n")
-	section, _, _ = strings.Cut(section, "\n## ")
 	var explained []string
-	for line := range strings.Lines(section) {
+	for line := range strings.Lines(string(page)) {
 		if kind, rest, is := strings.Cut(strings.TrimPrefix(line, "| `"), "` | "); is && kind != "kind" && rest != "" {
 			explained = append(explained, kind)
 		}

@@ -51,8 +51,8 @@ func surface(root string, pages map[string]string) ([]string, error) {
 		lines = append(lines, listed(pages[p.path], p.program)...)
 	}
 	for path, read := range map[string]func(page string) []string{
-		"docs/reference/json.md": documents,
-		"docs/monitoring.md":     metrics,
+		"docs/reference/json.md":    documents,
+		"docs/reference/metrics.md": metrics,
 	} {
 		page, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
