@@ -105,7 +105,8 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.run("lookupctl topic delete invoices; lookupctl topic create invocies")
 	s.admin.run("curl -fsS -X POST nsqd1:4151/topic/create?topic=refunds")
 	s.admin.prints("lookupctl topics", "invocies orders refunds")
-	preview, restore, _ := strings.Cut(step(t, "docs/backups.md#restoring"), " &&\n")
+	restoring := steps(t, "docs/backups.md#restoring", 2)
+	preview, restore := restoring[0], restoring[1]
 	s.admin.run(preview)
 	s.admin.prints("lookupctl topics", "invocies orders refunds")
 	s.admin.run(restore)
