@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
-// balancerOf returns the configuration for program from docs/deploying.md with local addresses
+// balancerOf returns the configuration for program from examples/balancers with local addresses
 // filled in: ready as the first replica, unready as the other two, and free ports for clients.
 func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (config, tcp, http string) {
 	t.Helper()
@@ -25,12 +25,8 @@ func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (
 		}
 		t.Skipf("%s is not installed (Debian package %s)", program, program)
 	}
-	page, err := os.ReadFile("../../docs/deploying.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, config, _ = strings.Cut(string(page), "```"+program+"\n")
-	config, _, _ = strings.Cut(config, "```\n")
+	file := map[string]string{"haproxy": "haproxy.cfg", "nginx": "nginx.conf"}[program]
+	config = harness.ReadFile(t, "../../examples/balancers/"+file)
 	tcp, http = harness.FreeAddress(t), harness.FreeAddress(t)
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	var replace []string
@@ -40,7 +36,7 @@ func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (
 	replace = append(replace, "bind :4161", "bind "+http, "bind :4160", "bind "+tcp, "listen 4161", "listen "+http)
 	config = strings.NewReplacer(replace...).Replace(config)
 	if config == "" || strings.Contains(config, "10.0.0.") || !strings.Contains(config, unready.HTTP) {
-		t.Fatalf("docs/deploying.md has no configuration for %s that this test understands: %s", program, config)
+		t.Fatalf("this test does not understand %s: %s", file, config)
 	}
 	return config, tcp, http
 }

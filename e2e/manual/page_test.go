@@ -82,10 +82,15 @@ func replace(t *testing.T, block string, oldNew ...string) string {
 
 func TestEveryProcedureIsRun(t *testing.T) {
 	notRunHere := []string{
-		"docs/deploying.md#one-name-or-a-load-balancer", // TestOneName runs it with a real HAProxy.
-		"docs/kubernetes.md#backups",                    // It needs a Kubernetes cluster.
-		"docs/simulation.md#simulation-testing",         // The nightly workflow runs it.
-		"docs/simulation.md#when-a-seed-fails",          // It needs a seed that fails.
+		"docs/deploying.md#installing-from-an-archive", // It needs a release archive and a real systemd.
+		"docs/deploying.md#container",                  // It needs Docker and a published image.
+		// These need a Kubernetes cluster.
+		"docs/kubernetes.md#install",
+		"docs/kubernetes.md#restarting",
+		"docs/kubernetes.md#scaling",
+		"docs/kubernetes.md#replacing-a-lost-volume",
+		"docs/simulation.md#simulation-testing", // The nightly workflow runs it.
+		"docs/simulation.md#when-a-seed-fails",  // It needs a seed that fails.
 	}
 	var sources string
 	for _, file := range glob(t, "*_test.go") {

@@ -13,19 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
-// documented returns the first code block of a language below a heading of docs/deploying.md.
-func documented(t *testing.T, heading, language string) string {
-	t.Helper()
-	page, err := os.ReadFile("../../docs/deploying.md")
-	must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
-	_, block, _ := strings.Cut(section, "```"+language+"\n")
-	block, _, found := strings.Cut(block, "```\n")
-	if !found {
-		t.Fatalf("docs/deploying.md has no %s block below %q", language, heading)
-	}
-	return block
-}
+const balancerExamples = "../../examples/balancers/"
 
 // TestOneName follows the recipe "One name or a load balancer", with its settings and its HAProxy
 // configuration. Topics that nsqds create during a rolling restart must lose no message.
@@ -42,11 +30,14 @@ func TestOneName(t *testing.T) {
 	}
 	inLab := strings.NewReplacer(addresses...).Replace
 
-	settings := documented(t, "One name or a load balancer", "sh")
+	settings := harness.ReadFile(t, balancerExamples+"raftlookupd.env")
 	start := func(r *fleet.Replica) error {
 		var flags []string
-		for setting := range strings.FieldsSeq(settings) {
-			name, value, _ := strings.Cut(strings.TrimPrefix(setting, "RAFTLOOKUPD_"), "=")
+		for line := range strings.SplitSeq(settings, "\n") {
+			if line == "" || line[0] == '#' {
+				continue
+			}
+			name, value, _ := strings.Cut(strings.TrimPrefix(line, "RAFTLOOKUPD_"), "=")
 			if value == "10.0.0.1" {
 				value = r.IP
 			}
@@ -59,7 +50,7 @@ func TestOneName(t *testing.T) {
 	}
 	awaitFormed(t, f)
 	config := filepath.Join(balancer.Dir, "haproxy.cfg")
-	must(t, os.WriteFile(config, []byte(inLab(documented(t, "Health checks and load balancers", "haproxy"))), 0o600))
+	must(t, os.WriteFile(config, []byte(inLab(harness.ReadFile(t, balancerExamples+"haproxy.cfg"))), 0o600))
 	_, err = balancer.Start("haproxy", "haproxy", "-db", "-f", config)
 	must(t, err)
 

@@ -1,0 +1,24 @@
+#!/bin/bash
+# Takes, lists or restores backups by running a copy of the backup CronJob, which has the volume and the
+# credentials. It needs kubectl and jq. Set NAMESPACE if the cluster is not in the namespace nsq.
+set -euo pipefail
+
+namespace=${NAMESPACE:-nsq}
+case ${1:-} in
+save) changes='{}' ;;
+list) changes='{image: "busybox", command: ["ls"], args: ["/backups"]}' ;;
+restore) changes="{args: [\"snapshot\", \"restore\", \"/backups/${2:?name a file that list shows}\"]}" ;;
+*)
+	echo "usage: $0 save | list | restore FILE" >&2
+	exit 2
+	;;
+esac
+
+name=raftlookupd-backup-$1
+job=$(kubectl -n "$namespace" create job "$name" --from=cronjob/raftlookupd-backup --dry-run=client -o json)
+job=$(jq ".spec.template.spec.containers[0] += $changes" <<<"$job")
+kubectl -n "$namespace" create -f - <<<"$job"
+echo "Waiting for job/$name. If it fails, read its log and then delete it." >&2
+kubectl -n "$namespace" wait --for=condition=complete --timeout=5m "job/$name"
+kubectl -n "$namespace" logs "job/$name"
+kubectl -n "$namespace" delete job "$name"
