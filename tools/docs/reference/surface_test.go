@@ -29,9 +29,9 @@ func TestNothingIsRemoved(t *testing.T) {
 }
 
 // changedDefaults holds the released lines that no longer hold, each with the text by which the
-// exceptions in docs/compatibility.md name it.
+// changelog names it.
 var changedDefaults = map[string]string{
-	"raftlookupd -dead-after is by default 10m": "The default of `-dead-after`",
+	"raftlookupd -dead-after is by default 10m": "`-dead-after` defaults to 0",
 }
 
 // The list is append-only: deleting a line must not be a way to change a default. The releases are
@@ -39,7 +39,7 @@ var changedDefaults = map[string]string{
 func TestReleasedLinesStay(t *testing.T) {
 	committed, err := committedSurface(root)
 	releases, releasesErr := os.ReadFile(filepath.Join(root, "releases"))
-	page, pageErr := os.ReadFile(filepath.Join(root, "docs/compatibility.md"))
+	page, pageErr := os.ReadFile(filepath.Join(root, "CHANGELOG.md"))
 	if err := errors.Join(err, releasesErr, pageErr); err != nil {
 		t.Fatal(err)
 	}
