@@ -13,6 +13,7 @@ func TestDeclaringTopics(t *testing.T) {
 	}
 	s.startCluster()
 
+	s.admin.write("/var/home/topics.toml", blocksAt(t, "docs/topics.md#declare-them-in-a-file", "toml")[0])
 	blocks := steps(t, "docs/topics.md#declare-them-in-a-file", 2)
 	s.admin.run(blocks[0])
 	s.admin.run("lookupctl export | diff - topics.toml")
