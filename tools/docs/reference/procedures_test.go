@@ -1,0 +1,131 @@
+package reference
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// fakePrograms makes a shell record each program in $CALLS instead of running it, and fail call number
+// $FAILING. jq and hostname only compute an argument, so they are not steps.
+const fakePrograms = `
+PATH=/nonexistent
+record() {
+	echo "${*//$'\n'/ }" >>"$CALLS"
+	mapfile calls <"$CALLS"
+	((${#calls[@]} != FAILING))
+}
+command_not_found_handle() { record "$@"; }
+bin/lookupctl() { record lookupctl "$@"; }
+kill() { record kill "$@"; }
+jq() { echo value; }
+hostname() { echo value; }
+`
+
+var inputFile = regexp.MustCompile(`[^<]<([\w$./]+)`)
+
+// callsOf runs a script with fake programs, of which call number failing fails, and returns the calls.
+// Like an interactive shell, this one has neither errexit nor pipefail unless the script sets them.
+func callsOf(t *testing.T, script string, failing int, args ...string) []string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, input := range inputFile.FindAllStringSubmatch(script, -1) {
+		for _, host := range []string{"lookup1", "lookup2", "lookup3"} {
+			file := filepath.Join(dir, strings.ReplaceAll(input[1], "$h", host))
+			if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(file, nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	log := filepath.Join(dir, "calls")
+	cmd := exec.Command("bash", append([]string{"-c", fakePrograms + script, "script"}, args...)...)
+	cmd.Dir, cmd.Env = dir, []string{"CALLS=" + log, fmt.Sprint("FAILING=", failing)}
+	if out, err := cmd.CombinedOutput(); err != nil && failing == 0 {
+		t.Fatalf("%v: %s\n%s", err, out, script)
+	}
+	calls, err := os.ReadFile(log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(strings.TrimSpace(string(calls)), "\n")
+}
+
+// checkStops fails each step of a script in turn, and checks that no other step follows.
+func checkStops(t *testing.T, name, script string, args ...string) {
+	t.Helper()
+	if strings.Contains(script, " | ") && !strings.Contains(script, "pipefail") {
+		t.Errorf("%s: a pipeline runs its last command even if the first one fails:\n%s", name, script)
+		return
+	}
+	for i, step := range callsOf(t, script, 0, args...) {
+		if calls := callsOf(t, script, i+1, args...); len(calls) > i+1 {
+			t.Errorf("%s: %q runs although %q has failed", name, calls[i+1], step)
+		}
+	}
+}
+
+// Operators paste the manual's blocks into a terminal, which goes on after an error.
+func TestAFailedStepStopsTheProcedure(t *testing.T) {
+	found := 0
+	for page, text := range readSite(t, func(string, string) {}) {
+		if path.Dir(page) != "docs" || page == "docs/simulation.md" {
+			continue
+		}
+		for _, block := range fenced.FindAllStringSubmatch(text, -1) {
+			script := block[1]
+			isRetry := strings.HasPrefix(strings.TrimSpace(script), "until ")
+			if strings.HasPrefix(strings.TrimSpace(block[0]), "```sh\n") && !isRetry {
+				found++
+				checkStops(t, page, script)
+			}
+		}
+	}
+	if found < 40 {
+		t.Errorf("only %d blocks were found", found)
+	}
+}
+
+func kubernetesScript(t *testing.T, name string) string {
+	t.Helper()
+	script, err := os.ReadFile(filepath.Join(root, "examples/kubernetes", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(script)
+}
+
+func TestAFailedStepStopsTheKubernetesScripts(t *testing.T) {
+	for _, command := range []string{"backups.sh save", "backups.sh list", "backups.sh restore a.snap",
+		"recover.sh raftlookupd-0", "recover.sh raftlookupd-0 -yes"} {
+		words := strings.Fields(command)
+		checkStops(t, command, kubernetesScript(t, words[0]), words[1:]...)
+	}
+}
+
+func TestKubernetesRecoveryKeepsTheSurvivor(t *testing.T) {
+	script := kubernetesScript(t, "recover.sh")
+	preview := strings.Join(callsOf(t, script, 0, "raftlookupd-1"), "\n")
+	if strings.Contains(preview, "delete pvc") || strings.Contains(preview, "-yes") {
+		t.Errorf("the preview changes data:\n%s", preview)
+	}
+	recovery := strings.Join(callsOf(t, script, 0, "raftlookupd-1", "-yes"), "\n")
+	for text, want := range map[string]bool{
+		`"/data", "-yes"]`:                  true,
+		`"claimName": "data-raftlookupd-1"`: true,
+		"delete pvc data-raftlookupd-0":     true,
+		"delete pvc data-raftlookupd-1":     false,
+		"delete pvc data-raftlookupd-2":     true,
+	} {
+		if strings.Contains(recovery, text) != want {
+			t.Errorf("%s should occur: %t, in:\n%s", text, want, recovery)
+		}
+	}
+}
