@@ -27,14 +27,14 @@ const (
 	openRetry = 2 * time.Second
 )
 
-// OpenOrStandIn is like Open, but with Limits.Overlay it waits for a disk that is full, has failed or
+// OpenOrStandIn is like Open, but in overlay mode it waits for a disk that is full, has failed or
 // hangs. Meanwhile it sends one stand-in to the channel: a Replica that serves nsqds and lookups from
 // memory, and is never ready. The receiver must close the stand-in.
 //
 // Any other error ends the wait, such as a damaged data path or a missing permission. If ctx is canceled
 // between attempts, the error is that of ctx.
 func OpenOrStandIn(ctx context.Context, cfg Config, standIns chan<- *Replica) (*Replica, error) {
-	if !cfg.Limits.Overlay || cfg.Validate() != nil {
+	if !cfg.overlays() || cfg.Validate() != nil {
 		return Open(cfg)
 	}
 	w := &diskWait{cfg: cfg, standIns: standIns}

@@ -34,14 +34,14 @@ func (c changeResult) Complete(_ uint64, err error) { c <- err }
 //
 // An error from the fsm package means that the registry rejected the change. api.ErrRejected means
 // that some replica runs a release that does not support the change. After api.ErrNoLeader or
-// api.ErrNotCommitted the change may still be committed. With Limits.Overlay, that happens only if
+// api.ErrNotCommitted the change may still be committed. In overlay mode, that happens only if
 // the change has already reached the leader, and an error that wraps api.ErrLocalOnly means that
 // the change has been applied to this replica's view instead.
 func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	if r.self.left.Load() { // The replica may restart before the change is applied.
 		return api.ErrNoLeader
 	}
-	defer r.overlay.ObserveRequest(c)()
+	defer r.local.ObserveRequest(c)()
 	if err := r.cannotCommit(); err != nil {
 		return r.changeLocally(c, err)
 	}
@@ -67,7 +67,7 @@ func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
 	}
 	r.journal.Hurry(number)
 	write := &queuedWrite{Change: c, number: number, done: done}
-	if r.overlay == nil {
+	if !r.local.Overlays() {
 		return r.await(ctx, write, func() {})
 	}
 	err = r.awaitOrWithdraw(ctx, write)
@@ -91,11 +91,11 @@ func (r *Replica) cannotCommit() error {
 	switch {
 	case r.stores.Space.Fault() != nil:
 		return r.disk.unavailable()
-	case r.overlay == nil:
+	case !r.local.Overlays():
 		return nil
 	case !term.HasLeader() && time.Since(term.StartedAt) >= local.After:
 		return api.ErrNoLeader
-	case r.overlay.Stalled() && time.Since(term.StartedAt) >= journal.MaxCommitWait: // A new leader gets its chance.
+	case r.local.Stalled() && time.Since(term.StartedAt) >= journal.MaxCommitWait: // A new leader gets its chance.
 		return api.ErrNotCommitted
 	}
 	return nil
@@ -104,7 +104,7 @@ func (r *Replica) cannotCommit() error {
 // changeLocally applies a change that cannot be committed to the overlay's view, if there is an overlay.
 // It returns the error to report, which is based on cause.
 func (r *Replica) changeLocally(c fsm.Change, cause error) error {
-	if r.overlay == nil {
+	if !r.local.Overlays() {
 		return cause
 	}
 	queued, err := r.limiter.Admit(c, 0)
@@ -112,7 +112,7 @@ func (r *Replica) changeLocally(c fsm.Change, cause error) error {
 		return err
 	}
 	defer queued(r.journal.Newest())
-	if !r.overlay.WriteLocally(c) {
+	if !r.local.WriteLocally(c) {
 		return cause
 	}
 	return errors.Join(cause, api.ErrLocalOnly)
@@ -136,18 +136,18 @@ func (r *Replica) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
 	var shown bool
 	err := r.await(patient, w, func() {
 		context.AfterFunc(ctx, cancel)
-		shown = r.overlay.WriteLocally(w.Change)
+		shown = r.local.WriteLocally(w.Change)
 	})
 	if !errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrNotCommitted) {
 		if shown {
-			r.overlay.ObserveLateCommit(w.Change)
+			r.local.ObserveLateCommit(w.Change)
 		} else if err == nil {
-			r.overlay.ObserveWrite(w.Change)
+			r.local.ObserveWrite(w.Change)
 		}
 		return err
 	}
 	withdraw()
-	if shown || r.overlay.WriteLocally(w.Change) {
+	if shown || r.local.WriteLocally(w.Change) {
 		return errors.Join(err, api.ErrLocalOnly)
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
@@ -40,6 +41,9 @@ type Config struct {
 	// called.
 	Left bool
 
+	// Mode is -without-quorum. With the overlay, this replica stays ready and keeps accepting nsqds when it
+	// cannot commit. Its local reads then include uncommitted changes.
+	Mode   api.WithoutQuorum
 	Limits Limits
 	tuning.Settings
 
@@ -67,9 +71,6 @@ type Limits struct {
 	// RegisterWindow is how many changes of one session may be acknowledged before they are
 	// applied. With 0, each change waits for its commit.
 	RegisterWindow int
-	// If Overlay is true, this replica stays ready and keeps accepting nsqds when there is no
-	// quorum. Its local reads then include uncommitted changes.
-	Overlay bool
 
 	Topics           int
 	ChannelsPerTopic int
@@ -82,12 +83,15 @@ type Limits struct {
 	Counters *counters.Set
 }
 
-func (l Limits) max() limits.Max {
+func (c Config) overlays() bool { return c.Mode == api.WithoutQuorumOverlay }
+
+func (c Config) max() limits.Max {
+	l := c.Limits
 	return limits.Max{
 		Topics:           l.Topics,
 		ChannelsPerTopic: l.ChannelsPerTopic,
 		Registrations:    l.Registrations,
-		Memory:           limits.NewMemory(l.Memory, l.Overlay),
+		Memory:           limits.NewMemory(l.Memory, c.overlays()),
 	}
 }
 

@@ -46,7 +46,7 @@ func (r *Replica) LastTerm() uint64                     { return r.raftStats.Sta
 func (r *Replica) Local() port.Local                    { return r.self }
 func (r *Replica) Members() *gossip.Members             { return r.members }
 func (r *Replica) Membership() *membership.Membership   { return r.membership }
-func (r *Replica) MemoryBudget() int64                  { return r.cfg.Limits.max().Budget() }
+func (r *Replica) MemoryBudget() int64                  { return r.cfg.max().Budget() }
 func (r *Replica) Meta() gossip.Meta                    { return r.self.meta() }
 func (r *Replica) Peers() *peers.Table                  { return r.peers }
 func (r *Replica) Port() *port.Port                     { return r.port }
@@ -79,7 +79,7 @@ func (r *Replica) ConnectToLeader(term *servers.Term) error {
 func (r *Replica) LimitMemory(bytes int64, heap limits.Heap) {
 	r.cfg.Limits.Memory = bytes
 	cfg := r.limiter.Config
-	cfg.Max = r.cfg.Limits.max()
+	cfg.Max = r.cfg.max()
 	cfg.Heap = heap
 	*r.limiter = *limits.New(cfg)
 	r.compactor.snapshotDue = r.limiter.SnapshotDue()

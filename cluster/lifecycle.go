@@ -114,7 +114,7 @@ func (r *Replica) startTasks() {
 		r.sessions.WatchSilence,
 		r.limiter.Run,
 		r.watchIsolation,
-		r.overlay.Run,
+		r.local.Run,
 		func(ctx context.Context) error { return r.leadership.Follow(ctx, r.raft) },
 		r.noteLeaders,
 		r.notifier.run,
@@ -180,7 +180,7 @@ func (r *Replica) shutdown() error {
 	// steps would only delay the next election.
 	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own
 	// Neither step can succeed with an unusable disk, which only a replica with the overlay outlives.
-	unusable := r.overlay != nil && r.stores.Space.Fault() != nil
+	unusable := r.local.Overlays() && r.stores.Space.Fault() != nil
 	if !r.servers.Removed() && !r.port.IsClosed() && !failedLeader && !unusable {
 		r.journal.Flush(r.log)
 		r.coordinator.HandOver()

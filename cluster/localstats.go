@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -98,12 +99,9 @@ func (r *Replica) stats() peers.Stats {
 	s.Report.Fault = fault
 	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
 	s.Report.Conditions = append(r.disk.conditions(r.directory.Role(s.ID)), s.Report.Conditions...)
-	s.Report.WithoutQuorum = api.WithoutQuorumServe
-	if r.cfg.Limits.Overlay {
-		s.Report.WithoutQuorum = api.WithoutQuorumOverlay
-	}
+	s.Report.WithoutQuorum = cmp.Or(r.cfg.Mode, api.WithoutQuorumServe)
 	// A replica that is still starting has a finding of its own, and one that is rejoining needs none.
-	s.Report.Overlay = r.overlay.Alone() && r.journal.Applied.Load() > 0
+	s.Report.Overlay = r.local.Alone() && r.journal.Applied.Load() > 0
 	s.Report.LookupsFail = r.lookupsFail()
 	if r.cfg.TLS != nil {
 		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
@@ -126,7 +124,7 @@ func (r *Replica) lookupsFail() bool {
 	if r.cfg.ReadsNeedLeader {
 		return !r.leadership.Term().HasLeader()
 	}
-	return r.journal.Applied.Load() == 0 && !r.overlay.On()
+	return r.journal.Applied.Load() == 0 && !r.local.UsesView()
 }
 
 // busyStart is how long a replica omits round-trip times from its stats after it starts. The

@@ -24,7 +24,7 @@ func RegisterMetrics(to prometheus.Registerer, r *Replica) {
 		Gossip:     r.gossip,
 		Registry:   r.registry,
 		Journal:    r.journal,
-		Overlay:    r.overlay,
+		Overlay:    r.local,
 		Local:      r.raftStats,
 		Reads:      r.reads,
 		Watcher:    r.watcher,

@@ -103,7 +103,7 @@ func restoreFromDisk(cfg *Config, life *lifecycle) (*restored, error) {
 		return nil, err
 	}
 	life.atRelease(stores.close)
-	stores.Space.Tolerant = cfg.Limits.Overlay
+	stores.Space.Tolerant = cfg.overlays()
 	table := loadPeers(*cfg, data, stores.Space)
 	cfg.findAddress(cfg.Host, seeds(*cfg, data), table.Resolver.LookUpOwn)
 
@@ -238,7 +238,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 	var sessions *local.Sessions
 	limiter := limits.New(limits.Config{
 		Withholds:  func() bool { return sessions.Withholds() },
-		Max:        cfg.Limits.max(),
+		Max:        cfg.max(),
 		Counters:   cfg.Limits.Counters,
 		Conditions: cfg.Conditions,
 		Journal:    pending,
@@ -260,7 +260,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 	}
 	sessions = newSessions(cfg, pending, stores.Space, limiter, endings)
 	seen := duties.NewSeen()
-	readOverlay := newOverlay(cfg, overlayParts{
+	firstHand := newOverlay(cfg, overlayParts{
 		id:         data.ID,
 		name:       data.Name,
 		journal:    pending,
@@ -281,7 +281,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		journal:   pending,
 		sessions:  sessions,
 		limiter:   limiter,
-		firstHand: cfg.Limits.Overlay,
+		firstHand: cfg.overlays(),
 		fail:      life.fail,
 	}
 
@@ -432,7 +432,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		Peers:      table,
 		Detector:   detector,
 		Isolation:  reader,
-		Overlay:    cfg.Limits.Overlay,
+		Overlay:    cfg.overlays(),
 		Log:        log,
 	})
 	reporter := report.NewReporter(report.ReporterConfig{
@@ -453,7 +453,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		Errors:        cfg.Errors,
 	})
 	restorer := backup.NewRestorer(backup.Config{
-		Max:         cfg.Limits.max(),
+		Max:         cfg.max(),
 		MemoryLimit: cfg.Limits.Memory,
 		Left:        &self.left,
 		Data:        data,
@@ -517,7 +517,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		endings:  endings,
 		limiter:  limiter,
 		reads:    reader,
-		overlay:  readOverlay,
+		local:    firstHand,
 		restorer: restorer,
 
 		raftStats: raftStats,

@@ -27,11 +27,7 @@ type overlayParts struct {
 	lastStored uint64
 }
 
-// newOverlay returns nil unless cfg enables the overlay.
-func newOverlay(cfg Config, p overlayParts) *local.Overlay {
-	if !cfg.Limits.Overlay {
-		return nil
-	}
+func newOverlay(cfg Config, p overlayParts) *local.State {
 	return local.New(local.Config{
 		ID:                p.id,
 		Name:              p.name,

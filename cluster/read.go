@@ -21,13 +21,13 @@ func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 // the given consistency level must see. ReadFresh blocks for a second at most, and returns
 // api.ErrNoLeader or api.ErrNotConfirmed if it cannot get a read index in time.
 //
-// With Limits.Overlay, a local read also includes what this replica knows first-hand, and succeeds
-// even if the replica has not caught up. See local.Overlay.Read.
+// In overlay mode, a local read also includes what this replica knows first-hand, and succeeds
+// even if the replica has not caught up. See local.State.Read.
 func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
-	if r.overlay == nil || level != consistency.Local || r.self.left.Load() {
+	if !r.local.Overlays() || level != consistency.Local || r.self.left.Load() {
 		return r.reads.ReadFresh(ctx, level, topic)
 	}
-	return r.overlay.Read(ctx, topic)
+	return r.local.Read(ctx, topic)
 }
 
 // confirmWait bounds Confirm. It is enough for two round trips between regions.
@@ -37,7 +37,7 @@ const confirmWait = 200 * time.Millisecond
 // for a client that can do without that guarantee: it gives up after 200 ms, or at once if replication
 // is known to be in trouble.
 func (r *Replica) Confirm(ctx context.Context) error {
-	if r.overlay.Impaired() {
+	if r.local.Impaired() {
 		return api.ErrNotConfirmed
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.peers.ScaleTimeout(confirmWait))
@@ -47,7 +47,7 @@ func (r *Replica) Confirm(ctx context.Context) error {
 
 // UsesView reports whether local reads use the overlay's view instead of the replicated registry. It
 // does not block.
-func (r *Replica) UsesView() bool { return r.overlay.On() }
+func (r *Replica) UsesView() bool { return r.local.UsesView() }
 
 // FreshAsOf returns the time up to which this replica is known to be current: it has applied every
 // entry committed before that time. A state read after the call is at least that fresh. FreshAsOf
@@ -58,7 +58,7 @@ func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
 // OverlayOutdated reports whether the overlay lacks committed entries. If it does, asOf replaces
 // that of an earlier FreshAsOf for any overlay that is read after the call. OverlayOutdated does
 // not block.
-func (r *Replica) OverlayOutdated() (asOf time.Time, outdated bool) { return r.overlay.Outdated() }
+func (r *Replica) OverlayOutdated() (asOf time.Time, outdated bool) { return r.local.Outdated() }
 
 // indexWait is how long Fingerprint waits for an index.
 const indexWait = time.Second

@@ -30,7 +30,7 @@ func (r *Replica) readiness() (ok bool, fault, reason string) {
 	case !ok && f.caughtUp:
 		now := time.Now()
 		r.endings.lastUnready.Store(&now)
-	case ok && r.overlay.Alone():
+	case ok && r.local.Alone():
 		reason = "is serving changes that no quorum has committed"
 	}
 	return ok, fault, reason
@@ -38,7 +38,7 @@ func (r *Replica) readiness() (ok bool, fault, reason string) {
 
 func (r *Replica) readinessFacts() readiness {
 	f := readiness{
-		caughtUp:  r.journal.Applied.Load() > 0 && !r.overlay.Starting(),
+		caughtUp:  r.journal.Applied.Load() > 0 && !r.local.Starting(),
 		left:      r.self.left.Load() && r.data.Cluster() == "",
 		rejected:  r.membership.Rejected(),
 		removed:   r.servers.Removed(),
@@ -46,7 +46,7 @@ func (r *Replica) readinessFacts() readiness {
 		disk:      r.stores.Space.Fault(),
 		diverges:  r.dispatcher.diverges.Load(),
 		stopped:   r.raft.State() == raft.Shutdown,
-		overlay:   r.overlay.On(),
+		overlay:   r.local.UsesView(),
 		joining:   r.directory.Role(r.data.ID) == api.RoleJoining,
 		age:       r.reads.Age(),
 		isolation: r.cfg.IsolationTimeout,

@@ -83,9 +83,8 @@ type Replica struct {
 	endings    *sessionEndings
 	limiter    *limits.Limiter
 	reads      *reads.Reads
-	// overlay is nil unless Limits.Overlay is set.
-	overlay  *local.Overlay
-	restorer *backup.Restorer
+	local      *local.State
+	restorer   *backup.Restorer
 
 	// These fields provide the status and the metrics.
 	raftStats *localStats
@@ -126,7 +125,7 @@ func (r *Replica) Join(ctx context.Context, address string) (isMember bool, err 
 	if err := r.cfg.checkPorts([]string{address}); err != nil {
 		return false, api.Errorf(api.ErrRejected, "%v", err)
 	}
-	if r.overlay != nil && r.stores.Space.Fault() != nil {
+	if r.local.Overlays() && r.stores.Space.Fault() != nil {
 		return false, r.disk.unavailable()
 	}
 	return r.membership.Join(ctx, address)
@@ -141,7 +140,7 @@ func (r *Replica) Join(ctx context.Context, address string) (isMember bool, err 
 // dead voters when that is necessary to keep the quorum. Leave may block for seconds. If the error
 // is permanent (api.AsPermanent), nothing was changed.
 func (r *Replica) Leave(ctx context.Context, force bool) error {
-	if r.overlay != nil && r.stores.Space.Fault() != nil {
+	if r.local.Overlays() && r.stores.Space.Fault() != nil {
 		return r.disk.unavailable()
 	}
 	return r.membership.Leave(ctx, r.roster, force)

@@ -29,25 +29,21 @@ func newSessions(
 		CommitTimeout:   cfg.CommitTimeout,
 		ReplicaGrace:    cfg.ReplicaGrace,
 		InactiveTimeout: cfg.InactiveTimeout,
-		FirstHand:       cfg.Limits.Overlay,
+		Mode:            cfg.Mode,
 	}
-	if cfg.Limits.max() != (limits.Max{}) { // Without limits, keep the check off the REGISTER path.
+	if cfg.max() != (limits.Max{}) { // Without limits, keep the check off the REGISTER path.
 		settings.Admit = limiter.Admit
 		settings.Rejected = func(s *Session, nsqd fsm.ProducerKey, c fsm.Change, err error) {
 			limiter.Rejected(s, nsqd, c, err)
 		}
 		settings.Unregistered = limiter.Unregistered
 	}
-	return local.NewSessions(settings, j, space, func() fsm.Kind {
-		f := endings.facts()
-		f.FirstHand = cfg.Limits.Overlay
-		return local.EndOf(f)
-	})
+	return local.NewSessions(settings, j, space, endings.facts)
 }
 
 // watchIsolation runs reads.Reads.WatchIsolation. With the overlay, an isolated replica keeps its nsqds.
 func (r *Replica) watchIsolation(ctx context.Context) error {
-	if r.overlay != nil {
+	if r.local.Overlays() {
 		return r.reads.WatchIsolation(ctx, nil)
 	}
 	return r.reads.WatchIsolation(ctx, r.sessions.EvictAll)
@@ -89,7 +85,7 @@ func (r *Replica) LastUpdate(k fsm.SessionKey) time.Time {
 // nsqdRejection returns why this replica is rejecting nsqds, or nil if it accepts them.
 func (r *Replica) nsqdRejection() error {
 	f := nsqdFacts{left: r.self.left.Load()}
-	if r.overlay == nil { // The overlay serves nsqds without a disk or a leader.
+	if !r.local.Overlays() { // The overlay serves nsqds without a disk or a leader.
 		f.diskFull = r.stores.Space.Full() != nil
 		f.isolated = r.reads.IsIsolated()
 	}

@@ -88,7 +88,7 @@ func (s *standIn) open(cfg Config) (*Replica, error) {
 	}
 	for _, task := range []func(context.Context) error{
 		r.sessions.WatchSilence,
-		r.overlay.Run,
+		r.local.Run,
 		r.detector.Run,
 		r.reads.LeaderIndex.Run,
 		r.reads.LinearizableIndex.Run,
@@ -122,7 +122,7 @@ func (s *standIn) restore(cfg *Config, _ *lifecycle) (*restored, error) {
 
 // Succeed makes this replica take over what its stand-in knows, apart from the open sessions. Pass those to
 // ResumeSession afterwards.
-func (r *Replica) Succeed(standIn *Replica) { r.overlay.Succeed(standIn.overlay) }
+func (r *Replica) Succeed(standIn *Replica) { r.local.Succeed(standIn.local) }
 
 // ResumeSession continues a session of the stand-in at this replica. After an error, the caller must disconnect
 // the nsqd, so that it registers again and gets the error itself.

@@ -53,7 +53,7 @@ func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal,
 	j.NoteCommit(2 * s.took) // A commit is two writes in sequence: the leader's, then a follower's.
 	j.MaxBatch = cmp.Or(cfg.Instruments.MaxBatch, j.MaxBatch)
 	j.LateClose = journal.LateClose{After: journal.CloseAge, Paused: cfg.paused}
-	if cfg.Limits.Overlay { // A close stays a close; see local.EndFacts.FirstHand.
+	if cfg.overlays() { // A close stays a close; see local.EndFacts.Overlay.
 		j.LateClose.After = math.MaxInt64
 	}
 	_, err := j.Append(fsm.OpenReplica(data.Name), nil)

@@ -55,7 +55,7 @@ func (r *Replica) Status(ctx context.Context) api.Status {
 	}
 	s.Members = r.memberStatus(seen)
 	s.Registry.Pending = pending
-	s.Registry.Overlay = r.overlay.On()
+	s.Registry.Overlay = r.local.UsesView()
 	s.WaitingFor = r.membership.WaitingFor()
 	s.Replaces = r.Migration().Replaces()
 	if term := r.leadership.Term(); term.HasLeader() {

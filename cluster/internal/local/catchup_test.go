@@ -233,7 +233,7 @@ func TestSuccessorKeepsDeletions(t *testing.T) {
 		time.Sleep(time.Second)
 		r.atPeer(fsm.CreateTopic("deleted"))
 		r.atPeer(fsm.DeleteTopic("deleted"))
-		r.Succeed(standIn.Overlay)
+		r.Succeed(standIn.State)
 		time.Sleep(time.Second)
 		if got := r.cfg.Registry.State().TopicNames(); !slices.Equal(got, []string{"kept"}) {
 			t.Errorf("the registry has the topics %q, want only the kept one", got)

@@ -146,7 +146,7 @@ func (ss *Sessions) forget(d fsm.Deletion, deletedAt time.Time) []name {
 // markDeleted marks the names that the deletions cover, in each session for which affected returns true.
 func (ss *Sessions) markDeleted(affected func(*inspected, name) bool, deletions ...fsm.Deletion) {
 	sessions := ss.All()
-	if ss.cfg.FirstHand { // Mirror may still pass on the names of a session that has ended.
+	if ss.cfg.overlays() { // Mirror may still pass on the names of a session that has ended.
 		sessions = append(sessions, ss.ended()...)
 	}
 	for _, session := range sessions {
@@ -194,7 +194,7 @@ const maxUnregistered = 1024
 // noteUnregistered records an UNREGISTER for a later Feed, and drops the marks of the names that the
 // session has lost. The caller must hold s.mu.
 func (s *Session) noteUnregistered(topic, channel string) {
-	if s.sessions.cfg.FirstHand && len(s.unregistered) < maxUnregistered {
+	if s.sessions.cfg.overlays() && len(s.unregistered) < maxUnregistered {
 		s.unregistered = append(s.unregistered, name{topic, channel})
 	}
 	for n := range s.deleted {

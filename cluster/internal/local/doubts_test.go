@@ -53,7 +53,7 @@ func TestRemovalPrecedesTheLastScan(t *testing.T) {
 			r.isolate()
 			r.setConnected(true)
 			time.Sleep(delay)
-			if r.On() {
+			if r.UsesView() {
 				r.atPeer(fsm.CreateTopic("other")) // This confirms the peer's sessions.
 				s.Close()
 				time.Sleep(period) // A read would note the removal itself.

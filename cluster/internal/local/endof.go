@@ -29,9 +29,9 @@ type EndFacts struct {
 	Unready bool
 	// Paused is set if the process was recently paused, so the other fields may be stale.
 	Paused bool
-	// FirstHand is SessionConfig.FirstHand. Such a replica never delays or evicts an nsqd for lack of a quorum,
+	// Overlay is set in overlay mode. Such a replica never delays or evicts an nsqd for lack of a quorum,
 	// so its replication cannot have caused the disconnect.
-	FirstHand bool
+	Overlay bool
 }
 
 // EndOf decides how to end a session whose nsqd has closed the connection. If this replica is
@@ -42,7 +42,7 @@ type EndFacts struct {
 func EndOf(f EndFacts) fsm.Kind {
 	hasLeader := f.Leads || (f.Leader && f.Contact <= f.Recent)
 	troubled := !hasLeader || f.Isolated || f.Lost || f.Unready
-	if (troubled && !f.FirstHand) || f.Leaving || f.Paused {
+	if (troubled && !f.Overlay) || f.Leaving || f.Paused {
 		return fsm.KindDetach
 	}
 	return fsm.KindCloseSession

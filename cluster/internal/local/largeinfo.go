@@ -73,7 +73,7 @@ func (s *Session) awaitLarge(number uint64) {
 		return
 	}
 	timeout := s.sessions.cfg.CommitTimeout
-	if s.sessions.cfg.FirstHand {
+	if s.sessions.cfg.overlays() {
 		timeout = min(timeout, patience)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)

@@ -149,7 +149,7 @@ func (x *trial) wait(d time.Duration) {
 
 func (x *trial) compare() {
 	synctest.Wait()
-	exact := x.On() || (x.ConnectedToLeader() && x.cfg.Journal.Length() == 0)
+	exact := x.UsesView() || (x.ConnectedToLeader() && x.cfg.Journal.Length() == 0)
 	got := make(map[listing]bool)
 	for _, topic := range trialTopics {
 		ports, channels := x.lookup(topic)

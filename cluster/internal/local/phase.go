@@ -21,7 +21,7 @@ const (
 	orphanPeriod = time.Second
 )
 
-// phase is the state of an Overlay; see the package comment.
+// phase is the state of a State; see the package comment.
 type phase uint32
 
 const (
@@ -73,51 +73,51 @@ type progress struct {
 	orphansSeenAt time.Time
 }
 
-// Run moves the Overlay through its phases until ctx is canceled. On a nil Overlay it does nothing.
-func (o *Overlay) Run(ctx context.Context) error {
-	if o != nil {
-		await.Tick(ctx, period, o.step)
+// Run moves the State through its phases until ctx is canceled.
+func (s *State) Run(ctx context.Context) error {
+	if s.Overlays() {
+		await.Tick(ctx, period, s.step)
 	}
 	return nil
 }
 
-func (o *Overlay) step(elapsed time.Duration) {
-	o.stepping.Lock()
-	defer o.stepping.Unlock()
-	o.cfg.Sessions.SampleTime()
-	f := o.measure(elapsed)
-	from := o.current()
+func (s *State) step(elapsed time.Duration) {
+	s.stepping.Lock()
+	defer s.stepping.Unlock()
+	s.cfg.Sessions.SampleTime()
+	f := s.measure(elapsed)
+	from := s.current()
 	if from == replicating {
-		o.watchOrphans(f.committed)
+		s.watchOrphans(f.committed)
 	} else {
-		f.agrees = o.maintain(from, f.committed)
+		f.agrees = s.maintain(from, f.committed)
 	}
 	switch to := from.next(f); {
 	case to == from:
 	case to == alone:
-		o.goAlone()
+		s.goAlone()
 	case to == rejoining:
-		o.rejoin()
+		s.rejoin()
 	default:
-		o.handOver()
+		s.handOver()
 	}
 }
 
-// measure advances o.progress, and returns the facts that do not depend on the view.
-func (o *Overlay) measure(elapsed time.Duration) facts {
-	p, j := &o.progress, o.cfg.Journal
-	fresh, applied := o.isFresh(After), j.Applied.Load()
+// measure advances s.progress, and returns the facts that do not depend on the view.
+func (s *State) measure(elapsed time.Duration) facts {
+	p, j := &s.progress, s.cfg.Journal
+	fresh, applied := s.isFresh(After), j.Applied.Load()
 	moving := applied != p.applied || j.Length() == 0
 	p.applied = applied
 	if p.freshFor == 0 {
-		p.freshHead = o.cfg.Registry.Head()
+		p.freshHead = s.cfg.Registry.Head()
 	}
 	p.freshFor = lasted(p.freshFor, elapsed, fresh)
 	p.stuckFor = lasted(p.stuckFor, elapsed, !fresh || !moving)
 	p.stalledFor = lasted(p.stalledFor, elapsed, !moving)
-	o.stalled.Store(p.stalledFor >= journal.MaxCommitWait)
+	s.stalled.Store(p.stalledFor >= journal.MaxCommitWait)
 	return facts{
-		stuck:     p.stuckFor >= After || o.cfg.Sessions.Overrun(),
+		stuck:     p.stuckFor >= After || s.cfg.Sessions.Overrun(),
 		committed: fresh && applied >= p.awaited,
 	}
 }
@@ -131,84 +131,84 @@ func lasted(before, elapsed time.Duration, holds bool) time.Duration {
 }
 
 // goAlone makes the sessions hold their additions back, and switches reads to the view. The caller must
-// hold o.stepping.
-func (o *Overlay) goAlone() {
+// hold s.stepping.
+func (s *State) goAlone() {
 	hold := func() {
-		o.phase.Store(uint32(alone))
-		o.progress.awaited = o.cfg.Sessions.Hold()
+		s.phase.Store(uint32(alone))
+		s.progress.awaited = s.cfg.Sessions.Hold()
 	}
-	if o.On() {
-		o.mu.Lock()
-		defer o.mu.Unlock()
+	if s.UsesView() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		hold()
 		return
 	}
-	if !o.rebuild(o.evidence(alone, false), hold) {
+	if !s.rebuild(s.evidence(alone, false), hold) {
 		return
 	}
-	o.cfg.Registry.WakeAll() // Long polls must notice the view.
+	s.cfg.Registry.WakeAll() // Long polls must notice the view.
 	level := slog.LevelWarn
-	if o.progress.applied == 0 {
+	if s.progress.applied == 0 {
 		level = slog.LevelInfo // Waiting for the other replicas is part of an ordinary start.
 	}
-	o.cfg.Log.Log(context.Background(), level,
+	s.cfg.Log.Log(context.Background(), level,
 		"this replica cannot commit; it serves its own nsqds and the last known registry")
 }
 
-// Succeed continues where the Overlay of a stand-in has stopped: it switches to the view, and takes over the
+// Succeed continues where the State of a stand-in has stopped: it switches to the view, and takes over the
 // grace periods, the HTTP writes and the names of the nsqds that came and went. It must be called before the
 // first HTTP write.
-func (o *Overlay) Succeed(standIn *Overlay) {
-	o.stepping.Lock()
-	defer o.stepping.Unlock()
+func (s *State) Succeed(standIn *State) {
+	s.stepping.Lock()
+	defer s.stepping.Unlock()
 	standIn.mu.Lock()
 	inherited := standIn.doubts
 	standIn.doubts.nsqds = make(map[fsm.ProducerKey]*nsqdDoubts)
 	writes := slices.Clone(standIn.writes)
 	standIn.mu.Unlock()
-	o.mu.Lock()
-	o.writes = writes
-	o.doubts.nsqds, o.doubts.scans = inherited.nsqds, inherited.scans
-	o.mu.Unlock()
-	o.cfg.Sessions.InheritNames(standIn.cfg.Sessions)
-	o.cfg.Sessions.ObserveHistory(o.cfg.Registry.State())
-	if o.On() { // The view lacks those names and writes.
-		o.rebuild(o.evidence(alone, false), func() {})
+	s.mu.Lock()
+	s.writes = writes
+	s.doubts.nsqds, s.doubts.scans = inherited.nsqds, inherited.scans
+	s.mu.Unlock()
+	s.cfg.Sessions.InheritNames(standIn.cfg.Sessions)
+	s.cfg.Sessions.ObserveHistory(s.cfg.Registry.State())
+	if s.UsesView() { // The view lacks those names and writes.
+		s.rebuild(s.evidence(alone, false), func() {})
 	}
-	if !o.Alone() {
-		o.goAlone()
+	if !s.Alone() {
+		s.goAlone()
 	}
 	standIn.mu.Lock()
 	defer standIn.mu.Unlock()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.view != nil && standIn.view != nil {
-		o.view.succeed(standIn.view)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.view != nil && standIn.view != nil {
+		s.view.succeed(standIn.view)
 	}
 }
 
 // rejoin sends what the sessions have held back.
-func (o *Overlay) rejoin() {
-	o.progress.awaited = o.cfg.Sessions.Release()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.phase.Store(uint32(rejoining))
+func (s *State) rejoin() {
+	s.progress.awaited = s.cfg.Sessions.Release()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.phase.Store(uint32(rejoining))
 }
 
 // handOver switches reads back to the replicated registry.
-func (o *Overlay) handOver() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.phase.Store(uint32(replicating))
-	o.cfg.Sessions.Mirror(nil)
-	o.origin.Store(nil)
-	o.view = nil
-	if !o.requests.includeDeletion() { // A pending deletion needs its marks. The next hand-over clears the others.
-		o.cfg.Sessions.UndeleteRegistered(o.cfg.Registry)
+func (s *State) handOver() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.phase.Store(uint32(replicating))
+	s.cfg.Sessions.Mirror(nil)
+	s.origin.Store(nil)
+	s.view = nil
+	if !s.requests.includeDeletion() { // A pending deletion needs its marks. The next hand-over clears the others.
+		s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry)
 	}
-	if lost := o.discardWrites(); lost > 0 {
-		o.cfg.Log.Warn("discarded HTTP writes that were applied only to this replica, without a quorum; "+
+	if lost := s.discardWrites(); lost > 0 {
+		s.cfg.Log.Warn("discarded HTTP writes that were applied only to this replica, without a quorum; "+
 			"repeat them to make them last", "writes", lost)
 	}
-	o.cfg.Log.Info("this replica commits again; reads use the replicated registry")
+	s.cfg.Log.Info("this replica commits again; reads use the replicated registry")
 }

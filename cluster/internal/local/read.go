@@ -27,36 +27,36 @@ const (
 // Read returns a state that lists everything that this replica has acknowledged for a topic. An empty
 // topic stands for all topics. Read blocks for 250 ms at most, or while the sessions are added to a new
 // view. It returns api.ErrNotReady if the replica knows too little to respond.
-func (o *Overlay) Read(ctx context.Context, topic string) (*fsm.State, error) {
-	if state, err := o.readView(topic); state != nil || err != nil {
+func (s *State) Read(ctx context.Context, topic string) (*fsm.State, error) {
+	if state, err := s.readView(topic); state != nil || err != nil {
 		return state, err
 	}
-	j := o.cfg.Journal
+	j := s.cfg.Journal
 	if j.Applied.Load() == 0 {
 		return nil, api.ErrNotReady
 	}
 	acked := j.AckedFor(topic)
 	if acked > j.Applied.Load() {
-		o.awaitPending(ctx, topic, acked)
+		s.awaitPending(ctx, topic, acked)
 	}
-	if acked <= j.Applied.Load() && !o.On() {
-		return o.cfg.Registry.Read(), nil
+	if acked <= j.Applied.Load() && !s.UsesView() {
+		return s.cfg.Registry.Read(), nil
 	}
-	additions := o.cfg.Sessions.Pending(topic).Additions()
+	additions := s.cfg.Sessions.Pending(topic).Additions()
 	// Check the phase again, because the switch to the view withdraws the pending additions.
-	if state, err := o.readView(topic); state != nil || err != nil {
+	if state, err := s.readView(topic); state != nil || err != nil {
 		return state, err
 	}
-	return o.cfg.Registry.Read().With(additions), nil
+	return s.cfg.Registry.Read().With(additions), nil
 }
 
 // awaitPending waits briefly for the change with the given number to be applied, and longer for the
 // topic's pending removals.
-func (o *Overlay) awaitPending(ctx context.Context, topic string, acked uint64) {
-	if o.Impaired() {
+func (s *State) awaitPending(ctx context.Context, topic string, acked uint64) {
+	if s.Impaired() {
 		return
 	}
-	j, began := o.cfg.Journal, time.Now()
+	j, began := s.cfg.Journal, time.Now()
 	if j.Length() <= maxAwaited {
 		brief, cancel := context.WithTimeout(ctx, additionWait)
 		defer cancel()
@@ -64,7 +64,7 @@ func (o *Overlay) awaitPending(ctx context.Context, topic string, acked uint64) 
 			return
 		}
 	}
-	removal := o.cfg.Sessions.Pending(topic).LastRemoval
+	removal := s.cfg.Sessions.Pending(topic).LastRemoval
 	long, cancel := context.WithDeadline(ctx, began.Add(removalWait))
 	defer cancel()
 	if errors.Is(j.Wait(long, removal), context.DeadlineExceeded) && ctx.Err() == nil {
@@ -73,17 +73,17 @@ func (o *Overlay) awaitPending(ctx context.Context, topic string, acked uint64) 
 }
 
 // readView returns the view, or nil in the replicating phase.
-func (o *Overlay) readView(topic string) (*fsm.State, error) {
-	if !o.On() {
+func (s *State) readView(topic string) (*fsm.State, error) {
+	if !s.UsesView() {
 		return nil, nil
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.view == nil {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.view == nil {
 		return nil, nil
 	}
-	state := o.viewState()
-	if !o.view.blank {
+	state := s.viewState()
+	if !s.view.blank {
 		return state, nil
 	}
 	// A blank replica cannot tell that a topic does not exist. An error sends the client to another replica,

@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -29,7 +30,7 @@ const (
 // replica is the replica under test, with the log of its cluster. While it is connected, its batches
 // commit at once and it applies the whole log. The peer can always commit.
 type replica struct {
-	*Overlay
+	*State
 	t    *testing.T
 	peer *Feed
 
@@ -71,17 +72,17 @@ func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
 		RegisterWindow:  256,
 		CommitTimeout:   time.Second,
 		InactiveTimeout: inactive,
-		FirstHand:       true,
+		Mode:            api.WithoutQuorumOverlay,
 	}
 	began := time.Now()
-	r.Overlay = New(Config{
+	r.State = New(Config{
 		ID:                "self",
 		Name:              "r1",
 		Grace:             grace,
 		TombstoneLifetime: lifetime,
 		LossDelay:         2 * time.Second,
 		Journal:           j,
-		Sessions:          NewSessions(settings, j, nil, func() fsm.Kind { return fsm.KindCloseSession }),
+		Sessions:          NewSessions(settings, j, nil, closes),
 		Registry:          fsm.New(),
 		Replication:       r,
 		Stored:            r.storedAfter,

@@ -73,7 +73,7 @@ func (s *Session) Unregister(topic, channel string) (pending bool, err error) {
 // change queues a change and waits until the change may be acknowledged. The argument is a pointer
 // because copies of a Change would grow each connection's stack to 8 KiB.
 func (s *Session) change(c *fsm.Change) (pending bool, err error) {
-	if !s.sessions.cfg.FirstHand && s.sessions.space.Full() != nil {
+	if !s.sessions.cfg.overlays() && s.sessions.space.Full() != nil {
 		return false, api.ErrDiskFull
 	}
 	// The commit timeout includes the wait in admit, because nsqd allows one second for the whole command.
@@ -341,7 +341,11 @@ func (s *Session) addSilence(step, timeout time.Duration) {
 // Close ends the session after the nsqd has closed its connection. If this replica is healthy, the
 // nsqd is unlisted immediately. If this replica is unhealthy, the session is detached instead.
 // Close does not block.
-func (s *Session) Close() { s.End(s.sessions.endOf()) }
+func (s *Session) Close() {
+	f := s.sessions.endFacts()
+	f.Overlay = s.sessions.cfg.overlays()
+	s.End(EndOf(f))
+}
 
 // Detach ends the session after this replica has closed the connection or the connection broke. The
 // session becomes an orphan and stays listed until the nsqd reconnects or the grace period expires.

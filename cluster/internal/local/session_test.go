@@ -17,7 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-func closes() fsm.Kind { return fsm.KindCloseSession }
+// closes describes a healthy replica, which closes the sessions of the nsqds that disconnect.
+func closes() EndFacts { return EndFacts{Leads: true} }
 
 // loneSession returns a session whose journal has no Sender.
 func loneSession(t testing.TB, cfg SessionConfig, evict func()) (*Session, *journal.Journal) {

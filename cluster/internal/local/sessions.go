@@ -16,10 +16,10 @@ import (
 
 // Sessions tracks the open sessions of this replica.
 type Sessions struct {
-	cfg     SessionConfig
-	journal *journal.Journal
-	space   *storage.Space
-	endOf   func() fsm.Kind
+	cfg      SessionConfig
+	journal  *journal.Journal
+	space    *storage.Space
+	endFacts func() EndFacts
 
 	mu       sync.Mutex
 	byNumber map[uint64]*Session
@@ -55,9 +55,9 @@ type SessionConfig struct {
 	// InactiveTimeout is how long an nsqd may go without a PING before it is marked inactive.
 	InactiveTimeout time.Duration
 
-	// FirstHand is set if local reads include what the sessions have registered, whether or not it has
-	// been applied. Slow commits and a full disk then neither delay nor reject a command.
-	FirstHand bool
+	// Mode is -without-quorum. With the overlay, local reads include what the sessions have registered, whether
+	// or not it has been applied. Slow commits and a full disk then neither delay nor reject a command.
+	Mode api.WithoutQuorum
 
 	// Admit, if set, returns an error if a REGISTER must not be queued. registrations is how many
 	// topics and channels the session would have afterwards, or 0 if the REGISTER adds none. If
@@ -70,16 +70,18 @@ type SessionConfig struct {
 	Unregistered func(topic, channel string)
 }
 
+func (c *SessionConfig) overlays() bool { return c.Mode == api.WithoutQuorumOverlay }
+
 // NewSessions returns an empty set of sessions that append their changes to the given journal.
 // Sessions reject registrations while diskSpace reports a full disk; if that argument is nil, the
-// disk never counts as full. endOf decides how to end a session whose nsqd has closed the
+// disk never counts as full. endFacts describes this replica when an nsqd closes its
 // connection; see EndOf.
-func NewSessions(cfg SessionConfig, j *journal.Journal, diskSpace *storage.Space, endOf func() fsm.Kind) *Sessions {
+func NewSessions(cfg SessionConfig, j *journal.Journal, diskSpace *storage.Space, endFacts func() EndFacts) *Sessions {
 	return &Sessions{
 		cfg:       cfg,
 		journal:   j,
 		space:     diskSpace,
-		endOf:     endOf,
+		endFacts:  endFacts,
 		byNumber:  make(map[uint64]*Session),
 		deletions: make(recentDeletions),
 	}

@@ -2,22 +2,22 @@ package local
 
 import "time"
 
-// patience is how long a command waits for the window without any change being applied, if
-// SessionConfig.FirstHand is set. A replica that is merely busy applies a batch within that time, and needs
+// patience is how long a command waits for the window without any change being applied, in overlay
+// mode. A replica that is merely busy applies a batch within that time, and needs
 // the backpressure. After a longer wait the cause is the disk or replication, which must not hold up
 // an nsqd: it talks to all its lookupds from one loop.
 const patience = 50 * time.Millisecond
 
 // unhindered reports whether commands must be acknowledged without waiting for any commit.
 func (ss *Sessions) unhindered() bool {
-	return ss.Holding() || (ss.cfg.FirstHand && ss.journal.Overdue())
+	return ss.Holding() || (ss.cfg.overlays() && ss.journal.Overdue())
 }
 
 // awaitWindow blocks until the change with this number may be acknowledged. That requires at most
 // RegisterWindow unapplied changes in the session, and at most journal.MaxUnapplied in the replica. The
 // result is false if the commit timeout, measured from began, expires first.
 //
-// With SessionConfig.FirstHand the limits give way when commits stall, unless the operator has asked with a
+// In overlay mode the limits give way when commits stall, unless the operator has asked with a
 // RegisterWindow of 0 that every command wait for its commit.
 func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	ss, j := s.sessions, s.sessions.journal
@@ -26,7 +26,7 @@ func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 		return true
 	}
 	j.Hurry(number)
-	yields := ss.cfg.FirstHand && ss.cfg.RegisterWindow > 0
+	yields := ss.cfg.overlays() && ss.cfg.RegisterWindow > 0
 	nextCheck := func() time.Duration {
 		left := ss.cfg.CommitTimeout - time.Since(began)
 		if yields {

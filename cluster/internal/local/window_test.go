@@ -19,20 +19,20 @@ import (
 func TestRegisterWaitsForItsWindow(t *testing.T) {
 	const timeout = time.Minute
 	for name, c := range map[string]struct {
-		window    int // the session's window; it has two unapplied changes including this one
-		others    int // unrelated changes that are queued between those two
-		applied   uint64
-		firstHand bool
-		took      time.Duration
-		pending   bool
+		window  int // the session's window; it has two unapplied changes including this one
+		others  int // unrelated changes that are queued between those two
+		applied uint64
+		mode    api.WithoutQuorum
+		took    time.Duration
+		pending bool
 	}{
 		"within both":                        {window: 2},
 		"beyond that of the session":         {window: 1, applied: 1, took: time.Second},
 		"not applied in time":                {window: 1, took: timeout, pending: true},
 		"each commit is awaited":             {window: 0, applied: 2, took: time.Second},
 		"applied, but not enough":            {window: 0, applied: 1, took: timeout, pending: true},
-		"first-hand, with stalled commits":   {window: 1, firstHand: true, took: patience},
-		"first-hand, each commit is awaited": {window: 0, firstHand: true, applied: 2, took: time.Second},
+		"first-hand, with stalled commits":   {window: 1, mode: "overlay", took: patience},
+		"first-hand, each commit is awaited": {window: 0, mode: "overlay", applied: 2, took: time.Second},
 		"within that of the replica":         {window: 2, others: journal.MaxUnapplied - 2},
 		"beyond that of the replica":         {window: 2, others: journal.MaxUnapplied - 1, applied: 1, took: time.Second},
 		"beyond that of the replica by more": {
@@ -46,7 +46,7 @@ func TestRegisterWaitsForItsWindow(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cfg := testConfig()
-				cfg.RegisterWindow, cfg.CommitTimeout, cfg.FirstHand = c.window, timeout, c.firstHand
+				cfg.RegisterWindow, cfg.CommitTimeout, cfg.Mode = c.window, timeout, c.mode
 				s, j := loneSession(t, cfg, func() {})
 				for n := range c.others {
 					mustAppend(t, j, topicChange(n), nil)
@@ -73,7 +73,7 @@ func TestRegisterWaitsForItsWindow(t *testing.T) {
 func TestFirstHandWaitsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
-		cfg.RegisterWindow, cfg.FirstHand = 1, true
+		cfg.RegisterWindow, cfg.Mode = 1, api.WithoutQuorumOverlay
 		s, j := loneSession(t, cfg, func() {})
 		for range 2 {
 			began := time.Now()
@@ -94,7 +94,7 @@ func TestFirstHandWaitsOnce(t *testing.T) {
 func TestFirstHandOverdrawsItsShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
-		cfg.RegisterWindow, cfg.FirstHand = 1, true
+		cfg.RegisterWindow, cfg.Mode = 1, api.WithoutQuorumOverlay
 		s, _ := loneSession(t, cfg, func() {})
 		for i := range 9000 {
 			long := fmt.Sprintf("%064d", i)

@@ -41,21 +41,21 @@ func (w *write) isMissingFrom(base *fsm.State) bool {
 
 // Stalled reports whether none of this replica's pending changes has been applied for as long as any
 // write would wait. It does not block.
-func (o *Overlay) Stalled() bool { return o.stalled.Load() }
+func (s *State) Stalled() bool { return s.stalled.Load() }
 
 // ObserveRequest must be called for each HTTP write before it is queued or applied locally. A deletion takes
 // effect on the sessions at once, or what they hold back could follow it into the log and undo it. The caller
 // must call done when the write has its result.
-func (o *Overlay) ObserveRequest(c fsm.Change) (done func()) {
-	if o == nil {
+func (s *State) ObserveRequest(c fsm.Change) (done func()) {
+	if !s.Overlays() {
 		return func() {}
 	}
-	r := &request{Change: c, arrivalIndex: o.cfg.Registry.Head().Index()}
-	o.requests.add(r)
+	r := &request{Change: c, arrivalIndex: s.cfg.Registry.Head().Index()}
+	s.requests.add(r)
 	if d, ok := DeletionOf(c); ok {
-		o.cfg.Sessions.Delete(d)
+		s.cfg.Sessions.Delete(d)
 	}
-	return func() { o.requests.remove(r) }
+	return func() { s.requests.remove(r) }
 }
 
 // DeletionOf returns what a write deletes, and whether it is a deletion.
@@ -67,91 +67,91 @@ func DeletionOf(c fsm.Change) (fsm.Deletion, bool) {
 // WriteLocally applies an HTTP write that has not been committed to this replica's view, as an
 // nsqlookupd would. The write lasts until the hand-over. WriteLocally may block while the view is built.
 // The result is false for a kind of write that nsqlookupd does not have.
-func (o *Overlay) WriteLocally(c fsm.Change) bool {
+func (s *State) WriteLocally(c fsm.Change) bool {
 	switch c.Kind {
 	case fsm.KindCreateTopic, fsm.KindDeleteTopic, fsm.KindCreateChannel, fsm.KindDeleteChannel, fsm.KindTombstone:
 	default:
 		return false
 	}
-	o.stepping.Lock()
-	defer o.stepping.Unlock()
-	if !o.Alone() { // The sessions must be holding, or a REGISTER that is still queued would undo a deletion.
-		o.goAlone()
+	s.stepping.Lock()
+	defer s.stepping.Unlock()
+	if !s.Alone() { // The sessions must be holding, or a REGISTER that is still queued would undo a deletion.
+		s.goAlone()
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.view != nil {
-		o.addWrite(c, uncommitted)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.view != nil {
+		s.addWrite(c, uncommitted)
 	}
-	return o.view != nil
+	return s.view != nil
 }
 
 // ObserveLateCommit records that the registry has applied a write after all that was passed to WriteLocally.
-func (o *Overlay) ObserveLateCommit(c fsm.Change) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if i := slices.IndexFunc(o.writes, func(w write) bool { return w.index == uncommitted && w.Change == c }); i >= 0 {
-		o.writes[i].index = o.cfg.Registry.Head().Index()
+func (s *State) ObserveLateCommit(c fsm.Change) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.IndexFunc(s.writes, func(w write) bool { return w.index == uncommitted && w.Change == c }); i >= 0 {
+		s.writes[i].index = s.cfg.Registry.Head().Index()
 	}
 }
 
 // ObserveWrite makes the view, if there is one, show an HTTP write of this replica that has just been
 // applied to the registry.
-func (o *Overlay) ObserveWrite(c fsm.Change) {
-	if o == nil || o.origin.Load() == nil {
+func (s *State) ObserveWrite(c fsm.Change) {
+	if s.origin.Load() == nil {
 		return
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.origin.Load() != nil {
-		o.addWrite(c, o.cfg.Registry.Head().Index())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.origin.Load() != nil {
+		s.addWrite(c, s.cfg.Registry.Head().Index())
 	}
 }
 
-// addWrite records a write, and applies it to the view if there is one. The caller must hold o.mu.
-func (o *Overlay) addWrite(c fsm.Change, index uint64) {
-	if len(o.writes) == maxWrites {
-		o.writes = o.writes[1:]
+// addWrite records a write, and applies it to the view if there is one. The caller must hold s.mu.
+func (s *State) addWrite(c fsm.Change, index uint64) {
+	if len(s.writes) == maxWrites {
+		s.writes = s.writes[1:]
 	}
-	o.writes = append(o.writes,
-		write{Change: c, madeAt: time.Now(), index: index, knownIndex: o.requests.arrivalIndexOf(c)})
-	if o.view != nil {
-		o.applyNewWrites()
+	s.writes = append(s.writes,
+		write{Change: c, madeAt: time.Now(), index: index, knownIndex: s.requests.arrivalIndexOf(c)})
+	if s.view != nil {
+		s.applyNewWrites()
 	}
 }
 
-// applyNewWrites applies the writes that no view has seen. The caller must hold o.mu.
-func (o *Overlay) applyNewWrites() {
-	o.viewState()
-	for i := range o.writes {
-		w := &o.writes[i]
+// applyNewWrites applies the writes that no view has seen. The caller must hold s.mu.
+func (s *State) applyNewWrites() {
+	s.viewState()
+	for i := range s.writes {
+		w := &s.writes[i]
 		if w.applied {
 			continue
 		}
 		w.applied = true
-		w.knownIndex = max(w.knownIndex, o.view.known.Index())
-		o.view.write(w.Change, w.madeAt)
+		w.knownIndex = max(w.knownIndex, s.view.known.Index())
+		s.view.write(w.Change, w.madeAt)
 		if d, ok := DeletionOf(w.Change); ok { // The request may be seconds old.
-			o.cfg.Sessions.MirrorSurvivors(d)
-			o.viewState()
+			s.cfg.Sessions.MirrorSurvivors(d)
+			s.viewState()
 		}
 	}
 }
 
 // repeatWrites applies to a new view the earlier writes that its base lacks. It leaves out tombstones,
-// which the view inherits. The caller must hold o.mu.
-func (o *Overlay) repeatWrites() {
-	for _, w := range o.writes {
-		if w.applied && w.Kind != fsm.KindTombstone && w.isMissingFrom(o.view.base) {
-			o.view.write(w.Change, w.madeAt)
+// which the view inherits. The caller must hold s.mu.
+func (s *State) repeatWrites() {
+	for _, w := range s.writes {
+		if w.applied && w.Kind != fsm.KindTombstone && w.isMissingFrom(s.view.base) {
+			s.view.write(w.Change, w.madeAt)
 		}
 	}
 }
 
 // discardWrites forgets all writes, and returns how many of them were not committed. The caller must
-// hold o.mu.
-func (o *Overlay) discardWrites() (lost int) {
-	lost = len(slices.DeleteFunc(o.writes, func(w write) bool { return w.index != uncommitted }))
-	o.writes = nil
+// hold s.mu.
+func (s *State) discardWrites() (lost int) {
+	lost = len(slices.DeleteFunc(s.writes, func(w write) bool { return w.index != uncommitted }))
+	s.writes = nil
 	return lost
 }

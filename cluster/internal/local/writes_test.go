@@ -67,7 +67,7 @@ func TestSuccessorKeepsLocalWrites(t *testing.T) {
 			standIn.WriteLocally(c)
 		}
 		time.Sleep(lifetime / 2)
-		r.Succeed(standIn.Overlay)
+		r.Succeed(standIn.State)
 		time.Sleep(2 * period)
 		if _, err := r.cfg.Sessions.Resume(s); err != nil {
 			t.Fatal(err)

@@ -38,11 +38,10 @@ type Replica struct {
 	Gossip     *gossip.Gossip
 	Registry   *fsm.Registry
 	Journal    *journal.Journal
-	// Overlay may be nil.
-	Overlay *local.Overlay
-	Local   interface{ Stats() peers.Stats }
-	Reads   interface{ Age() time.Duration }
-	Watcher Watcher
+	Overlay    *local.State
+	Local      interface{ Stats() peers.Stats }
+	Reads      interface{ Age() time.Duration }
+	Watcher    Watcher
 }
 
 // Watcher supplies the current findings and the figures behind them. *report.Watcher implements it.
@@ -89,7 +88,7 @@ func (r Replica) ofRaft() []metrics.Reading {
 			metrics.Value(r.Journal.Length)),
 		metrics.Gauge("raftlookupd_overlay",
 			"1 while reads include changes that no quorum has committed (-without-quorum=overlay).",
-			metrics.Is(r.Overlay.On)),
+			metrics.Is(r.Overlay.UsesView)),
 		metrics.Gauge("raftlookupd_log_store_bytes", "Size of the entries in the log.", metrics.Value(func() int {
 			return r.Log.Sizes().Total
 		})),

@@ -170,9 +170,9 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		BootstrapExpect: d.cfg.BootstrapExpect,
 		Reader:          d.cfg.Reader,
 		Left:            d.left,
+		Mode:            d.cfg.Reads.WithoutQuorum,
 		Limits: cluster.Limits{
 			RegisterWindow:   d.cfg.RegisterWindow,
-			Overlay:          d.cfg.Reads.WithoutQuorum == api.WithoutQuorumOverlay,
 			Topics:           d.cfg.Security.MaxTopics,
 			ChannelsPerTopic: d.cfg.Security.MaxChannelsPerTopic,
 			Registrations:    d.cfg.Security.MaxRegistrationsPerNsqd,

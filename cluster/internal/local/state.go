@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-// Replication tells an Overlay how replication is doing. Its methods must not block.
+// Replication tells a State how replication is doing. Its methods must not block.
 type Replication interface {
 	// ConnectedToLeader reports whether this replica has a leader and a usable disk.
 	ConnectedToLeader() bool
@@ -28,7 +28,7 @@ type StoredEntry struct {
 	Data   []byte
 }
 
-// Config holds the settings and dependencies of an Overlay.
+// Config holds the settings and dependencies of a State.
 type Config struct {
 	// ID and Name identify this replica.
 	ID, Name string
@@ -51,9 +51,9 @@ type Config struct {
 	Log            *slog.Logger
 }
 
-// Overlay serves local reads from what this replica knows first-hand. It is safe for concurrent use.
-// The methods that report its condition may be called on a nil Overlay, which is always replicating.
-type Overlay struct {
+// State serves local reads from what this replica knows first-hand. It is safe for concurrent use.
+// In serve mode it never leaves the replicating phase.
+type State struct {
 	cfg Config
 
 	// phase is written while both stepping and mu are held.
@@ -85,51 +85,46 @@ type origin struct {
 	asOf  time.Time
 }
 
-// New returns an Overlay in the replicating phase. The caller must run Run.
-func New(cfg Config) *Overlay {
-	return &Overlay{cfg: cfg, doubts: doubts{cfg: &cfg, nsqds: make(map[fsm.ProducerKey]*nsqdDoubts)}}
+// New returns a State in the replicating phase. The caller must run Run.
+func New(cfg Config) *State {
+	return &State{cfg: cfg, doubts: doubts{cfg: &cfg, nsqds: make(map[fsm.ProducerKey]*nsqdDoubts)}}
 }
 
-func (o *Overlay) current() phase {
-	if o == nil {
-		return replicating
-	}
-	return phase(o.phase.Load())
-}
+func (s *State) current() phase { return phase(s.phase.Load()) }
 
-// On reports whether reads use the view. It does not block.
-func (o *Overlay) On() bool { return o.current() != replicating }
+// Overlays reports whether the mode is overlay.
+func (s *State) Overlays() bool { return s.cfg.Sessions.cfg.overlays() }
+
+// UsesView reports whether reads use the view. It does not block.
+func (s *State) UsesView() bool { return s.current() != replicating }
 
 // Alone reports whether this replica is unable to commit. It does not block.
-func (o *Overlay) Alone() bool { return o.current() == alone }
+func (s *State) Alone() bool { return s.current() == alone }
 
 // Impaired reports whether clients must not wait for the leader, because the replica is on the view or
 // may be about to switch to it. It does not block.
-func (o *Overlay) Impaired() bool {
-	return o != nil && (o.On() || o.cfg.Journal.Overdue() || !o.isFresh(maxLag))
+func (s *State) Impaired() bool {
+	return s.Overlays() && (s.UsesView() || s.cfg.Journal.Overdue() || !s.isFresh(maxLag))
 }
 
 // isFresh reports whether the replica has a leader and a usable disk, and its registry is at most
 // maxAge behind.
-func (o *Overlay) isFresh(maxAge time.Duration) bool {
-	return o.cfg.Replication.ConnectedToLeader() && time.Since(o.cfg.Replication.FreshAsOf()) <= maxAge
+func (s *State) isFresh(maxAge time.Duration) bool {
+	return s.cfg.Replication.ConnectedToLeader() && time.Since(s.cfg.Replication.FreshAsOf()) <= maxAge
 }
 
 // Starting reports whether reads use a view that was built before the replica had caught up. It does
 // not block.
-func (o *Overlay) Starting() bool {
-	asOf, outdated := o.Outdated()
+func (s *State) Starting() bool {
+	asOf, outdated := s.Outdated()
 	return outdated && asOf.IsZero()
 }
 
 // Outdated reports whether the view lacks committed entries, and if so, when it was last known to be
 // up to date. Outdated does not block.
-func (o *Overlay) Outdated() (asOf time.Time, outdated bool) {
-	if o == nil {
-		return time.Time{}, false
-	}
-	from := o.origin.Load()
-	if from == nil || from.index == o.cfg.Registry.Head().Index() {
+func (s *State) Outdated() (asOf time.Time, outdated bool) {
+	from := s.origin.Load()
+	if from == nil || from.index == s.cfg.Registry.Head().Index() {
 		return time.Time{}, false
 	}
 	return from.asOf, true

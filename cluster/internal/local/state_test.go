@@ -33,13 +33,6 @@ func TestNextPhase(t *testing.T) {
 	}
 }
 
-func TestNilOverlayIsReplicating(t *testing.T) {
-	var o *Overlay
-	if o.On() || o.Alone() || o.Impaired() || o.Starting() || o.Run(t.Context()) != nil {
-		t.Error("a nil overlay is not off")
-	}
-}
-
 // An ordinary election does not switch to the view, but its registrations are listed all the same.
 func TestElection(t *testing.T) {
 	run(t, func(r *replica) {
@@ -238,7 +231,7 @@ func TestLocalWrites(t *testing.T) {
 		}
 		r.setConnected(true)
 		time.Sleep(time.Second)
-		if _, channels := r.lookup("orders"); len(channels) != 0 || r.On() {
+		if _, channels := r.lookup("orders"); len(channels) != 0 || r.UsesView() {
 			t.Errorf("after the hand-over there are the channels %q, want none", channels)
 		}
 	})
