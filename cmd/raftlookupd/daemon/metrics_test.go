@@ -127,7 +127,7 @@ func TestMonitoringMatchesTheMetrics(t *testing.T) {
 	known := submatches(`^# TYPE (\S+)`, body)
 	known = append(known, "raftlookupd_replica_lag_entries") // A cluster of one does not export it.
 	for _, file := range []string{"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json",
-		"docs/monitoring.md"} {
+		"docs/reference/metrics.md"} {
 		names, _ := named(t, file)
 		for _, name := range names {
 			if !slices.Contains(known, name) {
@@ -138,11 +138,11 @@ func TestMonitoringMatchesTheMetrics(t *testing.T) {
 			t.Errorf("%s names only %d metrics", file, len(names))
 		}
 	}
-	documented, _ := named(t, "docs/monitoring.md")
+	documented, _ := named(t, "docs/reference/metrics.md")
 	for _, name := range known {
 		if !slices.Contains(documented, name) && !strings.HasPrefix(name, "go_") &&
 			!strings.HasPrefix(name, "process_") {
-			t.Errorf("monitoring.md lacks %s", name)
+			t.Errorf("metrics.md lacks %s", name)
 		}
 	}
 	_, rules := named(t, "deploy/monitoring/rules.yaml")
