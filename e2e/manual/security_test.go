@@ -97,9 +97,9 @@ func TestSecuringARunningCluster(t *testing.T) {
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
 	s.admin.run(step(t, "docs/backups.md#backups-of-a-secured-cluster"))
 	s.admin.run(blocks[1])
-	const safety = "lookupctl -o json tls status --since 2s | jq .safe,.cluster_safe"
-	s.admin.prints("curl -fsS -o /dev/null lookup1:4161/topics; "+safety, "false true")
-	s.admin.prints(safety, "true true")
+	const safety = "lookupctl -o json tls status --since 2s | jq .safe,.safe_with_ca,.cluster_safe"
+	s.admin.prints("curl -fsS -o /dev/null lookup1:4161/topics; "+safety, "false false true")
+	s.admin.prints(safety, "false true true")
 
 	tr.restart(blocks[2])
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
