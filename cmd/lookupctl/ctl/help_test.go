@@ -67,3 +67,19 @@ func TestHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpBeginsWithTheEssentialCommands(t *testing.T) {
+	help := (&run{}).do(t, "--help").stdout.String()
+	first := strings.Join(strings.SplitN(help, "\n", 9)[:8], "\n")
+	for _, name := range []string{"doctor", "members", "can-restart", "snapshot", "topic undelete"} {
+		if !strings.Contains(first, "\n    "+name+" ") {
+			t.Errorf("%s is not among the first lines:\n%s", name, first)
+		}
+		if _, rest, err := New().Find(strings.Fields(name)); err != nil || len(rest) > 0 {
+			t.Errorf("%s is not a command: %v", name, err)
+		}
+	}
+	if !strings.Contains(New().Example, "lookupctl doctor") {
+		t.Error("no example mentions doctor")
+	}
+}

@@ -15,33 +15,30 @@ const (
 	defaultAddr        = "127.0.0.1:4161" // The scheme is https if --cacert is set.
 	defaultTimeout     = 10 * time.Second
 	defaultLongTimeout = 2 * time.Minute
-)
-
-// These are the IDs of the command groups in the help text.
-const (
-	groupShow    = "show"
-	groupChange  = "change"
-	groupCluster = "cluster"
-	groupBackup  = "backup"
-	groupOther   = "other"
+	groupOther         = "Other:" // The title of a group of commands is also its ID.
 )
 
 func (p *program) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lookupctl",
 		Short: "Inspect and manage a raftlookupd cluster",
-		Long: `lookupctl inspects and manages a raftlookupd cluster over HTTP.
+		Long: `lookupctl inspects and manages a raftlookupd cluster over HTTP. Start with:
 
-It connects to the replicas given by --addr or LOOKUPCTL_ADDR. With several
-addresses, it uses the first replica that responds. Long flags take one
-dash or two, so -addr is the same as --addr.
+    doctor           find out what is wrong, and how to fix it
+    members          show the role and health of each replica
+    can-restart      check whether a replica is safe to stop
+    snapshot         back up and restore the registry
+    topic undelete   bring back a topic that was deleted by mistake
+
+It uses the first replica in --addr or LOOKUPCTL_ADDR that responds. Long flags
+take one dash or two, so -addr is the same as --addr.
 
 On a terminal, tables omit empty columns and text wraps to fit. Piped output
 always has every column and is never wrapped.
 
 The exit code is 0 on success, 1 on failure and 2 for a usage error. On failure,
 the last line on stderr describes the problem and the next step.`,
-		Example: `  lookupctl status                                   # the local replica and its cluster
+		Example: `  lookupctl doctor                                   # diagnose the local replica's cluster
   lookupctl --addr lookup1,lookup2,lookup3 members   # use the first replica that responds
   lookupctl -o json nodes | jq '.producers[].node'   # JSON output for scripts`,
 		Version:       version.Binary,
@@ -80,31 +77,22 @@ func (p *program) addFlags(root *cobra.Command) {
 }
 
 func (p *program) addCommands(root *cobra.Command) {
-	for _, g := range []struct {
-		id, title string
-		commands  []*cobra.Command
-	}{
-		{groupShow, "Inspect:", []*cobra.Command{p.statusCommand(), p.membersCommand(), p.verifyCommand(),
-			p.doctorCommand(), p.conformanceCommand(),
-			p.topicsCommand(), p.channelsCommand(), p.lookupCommand(), p.nodesCommand(),
-			p.watchCommand(), p.historyCommand(), p.exportCommand(), p.shadowCommand()}},
-		{groupChange, "Manage topics, channels and nsqds:",
-			[]*cobra.Command{p.topicCommand(), p.channelCommand(), p.drainCommand(), p.applyCommand(),
-				p.importCommand()}},
-		{groupCluster, "Manage the cluster:",
-			[]*cobra.Command{p.joinCommand(), p.leaveCommand(), p.removeCommand(), p.transferCommand(),
-				p.restartCheckCommand(), p.enrollCommand(), p.keyringCommand()}},
-		{groupBackup, "Back up and restore:", []*cobra.Command{p.snapshotCommand()}},
-		{groupOther, "Other:",
-			[]*cobra.Command{p.tlsCommand(), p.tokenCommand(), p.versionCommand(), p.completionCommand(root)}},
-	} {
-		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
-		for _, c := range g.commands {
-			c.GroupID = g.id
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title})
+		for _, c := range commands {
+			c.GroupID = title
 			root.AddCommand(c)
 		}
 	}
-	root.SetHelpCommandGroupID(groupOther)
+	group("Check the cluster:", p.doctorCommand(), p.membersCommand(), p.statusCommand(), p.verifyCommand())
+	group("Inspect the registry:", p.topicsCommand(), p.channelsCommand(), p.lookupCommand(), p.nodesCommand(),
+		p.watchCommand(), p.historyCommand(), p.exportCommand())
+	group("Manage topics, channels and nsqds:", p.topicCommand(), p.channelCommand(), p.drainCommand(),
+		p.applyCommand())
+	group("Manage the cluster:", p.restartCheckCommand(), p.snapshotCommand(), p.joinCommand(), p.leaveCommand(),
+		p.removeCommand(), p.transferCommand(), p.keyringCommand())
+	group("Replace nsqlookupd:", p.importCommand(), p.enrollCommand(), p.shadowCommand(), p.conformanceCommand())
+	group(groupOther, p.tlsCommand(), p.tokenCommand(), p.versionCommand(), p.completionCommand(root))
 	root.SetHelpCommand(helpCommand(root))
 }
 
