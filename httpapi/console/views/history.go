@@ -96,7 +96,8 @@ func (b *builder) recentEvents() []EventGroup {
 	return groups
 }
 
-// groupEvents returns the newest groups of the given events, which are sorted newest first.
+// groupEvents returns the newest groups of the given events, which are sorted newest first. The events
+// of one topic, nsqd or replica stay in order: none joins a group above that of a newer one.
 func groupEvents(events []*Event) []EventGroup {
 	type openGroup struct {
 		position int
@@ -104,16 +105,26 @@ func groupEvents(events []*Event) []EventGroup {
 	}
 	groups := []EventGroup{}
 	open := make(map[cause]*openGroup)
+	lastPosition := make(map[subject]int)
 	for _, e := range events {
+		owner := subject{topic: e.Topic}
+		switch e.Topic {
+		case "":
+			owner = e.subject()
+		case history.AllTopics:
+			clear(open)
+		}
 		o := open[e.cause()]
-		if o == nil || groups[o.position].Since.Sub(e.Time) > groupGap {
+		if o == nil || o.position < lastPosition[owner] || groups[o.position].Since.Sub(e.Time) > groupGap {
 			if len(groups) == maxGroups {
+				lastPosition[owner] = maxGroups
 				continue
 			}
 			o = &openGroup{position: len(groups), subjects: make(map[subject]bool)}
 			open[e.cause()] = o
 			groups = append(groups, EventGroup{Replicas: []string{}})
 		}
+		lastPosition[owner] = o.position
 		g := &groups[o.position]
 		g.Since = e.Time
 		for _, replica := range e.Replicas {

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -259,6 +260,55 @@ func TestEventsAreGroupedByCause(t *testing.T) {
 		"100 nsqd_connected 3", "3 replica_started 3")
 	if d.Nsqds.Gone != 98 || d.Sessions["lookup2"] != 2 {
 		t.Errorf("nsqds: %+v, sessions: %v", d.Nsqds, d.Sessions)
+	}
+}
+
+// Grouping must not move an event past another one that concerns the same topic, nsqd or replica.
+func TestGroupsKeepTheOrderOfEvents(t *testing.T) {
+	requests := func(changes ...fsm.Change) func(*site) {
+		return func(s *site) {
+			for _, change := range changes {
+				s.Request("ops", change)
+			}
+		}
+	}
+	for name, c := range map[string]struct {
+		script func(*site)
+		want   []string // newest first
+	}{
+		"a topic is recreated": {
+			requests(fsm.CreateTopic("a"), fsm.DeleteTopic("a"), fsm.CreateTopic("a"), fsm.CreateTopic("b"),
+				fsm.DeleteTopic("b")),
+			[]string{"topic_deleted b", "topic_created b a", "topic_deleted a", "topic_created a"},
+		},
+		"a channel is created in a recreated topic": {
+			requests(fsm.CreateTopic("a"), fsm.CreateChannel("a", "old"), fsm.DeleteTopic("a"), fsm.CreateTopic("a"),
+				fsm.CreateChannel("a", "new")),
+			[]string{"channel_created a", "topic_created a", "topic_deleted a", "channel_created a", "topic_created a"},
+		},
+		"all topics are deleted": {
+			requests(fsm.CreateTopic("a"), fsm.DeleteTopic("*"), fsm.CreateTopic("b")),
+			[]string{"topic_created b", "topic_deleted *", "topic_created a"},
+		},
+		"an nsqd restarts": {
+			func(s *site) {
+				s.Connect("a").Disconnect()
+				s.Connect("a")
+			},
+			[]string{"nsqd_connected a", "nsqd_disconnected a", "nsqd_connected a"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			c.script(s)
+			wantRows(t, s.get("view=dashboard").Dashboard.Events, func(g EventGroup) string {
+				row := g.Examples[0].Kind.String()
+				for _, e := range g.Examples {
+					row += " " + cmp.Or(e.Topic, e.Producer.Address, e.Replica)
+				}
+				return row
+			}, append(c.want, "replica_started lookup3 lookup2 lookup1")...)
+		})
 	}
 }
 
