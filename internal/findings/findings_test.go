@@ -120,13 +120,13 @@ var causes = map[string]struct {
 }{
 	"healthy": {
 		change:  func(*Facts) {},
-		summary: "All is well|3 of 3 voters are healthy. The cluster tolerates 1 failure. The leader is r1.",
+		summary: "All is well|3 of 3 voters are available. The cluster tolerates 1 failure. The leader is r1.",
 	},
 
 	"one is dead": {func(f *Facts) {
 		f.lose(2, "gone")
 	}, []string{"problem|replica_down|r3|r3 is down|one more failure loses quorum|`lookupctl remove r3`"},
-		"r3 is down|2 of 3 voters are healthy. One more failure loses quorum"},
+		"r3 is down|2 of 3 voters are available. One more failure loses quorum"},
 	"isolated": {func(f *Facts) {
 		f.leaderless(time.Minute)
 		f.lose(1, "gone")
@@ -142,7 +142,7 @@ var causes = map[string]struct {
 	"two are dead before the leader steps down": {func(f *Facts) {
 		f.lose(1, "gone")
 		f.lose(2, "gone")
-	}, []string{"problem|replica_down|r2, r3|too few voters are healthy for a quorum of 2"},
+	}, []string{"problem|replica_down|r2, r3|too few voters are available for a quorum of 2"},
 		"r2 and r3|1 of 3 voters"},
 	"two are dead": {func(f *Facts) {
 		f.lose(1, "gone")
@@ -239,7 +239,7 @@ var causes = map[string]struct {
 	"full disk": {func(f *Facts) {
 		f.fail(2, DiskFull, "its disk is full")
 	}, []string{"problem|disk_full|r3|the disk on r3 is full|one more failure|`df -h /data`"},
-		"The disk on r3 is full|2 of 3 voters are healthy. One more failure loses quorum"},
+		"The disk on r3 is full|2 of 3 voters are available. One more failure loses quorum"},
 	"two full disks": {func(f *Facts) {
 		f.fail(1, DiskFull, "its disk is full")
 		f.fail(2, DiskFull, "its disk is full")
@@ -429,7 +429,7 @@ var causes = map[string]struct {
 	"four voters": {func(f *Facts) {
 		f.join("r4", "voter")
 	}, []string{"warning|number_of_voters||even number of voters (4)|quorum is 3"},
-		"Operational|4 of 4 voters are healthy. The cluster tolerates 1"},
+		"Operational|4 of 4 voters are available. The cluster tolerates 1"},
 	"one voter": {
 		change:  func(f *Facts) { f.Status.Members = f.Status.Members[:1] },
 		summary: "All is well|This is the only replica, so lookups fail whenever it is down. The leader is r1.",

@@ -60,10 +60,11 @@ func Summarize(s *api.Status) api.Summary {
 	return sum
 }
 
-// quorumText states how many voters are healthy, how many more may fail and who the leader is.
+// quorumText states how many voters are available, how many more may fail and who the leader is. An
+// available voter counts toward a quorum, but need not be healthy: it may have a warning.
 func quorumText(s *api.Status) string {
 	v := s.Voting
-	text := fmt.Sprintf("%d of %d voters %s healthy. ", v.Able, v.Voters, isOrAre(v.Able))
+	text := fmt.Sprintf("%d of %d voters %s available. ", v.Able, v.Voters, isOrAre(v.Able))
 	switch {
 	case v.Voters == 1 && v.Able == 1 && len(membersOf(s)) == 1:
 		text = "This is the only replica, so lookups fail whenever it is down."

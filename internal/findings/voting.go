@@ -109,7 +109,7 @@ func (c *checker) impact() string {
 		return "no changes can be committed without a quorum of " + Count(v.Needed, "voter") + "; " +
 			lookupState(&c.Status)
 	case v.Able < v.Needed && c.leader == c.Status.Name:
-		return "too few voters are healthy for a quorum of " + Count(v.Needed, "voter") +
+		return "too few voters are available for a quorum of " + Count(v.Needed, "voter") +
 			", so changes may not commit"
 	case v.MayFail == 0:
 		return "the cluster still works, but one more failure loses quorum"

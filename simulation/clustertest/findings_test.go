@@ -25,7 +25,7 @@ func (w *world) awaitReport(r replica, parts ...string) (text string) {
 func (w *world) stoppedCluster(flags ...string) cluster {
 	c := w.StartCluster(3, flags...)
 	for _, r := range c {
-		w.awaitReport(r, "3 of 3 voters are healthy")
+		w.awaitReport(r, "3 of 3 voters are available")
 	}
 	w.stop(c...)
 	return c

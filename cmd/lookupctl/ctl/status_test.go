@@ -17,7 +17,7 @@ PROBLEM      r3 is down
   Fix        restart r3: ` + "`" + `sudo systemctl restart raftlookupd` +
 		"`; if r3 is gone for good, remove it from the cluster: `lookupctl --addr http://a remove r3`" + `
 
-r3 is down. 2 of 3 voters are healthy. One more failure loses quorum. The leader is r1.
+r3 is down. 2 of 3 voters are available. One more failure loses quorum. The leader is r1.
 `
 	lookupctl(t, a, "members").want(t, 0, table, "")
 	lookupctl(t, a, "status").want(t, 0, `Name         r1 (id 1, version 0.1.0)
@@ -94,7 +94,7 @@ func TestStatusWithoutLeader(t *testing.T) {
 			"r2    voter  has heard no leader for 30s, leaving  -        -       -        -    -     -\n\n" +
 			"PROBLEM      r1 is down\n",
 			"`raftlookupd recover -help`",
-			"\nNo quorum: serving the last known registry. 0 of 2 voters are healthy. Quorum needs 2. " +
+			"\nNo quorum: serving the last known registry. 0 of 2 voters are available. Quorum needs 2. " +
 				"There is no leader. New nsqds and topics are not listed, and HTTP writes fail.\n"},
 		`{"name":"r9","id":"9","role":"none","waiting_for":"3 replicas, 1 is there","members":[]}`: {
 			"PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there\n",
