@@ -95,11 +95,11 @@ func TestHealth(t *testing.T) {
 		refresh(p)
 		p.Shows("#banner ."+c.level+" h1", c.headline)
 		colors[p.Eval(`getComputedStyle(document.querySelector(".banner")).backgroundColor`)] = c.level
-		if c.safe != "" {
+		if c.safe != "" && c.level == "warning" {
 			p.Hides("#findings", c.safe)
+			p.Click(".finding > summary", "")
 		}
 		if c.safe != "" || c.destructive != "" {
-			p.Click(".finding > summary", "")
 			p.Shows(".finding[open]", c.safe)
 		}
 		if c.destructive != "" {

@@ -103,7 +103,7 @@ func TestOperatorQuestions(t *testing.T) {
 	p.Click("#verdict a", "3 more")
 	p.Hides("#nsqds", "queue1:4150")
 	p.Shows(row("queue2:4150"), "Tombstoned", "by deploy from 10.0.0.9", "expires in")
-	p.Shows(row("queue3:4150"), "Gone", "Disconnected at", "23:12:07")
+	p.Shows(row("queue3:4150"), "Former", "Disconnected at", "23:12:07")
 	p.Shows(row("queue4:4150"), "Inactive", "stopped sending PINGs")
 	p.Click("#filter", "")
 	p.Press("queue5:4151")

@@ -62,7 +62,6 @@ func TestNamesStayText(t *testing.T) {
 		}
 		p.Await("document.documentElement.scrollWidth == innerWidth")
 	}
-	p.Click(".finding > summary", "")
 	check("#source", "#findings", "#replicas", "#events")
 	_, name, _ := strings.Cut(p.Eval(`document.querySelector(".destructive code").textContent`), " remove ")
 	if want := findings.Quote(hostile); name != want {
@@ -132,7 +131,6 @@ func TestAuthFile(t *testing.T) {
 
 	// Suggested commands include what lookupctl needs in order to reach this replica.
 	p.Click("#banner a", "Details")
-	p.Click(".finding > summary", "")
 	p.Click(".destructive > summary", "")
 	p.Shows("#findings", "export LOOKUPCTL_TOKEN_FILE=FILE", "on lookup1, which has the CA file")
 	p.Click(".destructive button", "Copy")

@@ -35,7 +35,7 @@ func TestConsolePictures(t *testing.T) {
 	p := browser.Open(t, "http://"+c.Replicas[0].HTTP+"/#/topics/orders", 1366, 768)
 	playTraffic(t, c, map[int]func(){
 		280: func() {
-			p.Shows("#nsqds", "Tombstoned", "Gone")
+			p.Shows("#nsqds", "Tombstoned", "Former")
 			p.Picture(pictures + "-topic.png")
 			p.Visit("#/")
 			p.Shows("#banner", "All is well")
@@ -44,7 +44,6 @@ func TestConsolePictures(t *testing.T) {
 		282: func() { c.Replicas[2].Stop(t, syscall.SIGKILL) },
 		305: func() {
 			p.Shows("#banner", "lookup3 is down")
-			p.Click(".finding > summary", "lookup3 is down")
 			p.Shows("#findings", "destructive")
 			p.Picture(pictures + "-degraded.png")
 		},

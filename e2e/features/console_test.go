@@ -31,7 +31,7 @@ func TestConsole(t *testing.T) {
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
 	}
-	p.Shows("#nsqds", "second:4150", "Gone")
+	p.Shows("#nsqds", "second:4150", "Former")
 	p.Click("#nsqds a", "second:4150")
 	p.Shows("#verdict", "Not in any lookup", "by 127.0.0.1: old disk")
 
@@ -41,6 +41,7 @@ func TestConsole(t *testing.T) {
 	c.Replicas[1].Stop(t, syscall.SIGKILL)
 	p.Shows("#banner .outage", "No quorum: serving the last known registry")
 	p.Shows("#events", "Leader lost")
+	p.Await(`[...document.querySelectorAll("#events li.problem p")].map((e) => e.innerText).join().startsWith("r2,r3")`)
 	p.Await(`document.querySelector(".charts .leaderless") != null && document.querySelector(".charts path") != null`)
 	p.Click(".chart > svg", "")
 	p.Press(kb.ArrowLeft)

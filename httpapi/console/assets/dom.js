@@ -56,9 +56,10 @@ function update(live, next) {
     if (live.data !== next.data) live.data = next.data;
     return;
   }
+  // Once a <details> is in the document, only the user opens and closes it.
+  next.toggleAttribute("open", live.hasAttribute("open"));
   for (const { name } of [...live.attributes]) {
-    // Only the user opens and closes a <details>.
-    if (!next.hasAttribute(name) && name !== "open") live.removeAttribute(name);
+    if (!next.hasAttribute(name)) live.removeAttribute(name);
   }
   for (const { name, value } of next.attributes) {
     if (live.getAttribute(name) !== value) live.setAttribute(name, value);

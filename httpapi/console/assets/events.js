@@ -23,8 +23,8 @@ const kinds = {
   nsqd_drained: ["nsqd", "drained"],
   nsqd_undrained: ["nsqd", "undrained"],
   replica_started: ["replica", "started", "ok"],
-  replica_lost: ["replica", "became unreachable", "problem"],
-  replica_back: ["replica", "became reachable", "ok"],
+  replica_lost: ["replica", "went down", "problem"],
+  replica_back: ["replica", "came back", "ok"],
 };
 
 const kindOf = (event) => kinds[event.kind] ?? ["event", event.kind];

@@ -15,18 +15,24 @@ const sentences = (text, status) => text.split("; ").map((clause) => capitalize(
 
 export const headline = (finding, status) => capitalize(finding.what.split(": ")[0], status);
 
-// findings lists the findings of a response that are relevant, each collapsed to one line.
-export function findings(data, isRelevant = () => true) {
-  return h("section", { id: "findings", "aria-label": "Findings", "data-key": "findings" },
-    data.status.findings.filter(isRelevant).map((f) => finding(f, data)));
+// absence names the state of a replica that is not alive, in the words of its finding.
+export function absence(member, status) {
+  const finding = status.findings.find((f) => f.kind === "replica_down" && f.where.includes(member.name));
+  return finding?.what.endsWith(" down") ? "down" : "not responding";
 }
 
-function finding(f, data) {
+// findings lists the relevant findings of a response. All but the urgent ones are collapsed to one line.
+export function findings(data, isRelevant, isUrgent = () => false) {
+  return h("section", { id: "findings", "aria-label": "Findings", "data-key": "findings" },
+    data.status.findings.filter(isRelevant).map((f) => finding(f, data, isUrgent(f))));
+}
+
+function finding(f, data, open) {
   const { status } = data;
   const details = f.what.split(": ").slice(1).join(": ");
   const why = `${sentences(f.why, status)}.`;
   const steps = [...f.do.matchAll(/([^`]+)?(?:`([^`]*)`)?/g)].filter(([all]) => all);
-  return h("details", { class: `finding ${f.severity}`, "data-key": `${f.kind} ${f.where} ${f.topics[0]}` },
+  return h("details", { class: `finding ${f.severity}`, open, "data-key": [f.kind, f.where, f.topics[0], open].join() },
     h("summary", { "data-row": true },
       tag(f.severity, f.severity),
       h("strong", null, headline(f, status)),
@@ -54,9 +60,11 @@ function step(text, line, data) {
   const label = sentences(text.replace(/^; |:?\s*$/g, ""), data.status);
   if (!line) return h("p", null, `${label}.`);
   if (isDestructive(line)) {
-    return h("details", { class: "destructive" },
-      h("summary", null, tag("outage", "destructive"), " ", label || "Likewise"),
-      command(line));
+    // Only the last sentence introduces the command. The advice before it may be harmless.
+    const [, before, last] = label.match(/^(.*\. )?(.*)$/s);
+    return [before && h("p", null, before), h("details", { class: "destructive" },
+      h("summary", null, tag("outage", "destructive"), " ", last || "Likewise"),
+      command(line))];
   }
   return h("div", null, label && h("p", null, `${label}:`), command(line));
 }

@@ -74,7 +74,7 @@ function quorum({ voters, able, needed, may_fail: mayFail }) {
   if (able < needed) tolerance = `Quorum needs ${needed}`;
   // A quorum with voters to spare stays green, whatever else is wrong.
   return h("div", { class: mayFail > 0 ? "quorum ok" : "quorum" },
-    h("span", { class: "pips", role: "img", "aria-label": `${able} of ${count(voters, "voter")} healthy` }, pips),
+    h("span", { class: "pips", role: "img", "aria-label": `${able} of ${count(voters, "voter")} available` }, pips),
     tolerance);
 }
 

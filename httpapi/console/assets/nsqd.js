@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { byWhom, departure, historyCard } from "./events.js";
-import { findings } from "./findings.js";
+import { absence, findings } from "./findings.js";
 import { count } from "./format.js";
 import { nsqdState, place, stateTone } from "./nsqds.js";
 import { registrations } from "./registrations.js";
@@ -18,7 +18,7 @@ export function nsqdDetail(data, route) {
       link({ view: "search", q: route.nsqd.replace(/:\d*$/, "") }, "Search for its host")),
     findings(data, (f) => f.what.split(/[ ,;]/).includes(nsqd?.name) || (nsqd?.offline && f.offline)),
     (nsqd || topics.found > 0 || history.found > 0) && split(
-      registrations("topics", topics, route),
+      registrations("topics", topics, route, status),
       sessions.length > 0 && connections(sessions, status),
       historyCard(history, { nsqd: nsqd?.name ?? route.nsqd })),
   ];
@@ -56,7 +56,8 @@ function connections(sessions, status) {
   const rows = [...sessions, ...unused].sort((a, b) => a.replica.localeCompare(b.replica));
   const state = (s) => {
     if (!("orphan" in s)) return mark("neutral", "not connected");
-    if (status.members.some((m) => m.name === s.replica && !m.alive)) return mark("warning", "replica down");
+    const absent = status.members.find((m) => m.name === s.replica && !m.alive);
+    if (absent) return mark("warning", `replica ${absence(absent, status)}`);
     return s.orphan ? mark("warning", "interrupted") : mark("ok", "connected");
   };
   const lastHeard = (s) => s.last_heard && h("p", null, "heard ", ago(s.last_heard));

@@ -3,8 +3,8 @@
 import { charts } from "./charts.js";
 import { h } from "./dom.js";
 import { groupDetails, summary, toneOf } from "./events.js";
-import { findings } from "./findings.js";
-import { number } from "./format.js";
+import { absence, findings } from "./findings.js";
+import { now, number } from "./format.js";
 import { mayOmitOffline } from "./nsqds.js";
 import { replicas } from "./replicas.js";
 import { href } from "./route.js";
@@ -12,14 +12,17 @@ import { card, empty, feed, link, name } from "./widgets.js";
 
 export function overview(data, route, redraw) {
   const { status, dashboard } = data;
-  if (!dashboard) return [findings(data), replicas(status, route)];
+  // Without a leader, a warning holds advice that matters too, such as to leave the last replica running.
+  const isUrgent = (f) => f.severity === "problem" || (f.severity === "warning" && status.leader === "");
+  const advice = findings(data, () => true, isUrgent);
+  if (!dashboard) return [advice, replicas(status, route)];
   return [
-    findings(data),
+    advice,
     h("div", { class: "board", "data-key": "board" },
       counts(status, dashboard),
       replicas(status, route, dashboard.sessions),
       charts(dashboard.activity, status, redraw),
-      recentEvents(dashboard)),
+      recentEvents(dashboard, status)),
   ];
 }
 
@@ -44,9 +47,19 @@ function counts(status, { topics, nsqds }) {
     tile("topics", registry.channels, "channel"));
 }
 
-function recentEvents({ events, activity }) {
-  const items = [...events.map(groupItem), ...electionItems(activity.elections)]
-    .sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+function recentEvents({ events, activity }, status) {
+  // The history records the loss of a replica late, and only while there is a quorum. A replica that is
+  // absent now therefore gets an item from the status, which replaces that record.
+  const absent = status.members.filter((m) => m.gone_ms > 0).map((member) => {
+    const newest = events.find((g) => g.examples[0].kind.startsWith("replica_") && g.replicas.includes(member.name));
+    return { member, record: newest?.examples[0].kind === "replica_lost" ? newest : null };
+  });
+  const groups = events.filter((g) => absent.filter((a) => a.record === g).length < g.count).map(groupItem);
+  // The times come from the clocks of different leaders, so they may contradict the order of the log.
+  groups.forEach((item, i) => (item.order = Math.min(Date.parse(item.time), groups[i - 1]?.order ?? Infinity)));
+  const order = (item) => item.order ?? Date.parse(item.time);
+  const items = [...groups, ...absent.map((a) => absenceItem(a, status)), ...electionItems(activity.elections)]
+    .sort((a, b) => order(b) - order(a));
   return card("events", "Recent events", link({ view: "history" }, "History"),
     items.length > 0 ? feed(items) : empty("Nothing has happened yet."));
 }
@@ -66,6 +79,18 @@ function groupItem(group) {
     tone: toneOf(newest),
     title: link(route, summary(newest, group.count, group.more)),
     details: groupDetails(group),
+  };
+}
+
+function absenceItem({ member, record }, status) {
+  // gone_ms restarts with this replica, so the record may be older.
+  const since = Math.min(now() - member.gone_ms, record ? Date.parse(record.examples[0].time) : Infinity);
+  return {
+    key: `absent ${member.id}`,
+    time: new Date(since).toISOString(),
+    tone: "problem",
+    title: absence(member, status) === "down" ? "Replica went down" : "Replica stopped responding",
+    details: name(member.name),
   };
 }
 

@@ -18,7 +18,7 @@ const reasons = {
   inactive: ["problem", "Inactive", (r) => [
     "Unlisted", r.cause && [" at ", at(r.cause.time)], " because it stopped sending PINGs. It may be frozen.",
   ]],
-  gone: ["problem", "Gone", (r) => [departure(r.cause), r.cause && quiet(` (${duration(age(r.cause.time))} ago)`)]],
+  gone: ["problem", "Offline", (r) => [departure(r.cause), r.cause && quiet(` (${duration(age(r.cause.time))} ago)`)]],
   deleted: ["problem", "Topic deleted", (r) => ["Deleted from the registry", byWhom(r.cause), "."]],
   unregistered: ["neutral", "Unregistered", (r) => ["The topic was deleted on the nsqd at ", at(r.cause.time), "."]],
   not_registered: ["neutral", "Not registered", (r) => [
@@ -42,7 +42,7 @@ const lists = {
 };
 
 // registrations shows the "nsqds" of a topic or the "topics" of an nsqd.
-export function registrations(id, page, route) {
+export function registrations(id, page, route, status) {
   const { title, column, placeholder, nothing } = lists[id];
   const tools = [
     filterTabs(route, [
@@ -54,7 +54,9 @@ export function registrations(id, page, route) {
   ];
   const state = (r) => {
     const [tone, label] = reasons[r.reason];
-    return mark(r.reason === "gone" && r.drained ? "neutral" : tone, label);
+    // As in the list of nsqds, one that has left is offline only if a finding misses it.
+    const isOffline = status.findings.some((f) => f.offline?.some((n) => n.producer === r.nsqd));
+    return r.reason === "gone" && !isOffline ? mark("neutral", "Former") : mark(tone, label);
   };
   const details = (r) => [
     reasons[r.reason][2](r),

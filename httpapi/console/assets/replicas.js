@@ -1,6 +1,7 @@
 // The table of replicas.
 
 import { h } from "./dom.js";
+import { absence } from "./findings.js";
 import { count, day, duration, number, rounded } from "./format.js";
 import { consoleOf } from "./health.js";
 import { card, mark, name, none, quiet, sortedBy, table } from "./widgets.js";
@@ -67,10 +68,11 @@ function role(m) {
 function health(m, status) {
   // Findings are sorted by severity, so this is the worst one.
   const finding = status.findings.find((f) => f.severity !== "note" && f.where.includes(m.name));
-  const isHealthy = m.health === "healthy";
-  const text = isHealthy && finding ? `has a ${finding.severity}` : m.health;
+  let text = m.health;
+  if (!m.alive && m.health !== "of another cluster") text = absence(m, status);
+  else if (m.health === "healthy") text = finding ? `has a ${finding.severity}` : m.cannot_lead || m.health;
   return [
-    mark(finding?.severity ?? (isHealthy ? "ok" : "neutral"), text + (m.leaving ? ", leaving" : "")),
+    mark(finding?.severity ?? (text === "healthy" ? "ok" : "neutral"), text + (m.leaving ? ", leaving" : "")),
     m.gone_ms > 0 && quiet(` ${duration(m.gone_ms)}`),
   ];
 }

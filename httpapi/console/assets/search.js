@@ -15,7 +15,7 @@ export function searchResults({ search: { topics, channels, nsqds }, status }, r
       channelTable(channels.rows, { withTopic: true }), pager(route, channels, "channels_from")),
     nsqds.found > 0 && card("nsqds", "nsqds", more(nsqds, "nsqds"), nsqdTable(nsqds.rows, status)),
     topics.found + channels.found + nsqds.found === 0 && card("nothing", null, null,
-      empty("No topic, channel or nsqd matches, including those that were deleted or are gone. ",
+      empty("No topic, channel or nsqd matches, including those that were deleted or have left. ",
         q && link({ view: "topic", topic: q }, "Look for topics with a similar name"))),
   ];
 }

@@ -18,7 +18,7 @@ export function topicDetail(data, route) {
     verdict(topic),
     findings(data, (f) => f.topics.includes(topic.name)),
     isKnown && split(
-      registrations("nsqds", nsqds, route),
+      registrations("nsqds", nsqds, route, data.status),
       card("channels", "Channels", null,
         channels.found > 0 ? channelTable(channels.rows, { sorting }) : empty("The topic has no channels."),
         pager(route, channels, "channels_from")),

@@ -74,6 +74,12 @@ func (c *Cluster) Request(caller string, change fsm.Change) {
 	c.Apply(Replicas[0], change.AskedBy(fsm.Requester{Address: "10.0.0.9", Caller: caller}))
 }
 
+// Lose records that a replica is down, as the leader does.
+func (c *Cluster) Lose(replica string) {
+	c.t.Helper()
+	c.apply(fsm.EncodeCommands(fsm.LoseReplica(replica, 1)))
+}
+
 // Elect makes a replica the leader of a new term. An empty name leaves the cluster without a
 // leader.
 func (c *Cluster) Elect(leader string) {
