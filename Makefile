@@ -7,9 +7,9 @@ export CGO_ENABLED ?= 0
 export GOWORK      := off
 
 COMPOSE := $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
-SCRIPTS := $(filter-out build e2e install,$(basename $(notdir $(wildcard scripts/*.sh))))
+SCRIPTS := $(filter-out build demo e2e install,$(basename $(notdir $(wildcard scripts/*.sh))))
 
-.PHONY: build run cluster image up down test lint e2e simulate torture bench docs install dist clean help $(SCRIPTS)
+.PHONY: build run demo cluster image up down test lint e2e simulate torture bench docs install dist clean help $(SCRIPTS)
 
 build: ## build static binaries into bin/
 	@scripts/build.sh
@@ -17,6 +17,9 @@ build: ## build static binaries into bin/
 run: build ## run one replica on the default ports, with its data in ./data
 	@echo 'Console: http://127.0.0.1:4161/'
 	exec bin/raftlookupd -data-path=data
+
+demo: ## kill the leader and restart a local cluster, while a real nsqd and consumer use it
+	@scripts/demo.sh
 
 cluster: build ## run three local replicas until Ctrl-C
 	@bash deploy/cluster.sh
