@@ -1,5 +1,5 @@
 // Command simulate runs the search package's plans for a range of seeds, and shrinks the plans that
-// fail. See docs/simulation.md.
+// fail. See simulation/README.md.
 //
 // Plans run in worker processes, because a daemon that panics or stops the virtual clock crashes or
 // hangs the whole process.
@@ -14,6 +14,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"sync"
@@ -28,7 +29,9 @@ type runner struct {
 	seeds   uint64
 	workers int
 	// If fixedPlan is not nil, that plan is run instead of the one drawn from each seed.
-	fixedPlan   *search.Plan
+	fixedPlan *search.Plan
+	// If step is not nil, only the seeds with a step that matches it are run.
+	step        *regexp.Regexp
 	dir         string
 	maxFailures int
 	reruns      int
@@ -63,6 +66,10 @@ func main() {
 		}
 		r.ignore = append(r.ignore, search.Check(name))
 		return nil
+	})
+	flag.Func("step", "skip the seeds that have no step that matches this `regexp`", func(text string) (err error) {
+		r.step, err = regexp.Compile(text)
+		return err
 	})
 	allApply := flag.Bool("all-apply", false, "list how often each check applied, and fail if one never did")
 	flag.Parse()
@@ -135,6 +142,10 @@ func (r *runner) work() {
 		plan := search.Draw(seed)
 		if r.fixedPlan != nil {
 			plan = *r.fixedPlan
+		}
+		matches := func(s search.Step) bool { return r.step.MatchString(s.String()) }
+		if r.step != nil && !slices.ContainsFunc(plan.Steps, matches) {
+			continue
 		}
 		plan.Ignore = r.ignore
 		base := filepath.Join(r.dir, fmt.Sprint(seed))
