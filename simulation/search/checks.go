@@ -43,11 +43,13 @@ var (
 	checkLiveMajority = newCheck("changes keep a live majority")
 	checkDeadStay     = newCheck("dead voters stay until replaced")
 	checkReaders      = newCheck("readers never vote")
+	checkDemotions    = newCheck("demotions complete")
 	checkRejections   = newCheck("rejections change nothing")
 	checkRemovals     = newCheck("removals are committed")
 	checkOnlyDead     = newCheck("only dead replicas are removed")
 	checkReplacements = newCheck("replacements complete")
 	checkRestores     = newCheck("restores are complete")
+	checkUndeletes    = newCheck("undeletes are complete")
 	checkRecover      = newCheck("recover works")
 	checkDryRuns      = newCheck("dry runs write nothing")
 	checkNoExit       = newCheck("no replica exits")
@@ -80,14 +82,16 @@ var (
 
 // What clients see in every deployment.
 var (
-	checkStayListed = newCheck("nsqds stay listed")
-	checkResponses  = newCheck("responses match the registry")
-	checkVersions   = newCheck("an index identifies a response")
-	checkOwnReads   = newCheck("reads see acknowledged changes")
-	checkFreshness  = newCheck("reads are as fresh as they claim")
-	checkGraceKept  = newCheck("orphans last for the grace period")
-	checkGraceEnds  = newCheck("orphans expire on time")
-	checkDrains     = newCheck("publishers follow drains")
+	checkStayListed  = newCheck("nsqds stay listed")
+	checkResponses   = newCheck("responses match the registry")
+	checkVersions    = newCheck("an index identifies a response")
+	checkOwnReads    = newCheck("reads see acknowledged changes")
+	checkFreshness   = newCheck("reads are as fresh as they claim")
+	checkGraceKept   = newCheck("orphans last for the grace period")
+	checkGraceEnds   = newCheck("orphans expire on time")
+	checkUnregisters = newCheck("an UNREGISTER takes effect at once")
+	checkCloses      = newCheck("a clean close unlists at once")
+	checkDrains      = newCheck("publishers follow drains")
 )
 
 // The comparison of the recommended deployment with nsqlookupd.

@@ -3,14 +3,13 @@ package search
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqlookupd"
 )
 
-// docs/simulation.md states these tolerances of the comparison as limits of the product.
+// simulation/README.md states these tolerances of the comparison as limits of the product.
 const (
 	// soon is how much later than an nsqlookupd a replica may show a change. A replica needs 2 s to notice
 	// that it cannot commit, and an nsqd up to 1 s for the command that is in flight.
@@ -86,7 +85,7 @@ func (d *nsqd) offers(n *node, name entry, since time.Time) bool {
 	// A loop that has a backlog may still be sending the commands about an earlier name. And after an outage, which
 	// of the two loops is ahead is luck.
 	toldAt, told := c.toldAt[name]
-	return !d.process.Queued(strings.TrimSpace("UNREGISTER "+name.Topic+" "+name.Channel)) &&
+	return !d.process.Queued(unregisterCommand(name)) &&
 		((told && !toldAt.After(since)) || (!d.hung && d.heldUp.Before(created)))
 }
 
@@ -170,9 +169,14 @@ func (g *group) checkUnlisted(s *sighting, e entry) {
 // isCalm reports whether nothing has disturbed the cluster since long before the given time.
 func (g *group) isCalm(at time.Time) bool {
 	since := at.Add(-g.setup.grace())
-	formed := !g.plan.Cold && !g.setup.Late && !g.timelineBegan.IsZero() && at.After(g.timelineBegan)
-	return (formed || g.founded.Before(since.Add(-2*aftermath))) && g.undisturbed(since, nil) &&
+	return g.isFormed(at) && g.undisturbed(since, nil) &&
 		!slices.ContainsFunc(g.nodes, func(n *node) bool { return !n.inspection.Ready })
+}
+
+// isFormed reports whether the cluster's formation, and all its effects, were over at the given time.
+func (g *group) isFormed(at time.Time) bool {
+	awaited := !g.plan.Cold && !g.setup.Late && !g.timelineBegan.IsZero() && at.After(g.timelineBegan)
+	return awaited || g.founded.Before(at.Add(-g.setup.grace()-2*aftermath))
 }
 
 // checkTombstoned checks that a tombstone hides a producer at the replicas that have acknowledged it.

@@ -37,7 +37,10 @@ func (g *group) watchConfigurations() {
 		if n.Running() && !n.paused {
 			w.lastUp[n.inspection.ID] = time.Now()
 		}
-		if n.reader {
+		if n.awaitsDemotion && committed.servers != nil {
+			n.awaitsDemotion = committed.servers[n.inspection.ID]
+		}
+		if n.reader && !n.awaitsDemotion {
 			g.verify(checkReaders, !committed.servers[n.inspection.ID], "%s is a voter", n)
 		}
 	}

@@ -83,6 +83,9 @@ func (d *nsqd) noteExchange(process *simulation.Nsqd, e simulation.Exchange) {
 	if verb != "UNREGISTER" && e.Err == nil {
 		g.lastValid[entry{Nsqd: d.name()}] = time.Now()
 	}
+	if verb == "UNREGISTER" && e.Err == nil {
+		d.unregistered[name] = e.Began
+	}
 	n := g.nodeAt(e.Lookupd)
 	if n == nil || (d.process != process && d.process != nil) {
 		return

@@ -24,6 +24,8 @@ type node struct {
 	*simulation.Replica
 	group  *group
 	reader bool
+	// awaitsDemotion is true from the restart of a voter as a reader until it has lost its vote.
+	awaitsDemotion bool
 	// joinAddrs is the value of -join, and bootstrapExpect is the value of -bootstrap-expect.
 	joinAddrs       []string
 	bootstrapExpect int

@@ -24,6 +24,8 @@ type order struct {
 	sentAt map[*node]time.Time
 	// index is a log index at which an acknowledged order has been applied.
 	index uint64
+	// undone is true once the operator has undone a deletion.
+	undone bool
 }
 
 // sendOrder sends a POST request to one lookupd after another, both to the replicas and to their references.
@@ -136,7 +138,7 @@ func (g *group) mayBeTombstoned(producer entry, at time.Time) bool {
 		return false
 	}
 	// A tombstone ends early when the nsqd has unregistered the topic at every replica, unless a session
-	// that the nsqd has left behind still holds the topic. docs/cluster.md states this limit.
+	// that the nsqd has left behind still holds the topic. cluster/DESIGN.md states this limit.
 	d := g.nsqdNamed(producer.Nsqd)
 	created := d.names[entry{Topic: producer.Topic}]
 	leftSession := d.troubled.After(o.began.Add(-g.setup.inactiveTimeout() - g.setup.grace()))
@@ -161,7 +163,8 @@ func (t *task) usedName(channel bool) (*nsqd, entry) {
 	running, quiet := t.runningNsqds(), chance(t.rand, 50)
 	for _, i := range t.rand.Perm(len(running)) {
 		names := slices.DeleteFunc(sortedEntries(running[i].names), func(e entry) bool {
-			return e.Topic == steadyTopic || (e.Topic == quietTopic) != quiet || (e.Channel != "") != channel
+			return e.Topic == steadyTopic || isMistake(e) || (e.Topic == quietTopic) != quiet ||
+				(e.Channel != "") != channel
 		})
 		if len(names) > 0 {
 			return running[i], pick(t.rand, names...)

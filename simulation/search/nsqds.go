@@ -44,9 +44,10 @@ type nsqd struct {
 	// claimed is true while a step controls the process.
 	claimed bool
 	hung    bool
-	// vanished is set while the machine has no power.
-	vanished bool
-	started  time.Time
+	// vanished is set while the machine has no power, and lostPower from then on.
+	vanished  bool
+	lostPower bool
+	started   time.Time
 	// troubled is the last time at which the nsqd may have left a session behind: it lost a connection, its
 	// machine came back on, or it resumed after hanging.
 	troubled time.Time
@@ -58,6 +59,10 @@ type nsqd struct {
 	drainUnknown bool
 	// names holds the nsqd's topics and channels, and when each was created or loaded.
 	names map[entry]time.Time
+	// lastCreated holds when each name was last created, even if it has been deleted since. unregistered holds
+	// when its last acknowledged UNREGISTER was sent.
+	lastCreated  map[entry]time.Time
+	unregistered map[entry]time.Time
 	// random decides which acknowledgments are followed by a lookup.
 	random *rand.Rand
 	// contacts describes the process's dealings with each replica. The key is the hostname, because a connection
@@ -76,6 +81,8 @@ func (g *group) addNsqd(mode NsqdMode) *nsqd {
 			{Topic: steadyTopic, Channel: "archive"}: {},
 			{Topic: quietTopic, Channel: "c0"}:       {},
 		},
+		lastCreated:  make(map[entry]time.Time),
+		unregistered: make(map[entry]time.Time),
 	}
 	d.random = g.random(d.name())
 	g.nsqds = append(g.nsqds, d)
@@ -201,6 +208,7 @@ func (d *nsqd) create(name entry) {
 		if !d.has(e) {
 			d.group.Logf("%s creates %s", d.name(), e)
 			d.names[e] = time.Now()
+			d.lastCreated[e] = time.Now()
 		}
 	}
 	for _, loop := range d.loops() {
@@ -218,6 +226,9 @@ func (d *nsqd) remove(name entry) {
 	maps.DeleteFunc(d.names, func(e entry, _ time.Time) bool { return e == name || (entry{Topic: e.Topic}) == name })
 	for _, loop := range d.loops() {
 		loop.Delete(name.Topic, name.Channel)
+	}
+	if process, now := d.process, time.Now(); process != nil {
+		d.group.spawn(func() { d.checkUnregistered(process, name, now) })
 	}
 }
 

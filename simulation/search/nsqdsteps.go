@@ -23,7 +23,7 @@ func (t *task) stopNsqd() {
 	if d == nil {
 		return
 	}
-	d.stop()
+	d.stopCleanly()
 	if t.Variant != "for good" {
 		t.sleep(t.Lasts)
 		d.start()
@@ -31,21 +31,26 @@ func (t *task) stopNsqd() {
 	}
 }
 
-// abortNsqd stops an nsqd whose connections have just been reset, so that its sessions remain as orphans.
 func (t *task) abortNsqd() {
 	d := t.claimNsqd()
 	if d == nil {
 		return
 	}
-	t.Logf("reset the connections of %s", d.name())
-	for _, n := range t.nodes {
-		t.Net.ResetConnections(n.Machine, d.machine)
-	}
-	d.troubled = time.Now()
-	d.stop()
+	d.abort()
 	t.sleep(t.Lasts)
 	d.start()
 	d.claimed = false
+}
+
+// abort resets the nsqd's connections and stops it, so that its sessions remain as orphans.
+func (d *nsqd) abort() {
+	g := d.group
+	g.Logf("reset the connections of %s", d.name())
+	for _, n := range g.nodes {
+		g.Net.ResetConnections(n.Machine, d.machine)
+	}
+	d.troubled = time.Now()
+	d.stop()
 }
 
 // outlastInactivity waits for Step.Lasts. Half of the time it first waits out a short
@@ -65,7 +70,7 @@ func (t *task) cutNsqdPower() {
 	}
 	t.Logf("cut the power of %s", d.name())
 	d.machine.PowerOff()
-	d.vanished = true
+	d.vanished, d.lostPower = true, true
 	d.stop()
 	t.outlastInactivity()
 	t.Logf("power %s on", d.name())
@@ -121,7 +126,7 @@ func (t *task) startNsqds() {
 	if t.Variant == "for a while" {
 		t.sleep(t.Lasts)
 		for _, d := range added {
-			d.stop()
+			d.stopCleanly()
 		}
 	}
 }

@@ -1,14 +1,11 @@
 package search
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/raftlookupd/raftlookupd/testkit/history"
 )
 
 // patience is how long the operator waits for the cluster before abandoning a procedure.
@@ -214,46 +211,36 @@ func (t *task) enableTLS() {
 	}
 }
 
-// backUpAndRestore checks that a restore undoes the deletion of one topic and the creation of another.
-func (t *task) backUpAndRestore() {
+// demote restarts a voter as a reader. In one variant, it then restarts the reader as a voter.
+func (t *task) demote() {
 	defer t.operate()()
-	kept, added := fmt.Sprint("kept-", t.Seed), fmt.Sprint("added-", t.Seed)
-	at, id := t.target(), t.id
-	if err := at.command("/topic/create?topic=" + kept); err != nil {
+	n := t.target()
+	if !t.formed() || n.reader || len(t.voters()) < 2 || !n.awaitClaim() {
 		return
 	}
-	backup, err := at.request(http.MethodGet, "/cluster/snapshot", nil)
-	if err != nil {
+	healthy := t.converged() == nil
+	if !n.isMember() || !t.ledger.committed(t.id).servers[n.inspection.ID] {
+		n.release()
 		return
 	}
-	t.sleep(t.Lasts)
-	for _, change := range []string{"/topic/delete?topic=" + kept, "/topic/create?topic=" + added} {
-		if err := t.anyNode().command(change); err != nil {
-			return
+	f, began := t.disturb(), time.Now()
+	defer f.end()
+	restartAs := func(reader bool) bool {
+		n.halt(t.anyHalt())
+		n.reader, n.awaitsDemotion = reader, reader
+		t.configurations.settled = nil
+		n.configure(false)
+		n.release()
+		err := t.await(patience, t.converged)
+		if err == nil {
+			err = n.write()
 		}
-	}
-	t.workload.abandon() // The restore undoes the clients' changes too.
-	defer t.disturb().end()
-	uncertain := t.comparedSince.Equal(never)
-	t.comparedSince = never
-	at = t.anyNode()
-	_, err = at.request(http.MethodPost, "/cluster/restore", bytes.NewReader(backup.Body))
-	t.Logf("restore the backup at %s: %v", at, err)
-	if err != nil {
-		return
-	}
-	if !uncertain {
-		t.comparedSince = time.Now()
-	}
-	for topic, want := range map[string]bool{kept: true, added: false} {
-		o := history.Operation{Action: history.Lookup, Topic: topic, Level: "linearizable"}
-		t.perform(t.ctx, t.anyNode(), &o)
-		if o.Response != nil && t.id == id {
-			t.verify(checkRestores, o.Response.Exists == want, "after a restore, %s exists: %v", topic,
-				o.Response.Exists)
+		if healthy && t.undisturbed(began, f) {
+			t.must(checkDemotions, err)
 		}
+		return err == nil
 	}
-	if !t.doomed {
-		t.startWorkload()
+	if restartAs(true) && t.Variant == "for a while" && n.awaitClaim() {
+		restartAs(false)
 	}
 }

@@ -42,7 +42,7 @@ type reference struct {
 
 func (n *node) referenceAddress(port int) string { return fmt.Sprint(n.Name(), ":", port) }
 
-// dnsWait is how long a starting replica waits for DNS before it serves. docs/cluster.md states this limit.
+// dnsWait is how long a starting replica waits for DNS before it serves. cluster/DESIGN.md states this limit.
 const dnsWait = 2 * time.Second
 
 // startDelay returns for how long a replica that starts now is not compared with its reference.

@@ -102,8 +102,8 @@ func (d *nsqd) sessionMatches(registry *fsm.State, n *node) error {
 	session := slices.MaxFunc(live, func(a, b fsm.SessionRow) int { return cmp.Compare(a.Number, b.Number) })
 	producer := d.key()
 	for _, name := range sortedEntries(d.names) {
-		if !registry.Registered(producer, session.SessionKey, name.Topic, name.Channel) &&
-			!d.group.mayBeDeleted(name, d.names[name]) {
+		deleted := d.group.mayBeDeleted(name, d.names[name]) && !d.group.lastDeletion(name).undone
+		if !deleted && !registry.Registered(producer, session.SessionKey, name.Topic, name.Channel) {
 			return fmt.Errorf("the session of %s at %s lacks %s", d.name(), n, name)
 		}
 	}
