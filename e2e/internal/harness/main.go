@@ -62,8 +62,10 @@ func cleanUpOnSignal(dir string) (stop func()) {
 		if _, interrupted := <-signals; !interrupted {
 			return
 		}
-		err := errors.Join(netlab.RemoveOwn(), os.RemoveAll(dir))
-		fmt.Fprintln(os.Stderr, "interrupted", err)
+		fmt.Fprintln(os.Stderr, "interrupted")
+		if err := errors.Join(netlab.RemoveOwn(), os.RemoveAll(dir)); err != nil {
+			fmt.Fprintln(os.Stderr, "clean up:", err)
+		}
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 	}()
 	return sync.OnceFunc(func() {
