@@ -68,7 +68,9 @@ func (a *allocator) reserveBlock() bool {
 			continue
 		}
 		a.reserved = append(a.reserved, listener)
-		for port := first + 1; port < first+blockSize; port++ {
+		// Skip one port. A joining replica probes the port below each gossip port, and would wait for
+		// the listener, which never responds.
+		for port := first + 2; port < first+blockSize; port++ {
 			a.ports = append(a.ports, port)
 		}
 		return true

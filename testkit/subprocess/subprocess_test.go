@@ -61,3 +61,14 @@ func TestAllocatorsShareNoPort(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPortFollowsAReservedOne(t *testing.T) {
+	var a allocator
+	if _, err := a.take(1); err != nil {
+		t.Fatal(err)
+	}
+	defer a.reserved[0].Close()
+	if below := loopback(a.ports[0] - 1); below == a.reserved[0].Addr().String() {
+		t.Errorf("%s accepts connections and never responds", below)
+	}
+}
