@@ -424,7 +424,7 @@ paths:
         | is refused by the cluster that it is to join | `waiting_for` in /cluster/status gives the reason and the fix |
         | has not caught up since its start | wait. It is looking for its cluster or receiving the log; see `waiting_for` |
         | is waiting to be promoted to voter | wait. It has joined and caught up, but does not vote yet |
-        | was removed from its cluster | it was removed or is about to leave. Run `lookupctl leave`, and then rejoin or stop it. If its cluster is gone, stop it and move its data path away |
+        | was removed from its cluster | it was removed or is about to leave. Run `lookupctl leave`, and then rejoin or stop it. If its cluster is gone, [empty its data path](../emergencies.md#losing-a-replica) |
         | its disk is full | free some space. It recovers automatically |
         | its disk hangs | with `-without-quorum=overlay` only. Check the disk. The replica serves meanwhile, and recovers automatically |
         | its disk has failed (…) | likewise. The message gives the error |
@@ -432,7 +432,7 @@ paths:
         | has had no response from the leader for … | likewise, if the leader can reach this replica but not the reverse. Check the route to the leader's cluster port |
         | has not caught up with the leader for … | likewise, if it hears from the leader but stays behind. Check its log, its disk, and that route |
         | cannot connect to the leader: … | reported after 3 s. Writes to this replica fail. The message gives the cause, such as an expired certificate or a wrong clock |
-        | its registry differs from the leader's | stop it, move its data path aside, and start it again. Keep the old data path and report the bug |
+        | its registry differs from the leader's | [restart it with an empty data path](../emergencies.md#losing-a-replica). Keep the old data and report the bug |
         | is stopping | nothing: Raft has stopped |
       security: []
       parameters: &readyzParameters
