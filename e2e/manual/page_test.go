@@ -89,8 +89,6 @@ func TestEveryProcedureIsRun(t *testing.T) {
 		"docs/kubernetes.md#restarting",
 		"docs/kubernetes.md#scaling",
 		"docs/kubernetes.md#replacing-a-lost-volume",
-		"docs/simulation.md#simulation-testing", // The nightly workflow runs it.
-		"docs/simulation.md#when-a-seed-fails",  // It needs a seed that fails.
 	}
 	var sources string
 	for _, file := range glob(t, "*_test.go") {

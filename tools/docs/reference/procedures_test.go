@@ -76,7 +76,7 @@ func checkStops(t *testing.T, name, script string, args ...string) {
 func TestAFailedStepStopsTheProcedure(t *testing.T) {
 	found := 0
 	for page, text := range readSite(t, func(string, string) {}) {
-		if path.Dir(page) != "docs" || page == "docs/simulation.md" {
+		if path.Dir(page) != "docs" {
 			continue
 		}
 		for _, block := range fenced.FindAllStringSubmatch(text, -1) {
