@@ -47,7 +47,7 @@ func (r *Replica) watchAddress(ctx context.Context) error {
 	defer r.cfg.Conditions.Clear(findings.Address, "")
 	wasLost := false
 	await.Tick(ctx, addressInterval, func(time.Duration) {
-		lost := slices.DeleteFunc(slices.Clone(r.cfg.own), r.isOwn)
+		lost := slices.IndexFunc(r.cfg.own, r.isForeign)
 		others := r.peerAddresses()
 		switch {
 		case r.cfg.OnPeerElsewhere != nil && r.stores.Space.Full() == nil && r.seesPeerElsewhere():
@@ -56,26 +56,27 @@ func (r *Replica) watchAddress(ctx context.Context) error {
 			r.cfg.OnPeerElsewhere()
 			r.membership.RequestRestart()
 		// A standalone replica keeps its connections, since no other replica needs its address.
-		case len(lost) == 0 || len(others) == 0:
+		case lost < 0 || len(others) == 0:
 			r.cfg.Conditions.Clear(findings.Address, "")
 		case !wasLost: // The interface may be in the middle of its reconfiguration.
 		case r.canMove(ctx, others):
-			r.log.Warn("this machine's IP address has changed: restarting to advertise the new one", "old", lost[0])
+			r.log.Warn("this machine's IP address has changed: restarting to advertise the new one",
+				"old", r.cfg.own[lost])
 			r.membership.RequestRestart()
 		default:
-			r.cfg.Conditions.Set(lostAddress(lost[0]))
+			r.cfg.Conditions.Set(lostAddress(r.cfg.own[lost]))
 		}
-		wasLost = len(lost) > 0
+		wasLost = lost >= 0
 	})
 	return nil
 }
 
-func (r *Replica) isOwn(ip netip.Addr) bool { return hostaddr.IsOwn(r.cfg.Host, ip) }
+func (r *Replica) isForeign(ip netip.Addr) bool { return hostaddr.IsForeign(r.cfg.Host, ip) }
 
 // seesPeerElsewhere reports whether gossip lists a live replica on another machine.
 func (r *Replica) seesPeerElsewhere() bool {
 	return slices.ContainsFunc(r.members.All(), func(m gossip.Member) bool {
-		return m.Alive && m.ID != r.data.ID && !r.isOwn(gossipIP(m.Gossip))
+		return m.Alive && m.ID != r.data.ID && r.isForeign(gossipIP(m.Gossip))
 	})
 }
 

@@ -82,9 +82,9 @@ func (f diskFailure) Unwrap() []error { return []error{ErrDiskFailed, f.cause} }
 const probeSize = 4096
 
 // Probe writes, syncs and deletes a small file in dir. It blocks if the disk hangs. Errors wrap
-// ErrData.
+// ErrData. A shortage of file descriptors or memory says nothing about the disk, and is no error.
 func Probe(h host.Host, dir string) error {
-	if err := writeProbe(h, dir); err != nil {
+	if err := writeProbe(h, dir); err != nil && !platform.IsShortage(err) {
 		return checkSetting(dir, DataError(dir, "is not writable: %w: %s", err, CheckDisk))
 	}
 	return nil

@@ -90,3 +90,10 @@ func TestTolerantSpaceWaitsOutEveryError(t *testing.T) {
 		}
 	}
 }
+
+func TestShortageIsNoFaultOfTheDisk(t *testing.T) {
+	short := host.Host{SyncHook: func(string) error { return syscall.EMFILE }}
+	if err := FaultOf(Probe(short, t.TempDir())); err != nil {
+		t.Error(err)
+	}
+}

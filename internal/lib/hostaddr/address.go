@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 const (
@@ -138,7 +139,7 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	var wg sync.WaitGroup
 	for i, seed := range seeds {
 		f.OneHost = f.OneHost && IsLoopback(seed)
-		wg.Go(func() { from[i], to[i] = route(ctx, h, family, seed) })
+		wg.Go(func() { from[i], to[i], _ = route(ctx, h, family, seed) })
 	}
 	wg.Wait()
 	for i := range seeds {
@@ -151,7 +152,7 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	}
 	f.Hostname = <-named
 	for _, ip := range f.Hostname {
-		if Reachable(ip) && !isPrimary(h, ip) {
+		if primary, _ := isPrimary(h, ip); !primary && Reachable(ip) {
 			f.Outer = append(f.Outer, ip)
 		}
 	}
@@ -173,30 +174,50 @@ func gatherFacts(ctx context.Context, h host.Host, seeds []string, family string
 	return f
 }
 
-// IsOwn reports whether ip is an address of this machine. It does not use DNS.
+// IsOwn reports whether ip is known to be an address of this machine. It does not use DNS.
 func IsOwn(h host.Host, ip netip.Addr) bool {
-	return ip.Unmap().IsLoopback() || isPrimary(h, ip) || isSecondary(h, ip)
+	own, _ := owns(h, ip)
+	return own
+}
+
+// IsForeign reports whether ip is known not to be an address of this machine. Both IsOwn and IsForeign
+// are false if the system has no socket to spare for the check.
+func IsForeign(h host.Host, ip netip.Addr) bool {
+	own, err := owns(h, ip)
+	return !own && !platform.IsShortage(err)
+}
+
+func owns(h host.Host, ip netip.Addr) (bool, error) {
+	if ip.Unmap().IsLoopback() {
+		return true, nil
+	}
+	primary, err := isPrimary(h, ip)
+	if primary || platform.IsShortage(err) {
+		return primary, err
+	}
+	return isSecondary(h, ip)
 }
 
 // isPrimary reports whether a connection to ip would also come from ip.
-func isPrimary(h host.Host, ip netip.Addr) bool {
-	return SourceFor(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String()) == ip
+func isPrimary(h host.Host, ip netip.Addr) (bool, error) {
+	from, _, err := route(context.Background(), h, "udp", netip.AddrPortFrom(ip, 9).String())
+	return from == ip, err
 }
 
 // isSecondary reports whether this machine can send a packet from an IPv4 address to itself. Linux never
 // picks the second address in a subnet as a source. Listing the interfaces would find it, but the systemd
 // unit forbids that, and binding proves nothing if ip_nonlocal_bind is set.
-func isSecondary(h host.Host, ip netip.Addr) bool {
+func isSecondary(h host.Host, ip netip.Addr) (bool, error) {
 	if !ip.Is4() || !Reachable(ip) {
-		return false
+		return false, nil
 	}
 	c, err := h.ListenPacket("udp4", netip.AddrPortFrom(ip, 0).String())
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer func() { _ = c.Close() }()
 	_, err = c.WriteTo([]byte{0}, c.LocalAddr())
-	return err == nil
+	return err == nil, err
 }
 
 // IsElsewhere reports whether any of the addresses, with or without a port, may belong to another
@@ -217,19 +238,19 @@ func IsElsewhere(h host.Host, addresses []string) bool {
 // if there is no route. SourceFor sends no packets other than DNS queries, and waits for DNS until
 // ctx is canceled.
 func SourceFor(ctx context.Context, h host.Host, family, address string) netip.Addr {
-	from, _ := route(ctx, h, family, address)
+	from, _, _ := route(ctx, h, family, address)
 	return from
 }
 
 // route returns the local and remote addresses that a connection to address would have.
-func route(ctx context.Context, h host.Host, family, address string) (from, to netip.Addr) {
+func route(ctx context.Context, h host.Host, family, address string) (from, to netip.Addr, err error) {
 	c, err := h.DialContext(ctx, family, address)
 	if err != nil {
-		return from, to
+		return from, to, err
 	}
 	defer func() { _ = c.Close() }()
 	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(),
-		c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+		c.RemoteAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), nil
 }
 
 // ofFamily returns the addresses that belong to the family. It does not modify its argument.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"syscall"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -134,6 +135,30 @@ func TestPreferIPv4(t *testing.T) {
 	} {
 		if got := preferIPv4(c.ipv4, c.ipv6).Choose().String(); got != c.want {
 			t.Errorf("%s: chose %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// exhausted is a network of a process that has no file descriptor left.
+type exhausted struct{ host.Network }
+
+func (exhausted) DialContext(context.Context, string, string) (net.Conn, error) {
+	return nil, &net.OpError{Op: "dial", Err: syscall.EMFILE}
+}
+
+func (exhausted) ListenPacket(string, string) (net.PacketConn, error) {
+	return nil, &net.OpError{Op: "listen", Err: syscall.EMFILE}
+}
+
+func TestShortageMakesNoAddressForeign(t *testing.T) {
+	h, all := simnet.New(1).Add("r1", "10.0.0.1").Host(), ips("10.0.0.1", "10.0.0.3")
+	if IsForeign(h, all[0]) || !IsForeign(h, all[1]) {
+		t.Error("wrong result with descriptors to spare")
+	}
+	h.Network = exhausted{h.Network}
+	for _, ip := range all {
+		if IsOwn(h, ip) || IsForeign(h, ip) {
+			t.Errorf("the check of %s has a result", ip)
 		}
 	}
 }

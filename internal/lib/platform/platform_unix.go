@@ -72,5 +72,8 @@ func IsRefused(err error) bool { return errors.Is(err, unix.ECONNREFUSED) }
 // IsReset reports whether err means that the peer reset the connection.
 func IsReset(err error) bool { return errors.Is(err, unix.ECONNRESET) || errors.Is(err, unix.EPIPE) }
 
-// IsShortage reports whether the system has no memory for a new connection.
-func IsShortage(err error) bool { return errors.Is(err, unix.ENOBUFS) || errors.Is(err, unix.ENOMEM) }
+// IsShortage reports whether the system has no memory or descriptor for a new socket or file.
+func IsShortage(err error) bool {
+	return errors.Is(err, unix.ENOBUFS) || errors.Is(err, unix.ENOMEM) ||
+		errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE)
+}

@@ -85,7 +85,7 @@ func IsReset(err error) bool {
 	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.WSAECONNABORTED)
 }
 
-// IsShortage reports whether the system has no memory for a new connection.
+// IsShortage reports whether the system has no memory or descriptor for a new socket.
 func IsShortage(err error) bool {
 	return errors.Is(err, windows.WSAENOBUFS) || errors.Is(err, windows.WSAEMFILE)
 }
