@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/httpapi/console/sampler"
 	"github.com/raftlookupd/raftlookupd/httpapi/networks"
+	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
@@ -107,6 +108,7 @@ func (s *Server) Serve(l net.Listener) error {
 	s.log.Info("HTTP: listening on " + l.Addr().String())
 	defer s.log.Info("HTTP: closing " + l.Addr().String())
 	s.sampler.Start()
+	l = gate.Retry(l, "HTTP", s.log)
 	if err := s.http.Serve(clientListener{Listener: l, server: s}); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP: %w", err)
 	}

@@ -2,10 +2,13 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -279,4 +282,33 @@ func TestInvalidChangesAreNotProposed(t *testing.T) {
 			t.Errorf("%s: proposed %v, want %v", test.path, got, test.want)
 		}
 	}
+}
+
+// exhaustedListener fails a number of times for lack of file descriptors, and then for good.
+type exhaustedListener struct {
+	net.Listener
+	failures int
+}
+
+func (l *exhaustedListener) Accept() (net.Conn, error) {
+	if l.failures--; l.failures < 0 {
+		return nil, io.EOF
+	}
+	return nil, &net.OpError{Op: "accept", Err: syscall.EMFILE}
+}
+
+func (*exhaustedListener) Addr() net.Addr { return new(net.TCPAddr) }
+func (*exhaustedListener) Close() error   { return nil }
+
+func TestAcceptErrorsAreLoggedOnce(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		logger, log := newLog(slog.LevelWarn)
+		s := start(t, Config{Replica: newFakeReplica(t), Logger: logger})
+		if err := s.Serve(&exhaustedListener{failures: 10}); !errors.Is(err, io.EOF) {
+			t.Error(err)
+		}
+		if n := strings.Count(log.String(), syscall.EMFILE.Error()); n != 1 {
+			t.Errorf("%d log lines, want 1:\n%s", n, log.String())
+		}
+	})
 }

@@ -3,13 +3,17 @@ package tcpproto
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/testkit/output"
 )
 
 // The tests in this file run on synctest's clock with the default deadlines.
@@ -286,5 +290,21 @@ func TestAcceptDuringClose(t *testing.T) {
 			},
 		}, l)
 		endsAfter(t, l.dial(t), time.Now(), 0)
+	})
+}
+
+// During a shortage of descriptors, accepts fail and succeed in turns.
+func TestAcceptErrorsAreLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out output.Text
+		l := newPipeListener()
+		serve(t, Config{Open: (&fakeReplica{}).open, Logger: slog.New(slog.NewTextHandler(&out, nil))}, l)
+		for range 10 {
+			l.errs <- syscall.EMFILE
+			l.dial(t)
+		}
+		if n := strings.Count(out.String(), "accept failed"); n != 1 {
+			t.Errorf("%d log lines, want 1:\n%s", n, out.String())
+		}
 	})
 }

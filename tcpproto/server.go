@@ -3,7 +3,6 @@ package tcpproto
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -12,10 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/lib/await"
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 	"github.com/raftlookupd/raftlookupd/internal/listen/connset"
+	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
@@ -32,9 +30,6 @@ const (
 	lingerTimeout = 500 * time.Millisecond
 	// closeTimeout is how long Server.Close waits for busy sessions.
 	closeTimeout = 5 * time.Second
-
-	firstAcceptDelay = 5 * time.Millisecond
-	maxAcceptDelay   = time.Second
 )
 
 // Session is an identified nsqd in the registry, created by Config.Open. Its methods are called
@@ -160,38 +155,24 @@ func New(cfg Config) *Server {
 // exponential backoff. Any other error is returned, and open connections are still served until
 // Close.
 func (s *Server) Serve(l net.Listener) error {
+	l = gate.Retry(l, "TCP", s.log)
 	defer func() { _ = l.Close() }()
 	if !s.listeners.Add(l) {
 		return nil
 	}
 	defer s.listeners.Remove(l)
 	s.log.Info("TCP: listening on " + l.Addr().String())
-	var delay time.Duration
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
-			delay = 0
 			s.accept(nc)
 		case s.running.Err() != nil:
 			return nil
-		case isTemporary(err):
-			delay = min(max(2*delay, firstAcceptDelay), maxAcceptDelay)
-			s.log.Warn("accept failed, retrying", "error", err, "delay", delay)
-			await.Sleep(s.running, delay)
 		default:
 			return fmt.Errorf("accept connection: %w", err)
 		}
 	}
-}
-
-// isTemporary reports whether an Accept error is worth retrying.
-func isTemporary(err error) bool {
-	var t interface{ Temporary() bool }
-	if errors.As(err, &t) && t.Temporary() {
-		return true
-	}
-	return platform.IsShortage(err)
 }
 
 func (s *Server) accept(nc net.Conn) {

@@ -1,6 +1,6 @@
 // Package gate applies admission control to a port: allowed networks, a total connection limit and
-// a limit per address. It also limits the number of concurrent long polls and watch streams. It
-// starts no goroutines.
+// a limit per address. It also limits the number of concurrent long polls and watch streams, and
+// retries failed accepts. It starts no goroutines.
 package gate
 
 import (
