@@ -72,6 +72,9 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 	if err != nil {
 		return err
 	}
+	if found.Snapshot.Unconfirmed {
+		p.warn("the snapshot may be stale: " + p.staleness(found.Snapshot))
+	}
 	route, waiting := restorePath, "sent, waiting for the commit"
 	if dryRun {
 		route, waiting = previewPath, "sent, waiting for the comparison"

@@ -56,3 +56,17 @@ func TestStaleSnapshotsSpareTheLastConfirmedOne(t *testing.T) {
 		t.Errorf("the directory has %s", got)
 	}
 }
+
+func TestRestoreWarnsOfAnUnconfirmedSnapshot(t *testing.T) {
+	a := serve(t, routes{"POST " + previewPath: ok(`{"message":"PREVIEWED"}`)})
+	for _, unconfirmed := range []bool{true, false} {
+		file := filepath.Join(t.TempDir(), "registry.snap")
+		if err := os.WriteFile(file, []byte(snapshotWith(t, snapfile.Header{Unconfirmed: unconfirmed})), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r := lookupctl(t, a, "snapshot", "restore", "--dry-run", file)
+		if r.code != 0 || strings.Contains(r.stderr.String(), "may be stale") != unconfirmed {
+			t.Errorf("unconfirmed %v: exit code %d, %s", unconfirmed, r.code, r.stderr.String())
+		}
+	}
+}
