@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,7 +34,7 @@ func TestStaleSnapshotIsNoBackup(t *testing.T) {
 func TestSurvivorIsTheReplicaToKeep(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3)
+		c := w.StartCluster(3, "-without-quorum=overlay")
 		c[0].Kill()
 		c[1].Kill()
 		for _, r := range c[:2] {
@@ -42,8 +43,12 @@ func TestSurvivorIsTheReplicaToKeep(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		out := mustLookupctl(w, c[0], "members")
-		if strings.Contains(out, string(api.HealthOtherCluster)) || !strings.Contains(out, "keep the data on r3") {
+		if strings.Contains(out, string(api.HealthOtherCluster)) || strings.Contains(out, "cannot serve lookups") ||
+			strings.Contains(out, string(api.HealthNotInGossip)) || !strings.Contains(out, "keep the data on r3") {
 			w.Errorf("members printed:\n%s", out)
+		}
+		if out, err := c[0].Lookupctl("can-restart", "r3"); !strings.Contains(fmt.Sprint(out, err), "cannot tell") {
+			w.Errorf("can-restart printed %q, %v", out, err)
 		}
 	})
 }

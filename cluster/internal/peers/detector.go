@@ -148,7 +148,8 @@ func (d *FailureDetector) LivenessOf(id string) Liveness {
 // gossipState returns what gossip reports about a replica.
 func (d *FailureDetector) gossipState(id string) gossipState {
 	m, known := d.Members.Get(id)
-	return gossipState{responds: known && m.Alive && m.IsOf(d.Local.ClusterID()), gone: m.Gone}
+	own := d.Local.ClusterID() // To a replica with an empty data path, no cluster is foreign.
+	return gossipState{responds: known && m.Alive && (own == "" || m.IsOf(own)), gone: m.Gone}
 }
 
 // SeenByGossip reports whether gossip lists a replica as alive. A replica that belongs to another

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -125,6 +126,12 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 	if address := p.findNsqlookupd(ctx, s, check.name); address != "" {
 		reasons, err := p.checkReplacement(ctx, s, address, check.single)
 		return doctor.Restart{Name: check.name, Can: len(reasons) == 0, Reasons: append([]string{}, reasons...)}, err
+	}
+	if s.ClusterID == "" && slices.ContainsFunc(s.Members, func(m api.Member) bool {
+		return m.Name == check.name && m.Role == api.RoleNone
+	}) {
+		return doctor.Restart{}, fmt.Errorf("%s is not in a cluster, so it cannot tell whether %s is safe to stop; "+
+			"use --addr to ask a replica that has its data", s.Name, check.name)
 	}
 	nsqds, err := p.visibleNsqds(ctx, s)
 	if err != nil {
