@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 const (
@@ -60,7 +61,9 @@ func (t *Transport) receiveSnapshot(request *raft.InstallSnapshotRequest, id str
 	}
 	file, err := t.incoming.spool(from, request)
 	if err != nil {
-		t.logRejected(id, err)
+		if left, ok := t.rejections.Pass(time.Now(), "snapshot"); ok {
+			t.RaftLog.Warn("cannot receive a snapshot", "from", id, "bytes", request.Size, "error", err, "left_out", left)
+		}
 		return raft.RPCResponse{Error: fmt.Errorf("receive snapshot: %w", err)}
 	}
 	defer discard(file)
@@ -72,6 +75,23 @@ func (t *Transport) receiveSnapshot(request *raft.InstallSnapshotRequest, id str
 		return raft.RPCResponse{Error: err}
 	}
 	return t.installUnlessKnown(request, file)
+}
+
+// reportSpace raises a condition while the leader's snapshots do not fit on the disk. The disk may
+// still have room for log entries, so it does not count as full in storage.Space.
+func (t *Transport) reportSpace(size int64, err error) {
+	if err == nil {
+		t.Conditions.Clear(findings.DiskFull, "")
+	} else if storage.IsDiskFull(err) && t.Disk.Fault() == nil {
+		t.Conditions.SetFor(findings.Condition{
+			Kind: findings.DiskFull,
+			What: "the disk on " + findings.Replica + " has no room for the leader's snapshot",
+			Why:  findings.Replica + " cannot catch up, so its lookups may be stale and it cannot lead",
+			Do: fmt.Sprintf("make sure that %d MiB are free in the data path of %s; it then recovers on its own",
+				2*size>>20+1, findings.Replica), // The spool file is copied into Raft's store.
+			RootCause: true,
+		}, time.Minute)
+	}
 }
 
 // installUnlessKnown passes a snapshot to Raft, unless this replica already has the snapshot's last

@@ -10,11 +10,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/testkit/output"
 	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 )
 
@@ -182,5 +186,29 @@ func TestSnapshotDoesNotBlockOtherRequests(t *testing.T) {
 			t.Error(err)
 		}
 		awaitIncoming(t, to, 0)
+	})
+}
+
+func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to, _, send := snapshotReceiver(t)
+		var log output.Text
+		to.Conditions, to.RaftLog = new(findings.Conditions), hclog.New(&hclog.LoggerOptions{Output: &log})
+		to.incoming.check = func(io.Reader, uint64) error { return platform.FullErrors()[0] }
+		if send(4, strings.NewReader("data")) == nil {
+			t.Fatal("the snapshot was accepted")
+		}
+		if got := to.Conditions.Active(); len(got) != 1 || got[0].Kind != findings.DiskFull {
+			t.Errorf("conditions: %+v", got)
+		}
+		if got := log.String(); !strings.Contains(got, "cannot receive a snapshot") || strings.Contains(got, "invalid") {
+			t.Errorf("log: %s", got)
+		}
+
+		to.acceptAnySnapshot()
+		go install(t, to, "data")
+		if err := send(4, strings.NewReader("data")); err != nil || len(to.Conditions.Active()) > 0 {
+			t.Errorf("with room: %v, conditions %+v", err, to.Conditions.Active())
+		}
 	})
 }

@@ -60,7 +60,9 @@ func (t *Transport) respond(c *intake.Conn, request any) raft.RPCResponse {
 	}
 	switch r := request.(type) {
 	case *raft.InstallSnapshotRequest:
-		return t.receiveSnapshot(r, c.ID, c.Snapshot(r.Size, t.incoming.stall))
+		response := t.receiveSnapshot(r, c.ID, c.Snapshot(r.Size, t.incoming.stall))
+		t.reportSpace(r.Size, response.Error)
+		return response
 	case *raft.AppendEntriesRequest:
 		return t.receiveEntries(r)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
@@ -69,6 +70,9 @@ type Config struct {
 	Snapshots raft.SnapshotStore
 	// Dir is where inbound snapshots are spooled. The default is the temporary directory.
 	Dir string
+
+	// Conditions is told when a snapshot does not fit in Dir.
+	Conditions *findings.Conditions
 
 	Log *slog.Logger
 	// RaftLog receives the library's log messages, and the messages about rejected requests.
