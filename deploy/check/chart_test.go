@@ -232,7 +232,7 @@ func TestAddingReplicasRestartsNone(t *testing.T) {
 	}
 }
 
-// TestNotes checks that the notes give nsqds the addresses that the pods are configured for.
+// TestNotes checks that the notes give clients the addresses that the pods are configured for.
 func TestNotes(t *testing.T) {
 	for name, values := range valuesFiles(t) {
 		files, err := render(values)
@@ -240,20 +240,26 @@ func TestNotes(t *testing.T) {
 		if err := errors.Join(err, manifestsErr); err != nil {
 			t.Fatal(err)
 		}
-		var want, got []string
+		var hosts []string
 		for i := range *m.set.Spec.Replicas {
-			want = append(want, fmt.Sprintf("%s-%d.%s.nsq.svc:4160", m.set.Name, i, m.set.Spec.ServiceName))
+			hosts = append(hosts, fmt.Sprintf("%s-%d.%s.nsq.svc", m.set.Name, i, m.set.Spec.ServiceName))
 		}
 		if name == "service-name-values" {
-			want = []string{m.set.Name + ".nsq:4160"}
+			hosts = []string{m.set.Name + ".nsq"}
 		}
-		for word := range strings.FieldsSeq(files["NOTES.txt"]) {
-			if address, ok := strings.CutPrefix(word, "-lookupd-tcp-address="); ok {
-				got = append(got, address)
+		for flag, port := range map[string]string{"-lookupd-tcp-address=": ":4160", "-lookupd-http-address=": ":4161"} {
+			var want, got []string
+			for _, host := range hosts {
+				want = append(want, host+port)
 			}
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: the notes give nsqds the addresses %q, want %q", name, got, want)
+			for word := range strings.FieldsSeq(files["NOTES.txt"]) {
+				if address, ok := strings.CutPrefix(word, flag); ok {
+					got = append(got, address)
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: the notes have %s%q, want %q", name, flag, got, want)
+			}
 		}
 		if pod := cmp.Or(m.set.Name, "?") + "-0 -- /lookupctl members\n"; !strings.Contains(files["NOTES.txt"], pod) {
 			t.Errorf("%s: the notes lack %q", name, pod)

@@ -22,7 +22,7 @@ nsqlookupd:
   # that the running replicas are not restarted.
   bootstrapExpect: 0
 
-  # What nsqds pass to -lookupd-tcp-address. Consumers and nsqadmin use the Service either way.
+  # What nsqds pass to -lookupd-tcp-address. Give consumers and nsqadmin the same hosts.
   #   replicas  Recommended. Every nsqd lists all pods, which run with -without-quorum=overlay.
   #   service   Every nsqd knows only the name of the Service. The pods advertise that name, so that an
   #             nsqd still finds the channels of a new topic while its own replica restarts.

@@ -1,6 +1,7 @@
 # Generated from deploy/helm by `make manifests`. Do not edit.
-# Consumers and nsqadmin use raftlookupd:4161, which routes only to ready replicas.
-# nsqds list every replica instead: -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
+# This service routes only to ready replicas. It has no endpoints while none is ready.
+# nsqds, consumers and nsqadmin list every replica instead:
+# -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,7 +21,7 @@ spec:
     targetPort: http
 ---
 # This service gives each replica its own DNS name. It includes replicas that are not ready, because
-# replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
+# replicas find each other by these names before they are ready. Clients that list all replicas use them too.
 apiVersion: v1
 kind: Service
 metadata:

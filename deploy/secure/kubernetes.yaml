@@ -64,7 +64,7 @@ metadata:
   name: raftlookupd
 spec:
   secretName: raftlookupd-tls
-  # Clients use the first three names, and nsqds use the name of an individual replica.
+  # Clients use a name of the Service, or that of an individual replica.
   dnsNames:
   - raftlookupd
   - raftlookupd.nsq
@@ -137,8 +137,9 @@ spec:
     matchLabels:
       app.kubernetes.io/name: raftlookupd
 ---
-# Consumers and nsqadmin use raftlookupd:4161, which routes only to ready replicas.
-# nsqds list every replica instead: -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
+# This service routes only to ready replicas. It has no endpoints while none is ready.
+# nsqds, consumers and nsqadmin list every replica instead:
+# -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
 apiVersion: v1
 kind: Service
 metadata:
@@ -158,7 +159,7 @@ spec:
     targetPort: http
 ---
 # This service gives each replica its own DNS name. It includes replicas that are not ready, because
-# replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
+# replicas find each other by these names before they are ready. Clients that list all replicas use them too.
 apiVersion: v1
 kind: Service
 metadata:

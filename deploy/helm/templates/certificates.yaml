@@ -43,7 +43,7 @@ metadata:
   name: {{ $name }}
 spec:
   secretName: {{ include "raftlookupd.certificates" . }}
-  # Clients use the first three names, and nsqds use the name of an individual replica.
+  # Clients use a name of the Service, or that of an individual replica.
   dnsNames:
   - {{ $service }}
   - {{ $service }}.{{ .Release.Namespace }}

@@ -1,9 +1,10 @@
 {{- $name := include "raftlookupd.fullname" . -}}
-# Consumers and nsqadmin use {{ $name }}:4161, which routes only to ready replicas.
+# This service routes only to ready replicas. It has no endpoints while none is ready.
 {{- if include "raftlookupd.oneName" . }}
 # nsqds use -lookupd-tcp-address={{ $name }}:4160.
 {{- else }}
-# nsqds list every replica instead: -lookupd-tcp-address={{ $name }}-0.{{ include "raftlookupd.peers" . }}:4160, and so on.
+# nsqds, consumers and nsqadmin list every replica instead:
+# -lookupd-tcp-address={{ $name }}-0.{{ include "raftlookupd.peers" . }}:4160, and so on.
 {{- end }}
 apiVersion: v1
 kind: Service
@@ -28,7 +29,7 @@ spec:
     targetPort: http
 ---
 # This service gives each replica its own DNS name. It includes replicas that are not ready, because
-# replicas find each other by these names before they are ready. nsqds that list all replicas use them too.
+# replicas find each other by these names before they are ready. Clients that list all replicas use them too.
 apiVersion: v1
 kind: Service
 metadata:
