@@ -2351,7 +2351,7 @@ components:
           description: a headline for people to read
           type: string
         text:
-          description: how many voters are healthy, how many more may fail, and who leads
+          description: how many voters are available, how many more may fail, and who leads
           type: string
 
     Finding:
