@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
 func newAnchored(t *testing.T, newest Entry, entries ...*raft.Log) *AnchoredLog {
@@ -88,21 +86,17 @@ func TestNoWriteLeavesAHole(t *testing.T) {
 	}
 }
 
-// WatchedLog deletes the entries left by a failed write. If a snapshot covers them, the next write
-// must not leave a hole.
+// The entries left by a failed write are deleted. If a snapshot covers them, the next write must not
+// leave a hole.
 func TestNoHoleAfterAFailedWriteUnderASnapshot(t *testing.T) {
-	fails := &failsAfterWriting{newAnchored(t, Entry{12, 1}, entriesOf(1, 1, 10)...), true}
-	l := &WatchedLog{LogStore: fails, DiskWatch: &DiskWatch{Limit: eventually.Soon, Failed: func(error) {}}}
-	if err := l.StoreLogs(entriesOf(1, 11, 15)); err == nil {
-		t.Fatal("the write did not fail")
-	}
-	fails.now = false
-	if err := l.StoreLogs(entriesOf(1, 13, 14)); err != nil {
-		t.Fatal(err)
-	}
-	if first, _ := l.FirstIndex(); first != 13 {
-		t.Errorf("the log begins at %d", first)
-	}
+	withLog(t, func(s *Stores) {
+		l := &AnchoredLog{s.Bolt, func() Entry { return Entry{202, 1} }}
+		failLastSync(t, s, entriesOf(1, 201, 205))
+		if err := l.StoreLogs(entriesOf(1, 203, 204)); err != nil {
+			t.Fatal(err)
+		}
+		wantEnds(t, s.Bolt.store, 203, 204)
+	})
 }
 
 // entriesOf returns entries of one term from the index first to last.

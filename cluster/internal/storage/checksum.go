@@ -102,7 +102,12 @@ func (l checksummedLog) StoreLogs(entries []*raft.Log) error {
 
 // checksummedNumbers stores a checksum after each number, which protects the term. raft-boltdb
 // reads only the first 8 bytes of such a value.
-type checksummedNumbers struct{ raft.StableStore }
+type checksummedNumbers struct{ keyValues }
+
+type keyValues interface {
+	Get(key []byte) ([]byte, error)
+	Set(key, value []byte) error
+}
 
 func encodeNumber(n uint64) []byte {
 	raw := binary.BigEndian.AppendUint64(nil, n)

@@ -19,15 +19,17 @@ var logEndKey = []byte("LogEnd")
 
 // recordLogEnd writes logEndKey. Nothing else may write to LogFile meanwhile.
 func (s *Stores) recordLogEnd() error {
-	last, err := s.Bolt.LastIndex()
-	if err != nil || last == 0 {
-		return err
+	last := s.Bolt.ends.Load().last
+	if last == 0 || s.Space.overdue() {
+		return nil
 	}
-	meta, err := readMetaOf(s.logPath)
-	if err != nil {
-		return err
-	}
-	return s.Bolt.Set(logEndKey, append(encodeNumber(meta.transaction+1), encodeNumber(last)...))
+	return s.Bolt.commit(func() error {
+		meta, err := readMetaOf(s.logPath)
+		if err != nil {
+			return err
+		}
+		return s.Bolt.store.Set(logEndKey, append(encodeNumber(meta.transaction+1), encodeNumber(last)...))
+	})
 }
 
 // recordedLogEnd returns the index under logEndKey, or 0 if that value is missing, damaged or

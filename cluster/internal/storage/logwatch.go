@@ -68,6 +68,9 @@ type DiskWatch struct {
 // watch calls the write function, monitors its duration and returns its error. operation is a verb
 // phrase for error messages, such as "write entries".
 func (w *DiskWatch) watch(operation string, write func() error) error {
+	// Wait for an overdue operation, during which the store would reject the write.
+	for w.Space.overdue() && w.Space.pause() {
+	}
 	defer w.time(operation)()
 	err := write()
 	if w.Space.Note(err) {
@@ -181,10 +184,6 @@ func (w *DiskWatch) failure() error {
 type WatchedLog struct {
 	raft.LogStore
 	*DiskWatch
-	// failedAt is the first index of a failed write, or 0. That write's entries may have reached
-	// the disk without Raft knowing. They must be deleted, because Raft's next write might
-	// overwrite only some of them.
-	failedAt uint64
 }
 
 // StoreLog implements raft.LogStore.
@@ -196,15 +195,7 @@ func (w *WatchedLog) StoreLogs(logs []*raft.Log) error {
 		return nil
 	}
 	defer w.begin()()
-	err := w.watch("write entries", func() error {
-		if err := w.removeLanded(); err != nil {
-			return err
-		}
-		return w.LogStore.StoreLogs(logs)
-	})
-	if err != nil && w.failedAt == 0 {
-		w.failedAt = logs[0].Index
-	}
+	err := w.watch("write entries", func() error { return w.LogStore.StoreLogs(logs) })
 	if err != nil && logs[0].Index == 1 && !w.waitsOut(err) {
 		// Bootstrapping has already stored its term, and a retry would mistake that term for an
 		// existing cluster. Shut down, unless ConfigurationWatch repeats the write.
@@ -242,21 +233,6 @@ func (w *DiskWatch) WriteTime() time.Duration {
 		lone = max(lone, time.Since(*began))
 	}
 	return max(min(newest, before), lone/loneWrites)
-}
-
-// removeLanded deletes any entries that a failed write left on disk.
-func (w *WatchedLog) removeLanded() error {
-	if w.failedAt == 0 {
-		return nil
-	}
-	last, err := w.LastIndex()
-	if err == nil && last >= w.failedAt {
-		err = w.LogStore.DeleteRange(w.failedAt, last)
-	}
-	if err == nil {
-		w.failedAt = 0
-	}
-	return err
 }
 
 // DeleteRange implements raft.LogStore. Only a truncation blocks Raft's main loop; compaction runs

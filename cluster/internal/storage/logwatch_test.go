@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
-	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
 // watched returns a monitored log, and the fatal errors that it has reported.
@@ -147,43 +146,6 @@ func TestNoBootstrapOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A failed write may have reached the disk, for example if only its final sync failed. If fewer
-// entries replace it, none of the old ones may remain after them.
-func TestNothingIsLeftOfAFailedWrite(t *testing.T) {
-	store := raft.NewInmemStore()
-	fails := &failsAfterWriting{LogStore: store}
-	w := &WatchedLog{LogStore: fails, DiskWatch: &DiskWatch{Failed: func(error) {}, Limit: eventually.Soon}}
-	write := func(term uint64, indexes ...uint64) error {
-		var logs []*raft.Log
-		for _, i := range indexes {
-			logs = append(logs, &raft.Log{Index: i, Term: term})
-		}
-		return w.StoreLogs(logs)
-	}
-	if err := write(1, 1, 2); err != nil {
-		t.Fatal(err)
-	}
-	fails.now = true
-	for range 2 {
-		if err := write(1, 3, 4, 5); err == nil {
-			t.Fatal("the write succeeded, want an error")
-		}
-	}
-	fails.now = false
-	if err := write(2, 3); err != nil {
-		t.Fatal(err)
-	}
-	if last, _ := store.LastIndex(); last != 3 {
-		t.Errorf("the log ends at %d", last)
-	}
-	if err := write(2, 4, 5); err != nil {
-		t.Fatal(err)
-	}
-	if last, _ := store.LastIndex(); last != 5 {
-		t.Errorf("the log ends at %d", last)
-	}
-}
-
 // brokenLog is a log with slow writes, which fail while fails is positive.
 type brokenLog struct {
 	*raft.InmemStore
@@ -218,19 +180,6 @@ func (b *brokenStable) Set(key, value []byte) error {
 		return errors.New("no space left on device")
 	}
 	return b.InmemStore.Set(key, value)
-}
-
-type failsAfterWriting struct {
-	raft.LogStore
-	now bool
-}
-
-func (f *failsAfterWriting) StoreLogs(logs []*raft.Log) error {
-	err := f.LogStore.StoreLogs(logs)
-	if f.now {
-		return errors.New("sync failed")
-	}
-	return err
 }
 
 // A single slow write is discounted, because its cause may be transient.

@@ -51,6 +51,7 @@ func (d *DataPath) shrink(entryBytes int) error {
 
 // copyLog copies the content of a bbolt file to a new, compact file.
 func copyLog(from, to string) (err error) {
+	defer catchFaults(&err)()
 	old, err := bbolt.Open(from, 0o600, readOnly())
 	if err != nil {
 		return err

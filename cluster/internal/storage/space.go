@@ -1,10 +1,13 @@
 package storage
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -19,6 +22,9 @@ import (
 // ready, accepts no changes and does not campaign. A smaller write would prove nothing, because the
 // small entry that follows an election often fits even when larger entries do not.
 const SpaceNeeded = 1 << 20
+
+// retryInterval is how often Raft's reads and writes check whether the disk has come back.
+const retryInterval = 100 * time.Millisecond
 
 // Space knows whether the disk is usable; see Fault. A write that fails reports its error with Note.
 // The owner then probes the disk, and calls Clear once a write succeeds. A nil *Space has no faults.
@@ -52,11 +58,15 @@ func NewSpace() *Space {
 // Fault returns why the disk is unusable, or nil. The error wraps ErrDiskFull, or on a tolerant Space
 // also ErrDiskFailed or ErrDiskHangs. Fault does not block.
 func (s *Space) Fault() error {
-	if s != nil && s.hungWrites.Load() > 0 {
+	if s.overdue() {
 		return ErrDiskHangs
 	}
 	return s.rejection()
 }
+
+// overdue reports whether an operation in progress has exceeded stallLimit. Unlike a fault that Note has
+// recorded, that ends without a probe.
+func (s *Space) overdue() bool { return s != nil && s.hungWrites.Load() > 0 }
 
 // Full returns ErrDiskFull if that is the disk's fault, and nil otherwise.
 func (s *Space) Full() error {
@@ -162,6 +172,18 @@ func (s *Space) await() bool {
 	if cleared != nil {
 		s.blockUntil(cleared)
 	}
+	return s.isOpen()
+}
+
+// pause blocks for retryInterval, and returns false if the replica is shutting down.
+func (s *Space) pause() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), retryInterval)
+	defer cancel()
+	s.blockUntil(ctx.Done())
+	return s.isOpen()
+}
+
+func (s *Space) isOpen() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.closed
@@ -179,10 +201,24 @@ func (s *Space) rejection() error {
 	return nil
 }
 
-// SpaceGuard rejects log writes while the disk is full or has failed.
+// SpaceGuard rejects log writes while the disk is full or has failed, and makes reads wait for it.
 type SpaceGuard struct {
 	raft.LogStore
 	Space *Space
+}
+
+// GetLog implements raft.LogStore. hashicorp/raft panics if it cannot read a committed entry, so GetLog
+// repeats the read until it succeeds. At shutdown it ends the calling goroutine, which must be Raft's.
+func (l *SpaceGuard) GetLog(index uint64, entry *raft.Log) error {
+	for {
+		err := l.LogStore.GetLog(index, entry)
+		if errors.Is(err, raft.ErrLogNotFound) || (!errors.Is(err, ErrDiskHangs) && !l.Space.Note(err)) {
+			return err
+		}
+		if !l.Space.pause() {
+			runtime.Goexit()
+		}
+	}
 }
 
 // StoreLog implements raft.LogStore.
@@ -213,5 +249,5 @@ var spaceKey = []byte("room")
 // TrySpace probes the disk by writing SpaceNeeded bytes to LogFile and deleting them again. It
 // blocks if the disk hangs.
 func (s *Stores) TrySpace() error {
-	return errors.Join(s.synced.Set(spaceKey, make([]byte, SpaceNeeded)), s.synced.Set(spaceKey, nil))
+	return errors.Join(s.Bolt.Set(spaceKey, make([]byte, SpaceNeeded)), s.Bolt.Set(spaceKey, nil))
 }

@@ -5,8 +5,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 )
 
 // RetainSnapshots is the number of snapshots kept on disk. Raft uses only the newest; the older
@@ -16,7 +14,7 @@ const RetainSnapshots = 2
 // Stores holds the log, the term, the votes and the snapshots of an open data path.
 type Stores struct {
 	// Bolt is the database in LogFile.
-	Bolt *raftboltdb.BoltStore
+	Bolt *syncedBolt
 	// Counted tracks the size of the entries in Bolt.
 	Counted *CountedLog
 	// Log is an AnchoredLog on top of Counted.
@@ -32,7 +30,6 @@ type Stores struct {
 	// when starting Raft.
 	RaftLog raft.LogStore
 
-	synced  *syncedBolt
 	logPath string
 	restart *restartCheck
 }
@@ -78,34 +75,17 @@ func (s *Stores) Close() error {
 }
 
 // openLog opens LogFile and builds the stores on top of it.
-func (s *Stores) openLog(d *DataPath) (err error) {
-	defer func() {
-		// bbolt panics if its freelist is corrupt.
-		if p := recover(); p != nil {
-			err = d.refuse("cannot open %s: %v: %s", LogFile, p, moveAway)
-		}
-	}()
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: d.Path(LogFile),
-		BoltOptions: &bbolt.Options{
-			Timeout: lockTimeout,
-			// The freelist grows large when a burst of entries is compacted, so rebuild it at
-			// startup instead of writing it with every commit.
-			NoFreelistSync: true,
-			FreelistType:   bbolt.FreelistMapType,
-		},
-	})
+func (s *Stores) openLog(d *DataPath) error {
+	bolt, err := openBolt(d.Host, s.logPath, s.Space)
 	if err != nil {
 		// The file has passed verification, so do not advise the operator to discard it.
 		return DataError(d.Dir, "cannot open %s: %w: %s", LogFile, err, CheckDisk)
 	}
-	synced := &syncedBolt{BoltStore: bolt, host: d.Host, path: s.logPath}
-	if s.Stable, err = openVotes(d, checksummedNumbers{synced}, s.Found); err != nil {
+	if s.Stable, err = openVotes(d, checksummedNumbers{bolt}, s.Found); err != nil {
 		return errors.Join(err, bolt.Close())
 	}
 	s.Bolt = bolt
-	s.synced = synced
-	s.Counted = newCountedLog(checksummedLog{synced}, s.Found.Sizes)
+	s.Counted = newCountedLog(checksummedLog{bolt}, s.Found.Sizes)
 	s.Snapshots.cover = s.Stable.cover
 	s.Log = &AnchoredLog{&coveredLog{s.Counted, s.Stable}, s.Snapshots.Newest}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -56,12 +55,7 @@ func (d *DataPath) verifyLog() (state LogState, err error) {
 	if info.Size() == 0 && d.current.Phase != Member {
 		return LogState{}, nil // The first start was interrupted.
 	}
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("unreadable: %v", r)
-		}
-	}()
+	defer catchFaults(&err)()
 	pages, err := verifyPages(path, info.Size())
 	// An interrupted first start leaves a file without buckets.
 	if err != nil || (len(pages.buckets) == 0 && d.current.Phase != Member) {

@@ -1,0 +1,219 @@
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"os"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// SetUint64 stores a number without a checksum, as earlier releases do.
+func (b *syncedBolt) SetUint64(key []byte, n uint64) error {
+	return b.Set(key, binary.BigEndian.AppendUint64(nil, n))
+}
+
+// GetUint64 reads a number and ignores its checksum, as earlier releases do.
+func (b *syncedBolt) GetUint64(key []byte) (uint64, error) { return b.store.GetUint64(key) }
+
+// fillerEntries returns entries that are large enough for a few dozen to fill several pages.
+func fillerEntries(term, first, last uint64) (entries []*raft.Log) {
+	for i := first; i <= last; i++ {
+		entries = append(entries, &raft.Log{Index: i, Term: term, Type: raft.LogNoop, Data: make([]byte, 1000)})
+	}
+	return entries
+}
+
+// withLog calls use with tolerant stores whose log holds the entries 1 to 200, none of them cached.
+func withLog(t *testing.T, use func(s *Stores)) {
+	t.Helper()
+	voting(t, t.TempDir(), func(s *Stores) {
+		s.Space.Tolerant = true
+		if err := s.Bolt.StoreLogs(fillerEntries(1, 1, 200)); err != nil {
+			t.Fatal(err)
+		}
+		use(s)
+	})
+}
+
+// failReads makes every system call that reads LogFile fail, until the returned function is called.
+func failReads(t *testing.T, s *Stores) (repair func()) {
+	t.Helper()
+	writeOnly, err := os.OpenFile(s.logPath, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	swap := func() {
+		s.Bolt.mu.Lock()
+		defer s.Bolt.mu.Unlock()
+		s.Bolt.file, writeOnly = writeOnly, s.Bolt.file
+	}
+	swap()
+	t.Cleanup(func() { _ = writeOnly.Close() })
+	return swap
+}
+
+func wantEnds(t *testing.T, log raft.LogStore, wantFirst, wantLast uint64) {
+	t.Helper()
+	first, err1 := log.FirstIndex()
+	last, err2 := log.LastIndex()
+	if err := errors.Join(err1, err2); err != nil || first != wantFirst || last != wantLast {
+		t.Errorf("the log holds %d to %d (%v), want %d to %d", first, last, err, wantFirst, wantLast)
+	}
+}
+
+func TestIdleReadsNeedNoDisk(t *testing.T) {
+	withLog(t, func(s *Stores) {
+		for _, step := range []struct {
+			change      func() error
+			first, last uint64
+		}{
+			{func() error { return s.Bolt.StoreLogs(fillerEntries(1, 201, 203)) }, 1, 203},
+			{func() error { return s.Bolt.DeleteRange(1, 50) }, 51, 203},
+			{func() error { return s.Bolt.DeleteRange(190, 203) }, 51, 189},
+			{func() error { return s.Bolt.DeleteRange(51, 189) }, 0, 0},
+			{func() error { return s.Bolt.StoreLogs(fillerEntries(1, 300, 301)) }, 300, 301},
+		} {
+			if err := step.change(); err != nil {
+				t.Fatal(err)
+			}
+			store := s.Bolt.store
+			s.Bolt.store = nil
+			wantEnds(t, s.Log, step.first, step.last)
+			var oldest raft.Log
+			if err := s.Log.GetLog(step.first, &oldest); (err != nil && step.first > 0) || oldest.Index != step.first {
+				t.Errorf("the oldest entry is %d (%v), want %d", oldest.Index, err, step.first)
+			}
+			s.Bolt.store = store
+		}
+	})
+}
+
+func TestNoTransactionWhileAnOperationIsOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		withLog(t, func(s *Stores) {
+			end := s.Space.Time()
+			time.Sleep(2 * stallLimit)
+			for _, err := range []error{s.Log.GetLog(100, &raft.Log{}), s.TrySpace()} {
+				if !errors.Is(err, ErrDiskHangs) {
+					t.Errorf("error %v, want ErrDiskHangs", err)
+				}
+			}
+
+			log := &SpaceGuard{&WatchedLog{s.Log, &DiskWatch{Space: s.Space}}, s.Space}
+			results := make(chan error, 2)
+			go func() { results <- log.GetLog(100, &raft.Log{}) }()
+			go func() { results <- log.StoreLogs(fillerEntries(1, 201, 201)) }()
+			time.Sleep(time.Minute)
+			if len(results) > 0 {
+				t.Error("Raft's read or write did not wait")
+			}
+			end()
+			if err := errors.Join(<-results, <-results, s.Space.Fault()); err != nil {
+				t.Errorf("after the hang: %v", err)
+			}
+			s.Space.Note(ErrDiskHangs)
+			if err := s.TrySpace(); err != nil {
+				t.Errorf("the probe cannot end a recorded hang: %v", err)
+			}
+		})
+	})
+}
+
+func TestTransactionBeginsWithASystemCall(t *testing.T) {
+	withLog(t, func(s *Stores) {
+		defer failReads(t, s)()
+		if s.Bolt.GetLog(100, &raft.Log{}) == nil || s.Bolt.StoreLogs(fillerEntries(1, 201, 201)) == nil {
+			t.Error("a transaction ran although the meta pages cannot be read")
+		}
+	})
+}
+
+// The library panics if it cannot read a committed entry, so its reads must never fail.
+func TestRaftWaitsForAnUnreadableEntry(t *testing.T) {
+	for _, shutsDown := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			withLog(t, func(s *Stores) {
+				repair := failReads(t, s)
+				result := make(chan error, 1)
+				go func() {
+					defer close(result)
+					result <- (&SpaceGuard{s.Log, s.Space}).GetLog(100, &raft.Log{})
+				}()
+				time.Sleep(time.Minute)
+				if fault := s.Space.Fault(); !errors.Is(fault, ErrDiskFailed) {
+					t.Errorf("fault %v, want ErrDiskFailed", fault)
+				}
+				if shutsDown {
+					s.Space.Close()
+					defer repair()
+				} else {
+					repair()
+				}
+				if err, returned := <-result; err != nil || returned == shutsDown {
+					t.Errorf("shutdown %v: returned %v, with error %v", shutsDown, returned, err)
+				}
+			})
+		})
+	}
+}
+
+// failLastSync stores entries, and then reports that the sync of the meta page has failed.
+func failLastSync(t *testing.T, s *Stores, entries []*raft.Log) {
+	t.Helper()
+	err := s.Bolt.write(func() error { return errors.Join(s.Bolt.store.StoreLogs(entries), syscall.EIO) })
+	if !errors.Is(err, syscall.EIO) {
+		t.Fatalf("error %v, want EIO", err)
+	}
+}
+
+func TestReopenAfterAFailedSync(t *testing.T) {
+	withLog(t, func(s *Stores) {
+		failed := s.Bolt.store
+		failLastSync(t, s, fillerEntries(1, 201, 201))
+		if err := errors.Join(s.Log.GetLog(100, &raft.Log{}), s.TrySpace()); err != nil {
+			t.Fatal(err)
+		}
+		if s.Bolt.store == failed {
+			t.Error("the store whose sync failed is still in use")
+		}
+	})
+}
+
+// A volume that has gone away may uncover an older copy of the data path.
+func TestReopenRejectsAnotherFile(t *testing.T) {
+	if os.PathSeparator != '/' {
+		t.Skip("an open file cannot be renamed")
+	}
+	withLog(t, func(s *Stores) {
+		failLastSync(t, s, nil)
+		if err := errors.Join(os.Rename(s.logPath, s.logPath+".moved"), os.WriteFile(s.logPath, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if s.TrySpace() == nil {
+			t.Error("the write succeeded, want an error")
+		}
+		wantEnds(t, s.Log, 1, 200)
+	})
+}
+
+// A failed write may have reached the disk, for example if only its final sync failed. If fewer
+// entries replace it, none of the old ones may remain after them.
+func TestNothingIsLeftOfAFailedWrite(t *testing.T) {
+	withLog(t, func(s *Stores) {
+		for range 2 {
+			failLastSync(t, s, fillerEntries(1, 201, 203))
+		}
+		for _, entries := range [][]*raft.Log{fillerEntries(2, 201, 201), fillerEntries(2, 202, 203)} {
+			if err := s.Log.StoreLogs(entries); err != nil {
+				t.Fatal(err)
+			}
+			wantEnds(t, s.Log, 1, entries[len(entries)-1].Index)
+			wantEnds(t, s.Bolt.store, 1, entries[len(entries)-1].Index)
+		}
+	})
+}
