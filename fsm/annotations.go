@@ -21,10 +21,9 @@ func (s *State) annotations() (records []history.Record) {
 	if s.HasEphemeral() {
 		add(history.Record{Kind: declaredKind})
 	}
-	s.declared.Scan(func(n Name) bool {
+	for n := range s.declared.Scan {
 		add(history.Record{Kind: declaredKind, Topic: n.Topic, Channel: n.Channel})
-		return true
-	})
+	}
 	for _, d := range s.drained {
 		if d.Hostname != "" {
 			add(history.Record{Kind: drainedHostKind, Producer: history.Producer(d.Producer), Address: d.Hostname})

@@ -1,6 +1,9 @@
 package fsm
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Search selects one page of a list for the console.
 type Search struct {
@@ -89,23 +92,22 @@ type SessionRow struct {
 // search covers the address, hostname, version, zone and region.
 func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
 	rows = []ProducerRow{}
-	q.Text = strings.ToLower(q.Text)
-	visible := s.ProducersOf(q.Visible)
-	s.producers.Scan(func(p *producer) bool {
-		info := p.primary().info
-		if q.Visible != nil && !visible[p.key] {
-			return true
-		}
-		if q.Text != "" && !q.matches(searchText(info)) {
-			return true
-		}
-		if q.includesRow(found) {
+	matches := s.searchProducers(q)
+	for i, p := range matches {
+		if q.includesRow(i) {
 			rows = append(rows, s.producerRow(p))
 		}
-		found++
-		return true
+	}
+	return rows, len(matches)
+}
+
+// searchProducers returns all nsqds that match a search, in address order.
+func (s *State) searchProducers(q Search) []*producer {
+	q.Text = strings.ToLower(q.Text)
+	visible := s.ProducersOf(q.Visible)
+	return slices.DeleteFunc(s.producers.Items(), func(p *producer) bool {
+		return (q.Visible != nil && !visible[p.key]) || (q.Text != "" && !q.matches(searchText(p.primary().info)))
 	})
-	return rows, found
 }
 
 // searchText joins the fields of an nsqd that FindProducers searches.
@@ -140,13 +142,12 @@ func (s *State) ProducersOf(visible func(topic string) bool) map[ProducerKey]boo
 		return nil
 	}
 	found := make(map[ProducerKey]bool)
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		if visible(name) {
 			for _, h := range t.holders.sortedHolders() {
 				found[h.cohort.producer] = true
 			}
 		}
-		return true
-	})
+	}
 	return found
 }

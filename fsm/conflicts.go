@@ -25,14 +25,13 @@ type Claim struct {
 // becomes inactive. Conflicts scans all producers.
 func (s *State) Conflicts() []Conflict {
 	var found []Conflict
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		if len(p.sessions) > 1 {
 			if claims := p.claims(); len(claims) > 1 {
 				found = append(found, Conflict{p.key, claims})
 			}
 		}
-		return true
-	})
+	}
 	return found
 }
 

@@ -40,12 +40,11 @@ func (r *Registry) drain(c *Change) error {
 			found = append(found, d.Producer)
 		}
 	}
-	r.producers.Scan(func(p *producer) bool {
+	for p := range r.producers.Scan {
 		if p.primary().info.Node() == c.Name && !slices.Contains(found, p.key) {
 			found = append(found, p.key)
 		}
-		return true
-	})
+	}
 	if len(found) == 0 {
 		if c.Kind == KindDrain && r.retire(c.Name) {
 			return nil
@@ -128,12 +127,11 @@ func (s *State) Publishers(topic string) []Publisher {
 		}
 	}
 	found := []Publisher{}
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		_, drained := findDrained(s.drained, p.key)
 		if p.active() && !drained && (!exists || t.tombstone(p.key) == 0) {
 			found = append(found, Publisher{p.primary().info, having[p.key]})
 		}
-		return true
-	})
+	}
 	return found
 }

@@ -158,15 +158,10 @@ func (s *State) producerNamed(name string) string {
 		len(s.history.Find(history.Filter{Producer: name, Limit: 1})) > 0 {
 		return name
 	}
-	var found string
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		if p.key.Address == named.Address && p.primary().info.HTTPPort == named.Port {
-			found = p.key.String()
+			return p.key.String()
 		}
-		return found == ""
-	})
-	if found != "" {
-		return found
 	}
 	for _, r := range slices.Backward(s.history.Find(history.Filter{Producer: named.Address})) {
 		if r.Departure() && r.Nsqd.HTTPPort == named.Port {

@@ -198,15 +198,14 @@ type cohortIndex map[*cohort][]*session
 
 func (s *State) cohortIndex() cohortIndex {
 	index := make(cohortIndex, s.counts.Producers)
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		for _, o := range p.sessions {
 			members := index[o.cohort]
 			members = append(members, make([]*session, max(0, o.slot+1-len(members)))...)
 			members[o.slot] = o
 			index[o.cohort] = members
 		}
-		return true
-	})
+	}
 	return index
 }
 

@@ -23,10 +23,7 @@ type identity struct {
 func (s *identity) bit() sessionMask { return 1 << s.slot }
 
 func (s *identity) compare(o *identity) int {
-	if c := s.producer.compare(o.producer); c != 0 {
-		return c
-	}
-	return cmp.Compare(s.serial, o.serial)
+	return cmp.Or(s.producer.compare(o.producer), cmp.Compare(s.serial, o.serial))
 }
 
 // session is an immutable version of one nsqd connection.

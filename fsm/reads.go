@@ -41,12 +41,11 @@ func (s *State) LookupResult(name string) (LookupResult, bool) {
 // TopicNames returns the names that /topics lists, sorted.
 func (s *State) TopicNames() []string {
 	names := make([]string, 0, s.counts.Topics)
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		if t.isRegistered {
 			names = append(names, name)
 		}
-		return true
-	})
+	}
 	return names
 }
 
@@ -66,12 +65,11 @@ func (s *State) ChannelNames(name string) []string {
 // scan the topics.
 func (s *State) Producers() []ProducerInfo {
 	infos := make([]ProducerInfo, 0, s.counts.Producers)
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		if p.active() {
 			infos = append(infos, p.primary().info)
 		}
-		return true
-	})
+	}
 	return infos
 }
 
@@ -131,7 +129,7 @@ func (s *State) TopicDetail(name string) (TopicDetail, bool) {
 	if !ok || !t.isRegistered {
 		return TopicDetail{}, false
 	}
-	detail := TopicDetail{Topic: name, Channels: s.ChannelNames(name), Producers: []TopicProducer{}}
+	detail := TopicDetail{Topic: name, Channels: t.channels.names(), Producers: []TopicProducer{}}
 	for k := range t.holders.byProducer() {
 		p := s.producer(k)
 		detail.Producers = append(detail.Producers, TopicProducer{p.primary().info, t.registrationOf(p)})
@@ -152,12 +150,11 @@ func (s *State) ProducerDetail(k ProducerKey) (ProducerDetail, bool) {
 		return ProducerDetail{}, false
 	}
 	detail := ProducerDetail{ProducerRow: s.producerRow(p), Topics: []Registration{}}
-	s.topics.Scan(func(_ string, t *topic) bool {
+	for _, t := range s.topics.Scan {
 		if t.holders.hasProducer(k) {
 			detail.Topics = append(detail.Topics, t.registrationOf(p))
 		}
-		return true
-	})
+	}
 	return detail, true
 }
 
@@ -187,18 +184,13 @@ func (s *State) TopicsOf(nsqds map[ProducerKey]bool) iter.Seq2[string, ProducerK
 		if len(nsqds) == 0 {
 			return
 		}
-		s.topics.Scan(func(name string, t *topic) bool {
-			var previous ProducerKey
-			for _, h := range t.holders.sortedHolders() {
-				// A producer has several adjacent holders if it has several cohorts.
-				k := h.cohort.producer
-				if nsqds[k] && k != previous && !yield(name, k) {
-					return false
+		for name, t := range s.topics.Scan {
+			for k := range t.holders.byProducer() {
+				if nsqds[k] && !yield(name, k) {
+					return
 				}
-				previous = k
 			}
-			return true
-		})
+		}
 	}
 }
 
@@ -216,36 +208,29 @@ type ProducerSummary struct {
 // ProducerSummaries returns all nsqds that FindProducers would find. It ignores q.Skip and q.Limit.
 func (s *State) ProducerSummaries(q Search) []ProducerSummary {
 	summaries := make([]ProducerSummary, 0, s.counts.Producers)
-	q.Text = strings.ToLower(q.Text)
-	visible := s.ProducersOf(q.Visible)
-	s.producers.Scan(func(p *producer) bool {
-		info := &p.primary().info
-		if (q.Visible == nil || visible[p.key]) && (q.Text == "" || q.matches(searchText(*info))) {
-			_, drained := findDrained(s.drained, p.key)
-			summaries = append(summaries, ProducerSummary{
-				Key:      p.key,
-				HTTPPort: info.HTTPPort,
-				Active:   p.active(),
-				Live:     p.live(),
-				Drained:  drained,
-			})
-		}
-		return true
-	})
+	for _, p := range s.searchProducers(q) {
+		_, drained := findDrained(s.drained, p.key)
+		summaries = append(summaries, ProducerSummary{
+			Key:      p.key,
+			HTTPPort: p.primary().info.HTTPPort,
+			Active:   p.active(),
+			Live:     p.live(),
+			Drained:  drained,
+		})
+	}
 	return summaries
 }
 
 // SessionCounts returns the number of sessions that are not orphans, by replica ID.
 func (s *State) SessionCounts() map[string]int {
 	counts := make(map[string]int)
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		for _, o := range p.sessions {
 			if !o.orphan {
 				counts[o.key.Replica]++
 			}
 		}
-		return true
-	})
+	}
 	return counts
 }
 
@@ -261,7 +246,7 @@ type ChannelRow struct {
 func (s *State) FindChannels(q Search) (rows []ChannelRow, found int) {
 	rows = []ChannelRow{}
 	q.Text = strings.ToLower(q.Text)
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		for c := range t.channels.all {
 			if q.matches(c.name) && (q.Visible == nil || q.Visible(name)) {
 				if q.includesRow(found) {
@@ -274,8 +259,7 @@ func (s *State) FindChannels(q Search) (rows []ChannelRow, found int) {
 				found++
 			}
 		}
-		return true
-	})
+	}
 	return rows, found
 }
 

@@ -107,22 +107,20 @@ func (s *State) lookupAll() ([]byte, bool) {
 // topic.
 func (s *State) visibleAnywhere() []*session {
 	var producers []*session
-	s.topics.Scan(func(_ string, t *topic) bool {
+	for _, t := range s.topics.Scan {
 		if t.isRegistered {
 			producers = append(producers, s.visibleSessions(t)...)
 		}
-		return true
-	})
+	}
 	slices.SortFunc(producers, func(a, b *session) int { return a.identity.compare(b.identity) })
 	return slices.Compact(producers)
 }
 
 func (s *State) allChannels() []string {
 	all := []string{}
-	s.topics.Scan(func(_ string, t *topic) bool {
+	for _, t := range s.topics.Scan {
 		all = append(all, t.channels.names()...)
-		return true
-	})
+	}
 	slices.Sort(all)
 	return all
 }
@@ -136,13 +134,12 @@ func (s *State) Topics() []byte {
 	i := 0
 	// When every topic is registered, the scan can skip loading the topic structs from memory.
 	all := s.counts.Topics == s.topics.Len()
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		if all || t.isRegistered {
 			b = appendName(comma(b, i), name)
 			i++
 		}
-		return true
-	})
+	}
 	b = append(b, `]}`...)
 	s.allTopics.body.Store(&b)
 	return b
@@ -226,9 +223,9 @@ func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, t
 	cohorts := make(map[*cohort]placement, s.counts.Producers)
 	// For each node, this slice holds the topic that was most recently added to the node.
 	var last []*topic
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		if !p.active() {
-			return true
+			continue
 		}
 		for _, o := range p.sessions {
 			if o.active {
@@ -237,8 +234,7 @@ func (s *State) walkNodes(addNode func(primary *session), addTopic func(i int, t
 		}
 		last = append(last, nil)
 		addNode(p.primary())
-		return true
-	})
+	}
 	s.holdings(func(t *topic, h holder) {
 		if at := cohorts[h.cohort]; at.active&h.sessions != 0 && last[at.node] != t {
 			last[at.node] = t
@@ -264,13 +260,12 @@ func (s *State) holdings(f func(*topic, holder)) {
 		}
 		n = 0
 	}
-	s.topics.Scan(func(_ string, t *topic) bool {
+	for _, t := range s.topics.Scan {
 		topics[n] = t
 		if n++; n == len(topics) {
 			flush()
 		}
-		return true
-	})
+	}
 	flush()
 }
 

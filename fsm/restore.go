@@ -171,13 +171,7 @@ func (b *builder) session(d *decoder) error {
 	if b.r.sessions[s.key] != nil {
 		return fmt.Errorf("%w: a session appears twice", errMalformed)
 	}
-	live := b.r.insert(s)
-	b.sessions = append(b.sessions, live)
-	if p := b.r.producer(s.producer); p != nil {
-		b.r.producers.Set(p.withSession(s))
-	} else {
-		b.r.producers.Set(&producer{key: s.producer, sessions: []*session{s}})
-	}
+	b.sessions = append(b.sessions, b.r.insert(s))
 	return nil
 }
 

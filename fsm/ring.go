@@ -107,11 +107,10 @@ func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 // Index 0 selects all topics. The call scans every topic.
 func (s *State) ModifiedSince(index uint64) []string {
 	var names []string
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		if t.isRegistered && t.modifiedIndex > index {
 			names = append(names, name)
 		}
-		return true
-	})
+	}
 	return names
 }

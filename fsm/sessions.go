@@ -25,16 +25,10 @@ func (r *Registry) openSession(key SessionKey, info ProducerInfo) {
 		active: true,
 	}
 	r.insert(s)
-	if p := r.producer(s.producer); p != nil {
-		r.replaceProducer(p, p.withSession(s))
-	} else {
-		r.producers.Set(&producer{key: s.producer, sessions: []*session{s}})
-	}
 	r.noteSession(history.NsqdConnected, s)
 }
 
-// insert adds a session to the registry and to a cohort. The caller must add the session to its
-// producer.
+// insert adds a session to the registry, to a cohort and to its producer.
 func (r *Registry) insert(s *session) *liveSession {
 	p := r.producer(s.producer)
 	if p == nil || !slices.ContainsFunc(p.cohorts(), func(c *cohort) bool { return c.join(s.identity) }) {
@@ -45,6 +39,11 @@ func (r *Registry) insert(s *session) *liveSession {
 	r.count(s, 1)
 	r.add(r.hash.session(s))
 	r.listed.nodes = r.index
+	if p != nil {
+		r.replaceProducer(p, p.withSession(s))
+	} else {
+		r.producers.Set(&producer{key: s.producer, sessions: []*session{s}})
+	}
 	return live
 }
 

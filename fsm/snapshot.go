@@ -138,10 +138,9 @@ func (s *State) write(w io.Writer, annotations []history.Record) (int64, error) 
 
 func (s *State) sessionsBySerial() []*session {
 	sessions := make([]*session, 0, s.counts.Sessions+s.counts.Orphans)
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		sessions = append(sessions, p.sessions...)
-		return true
-	})
+	}
 	slices.SortFunc(sessions, func(a, b *session) int { return cmp.Compare(a.serial, b.serial) })
 	return sessions
 }

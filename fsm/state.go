@@ -161,14 +161,13 @@ func (s *State) producer(k ProducerKey) *producer {
 // omits detached sessions, which the replica can no longer change.
 func (s *State) SessionsOf(id string, incarnation uint64) map[uint64]bool {
 	numbers := make(map[uint64]bool)
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		for _, o := range p.sessions {
 			if o.key.Replica == id && o.key.Incarnation == incarnation && !o.detached {
 				numbers[o.key.Number] = true
 			}
 		}
-		return true
-	})
+	}
 	return numbers
 }
 
@@ -197,17 +196,14 @@ func (s *State) Orphans() []OrphanGroup {
 	if s.counts.Orphans == 0 {
 		return nil
 	}
-	left := s.counts.Orphans
 	known := make(map[OrphanGroup]bool)
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		for _, o := range p.sessions {
 			if o.orphan {
 				known[o.group()] = true
-				left--
 			}
 		}
-		return left > 0
-	})
+	}
 	return slices.SortedFunc(maps.Keys(known), OrphanGroup.compare)
 }
 
@@ -216,14 +212,13 @@ func (s *State) Tombstones(yield func(Event) bool) {
 	if s.counts.Tombstones == 0 {
 		return
 	}
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		for _, ts := range t.tombstones {
 			if !yield(Event{Kind: TombstoneSet, ID: ts.id, Topic: name, Producer: ts.producer}) {
-				return false
+				return
 			}
 		}
-		return true
-	})
+	}
 }
 
 // Contents calls yield for every topic in name order, with its sorted channel names. exists is
@@ -259,15 +254,12 @@ type Held struct {
 // Held calls yield for every session and then for every registration. Registrations are sorted by
 // topic, and a topic's own rows precede the rows of its channels.
 func (s *State) Held(yield func(Held) bool) {
-	more := true
-	s.producers.Scan(func(p *producer) bool {
+	for p := range s.producers.Scan {
 		for _, o := range p.sessions {
-			more = more && yield(Held{Category: "client", Session: o.key, Info: o.info, Orphan: o.orphan})
+			if !yield(Held{Category: "client", Session: o.key, Info: o.info, Orphan: o.orphan}) {
+				return
+			}
 		}
-		return more
-	})
-	if !more {
-		return
 	}
 	index := s.cohortIndex()
 	s.topics.Scan(func(_ string, t *topic) bool { return t.held(index, yield) })

@@ -62,9 +62,6 @@ func (t *topic) findTombstone(k ProducerKey) (int, bool) {
 
 // tombstone returns the ID of the producer's tombstone, or 0 if there is none.
 func (t *topic) tombstone(k ProducerKey) uint64 {
-	if len(t.tombstones) == 0 {
-		return 0
-	}
 	if i, found := t.findTombstone(k); found {
 		return t.tombstones[i].id
 	}

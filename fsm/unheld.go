@@ -27,7 +27,7 @@ type Vacancy struct {
 // something in such a topic is declared, its other channels are included instead of the topic.
 // Vacancies scans all topics.
 func (s *State) Vacancies(yield func(Vacancy) bool) {
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		vacant := t.holders.empty() && IsEphemeral(name)
 		spared := false
 		if vacant {
@@ -37,7 +37,7 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 			})
 		}
 		if vacant && !spared && !yield(Vacancy{Name{Topic: name}, t.released}) {
-			return false
+			return
 		}
 		for c := range t.channels.all {
 			if !c.holders.empty() || (!spared && !IsEphemeral(c.name)) {
@@ -45,11 +45,10 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 			}
 			v := Vacancy{Name{name, c.name}, c.released}
 			if _, declared := s.declared.Get(v.Name); !declared && !yield(v) {
-				return false
+				return
 			}
 		}
-		return true
-	})
+	}
 }
 
 // UnheldChannels calls yield, in name order, for every channel whose topic is registered by some
@@ -58,15 +57,14 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 // created the topic. Any nsqd that creates the topic from now on also creates the channel. Even an
 // orphaned or inactive session counts as having registered a name. UnheldChannels scans all topics.
 func (s *State) UnheldChannels(yield func(Name) bool) {
-	s.topics.Scan(func(name string, t *topic) bool {
+	for name, t := range s.topics.Scan {
 		if t.holders.empty() {
-			return true
+			continue
 		}
 		for c := range t.channels.all {
 			if c.holders.empty() && !IsEphemeral(c.name) && !yield(Name{name, c.name}) {
-				return false
+				return
 			}
 		}
-		return true
-	})
+	}
 }
