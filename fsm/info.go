@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"encoding/json"
 	"strconv"
 	"strings"
 )
@@ -35,12 +34,6 @@ func (i ProducerInfo) Node() string {
 // ip returns the IP address from which the nsqd has connected.
 func (i ProducerInfo) ip() string {
 	return i.RemoteAddress[:max(0, strings.LastIndexByte(i.RemoteAddress, ':'))]
-}
-
-func (i ProducerInfo) render() []byte {
-	// Marshaling strings and integers cannot fail.
-	b, _ := json.Marshal(i)
-	return b
 }
 
 func (i ProducerInfo) clone() ProducerInfo {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file contains the typed counterparts of the cached JSON bodies in render.go. Every call
+// This file contains the typed listings, of which render.go caches the JSON bodies. Every call
 // builds a new value that the caller may modify. Slices are never nil, so they marshal as [].
 
 // LookupResult is the response to /lookup. It marshals to the bytes that State.Lookup returns.
@@ -89,14 +89,33 @@ type NodeList struct {
 // NodeList returns the active nsqds with their topics. It scans all topics.
 func (s *State) NodeList() NodeList {
 	nodes := make([]Node, 0, s.counts.Producers)
-	s.walkNodes(
-		func(primary *session) {
-			nodes = append(nodes, Node{ProducerInfo: primary.info, Tombstones: []bool{}, Topics: []string{}})
-		},
-		func(i int, topic string, tombstoned bool) {
-			nodes[i].Topics = append(nodes[i].Topics, topic)
-			nodes[i].Tombstones = append(nodes[i].Tombstones, tombstoned)
-		})
+	type placement struct {
+		node   int
+		active sessionMask
+	}
+	cohorts := make(map[*cohort]placement, s.counts.Producers)
+	for p := range s.producers.Scan {
+		if !p.active() {
+			continue
+		}
+		for _, o := range p.sessions {
+			if o.active {
+				cohorts[o.cohort] = placement{len(nodes), cohorts[o.cohort].active | o.bit()}
+			}
+		}
+		nodes = append(nodes, Node{ProducerInfo: p.primary().info, Tombstones: []bool{}, Topics: []string{}})
+	}
+	for name, t := range s.topics.Scan {
+		previous := -1 // A producer has several adjacent holders if it has several cohorts.
+		for _, h := range t.holders.sortedHolders() {
+			if at := cohorts[h.cohort]; at.active&h.sessions != 0 && at.node != previous {
+				previous = at.node
+				n := &nodes[at.node]
+				n.Topics = append(n.Topics, name)
+				n.Tombstones = append(n.Tombstones, t.tombstone(h.cohort.producer) != 0)
+			}
+		}
+	}
 	return NodeList{Producers: nodes}
 }
 

@@ -20,7 +20,7 @@ func (r *Registry) openSession(key SessionKey, info ProducerInfo) {
 			serial:   r.nextSerial(),
 			producer: info.Producer(),
 			info:     info,
-			infoJSON: info.render(),
+			infoJSON: marshal(info),
 		},
 		active: true,
 	}

@@ -178,7 +178,7 @@ func (d *decoder) session(version byte) *session {
 	o.key = SessionKey{Replica: keep(d.readString(maxID)), Incarnation: d.number(), Number: d.number()}
 	o.info = d.info().clone()
 	o.producer = o.info.Producer()
-	o.infoJSON = o.info.render()
+	o.infoJSON = marshal(o.info)
 	s := &session{identity: o, active: d.flag(), settled: d.flag(), orphan: d.flag()}
 	if version >= historyVersion {
 		s.orphanedIndex = d.number()

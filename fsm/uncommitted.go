@@ -103,7 +103,7 @@ func (d draft) sessionFor(u Uncommitted) *session {
 			serial:   d.serial,
 			producer: k,
 			info:     *u.Info,
-			infoJSON: u.Info.render(),
+			infoJSON: marshal(u.Info),
 			cohort:   &cohort{producer: k, serial: d.serial},
 		},
 		active: true,
