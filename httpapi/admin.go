@@ -31,7 +31,7 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request, q query) response 
 }
 
 func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response {
-	force, ok := q.force()
+	force, ok := parseFlag(q.get("force"))
 	if !ok {
 		return responseInvalidForce
 	}
@@ -77,7 +77,7 @@ func removedSince(before []api.Member, now api.Status) []api.RemovedReplica {
 func (s *Server) remove(w http.ResponseWriter, r *http.Request, q query) response {
 	name, _ := q.get("name")
 	id, _ := q.get("id")
-	force, ok := q.force()
+	force, ok := parseFlag(q.get("force"))
 	switch {
 	case !ok:
 		return responseInvalidForce
@@ -104,11 +104,6 @@ func (s *Server) keyring(w http.ResponseWriter, r *http.Request, q query) respon
 	}
 	k, err := s.cfg.Replica.Keyring(r.Context(), action, key)
 	return s.adminResponse(w, r, "KEYRING_REFUSED", err, k)
-}
-
-// force parses the force parameter.
-func (q query) force() (force, ok bool) {
-	return parseFlag(q.get("force"))
 }
 
 // parseFlag parses an optional boolean parameter. ok is false if the value is invalid.

@@ -97,7 +97,7 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) response {
 	if err != nil {
 		return responseInvalidRequest
 	}
-	force, ok := q.force()
+	force, ok := parseFlag(q.get("force"))
 	if !ok {
 		return responseInvalidForce
 	}

@@ -56,9 +56,6 @@ func (c *conns) forceClose(d time.Duration) int {
 	c.all.Close()
 	late, cancel := pause.WithTimeout(context.Background(), d)
 	defer cancel()
-	select {
-	case <-c.all.Drained():
-	case <-late.Done():
-	}
+	c.finish(late)
 	return c.all.Len()
 }

@@ -77,9 +77,7 @@ func (s *Server) findHistory(r *http.Request, o readOptions, f history.Filter) (
 				return found, err
 			}
 			defer s.cfg.Watches.Leave()
-			timer := time.NewTimer(o.wait)
-			defer timer.Stop()
-			over = timer.C
+			over = time.After(o.wait)
 		}
 		select {
 		case <-change.C:

@@ -109,12 +109,12 @@ func (s *Server) resolveNode(r *http.Request, name string) (string, error) {
 		return name, nil // The change itself can still succeed.
 	}
 	var nsqds []fsm.ProducerInfo
-	state.Held(func(h fsm.Held) bool {
-		if h.Category == "client" {
-			nsqds = append(nsqds, h.Info)
+	for h := range state.Held {
+		if h.Category != "client" {
+			break
 		}
-		return h.Category == "client"
-	})
+		nsqds = append(nsqds, h.Info)
+	}
 	for _, d := range state.Drained() {
 		port, _ := strconv.Atoi(d.Node[strings.LastIndexByte(d.Node, ':')+1:])
 		nsqds = append(nsqds,

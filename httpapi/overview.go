@@ -60,14 +60,13 @@ type hiddenRow struct {
 // may read.
 func (s *Server) hidden(state *fsm.State, visible func(topic string) bool) *listing[hiddenRow] {
 	all := &listing[hiddenRow]{Rows: []hiddenRow{}}
-	state.Tombstones(func(e fsm.Event) bool {
+	for e := range state.Tombstones {
 		if visible == nil || visible(e.Topic) {
 			_, until := s.cfg.Replica.Tombstone(e.ID)
 			all.Rows = append(all.Rows,
 				hiddenRow{e.Topic, e.Producer.String(), max(0, time.Until(until).Milliseconds())})
 		}
-		return true
-	})
+	}
 	all.Found = len(all.Rows)
 	slices.SortStableFunc(all.Rows, func(a, b hiddenRow) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
 	all.Rows = all.Rows[:min(all.Found, overviewRows)]

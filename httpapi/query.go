@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 )
 
@@ -56,6 +57,13 @@ func (q query) get(key string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// index parses the optional index parameter. ok is false if the value is invalid.
+func (q query) index() (index uint64, ok bool) {
+	text, given := q.get("index")
+	index, err := strconv.ParseUint(text, 10, 64)
+	return index, !given || err == nil
 }
 
 // params parses the query and discards the body, as nsqlookupd does for routes with parameters

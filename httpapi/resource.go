@@ -32,7 +32,7 @@ func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.Wat
 
 // bodyFor returns the body as this client should see it, and the index of the resource's last
 // change. The body is nil if the topic does not exist. viewTag is an ETag suffix that identifies
-// the client's network view.
+// the addresses at which the client sees nsqds.
 func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, viewTag string) {
 	var r networks.Response
 	switch {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/julienschmidt/httprouter"
+
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
@@ -76,10 +77,7 @@ var (
 )
 
 func message(code int, text string) response {
-	body := encodeKnown(struct {
-		Message string `json:"message"`
-	}{text})
-	return response{code: code, form: formJSON, body: body, text: text}
+	return response{code: code, form: formJSON, body: encodeKnown(map[string]string{"message": text}), text: text}
 }
 
 // errorWithReason returns an error response with a human-readable reason in addition to its code.
@@ -87,10 +85,7 @@ func errorWithReason(code int, text, reason string) response {
 	return response{
 		code: code,
 		form: formJSON,
-		body: encodeKnown(struct {
-			Message string `json:"message"`
-			Reason  string `json:"reason"`
-		}{text, reason}),
+		body: encodeKnown(map[string]string{"message": text, "reason": reason}),
 		text: strings.TrimSuffix(text+": "+reason, ": "),
 	}
 }
@@ -215,13 +210,13 @@ func understandsErrors(r *http.Request) bool {
 // requests that may wait for a change, and a long poll is counted when it completes.
 func (s *Server) counted(route *metrics.Route, h handlerFunc) handlerFunc {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
-		began := route.Clock()
+		began := time.Now()
 		a := h(s, w, r)
 		if a.code != 0 {
 			route.CountResponse(a.code)
 		}
 		if r.URL.Path != watchPath && !strings.Contains(r.URL.RawQuery, "index=") {
-			route.Took(began)
+			route.Took(time.Since(began))
 		}
 		return a
 	}

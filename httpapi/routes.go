@@ -10,33 +10,22 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/httpapi/console"
+	"github.com/raftlookupd/raftlookupd/internal/auth"
 )
 
 // Kind classifies a route by the permission that it requires.
-type Kind uint8
+type Kind string
 
 // The kinds of routes.
 const (
-	Read  Kind = 1 + iota // reads the registry or the cluster status
-	Write                 // changes the registry
-	Admin                 // changes the cluster, or saves or replaces the whole registry
-	Debug                 // exposes internals of the process, and may slow it down
+	Read  Kind = auth.Read  // reads the registry or the cluster status
+	Write Kind = auth.Write // changes the registry
+	Admin Kind = auth.Admin // changes the cluster, or saves or replaces the whole registry
+	Debug Kind = auth.Debug // exposes internals of the process, and may slow it down
 )
 
 // String returns the name of the permission.
-func (k Kind) String() string {
-	switch k {
-	case Read:
-		return "read"
-	case Write:
-		return "write"
-	case Admin:
-		return "admin"
-	case Debug:
-		return "debug"
-	}
-	return fmt.Sprintf("Kind(%d)", uint8(k))
-}
+func (k Kind) String() string { return string(k) }
 
 // Route describes one route of the API.
 type Route struct {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ func TestRouteTable(t *testing.T) {
 			t.Errorf("duplicate route %s", name)
 		}
 		seen[name] = true
-		if strings.HasPrefix(e.Kind.String(), "Kind(") {
+		if !slices.Contains([]Kind{Read, Write, Admin, Debug}, e.Kind) {
 			t.Errorf("%s has no kind", name)
 		}
 		if (e.respond == nil) == (e.raw == nil) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -47,12 +46,9 @@ func (s *Server) currentStatus(r *http.Request) api.Status {
 }
 
 func (s *Server) fingerprint(w http.ResponseWriter, r *http.Request, q query) response {
-	var index uint64
-	if text, ok := q.get("index"); ok {
-		var err error
-		if index, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return responseInvalidIndex
-		}
+	index, ok := q.index()
+	if !ok {
+		return responseInvalidIndex
 	}
 	at, fp, err := s.cfg.Replica.Fingerprint(r.Context(), index)
 	if err != nil {

@@ -33,12 +33,9 @@ func (s *Server) undeleteChannel(w http.ResponseWriter, r *http.Request, q query
 }
 
 func (s *Server) undelete(w http.ResponseWriter, r *http.Request, q query, name fsm.Name) response {
-	var upTo uint64
-	if text, given := q.get("index"); given {
-		var err error
-		if upTo, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return responseInvalidIndex
-		}
+	upTo, ok := q.index()
+	if !ok {
+		return responseInvalidIndex
 	}
 	done, err := s.undoDeletion(r, name, upTo)
 	return s.adminResponse(w, r, "", err, done)

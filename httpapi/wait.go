@@ -180,7 +180,8 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	switch {
 	case !isOverlay(v.state):
 	case r.s.cfg.Replica.UsesView():
-		// The limit outlasts the view, because the hand-over may change the response without any commit.
+		// The limit outlasts the view, because the return to the registry may change the response
+		// without any commit.
 		r.options.wait = min(r.options.wait, viewWait)
 		// The response would come from the view, which may lag the registry.
 		applied = v.state.Index()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -139,10 +138,7 @@ func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *respon
 	if _, problem := params(r); problem != nil {
 		return q, problem
 	}
-	values, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return q, &responseInvalidRequest
-	}
+	values := r.URL.Query()
 	q.topics = values["topic"]
 	slices.Sort(q.topics)
 	q.topics = slices.Compact(q.topics)
@@ -163,12 +159,14 @@ func (s *Server) parseWatchQuery(r *http.Request) (q watchQuery, problem *respon
 	}
 	q.stale = staleness{limit: s.cfg.Watch.MaxStale}
 	if values.Has("max_stale") {
+		var err error
 		q.stale.requested = true
 		if q.stale.limit, err = time.ParseDuration(values.Get("max_stale")); err != nil || q.stale.limit < 0 {
 			return q, &responseInvalidMaxStale
 		}
 	}
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
+		var err error
 		if q.lastEventID, err = parseCursor(last); err != nil {
 			return q, &responseInvalidEventID
 		}

@@ -53,8 +53,7 @@ var (
 
 // run sends the topics and then each change to them, until an error ends the stream.
 func (c *watcher) run(ctx context.Context, topics []string, period time.Duration) error {
-	heartbeat := time.NewTicker(period)
-	defer heartbeat.Stop()
+	heartbeat := time.Tick(period)
 	// The first check records whether the replica is fresh when the stream starts.
 	_, next := c.stale.check(c.s.age())
 	recheck := time.NewTimer(next)
@@ -70,7 +69,7 @@ func (c *watcher) run(ctx context.Context, topics []string, period time.Duration
 		if err := c.sendChanges(ctx, first); err != nil {
 			return err
 		}
-		if err := c.await(ctx, heartbeat.C, recheck); err != nil {
+		if err := c.await(ctx, heartbeat, recheck); err != nil {
 			return err
 		}
 	}
@@ -91,9 +90,7 @@ func watchKeys(topics []string) []fsm.WatchKey {
 // await blocks until a topic has changed and at least Interval has passed. It sends heartbeats
 // while it waits.
 func (c *watcher) await(ctx context.Context, heartbeat <-chan time.Time, recheck *time.Timer) error {
-	interval := time.NewTimer(c.s.cfg.Watch.Interval)
-	defer interval.Stop()
-	changed, due := c.changes.C, interval.C
+	changed, due := c.changes.C, time.After(c.s.cfg.Watch.Interval)
 	for changed != nil || due != nil {
 		select {
 		case <-changed:
@@ -241,14 +238,13 @@ func (c *watcher) sendTopic(id uint64, state *fsm.State, name string) error {
 	head := append([]byte(`{"topic":`), encodeKnown(name)...)
 	head = appendIndex(append(head, ','), state.Modified(fsm.WatchKey{Topic: name}))
 	body := c.s.Networks.TranslatedLookup(c.client, state, name).Body
-	if body != nil {
-		delete(c.gone, name)
-	} else {
+	if body == nil {
 		if !c.all {
 			c.gone[name] = true
 		}
 		return c.event(id, "gone", head, []byte("}"))
 	}
+	delete(c.gone, name)
 	return c.event(id, "topic", append(head, ','), body[1:]) // body is a non-empty JSON object.
 }
 

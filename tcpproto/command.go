@@ -11,10 +11,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
+var space = []byte(" ")
+
 // exec executes one command line and returns the framed response. The checks, their order and the
 // error strings match nsqlookupd (nsqio/nsq, nsqlookupd/lookup_protocol_v1.go).
 func (c *conn) exec(line []byte) ([]byte, *protocolError) {
-	command, params := cut(bytes.TrimSpace(line))
+	command, params, _ := bytes.Cut(bytes.TrimSpace(line), space)
 	switch string(command) {
 	case "PING":
 		c.command = pingCommand
@@ -82,8 +84,8 @@ func (c *conn) change(command string, params []byte) ([]byte, *protocolError) {
 // parseNames parses the topic and the optional channel from params. Anything after the channel is
 // ignored.
 func parseNames(command string, params []byte) (topic, channel string, perr *protocolError) {
-	first, rest := cut(params)
-	second, _ := cut(rest)
+	first, rest, _ := bytes.Cut(params, space)
+	second, _, _ := bytes.Cut(rest, space)
 	// Copy both names in one allocation, leaving out any text after the channel.
 	topic, channel, _ = strings.Cut(string(params[:min(len(first)+1+len(second), len(params))]), " ")
 	if !fsm.ValidName(topic) {
@@ -93,14 +95,6 @@ func parseNames(command string, params []byte) (topic, channel string, perr *pro
 		return "", "", fatal(codeBadChannel, command+" channel name '"+channel+"' is not valid", nil)
 	}
 	return topic, channel, nil
-}
-
-// cut splits b at the first space.
-func cut(b []byte) (before, after []byte) {
-	if i := bytes.IndexByte(b, ' '); i >= 0 {
-		return b[:i], b[i+1:]
-	}
-	return b, nil
 }
 
 // debug reports whether debug logging is enabled, so that the hot path can skip building arguments.

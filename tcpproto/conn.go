@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 )
 
@@ -231,8 +232,7 @@ func (c *conn) write(framed []byte) error {
 // linger gives the client time to read the last response. Closing a socket that has unread input
 // sends a reset, which can overtake the response.
 func (c *conn) linger() {
-	half, ok := c.nc.(interface{ CloseWrite() error })
-	if !ok || half.CloseWrite() != nil {
+	if gate.CloseWrite(c.nc) != nil {
 		return
 	}
 	_ = c.nc.SetReadDeadline(time.Now().Add(c.srv.cfg.lingerTimeout))

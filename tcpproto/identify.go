@@ -35,11 +35,7 @@ func (g Greeting) httpAddress() string {
 }
 
 func (g Greeting) frame() []byte {
-	b, err := json.Marshal(g)
-	// Marshaling strings and integers cannot fail.
-	if err != nil {
-		b = []byte("OK")
-	}
+	b, _ := json.Marshal(g) // Marshaling strings and integers cannot fail.
 	return frame(string(b))
 }
 

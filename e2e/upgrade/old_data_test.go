@@ -21,12 +21,12 @@ import (
 func TestDeletionsAndBackupTimeSurvive(t *testing.T) {
 	t.Parallel()
 	forReleases(t, releases.All()[4:], func(t *testing.T, tag string) {
-		handOverData(t, harness.Release(t, tag), harness.Programs.Raftlookupd)
-		handOverData(t, harness.Programs.Raftlookupd, harness.Release(t, tag))
+		reopenData(t, harness.Release(t, tag), harness.Programs.Raftlookupd)
+		reopenData(t, harness.Programs.Raftlookupd, harness.Release(t, tag))
 	})
 }
 
-func handOverData(t *testing.T, writer, reader string) {
+func reopenData(t *testing.T, writer, reader string) {
 	r := harness.NewReplica(t, "r1", harness.DefaultTimeouts...)
 	r.Bin = writer
 	r.Start(t)

@@ -93,7 +93,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 
 func TestFailedReloadKeepsPreviousNetworks(t *testing.T) {
 	f, path := open(t, example)
-	zone := func() string { return f.view(Client{Remote: "10.1.2.3:1"}).from.zone }
+	zone := func() string { return f.perspective(Client{Remote: "10.1.2.3:1"}).from.zone }
 	for _, step := range []struct {
 		text    string
 		changed bool

@@ -24,16 +24,16 @@ type Response struct {
 // that the client can reach. The Body is nil if the topic does not exist. modifiedIndex is the
 // index of the topic's last change.
 func (f *File) Lookup(c Client, state *fsm.State, topic string) (r Response, modifiedIndex uint64) {
-	return f.lookup(f.view(c), state, topic)
+	return f.lookup(f.perspective(c), state, topic)
 }
 
 // TranslatedLookup is like Lookup, but it only translates addresses and keeps the registry's order.
 func (f *File) TranslatedLookup(remote string, state *fsm.State, topic string) Response {
-	r, _ := f.lookup(f.translatingView(remote), state, topic)
+	r, _ := f.lookup(f.translating(remote), state, topic)
 	return r
 }
 
-func (f *File) lookup(v view, state *fsm.State, topic string) (r Response, modified uint64) {
+func (f *File) lookup(v perspective, state *fsm.State, topic string) (r Response, modified uint64) {
 	body, modified, _ := state.LookupModified(topic)
 	return f.cache.get(v, body, func() any {
 		result, _ := state.LookupResult(topic)
@@ -45,16 +45,16 @@ func (f *File) lookup(v view, state *fsm.State, topic string) (r Response, modif
 // Nodes returns the response to /nodes for the client with the given remote address. It translates
 // addresses, but it neither sorts nor omits nsqds, because nsqadmin needs all of them.
 func (f *File) Nodes(remote string, state *fsm.State) Response {
-	v := f.translatingView(remote)
+	v := f.translating(remote)
 	return f.cache.get(v, state.Nodes(), func() any { return v.nodeList(state) })
 }
 
 // NodeList is the typed counterpart of Nodes.
 func (f *File) NodeList(remote string, state *fsm.State) fsm.NodeList {
-	return f.translatingView(remote).nodeList(state)
+	return f.translating(remote).nodeList(state)
 }
 
-func (v view) nodeList(state *fsm.State) fsm.NodeList {
+func (v perspective) nodeList(state *fsm.State) fsm.NodeList {
 	list := state.NodeList()
 	list.Producers = arrange(v, list.Producers, func(n *fsm.Node) *fsm.ProducerInfo { return &n.ProducerInfo })
 	return list
@@ -63,10 +63,10 @@ func (v view) nodeList(state *fsm.State) fsm.NodeList {
 // Publishers returns the response to /publishers for a client. It modifies the slice that is passed
 // in.
 func (f *File) Publishers(c Client, publishers []fsm.Publisher) Response {
-	v := f.view(c)
+	v := f.perspective(c)
 	publishers = arrange(v, publishers, func(p *fsm.Publisher) *fsm.ProducerInfo { return &p.ProducerInfo })
 	r := encode(map[string]any{"publishers": publishers})
-	if v == (view{}) {
+	if v == (perspective{}) {
 		r.Tag = ""
 	}
 	return r
@@ -86,25 +86,25 @@ func encode(value any) Response {
 // cache keys point to.
 var maxCacheBytes = platform.MemoryShare(32<<20, 16)
 
-// cache stores rewritten responses, because many clients share the same view.
+// cache stores rewritten responses, because many clients share the same perspective.
 type cache struct {
 	mu        sync.RWMutex
 	responses map[cacheKey]Response
 	bytes     int
 }
 
-// cacheKey identifies a response by the client's view and a pointer to the original body from the
+// cacheKey identifies a response by the client's perspective and a pointer to the original body from the
 // registry. An entry never goes stale: the registry renders a new body after every change, and the
 // pointer prevents the old body's address from being reused.
 type cacheKey struct {
-	view view
-	body *byte
+	perspective perspective
+	body        *byte
 }
 
-// get returns the body rewritten for the view v. On a cache miss it calls build and marshals the
+// get returns the body rewritten for the perspective v. On a cache miss it calls build and marshals the
 // result.
-func (c *cache) get(v view, body []byte, build func() any) Response {
-	if v == (view{}) || len(body) == 0 {
+func (c *cache) get(v perspective, body []byte, build func() any) Response {
+	if v == (perspective{}) || len(body) == 0 {
 		return Response{Body: body}
 	}
 	key := cacheKey{v, &body[0]}
@@ -123,7 +123,7 @@ func (c *cache) get(v view, body []byte, build func() any) Response {
 func (c *cache) put(key cacheKey, r Response, sourceBytes int) {
 	const overhead = 256
 	// Copy the strings so that the key does not keep the whole request in memory.
-	from := &key.view.from
+	from := &key.perspective.from
 	*from = place{strings.Clone(from.zone), strings.Clone(from.region)}
 	size := sourceBytes + len(r.Body) + len(from.zone) + len(from.region) + overhead
 	c.mu.Lock()

@@ -89,7 +89,7 @@ func TestCacheIsBounded(t *testing.T) {
 	var c cache
 	body := make([]byte, maxCacheBytes/8)
 	for i := range 40 {
-		c.get(view{from: place{zone: fmt.Sprint(i)}}, body, func() any { return i })
+		c.get(perspective{from: place{zone: fmt.Sprint(i)}}, body, func() any { return i })
 		if n := len(c.responses); n < 1 || n > 8 {
 			t.Fatalf("the cache holds %d entries of 4 MiB", n)
 		}

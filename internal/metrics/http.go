@@ -27,7 +27,6 @@ type Route struct {
 	requests *prometheus.CounterVec
 	frequent map[int]prometheus.Counter
 	duration prometheus.Observer
-	epoch    time.Time
 }
 
 // ReadResult is the result of a read.
@@ -72,7 +71,6 @@ func NewHTTP(to prometheus.Registerer, routes [][2]string) *HTTP {
 			requests: requests.MustCurryWith(prometheus.Labels{"method": r[0], "path": r[1]}),
 			duration: durations.WithLabelValues(r[1]),
 			frequent: make(map[int]prometheus.Counter),
-			epoch:    time.Now(),
 		}
 		for _, code := range []int{http.StatusOK, http.StatusNotFound, http.StatusServiceUnavailable} {
 			of.frequent[code] = of.requests.WithLabelValues(strconv.Itoa(code))
@@ -109,10 +107,5 @@ func (r *Route) CountResponse(code int) {
 	r.requests.WithLabelValues(strconv.Itoa(code)).Inc()
 }
 
-// Clock returns a timestamp to pass to the Took method. Clock costs half as much as time.Now,
-// because it reads only the monotonic clock.
-func (r *Route) Clock() time.Duration { return time.Since(r.epoch) }
-
-// Took records the duration of a request. Its argument is the value that Clock returned when the
-// request started.
-func (r *Route) Took(began time.Duration) { r.duration.Observe((r.Clock() - began).Seconds()) }
+// Took records the duration of a request.
+func (r *Route) Took(d time.Duration) { r.duration.Observe(d.Seconds()) }

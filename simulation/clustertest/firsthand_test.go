@@ -288,7 +288,7 @@ func TestLimitsWithoutQuorum(t *testing.T) {
 	})
 }
 
-// A long poll on the view must not fall back to the registry, which lists a stopped nsqd until the hand-over.
+// A long poll on the view must not fall back to the registry, which lists a stopped nsqd until the overlay ends.
 func TestLongPollDoesNotBypassTheView(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(3, recommended)

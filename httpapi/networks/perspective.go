@@ -40,8 +40,8 @@ func (p place) distance(o place) int {
 	return elsewhere
 }
 
-// view describes how a client sees nsqds. The zero value changes nothing.
-type view struct {
+// perspective describes how a client sees nsqds. The zero value changes nothing.
+type perspective struct {
 	from    place
 	nearest int
 	// allNetworks holds every network, for locating nsqds. It is nil if the client's location is
@@ -51,11 +51,11 @@ type view struct {
 	translator *Network
 }
 
-// view returns how a client sees nsqds in lookups.
-func (f *File) view(c Client) view {
+// perspective returns how a client sees nsqds in lookups.
+func (f *File) perspective(c Client) perspective {
 	all := f.Current()
 	own := find(all, c.Remote)
-	v := view{from: place{c.Zone, c.Region}, translator: own.translates()}
+	v := perspective{from: place{c.Zone, c.Region}, translator: own.translates()}
 	if v.from == (place{}) && own != nil {
 		v.from = place{own.Zone, own.Region}
 	}
@@ -66,10 +66,10 @@ func (f *File) view(c Client) view {
 	return v
 }
 
-// translatingView returns a view that only translates addresses for the client with the given
+// translating returns a perspective that only translates addresses for the client with the given
 // remote address.
-func (f *File) translatingView(remote string) view {
-	return view{translator: find(f.Current(), remote).translates()}
+func (f *File) translating(remote string) perspective {
+	return perspective{translator: find(f.Current(), remote).translates()}
 }
 
 // translates returns n if it has address translations, and nil otherwise.
@@ -103,7 +103,7 @@ func find(all *[]Network, address string) *Network {
 // placeOf returns the location that an nsqd announces. If it announces none, as with nsqd 1.3.0,
 // placeOf uses the network that contains its broadcast address, or else the one that contains its
 // remote address.
-func (v view) placeOf(n *fsm.ProducerInfo) place {
+func (v perspective) placeOf(n *fsm.ProducerInfo) place {
 	if p := (place{n.TopologyZone, n.TopologyRegion}); p != (place{}) {
 		return p
 	}
@@ -130,10 +130,10 @@ func (n *Network) translate(d *fsm.ProducerInfo) {
 	}
 }
 
-// arrange sorts nsqds by distance, omits the distant ones if the view asks for that, and translates
+// arrange sorts nsqds by distance, omits the distant ones if the perspective asks for that, and translates
 // their addresses. It modifies the slice in place. infoOf returns the ProducerInfo inside an
 // element.
-func arrange[T any](v view, all []T, infoOf func(*T) *fsm.ProducerInfo) []T {
+func arrange[T any](v perspective, all []T, infoOf func(*T) *fsm.ProducerInfo) []T {
 	if v.from != (place{}) {
 		var at [distances][]T
 		for i := range all {
@@ -156,13 +156,13 @@ func arrange[T any](v view, all []T, infoOf func(*T) *fsm.ProducerInfo) []T {
 }
 
 // Translates reports whether the client with this address sees rewritten addresses of nsqds.
-func (f *File) Translates(remote string) bool { return f.translatingView(remote).translator != nil }
+func (f *File) Translates(remote string) bool { return f.translating(remote).translator != nil }
 
 // Announced returns the broadcast_address:http_port that an nsqd announced. node names the nsqd by
 // either port, as it announced itself or as the client at the remote address sees it in listings.
 // If several nsqds match, what the client sees wins, and then the HTTP port.
 func (f *File) Announced(remote, node string, nsqds []fsm.ProducerInfo) string {
-	for _, through := range []*Network{f.translatingView(remote).translator, nil} {
+	for _, through := range []*Network{f.translating(remote).translator, nil} {
 		for _, name := range []func(fsm.ProducerInfo) string{fsm.ProducerInfo.Node, producerName} {
 			for _, n := range nsqds {
 				seen := n

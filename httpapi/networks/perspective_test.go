@@ -44,7 +44,7 @@ func TestNearest(t *testing.T) {
 		{Client{Zone: "a", Region: "eu", Nearest: 100}, []int{2, 4, 1, 0, 3, 5}},
 	} {
 		var got []int
-		for _, n := range arrange(new(File).view(c.client), zoned(nsqds...), itself) {
+		for _, n := range arrange(new(File).perspective(c.client), zoned(nsqds...), itself) {
 			got = append(got, n.TCPPort)
 		}
 		if !slices.Equal(got, c.want) {
@@ -66,13 +66,13 @@ func TestPlacesOfNsqds(t *testing.T) {
 		{fsm.ProducerInfo{BroadcastAddress: "web1", RemoteAddress: "10.2.0.1:5000"}, "b"},
 		{fsm.ProducerInfo{BroadcastAddress: "web1", RemoteAddress: "[fd00::1]:5000"}, ""},
 	} {
-		if got := f.view(Client{Zone: "a"}).placeOf(&c.nsqd).zone; got != c.zone {
+		if got := f.perspective(Client{Zone: "a"}).placeOf(&c.nsqd).zone; got != c.zone {
 			t.Errorf("%+v: zone %q, want %q", c.nsqd, got, c.zone)
 		}
 	}
 	nsqds := []fsm.ProducerInfo{{BroadcastAddress: "10.9.0.1"}, {BroadcastAddress: "10.2.0.1"},
 		{BroadcastAddress: "10.1.0.1"}}
-	seen := arrange(f.view(Client{Remote: "10.1.7.7:9", Nearest: 2}), nsqds, itself)
+	seen := arrange(f.perspective(Client{Remote: "10.1.7.7:9", Nearest: 2}), nsqds, itself)
 	if want := []fsm.ProducerInfo{{BroadcastAddress: "10.1.0.1"}, {BroadcastAddress: "10.2.0.1"}}; !slices.Equal(seen,
 		want) {
 		t.Errorf("a client in zone a sees %+v", seen)
@@ -83,7 +83,7 @@ func TestSpellings(t *testing.T) {
 	f, _ := open(t,
 		"[\" ::ffff:10.0.0.0/104\"]\nzone = \"a \"\nregion = \" eu\"\n"+
 			"[\"0.0.0.0/0\".addresses]\n\"nsqd-1:4150\" = \" Outside:1 \"\n\"NSQD-2. \" = \"outside2\"")
-	if got := f.view(Client{Remote: "10.1.2.3:1"}).from; got != (place{"a", "eu"}) {
+	if got := f.perspective(Client{Remote: "10.1.2.3:1"}).from; got != (place{"a", "eu"}) {
 		t.Errorf("%+v", got)
 	}
 	for announced, want := range map[string]string{
@@ -92,7 +92,7 @@ func TestSpellings(t *testing.T) {
 		"nsqd-2":  "outside2",
 		"nsqd-3":  "nsqd-3",
 	} {
-		if got := arrange(f.view(Client{Remote: "192.0.2.1:1"}),
+		if got := arrange(f.perspective(Client{Remote: "192.0.2.1:1"}),
 			[]fsm.ProducerInfo{{BroadcastAddress: announced, TCPPort: 4150}},
 			itself)[0].BroadcastAddress; got != want {
 			t.Errorf("%s is translated to %s, want %s", announced, got, want)
@@ -117,7 +117,7 @@ func TestAddresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		for remote, want := range map[string]string{inside: announced, outside: want} {
-			seen := arrange(f.view(Client{Remote: remote}), []fsm.ProducerInfo{n}, itself)[0]
+			seen := arrange(f.perspective(Client{Remote: remote}), []fsm.ProducerInfo{n}, itself)[0]
 			if got := fmt.Sprint(seen.BroadcastAddress, " ", seen.TCPPort, " ", seen.HTTPPort); got != want {
 				t.Errorf("%s sees %s as %s, want %s", remote, announced, got, want)
 			}
@@ -157,8 +157,8 @@ func TestNoNsqdIsLost(t *testing.T) {
 			Region: name.Draw(t, "own region"),
 		}
 		before := slices.Clone(all)
-		seen := arrange(f.view(c), slices.Clone(all), itself)
-		v, last, hosts := f.view(c), [2]int{}, map[string]bool{}
+		seen := arrange(f.perspective(c), slices.Clone(all), itself)
+		v, last, hosts := f.perspective(c), [2]int{}, map[string]bool{}
 		for _, n := range seen {
 			i := slices.IndexFunc(before, func(b fsm.ProducerInfo) bool { return b.Hostname == n.Hostname })
 			now := [2]int{v.from.distance(v.placeOf(&before[i])), i}
@@ -174,7 +174,7 @@ func TestNoNsqdIsLost(t *testing.T) {
 			t.Fatalf("%+v sees only %+v of %+v", c, seen, before)
 		}
 		c.Nearest = rapid.IntRange(1, 14).Draw(t, "nearest")
-		if near := arrange(f.view(c), all, itself); len(near) < min(c.Nearest, len(seen)) ||
+		if near := arrange(f.perspective(c), all, itself); len(near) < min(c.Nearest, len(seen)) ||
 			!slices.Equal(near, seen[:len(near)]) {
 			t.Fatalf("%+v sees %+v, without Nearest %+v", c, near, seen)
 		}
