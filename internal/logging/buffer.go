@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
@@ -94,10 +96,7 @@ func (b *Buffer) write(level slog.Level, line []byte) error {
 	}
 	// Wake the writer even after a drop. An oversized line is dropped even if the buffer is empty,
 	// and the idle writer must then report the drop.
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
+	await.Wake(b.wake)
 	return nil
 }
 
@@ -141,8 +140,6 @@ func (b *Buffer) setDropLine(dropLine func(drops) []byte) {
 // run writes until the buffer is closed and empty, or abandoned.
 func (b *Buffer) run() {
 	defer close(b.done)
-	idle := time.NewTimer(keptFor)
-	defer idle.Stop()
 	var piece []byte
 	for {
 		var ended bool
@@ -153,11 +150,10 @@ func (b *Buffer) run() {
 		if len(piece) > 0 {
 			continue
 		}
-		idle.Reset(keptFor)
 		select {
 		case <-b.wake:
 		case <-b.closing:
-		case <-idle.C:
+		case <-time.After(keptFor):
 			b.shrink()
 		}
 	}
@@ -219,10 +215,8 @@ func (b *Buffer) pause(wait time.Duration, temporary bool) bool {
 	if temporary {
 		closing = nil
 	}
-	t := time.NewTimer(wait)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(wait):
 		return true
 	case <-closing:
 		return false
@@ -244,11 +238,9 @@ func (b *Buffer) Close(limit time.Duration) error {
 		close(b.closing)
 	}
 	b.mu.Unlock()
-	t := time.NewTimer(limit)
-	defer t.Stop()
 	select {
 	case <-b.done:
-	case <-t.C:
+	case <-time.After(limit):
 		b.giveUp.Do(func() { close(b.abandon) })
 		return ErrNotWritten
 	}

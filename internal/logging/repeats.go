@@ -1,6 +1,7 @@
 package logging
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -10,9 +11,10 @@ import (
 const maxKeys = 64
 
 // Repeats rate-limits log lines by key. It lets the first line with a key through, and after that
-// at most one per interval. The Every field sets the interval. A Repeats is safe for concurrent
+// at most one per interval. The zero value is ready to use. A Repeats is safe for concurrent
 // use.
 type Repeats struct {
+	// Every is the interval. Zero means RepeatEvery.
 	Every time.Duration
 
 	mu   sync.Mutex
@@ -30,15 +32,16 @@ type repeatedLine struct {
 func (r *Repeats) Pass(now time.Time, key string) (skipped int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	every := cmp.Or(r.Every, RepeatEvery)
 	if _, known := r.last[key]; !known && len(r.last) >= maxKeys {
-		maps.DeleteFunc(r.last, func(_ string, line repeatedLine) bool { return now.Sub(line.passed) >= r.Every })
+		maps.DeleteFunc(r.last, func(_ string, line repeatedLine) bool { return now.Sub(line.passed) >= every })
 		if len(r.last) >= maxKeys {
 			// All further keys share the empty key.
 			key = ""
 		}
 	}
 	line := r.last[key]
-	if !line.passed.IsZero() && now.Sub(line.passed) < r.Every {
+	if !line.passed.IsZero() && now.Sub(line.passed) < every {
 		line.skipped++
 		r.last[key] = line
 		return 0, false

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
@@ -110,12 +111,9 @@ func overlap(a, b []netip.Addr) bool {
 // identify tries a machine's addresses in order and returns the first lookupd that responds. A
 // lookupd may listen on only one address family.
 func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.Addr) (program, netip.AddrPort) {
-	found := make([]program, len(ips))
-	var wg sync.WaitGroup
-	for i, ip := range ips {
-		wg.Go(func() { found[i] = f.programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port))) })
-	}
-	wg.Wait()
+	found := await.Map(ips, func(ip netip.Addr) program {
+		return f.programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port)))
+	})
 	i := slices.IndexFunc(found, func(p program) bool { return p != unknown })
 	if i < 0 {
 		return unknown, netip.AddrPort{}

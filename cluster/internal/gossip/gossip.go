@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,7 +53,6 @@ type Gossip struct {
 	bound netip.Addr
 
 	foreign  foreignNodes
-	guard    *guard
 	keyring  *memberlist.Keyring
 	rekeying sync.Mutex
 
@@ -162,7 +162,6 @@ func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gos
 	to := logging.HCLog(log, "gossip").StandardWriter(&hclog.StandardLoggerOptions{InferLevels: true})
 	mc.Logger = stdlog.New(&logLimiter{
 		to:              to,
-		lines:           logging.Repeats{Every: logging.RepeatEvery},
 		decryptFailures: &g.Undecrypted,
 	}, "", 0)
 	// Always create a keyring, so that Rekey can turn on encryption later.
@@ -195,7 +194,6 @@ func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gos
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
 	}
-	g.guard = transport
 	g.list = list
 	g.Address = list.LocalNode().Address()
 	g.Port = mc.BindPort
@@ -248,14 +246,9 @@ func (g *Gossip) Responds(id string) bool {
 	if err != nil {
 		return false
 	}
-	const times = 2
-	responses := make(chan bool, times)
-	for range times {
-		go func() {
-			_, err := g.list.Ping(m.Node, net.UDPAddrFromAddrPort(address))
-			responses <- err == nil
-		}()
-	}
-	first, second := <-responses, <-responses
-	return first || second
+	responses := await.Map([]string{m.Node, m.Node}, func(node string) error {
+		_, err := g.list.Ping(node, net.UDPAddrFromAddrPort(address))
+		return err
+	})
+	return slices.Contains(responses, nil)
 }

@@ -76,9 +76,8 @@ func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, lo
 			MaxPerAddress: maxStreamsFrom,
 			Logger:        log,
 		}),
-		rejections: logging.Repeats{Every: logging.RepeatEvery},
-		stopping:   make(chan struct{}),
-		stopped:    make(chan struct{}),
+		stopping: make(chan struct{}),
+		stopped:  make(chan struct{}),
 	}
 	g.running.Go(g.run)
 	mc.Transport = g

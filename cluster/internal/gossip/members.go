@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // Members lists the replicas that gossip knows, including this one. Dead servers stay listed for 24
@@ -81,7 +83,7 @@ func (ms *Members) Put(m Member) {
 		}
 	}
 	ms.mu.Unlock()
-	ms.notify()
+	await.Wake(ms.Changed)
 }
 
 // setSightings replaces the list of sightings. A sighting is a replica of another cluster that was
@@ -125,15 +127,7 @@ func (ms *Members) setGone(node string) {
 		ms.forgetNonServers()
 	}
 	ms.mu.Unlock()
-	ms.notify()
-}
-
-// notify signals Changed without blocking.
-func (ms *Members) notify() {
-	select {
-	case ms.Changed <- struct{}{}:
-	default:
-	}
+	await.Wake(ms.Changed)
 }
 
 // All returns one member per ID, sorted by name and ID. If an ID has several incarnations, All
@@ -145,14 +139,9 @@ func (ms *Members) All() []Member {
 			byID[m.ID] = m
 		}
 	})
-	all := make([]Member, 0, len(byID))
-	for _, m := range byID {
-		all = append(all, m)
-	}
-	slices.SortFunc(all, func(a, b Member) int {
+	return slices.SortedFunc(maps.Values(byID), func(a, b Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
-	return all
 }
 
 // forgetDeparted removes the non-servers that have been dead for recentWindow. The caller must hold

@@ -167,11 +167,10 @@ func addressesOf(contacts []Contact) []string {
 // sleep blocks until it is time to join again. JoinSoon shortens the wait if a replica is missing.
 // sleep returns false when the context is canceled.
 func (g *Gossip) sleep(ctx context.Context, wait time.Duration, state *joinState) bool {
-	t := time.NewTimer(wait)
-	defer t.Stop()
+	due := time.After(wait)
 	for {
 		select {
-		case <-t.C:
+		case <-due:
 			return true
 		case <-ctx.Done():
 			return false
@@ -187,12 +186,7 @@ func (g *Gossip) sleep(ctx context.Context, wait time.Duration, state *joinState
 
 // JoinSoon makes KeepJoining try again within 0.2 s if a Raft server is missing, no replica has
 // responded, or this replica has no cluster. The call does not block.
-func (g *Gossip) JoinSoon() {
-	select {
-	case g.wake <- struct{}{}:
-	default:
-	}
-}
+func (g *Gossip) JoinSoon() { await.Wake(g.wake) }
 
 // JoinProblem returns why joining fails: a wrong or closed port, a missing key or certificate, or a host
 // name that does not resolve. JoinProblem returns "" once a replica responds, and does not block.

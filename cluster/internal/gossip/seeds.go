@@ -3,8 +3,9 @@ package gossip
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // Addresses returns the join addresses (host:port) from both -join and `lookupctl join`.
@@ -67,13 +68,11 @@ func (g *Gossip) joinAsBlank(ctx context.Context) []Contact {
 	g.mu.Unlock()
 	g.storeSurvey(began, contacts)
 	clusters := Survey{Contacts: contacts}.Clusters()
-	var wg sync.WaitGroup
-	for _, c := range contacts {
+	await.Each(contacts, func(c Contact) {
 		if c.State == Responded && (len(clusters) == 0 || clusters[c.Cluster] > 0) {
-			wg.Go(func() { g.join(c) })
+			g.join(c)
 		}
-	}
-	wg.Wait()
+	})
 	return contacts
 }
 
@@ -146,12 +145,9 @@ func (g *Gossip) Outsiders() []string {
 
 // peekAll runs peekEach concurrently for all addresses.
 func (g *Gossip) peekAll(ctx context.Context, addresses []string, found func(Contact)) []Contact {
-	results := make([][]Contact, min(len(addresses), MaxSeeds))
-	var wg sync.WaitGroup
-	for i := range results {
-		wg.Go(func() { results[i] = g.peekEach(ctx, addresses[i], g.ring(), found) })
-	}
-	wg.Wait()
+	results := await.Map(addresses[:min(len(addresses), MaxSeeds)], func(address string) []Contact {
+		return g.peekEach(ctx, address, g.ring(), found)
+	})
 	return slices.Concat(results...)
 }
 

@@ -7,10 +7,10 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
@@ -221,15 +221,11 @@ func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, o
 	if len(ips) == 0 {
 		return []Contact{failure}
 	}
-	contacts := make([]Contact, min(len(ips), MaxSeeds))
-	var wg sync.WaitGroup
-	for i := range contacts {
-		wg.Go(func() {
-			contacts[i] = g.peekAt(ctx, address, ips[i], ring)
-			onContact(contacts[i])
-		})
-	}
-	wg.Wait()
+	contacts := await.Map(ips[:min(len(ips), MaxSeeds)], func(ip netip.AddrPort) Contact {
+		c := g.peekAt(ctx, address, ip, ring)
+		onContact(c)
+		return c
+	})
 
 	// A dual-stack name often resolves to replicas that listen on only one address family. If only
 	// one family responds, drop the results for the other family.

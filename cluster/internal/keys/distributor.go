@@ -65,7 +65,7 @@ func NewDistributor(s *Store, c Cluster, r Replicas, tls certs.Use, log *slog.Lo
 // them. Distribute runs until ctx is canceled.
 func (d *Distributor) Distribute(ctx context.Context) {
 	d.confirmations.reset()
-	repeats := logging.Repeats{Every: logging.RepeatEvery}
+	var repeats logging.Repeats
 	for ctx.Err() == nil {
 		again, err := d.round(ctx, &repeats)
 		if err != nil {

@@ -109,17 +109,13 @@ func (m *Membership) askKeys(
 // cluster responds.
 func (m *Membership) countOpened(ctx context.Context, k keys.Keys, addresses []string) int {
 	var opened atomic.Int32
-	var wg sync.WaitGroup
-	for _, address := range addresses {
-		wg.Go(func() {
-			for _, c := range m.Gossip.Peek(ctx, address, k.Gossip) {
-				if c.Cluster == k.Cluster {
-					opened.Add(1)
-				}
+	await.Each(addresses, func(address string) {
+		for _, c := range m.Gossip.Peek(ctx, address, k.Gossip) {
+			if c.Cluster == k.Cluster {
+				opened.Add(1)
 			}
-		})
-	}
-	wg.Wait()
+		}
+	})
 	return int(opened.Load())
 }
 

@@ -24,6 +24,6 @@ func (m *Membership) SeesOtherCluster() bool {
 
 func seesOtherCluster(members []gossip.Member, own string) bool {
 	return slices.ContainsFunc(members, func(m gossip.Member) bool {
-		return m.Alive && m.Cluster != "" && m.Cluster != own
+		return m.Alive && !m.IsOf(own)
 	})
 }

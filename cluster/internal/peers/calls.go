@@ -151,10 +151,7 @@ func (r roundTrips) smallest() time.Duration {
 }
 
 // RoundTrip returns the round-trip time to a replica, or 0 if it is unknown.
-func (t *Table) RoundTrip(id string) time.Duration {
-	known := t.Get(id)
-	return known.calls.trips.smallest()
-}
+func (t *Table) RoundTrip(id string) time.Duration { return t.Get(id).calls.trips.smallest() }
 
 // NoteRoundTrip records how long a replica took to respond to a call.
 func (t *Table) NoteRoundTrip(id string, took time.Duration) {

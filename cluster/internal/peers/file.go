@@ -66,9 +66,7 @@ func (t *Table) content(me string) fileContent {
 	c := fileContent{Format: fileFormat, Cluster: t.cluster, Turnover: t.turnover, Names: t.Resolver.All()}
 	for _, known := range t.records {
 		if known.ID != me {
-			r := *known
-			r.Addresses = slices.Clone(known.Addresses)
-			c.Peers = append(c.Peers, r)
+			c.Peers = append(c.Peers, known.clone())
 		}
 	}
 	slices.SortFunc(c.Peers, func(x, y Record) int { return cmp.Compare(x.lastSeenTick, y.lastSeenTick) })
@@ -79,14 +77,13 @@ func (t *Table) content(me string) fileContent {
 // SaveLoop saves the table until ctx is canceled. It saves immediately after a handshake or gossip
 // changes a record, and every saveInterval if only acknowledged indexes have changed.
 func (t *Table) SaveLoop(ctx context.Context) error {
-	ticker := time.NewTicker(saveInterval)
-	defer ticker.Stop()
+	tick := time.Tick(saveInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-t.changed:
-		case <-ticker.C:
+		case <-tick:
 		}
 		if t.Save() != nil {
 			await.Sleep(ctx, saveInterval)

@@ -68,16 +68,12 @@ func (s *surveys) run(ctx context.Context, list func() []string, probe func(ctx 
 		case <-s.wake:
 		}
 		current := s.join()
-		var probes sync.WaitGroup
-		for _, id := range list() {
-			probes.Go(func() {
-				seen := probe(ctx, id)
-				current.mu.Lock()
-				defer current.mu.Unlock()
-				current.seen[id] = seen
-			})
-		}
-		probes.Wait()
+		await.Each(list(), func(id string) {
+			seen := probe(ctx, id)
+			current.mu.Lock()
+			defer current.mu.Unlock()
+			current.seen[id] = seen
+		})
 		s.mu.Lock()
 		s.current = nil
 		s.mu.Unlock()

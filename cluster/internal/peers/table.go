@@ -194,12 +194,14 @@ func (t *Table) forgetOldest(newest *Record) {
 func (t *Table) Get(id string) Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	known, ok := t.records[id]
-	if !ok {
-		return Record{}
+	if known, ok := t.records[id]; ok {
+		return known.clone()
 	}
-	r := *known
-	r.Addresses = slices.Clone(known.Addresses)
+	return Record{}
+}
+
+func (r Record) clone() Record {
+	r.Addresses = slices.Clone(r.Addresses)
 	return r
 }
 
@@ -209,19 +211,14 @@ func (t *Table) All() []Record {
 	defer t.mu.Unlock()
 	all := make([]Record, 0, len(t.records))
 	for _, known := range t.records {
-		r := *known
-		r.Addresses = slices.Clone(known.Addresses)
-		all = append(all, r)
+		all = append(all, known.clone())
 	}
 	slices.SortFunc(all, func(x, y Record) int { return strings.Compare(x.ID, y.ID) })
 	return all
 }
 
 // Addresses returns the cluster addresses (host:port) of a replica, best first.
-func (t *Table) Addresses(id string) []string {
-	known := t.Get(id)
-	return known.Where()
-}
+func (t *Table) Addresses(id string) []string { return t.Get(id).Where() }
 
 // Where returns the cluster addresses (host:port) of the replica, best first.
 func (r Record) Where() []string {
@@ -249,10 +246,7 @@ func (r Record) LastKnown() api.Addresses {
 func (r Record) IsLost() bool { return !r.calls.lost.IsZero() }
 
 // Name returns the name of a replica, or "" if it is unknown.
-func (t *Table) Name(id string) string {
-	known := t.Get(id)
-	return known.Name
-}
+func (t *Table) Name(id string) string { return t.Get(id).Name }
 
 // SetAcked records that a replica has acknowledged all entries up to a committed index.
 func (t *Table) SetAcked(id string, index uint64) {
@@ -318,12 +312,9 @@ func (t *Table) LearnGossip(m gossip.Member) {
 	known.Replica = Announced(m.Meta, m.Gossip)
 	known.Reader = m.Reader
 	known.Hint = m.ClusterAddress()
-	known.gossiped = gossipedHello{newer: known.gossiped.newer, start: startOf(m.Meta)}
+	known.gossiped = gossipedHello{newer: known.gossiped.newer, start: storage.Start{Number: m.Start, Nonce: m.Nonce}}
 	if known.HasNewStart() {
-		select {
-		case t.NewStart <- struct{}{}:
-		default:
-		}
+		await.Wake(t.NewStart)
 	}
 	if before.Replica != known.Replica || before.Hint != known.Hint {
 		t.markDirty()
@@ -358,16 +349,5 @@ func (r *Record) putAddress(address string) bool {
 // markDirty makes SaveLoop save the table soon. The caller holds the lock.
 func (t *Table) markDirty() {
 	t.dirty = true
-	select {
-	case t.changed <- struct{}{}:
-	default:
-	}
-}
-
-// startOf returns the start that gossip metadata contains, or the zero Start.
-func startOf(m gossip.Meta) storage.Start {
-	if m.Start == 0 {
-		return storage.Start{}
-	}
-	return storage.Start{Number: m.Start, Nonce: m.Nonce}
+	await.Wake(t.changed)
 }

@@ -39,13 +39,11 @@ func (p *Port) acceptHandshake(c *trackedConn) (request, error) {
 // awaitServing waits for Serve to be called. The result is false if HandshakeTimeout expires or the
 // port closes first.
 func (p *Port) awaitServing() bool {
-	t := time.NewTimer(p.Peers.ScaleTimeout(HandshakeTimeout))
-	defer t.Stop()
 	select {
 	case <-p.serving:
 		return true
 	case <-p.running.Done():
-	case <-t.C:
+	case <-time.After(p.Peers.ScaleTimeout(HandshakeTimeout)):
 	}
 	return false
 }

@@ -152,7 +152,6 @@ func New(cfg Config) *Port {
 		serving:  make(chan struct{}),
 		running:  running,
 		cancel:   cancel,
-		repeats:  logging.Repeats{Every: logging.RepeatEvery},
 	}
 	p.journals = flow.Limiter{Max: maxJournals, Known: p.isKnownServer}
 	p.calls = flow.Limiter{Max: maxCalls, Known: p.isKnownServer}

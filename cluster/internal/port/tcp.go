@@ -64,8 +64,7 @@ func redial(ctx context.Context, wg *await.Group, dial func(context.Context) (ne
 			}
 		}
 	}
-	again := time.NewTicker(redialInterval)
-	defer again.Stop()
+	again := time.Tick(redialInterval)
 	wg.Go(attempt)
 	for inFlight := 1; ; {
 		select {
@@ -73,7 +72,7 @@ func redial(ctx context.Context, wg *await.Group, dial func(context.Context) (ne
 			if inFlight--; o.err == nil || inFlight == 0 {
 				return o.conn, o.err
 			}
-		case <-again.C:
+		case <-again:
 			if ctx.Err() == nil {
 				inFlight++
 				wg.Go(attempt)

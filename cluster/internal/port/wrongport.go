@@ -8,12 +8,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/listen/wrongport"
 )
 
@@ -47,19 +48,9 @@ func (p *Port) WrongPort(ctx context.Context, address string) string {
 
 // WrongPorts runs WrongPort on several addresses concurrently, and joins the messages.
 func (p *Port) WrongPorts(ctx context.Context, addresses []string) string {
-	found := make([]string, min(len(addresses), gossip.MaxSeeds))
-	var wg sync.WaitGroup
-	for i := range found {
-		wg.Go(func() { found[i] = p.WrongPort(ctx, addresses[i]) })
-	}
-	wg.Wait()
-	var all []string
-	for _, text := range found {
-		if text != "" {
-			all = append(all, text)
-		}
-	}
-	return strings.Join(all, "; ")
+	addresses = addresses[:min(len(addresses), gossip.MaxSeeds)]
+	found := await.Map(addresses, func(address string) string { return p.WrongPort(ctx, address) })
+	return strings.Join(slices.DeleteFunc(found, func(text string) bool { return text == "" }), "; ")
 }
 
 // httpAt reports whether an HTTP server listens at an address. If the server is a replica, httpAt

@@ -135,8 +135,6 @@ func (c *raftConn) count(arrived int) {
 
 // Close implements net.Conn.
 func (c *raftConn) Close() error {
-	c.stream.mu.Lock()
-	delete(c.stream.conns, c)
-	c.stream.mu.Unlock()
+	c.stream.conns.Remove(c)
 	return c.Conn.Close()
 }

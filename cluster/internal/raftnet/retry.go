@@ -124,15 +124,7 @@ func (t *Transport) Busy(id string) bool {
 // still in the configuration.
 func (t *Transport) stillValid(id raft.ServerID, term uint64) bool {
 	r := t.Raft()
-	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
-		return false
-	}
-	for _, s := range r.GetConfiguration().Configuration().Servers {
-		if s.ID == id {
-			return true
-		}
-	}
-	return false
+	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && t.IsServer(string(id))
 }
 
 // AppendEntries implements raft.Transport. Every request except a heartbeat is retried, so the call
@@ -216,17 +208,13 @@ func notStored(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse)
 // pause blocks until the wait duration has passed or the alive channel is closed, but always for at
 // least retrySpacing. The result is false if the transport closes.
 func (t *Transport) pause(alive <-chan struct{}, wait time.Duration) bool {
-	spaced := time.NewTimer(retrySpacing)
-	defer spaced.Stop()
 	select {
-	case <-spaced.C:
+	case <-time.After(retrySpacing):
 	case <-t.closed:
 		return false
 	}
-	due := time.NewTimer(wait - retrySpacing)
-	defer due.Stop()
 	select {
-	case <-due.C:
+	case <-time.After(wait - retrySpacing):
 	case <-alive:
 	case <-t.closed:
 		return false

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
+	"github.com/raftlookupd/raftlookupd/internal/listen/connset"
 )
 
 // stream is the raft.StreamLayer of the library's transport, and is used only for outbound
@@ -23,9 +24,10 @@ type stream struct {
 	closed    chan struct{}
 	closeOnce sync.Once
 
-	mu sync.Mutex
 	// conns holds the open outbound connections.
-	conns map[*raftConn]struct{}
+	conns connset.Set[*raftConn]
+
+	mu sync.Mutex
 	// links is keyed by replica ID.
 	links map[string]*link
 }
@@ -67,12 +69,7 @@ func (s *stream) track(raw net.Conn, id string) *raftConn {
 		link:         s.link(id),
 	}
 	c.busy.Store(true)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.conns == nil {
-		s.conns = make(map[*raftConn]struct{})
-	}
-	s.conns[c] = struct{}{}
+	s.conns.Add(c)
 	return c
 }
 
@@ -94,7 +91,7 @@ func (s *stream) link(id string) *link {
 // caller holds the lock.
 func (s *stream) pruneLinks() {
 	connected := make(map[string]bool)
-	for c := range s.conns {
+	for _, c := range s.conns.All() {
 		connected[c.id] = true
 	}
 	maps.DeleteFunc(s.links, func(id string, _ *link) bool { return !connected[id] })
@@ -102,17 +99,7 @@ func (s *stream) pruneLinks() {
 
 // dropIdle closes the connections to a replica that are not busy.
 func (s *stream) dropIdle(id string) {
-	s.mu.Lock()
-	var idle []*raftConn
-	for c := range s.conns {
-		if c.id == id && !c.busy.Load() {
-			idle = append(idle, c)
-		}
-	}
-	s.mu.Unlock()
-	for _, c := range idle {
-		_ = c.Close()
-	}
+	s.conns.CloseIf(func(c *raftConn) bool { return c.id == id && !c.busy.Load() })
 }
 
 // idAddress is a replica ID in the role of a net.Addr.

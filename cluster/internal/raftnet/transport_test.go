@@ -158,7 +158,7 @@ func TestRequestsSkipDroppedConnections(t *testing.T) {
 		}
 		concurrent.Wait()
 		_ = w.callReplica(raft.ServerID(to), func() error { return errInjected })
-		if n := len(w.stream.conns); n != 0 {
+		if n := w.stream.conns.Len(); n != 0 {
 			t.Fatalf("%d idle connections are still open", n)
 		}
 		for range 2 * maxIdleConns {

@@ -24,7 +24,7 @@ const AdmissionPeriod = 500 * time.Millisecond
 func (l *Leader) reconcileMembers(ctx context.Context) {
 	t := time.NewTicker(AdmissionPeriod)
 	defer t.Stop()
-	lines := logging.Repeats{Every: logging.RepeatEvery}
+	var lines logging.Repeats
 	l.newcomers.reset()
 	for {
 		select {

@@ -25,7 +25,7 @@ const (
 // restarted as readers. It runs until ctx is canceled.
 func (l *Leader) assignVotes(ctx context.Context) {
 	var rounds map[string]int
-	lines := logging.Repeats{Every: logging.RepeatEvery}
+	var lines logging.Repeats
 	logFailure := func(id string, err error) {
 		if err == nil || ctx.Err() != nil {
 			return

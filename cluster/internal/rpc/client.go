@@ -154,19 +154,11 @@ func (c *Client) Post(ctx context.Context, id, path string, body []byte) ([]byte
 
 // send is Post for any method.
 func (c *Client) send(ctx context.Context, method, id, path string, body []byte) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+id+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
+	a, err := roundTrip(ctx, c.unbounded, method, "http://"+id+path, body)
+	if err == nil && a.StatusCode != http.StatusOK {
+		return nil, errors.New(a.Status)
 	}
-	resp, err := c.unbounded.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
-		return nil, errors.New(resp.Status)
-	}
-	return io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	return a.body, err
 }
 
 // Get fetches path from a replica and returns the response body. Any status other than 200 is an
@@ -229,11 +221,16 @@ func (c *Client) request(id, path string) (response, error) {
 	if strings.HasPrefix(path, StatsPath) || strings.HasPrefix(path, ReadIndexPath) {
 		ctx = withRoundTripTimer(ctx, c.peers, id)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+id+path, nil)
+	return roundTrip(ctx, c.bounded, http.MethodGet, "http://"+id+path, nil)
+}
+
+// roundTrip sends one request and reads the whole response.
+func roundTrip(ctx context.Context, client *http.Client, method, url string, content []byte) (response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(content))
 	if err != nil {
 		return response{}, err
 	}
-	resp, err := c.bounded.Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		return response{}, err
 	}

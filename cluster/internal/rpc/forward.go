@@ -180,8 +180,6 @@ func (f *Forwarder) write(frame []byte) error {
 
 // await waits for the result of a batch, as described for Propose.
 func (f *Forwarder) await(ctx context.Context, result <-chan error) error {
-	poll := time.NewTicker(flow.PollInterval)
-	defer poll.Stop()
 	for done := ctx.Done(); ; {
 		select {
 		case err := <-result:
@@ -190,7 +188,7 @@ func (f *Forwarder) await(ctx context.Context, result <-chan error) error {
 			return errNotCommitted
 		case <-done:
 			done = nil
-		case <-poll.C:
+		case <-time.After(flow.PollInterval):
 		}
 		moving := time.Since(f.conn.Poll().MovedAt) < forwardTimeout
 		if err := ctx.Err(); errors.Is(err, context.Canceled) || (err != nil && !moving) {
@@ -203,8 +201,7 @@ func (f *Forwarder) await(ctx context.Context, result <-chan error) error {
 // abort closes a connection on which the leader does not respond.
 func (f *Forwarder) abort() {
 	if f.conn.Poll().Unacked > 0 {
-		now := time.Now()
-		f.lostAt.Store(&now)
+		f.lostAt.Store(new(time.Now()))
 	}
 	f.Close()
 }

@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"net/http"
@@ -24,17 +23,7 @@ const (
 // full-size packets in the response. Unlike other calls, a probe does not affect whether the
 // replica counts as alive. Probe blocks until the response has arrived or the context is canceled.
 func (c *Client) Probe(ctx context.Context, id string, size int) error {
-	body := bytes.NewReader(make([]byte, size))
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id+ProbePath, body)
-	if err != nil {
-		return err
-	}
-	resp, err := c.unbounded.Do(req)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	_, err = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
+	_, err := roundTrip(ctx, c.unbounded, http.MethodPost, "http://"+id+ProbePath, make([]byte, size))
 	return err
 }
 

@@ -2,7 +2,8 @@ package servers
 
 import (
 	"context"
-	"sync"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // Duty is a task of the leader. It must return when its context is canceled at the end of the term.
@@ -36,9 +37,5 @@ func leadOnce(
 	if !establish(ctx, term) {
 		return
 	}
-	var running sync.WaitGroup
-	for _, d := range duties {
-		running.Go(func() { d(ctx) })
-	}
-	running.Wait()
+	await.Each(duties, func(d Duty) { d(ctx) })
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
@@ -67,12 +68,7 @@ func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 // replicas are alive, but none is reachable at its advertised address.
 func (c *Cluster) isOutside(ctx context.Context) bool {
 	members := c.liveMembers()
-	lost := make([]bool, len(members))
-	var wg sync.WaitGroup
-	for i, m := range members {
-		wg.Go(func() { lost[i] = c.Probe(ctx, m).Err != nil })
-	}
-	wg.Wait()
+	lost := await.Map(members, func(m api.Member) bool { return c.Probe(ctx, m).Err != nil })
 	return len(members) > 1 && !slices.Contains(lost, false)
 }
 
@@ -95,12 +91,7 @@ func (c *Cluster) liveMembers() []api.Member {
 // checkReachability probes the HTTP port of every live member.
 func (c *Cluster) checkReachability(ctx context.Context) []Finding {
 	members := c.liveMembers()
-	found := make([][]Finding, len(members))
-	var wg sync.WaitGroup
-	for i, m := range members {
-		wg.Go(func() { found[i] = c.checkResponse(m, c.Probe(ctx, m)) })
-	}
-	wg.Wait()
+	found := await.Map(members, func(m api.Member) []Finding { return c.checkResponse(m, c.Probe(ctx, m)) })
 	return slices.Concat(found...)
 }
 

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // Finding describes a problem and how to fix it.
@@ -45,12 +45,7 @@ type Check struct {
 func Examine(ctx context.Context, timeout time.Duration, checks []Check) Report {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	found := make([][]Finding, len(checks))
-	var wg sync.WaitGroup
-	for i, c := range checks {
-		wg.Go(func() { found[i] = c.Run(ctx) })
-	}
-	wg.Wait()
+	found := await.Map(checks, func(c Check) []Finding { return c.Run(ctx) })
 	r := Report{Findings: []Finding{}, Checks: []string{}, NotChecked: []string{}}
 	for i, c := range checks {
 		r.Checks = append(r.Checks, c.Name)

@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
@@ -47,12 +47,7 @@ func Ask(ctx context.Context, client *http.Client, base string) Response {
 
 // checkJoin probes every address in -join.
 func (m machine) checkJoin(ctx context.Context) []Finding {
-	found := make([][]Finding, len(m.Join))
-	var wg sync.WaitGroup
-	for i, seed := range m.Join {
-		wg.Go(func() { found[i] = m.checkSeed(ctx, seed) })
-	}
-	wg.Wait()
+	found := await.Map(m.Join, func(seed string) []Finding { return m.checkSeed(ctx, seed) })
 	return slices.Concat(found...)
 }
 

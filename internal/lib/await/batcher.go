@@ -40,10 +40,7 @@ func (b *Batcher[T]) NextCall() *Call[T] {
 	defer b.mu.Unlock()
 	if b.pendingCall == nil {
 		b.pendingCall = &Call[T]{done: make(chan struct{})}
-		select {
-		case b.wake <- struct{}{}:
-		default:
-		}
+		Wake(b.wake)
 	}
 	return b.pendingCall
 }

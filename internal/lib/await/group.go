@@ -7,8 +7,8 @@ import "sync"
 type Group struct {
 	mu    sync.Mutex
 	count int
-	// drained is closed when count drops to 0. It is nil if no goroutine is waiting.
-	drained chan struct{}
+	// drained is broadcast when count drops to 0.
+	drained sync.Cond
 }
 
 // Go runs f in a new goroutine.
@@ -25,23 +25,19 @@ func (g *Group) Go(f func()) {
 func (g *Group) end() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.count--; g.count == 0 && g.drained != nil {
-		close(g.drained)
-		g.drained = nil
+	if g.count--; g.count == 0 {
+		g.drained.Broadcast()
 	}
 }
 
 // Wait blocks until no goroutine of the group is running.
 func (g *Group) Wait() {
 	g.mu.Lock()
-	if g.count == 0 {
-		g.mu.Unlock()
-		return
+	defer g.mu.Unlock()
+	if g.drained.L == nil {
+		g.drained.L = &g.mu
 	}
-	if g.drained == nil {
-		g.drained = make(chan struct{})
+	for g.count > 0 {
+		g.drained.Wait()
 	}
-	none := g.drained
-	g.mu.Unlock()
-	<-none
 }

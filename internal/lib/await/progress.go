@@ -33,30 +33,24 @@ func (p *Progress) Set(to uint64) {
 // Wait blocks until the value has reached the given target. It returns the context's error if ctx
 // is canceled first.
 func (p *Progress) Wait(ctx context.Context, at uint64) error {
-	for {
-		grown := p.waitChannel(at)
-		if grown == nil {
-			return nil
+	for p.Load() < at {
+		changed := p.changed()
+		if p.Load() >= at { // Set came before the channel existed.
+			break
 		}
 		select {
-		case <-grown:
+		case <-changed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
+	return nil
 }
 
-// waitChannel returns nil if the value has reached the target. Otherwise it returns a channel that
-// is closed by the next call to Set.
-func (p *Progress) waitChannel(at uint64) <-chan struct{} {
-	if p.Load() >= at {
-		return nil
-	}
+// changed returns a channel that is closed by the next call to Set.
+func (p *Progress) changed() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.Load() >= at {
-		return nil
-	}
 	if p.nextSet == nil {
 		p.nextSet = make(chan struct{})
 	}

@@ -7,12 +7,18 @@ import (
 
 // Sleep waits for d. It returns false if ctx is canceled first.
 func Sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// Wake signals a channel with a buffer of one, unless a signal is pending already. It does not block.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }

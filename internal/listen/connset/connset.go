@@ -64,18 +64,12 @@ func (s *Set[T]) All() []T {
 }
 
 // CloseIf closes the connections for which the given function returns true. They stay in the set until Remove is
-// called. The function must not call methods of the set, but a connection's Close method may call them.
+// called, which a connection's Close method may do.
 func (s *Set[T]) CloseIf(match func(T) bool) {
-	s.mu.Lock()
-	var matching []T
-	for c := range s.open {
+	for _, c := range s.All() {
 		if match(c) {
-			matching = append(matching, c)
+			_ = c.Close()
 		}
-	}
-	s.mu.Unlock()
-	for _, c := range matching {
-		_ = c.Close()
 	}
 }
 

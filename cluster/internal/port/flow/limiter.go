@@ -143,13 +143,11 @@ func (c *LimitedConn) Release() bool {
 // AcquireLarge waits for permission to read a large request. Only one connection per replica holds
 // that permission at a time. AcquireLarge returns false if the timeout expires first.
 func (c *LimitedConn) AcquireLarge(timeout time.Duration) bool {
-	t := time.NewTimer(timeout)
-	defer t.Stop()
 	select {
 	case c.group.large <- struct{}{}:
 		c.large = true
 		return true
-	case <-t.C:
+	case <-time.After(timeout):
 		return false
 	}
 }

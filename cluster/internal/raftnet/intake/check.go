@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -115,12 +116,9 @@ func checkCandidate(term, last uint64, s State) error {
 }
 
 func isVoter(id string, s State) bool {
-	for _, server := range s.GetConfiguration().Configuration().Servers {
-		if string(server.ID) == id {
-			return server.Suffrage == raft.Voter
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.GetConfiguration().Configuration().Servers, func(server raft.Server) bool {
+		return string(server.ID) == id && server.Suffrage == raft.Voter
+	})
 }
 
 // checkEntries returns an error unless the entries are consecutive, have plausible terms and can be

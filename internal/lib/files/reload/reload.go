@@ -23,15 +23,14 @@ type Source struct {
 // Watch reloads the sources periodically and whenever the given channel receives a signal, until
 // ctx is canceled. Watch logs every change. It logs each distinct error only once.
 func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources ...Source) error {
-	t := time.NewTicker(Every)
-	defer t.Stop()
+	tick := time.Tick(Every)
 	failures := make([]string, len(sources))
 	for {
 		asked := false
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-t.C:
+		case <-tick:
 		case <-now:
 			asked = true
 		}

@@ -16,11 +16,10 @@ const steps = 10
 func AfterFunc(d time.Duration, f func()) (stop func()) {
 	stopped := make(chan struct{})
 	go func() {
-		tick := time.NewTicker(d / steps) // A ticker drops the ticks that it misses.
-		defer tick.Stop()
+		tick := time.Tick(d / steps) // A ticker drops the ticks that it misses.
 		for range steps {
 			select {
-			case <-tick.C:
+			case <-tick:
 			case <-stopped:
 				return
 			}

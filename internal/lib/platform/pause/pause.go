@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
@@ -43,16 +44,10 @@ func New(h host.Host, onPause func(time.Duration)) *Watch {
 
 // Run reads the clocks periodically until ctx is canceled, and returns nil.
 func (w *Watch) Run(ctx context.Context) error {
-	t := time.NewTicker(beat)
-	defer t.Stop()
-	for {
+	for w.beat(); await.Sleep(ctx, beat); {
 		w.beat()
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-		}
 	}
+	return nil
 }
 
 func (w *Watch) beat() {
