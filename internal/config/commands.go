@@ -5,18 +5,12 @@ import (
 	"strings"
 )
 
-// commands returns the names of the subcommands.
-func commands() []string {
-	var names []string
-	for _, w := range Commands() {
-		names = append(names, strings.Fields(w.Line)[1])
-	}
-	return names
-}
-
 // unknownCommand returns an error that lists the commands.
 func unknownCommand(name string) error {
-	all := commands()
+	var all []string
+	for _, c := range Commands() {
+		all = append(all, strings.Fields(c.Line)[1])
+	}
 	last := len(all) - 1
 	return fmt.Errorf(
 		"unknown command %q: the commands are %s; to start a replica, pass only flags (%s -help lists both)",

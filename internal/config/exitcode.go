@@ -6,14 +6,10 @@ import "strconv"
 // or invalid. ExitCode must work after Parse has failed, so it reads only the environment and the
 // command line.
 func ExitCode(args, environ []string, preset int) int {
-	const name = "settings-exit-code"
 	p := newParser()
-	given := p.environment(environ)[name]
 	// Ignore the error, because readFlags still returns the flags that it read before the error.
-	if line, _, _ := p.readFlags(args); line[name].value != nil {
-		given = line[name]
-	}
-	text, _ := given.value.(string)
+	line, _, _ := p.readFlags(args)
+	text, _ := overriding("settings-exit-code", line, p.environment(environ)).value.(string)
 	if code, err := strconv.ParseUint(text, 10, 8); err == nil && code > 0 {
 		return int(code)
 	}

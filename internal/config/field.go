@@ -132,17 +132,13 @@ func (f durationField) show(c *Config) string {
 type countField func(*Config) *int
 
 func (f countField) set(c *Config, value any) error {
-	var n int64
-	switch v := value.(type) {
-	case string:
-		parsed, err := strconv.ParseInt(v, 10, 32)
-		if err != nil {
-			return mismatch("a whole number", strconv.Quote(v))
+	n, isNumber := value.(int64)
+	if text, isText := value.(string); isText {
+		var err error
+		if n, err = strconv.ParseInt(text, 10, 32); err != nil {
+			return mismatch("a whole number", strconv.Quote(text))
 		}
-		n = parsed
-	case int64:
-		n = v
-	default:
+	} else if !isNumber {
 		return mismatch("a whole number", value)
 	}
 	if n < math.MinInt32 || n > math.MaxInt32 {

@@ -3,7 +3,6 @@ package config
 import (
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -124,13 +123,11 @@ func formatHelp(options []option, verbose bool, width int) string {
 
 // byGroup splits options into runs with the same group.
 func byGroup(options []option) (groups [][]option) {
-	for len(options) > 0 {
-		n := slices.IndexFunc(options, func(o option) bool { return o.group != options[0].group })
-		if n < 0 {
-			n = len(options)
+	for i, o := range options {
+		if i == 0 || o.group != options[i-1].group {
+			groups = append(groups, nil)
 		}
-		groups = append(groups, options[:n])
-		options = options[n:]
+		groups[len(groups)-1] = append(groups[len(groups)-1], o)
 	}
 	return groups
 }

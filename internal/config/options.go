@@ -22,15 +22,36 @@ const hostnameDefault = "this machine's hostname"
 
 // options returns the table of all settings, in the order in which they are documented.
 func options() []option {
-	return slices.Concat(generalOptions(), lookupOptions(), zoneOptions(), securityOptions(),
-		replicaOptions(), clusterOptions(), clusterTLSOptions(), timingOptions())
+	return slices.Concat(
+		inGroup(groupGeneral, generalOptions()),
+		inGroup(groupLookup, lookupOptions()),
+		inGroup(groupPlaces, zoneOptions()),
+		inGroup(groupTLS, securityOptions()),
+		inGroup(groupReplica, replicaOptions()),
+		inGroup(groupCluster, slices.Concat(clusterOptions(), clusterTLSOptions())),
+		inGroup(groupTiming, timingOptions()),
+	)
+}
+
+// inGroup completes the rows of one group with its name, and with what follows from each field's type.
+func inGroup(group string, rows []option) []option {
+	for i := range rows {
+		o := &rows[i]
+		o.group = group
+		switch o.field.(type) {
+		case durationField:
+			o.arg = "DURATION"
+		case countField:
+			o.arg, o.checkValue = "N", checkOf(notNegative[int])
+		}
+	}
+	return rows
 }
 
 func generalOptions() []option {
 	return []option{
 		{
 			name:     "config",
-			group:    groupGeneral,
 			arg:      "FILE",
 			usage:    "TOML configuration file; its keys are the flag names with _ instead of -",
 			field:    ignored{},
@@ -39,7 +60,6 @@ func generalOptions() []option {
 		},
 		{
 			name:     "version",
-			group:    groupGeneral,
 			usage:    "print the version and exit",
 			field:    ignored{boolean: true},
 			isCommon: true,
@@ -47,7 +67,6 @@ func generalOptions() []option {
 		},
 		{
 			name:       "log-level",
-			group:      groupGeneral,
 			arg:        "LEVEL",
 			usage:      "minimum log level: debug, info, warn, error or fatal",
 			field:      wordField(func(c *Config) *string { return &c.Log.Level }),
@@ -57,7 +76,6 @@ func generalOptions() []option {
 		},
 		{
 			name:       "log-format",
-			group:      groupGeneral,
 			arg:        "FORMAT",
 			usage:      "log format: text (the same as nsqlookupd's) or json",
 			field:      wordField(func(c *Config) *string { return &c.Log.Format }),
@@ -66,16 +84,14 @@ func generalOptions() []option {
 		},
 		{
 			name:   "log-prefix",
-			group:  groupGeneral,
 			arg:    "TEXT",
 			usage:  "prefix of each log line; not used with -log-format=json",
 			field:  textField(func(c *Config) *string { return &c.Log.Prefix }),
 			preset: "[nsqlookupd] ",
 		},
 		{
-			name:  "settings-exit-code",
-			group: groupGeneral,
-			arg:   "N",
+			name: "settings-exit-code",
+			arg:  "N",
 			usage: "exit code for invalid settings or files; the systemd unit uses 78, because a crashed Go " +
 				"program also exits with 2",
 			field:           ignored{},
@@ -84,7 +100,6 @@ func generalOptions() []option {
 		},
 		{
 			name:  "verbose",
-			group: groupGeneral,
 			usage: "with -help, describe every flag; otherwise ignored, as in nsqlookupd",
 			field: ignored{boolean: true},
 		},
@@ -95,7 +110,6 @@ func lookupOptions() []option {
 	return []option{
 		{
 			name:       "tcp-address",
-			group:      groupLookup,
 			arg:        "HOST:PORT",
 			usage:      "address to listen on for nsqds; port 0 picks a free port",
 			field:      textField(func(c *Config) *string { return &c.TCPAddress }),
@@ -105,7 +119,6 @@ func lookupOptions() []option {
 		},
 		{
 			name:       "http-address",
-			group:      groupLookup,
 			arg:        "HOST:PORT",
 			usage:      "address to listen on for HTTP clients; port 0 picks a free port",
 			field:      textField(func(c *Config) *string { return &c.HTTPAddress }),
@@ -115,7 +128,6 @@ func lookupOptions() []option {
 		},
 		{
 			name:            "broadcast-address",
-			group:           groupLookup,
 			arg:             "HOST",
 			usage:           "hostname or IP address that this replica advertises to nsqds and other replicas",
 			field:           textField(func(c *Config) *string { return &c.BroadcastAddress }),
@@ -125,17 +137,13 @@ func lookupOptions() []option {
 		},
 		{
 			name:       "inactive-producer-timeout",
-			group:      groupLookup,
-			arg:        "DURATION",
 			usage:      "how long an nsqd stays in lookups after its last PING",
 			field:      durationField(func(c *Config) *duration { return &c.InactiveTimeout }),
 			preset:     "5m",
 			checkValue: checkOf(positive),
 		},
 		{
-			name:  "tombstone-lifetime",
-			group: groupLookup,
-			arg:   "DURATION",
+			name: "tombstone-lifetime",
 			usage: "how long a tombstone hides a producer from lookups, unless the producer unregisters " +
 				"first",
 			field:      durationField(func(c *Config) *duration { return &c.TombstoneLifetime }),
@@ -148,9 +156,8 @@ func lookupOptions() []option {
 func zoneOptions() []option {
 	return []option{
 		{
-			name:  "networks-file",
-			group: groupPlaces,
-			arg:   "FILE",
+			name: "networks-file",
+			arg:  "FILE",
 			usage: "TOML file that maps client networks to zones and to the addresses at which they reach " +
 				"nsqds; see " +
 				"https://github.com/raftlookupd/raftlookupd/blob/main/docs/zones.md#the-networks-file",
@@ -163,29 +170,25 @@ func securityOptions() []option {
 	return []option{
 		{
 			name:  "tls-cert",
-			group: groupTLS,
 			arg:   "FILE",
 			usage: "PEM certificate; enables TLS alongside plaintext on -http-address and -tcp-address",
 			field: textField(func(c *Config) *string { return &c.Security.Cert }),
 		},
 		{
 			name:  "tls-key",
-			group: groupTLS,
 			arg:   "FILE",
 			usage: "PEM private key for -tls-cert",
 			field: textField(func(c *Config) *string { return &c.Security.Key }),
 		},
 		{
 			name:  "tls-root-ca-file",
-			group: groupTLS,
 			arg:   "FILE",
 			usage: "PEM CA bundle for verifying client certificates, and nsqds that require TLS",
 			field: textField(func(c *Config) *string { return &c.Security.CA }),
 		},
 		{
-			name:  "tls-client-auth-policy",
-			group: groupTLS,
-			arg:   "POLICY",
+			name: "tls-client-auth-policy",
+			arg:  "POLICY",
 			usage: "client certificate policy (mTLS): request (optional), require (any certificate) or " +
 				"require-verify (signed by -tls-root-ca-file); the last two imply -tls-required unless " +
 				"that is set",
@@ -194,25 +197,22 @@ func securityOptions() []option {
 			computedDefault: "request with -tls-root-ca-file, else none",
 		},
 		{
-			name:  "tls-required",
-			group: groupTLS,
-			arg:   "true|false|all",
+			name: "tls-required",
+			arg:  "true|false|all",
 			usage: "true redirects plain HTTP to HTTPS, except for /ping, /livez and /readyz; all also " +
 				"rejects plaintext nsqd connections, so each nsqd needs a TLS proxy",
 			field:  tlsRequiredField(func(c *Config) *string { return &c.Security.Required }),
 			preset: "false",
 		},
 		{
-			name:  "auth-file",
-			group: groupTLS,
-			arg:   "FILE",
+			name: "auth-file",
+			arg:  "FILE",
 			usage: "TOML file that defines the authentication and permissions of HTTP clients; without it, " +
 				"every client has full access",
 			field: textField(func(c *Config) *string { return &c.Security.AuthFile }),
 		},
 		{
 			name:            "allow-nsqd",
-			group:           groupTLS,
 			arg:             "CIDR,…",
 			usage:           "networks from which nsqds may connect to -tcp-address, such as 10.0.0.0/8",
 			field:           listField(func(c *Config) *[]string { return &c.Security.AllowNsqd }),
@@ -220,67 +220,47 @@ func securityOptions() []option {
 			computedDefault: "all",
 		},
 		{
-			name:  "proxy-protocol-from",
-			group: groupTLS,
-			arg:   "CIDR,…",
+			name: "proxy-protocol-from",
+			arg:  "CIDR,…",
 			usage: "networks of proxies in front of -tcp-address that pass on the nsqd's address with the " +
 				"PROXY protocol (version 1 or 2)",
 			field:      listField(func(c *Config) *[]string { return &c.Security.ProxyProtocolFrom }),
 			checkValue: forEach(cidr),
 		},
 		{
-			name:  "max-connections",
-			group: groupTLS,
-			arg:   "N",
+			name: "max-connections",
 			usage: "maximum number of concurrent connections on each of -http-address and -tcp-address; 0 " +
 				"means unlimited",
-			field:      countField(func(c *Config) *int { return &c.Security.MaxConnections }),
-			checkValue: checkOf(notNegative[int]),
+			field: countField(func(c *Config) *int { return &c.Security.MaxConnections }),
 		},
 		{
-			name:  "max-connections-per-address",
-			group: groupTLS,
-			arg:   "N",
+			name: "max-connections-per-address",
 			usage: "maximum number of concurrent connections from one IP address, per port; 0 means " +
 				"unlimited",
-			field:      countField(func(c *Config) *int { return &c.Security.MaxConnectionsPerAddress }),
-			checkValue: checkOf(notNegative[int]),
+			field: countField(func(c *Config) *int { return &c.Security.MaxConnectionsPerAddress }),
 		},
 		{
-			name:       "max-watches",
-			group:      groupTLS,
-			arg:        "N",
-			usage:      "maximum combined number of /watch streams and blocking reads; 0 means unlimited",
-			field:      countField(func(c *Config) *int { return &c.Security.MaxWatches }),
-			checkValue: checkOf(notNegative[int]),
+			name:  "max-watches",
+			usage: "maximum combined number of /watch streams and blocking reads; 0 means unlimited",
+			field: countField(func(c *Config) *int { return &c.Security.MaxWatches }),
 		},
 		{
-			name:       "max-topics",
-			group:      groupTLS,
-			arg:        "N",
-			usage:      "maximum number of topics; 0 means unlimited",
-			field:      countField(func(c *Config) *int { return &c.Security.MaxTopics }),
-			checkValue: checkOf(notNegative[int]),
+			name:  "max-topics",
+			usage: "maximum number of topics; 0 means unlimited",
+			field: countField(func(c *Config) *int { return &c.Security.MaxTopics }),
 		},
 		{
-			name:       "max-channels-per-topic",
-			group:      groupTLS,
-			arg:        "N",
-			usage:      "maximum number of channels per topic; 0 means unlimited",
-			field:      countField(func(c *Config) *int { return &c.Security.MaxChannelsPerTopic }),
-			checkValue: checkOf(notNegative[int]),
+			name:  "max-channels-per-topic",
+			usage: "maximum number of channels per topic; 0 means unlimited",
+			field: countField(func(c *Config) *int { return &c.Security.MaxChannelsPerTopic }),
 		},
 		{
-			name:       "max-registrations-per-nsqd",
-			group:      groupTLS,
-			arg:        "N",
-			usage:      "maximum number of topics and channels that one nsqd may register; 0 means unlimited",
-			field:      countField(func(c *Config) *int { return &c.Security.MaxRegistrationsPerNsqd }),
-			checkValue: checkOf(notNegative[int]),
+			name:  "max-registrations-per-nsqd",
+			usage: "maximum number of topics and channels that one nsqd may register; 0 means unlimited",
+			field: countField(func(c *Config) *int { return &c.Security.MaxRegistrationsPerNsqd }),
 		},
 		{
 			name:       "tls-min-version",
-			group:      groupTLS,
 			arg:        "VERSION",
 			usage:      "minimum TLS version: tls1.0, tls1.1, tls1.2 or tls1.3",
 			field:      wordField(func(c *Config) *string { return &c.Security.MinVersion }),
@@ -293,9 +273,8 @@ func securityOptions() []option {
 func replicaOptions() []option {
 	return []option{
 		{
-			name:  "name",
-			group: groupReplica,
-			arg:   "NAME",
+			name: "name",
+			arg:  "NAME",
 			usage: "name of this replica, unique within the cluster; if not set, a name stored in -data-path" +
 				" is kept",
 			field:           textField(func(c *Config) *string { return &c.Name }),
@@ -305,7 +284,6 @@ func replicaOptions() []option {
 		},
 		{
 			name:            "data-path",
-			group:           groupReplica,
 			arg:             "DIR",
 			usage:           "directory for this replica's Raft log, snapshots and identity",
 			field:           textField(func(c *Config) *string { return &c.DataPath }),
@@ -316,7 +294,6 @@ func replicaOptions() []option {
 		},
 		{
 			name:  "create-missing-channels",
-			group: groupReplica,
 			usage: "if an nsqd failed to fetch a new topic's channels, create them through its HTTP API",
 			field: boolField(func(c *Config) *bool { return &c.Nsqds.CreateChannels }),
 		},
@@ -329,7 +306,6 @@ func clusterOptions() []option {
 	return []option{
 		{
 			name:       "cluster-address",
-			group:      groupCluster,
 			arg:        "HOST:PORT",
 			usage:      "address to listen on for Raft traffic from other replicas; port 0 picks a free port",
 			field:      textField(func(c *Config) *string { return &c.ClusterAddress }),
@@ -338,7 +314,6 @@ func clusterOptions() []option {
 		},
 		{
 			name:            "cluster-advertise-address",
-			group:           groupCluster,
 			arg:             "HOST[:PORT]",
 			usage:           "address at which other replicas reach this replica's -cluster-address",
 			field:           textField(func(c *Config) *string { return &c.ClusterAdvertiseAddress }),
@@ -346,7 +321,6 @@ func clusterOptions() []option {
 		},
 		{
 			name:       "gossip-address",
-			group:      groupCluster,
 			arg:        "HOST:PORT",
 			usage:      "address to listen on for gossip (TCP and UDP); port 0 picks a free port",
 			field:      textField(func(c *Config) *string { return &c.GossipAddress }),
@@ -355,7 +329,6 @@ func clusterOptions() []option {
 		},
 		{
 			name:            "gossip-advertise-address",
-			group:           groupCluster,
 			arg:             "HOST[:PORT]",
 			usage:           "address at which other replicas reach this replica's -gossip-address",
 			field:           textField(func(c *Config) *string { return &c.GossipAdvertiseAddress }),
@@ -363,7 +336,6 @@ func clusterOptions() []option {
 		},
 		{
 			name:       "join",
-			group:      groupCluster,
 			arg:        "HOST[:PORT],…",
 			usage:      "gossip addresses of the cluster's replicas; may be repeated",
 			field:      listField(func(c *Config) *[]string { return &c.Join }),
@@ -371,9 +343,7 @@ func clusterOptions() []option {
 			isCommon:   true,
 		},
 		{
-			name:  "bootstrap-expect",
-			group: groupCluster,
-			arg:   "N",
+			name: "bootstrap-expect",
 			usage: "number of replicas that must find each other before they form a new cluster; 0 only " +
 				"joins an existing one",
 			field:           countField(func(c *Config) *int { return &c.BootstrapExpect }),
@@ -383,7 +353,6 @@ func clusterOptions() []option {
 		},
 		{
 			name:  "reader",
-			group: groupCluster,
 			usage: "run as a non-voter that replicates the registry and serves lookups",
 			field: boolField(func(c *Config) *bool { return &c.Reader }),
 		},
@@ -393,9 +362,8 @@ func clusterOptions() []option {
 func clusterTLSOptions() []option {
 	return []option{
 		{
-			name:  "cluster-tls",
-			group: groupCluster,
-			arg:   "off|prefer|require",
+			name: "cluster-tls",
+			arg:  "off|prefer|require",
 			usage: "mutual TLS between replicas; prefer also accepts plaintext replicas, require rejects " +
 				"them",
 			field:      wordField(func(c *Config) *string { return (*string)(&c.ClusterTLS.Mode) }),
@@ -404,28 +372,24 @@ func clusterTLSOptions() []option {
 		},
 		{
 			name:  "cluster-tls-ca",
-			group: groupCluster,
 			arg:   "FILE",
 			usage: "PEM CA bundle for verifying the certificates of replicas",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.CA }),
 		},
 		{
 			name:  "cluster-tls-cert",
-			group: groupCluster,
 			arg:   "FILE",
 			usage: "this replica's PEM certificate, which must be valid for the DNS name replica.NAME",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.Cert }),
 		},
 		{
 			name:  "cluster-tls-key",
-			group: groupCluster,
 			arg:   "FILE",
 			usage: "PEM private key for -cluster-tls-cert",
 			field: textField(func(c *Config) *string { return &c.ClusterTLS.Key }),
 		},
 		{
 			name:       "cluster-tls-name",
-			group:      groupCluster,
 			arg:        "NAME",
 			usage:      "the NAME in replica.NAME, which all replica certificates of this cluster share",
 			field:      textField(func(c *Config) *string { return &c.ClusterTLS.Name }),
@@ -433,9 +397,8 @@ func clusterTLSOptions() []option {
 			checkValue: checkOf(dnsName),
 		},
 		{
-			name:  "gossip-key-file",
-			group: groupCluster,
-			arg:   "FILE",
+			name: "gossip-key-file",
+			arg:  "FILE",
 			usage: "file of gossip encryption keys, one per line (16, 24 or 32 bytes in base64); the first " +
 				"encrypts, and all are accepted; with -cluster-tls=require, the replicas generate their " +
 				"own",
@@ -447,18 +410,14 @@ func clusterTLSOptions() []option {
 func timingOptions() []option {
 	return []option{
 		{
-			name:  "register-window",
-			group: groupTiming,
-			arg:   "N",
+			name: "register-window",
 			usage: "number of REGISTER commands per nsqd that may be acknowledged before they are committed " +
 				"(at most 8,192 across all nsqds); 0 waits for every commit",
-			field:      countField(func(c *Config) *int { return &c.RegisterWindow }),
-			preset:     "256",
-			checkValue: checkOf(notNegative[int]),
+			field:  countField(func(c *Config) *int { return &c.RegisterWindow }),
+			preset: "256",
 		},
 		{
 			name:       "read-consistency",
-			group:      groupTiming,
 			arg:        "LEVEL",
 			usage:      "default consistency level for reads without ?consistency=: local, leader or linearizable",
 			field:      wordField(func(c *Config) *string { return &c.Reads.Consistency }),
@@ -466,9 +425,8 @@ func timingOptions() []option {
 			checkValue: checkOf(consistencyLevel),
 		},
 		{
-			name:  "without-quorum",
-			group: groupTiming,
-			arg:   "serve|overlay",
+			name: "without-quorum",
+			arg:  "serve|overlay",
 			usage: "what to do without a quorum: serve returns the last committed registry and eventually " +
 				"disconnects nsqds; overlay keeps nsqds connected and also returns their uncommitted " +
 				"changes",
@@ -478,9 +436,7 @@ func timingOptions() []option {
 			isCommon:   true,
 		},
 		{
-			name:  "commit-timeout",
-			group: groupTiming,
-			arg:   "DURATION",
+			name: "commit-timeout",
 			usage: "how long a change waits for its commit before the response is sent; must be below 1s, " +
 				"after which nsqd disconnects",
 			field:      durationField(func(c *Config) *duration { return &c.CommitTimeout }),
@@ -488,26 +444,20 @@ func timingOptions() []option {
 			checkValue: checkOf(withinNsqdDeadline),
 		},
 		{
-			name:  "replica-grace",
-			group: groupTiming,
-			arg:   "DURATION",
+			name: "replica-grace",
 			usage: "how long the nsqds of a failed replica stay listed, giving them time to reconnect to " +
 				"another replica",
 			field:  durationField(func(c *Config) *duration { return &c.ReplicaGrace }),
 			preset: "1m",
 		},
 		{
-			name:  "dead-after",
-			group: groupTiming,
-			arg:   "DURATION",
+			name: "dead-after",
 			usage: "how long a voter must be dead before a new replica replaces it; 0 removes it as soon as " +
 				"that cannot lower fault tolerance",
 			field: durationField(func(c *Config) *duration { return &c.DeadAfter }),
 		},
 		{
-			name:  "backup-max-age",
-			group: groupTiming,
-			arg:   "DURATION",
+			name: "backup-max-age",
 			usage: "once the cluster has been backed up, warn if the last backup is older than this; " +
 				"0 never warns",
 			field:      durationField(func(c *Config) *duration { return &c.BackupMaxAge }),
@@ -515,9 +465,7 @@ func timingOptions() []option {
 			checkValue: between(0, 366*24*time.Hour),
 		},
 		{
-			name:  "isolation-timeout",
-			group: groupTiming,
-			arg:   "DURATION",
+			name: "isolation-timeout",
 			usage: "how long a replica without a leader keeps its nsqds before it disconnects them so that " +
 				"they fail over; must be below -replica-grace, and is half of that if the default is not",
 			field:      durationField(func(c *Config) *duration { return &c.IsolationTimeout }),
@@ -526,8 +474,6 @@ func timingOptions() []option {
 		},
 		{
 			name:       "raft-timeout",
-			group:      groupTiming,
-			arg:        "DURATION",
 			usage:      "Raft's heartbeat, election and leader lease timeout; from 50ms to 10s",
 			field:      durationField(func(c *Config) *duration { return &c.RaftTimeout }),
 			preset:     "300ms",

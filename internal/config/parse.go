@@ -73,10 +73,7 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 // takeConfigPath returns the path given by -config or its environment variable, and removes that
 // option from both maps.
 func (p *parser) takeConfigPath(line, env map[string]typed) (string, error) {
-	named, ok := line["config"]
-	if !ok {
-		named = env["config"]
-	}
+	named := overriding("config", line, env)
 	delete(line, "config")
 	delete(env, "config")
 	text, _ := named.value.(string)
@@ -211,4 +208,12 @@ func (p *parser) set(o option, t typed) {
 	}
 	p.given[o.name] = t.at
 	p.checkUnit(o, t)
+}
+
+// overriding returns a setting from the command line, or else from the environment.
+func overriding(name string, line, env map[string]typed) typed {
+	if given, ok := line[name]; ok {
+		return given
+	}
+	return env[name]
 }

@@ -48,11 +48,7 @@ func pathsOf(args, environ []string) (file, dataPath string) {
 	line, _, _ := p.readFlags(args)
 	env := p.environment(environ)
 	path := func(name string) string {
-		given, ok := line[name]
-		if !ok {
-			given = env[name]
-		}
-		text, _ := given.value.(string)
+		text, _ := overriding(name, line, env).value.(string)
 		if text != "" {
 			text, _ = filepath.Abs(text)
 		}
