@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -197,8 +196,7 @@ func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) 
 		})
 		err := forEach(ctx, p, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
 			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
-			var r *responseError
-			if step.action == topology.Delete && errors.As(err, &r) && r.status == http.StatusNotFound {
+			if step.action == topology.Delete && statusOf(err) == http.StatusNotFound {
 				// Someone else has already deleted the topic or channel.
 				return nil
 			}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"sync/atomic"
@@ -63,15 +62,11 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 
 // isApplyUnsupported reports whether err means that the server does not support applyPath.
 func isApplyUnsupported(err error) bool {
-	var r *responseError
-	return errors.As(err, &r) && (r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed)
+	return statusOf(err) == http.StatusNotFound || statusOf(err) == http.StatusMethodNotAllowed
 }
 
 // isInvalidName reports whether err means that a topic or channel name is invalid.
-func isInvalidName(err error) bool {
-	var r *responseError
-	return errors.As(err, &r) && (r.code == "INVALID_ARG_TOPIC" || r.code == "INVALID_ARG_CHANNEL")
-}
+func isInvalidName(err error) bool { return hasCode(err, "INVALID_ARG_TOPIC", "INVALID_ARG_CHANNEL") }
 
 // post sends one registry write for an entry, with retries.
 func (p *program) post(ctx context.Context, path string, e entry) error {

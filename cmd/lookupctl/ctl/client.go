@@ -101,7 +101,7 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 	return c.tryEach(ctx, method, path, func(base string) error {
 		ctx, cancel := c.withTimeout(ctx)
 		defer cancel()
-		return c.exchange(ctx, method, base, path, query, nil, dest)
+		return c.fetch(ctx, method, base, path, query, nil).decodeInto(dest)
 	})
 }
 
@@ -164,18 +164,6 @@ func (c *client) tryEach(ctx context.Context, method, path string, tryReplica fu
 		return fmt.Errorf("%w (no response: %s)", rejected, strings.Join(silentBases, ", "))
 	}
 	return rejected
-}
-
-// exchange sends one request to one replica, and decodes the whole response into dest. Both dest
-// and prepare may be nil.
-func (c *client) exchange(
-	ctx context.Context,
-	method, base, path string,
-	query url.Values,
-	prepare func(*http.Request),
-	dest any,
-) error {
-	return c.fetch(ctx, method, base, path, query, prepare).decodeInto(dest)
 }
 
 // response is the outcome of one request: a body or an error.
@@ -319,12 +307,8 @@ func canRetry(err error) bool {
 // notStarted reports whether err proves that the replica did not start the operation. Only then is
 // it safe to resend a request that is not idempotent.
 func notStarted(err error) bool {
-	var r *responseError
-	if errors.As(err, &r) {
-		return r.code == "NO_LEADER" || r.code == "NOT_READY" || r.code == "CLOSED"
-	}
-	var none *transportError
-	return errors.As(err, &none) && !none.sent
+	none, silent := errors.AsType[*transportError](err)
+	return hasCode(err, "NO_LEADER", "NOT_READY", "CLOSED") || (silent && !none.sent)
 }
 
 // postBody POSTs a JSON body, failing over as described at tryEach.
@@ -332,10 +316,10 @@ func (c *client) postBody(ctx context.Context, path string, body []byte) error {
 	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
 		ctx, cancel := c.withTimeout(ctx)
 		defer cancel()
-		return c.exchange(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
+		return c.fetch(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
 			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 			r.Header.Set("Content-Type", "application/json")
-		}, nil)
+		}).err
 	})
 }
 

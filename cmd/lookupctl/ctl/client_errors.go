@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,20 @@ type responseError struct {
 
 func (r *responseError) Error() string {
 	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), cmp.Or(r.reason, r.advice())+r.pending())
+}
+
+// statusOf returns the status of the response that caused err, or 0 if there was none.
+func statusOf(err error) int {
+	if r, ok := errors.AsType[*responseError](err); ok {
+		return r.status
+	}
+	return 0
+}
+
+// hasCode reports whether err is a response with one of the given error codes.
+func hasCode(err error, codes ...string) bool {
+	r, ok := errors.AsType[*responseError](err)
+	return ok && slices.Contains(codes, r.code)
 }
 
 // summary returns the error code, or the HTTP status if the response had no code.

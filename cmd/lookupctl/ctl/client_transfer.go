@@ -82,13 +82,13 @@ func (c *client) upload(
 		ctx, moved, stop := withIdleTimeout(ctx, c.timeout)
 		defer stop()
 		uploadedBytes.Store(0)
-		return c.exchange(ctx, http.MethodPost, base, path, query, func(r *http.Request) {
+		return c.fetch(ctx, http.MethodPost, base, path, query, func(r *http.Request) {
 			body := io.NewSectionReader(file, 0, file.Size())
 			r.Body = io.NopCloser(&progressReader{Reader: body, n: uploadedBytes, onProgress: moved})
 			r.ContentLength = file.Size()
 			r.Header.Set("Content-Type", "application/octet-stream")
 			// Let the replica reject the request before the body is sent.
 			r.Header.Set("Expect", "100-continue")
-		}, into)
+		}).decodeInto(into)
 	})
 }

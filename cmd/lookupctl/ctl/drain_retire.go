@@ -3,11 +3,9 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -67,13 +65,7 @@ func (c *client) departed(ctx context.Context) []history.Producer {
 // lists only the TCP port of each nsqd. A name with any other port is therefore matched by host
 // alone, and the replica later checks whether that port is the nsqd's HTTP port.
 func matchDeparted(departed []history.Producer, name string) []string {
-	if _, rest, found := strings.Cut(name, "://"); found {
-		name, _, _ = strings.Cut(rest, "/")
-	}
-	host, port, err := net.SplitHostPort(name)
-	if err != nil {
-		host, port = strings.Trim(name, "[]"), ""
-	}
+	name, host, port := splitNsqdName(name)
 	var nodes []string
 	for _, producer := range departed {
 		switch {

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -158,18 +159,14 @@ func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses 
 		}
 	}
 	for _, name := range names {
-		found := matchNodes(nodes, name)
-		_, _, invalid := net.SplitHostPort(name)
-		switch {
-		case len(found) == 1:
-			addresses = append(addresses, known[found[0]])
-		case len(found) > 1:
-			return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, p.listNodes(found))
-		case invalid != nil:
-			return nil, fmt.Errorf("nsqd %s is not registered; specify its HTTP address, such as nsqd1:4151", name)
-		default:
-			addresses = append(addresses, name)
+		node, err := p.onlyNode(nodes, name)
+		if err != nil {
+			return nil, err
 		}
+		if _, _, invalid := net.SplitHostPort(name); node == "" && invalid != nil {
+			return nil, fmt.Errorf("nsqd %s is not registered; specify its HTTP address, such as nsqd1:4151", name)
+		}
+		addresses = append(addresses, cmp.Or(known[node], name))
 	}
 	return addresses, nil
 }

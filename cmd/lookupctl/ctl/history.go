@@ -105,8 +105,7 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 // howToUndo returns a suffix that offers the command to undo the deletion of a durable topic or
 // channel. For any other record, the result is empty.
 func (p *program) howToUndo(r history.Record) string {
-	isDeletion := r.Kind == history.TopicDeleted || r.Kind == history.ChannelDeleted
-	if !isDeletion || strings.HasSuffix(cmp.Or(r.Channel, r.Topic), "#ephemeral") {
+	if !r.Deletion() || strings.HasSuffix(cmp.Or(r.Channel, r.Topic), "#ephemeral") {
 		return ""
 	}
 	command := findings.Undelete(r.Topic, r.Channel, "--index", strconv.FormatUint(r.Index, 10))

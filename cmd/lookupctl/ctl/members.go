@@ -117,7 +117,7 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 // votersAlive counts the voters that are responding.
 func votersAlive(s *api.Status) (alive int) {
 	for _, m := range s.Members {
-		if m.Alive && (m.Role == api.RoleLeader || m.Role == api.RoleVoter) {
+		if m.Alive && m.Role.Votes() {
 			alive++
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // An nsqd has two names. Its node name, broadcast_address:http_port, identifies it in the HTTP API
@@ -110,16 +111,10 @@ func nodeNames(nodes []Node) []string {
 // match wins. If there is no exact match, the host may be an nsqd's broadcast address, hostname or
 // remote IP, and the port may be its HTTP or TCP port.
 func matchNodes(nodes []Node, name string) []string {
-	if _, rest, found := strings.Cut(name, "://"); found {
-		name, _, _ = strings.Cut(rest, "/")
-	}
+	name, host, port := splitNsqdName(name)
 	all := nodeNames(nodes)
 	if slices.Contains(all, name) {
 		return []string{name}
-	}
-	host, port, err := net.SplitHostPort(name)
-	if err != nil {
-		host, port = strings.Trim(name, "[]"), ""
 	}
 	return nodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
 		// Compare the whole name, because SplitHostPort rejects IPv6 hosts without brackets.
@@ -131,6 +126,15 @@ func matchNodes(nodes []Node, name string) []string {
 		return !slices.ContainsFunc([]string{n.BroadcastAddress, n.Hostname, remote}, knownAs) ||
 			!slices.Contains([]string{"", strconv.Itoa(n.HTTPPort), strconv.Itoa(n.TCPPort)}, port)
 	}))
+}
+
+// splitNsqdName reduces a URL, host:port or host to the address in it, and splits that. The port may be empty.
+func splitNsqdName(name string) (address, host, port string) {
+	if _, rest, found := strings.Cut(name, "://"); found {
+		name, _, _ = strings.Cut(rest, "/")
+	}
+	_, port, _ = net.SplitHostPort(name)
+	return name, hostaddr.HostOf(name), port
 }
 
 // sameHost compares host names case-insensitively and IP addresses by value.

@@ -86,7 +86,7 @@ func (p *program) postDrain(ctx context.Context, node, undo string) error {
 	err := p.retryUntilLeader(ctx, func() error {
 		return p.client.do(ctx, http.MethodPost, drainPath, params("node", node, "undo", undo), nil)
 	})
-	if r, is := errors.AsType[*responseError](err); is && r.code == "NODE_NOT_FOUND" {
+	if hasCode(err, "NODE_NOT_FOUND") {
 		return nil
 	}
 	return err

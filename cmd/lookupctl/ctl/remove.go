@@ -44,7 +44,7 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 	}
 	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
 		p.note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
-			strings.Trim(p.withConnectionFlags("`lookupctl enroll --all`"), "`"))
+			p.pastable("lookupctl enroll --all"))
 	}
 	return p.show(Removed{name, t.ID}, func(pg *page) {
 		if name != "" {

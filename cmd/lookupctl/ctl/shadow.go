@@ -169,9 +169,8 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Responses, error
 			return err
 		}
 		l, err := c.lookup(ctx, topic)
-		var r *responseError
 		// A 404 means that the topic was deleted after it was listed.
-		if err != nil && (!errors.As(err, &r) || r.status != http.StatusNotFound) {
+		if err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
 		mu.Lock()

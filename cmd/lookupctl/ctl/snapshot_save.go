@@ -87,7 +87,7 @@ func (p *program) recordBackup(ctx context.Context, h snapfile.Header) {
 		return
 	}
 	err := p.client.do(ctx, http.MethodPost, "/cluster/snapshot/saved", nil, nil)
-	if r, ok := errors.AsType[*responseError](err); err != nil && (!ok || r.status != http.StatusNotFound) {
+	if err != nil && statusOf(err) != http.StatusNotFound {
 		p.warn(fmt.Sprintf("the snapshot is saved, but the cluster may report the backup as overdue: %v", err))
 	}
 }

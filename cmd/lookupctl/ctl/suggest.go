@@ -27,14 +27,11 @@ func closestNames(name string, names []string) []string {
 	best := min(len(name)/3, 3)
 	var closest []string
 	for _, candidate := range names {
-		if len(candidate) > len(name)+best || len(candidate) < len(name)-best {
-			continue
-		}
-		distance := spelling.Distance(name, strings.ToLower(candidate))
-		if distance < best {
+		distance, near := spelling.Within(name, strings.ToLower(candidate), best)
+		if near && distance < best {
 			best, closest = distance, nil
 		}
-		if distance == best {
+		if near {
 			closest = append(closest, candidate)
 		}
 	}

@@ -54,7 +54,7 @@ Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.
 				made = append(made, hosts[0])
 				if err := issueNew(ca, dir, certs.Leaf{
 					Name:  hosts[0],
-					Hosts: append(withLocalhost(hosts), certs.RoleOf(cluster)),
+					Hosts: append(hosts, "localhost", "127.0.0.1", "::1", certs.RoleOf(cluster)),
 				}, p.clock()); err != nil {
 					return err
 				}
@@ -81,10 +81,6 @@ Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.
 	cmd.Flags().StringArrayVar(&clients, "client", nil,
 		"`name` of a client, such as an operator or nsqadmin; repeatable")
 	return cmd
-}
-
-func withLocalhost(hosts []string) []string {
-	return append(append([]string(nil), hosts...), "localhost", "127.0.0.1", "::1")
 }
 
 // openAuthority loads the CA in dir. If there is no CA, openAuthority creates the directory and a

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -81,8 +82,7 @@ func readCertificates(file string, now time.Time) ([]Certificate, error) {
 
 func (p *program) showCertificateList(all []Certificate) error {
 	return p.show(Certificates{all}, func(pg *page) {
-		rows := [][]cell{{{"FILE", bold}, {"NAME", bold}, {"USE", bold}, {"ISSUER", bold},
-			{"EXPIRES", bold}, {"STATE", bold}}}
+		rows := [][]cell{head("FILE", "NAME", "USE", "ISSUER", "EXPIRES", "STATE")}
 		for _, c := range all {
 			state, look := "valid", good
 			switch {
@@ -93,11 +93,9 @@ func (p *program) showCertificateList(all []Certificate) error {
 			case c.Until.Sub(p.clock()) < expiryWarning:
 				state, look = "expires soon", bad
 			}
-			use := strings.Join(c.Hosts, " ")
+			use := cmp.Or(strings.Join(c.Hosts, " "), "client")
 			if c.CA {
 				use = "signing"
-			} else if use == "" {
-				use = "client"
 			}
 			rows = append(rows, []cell{{c.File, plain}, {c.Name, plain}, {use, plain},
 				{c.Issuer, plain}, {c.Until.UTC().Format(time.DateOnly), plain}, {state, look}})

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -92,8 +93,7 @@ invalid, it reports all of the errors.`,
 			}
 			p.warn(file.Warnings()...)
 			all := []AuthEntry{}
-			rows := [][]cell{{{"NAME", bold}, {"KIND", bold}, {"PERMISSIONS", bold}, {"TOPICS", bold},
-				{"EXPIRES", bold}}}
+			rows := [][]cell{head("NAME", "KIND", "PERMISSIONS", "TOPICS", "EXPIRES")}
 			for _, e := range *file.Current() {
 				expired := !e.NotAfter.IsZero() && p.clock().After(e.NotAfter.Time)
 				all = append(all,
@@ -105,10 +105,7 @@ invalid, it reports all of the errors.`,
 				if expired {
 					until, look = until+" (expired)", bad
 				}
-				topics := strings.Join(e.Topics, " ")
-				if topics == "" {
-					topics = "all"
-				}
+				topics := cmp.Or(strings.Join(e.Topics, " "), "all")
 				rows = append(rows, []cell{{e.Name, plain}, {e.Kind(), plain},
 					{strings.Join(e.May, " "), plain}, {topics, plain}, {until, look}})
 			}

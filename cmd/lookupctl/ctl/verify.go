@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // These are the verdicts of verify. Any other verdict explains why a replica could not be compared.
@@ -76,12 +76,8 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 			"wait until it is ready, or choose another replica with --addr", s.Name)
 	}
 	members := slices.DeleteFunc(s.Members, func(m api.Member) bool { return m.Role == api.RoleNone })
-	v = Verified{Index: s.Registry.Index, Replicas: make([]Fingerprint, len(members)), Agree: len(members) > 0}
-	var wg sync.WaitGroup
-	for i, m := range members {
-		wg.Go(func() { v.Replicas[i] = p.fingerprintOf(ctx, s, m) })
-	}
-	wg.Wait()
+	v = Verified{Index: s.Registry.Index, Agree: len(members) > 0}
+	v.Replicas = await.Map(members, func(m api.Member) Fingerprint { return p.fingerprintOf(ctx, s, m) })
 	// The reference is the leader's fingerprint or, failing that, the first one available.
 	reference := ""
 	for i, f := range v.Replicas {

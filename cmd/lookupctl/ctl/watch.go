@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -108,9 +107,8 @@ func (w *watchRun) poll(ctx context.Context) error {
 	before := w.last
 	err := w.client.tryEach(ctx, http.MethodGet, watchPath, func(base string) error {
 		err := w.read(ctx, base)
-		var r *responseError
 		// Release 0.1.0 uses a different format for event IDs.
-		if errors.As(err, &r) && r.code == "INVALID_LAST_EVENT_ID" {
+		if hasCode(err, "INVALID_LAST_EVENT_ID") {
 			w.id, w.topics = "", nil
 			err = w.read(ctx, base)
 		}
@@ -196,7 +194,7 @@ func (w *watchRun) describe(e entry) string {
 // ID of the last event and the resulting channels of each topic. readTopics closes the stream at
 // the "ready" event, which marks the end of the backlog.
 func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topics map[string][]string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, w.client.timeout, fmt.Errorf("timed out after %s", w.client.timeout))
+	ctx, cancel := w.client.withTimeout(ctx)
 	defer cancel()
 	resp, err := w.client.open(ctx, http.MethodGet, base, watchPath,
 		url.Values{"topic": w.only, "heartbeat": {watchHeartbeat}}, func(r *http.Request) {
