@@ -111,8 +111,7 @@ func (s *Server) encode(w http.ResponseWriter, v any) response {
 // requestError returns the response for a request that failed with an error from the replica. It
 // logs the error unless the client caused it.
 func (s *Server) requestError(r *http.Request, err error) response {
-	var known *api.Error
-	if r.Context().Err() != nil && !errors.As(err, &known) {
+	if r.Context().Err() != nil && !errors.As(err, new(*api.Error)) {
 		return responseCanceled // The client is gone, so the actual error does not matter.
 	}
 	return s.errorResponse(err, "method", r.Method, "path", r.URL.Path)

@@ -133,8 +133,7 @@ func (l *responseLog) wrote(read, now time.Time, late time.Duration, pending boo
 // causeNone if the session must be closed. It may block for up to ackWait.
 func (c *conn) causeOfEnd(err error) cause {
 	f := endFacts{evicted: c.evicted.Load(), eof: err == io.EOF, last: c.responses.last}
-	var perr *protocolError
-	if errors.As(err, &perr) {
+	if perr, ok := errors.AsType[*protocolError](err); ok {
 		f.unavailable = perr.code == codeUnavailable
 		f.invalid = !f.unavailable
 	}

@@ -71,7 +71,6 @@ func (p *Peers) Diagnose(ctx context.Context, h host.Host, address string) TLSPr
 // diagnoseRejection diagnoses this replica's rejection of another replica's certificate.
 func (p *Peers) diagnoseRejection(address string, rejected *tls.CertificateVerificationError) TLSProblem {
 	leaf := rejected.UnverifiedCertificates[0]
-	var authority x509.UnknownAuthorityError
 	switch {
 	case !slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, RoleOf("")) }):
 		return TLSProblem{} // The server is not a replica.
@@ -80,7 +79,7 @@ func (p *Peers) diagnoseRejection(address string, rejected *tls.CertificateVerif
 			address),
 			"start this replica with -cluster-tls=require, that cluster's CA (-cluster-tls-ca) and a certificate " +
 				"signed by it (-cluster-tls-cert, -cluster-tls-key)"}
-	case errors.As(rejected.Err, &authority):
+	case errors.As(rejected.Err, new(x509.UnknownAuthorityError)):
 		return TLSProblem{fmt.Sprintf(
 			"the certificate of the replica at %s is not signed by a CA in -cluster-tls-ca", address), needsPair}
 	}

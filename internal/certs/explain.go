@@ -90,7 +90,6 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 // speaksTLS is false if the server never started a handshake.
 func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	var bad *tls.CertificateVerificationError
-	var record tls.RecordHeaderError
 	alert := alertOf(err)
 	switch {
 	case errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0:
@@ -98,7 +97,7 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0])), true
 	case alert != nil:
 		return fmt.Sprintf("it rejected the certificate in %s (%v); see its log for the reason", w.Cert, alert), true
-	case errors.As(err, &record), isInterrupted(err):
+	case errors.As(err, new(tls.RecordHeaderError)), isInterrupted(err):
 		return "it does not use TLS, or aborted the handshake: " + w.NoTLS, false
 	}
 	return err.Error(), true
@@ -136,7 +135,6 @@ func isInterrupted(err error) bool {
 // rule describes why a certificate failed verification and how to fix it.
 func (w FlagNames) rule(err error) string {
 	var invalid x509.CertificateInvalidError
-	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError
 	switch {
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil &&
@@ -148,7 +146,7 @@ func (w FlagNames) rule(err error) string {
 		return "it needs both extended key usages, clientAuth and serverAuth"
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 		return "it is not a client certificate: it needs the extended key usage clientAuth"
-	case errors.As(err, &authority):
+	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return "no CA in " + w.CA + " has signed it: add its issuer there, or replace it"
 	case errors.As(err, &host):
 		return fmt.Sprintf(

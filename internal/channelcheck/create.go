@@ -234,8 +234,7 @@ func (s *session) create(topics map[string]*registered) (failed map[string]*regi
 func (s *session) createAll(topic string, channels []string) error {
 	for _, channel := range channels {
 		err := s.check.creator.nsqds.CreateChannel(s.check.creator.ctx, s.nsqd, topic, channel)
-		var rejected *nsqdapi.Error
-		if errors.As(err, &rejected) && rejected.Status == http.StatusNotFound {
+		if rejected, ok := errors.AsType[*nsqdapi.Error](err); ok && rejected.Status == http.StatusNotFound {
 			return nil // The topic was deleted on the nsqd.
 		}
 		if err != nil {

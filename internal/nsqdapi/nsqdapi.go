@@ -85,8 +85,7 @@ func (c Client) do(ctx context.Context, method, nsqd, path string, query url.Val
 	req.Header.Set("Accept", "application/vnd.nsq; version=1.0")
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		var inner *url.Error
-		if errors.As(err, &inner) {
+		if inner, ok := errors.AsType[*url.Error](err); ok {
 			err = inner.Err
 		}
 		return fmt.Errorf("nsqd %s: %w", nsqd, err)

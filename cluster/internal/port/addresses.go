@@ -42,8 +42,7 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	var absent atomic.Int32
 	c, address, err := race(ctx, addresses, func(ctx context.Context, address string) (net.Conn, error) {
 		c, err := p.DialAddress(ctx, kind, id, address)
-		var unresolved hostaddr.ResolveError
-		if isAbsentAt(err) || (len(good) > 0 && errors.As(err, &unresolved)) {
+		if isAbsentAt(err) || (len(good) > 0 && errors.As(err, new(hostaddr.ResolveError))) {
 			absent.Add(1)
 		}
 		return c, err

@@ -37,8 +37,7 @@ func (e absentError) Unwrap() error { return e.error }
 // IsAbsent reports whether a dial or a call failed because the replica is not listening at any of
 // its known addresses. A timeout does not count.
 func IsAbsent(err error) bool {
-	var absent absentError
-	return errors.As(err, &absent)
+	return errors.As(err, new(absentError))
 }
 
 // These phrases distinguish the two reasons for a wrongTargetError. A rejection carries its reason only
@@ -60,13 +59,11 @@ func wrongTarget(format string, args ...any) error {
 // isAbsentAt reports whether the error of a dial proves that the replica is not listening at the
 // dialed address.
 func isAbsentAt(err error) bool {
-	var another *wrongTargetError
-	return platform.IsRefused(err) || errors.As(err, &another)
+	return platform.IsRefused(err) || errors.As(err, new(*wrongTargetError))
 }
 
 // IsRejected reports whether a dial failed because one side rejected the other in the handshake.
 // IsRejected also matches on the error's text, because hashicorp/raft does not always wrap errors.
 func IsRejected(err error) bool {
-	var history *historyError
-	return errors.As(err, &history) || (err != nil && strings.Contains(err.Error(), rejectedPrefix))
+	return errors.As(err, new(*historyError)) || (err != nil && strings.Contains(err.Error(), rejectedPrefix))
 }

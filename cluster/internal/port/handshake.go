@@ -153,12 +153,10 @@ const rejectedPrefix = "refused: "
 // rejectionReply returns the reply that rejects the other side with err. The History field makes
 // the other side exit, so the field is set only if both replicas belong to the same cluster.
 func rejectionReply(err error, me, other Peer) handshakeReply {
-	var h *historyError
-	var another *wrongTargetError
 	return handshakeReply{
 		Reason:      err.Error(),
-		Misdirected: errors.As(err, &another),
-		History:     errors.As(err, &h) && me.Cluster != "" && me.Cluster == other.Cluster,
+		Misdirected: errors.As(err, new(*wrongTargetError)),
+		History:     errors.As(err, new(*historyError)) && me.Cluster != "" && me.Cluster == other.Cluster,
 	}
 }
 

@@ -122,8 +122,7 @@ func (p *Port) dispatch(c net.Conn, req request) {
 // Connections that sent nothing are not logged. Rejections for an outdated data path are skipped
 // too, because checkHistory has already logged them.
 func (p *Port) logRejected(from net.Addr, id string, err error) {
-	var history *historyError
-	if errors.As(err, &history) || errors.Is(err, errSilent) {
+	if errors.As(err, new(*historyError)) || errors.Is(err, errSilent) {
 		return
 	}
 	host, _, _ := net.SplitHostPort(from.String())

@@ -37,8 +37,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 			c.Channel = args[1]
 			err = p.requireChannel(ctx, c.Topic, c.Channel)
 		}
-		var absent absentError
-		if errors.As(err, &absent) && path != "/channel/delete" {
+		if errors.As(err, new(absentError)) && path != "/channel/delete" {
 			p.note("lookupctl: warning: %v", err)
 			return p.show(c, func(*page) {})
 		}

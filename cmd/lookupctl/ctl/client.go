@@ -141,8 +141,7 @@ func (c *client) tryEach(ctx context.Context, method, path string, tryReplica fu
 			c.current.Store(at)
 			return nil
 		}
-		var none *transportError
-		if errors.As(err, &none) {
+		if none, ok := errors.AsType[*transportError](err); ok {
 			silent.why = append(silent.why, none.why...)
 			silentBases = append(silentBases, c.addrs[at])
 			silent.sent = silent.sent || none.sent
@@ -293,15 +292,13 @@ func params(pairs ...string) url.Values {
 // canRetry reports whether err is transient: the replica did not respond, is unavailable, or timed
 // out reading the request. An idempotent request can then be sent again to any replica.
 func canRetry(err error) bool {
-	var r *responseError
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*responseError](err); ok {
 		// lookupctl never sends a malformed body to applyPath, so INVALID_REQUEST means that the body
 		// arrived too slowly.
 		stalled := r.status == http.StatusRequestTimeout || (r.path == applyPath && r.code == "INVALID_REQUEST")
 		return stalled || r.status == http.StatusServiceUnavailable
 	}
-	var none *transportError
-	return errors.As(err, &none)
+	return errors.As(err, new(*transportError))
 }
 
 // notStarted reports whether err proves that the replica did not start the operation. Only then is

@@ -150,8 +150,7 @@ func (n *transportError) list() string { return strings.Join(n.why, "; ") }
 func newTransportError(ctx context.Context, base string, err error) error {
 	var dial *net.OpError
 	sent := !errors.As(err, &dial) || dial.Op != "dial"
-	var inner *url.Error
-	if errors.As(err, &inner) {
+	if inner, ok := errors.AsType[*url.Error](err); ok {
 		err = inner.Err
 	}
 	switch {

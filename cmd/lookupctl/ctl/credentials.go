@@ -98,12 +98,10 @@ func (a *authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 // adviceOnTLS returns advice on how to fix a TLS mismatch, to be appended to the error message. For
 // any other error, the result is "".
 func adviceOnTLS(err error) string {
-	var authority x509.UnknownAuthorityError
-	var host x509.HostnameError
 	switch text := err.Error(); {
-	case errors.As(err, &authority):
+	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return "; pass the CA that signed its certificate with --cacert"
-	case errors.As(err, &host):
+	case errors.As(err, new(x509.HostnameError)):
 		return "; use an address that the certificate covers, or reissue the certificate"
 	case strings.Contains(text, "server gave HTTP response to HTTPS client"):
 		return "; the server does not use TLS, so use an http:// address"

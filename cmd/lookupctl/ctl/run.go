@@ -144,11 +144,10 @@ func (p *program) run(ctx context.Context, args []string) int {
 	if p.client != nil {
 		p.client.close()
 	}
-	var usage usageError
 	switch {
 	case err == nil:
 		return exitDone
-	case !p.began || errors.As(err, &usage):
+	case !p.began || errors.As(err, new(usageError)):
 		see := "; see"
 		if strings.HasSuffix(err.Error(), "?") {
 			see = " See"

@@ -95,8 +95,7 @@ func (r *run) retryFor(limit time.Duration, attempt func() error) error {
 	pause := 5 * time.Millisecond
 	for start := time.Now(); ; pause = min(2*pause, time.Second) {
 		err := attempt()
-		var wrong *unexpected
-		if !errors.As(err, &wrong) || time.Since(start) > limit || !await.Sleep(r.ctx, pause) {
+		if !errors.As(err, new(*unexpected)) || time.Since(start) > limit || !await.Sleep(r.ctx, pause) {
 			return err
 		}
 	}
