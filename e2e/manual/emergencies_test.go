@@ -9,11 +9,8 @@ func TestLosingAReplica(t *testing.T) {
 	s := newCluster(t, "lookup4")
 	blocks := steps(t, "docs/emergencies.md#losing-a-replica", 2)
 
-	// The manual advises a volume of its own for the data path.
-	s.on("lookup3").run("systemctl stop raftlookupd; mount --bind /var/lib/raftlookupd /var/lib/raftlookupd")
-	s.start("lookup3")
-	s.awaitVoters(replicas...)
-	s.keepBusy("nsqd1")
+	s.useVolumes("lookup3")
+	checkMessages := s.publish("nsqd1")
 
 	const id = "lookupctl --addr lookup3 -o json status | jq .id"
 	oldID := s.admin.run(id)
@@ -35,16 +32,13 @@ func TestLosingAReplica(t *testing.T) {
 	s.admin.eventually(replace(t, blocks[1], "lookup3", "lookup4"))
 	s.awaitVoters("lookup1", "lookup2")
 	s.admin.eventually(findingKinds + " | grep number_of_voters")
+	checkMessages()
 }
 
 func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s := newCluster(t)
-	for _, name := range replicas {
-		s.on(name).run("systemctl stop raftlookupd; mount --bind /var/lib/raftlookupd /var/lib/raftlookupd")
-		s.start(name)
-		s.awaitVoters(replicas...)
-	}
-	s.keepBusy("nsqd1")
+	s.useVolumes(replicas...)
+	checkMessages := s.publish("nsqd1")
 	s.admin.run("lookupctl channel create invoices archive")
 	s.on("lookup2").powerOff()
 	s.on("lookup3").powerOff()
@@ -59,7 +53,7 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.on("lookup2").powerOn()
 	s.on("lookup3").powerOn()
 	for _, name := range replicas[1:] {
-		s.on(name).run("mount --bind /var/lib/raftlookupd /var/lib/raftlookupd")
+		s.on(name).run(mountVolume)
 	}
 	s.start("lookup2")
 	s.admin.prints("curl -s -o /dev/null -w '%{http_code}' lookup2:4161/readyz", "503")
@@ -70,6 +64,40 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.awaitVoters(replicas...)
 	s.admin.run(step(t, "docs/emergencies.md#comparing-replicas"))
 	s.admin.prints("lookupctl --addr lookup3 channels invoices", "archive")
+	s.awaitOrders(replicas, "nsqd1")
+	checkMessages()
+}
+
+// The old majority comes back after a recovery, and both clusters accept a write.
+func TestEndingASplitBrain(t *testing.T) {
+	s := newCluster(t)
+	checkMessages := s.publish("nsqd1")
+	others := replicas[1:]
+	for _, name := range others {
+		s.on(name).powerOff()
+	}
+	for _, block := range steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2) {
+		s.admin.run(block)
+	}
+	for _, name := range others {
+		s.on(name).powerOn()
+		s.on(name).run(mountVolume)
+	}
+	s.start(others...)
+	s.admin.eventually("lookupctl --addr lookup1 channel create invoices archive")
+	s.admin.eventually("lookupctl --addr lookup2 channel create refunds audit")
+	s.admin.eventually(findingKinds + " | grep split_brain")
+
+	s.admin.run(step(t, "docs/emergencies.md#split-brain-after-a-recovery"))
+	for _, name := range others {
+		s.on(name).run("echo RAFTLOOKUPD_JOIN=lookup1 >>/etc/default/raftlookupd")
+		s.admin.run(replace(t, steps(t, "docs/emergencies.md#losing-a-replica", 2)[0], "lookup3", name))
+	}
+	s.awaitVoters(replicas...)
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.prints("for t in invoices refunds; do lookupctl --addr lookup3 channels $t; done", "archive audit")
+	s.admin.eventually("test -z \"$(" + findingKinds + " | grep split_brain)\"")
+	checkMessages()
 }
 
 func TestOverlayListsNewNsqdsWithoutQuorum(t *testing.T) {

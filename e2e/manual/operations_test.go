@@ -96,6 +96,8 @@ func TestDrainingAnNsqd(t *testing.T) {
 
 func TestBackupAndRestore(t *testing.T) {
 	s := newCluster(t)
+	s.useVolumes(replicas...)
+	checkMessages := s.publish("nsqd1")
 	s.admin.run("lookupctl channel create invoices archive")
 	s.admin.run(step(t, "docs/backups.md#taking-a-backup"))
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
@@ -125,12 +127,13 @@ func TestBackupAndRestore(t *testing.T) {
 	s.awaitOrders(replicas, "nsqd1")
 
 	s.admin.run(`for h in lookup1 lookup2 lookup3; do
-		ssh $h "systemctl stop raftlookupd && rm -r /var/lib/raftlookupd"
+		ssh $h "systemctl stop raftlookupd && rm -r /var/lib/raftlookupd/*"
 	done`)
 	s.startCluster()
 	s.admin.fails(1, restore)
 	s.admin.run(step(t, "docs/backups.md#restoring-into-a-new-cluster"))
 	s.admin.prints("lookupctl channels invoices", "archive")
+	checkMessages()
 }
 
 func TestBackupsOnAFullVolume(t *testing.T) {

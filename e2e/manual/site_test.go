@@ -126,6 +126,19 @@ func newCluster(t *testing.T, others ...string) *site {
 	return s
 }
 
+// mountVolume makes the data path a mount point, as the manual advises. It lasts until the power is cut.
+const mountVolume = "mount --bind /var/lib/raftlookupd /var/lib/raftlookupd"
+
+// useVolumes restarts the replicas one at a time, each with its data path as a mount point.
+func (s *site) useVolumes(names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.on(name).run("systemctl stop raftlookupd; " + mountVolume)
+		s.start(name)
+		s.awaitVoters(replicas...)
+	}
+}
+
 // awaitVoters waits until each named replica is ready, and sees exactly these replicas as healthy voters.
 func (s *site) awaitVoters(names ...string) {
 	s.t.Helper()

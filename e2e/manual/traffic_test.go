@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -119,6 +120,25 @@ func (s *site) keepBusy(nsqd string) (stop func()) {
 		_, deleteErr := c.do(http.MethodPost, nsqd+":4151/channel/delete"+query, "")
 		return errors.Join(createErr, deleteErr)
 	})
+}
+
+// publish keeps an nsqd busy and publishes to its topic orders. The returned function stops both, and
+// checks that the channel billing, which nobody reads, holds every message.
+func (s *site) publish(nsqd string) (check func()) {
+	c, sent := s.newClient("http", nil), 0
+	stopBusy := s.keepBusy(nsqd)
+	stopPublishing := s.repeat(100*time.Millisecond, func() error {
+		sent++
+		_, err := c.do(http.MethodPost, nsqd+":4151/mpub?topic=orders", "order")
+		return err
+	})
+	return func() {
+		s.t.Helper()
+		stopPublishing()
+		stopBusy()
+		s.admin.prints("curl -fsS '"+nsqd+":4151/stats?format=json&topic=orders&channel=billing' | "+
+			"jq '.topics[].channels[].depth'", strconv.Itoa(sent))
+	}
 }
 
 // traffic checks that a procedure causes no downtime. It fails the test if a replica rejects a request,
