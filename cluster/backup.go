@@ -16,7 +16,11 @@ import (
 // the format defined by the snapfile package. The function may be called later and more than once,
 // and blocks only on its writer. Backup waits up to a second for the leader to confirm that the state
 // is current. Failing that, it marks the file as unconfirmed, because this copy may be the last one.
-func (r *Replica) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) error, error) {
+func (n *Node) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) error, error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return snapfile.Header{}, nil, api.ErrNotReady
+	}
 	currentAt := time.Now()
 	state, err := r.ReadFresh(ctx, consistency.Linearizable, "")
 	unconfirmed := err != nil
@@ -67,15 +71,23 @@ func (r *Replica) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) 
 //
 // RestoreBackup then blocks until all changes are applied on this replica. After any other error the
 // restore may be partly applied, and repeating the restore is safe.
-func (r *Replica) RestoreBackup(
+func (n *Node) RestoreBackup(
 	ctx context.Context, by fsm.Requester, body io.Reader, o api.RestoreOptions,
 ) (api.RestoreReport, error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return api.RestoreReport{}, api.ErrNotReady
+	}
 	return r.restorer.Restore(ctx, r, by, body, o)
 }
 
 // PreviewRestore reports what RestoreBackup would do now, and changes nothing. PreviewRestore
 // rejects the same files as RestoreBackup. A preview counts as a restore in progress, because it
 // needs as much memory as a restore.
-func (r *Replica) PreviewRestore(ctx context.Context, body io.Reader, o api.RestoreOptions) (api.RestoreReport, error) {
+func (n *Node) PreviewRestore(ctx context.Context, body io.Reader, o api.RestoreOptions) (api.RestoreReport, error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return api.RestoreReport{}, api.ErrNotReady
+	}
 	return r.restorer.Preview(ctx, r, body, o)
 }

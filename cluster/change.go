@@ -37,42 +37,42 @@ func (c changeResult) Complete(_ uint64, err error) { c <- err }
 // api.ErrNotCommitted the change may still be committed. In overlay mode, that happens only if
 // the change has already reached the leader, and an error that wraps api.ErrLocalOnly means that
 // the change has been applied to this replica's view instead.
-func (r *Replica) Change(ctx context.Context, c fsm.Change) error {
-	if r.self.left.Load() { // The replica may restart before the change is applied.
+func (n *Node) Change(ctx context.Context, c fsm.Change) error {
+	if n.isLeaving() { // The replica may restart before the change is applied.
 		return api.ErrNoLeader
 	}
-	defer r.local.ObserveRequest(c)()
-	if err := r.cannotCommit(); err != nil {
-		return r.changeLocally(c, err)
+	defer n.local.ObserveRequest(c)()
+	if err := n.cannotCommit(); err != nil {
+		return n.changeLocally(c, err)
 	}
-	if needed, inForce := c.Kind.Format(), r.registry.Head().Format(); needed > inForce {
+	if needed, inForce := c.Kind.Format(), n.registry.Head().Format(); needed > inForce {
 		// This replica has not applied any of its own changes yet, so it may not know the cluster's
 		// current log format.
-		if r.journal.Applied.Load() == 0 {
+		if n.journal.Applied.Load() == 0 {
 			return api.ErrNoLeader
 		}
 		return api.Errorf(api.ErrRejected,
 			"this needs log format %d, but the cluster uses format %d: upgrade every replica first; "+
 				"'lookupctl members' shows their versions", needed, inForce)
 	}
-	queued, err := r.limiter.Admit(c, 0)
+	queued, err := n.limiter.Admit(c, 0)
 	if err != nil {
 		return err
 	}
-	done, withheld := make(changeResult, 1), r.sessions.Withholds()
-	number, err := r.journal.AppendForClient(c, done)
+	done, withheld := make(changeResult, 1), n.sessions.Withholds()
+	number, err := n.journal.AppendForClient(c, done)
 	queued(number)
 	if err != nil {
 		return err
 	}
-	r.journal.Hurry(number)
+	n.journal.Hurry(number)
 	write := &queuedWrite{Change: c, number: number, done: done}
-	if !r.local.Overlays() {
-		return r.await(ctx, write, func() {})
+	if !n.local.Overlays() {
+		return n.await(ctx, write, func() {})
 	}
-	err = r.awaitOrWithdraw(ctx, write)
-	if (err == nil || errors.Is(err, fsm.ErrNodeUnknown)) && (withheld || r.sessions.Withholds()) {
-		return cmp.Or(r.checkOvertaken(c), err)
+	err = n.awaitOrWithdraw(ctx, write)
+	if (err == nil || errors.Is(err, fsm.ErrNodeUnknown)) && (withheld || n.sessions.Withholds()) {
+		return cmp.Or(n.checkOvertaken(c), err)
 	}
 	return err
 }
@@ -86,16 +86,16 @@ type queuedWrite struct {
 
 // cannotCommit returns the reason why a write is not worth queueing, or nil. An election and a slow
 // commit are no such reasons.
-func (r *Replica) cannotCommit() error {
-	term := r.leadership.Term()
+func (n *Node) cannotCommit() error {
+	hasLeader, since := replication{n}.Leader()
 	switch {
-	case r.stores.Space.Fault() != nil:
-		return r.disk.unavailable()
-	case !r.local.Overlays():
+	case n.diskFault() != nil:
+		return unavailable(n.diskFault())
+	case !n.local.Overlays():
 		return nil
-	case !term.HasLeader() && time.Since(term.StartedAt) >= local.After:
+	case !hasLeader && time.Since(since) >= local.After:
 		return api.ErrNoLeader
-	case r.local.Stalled() && time.Since(term.StartedAt) >= journal.MaxCommitWait: // A new leader gets its chance.
+	case n.local.Stalled() && time.Since(since) >= journal.MaxCommitWait: // A new leader gets its chance.
 		return api.ErrNotCommitted
 	}
 	return nil
@@ -103,16 +103,16 @@ func (r *Replica) cannotCommit() error {
 
 // changeLocally applies a change that cannot be committed to the overlay's view, if there is an overlay.
 // It returns the error to report, which is based on cause.
-func (r *Replica) changeLocally(c fsm.Change, cause error) error {
-	if !r.local.Overlays() {
+func (n *Node) changeLocally(c fsm.Change, cause error) error {
+	if !n.local.Overlays() {
 		return cause
 	}
-	queued, err := r.limiter.Admit(c, 0)
+	queued, err := n.limiter.Admit(c, 0)
 	if err != nil {
 		return err
 	}
-	defer queued(r.journal.Newest())
-	if !r.local.WriteLocally(c) {
+	defer queued(n.journal.Newest())
+	if !n.local.WriteLocally(c) {
 		return cause
 	}
 	return errors.Join(cause, api.ErrLocalOnly)
@@ -120,13 +120,13 @@ func (r *Replica) changeLocally(c fsm.Change, cause error) error {
 
 // awaitOrWithdraw waits for a write, and makes sure that this replica does not send it after the client
 // has given up. A deletion that commits late could hit a topic that has been created since.
-func (r *Replica) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
-	r.journal.WithdrawAt(w.number, time.Now().Add(sendWait))
+func (n *Node) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
+	n.journal.WithdrawAt(w.number, time.Now().Add(sendWait))
 	withdraw := func() {
-		r.journal.Withdraw(w.number)
+		n.journal.Withdraw(w.number)
 		// The kernel would deliver the original when the network heals. Only a deletion is worth a new connection.
 		if _, deletes := local.DeletionOf(w.Change); deletes {
-			go r.router.recall()
+			go replication{n}.Recall()
 		}
 	}
 	defer time.AfterFunc(sendWait, withdraw).Stop()
@@ -134,46 +134,46 @@ func (r *Replica) awaitOrWithdraw(ctx context.Context, w *queuedWrite) error {
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	var shown bool
-	err := r.await(patient, w, func() {
+	err := n.await(patient, w, func() {
 		context.AfterFunc(ctx, cancel)
-		shown = r.local.WriteLocally(w.Change)
+		shown = n.local.WriteLocally(w.Change)
 	})
 	if !errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrNotCommitted) {
 		if shown {
-			r.local.ObserveLateCommit(w.Change)
+			n.local.ObserveLateCommit(w.Change)
 		} else if err == nil {
-			r.local.ObserveWrite(w.Change)
+			n.local.ObserveWrite(w.Change)
 		}
 		return err
 	}
 	withdraw()
-	if shown || r.local.WriteLocally(w.Change) {
+	if shown || n.local.WriteLocally(w.Change) {
 		return errors.Join(err, api.ErrLocalOnly)
 	}
 	return err
 }
 
 // await waits for the result of a write. It calls overdue once if the write takes longer than changeWait.
-func (r *Replica) await(ctx context.Context, w *queuedWrite, overdue func()) error {
+func (n *Node) await(ctx context.Context, w *queuedWrite, overdue func()) error {
 	overdue = sync.OnceFunc(overdue)
 	began, due := time.Now(), time.NewTimer(changeWait)
 	defer due.Stop()
 	for {
 		select {
 		case err := <-w.done:
-			r.journal.Ack(w.number)
-			return r.dispatcher.deletions.ignoreRepeated(err, w.Change, time.Now())
+			n.journal.Ack(w.number)
+			return n.deletions.ignoreRepeated(err, w.Change, time.Now())
 		case <-due.C:
 			overdue()
-			r.journal.NoteCommit(time.Since(began))
-			if left := r.journal.CommitWait(changeWait) - time.Since(began); left > 0 &&
-				r.leadership.Term().HasLeader() {
+			n.journal.NoteCommit(time.Since(began))
+			if left := n.journal.CommitWait(changeWait) - time.Since(began); left > 0 &&
+				n.hasLeader() {
 				due.Reset(left)
 				continue
 			}
 		case <-ctx.Done():
 		}
-		if !r.leadership.Term().HasLeader() {
+		if !n.hasLeader() {
 			return api.ErrNoLeader
 		}
 		return api.ErrNotCommitted

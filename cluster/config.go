@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -48,6 +50,8 @@ type Config struct {
 	tuning.Settings
 
 	Logger *slog.Logger
+	// Metrics receives the metrics. It may be nil.
+	Metrics prometheus.Registerer
 	// Conditions collects the faults that only this replica can observe, and reports them to the
 	// other replicas as findings. If Conditions is nil, the faults are discarded.
 	Conditions *findings.Conditions

@@ -138,14 +138,6 @@ func (m *diskMonitor) recordMembership(ctx context.Context, fail func(error)) {
 	}
 }
 
-// unavailable returns the error for a request that needs the disk while the disk is unusable.
-func (m *diskMonitor) unavailable() error {
-	if m.stores.Space.Full() != nil {
-		return api.ErrDiskFull
-	}
-	return api.ErrNotCommitted
-}
-
 // conditions describes the fault of the disk, given this replica's role. The full disk of a member has a
 // finding of its own.
 func (m *diskMonitor) conditions(role api.Role) []findings.Condition {

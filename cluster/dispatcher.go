@@ -35,7 +35,7 @@ type dispatcher struct {
 	// between its registry's fingerprint and the leader's.
 	divergences atomic.Int64
 
-	deletions deletions
+	deletions *deletions
 	// diverges is set when the registry's fingerprint differs from the leader's. The flag is
 	// cleared when a snapshot replaces the registry.
 	diverges atomic.Bool

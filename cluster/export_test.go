@@ -36,10 +36,12 @@ func (r *Replica) Data() *storage.DataPath              { return r.data }
 func (r *Replica) Detector() *peers.FailureDetector     { return r.detector }
 func (r *Replica) Directory() *servers.Directory        { return r.directory }
 func (r *Replica) Duties() *duties.Leader               { return r.leader }
-func (r *Replica) EndFacts() local.EndFacts             { return r.endings.facts() }
+func (r *Replica) EndFacts() local.EndFacts             { return r.endFacts() }
 func (r *Replica) Format() journal.FormatAt             { return r.format() }
 func (r *Replica) Forwarder() *rpc.Forwarder            { return r.router.forwarder }
 func (r *Replica) Gossip() *gossip.Gossip               { return r.gossip }
+func (r *Replica) ID() string                           { return r.data.ID }
+func (r *Replica) Name() string                         { return r.data.Name }
 func (r *Replica) Journal() *journal.Journal            { return r.journal }
 func (r *Replica) Keys() *keys.Store                    { return r.keys }
 func (r *Replica) LastTerm() uint64                     { return r.raftStats.Stats().LastTerm }
@@ -61,7 +63,7 @@ func (r *Replica) Transport() *raftnet.Transport        { return r.transport }
 
 func (r *Replica) SetDiverged()                            { r.dispatcher.diverges.Store(true) }
 func (r *Replica) SetLeft(left bool)                       { r.self.left.Store(left) }
-func (r *Replica) SetEndingsPaused(f func(time.Time) bool) { r.endings.paused = f }
+func (r *Replica) SetEndingsPaused(f func(time.Time) bool) { r.settings.Paused = f }
 func (r *Replica) PretendSnapshotInstalled()               { r.dispatcher.restored() }
 
 func (r *Replica) ReplaceIncarnation(known uint64) error {
@@ -82,6 +84,7 @@ func (r *Replica) LimitMemory(bytes int64, heap limits.Heap) {
 	cfg.Max = r.cfg.max()
 	cfg.Heap = heap
 	*r.limiter = *limits.New(cfg)
+	r.limiter.Attach(r.leadership, r.client, &r.lifecycle.background)
 	r.compactor.snapshotDue = r.limiter.SnapshotDue()
 }
 

@@ -19,7 +19,7 @@ func (r *Replica) ReportedBackup() time.Time { return r.watcher.LastBackup() }
 // StoredBackup returns the time that StoreBackup has stored, or zero if it is missing or damaged.
 func (r *Replica) StoredBackup() time.Time {
 	var stored lastBackup
-	if _, err := r.data.ReadJSON(lastBackupFile, &stored); err != nil || stored.Replica != r.ID() {
+	if _, err := r.data.ReadJSON(lastBackupFile, &stored); err != nil || stored.Replica != r.data.ID {
 		return time.Time{}
 	}
 	return stored.Time
@@ -27,5 +27,5 @@ func (r *Replica) StoredBackup() time.Time {
 
 // StoreBackup stores the time of the cluster's last backup in the data path.
 func (r *Replica) StoreBackup(at time.Time) error {
-	return r.data.WriteJSON(lastBackupFile, lastBackup{Replica: r.ID(), Time: at})
+	return r.data.WriteJSON(lastBackupFile, lastBackup{Replica: r.data.ID, Time: at})
 }

@@ -19,6 +19,8 @@ const (
 	closeWait = 5 * time.Second
 	// closeLimit bounds Close as a whole, because a hung disk can block any step.
 	closeLimit = 20 * time.Second
+	// openLimit is how long Close waits for the replica to finish opening, which reads the disk.
+	openLimit = 10 * time.Second
 )
 
 // lifecycle tracks the resources and goroutines of a replica, and its first fatal error.
@@ -39,9 +41,6 @@ type lifecycle struct {
 	failure  chan error
 	failOnce sync.Once
 	failing  atomic.Bool
-
-	close    sync.Once
-	closeErr error
 }
 
 func newLifecycle() *lifecycle {
@@ -111,10 +110,8 @@ func (r *Replica) startTasks() {
 		r.watchAddress,
 		sender.Send,
 		sender.Collect,
-		r.sessions.WatchSilence,
 		r.limiter.Run,
 		r.watchIsolation,
-		r.local.Run,
 		func(ctx context.Context) error { return r.leadership.Follow(ctx, r.raft) },
 		r.noteLeaders,
 		r.notifier.run,
@@ -150,9 +147,33 @@ func (r *Replica) Failed() <-chan error { return r.lifecycle.failure }
 // transfers leadership. Close blocks for 20 s at most, apart from pauses of the process. The
 // sessions stay in the registry, and become orphans when the replica restarts or is declared lost.
 // Later calls return the result of the first call.
-func (r *Replica) Close() error {
-	r.lifecycle.close.Do(func() { r.lifecycle.closeErr = runWithin(closeLimit, r.shutdown) })
-	return r.lifecycle.closeErr
+func (n *Node) Close() error {
+	n.close.Do(func() { n.closeErr = n.stop() })
+	return n.closeErr
+}
+
+func (n *Node) stop() error {
+	defer n.tasks.stop()
+	closeReplica := func() error {
+		n.opening.Lock()
+		defer n.opening.Unlock()
+		if r := n.replica.Load(); r != nil {
+			return r.shutdown()
+		}
+		return nil
+	}
+	if n.replica.Load() != nil {
+		return runWithin(closeLimit, closeReplica)
+	}
+	// A replica that opens after the limit is closed at once.
+	if err := runWithin(openLimit, closeReplica); !errors.Is(err, errCloseTimeout) {
+		return err
+	}
+	if listener := n.listener.Load(); listener != nil {
+		_ = (*listener).Close() // A hung disk may keep the process and its sockets alive.
+	}
+	return fmt.Errorf("open data path %s: still not finished %s after shutdown was requested: check the disk",
+		n.settings.DataPath, openLimit)
 }
 
 var errCloseTimeout = errors.New("close replica: not done")
@@ -187,6 +208,7 @@ func (r *Replica) shutdown() error {
 		r.roster.GiveUpSurplusVote()
 	}
 	r.lifecycle.stop()
+	r.tasks.stop()
 	// Close the connections before waiting for the tasks, which may be stuck on a hung disk. While
 	// the connections are open, a leader with a hung disk still sends heartbeats and therefore
 	// keeps its lease.
@@ -194,6 +216,7 @@ func (r *Replica) shutdown() error {
 	r.port.Close()
 	late := runWithin(closeWait, func() error {
 		r.lifecycle.tasks.Wait()
+		r.tasks.tasks.Wait()
 		return nil
 	})
 	return errors.Join(late, r.lifecycle.release())

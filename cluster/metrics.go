@@ -1,18 +1,35 @@
 package cluster
 
 import (
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// RegisterMetrics registers a replica's metrics with Prometheus.
-func RegisterMetrics(to prometheus.Registerer, r *Replica) {
-	r.measures.Register(to, measure.Replica{
+// registerMetrics registers the metrics that do not depend on Raft.
+func (n *Node) registerMetrics() {
+	measure.RegisterNode(n.settings.Metrics, measure.Node{
+		Ready:     func() bool { ok, _ := n.Ready(); return ok },
+		HasLeader: n.hasLeader,
+		Findings:  n.findings,
+		Registry:  n.registry,
+		Journal:   n.journal,
+		Local:     n.local,
+	})
+}
+
+// findings returns the findings that have not been resolved. It does not block.
+func (n *Node) findings() []api.Finding {
+	if r := n.replica.Load(); r != nil {
+		return r.watcher.Findings()
+	}
+	return n.statusWithoutRaft().Findings
+}
+
+// registerRaftMetrics registers the other metrics.
+func (r *Replica) registerRaftMetrics() {
+	r.measures.Register(r.cfg.Metrics, measure.Replica{
 		ID:         r.data.ID,
-		Name:       r.data.Name,
 		Started:    r.reads.Started,
-		Ready:      func() bool { ok, _ := r.Ready(); return ok },
 		Raft:       r.raft,
 		Log:        r.stores.Counted,
 		Servers:    r.servers,
@@ -22,9 +39,6 @@ func RegisterMetrics(to prometheus.Registerer, r *Replica) {
 		Detector:   r.detector,
 		Members:    r.members,
 		Gossip:     r.gossip,
-		Registry:   r.registry,
-		Journal:    r.journal,
-		Overlay:    r.local,
 		Local:      r.raftStats,
 		Reads:      r.reads,
 		Watcher:    r.watcher,

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
@@ -62,13 +64,25 @@ type ClientPorts struct {
 	Migration *predecessor.Migration
 }
 
+// Addresses returns the addresses of the client ports.
+func (c ClientPorts) Addresses() api.Addresses {
+	return api.Addresses{
+		TCP:  net.JoinHostPort(c.Host, strconv.Itoa(c.TCP)),
+		HTTP: net.JoinHostPort(c.Host, strconv.Itoa(c.HTTP)),
+	}
+}
+
 // ErrKeyFile means that Config.GossipKeyFile is unreadable or invalid.
 var ErrKeyFile = keys.ErrFile
 
 // Reload rereads the files of Network.TLS and Network.GossipKeyFile, and reports whether they have
 // changed. New certificates apply to new connections. Connections are closed if they are plaintext, or
 // if their CA has been removed. If a file cannot be read, its previous content stays in use.
-func (r *Replica) Reload() (changed bool, err error) {
+func (n *Node) Reload() (changed bool, err error) {
+	r := n.replica.Load()
+	if r == nil {
+		return false, nil // A later call notices the changes.
+	}
 	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
 	if newKeys {
 		r.gossip.Rekey()

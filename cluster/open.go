@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,8 +13,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -27,64 +26,66 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-// Open starts the replica whose data is in cfg.DataPath. Open may block for seconds, because it
-// reads the whole log and the newest snapshot. The caller must call Close.
-//
-// If Open fails, it releases everything that it has acquired, and closes cfg.Listener unless cfg is
-// invalid. An error that wraps ErrData describes what is wrong with the data path.
+// Open is NewNode followed by a single attempt to attach. The caller must call Close, unless Open fails.
 func Open(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configure replica: %w", err)
 	}
-	r, err := build(cfg, restoreFromDisk)
-	if err != nil {
-		return nil, err
+	n := NewNode(cfg)
+	if err := n.open(n.settings); err != nil {
+		return nil, errors.Join(err, n.Close())
 	}
-	if opened := cfg.Instruments.Opened; opened != nil {
-		opened(r)
-	}
-	r.serve()
-	r.startTasks()
-	r.log.Info("replica started",
-		"name", r.data.Name, "id", r.data.ID, "incarnation", r.journal.Incarnation(),
-		"data_path", r.data.Dir, "cluster_address", cfg.Listener.Addr(), "gossip_address", r.gossip.Address)
-	return r, nil
+	return n.replica.Load(), nil
 }
 
-// build returns a replica whose tasks have not started. If that fails, it releases what it has acquired.
-func build(cfg Config, restore restoreFunc) (*Replica, error) {
+// open starts the replica whose data is in cfg.DataPath, and attaches it. If that fails, open releases
+// everything that it has acquired, and closes cfg.Listener.
+func (n *Node) open(cfg Config) error {
+	n.listener.Store(&cfg.Listener)
 	life := newLifecycle()
 	life.atRelease(func() error {
 		// The cluster port, if it was created, has already closed the listener.
 		_ = cfg.Listener.Close()
 		return nil
 	})
-	r, err := assemble(cfg, life, restore)
+	r, err := n.assemble(cfg, life)
 	if err != nil {
-		return nil, life.abort(err)
+		return life.abort(err)
 	}
-	return r, nil
+	r.registerRaftMetrics()
+	n.limiter.Attach(r.leadership, r.client, &life.background)
+	n.replica.Store(r)
+	if n.local.UsesView() { // The view may lack what is on the disk.
+		n.local.ServeStored(nil)
+	}
+	if opened := cfg.Instruments.Opened; opened != nil {
+		opened(r)
+	}
+	r.serve()
+	r.startTasks()
+	n.startServing()
+	r.log.Info("replica started",
+		"name", r.data.Name, "id", r.data.ID, "incarnation", r.journal.Incarnation(),
+		"data_path", r.data.Dir, "cluster_address", cfg.Listener.Addr(), "gossip_address", r.gossip.Address)
+	if n.startFault.Load() != nil {
+		r.log.Info("the disk works again: this replica has started, and has kept its nsqds")
+	}
+	return nil
 }
 
 // restored is the state that a replica starts from.
 type restored struct {
-	stores   *raftStores
-	keys     *keys.Store
-	peers    *peers.Table
-	start    start
-	registry *fsm.Registry
-	// log holds the entries up to start.lastIndex.
-	log raft.LogStore
+	stores *raftStores
+	keys   *keys.Store
+	peers  *peers.Table
+	start  start
 }
 
-// restoreFunc is the first stage of assemble. It may fill in the advertised addresses of cfg.
-type restoreFunc func(cfg *Config, life *lifecycle) (*restored, error)
-
-// restoreFromDisk opens the data path, and records the start in it. Raft fills the registry later.
+// restoreFromDisk opens the data path, and records the start in it. It may fill in the advertised
+// addresses of cfg.
 func restoreFromDisk(cfg *Config, life *lifecycle) (*restored, error) {
 	data, err := storage.OpenDataPathOn(cfg.Host, cfg.DataPath, cfg.Name, cfg.NameGiven)
 	if err != nil {
@@ -113,35 +114,26 @@ func restoreFromDisk(cfg *Config, life *lifecycle) (*restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &restored{
-		stores:   stores,
-		keys:     keyStore,
-		peers:    table,
-		start:    start,
-		registry: fsm.New(),
-		log:      stores.Log,
-	}, nil
+	return &restored{stores: stores, keys: keyStore, peers: table, start: start}, nil
 }
 
 // assemble builds the components of a replica in dependency order, and registers their cleanup
 // functions with the given lifecycle. Components that are built before Raft starts are given a
 // lateRaft.
-func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error) {
-	log := cfg.Logger
+func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
+	log, registry, pending := n.log, n.registry, n.journal
 
 	// Storage comes first, because it determines this replica's ID and whether the replica already
 	// has a log.
-	found, err := restore(&cfg, life)
+	found, err := restoreFromDisk(&cfg, life)
 	if err != nil {
 		return nil, err
 	}
-	stores, keyStore, table, start, registry := found.stores, found.keys, found.peers, found.start, found.registry
+	stores, keyStore, table, start := found.stores, found.keys, found.peers, found.start
 	data := stores.data
 	monitor := &diskMonitor{data: data, stores: stores.Stores, log: log}
-	pending, err := openJournal(cfg, data, start)
-	if err != nil {
-		return nil, err
-	}
+	pending.Identify(data.ID, data.Name, start.incarnation)
+	pending.NoteCommit(2 * start.took) // A commit is two writes in sequence: the leader's, then a follower's.
 	applied := new(await.Progress)
 	members := gossip.NewMembers()
 	self := &identity{
@@ -235,52 +227,17 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		Background:       &life.background,
 		Log:              log,
 	})
-	var sessions *local.Sessions
-	limiter := limits.New(limits.Config{
-		Withholds:  func() bool { return sessions.Withholds() },
-		Max:        cfg.max(),
-		Counters:   cfg.Limits.Counters,
-		Conditions: cfg.Conditions,
-		Journal:    pending,
-		Registry:   registry,
-		Leadership: terms,
-		Client:     client,
-		Background: &life.background,
-		Log:        log,
-	})
-	endings := &sessionEndings{
-		raftTimeout: cfg.RaftTimeout,
-		paused:      cfg.paused,
-		raft:        late,
-		servers:     configuration,
-		leadership:  terms,
-		reads:       reader,
-		journal:     pending,
-		left:        &self.left,
-	}
-	sessions = newSessions(cfg, pending, stores.Space, limiter, endings)
-	seen := duties.NewSeen()
-	firstHand := newOverlay(cfg, overlayParts{
-		id:         data.ID,
-		name:       data.Name,
-		journal:    pending,
-		sessions:   sessions,
-		registry:   registry,
-		reads:      reader,
-		seen:       seen,
-		log:        found.log,
-		lastStored: start.lastIndex,
-	})
 	dispatcher := &dispatcher{
 		data:      data,
 		stores:    stores.Stores,
 		registry:  registry,
 		peers:     table,
 		log:       log,
-		seen:      seen,
+		seen:      n.seen,
+		deletions: &n.deletions,
 		journal:   pending,
-		sessions:  sessions,
-		limiter:   limiter,
+		sessions:  n.sessions,
+		limiter:   n.limiter,
 		firstHand: cfg.overlays(),
 		fail:      life.fail,
 	}
@@ -444,7 +401,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		Data:          data,
 		Registry:      registry,
 		Journal:       pending,
-		Sessions:      sessions,
+		Sessions:      n.sessions,
 		Servers:       configuration,
 		Directory:     directory,
 		Peers:         table,
@@ -464,15 +421,15 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 	})
 
 	return &Replica{
+		Node:      n,
 		cfg:       cfg,
-		log:       log,
 		lifecycle: life,
 
 		data:      data,
 		stores:    stores.Stores,
 		keys:      keyStore,
 		disk:      monitor,
-		compactor: &compactor{stores: stores.Stores, raft: node, snapshotDue: limiter.SnapshotDue(), log: log},
+		compactor: &compactor{stores: stores.Stores, raft: node, snapshotDue: n.limiter.SnapshotDue(), log: log},
 
 		self:      self,
 		peers:     table,
@@ -496,10 +453,8 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 		roster:          rosterLeader,
 		leader:          leader,
 
-		journal:    pending,
 		router:     &router{leadership: terms, local: proposer, client: client, background: &life.background},
 		proposer:   proposer,
-		registry:   registry,
 		applied:    applied,
 		dispatcher: dispatcher,
 		notifier: &commitNotifier{
@@ -513,11 +468,7 @@ func assemble(cfg Config, life *lifecycle, restore restoreFunc) (*Replica, error
 			applied:    applied,
 			followers:  make(map[raft.ServerID]notifiedFollower),
 		},
-		sessions: sessions,
-		endings:  endings,
-		limiter:  limiter,
 		reads:    reader,
-		local:    firstHand,
 		restorer: restorer,
 
 		raftStats: raftStats,

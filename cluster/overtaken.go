@@ -10,12 +10,12 @@ import (
 
 // checkOvertaken returns an error if a drain or a tombstone that the registry has applied had no effect, although
 // its nsqd is registered here. That happens when the write overtakes what the sessions have held back.
-func (r *Replica) checkOvertaken(c fsm.Change) error {
+func (n *Node) checkOvertaken(c fsm.Change) error {
 	if c.Kind != fsm.KindDrain && c.Kind != fsm.KindTombstone {
 		return nil
 	}
-	state := r.registry.State()
-	for _, s := range r.sessions.All() {
+	state := n.registry.State()
+	for _, s := range n.sessions.All() {
 		nsqd, hasTopic := s.Has(c.Topic)
 		switch {
 		case nsqd.Node() != c.Name:

@@ -71,8 +71,7 @@ func (m *raftFSM) ApplyBatch(entries []*raft.Log) []any {
 			m.advance(entry.Index)
 			continue
 		}
-		appendedAt := entry.AppendedAt.UnixMilli() //nolint:forbidigo // The history shows this time to operators.
-		outcome, err := m.registry.ApplyAt(appendedAt, entry.Index, entry.Data)
+		outcome, err := m.registry.ApplyAt(appendedAt(entry), entry.Index, entry.Data)
 		if err != nil {
 			// Skipping the entry would make this registry diverge from the other replicas.
 			m.stopped = true

@@ -23,11 +23,14 @@ func (r *Replica) Read(ctx context.Context, topic string) (*fsm.State, error) {
 //
 // In overlay mode, a local read also includes what this replica knows first-hand, and succeeds
 // even if the replica has not caught up. See local.State.Read.
-func (r *Replica) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
-	if !r.local.Overlays() || level != consistency.Local || r.self.left.Load() {
+func (n *Node) ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error) {
+	if n.local.Overlays() && level == consistency.Local && !n.isLeaving() {
+		return n.local.Read(ctx, topic)
+	}
+	if r := n.replica.Load(); r != nil {
 		return r.reads.ReadFresh(ctx, level, topic)
 	}
-	return r.local.Read(ctx, topic)
+	return nil, api.ErrNoLeader
 }
 
 // confirmWait bounds Confirm. It is enough for two round trips between regions.
@@ -36,8 +39,9 @@ const confirmWait = 200 * time.Millisecond
 // Confirm waits until this replica has applied everything that was committed before the call. It is meant
 // for a client that can do without that guarantee: it gives up after 200 ms, or at once if replication
 // is known to be in trouble.
-func (r *Replica) Confirm(ctx context.Context) error {
-	if r.local.Impaired() {
+func (n *Node) Confirm(ctx context.Context) error {
+	r := n.replica.Load()
+	if r == nil || n.local.Impaired() {
 		return api.ErrNotConfirmed
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.peers.ScaleTimeout(confirmWait))
@@ -47,18 +51,23 @@ func (r *Replica) Confirm(ctx context.Context) error {
 
 // UsesView reports whether local reads use the overlay's view instead of the replicated registry. It
 // does not block.
-func (r *Replica) UsesView() bool { return r.local.UsesView() }
+func (n *Node) UsesView() bool { return n.local.UsesView() }
 
 // FreshAsOf returns the time up to which this replica is known to be current: it has applied every
 // entry committed before that time. A state read after the call is at least that fresh. FreshAsOf
 // returns the zero time if this replica has not caught up since it started. FreshAsOf does not
 // block.
-func (r *Replica) FreshAsOf() time.Time { return r.reads.FreshAsOf() }
+func (n *Node) FreshAsOf() time.Time {
+	if r := n.replica.Load(); r != nil {
+		return r.reads.FreshAsOf()
+	}
+	return time.Time{}
+}
 
 // OverlayOutdated reports whether the overlay lacks committed entries. If it does, asOf replaces
 // that of an earlier FreshAsOf for any overlay that is read after the call. OverlayOutdated does
 // not block.
-func (r *Replica) OverlayOutdated() (asOf time.Time, outdated bool) { return r.local.Outdated() }
+func (n *Node) OverlayOutdated() (asOf time.Time, outdated bool) { return n.local.Outdated() }
 
 // indexWait is how long Fingerprint waits for an index.
 const indexWait = time.Second
@@ -66,22 +75,24 @@ const indexWait = time.Second
 // Fingerprint returns the registry's fingerprint at a log index, along with that index. Index 0
 // means the newest entry. If the index is not applied within a second, the error is
 // api.ErrNotReached. If the fingerprint has been discarded, the error is fsm.ErrIndexTooOld.
-func (r *Replica) Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm.Fingerprint, err error) {
+func (n *Node) Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm.Fingerprint, err error) {
 	if index == 0 {
-		s := r.registry.Head()
+		s := n.registry.Head()
 		return s.Index(), s.Fingerprint(), nil
 	}
-	if r.raftStats.appliedIndex() < index {
+	if r := n.replica.Load(); r == nil {
+		return 0, fsm.Fingerprint{}, api.ErrNotReached
+	} else if r.raftStats.appliedIndex() < index {
 		ctx, cancel := context.WithTimeout(ctx, indexWait)
 		defer cancel()
 		if r.applied.Wait(ctx, index) != nil {
 			return 0, fsm.Fingerprint{}, api.ErrNotReached
 		}
 	}
-	fp, err = r.registry.FingerprintAt(index)
+	fp, err = n.registry.FingerprintAt(index)
 	return index, fp, err
 }
 
 // Watch returns a Watcher for changes to parts of the registry. See fsm.Registry.Watch. Watch does
 // not block.
-func (r *Replica) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return r.registry.Watch(keys...) }
+func (n *Node) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return n.registry.Watch(keys...) }

@@ -16,27 +16,31 @@ import (
 //
 // reason is set if the replica is not ready, or if it is serving without a quorum. The reason is
 // worded so that it can follow the replica's name in a sentence.
-func (r *Replica) Ready() (ok bool, reason string) {
-	ok, _, reason = r.readiness()
+func (n *Node) Ready() (ok bool, reason string) {
+	ok, _, reason = n.readiness()
 	return ok, reason
 }
 
 // readiness is like Ready, but also returns the kind of finding that explains why the replica is
 // not ready.
-func (r *Replica) readiness() (ok bool, fault, reason string) {
-	f := r.readinessFacts()
+func (n *Node) readiness() (ok bool, fault, reason string) {
+	f := n.readinessFacts()
 	ok, fault, reason = f.isReady()
 	switch {
 	case !ok && f.caughtUp:
 		now := time.Now()
-		r.endings.lastUnready.Store(&now)
-	case ok && r.local.Alone():
+		n.lastUnready.Store(&now)
+	case ok && n.local.Alone():
 		reason = "is serving changes that no quorum has committed"
 	}
 	return ok, fault, reason
 }
 
-func (r *Replica) readinessFacts() readiness {
+func (n *Node) readinessFacts() readiness {
+	r := n.replica.Load()
+	if r == nil {
+		return readiness{disk: n.diskFault()}
+	}
 	f := readiness{
 		caughtUp:  r.journal.Applied.Load() > 0 && !r.local.Starting(),
 		left:      r.self.left.Load() && r.data.Cluster() == "",

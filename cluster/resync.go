@@ -15,7 +15,11 @@ const maxResyncTopics = 32
 //
 // Resync covers all topics instead if it is given none, fsm.AllTopics or very many, and while the
 // replicas run different versions, because 0.4.0 ignores the resync of a single topic.
-func (r *Replica) Resync(ctx context.Context, topics ...string) error {
+func (n *Node) Resync(ctx context.Context, topics ...string) error {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return err
+	}
 	if len(topics) == 0 || len(topics) > maxResyncTopics || r.versionsDiffer() {
 		topics = []string{fsm.AllTopics}
 	}

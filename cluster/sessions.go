@@ -2,28 +2,16 @@ package cluster
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// newSessions returns the table of nsqd sessions. No session is added to the table before Open
-// returns.
-func newSessions(
-	cfg Config,
-	j *journal.Journal,
-	space *storage.Space,
-	limiter *limits.Limiter,
-	endings *sessionEndings,
-) *local.Sessions {
+func (n *Node) sessionConfig() local.SessionConfig {
+	cfg, limiter := &n.settings, n.limiter
 	settings := local.SessionConfig{
 		RegisterWindow:  cfg.Limits.RegisterWindow,
 		CommitTimeout:   cfg.CommitTimeout,
@@ -38,7 +26,7 @@ func newSessions(
 		}
 		settings.Unregistered = limiter.Unregistered
 	}
-	return local.NewSessions(settings, j, space, endings.facts)
+	return settings
 }
 
 // watchIsolation runs reads.Reads.WatchIsolation. With the overlay, an isolated replica keeps its nsqds.
@@ -60,30 +48,31 @@ type Session = local.Session
 // If Admits is false, the error is api.ErrDiskFull, api.ErrLeft, api.ErrIsolated or
 // api.ErrLeaderSilent. Any other error means that the producer info is invalid, or that there is no
 // room for another session.
-func (r *Replica) OpenSession(info fsm.ProducerInfo, evict func()) (*Session, error) {
-	if err := r.nsqdRejection(); err != nil {
+func (n *Node) OpenSession(info fsm.ProducerInfo, evict func()) (*Session, error) {
+	if err := n.nsqdRejection(); err != nil {
 		return nil, err
 	}
-	return r.sessions.Open(info, evict)
+	return n.sessions.Open(info, evict)
 }
 
 // Admits reports whether this replica accepts nsqds. It does not block.
-func (r *Replica) Admits() bool { return r.nsqdRejection() == nil }
+func (n *Node) Admits() bool { return n.nsqdRejection() == nil }
 
 // LastUpdate returns when a session last sent a PING. It returns the zero time if the session is
 // not connected to this replica.
-func (r *Replica) LastUpdate(k fsm.SessionKey) time.Time {
-	if k.Replica != r.data.ID {
-		return time.Time{}
-	}
-	if s := r.sessions.Get(k.Number); s != nil && r.journal.Owns(k.Replica, k.Incarnation) {
+func (n *Node) LastUpdate(k fsm.SessionKey) time.Time {
+	if s := n.sessions.Get(k.Number); s != nil && n.journal.Owns(k.Replica, k.Incarnation) {
 		return s.Pinged()
 	}
 	return time.Time{}
 }
 
 // nsqdRejection returns why this replica is rejecting nsqds, or nil if it accepts them.
-func (r *Replica) nsqdRejection() error {
+func (n *Node) nsqdRejection() error {
+	r := n.replica.Load()
+	if r == nil {
+		return nil // Only the overlay has clients before Raft attaches.
+	}
 	f := nsqdFacts{left: r.self.left.Load()}
 	if !r.local.Overlays() { // The overlay serves nsqds without a disk or a leader.
 		f.diskFull = r.stores.Space.Full() != nil
@@ -125,38 +114,22 @@ func (f nsqdFacts) rejection() error {
 	return api.ErrIsolated
 }
 
-// sessionEndings gathers the facts that local.EndOf needs when an nsqd disconnects. EndOf uses
-// them to decide whether the session ends immediately or becomes an orphan.
-type sessionEndings struct {
-	raftTimeout time.Duration
-	paused      func(since time.Time) bool
-	raft        interface{ LastContact() time.Time }
-	servers     *servers.Configuration
-	leadership  *servers.Leadership
-	reads       *reads.Reads
-	journal     *journal.Journal
-	left        *atomic.Bool
-
-	// lastUnready is the last time that Ready returned false after this replica had caught up. It
-	// is nil if that has never happened.
-	lastUnready atomic.Pointer[time.Time]
-}
-
-// facts returns the current facts. It does not block.
-func (e *sessionEndings) facts() local.EndFacts {
-	now := time.Now()
-	recent := local.RecentContact(e.raftTimeout)
-	unready := e.lastUnready.Load()
-	term := e.leadership.Term()
-	return local.EndFacts{
-		Leads:    term.Own,
-		Leader:   term.HasLeader(),
-		Contact:  now.Sub(e.raft.LastContact()),
-		Recent:   recent,
-		Isolated: e.reads.IsIsolated(),
-		Leaving:  e.left.Load() || e.servers.Removed(),
-		Lost:     e.journal.IsLost(),
-		Unready:  unready != nil && now.Sub(*unready) <= recent,
-		Paused:   e.paused(now.Add(-recent)),
+// endFacts returns the facts that decide whether the session of an nsqd that disconnects now ends immediately,
+// or becomes an orphan. It does not block.
+func (n *Node) endFacts() local.EndFacts {
+	now, recent, unready := time.Now(), local.RecentContact(n.settings.RaftTimeout), n.lastUnready.Load()
+	f := local.EndFacts{
+		Recent:  recent,
+		Lost:    n.journal.IsLost(),
+		Unready: unready != nil && now.Sub(*unready) <= recent,
+		Paused:  n.settings.paused(now.Add(-recent)),
 	}
+	if r := n.replica.Load(); r != nil {
+		term := r.leadership.Term()
+		f.Leads, f.Leader = term.Own, term.HasLeader()
+		f.Contact = now.Sub(r.raft.LastContact())
+		f.Isolated = r.reads.IsIsolated()
+		f.Leaving = r.self.left.Load() || r.servers.Removed()
+	}
+	return f
 }

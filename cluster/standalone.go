@@ -9,16 +9,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-// standalonePoll is how often AwaitStandalone checks whether the replica is ready.
+// standalonePoll is how often awaitStandalone checks whether the replica is ready.
 const standalonePoll = 2 * time.Millisecond
 
-// AwaitStandalone blocks until a replica that is the only member of its cluster is ready, or until
-// ctx is done. AwaitStandalone returns immediately if readiness depends on other replicas, or on a
+// awaitStandalone blocks until a replica that is the only member of its cluster is ready, or until
+// ctx is done. awaitStandalone returns immediately if readiness depends on other replicas, or on a
 // disk that is full.
 //
 // Raft waits for a heartbeat timeout before its first election, but a sole server will never
-// receive a heartbeat. AwaitStandalone therefore starts the election immediately.
-func (r *Replica) AwaitStandalone(ctx context.Context) {
+// receive a heartbeat. awaitStandalone therefore starts the election immediately.
+func (r *Replica) awaitStandalone(ctx context.Context) {
 	identity := r.data.Identity()
 	if len(seeds(r.cfg, r.data)) > 0 || identity.Expects(r.cfg.BootstrapExpect) != 1 || r.cfg.Reader {
 		return

@@ -1,15 +1,12 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -43,21 +40,6 @@ func beginStart(data *storage.DataPath, stores *storage.Stores) (s start, err er
 	s.at = time.Now()
 	s.took = s.at.Sub(began)
 	return s, err
-}
-
-// openJournal creates the journal for this run of the replica. The journal's first change records
-// the new incarnation in the registry. Once that change is applied, the replica has also applied
-// everything that was committed before the replica started.
-func openJournal(cfg Config, data *storage.DataPath, s start) (*journal.Journal, error) {
-	j := journal.New(data.ID, s.incarnation)
-	j.NoteCommit(2 * s.took) // A commit is two writes in sequence: the leader's, then a follower's.
-	j.MaxBatch = cmp.Or(cfg.Instruments.MaxBatch, j.MaxBatch)
-	j.LateClose = journal.LateClose{After: journal.CloseAge, Paused: cfg.paused}
-	if cfg.overlays() { // A close stays a close; see local.EndFacts.Overlay.
-		j.LateClose.After = math.MaxInt64
-	}
-	_, err := j.Append(fsm.OpenReplica(data.Name), nil)
-	return j, err
 }
 
 // replaceIncarnation moves to a new incarnation when the registry records a higher incarnation for

@@ -10,61 +10,96 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // Status returns the status of this replica and its cluster. Status probes the other replicas, and
 // blocks until they respond, ctx is canceled, or half a second has passed. Concurrent calls share
 // the probes. If Registry.Pending is 0, the result reflects every change that was submitted to this
 // replica before the call.
-func (r *Replica) Status(ctx context.Context) api.Status {
-	// Read the journal before the registry, so that the registry state is at least as recent as the
-	// count of pending changes.
-	pending := r.journal.Length()
-	ready, reason := r.Ready()
-	if pending > 0 && r.data.Cluster() == "" {
-		pending-- // Do not count the replica's own first change, which no client requested.
+func (n *Node) Status(ctx context.Context) api.Status {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return n.statusWithoutRaft()
 	}
-	if ready {
-		reason = ""
+	s, state := n.localStatus()
+	s.Role = r.directory.Role(s.ID)
+	s.Term = r.raft.CurrentTerm()
+	s.Progress = api.Progress{
+		CommitIndex:   r.raft.CommitIndex(),
+		AppliedIndex:  r.raftStats.appliedIndex(),
+		LastContactMS: r.raftStats.lastContactMS(),
 	}
-	state := r.registry.State()
-	s := api.Status{
-		Name:      r.data.Name,
-		ID:        r.data.ID,
-		Version:   r.cfg.Version,
-		ClusterID: r.data.Cluster(),
-		Role:      api.Role(r.directory.Role(r.data.ID)),
-		Reader:    r.cfg.Reader,
-		Term:      r.raft.CurrentTerm(),
-		Ready:     ready,
-		Reason:    reason,
-		Progress: api.Progress{
-			CommitIndex:   r.raft.CommitIndex(),
-			AppliedIndex:  r.raftStats.appliedIndex(),
-			LastContactMS: r.raftStats.lastContactMS(),
-		},
-		Incarnation: r.journal.Incarnation(),
-		Divergences: r.dispatcher.divergences.Load(),
-		Addresses:   r.Addresses(),
-		Registry:    registryStatus(state),
-	}
+	s.Divergences = r.dispatcher.divergences.Load()
+	s.Addresses = r.Addresses()
 	seen := r.detector.Survey(ctx)
 	if own, listed := seen[s.ID]; listed {
 		own.Stats = r.stats()
 		seen[s.ID] = own
 	}
 	s.Members = r.memberStatus(seen)
-	s.Registry.Pending = pending
-	s.Registry.Overlay = r.local.UsesView()
 	s.WaitingFor = r.membership.WaitingFor()
 	s.Replaces = r.Migration().Replaces()
-	if term := r.leadership.Term(); term.HasLeader() {
-		s.Leader = r.directory.NameOf(term.Leader)
-	} else {
-		s.LeaderlessMS = max(1, time.Since(term.StartedAt).Milliseconds())
-	}
+	n.addLeader(&s)
 	r.watcher.Diagnose(&s, state, seen)
 	r.cfg.Errors.Discount(s.Findings)
+	return s
+}
+
+// localStatus returns the part of the status that does not depend on Raft, and the state that it describes.
+func (n *Node) localStatus() (api.Status, *fsm.State) {
+	// Read the journal before the registry, so that the registry state is at least as recent as the
+	// count of pending changes.
+	pending := n.journal.Length()
+	if pending > 0 && n.clusterID() == "" {
+		pending-- // Do not count the replica's own first change, which no client requested.
+	}
+	s := api.Status{
+		Version:     n.settings.Version,
+		ClusterID:   n.clusterID(),
+		Reader:      n.settings.Reader,
+		Incarnation: n.journal.Incarnation(),
+	}
+	s.ID, s.Name = n.Identity()
+	if s.Ready, s.Reason = n.Ready(); s.Ready {
+		s.Reason = ""
+	}
+	state := n.registry.State()
+	s.Registry = registryStatus(state)
+	s.Registry.Pending = pending
+	s.Registry.Overlay = n.local.UsesView()
+	return s, state
+}
+
+func (n *Node) addLeader(s *api.Status) {
+	var since time.Time
+	if s.Leader, _, since = n.Leadership(); s.Leader == "" {
+		s.LeaderlessMS = max(1, time.Since(since).Milliseconds())
+	}
+}
+
+// statusWithoutRaft returns the status of a Node that waits for its disk, and so knows no other replica.
+func (n *Node) statusWithoutRaft() api.Status {
+	s, _ := n.localStatus()
+	s.Role, s.LastContactMS, s.Addresses = api.RoleNone, -1, n.settings.Clients.Addresses()
+	n.addLeader(&s)
+	s.Members = []api.Member{{
+		Name:          s.Name,
+		ID:            s.ID,
+		Role:          s.Role,
+		Alive:         true,
+		Health:        api.Health(s.Reason),
+		LastContactMS: -1,
+		Version:       s.Version,
+		Addresses:     s.Addresses,
+		WithoutQuorum: n.settings.Mode,
+	}}
+	report := findings.Report{UptimeMS: time.Since(n.created).Milliseconds(), WithoutQuorum: n.settings.Mode}
+	if fault := n.diskFault(); fault != nil {
+		report.Fault, report.Conditions = findingOf(fault), []findings.Condition{diskCondition(fault)}
+	}
+	s = findings.Diagnose(findings.Facts{Status: s, Now: time.Now(), Reports: map[string]findings.Report{s.ID: report}})
+	n.startFindings.Date(time.Now(), s.Findings)
 	return s
 }
 
@@ -76,7 +111,11 @@ func (r *Replica) Addresses() api.Addresses {
 // Position returns the last applied index, the cluster ID and the leader's name. The strings are
 // empty if unknown. lastContact is how stale this replica may be, and is negative if the replica
 // has not caught up since it started. Position does not block.
-func (r *Replica) Position() (applied uint64, cluster, leader string, lastContact time.Duration) {
+func (n *Node) Position() (applied uint64, cluster, leader string, lastContact time.Duration) {
+	r := n.replica.Load()
+	if r == nil {
+		return 0, n.clusterID(), "", -1
+	}
 	if term := r.leadership.Term(); term.HasLeader() {
 		leader = r.directory.NameOf(term.Leader)
 	}

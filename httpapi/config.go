@@ -38,6 +38,8 @@ type Config struct {
 	Replica Replica
 	// Info is the body of /info.
 	Info Info
+	// Identity, if set, replaces the ID and the name in Info. A replica may serve before it has read them.
+	Identity func() (id, name string)
 	// Logger may be nil to disable logging.
 	Logger *slog.Logger
 
@@ -118,6 +120,9 @@ func (c Config) withDefaults() Config {
 	d := DefaultConfig()
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Identity == nil {
+		c.Identity = func() (string, string) { return c.Info.ID, c.Info.Name }
 	}
 	if c.Metrics == nil {
 		c.Metrics = prometheus.NewRegistry()

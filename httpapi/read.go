@@ -28,7 +28,9 @@ var (
 func (s *Server) ping(http.ResponseWriter, *http.Request) response { return responseOK }
 
 func (s *Server) showInfo(http.ResponseWriter, *http.Request) response {
-	return response{code: http.StatusOK, form: formJSON, body: s.info}
+	info := s.cfg.Info
+	info.ID, info.Name = s.cfg.Identity()
+	return response{code: http.StatusOK, form: formJSON, body: encodeKnown(info)}
 }
 
 func (s *Server) lookup(w http.ResponseWriter, r *http.Request, q query, topic string) response {

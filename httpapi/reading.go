@@ -159,7 +159,8 @@ func isOverlay(state *fsm.State) bool { return state.Committed() != state }
 // leads reports whether this replica is the leader, as far as it knows.
 func (s *Server) leads() bool {
 	_, _, leader, _ := s.cfg.Replica.Position()
-	return leader != "" && leader == s.cfg.Info.Name
+	_, name := s.cfg.Identity()
+	return leader != "" && leader == name
 }
 
 // currentReading returns a reading that includes everything committed so far. currentReading is needed for a

@@ -38,7 +38,6 @@ type Server struct {
 
 	cfg     Config
 	log     *slog.Logger
-	info    []byte // the body of /info
 	handler http.Handler
 	http    *http.Server
 	conns   conns
@@ -66,7 +65,6 @@ func New(cfg Config) *Server {
 		base:   base,
 		cfg:    cfg,
 		log:    cfg.Logger,
-		info:   encodeKnown(cfg.Info),
 		cancel: cancel,
 
 		Networks: &networks.File{},

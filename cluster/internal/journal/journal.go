@@ -46,7 +46,7 @@ type Journal struct {
 	MaxBatch int
 
 	mu          sync.Mutex
-	id          string
+	id, name    string
 	incarnation uint64
 	// queue holds the changes that have not been applied yet.
 	queue []queued
@@ -289,11 +289,32 @@ func (j *Journal) Owns(id string, incarnation uint64) bool {
 	return j.id == id && j.incarnation == incarnation
 }
 
-// ID returns the ID of the replica whose changes these are.
-func (j *Journal) ID() string {
+// Identify names the replica whose changes these are, and makes the first change open its incarnation. Once
+// that change is applied, the replica has applied everything that was committed before it started. Identify must
+// be called before any other change is added, and may be repeated until the first is sent.
+func (j *Journal) Identify(id, name string, incarnation uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.id
+	j.id, j.name, j.incarnation = id, name, incarnation
+	if len(j.queue) == 0 {
+		j.push(queued{})
+	}
+	opening := j.encode(new(fsm.OpenReplica(name)))
+	j.bytes += len(opening) - len(j.queue[0].change)
+	j.queue[0].change = opening
+}
+
+// Identity returns the ID and the name of the replica.
+func (j *Journal) Identity() (id, name string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.id, j.name
+}
+
+// ID returns the ID of the replica.
+func (j *Journal) ID() string {
+	id, _ := j.Identity()
+	return id
 }
 
 // Incarnation returns the incarnation under which changes are sent.

@@ -73,6 +73,11 @@ type pendingGrant struct {
 	abandoned <-chan struct{}
 }
 
+// isElsewhere reports whether another replica leads. g may be nil.
+func (g *grantClient) isElsewhere() bool {
+	return g != nil && g.leadership.Term().HasLeader() && !g.leadership.Term().Own
+}
+
 // ask asks the leader to reserve a name, and returns the limit that the name would exceed. The
 // result is withinLimits if the leader does not respond before ctx is done, or if the leader runs a
 // release that does not serve GrantsPath. An nsqd must be able to register during an election, so

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
@@ -58,14 +59,10 @@ type Config struct {
 	// Conditions receives the finding about the memory limit. It may be nil.
 	Conditions *findings.Conditions
 	// Withholds reports whether acknowledged names are missing from both the journal and the registry.
-	Withholds  func() bool
-	Journal    *journal.Journal
-	Registry   *fsm.Registry
-	Leadership *servers.Leadership
-	Client     *rpc.Client
-	// Background runs the RPCs to the leader, which may outlive the change that started them.
-	Background *await.Group
-	Log        *slog.Logger
+	Withholds func() bool
+	Journal   *journal.Journal
+	Registry  *fsm.Registry
+	Log       *slog.Logger
 	// Heap measures the memory in use. If it is nil, the heap of this process is measured.
 	Heap Heap
 }
@@ -74,8 +71,9 @@ type Config struct {
 type Limiter struct {
 	Config
 
-	ledger  ledger
-	leader  *grantClient
+	ledger ledger
+	// leader is nil until Attach.
+	leader  atomic.Pointer[grantClient]
 	memory  *memoryWatch
 	retries retries
 }
@@ -84,17 +82,13 @@ type Limiter struct {
 // GrantsPath to ServeGrants.
 func New(cfg Config) *Limiter {
 	cfg.Registry.SetBudget(cfg.Max.Budget())
-	return &Limiter{
-		Config: cfg,
-		memory: newMemoryWatch(cfg.Max.Memory, cmp.Or[Heap](cfg.Heap, processHeap{})),
-		leader: &grantClient{
-			max:        cfg.Max,
-			leadership: cfg.Leadership,
-			client:     cfg.Client,
-			background: cfg.Background,
-			log:        cfg.Log,
-		},
-	}
+	return &Limiter{Config: cfg, memory: newMemoryWatch(cfg.Max.Memory, cmp.Or[Heap](cfg.Heap, processHeap{}))}
+}
+
+// Attach makes a follower check new names with the leader too. background runs those RPCs, which may outlive the
+// change that started them.
+func (l *Limiter) Attach(leadership *servers.Leadership, client *rpc.Client, background *await.Group) {
+	l.leader.Store(&grantClient{max: l.Max, leadership: leadership, client: client, background: background, log: l.Log})
 }
 
 // Observe releases a reservation held for a follower if the latest entry has added the reserved
@@ -170,15 +164,14 @@ func (l *Limiter) Admit(c fsm.Change, registrations int) (queued func(uint64), e
 	if exceeded != withinLimits {
 		return nil, l.reject(c, exceeded)
 	}
-	term := l.Leadership.Term()
-	if isNew && limits.countsNames() && term.HasLeader() && !term.Own && !l.Withholds() {
+	if leader := l.leader.Load(); isNew && limits.countsNames() && leader.isElsewhere() && !l.Withholds() {
 		timeout := grantTimeout
 		if c.Kind == fsm.KindRegister {
 			timeout = registerGrantTimeout
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		if exceeded := l.leader.ask(ctx, name); exceeded != withinLimits {
+		if exceeded := leader.ask(ctx, name); exceeded != withinLimits {
 			l.ledger.finish(reserved, 0)
 			return nil, l.reject(c, exceeded)
 		}

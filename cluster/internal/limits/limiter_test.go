@@ -5,20 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
-
-// noLeader implements servers.Raft for a replica that decides about the limits by itself.
-type noLeader struct{}
-
-func (noLeader) CurrentTerm() uint64 { return 1 }
-
-func (noLeader) LeaderWithID() (raft.ServerAddress, raft.ServerID) { return "", "" }
 
 func TestAdmit(t *testing.T) {
 	f := newLedgerFixture(t)
@@ -48,11 +38,10 @@ func TestAdmit(t *testing.T) {
 		"deleting":                        {all, fsm.DeleteTopic("new"), 0, ""},
 	} {
 		limiter := New(Config{
-			Max:        c.limits,
-			Withholds:  func() bool { return false },
-			Journal:    journal.New("id", 1),
-			Registry:   f.registry,
-			Leadership: servers.NewLeadership("id", noLeader{}),
+			Max:       c.limits,
+			Withholds: func() bool { return false },
+			Journal:   journal.New("id", 1),
+			Registry:  f.registry,
 		})
 		_, err := limiter.Admit(c.change, c.registrations)
 		if (c.want == "" && err != nil) ||

@@ -223,20 +223,3 @@ func TestManyRemovalsDoNotPreventTheHandOver(t *testing.T) {
 		r.expectPhase(replicating)
 	})
 }
-
-// The successor of a stand-in does not bring back what was deleted before it took over.
-func TestSuccessorKeepsDeletions(t *testing.T) {
-	run(t, func(r *replica) {
-		standIn := start(r.t, 1, nil)
-		time.Sleep(After + 2*period)
-		standIn.connect(1, "kept", "deleted").Close()
-		time.Sleep(time.Second)
-		r.atPeer(fsm.CreateTopic("deleted"))
-		r.atPeer(fsm.DeleteTopic("deleted"))
-		r.Succeed(standIn.State)
-		time.Sleep(time.Second)
-		if got := r.cfg.Registry.State().TopicNames(); !slices.Equal(got, []string{"kept"}) {
-			t.Errorf("the registry has the topics %q, want only the kept one", got)
-		}
-	})
-}

@@ -68,18 +68,13 @@ func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
 	}
 }
 
-// ObserveHistory applies the deletions in a state's history to the names that are held back.
-func (ss *Sessions) ObserveHistory(state *fsm.State) {
+// ObserveSnapshot records the deletions that a snapshot may have covered.
+func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
 	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
 		for _, record := range state.History(history.Filter{Kind: kind}) {
 			ss.withdrawNames(fsm.Deletion{Topic: record.Topic, Channel: record.Channel}, record.Time)
 		}
 	}
-}
-
-// ObserveSnapshot records the deletions that a snapshot may have covered.
-func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
-	ss.ObserveHistory(state)
 	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
 	ss.markDeleted(func(s *inspected, n name) bool {
 		if known[s.number] {

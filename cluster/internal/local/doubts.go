@@ -49,6 +49,8 @@ type doubt struct {
 
 // evidence tells what a state of the registry proves.
 type evidence struct {
+	// self is the ID of this replica. scan sets it.
+	self string
 	// asOf is when the state was up to date.
 	asOf time.Time
 	// selfCurrent is true if this replica's live sessions can be trusted, because it has committed what it knows.
@@ -66,6 +68,7 @@ type evidence struct {
 // scan brings the doubts in line with a state. It reports whether a hidden session turned out to be live.
 func (all *doubts) scan(state *fsm.State, e evidence) (foundLive bool) {
 	all.scans++
+	e.self = all.cfg.Journal.ID()
 	for s := range state.Sessions {
 		n := all.nsqds[s.Producer]
 		if all.confirms(e, state.Head, s, n) {
@@ -79,7 +82,7 @@ func (all *doubts) scan(state *fsm.State, e evidence) (foundLive bool) {
 			continue
 		}
 		n = all.of(s.Producer)
-		n.local = n.local || s.Key.Replica == all.cfg.ID
+		n.local = n.local || s.Key.Replica == e.self
 		d := n.sessions[s.Key]
 		if d == nil {
 			d = &doubt{confirmedAt: e.asOf, outdated: n.outdated, alwaysOrphan: true}
@@ -106,7 +109,7 @@ func (all *doubts) confirms(e evidence, head *fsm.Head, s fsm.Session, n *nsqdDo
 	switch {
 	case s.Orphan || (n != nil && all.isStopping(n)):
 		return false
-	case s.Key.Replica == all.cfg.ID:
+	case s.Key.Replica == e.self:
 		return e.selfCurrent
 	case e.peersCurrent || !e.selfCurrent:
 		return e.peersCurrent

@@ -35,20 +35,6 @@ func (ss *Sessions) keep(n name, registeredAt time.Time) {
 	ss.durable.add(n, registeredAt)
 }
 
-// InheritNames takes over the durable names of the sessions that have served in place of these. Release queues
-// them.
-func (ss *Sessions) InheritNames(previous *Sessions) {
-	previous.mu.Lock()
-	defer previous.mu.Unlock()
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	for topic, channels := range previous.durable.registeredAt {
-		for channel, registeredAt := range channels {
-			ss.durable.add(name{topic, channel}, registeredAt)
-		}
-	}
-}
-
 func (set *durableSet) add(n name, registeredAt time.Time) {
 	if set.size >= maxDurable {
 		return

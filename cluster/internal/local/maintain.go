@@ -94,7 +94,7 @@ func (s *State) rebuild(e evidence, onSwitch func()) bool {
 	began, asOf := time.Now(), s.cfg.Replication.FreshAsOf()
 	// Publish the time before choosing the state, so that Outdated misses no entry in between.
 	s.origin.CompareAndSwap(nil, &origin{asOf: asOf})
-	v, err := newView(&s.cfg)
+	v, err := newView(&s.cfg, s.stored)
 	if err != nil {
 		s.cfg.Log.Error("cannot copy the registry", "error", err)
 		return false

@@ -3,7 +3,6 @@ package local
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
@@ -155,35 +154,17 @@ func (s *State) goAlone() {
 		"this replica cannot commit; it serves its own nsqds and the last known registry")
 }
 
-// Succeed continues where the State of a stand-in has stopped: it switches to the view, and takes over the
-// grace periods, the HTTP writes and the names of the nsqds that came and went. It must be called before the
-// first HTTP write.
-func (s *State) Succeed(standIn *State) {
+// ServeStored switches to a new view, for a replica whose disk has kept Raft from starting. The view is a copy
+// of stored, which is what could be read from that disk. A nil stored stands for the registry and Config.Stored.
+// The caller must pass nil before Raft catches up.
+func (s *State) ServeStored(stored *fsm.State) {
 	s.stepping.Lock()
 	defer s.stepping.Unlock()
-	standIn.mu.Lock()
-	inherited := standIn.doubts
-	standIn.doubts.nsqds = make(map[fsm.ProducerKey]*nsqdDoubts)
-	writes := slices.Clone(standIn.writes)
-	standIn.mu.Unlock()
-	s.mu.Lock()
-	s.writes = writes
-	s.doubts.nsqds, s.doubts.scans = inherited.nsqds, inherited.scans
-	s.mu.Unlock()
-	s.cfg.Sessions.InheritNames(standIn.cfg.Sessions)
-	s.cfg.Sessions.ObserveHistory(s.cfg.Registry.State())
-	if s.UsesView() { // The view lacks those names and writes.
+	s.stored = stored
+	if s.UsesView() {
 		s.rebuild(s.evidence(alone, false), func() {})
-	}
-	if !s.Alone() {
+	} else {
 		s.goAlone()
-	}
-	standIn.mu.Lock()
-	defer standIn.mu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.view != nil && standIn.view != nil {
-		s.view.succeed(standIn.view)
 	}
 }
 

@@ -65,9 +65,7 @@ func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
 	r.command(fsm.RaiseFormat(fsm.MaxFormat))
 	j := journal.New("self", incarnation)
 	j.LateClose.After = time.Hour
-	if _, err := j.Append(fsm.OpenReplica("r1"), nil); err != nil {
-		t.Fatal(err)
-	}
+	j.Identify("self", "r1", incarnation)
 	settings := SessionConfig{
 		RegisterWindow:  256,
 		CommitTimeout:   time.Second,
@@ -76,8 +74,6 @@ func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
 	}
 	began := time.Now()
 	r.State = New(Config{
-		ID:                "self",
-		Name:              "r1",
 		Grace:             grace,
 		TombstoneLifetime: lifetime,
 		LossDelay:         2 * time.Second,
@@ -111,6 +107,12 @@ func (r *replica) ConnectedToLeader() bool {
 	defer r.mu.Unlock()
 	return r.connected
 }
+
+func (r *replica) Leader() (known bool, since time.Time) { return r.ConnectedToLeader(), r.FreshAsOf() }
+
+func (*replica) DiskError() error { return nil }
+
+func (*replica) Recall() {}
 
 func (r *replica) FreshAsOf() time.Time {
 	r.mu.Lock()

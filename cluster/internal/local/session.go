@@ -73,7 +73,7 @@ func (s *Session) Unregister(topic, channel string) (pending bool, err error) {
 // change queues a change and waits until the change may be acknowledged. The argument is a pointer
 // because copies of a Change would grow each connection's stack to 8 KiB.
 func (s *Session) change(c *fsm.Change) (pending bool, err error) {
-	if !s.sessions.cfg.overlays() && s.sessions.space.Full() != nil {
+	if ss := s.sessions; !ss.cfg.overlays() && ss.disk != nil && errors.Is(ss.disk.DiskError(), api.ErrDiskFull) {
 		return false, api.ErrDiskFull
 	}
 	// The commit timeout includes the wait in admit, because nsqd allows one second for the whole command.

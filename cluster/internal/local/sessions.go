@@ -2,13 +2,11 @@ package local
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -18,7 +16,7 @@ import (
 type Sessions struct {
 	cfg      SessionConfig
 	journal  *journal.Journal
-	space    *storage.Space
+	disk     Disk
 	endFacts func() EndFacts
 
 	mu       sync.Mutex
@@ -73,14 +71,14 @@ type SessionConfig struct {
 func (c *SessionConfig) overlays() bool { return c.Mode == api.WithoutQuorumOverlay }
 
 // NewSessions returns an empty set of sessions that append their changes to the given journal.
-// Sessions reject registrations while diskSpace reports a full disk; if that argument is nil, the
-// disk never counts as full. endFacts describes this replica when an nsqd closes its
+// In serve mode, sessions reject registrations while the disk is full. The disk may be
+// nil. endFacts describes this replica when an nsqd closes its
 // connection; see EndOf.
-func NewSessions(cfg SessionConfig, j *journal.Journal, diskSpace *storage.Space, endFacts func() EndFacts) *Sessions {
+func NewSessions(cfg SessionConfig, j *journal.Journal, disk Disk, endFacts func() EndFacts) *Sessions {
 	return &Sessions{
 		cfg:       cfg,
 		journal:   j,
-		space:     diskSpace,
+		disk:      disk,
 		endFacts:  endFacts,
 		byNumber:  make(map[uint64]*Session),
 		deletions: make(recentDeletions),
@@ -105,33 +103,6 @@ func (ss *Sessions) Open(info fsm.ProducerInfo, evict func()) (*Session, error) 
 		s.awaitLarge(number)
 	}
 	ss.journal.Ack(number)
-	return s, nil
-}
-
-// Resume opens a session that continues one of a stand-in, with its names and the time since its last PING.
-// After an error, the caller must disconnect the nsqd.
-func (ss *Sessions) Resume(previous *Session) (*Session, error) {
-	previous.mu.Lock()
-	registrations := slices.Collect(previous.registrations(&previous.names))
-	settled, lastPing, silence := previous.settled, previous.lastPing, previous.silence
-	previous.mu.Unlock()
-	s, err := ss.Open(previous.info, previous.evict)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range registrations {
-		if _, err := s.Register(c.Topic, c.Channel); err != nil {
-			s.Detach()
-			return nil, err
-		}
-	}
-	if settled {
-		s.Ping()
-	}
-	s.mu.Lock()
-	s.lastPing, s.silence = lastPing, 0
-	s.mu.Unlock()
-	s.addSilence(silence, ss.cfg.InactiveTimeout)
 	return s, nil
 }
 

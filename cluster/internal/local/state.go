@@ -18,6 +18,17 @@ type Replication interface {
 	ConnectedToLeader() bool
 	// FreshAsOf returns a time at which the registry contained every committed entry, or the zero time.
 	FreshAsOf() time.Time
+	// Leader reports whether a leader is known, and when that or the leader last changed.
+	Leader() (known bool, since time.Time)
+	// Recall discards the batches that are still on their way to the leader. It alone may block.
+	Recall()
+	Disk
+}
+
+// Disk describes the disk of a replica.
+type Disk interface {
+	// DiskError returns api.ErrDiskFull, another error for a disk that is unusable, or nil.
+	DiskError() error
 }
 
 // StoredEntry is an entry of the log on disk.
@@ -30,8 +41,6 @@ type StoredEntry struct {
 
 // Config holds the settings and dependencies of a State.
 type Config struct {
-	// ID and Name identify this replica.
-	ID, Name string
 	// Grace is how long an nsqd stays listed without being confirmed.
 	Grace             time.Duration
 	TombstoneLifetime time.Duration
@@ -68,6 +77,8 @@ type State struct {
 	// stepping serializes the transitions between phases, and guards progress. It is locked before mu.
 	stepping await.Mutex
 	progress progress
+	// stored is the argument of the last ServeStored.
+	stored *fsm.State
 
 	// mu guards the following fields.
 	mu sync.Mutex

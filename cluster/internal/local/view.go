@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -33,8 +32,6 @@ type view struct {
 	tombstones map[uint64]tombstone
 	// lifted holds the IDs of the registry's tombstones that have ended in the view.
 	lifted map[uint64]bool
-	// waiting holds the tombstones of a stand-in whose nsqds the view does not list yet.
-	waiting []tombstone
 
 	// latest is the last state of the private registry, and served is its overlay on base.
 	latest, served *fsm.State
@@ -49,8 +46,9 @@ type tombstone struct {
 	node string
 }
 
-// newView copies the last known registry, and orphans all its sessions.
-func newView(cfg *Config) (*view, error) {
+// newView copies the last known registry, and orphans all its sessions. stored may be nil; see State.ServeStored.
+func newView(cfg *Config, stored *fsm.State) (*view, error) {
+	id, replicaName := cfg.Journal.Identity()
 	caughtUp := cfg.Journal.Applied.Load() > 0
 	v := &view{
 		base:       cfg.Registry.State(),
@@ -60,14 +58,14 @@ func newView(cfg *Config) (*view, error) {
 		lifted:     make(map[uint64]bool),
 	}
 	var snapshot bytes.Buffer
-	if _, err := v.base.WriteTo(&snapshot); err != nil {
+	if _, err := cmp.Or(stored, v.base).WriteTo(&snapshot); err != nil {
 		return nil, fmt.Errorf("write snapshot: %w", err)
 	}
 	if err := v.registry.Restore(&snapshot); err != nil {
 		return nil, err
 	}
 	if !caughtUp {
-		for e := range cfg.Stored(v.base.Index()) {
+		for e := range cfg.Stored(v.registry.Head().Index()) {
 			if _, err := v.registry.ApplyAt(e.Millis, e.Index, e.Data); err != nil {
 				break // Serve what precedes the entry. Raft reports it, should it be committed.
 			}
@@ -80,18 +78,18 @@ func newView(cfg *Config) (*view, error) {
 	}
 	v.command(fsm.RaiseFormat(fsm.MaxFormat))
 	// Declare this replica lost first. Its copied sessions may have ended, and must not supersede other replicas'.
-	self, wasMember := known.Replica(cfg.ID)
+	self, wasMember := known.Replica(id)
 	if wasMember && !self.Lost {
 		v.command(fsm.LoseReplica(self.ID, self.Incarnation))
 	}
 	for _, r := range known.Replicas() {
-		if !r.Lost && r.ID != cfg.ID {
+		if !r.Lost && r.ID != id {
 			v.command(fsm.LoseReplica(r.ID, r.Incarnation))
 		}
 	}
 	v.blank = !wasMember
-	v.feed = NewFeed(cfg.ID, cfg.Name, self.Incarnation+1)
-	v.operator = NewFeed("operator", cfg.Name, 1)
+	v.feed = NewFeed(id, replicaName, self.Incarnation+1)
+	v.operator = NewFeed("operator", replicaName, 1)
 	return v, nil
 }
 
@@ -114,13 +112,6 @@ func (v *view) drain() []Removal {
 	for _, entry := range entries {
 		v.noteLifted(v.apply(entry))
 	}
-	v.waiting = slices.DeleteFunc(v.waiting, func(t tombstone) bool {
-		listed := v.registry.State().Holds(t.Topic, t.Producer)
-		if listed {
-			v.write(fsm.Tombstone(t.Topic, t.node), t.since)
-		}
-		return listed
-	})
 	return removals
 }
 
@@ -189,8 +180,11 @@ func (v *view) write(c fsm.Change, madeAt time.Time) {
 
 // inherit takes over what has happened to tombstones in the previous view. The feed must have been drained.
 func (v *view) inherit(previous *view) {
-	v.lift(previous.lifted)
-	v.waiting = previous.waiting
+	for id := range previous.lifted {
+		if t, ok := v.tombstones[id]; ok {
+			v.command(fsm.ClearTombstone(t.Topic, t.Producer, id))
+		}
+	}
 	for _, t := range previous.tombstones {
 		if t.node != "" {
 			v.write(fsm.Tombstone(t.Topic, t.node), t.since)
@@ -198,29 +192,8 @@ func (v *view) inherit(previous *view) {
 	}
 }
 
-// succeed is like inherit for the view of a stand-in. A tombstone needs its nsqd, whose session is resumed only
-// afterwards, so drain sets it.
-func (v *view) succeed(standIn *view) {
-	v.lift(standIn.lifted)
-	for _, t := range standIn.tombstones {
-		if t.node != "" {
-			v.waiting = append(v.waiting, t)
-		}
-	}
-}
-
-// lift clears the registry's tombstones with these IDs.
-func (v *view) lift(ids map[uint64]bool) {
-	for id := range ids {
-		if t, ok := v.tombstones[id]; ok {
-			v.command(fsm.ClearTombstone(t.Topic, t.Producer, id))
-		}
-	}
-}
-
 // expireTombstones clears the tombstones whose lifetime is over.
 func (v *view) expireTombstones(lifetime time.Duration) {
-	v.waiting = slices.DeleteFunc(v.waiting, func(t tombstone) bool { return time.Since(t.since) >= lifetime })
 	for id, t := range v.tombstones {
 		if time.Since(t.since) >= lifetime {
 			v.command(fsm.ClearTombstone(t.Topic, t.Producer, id))

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -158,17 +157,17 @@ func TestRegisterThatWaitsIsSentAtOnce(t *testing.T) {
 
 // While the disk is full, a REGISTER is rejected and nothing is queued.
 func TestRegisterWithAFullDisk(t *testing.T) {
-	j, space := journal.New("id", 1), storage.NewSpace()
+	j, space := journal.New("id", 1), new(fakeDisk)
 	s, err := NewSessions(testConfig(), j, space, closes).Open(nsqdInfo(1), func() {})
 	if err != nil {
 		t.Fatal(err)
 	}
-	space.Note(storage.ErrDiskFull)
+	space.err = api.ErrDiskFull
 	if pending, err := s.Register("topic", ""); pending || !errors.Is(err, api.ErrDiskFull) {
 		t.Errorf("pending %v, error %v", pending, err)
 	}
 	checkQueued(t, j, fsm.OpenSession(nsqdInfo(1)))
-	space.Clear()
+	space.err = nil
 	register(t, s, "topic", "")
 }
 
@@ -213,3 +212,7 @@ func TestLimitsOfASession(t *testing.T) {
 		}
 	}
 }
+
+type fakeDisk struct{ err error }
+
+func (d *fakeDisk) DiskError() error { return d.err }

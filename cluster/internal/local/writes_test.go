@@ -48,30 +48,28 @@ func TestOverdueDeletionSparesLaterRegistrations(t *testing.T) {
 	}
 }
 
-// The writes that a stand-in has applied to its view last until its successor's hand-over.
-func TestSuccessorKeepsLocalWrites(t *testing.T) {
+// The writes that were applied to the view before Raft attached last until the replica has rejoined.
+func TestAttachingKeepsLocalWrites(t *testing.T) {
 	run(t, func(r *replica) {
 		r.connectToPeer(1, "orders")
 		r.atPeer(fsm.CreateChannel("orders", "old"))
-		r.isolate()
-		standIn := start(r.t, 2, slices.Clone(r.log))
-		time.Sleep(After + 2*period)
-		s := standIn.connect(2, "orders")
+		r.setConnected(false)
+		stored := r.cfg.Registry.State()
+		r = start(r.t, 2, slices.Clone(r.log))
+		r.ServeStored(stored)
+		r.connect(2, "orders")
 		for _, c := range []fsm.Change{
 			fsm.DeleteChannel("orders", "old"),
 			fsm.CreateChannel("orders", "new"),
 			fsm.Tombstone("orders", nodeOf(1)),
 			fsm.Tombstone("orders", nodeOf(2)),
 		} {
-			standIn.ObserveRequest(c)
-			standIn.WriteLocally(c)
+			r.ObserveRequest(c)
+			r.WriteLocally(c)
 		}
 		time.Sleep(lifetime / 2)
-		r.Succeed(standIn.State)
+		r.ServeStored(nil)
 		time.Sleep(2 * period)
-		if _, err := r.cfg.Sessions.Resume(s); err != nil {
-			t.Fatal(err)
-		}
 		r.expectChannels("orders", "new")
 		r.expect(lifetime/2-time.Second, "orders")
 		time.Sleep(2 * time.Second)

@@ -7,25 +7,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
 // Replica holds the sources of the values that are read at each scrape. None of them may block.
 type Replica struct {
-	ID   string
-	Name string
+	ID string
 	// Started is when the replica started.
 	Started time.Time
-	// Ready reports whether the replica should get traffic.
-	Ready func() bool
 
 	Raft       *raft.Raft
 	Log        *storage.CountedLog
@@ -36,17 +28,13 @@ type Replica struct {
 	Detector   *peers.FailureDetector
 	Members    *gossip.Members
 	Gossip     *gossip.Gossip
-	Registry   *fsm.Registry
-	Journal    *journal.Journal
-	Overlay    *local.State
 	Local      interface{ Stats() peers.Stats }
 	Reads      interface{ Age() time.Duration }
 	Watcher    Watcher
 }
 
-// Watcher supplies the current findings and the figures behind them. *report.Watcher implements it.
+// Watcher supplies the figures behind the findings. *report.Watcher implements it.
 type Watcher interface {
-	Findings() []api.Finding
 	// MayFail returns how many more voters can fail before quorum is lost.
 	MayFail() int
 	// Gone returns how many nsqds are offline without having been drained.
@@ -58,7 +46,7 @@ type Watcher interface {
 // Register registers all metrics of a running replica.
 func (m *Measures) Register(to prometheus.Registerer, r Replica) {
 	to.MustRegister(m.all()...)
-	for _, some := range [][]metrics.Reading{r.ofRaft(), r.ofMembers(), r.ofRegistry(), r.ofGossip()} {
+	for _, some := range [][]metrics.Reading{r.ofRaft(), r.ofMembers(), r.ofGossip()} {
 		for _, reading := range some {
 			to.MustRegister(reading)
 		}
@@ -67,11 +55,6 @@ func (m *Measures) Register(to prometheus.Registerer, r Replica) {
 
 func (r Replica) ofRaft() []metrics.Reading {
 	return []metrics.Reading{
-		metrics.Gauge("raftlookupd_ready", "1 if this replica is ready for traffic, as reported by /readyz.",
-			metrics.Is(r.Ready)),
-		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(func() bool {
-			return r.Leadership.Term().HasLeader()
-		})),
 		metrics.Gauge("raftlookupd_is_leader", "1 if this replica is the leader.", metrics.Is(func() bool {
 			return r.Leadership.Term().Own
 		})),
@@ -84,11 +67,10 @@ func (r Replica) ofRaft() []metrics.Reading {
 		metrics.Gauge("raftlookupd_last_contact_seconds",
 			"Time since this replica was last fully caught up, or since it started. 0 on the leader.",
 			metrics.Value(r.lastContact)),
-		metrics.Gauge("raftlookupd_changes_pending", "Changes submitted to this replica that are not applied yet.",
-			metrics.Value(r.Journal.Length)),
-		metrics.Gauge("raftlookupd_overlay",
-			"1 while reads include changes that no quorum has committed (-without-quorum=overlay).",
-			metrics.Is(r.Overlay.UsesView)),
+		metrics.Counter("raftlookupd_registry_divergences_total",
+			"Checkpoints at which the registry differed from the leader's.", metrics.Value(func() int64 {
+				return r.Local.Stats().Divergences
+			})),
 		metrics.Gauge("raftlookupd_log_store_bytes", "Size of the entries in the log.", metrics.Value(func() int {
 			return r.Log.Sizes().Total
 		})),
@@ -129,33 +111,6 @@ func (r Replica) ofMembers() []metrics.Reading {
 		metrics.Gauge("raftlookupd_nsqds_gone_longest_seconds",
 			"Longest time that an undrained nsqd has been offline, or 0.",
 			metrics.Value(func() float64 { return r.Watcher.LongestGone().Seconds() })),
-		metrics.Gauge("raftlookupd_finding",
-			"Current findings, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or "+
-				"nothing.",
-			func(show metrics.Show) { showFindings(r.Name, r.Watcher.Findings(), show) }, "kind", "replica"),
-	}
-}
-
-// showFindings emits one sample per kind of finding and affected replica. Every kind also gets a
-// sample for this replica, with the value 0 if this replica is not affected. ownName is this
-// replica's name.
-func showFindings(ownName string, found []api.Finding, show metrics.Show) {
-	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
-	for _, kind := range findings.Kinds() {
-		values[[2]string{kind, ownName}] = 0
-	}
-	for _, f := range found {
-		where := f.Where
-		if len(where) == 0 {
-			where = []string{""} // The finding concerns no particular replica.
-		}
-		for _, name := range where {
-			labels := [2]string{f.Kind, name}
-			values[labels] = max(values[labels], float64(f.Severity.Level()))
-		}
-	}
-	for labels, value := range values {
-		show(value, labels[:]...)
 	}
 }
 
@@ -180,35 +135,6 @@ func (r Replica) lags() map[string]uint64 {
 		}
 	}
 	return lags
-}
-
-func (r Replica) ofRegistry() []metrics.Reading {
-	count := func(name, help string, of func(fsm.Counts) int) metrics.Reading {
-		return metrics.Gauge("raftlookupd_registry_"+name, help, metrics.Value(func() int {
-			return of(r.Registry.Head().Counts())
-		}))
-	}
-	return []metrics.Reading{
-		count("topics", "Topics.", func(c fsm.Counts) int { return c.Topics }),
-		count("channels", "Channels of all topics.", func(c fsm.Counts) int { return c.Channels }),
-		count("producers", "nsqds; one with several connections counts once.", func(c fsm.Counts) int {
-			return c.Producers
-		}),
-		count("sessions", "Connections of nsqds to any replica, without orphans.", func(c fsm.Counts) int {
-			return c.Sessions
-		}),
-		count("orphans", "Interrupted connections, whose nsqds stay listed for a while.", func(c fsm.Counts) int {
-			return c.Orphans
-		}),
-		count("tombstones", "Producers that are hidden from a topic.", func(c fsm.Counts) int { return c.Tombstones }),
-		metrics.Counter("raftlookupd_registry_divergences_total",
-			"Checkpoints at which the registry differed from the leader's.", metrics.Value(func() int64 {
-				return r.Local.Stats().Divergences
-			})),
-		metrics.Gauge("raftlookupd_producer_address_conflicts",
-			"Broadcast addresses that nsqds on different machines both advertise.",
-			metrics.Value(func() int { return len(r.Registry.State().Conflicts()) })),
-	}
 }
 
 func (r Replica) ofGossip() []metrics.Reading {

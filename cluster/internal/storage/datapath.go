@@ -56,8 +56,6 @@ type DataPath struct {
 	current Identity
 	formed  bool
 
-	// fault is set only by Placeholder, and is the error of every write.
-	fault error
 	// fsync makes a file or directory durable. It is host.Sync, except in tests.
 	fsync func(*os.File) error
 }

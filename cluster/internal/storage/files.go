@@ -22,9 +22,6 @@ const maxJSONSize = 1 << 20
 // ReadJSON reports whether the file has a checksum. Errors wrap ErrData, and also fs.ErrNotExist if
 // the file is missing.
 func (d *DataPath) ReadJSON(file string, value any) (hasChecksum bool, err error) {
-	if d.fault != nil {
-		return false, DataError(d.Dir, "cannot read %s: %w", file, fs.ErrNotExist)
-	}
 	hasChecksum, err = readJSON(d.Path(file), value)
 	return hasChecksum, d.unusable(file, err)
 }
@@ -98,9 +95,6 @@ func (d *DataPath) WriteJSON(file string, value any) error {
 // new content. The file keeps its owner and permissions, and if it is a symbolic link, the link's
 // target is replaced instead.
 func (d *DataPath) Replace(file string, content []byte) error {
-	if d.fault != nil {
-		return DataError(d.Dir, "cannot write %s: %w", file, d.fault)
-	}
 	path, err := platform.FollowLinks(d.Path(file))
 	if err == nil {
 		err = d.writeReplacement(path, content)

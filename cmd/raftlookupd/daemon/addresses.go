@@ -14,21 +14,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
+func (d *Daemon) clientPorts() cluster.ClientPorts {
+	return cluster.ClientPorts{Host: d.broadcast(), TCP: portOf(d.tcpPort), HTTP: portOf(d.httpPort), Describe: d.describe}
+}
+
 // network returns the replica's listener and the addresses that it advertises.
 func (d *Daemon) network() cluster.Network {
 	n := cluster.Network{
 		Listener:      d.clusterPort,
 		TLS:           d.peers,
 		GossipKeyFile: d.cfg.ClusterTLS.GossipKeys,
-		Clients: cluster.ClientPorts{
-			Host:      d.broadcast(),
-			TCP:       portOf(d.tcpPort),
-			HTTP:      portOf(d.httpPort),
-			Describe:  d.describe,
-			Migration: d.currentMigration(),
-		},
-		Without: cluster.Without{Ports: d.whyUnreachable, Disk: d.temporary},
+		Clients:       d.clientPorts(),
+		Without:       cluster.Without{Ports: d.whyUnreachable, Disk: d.temporary},
 	}
+	n.Clients.Migration = d.currentMigration()
 	if d.replica != nil {
 		n.Former = d.replica.OwnAddresses()
 	}

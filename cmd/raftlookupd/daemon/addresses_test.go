@@ -55,7 +55,7 @@ func TestAnnouncedAddresses(t *testing.T) {
 		d.tcpPort = listening(t)
 		d.httpPort = listening(t)
 		d.clusterAddress, d.gossipAddress = cfg.ClusterAddress, cfg.GossipAddress
-		n := d.clusterConfig().Network
+		n := d.network()
 		if n.ClusterAdvertise != c.cluster || n.Gossip.Advertise != c.gossip || n.Clients.Host != c.clients {
 			t.Errorf("%s: %q, %q, %q; want %q, %q, %q",
 				name, n.ClusterAdvertise, n.Gossip.Advertise, n.Clients.Host, c.cluster, c.gossip, c.clients)

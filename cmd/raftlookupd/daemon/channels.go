@@ -12,14 +12,14 @@ import (
 // sharesHTTPAddress reports whether other replicas announce the same HTTP address as this one, as they do
 // behind a load balancer. The call blocks for up to half a second.
 func (d *Daemon) sharesHTTPAddress() bool {
-	status := d.replica.Status(context.Background())
+	status := d.node.Status(context.Background())
 	return status.SharesHTTPAddress(status.ID)
 }
 
 // nsqds maps the IP address of each connected nsqd to that nsqd's HTTP address.
 func (d *Daemon) nsqds() map[netip.Addr]string {
 	names := make(map[netip.Addr]string)
-	state, err := d.replica.ReadFresh(context.Background(), consistency.Local, "")
+	state, err := d.node.ReadFresh(context.Background(), consistency.Local, "")
 	if err != nil {
 		return names
 	}
@@ -39,7 +39,7 @@ func (d *Daemon) channelsOf() func(context.Context) (channels func(topic string)
 		return nil
 	}
 	return func(ctx context.Context) (func(string) []string, error) {
-		state, err := d.replica.ReadFresh(ctx, consistency.Linearizable, "")
+		state, err := d.node.ReadFresh(ctx, consistency.Linearizable, "")
 		if err != nil {
 			return nil, err
 		}

@@ -75,11 +75,11 @@ type Daemon struct {
 
 	listeners
 
-	replica *cluster.Replica
-	tcp     *tcpproto.Server
-	http    *httpapi.Server
-	// tcpEnded receives the result of serving the TCP port.
-	tcpEnded chan error
+	node *cluster.Node
+	// replica is the last replica that has attached to a node, or nil.
+	replica  *cluster.Replica
+	tcp      *tcpproto.Server
+	http     *httpapi.Server
 	channels atomic.Pointer[channelcheck.Check]
 }
 
@@ -151,6 +151,7 @@ func (d *Daemon) run(ctx context.Context) error {
 		if err := d.runOnce(ctx, hostname); !errors.Is(err, errRestart) {
 			return err
 		}
+		d.keepPorts()
 		d.left = d.replica.HasLeft()
 		d.lastBackup.forget()
 	}
@@ -182,22 +183,9 @@ func (d *Daemon) runOnce(ctx context.Context, hostname string) (err error) {
 	if err := d.resetMetrics(); err != nil {
 		return errors.Join(err, d.close())
 	}
-	o := d.beginOpening(ctx)
-	select {
-	case standIn := <-o.standIns:
-		return d.runStandIn(ctx, hostname, standIn, o)
-	case <-o.done:
-	case <-ctx.Done():
-	}
-	if ctx.Err() != nil || o.err != nil {
-		return errors.Join(d.abandon(o), d.tcpPort.Close(), d.httpPort.Close())
-	}
-	d.replica = o.replica
-	d.delayClients(ctx)
-	d.keepPorts()
-	d.buildHTTP()
-	d.startTCP(hostname, d.sessionTarget(), d.metrics)
-	return d.closeReplica(d.serve(ctx, nil))
+	d.node = cluster.NewNode(d.clusterConfig())
+	d.buildServers(hostname)
+	return d.closeReplica(d.serve(ctx))
 }
 
 // resetMetrics replaces the registry of metrics with one that knows no replica.
@@ -211,7 +199,7 @@ func (d *Daemon) resetMetrics() error {
 
 // closeReplica closes the replica after serving has ended with err, and returns the error to report.
 func (d *Daemon) closeReplica(err error) error {
-	switch closing := d.replica.Close(); {
+	switch closing := d.node.Close(); {
 	case closing == nil:
 	// Do not restart after a failed Close, because the ports and the data path may still be in
 	// use.

@@ -4,16 +4,12 @@
 // A Daemon starts in four steps. When its replica has left or joined a cluster, the Daemon repeats the steps on
 // the same ports:
 //
-//  1. It opens its TCP ports, so that a port conflict is reported immediately. While a large log is being read,
-//     connections wait in the kernel's backlog.
-//  2. It opens the replica. The replica must be open before the servers are built, because the servers
-//     report the replica's name, ID and ports.
-//  3. It builds the servers.
+//  1. It opens its client ports, so that a port conflict is reported immediately.
+//  2. It builds the node, which needs no disk, and the servers on it.
+//  3. It attaches the replica to the node, in the background. Connections wait in the kernel's backlog meanwhile,
+//     but in overlay mode not for a disk that is unusable; see cluster.Node.AwaitServing.
 //  4. It serves. At shutdown it disconnects nsqds and then drains HTTP requests, so that no change arrives while the
 //     replica is closing. The nsqds' sessions stay in the registry.
-//
-// With the overlay, step 2 may yield a stand-in, because the disk takes no writes. The Daemon serves from the
-// stand-in until the real replica has opened, and keeps the nsqds' connections across the change.
 //
 // nsqlookupd needs only two ports and no data directory, and a standalone replica must start wherever nsqlookupd
 // would. If necessary, the daemon therefore keeps its data in a temporary directory, or moves its cluster ports to

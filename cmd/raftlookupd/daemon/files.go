@@ -47,11 +47,11 @@ type certificate interface {
 // peerCertificate is the certificate that a replica presents to other replicas.
 type peerCertificate struct {
 	*certs.Peers
-	replica *cluster.Replica
+	node *cluster.Node
 }
 
 // Reload implements certificate.
-func (c peerCertificate) Reload() (changed bool, err error) { return c.replica.Reload() }
+func (c peerCertificate) Reload() (changed bool, err error) { return c.node.Reload() }
 
 // clientCertificate is the certificate that a replica presents to clients and nsqds.
 type clientCertificate struct {
@@ -105,12 +105,12 @@ func (d *Daemon) watchFiles(ctx context.Context) error {
 				clientCertificate{d.certs, d}))
 	}
 	switch {
-	case d.peers != nil: // Replica.Reload also reads the gossip keys.
+	case d.peers != nil: // Node.Reload also reads the gossip keys.
 		sources = append(sources,
 			d.watchCertificate("certificate of the cluster port", d.cfg.ClusterTLS.Cert,
-				peerCertificate{d.peers, d.replica}))
+				peerCertificate{d.peers, d.node}))
 	case d.cfg.ClusterTLS.GossipKeys != "":
-		sources = append(sources, reload.Source{What: "gossip keys", Reload: d.replica.Reload})
+		sources = append(sources, reload.Source{What: "gossip keys", Reload: d.node.Reload})
 	}
 	if d.auth != nil {
 		sources = append(sources, reload.Source{What: "auth file", Reload: d.auth.Reload})

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/listen/dualport"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
@@ -36,8 +37,8 @@ type listeners struct {
 	metPeerElsewhere atomic.Bool
 }
 
+// listen opens the client ports.
 func (d *Daemon) listen() error {
-	d.whyUnreachable = ""
 	for _, l := range []struct {
 		to            *net.Listener
 		what, address string
@@ -51,20 +52,23 @@ func (d *Daemon) listen() error {
 		}
 		*l.to = made
 	}
-	d.chooseClusterAddresses()
-	made, err := d.fallBackToLoopback(d.host.Listen("tcp", d.clusterAddress))
-	if err != nil {
-		return errors.Join(fmt.Errorf("listen for replicas on -cluster-address %s: %w", d.clusterAddress, err),
-			d.close())
-	}
-	d.clusterPort = made
 	return nil
 }
 
-// close closes the listeners that are open.
+// openNetwork opens the cluster port, which the replica closes. It may block on the disk and on DNS.
+func (d *Daemon) openNetwork() (_ cluster.Network, err error) {
+	d.whyUnreachable = ""
+	d.chooseClusterAddresses()
+	if d.clusterPort, err = d.fallBackToLoopback(d.host.Listen("tcp", d.clusterAddress)); err != nil {
+		return cluster.Network{}, fmt.Errorf("listen for replicas on -cluster-address %s: %w", d.clusterAddress, err)
+	}
+	return d.network(), nil
+}
+
+// close closes the client ports that are open.
 func (l *listeners) close() error {
 	var errs []error
-	for _, made := range []net.Listener{l.tcpPort, l.httpPort, l.clusterPort} {
+	for _, made := range []net.Listener{l.tcpPort, l.httpPort} {
 		if made != nil {
 			errs = append(errs, made.Close())
 		}
@@ -115,7 +119,7 @@ func (d *Daemon) tcpListener() net.Listener {
 // httpListener wraps the HTTP port with its limits and TLS. The listener also sends an error
 // response to nsqds that connect to this port by mistake.
 func (d *Daemon) httpListener() net.Listener {
-	nsqds := d.Addresses().TCP
+	nsqds := d.clientPorts().Addresses().TCP
 	limited := d.withLimits(d.httpPort, gate.Config{Name: "HTTP"})
 	l := wrongport.HTTP(limited, tcpproto.WrongPort(nsqds),
 		"an nsqd connected to the HTTP port: nsqds must connect to "+nsqds,

@@ -1,16 +1,14 @@
 package daemon
 
 import (
-	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// registerMetrics registers the metrics of the replica, the expiry times of its certificates and the
-// time of the last backup. The servers register their own metrics.
+// registerMetrics registers the expiry times of the certificates and the time of the last backup. The
+// node and the servers register their own metrics.
 //
 //nolint:forbidigo // Prometheus uses Unix time.
 func (d *Daemon) registerMetrics() {
-	cluster.RegisterMetrics(d.metrics, d.replica)
 	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_after_timestamp_seconds",
 		"Expiry time of each certificate in use, for clients and for other replicas.", func(show metrics.Show) {
 			if d.certs != nil {

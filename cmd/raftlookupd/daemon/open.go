@@ -3,157 +3,45 @@ package daemon
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
-	"net"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
-	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
-// openLimit is how long a shutdown waits for the replica to finish opening. Opening reads the disk,
-// which may hang.
-const openLimit = 10 * time.Second
-
-// opening is a replica that is being opened in the background.
-type opening struct {
-	// standIns receives a stand-in if the disk is unusable; see cluster.OpenOrStandIn.
-	standIns chan *cluster.Replica
-	// drained receives the result of closing the stand-in's HTTP server, however serving has ended.
-	drained chan error
-	cancel  context.CancelFunc
-	// done is closed once replica and err are set.
-	done    chan struct{}
-	replica *cluster.Replica
-	err     error
-}
-
-// takeOverLimit is how long a stand-in keeps serving after the real replica has opened, while that replica
-// would reject lookups.
-const takeOverLimit = 5 * time.Second
-
-// takeOverPoll is how often to check whether the real replica serves lookups.
-const takeOverPoll = 20 * time.Millisecond
-
-func (d *Daemon) beginOpening(ctx context.Context) *opening {
-	o := &opening{standIns: make(chan *cluster.Replica), drained: make(chan error, 1), done: make(chan struct{})}
-	ctx, o.cancel = context.WithCancel(ctx)
-	go func(previous *cluster.Replica, cfg cluster.Config) {
-		defer close(o.done)
-		defer o.cancel()
-		if previous != nil {
-			if err := previous.PrepareRestart(); err != nil {
-				o.err = errors.Join(err, cfg.Listener.Close())
-				return
-			}
-		}
-		o.replica, o.err = cluster.OpenOrStandIn(ctx, cfg, o.standIns)
-		if errors.Is(o.err, cluster.ErrKeyFile) {
-			o.err = FileError{o.err}
-		}
-	}(d.replica, d.clusterConfig())
-	return o
-}
-
-// awaitServing blocks until opening has failed or the replica serves lookups. It returns false if ctx is
-// canceled first.
-func (o *opening) awaitServing(ctx context.Context) bool {
-	select {
-	case <-o.done:
-	case <-ctx.Done():
-		return false
-	}
-	for began := time.Now(); o.err == nil && time.Since(began) < takeOverLimit; {
-		if ready, _ := o.replica.Ready(); ready || o.replica.UsesView() {
-			break
-		}
-		if !await.Sleep(ctx, takeOverPoll) {
-			return false
+// runReplica attaches the replica to the node, and returns when it fails or must restart, or ctx is canceled.
+func (d *Daemon) runReplica(ctx context.Context) error {
+	if previous := d.replica; previous != nil {
+		if err := previous.PrepareRestart(); err != nil {
+			return err
 		}
 	}
-	return true
-}
-
-// abandon closes the replica that is being opened, and waits up to openLimit for that. If that time runs
-// out, abandon closes the cluster port itself, because a hung disk may keep the process and its sockets
-// alive. If the replica opens after that, the replica is closed immediately.
-func (d *Daemon) abandon(o *opening) error {
-	o.cancel()
-	late, cancel := pause.WithTimeout(context.Background(), openLimit)
-	defer cancel()
-	select {
-	case <-o.done:
-		return o.close()
-	case <-late.Done():
-	}
-	go func() {
-		<-o.done
-		_ = o.close()
-	}()
-	return errors.Join(
-		fmt.Errorf("open data path %s: still not finished %s after shutdown was requested: check the disk",
-			d.cfg.DataPath, openLimit),
-		d.clusterPort.Close())
-}
-
-// close closes the replica, or returns the reason why there is none. Opening must be done.
-func (o *opening) close() error {
+	replica, err := d.node.Attach(ctx, d.openNetwork)
 	switch {
-	case o.err == nil:
-		return o.replica.Close()
-	case errors.Is(o.err, context.Canceled):
+	case errors.Is(err, cluster.ErrKeyFile):
+		return FileError{err}
+	case err != nil && ctx.Err() != nil:
+		return nil
+	case err != nil:
+		return err
+	}
+	d.replica = replica
+	d.addresses.Store(new(replica.Addresses()))
+	// The shutdown does not wait for these goroutines, because a hanging disk can block them.
+	go d.watchRestartability(ctx, d.restartChecks())
+	go d.lastBackup.sync(ctx, replica)
+	select {
+	case err := <-replica.Failed():
+		return err
+	case <-replica.Restart():
+		return errRestart
+	case <-ctx.Done():
 		return nil
 	}
-	return o.err
-}
-
-// standaloneLimit is how long clients wait for a standalone replica to become ready. After that the
-// daemon serves them anyway, so that its status can report the problem.
-const standaloneLimit = 5 * time.Second
-
-// delayClients keeps a standalone replica from accepting connections until the replica is ready.
-// Scripts written for nsqlookupd expect the server to work as soon as /ping responds.
-func (d *Daemon) delayClients(ctx context.Context) {
-	replica := d.replica
-	// These variables act as a sync.Once. They use await.Mutex because the first caller holds the
-	// lock while it waits for the replica.
-	var (
-		waiting await.Mutex
-		done    bool
-	)
-	wait := func() {
-		waiting.Lock()
-		defer waiting.Unlock()
-		if done {
-			return
-		}
-		done = true
-		ctx, cancel := context.WithTimeout(ctx, standaloneLimit)
-		defer cancel()
-		replica.AwaitStandalone(ctx)
-	}
-	d.tcpPort = &delayedListener{Listener: d.tcpPort, wait: wait}
-	d.httpPort = &delayedListener{Listener: d.httpPort, wait: wait}
-}
-
-// delayedListener calls its wait function before each Accept. Clients queue in the kernel
-// meanwhile.
-type delayedListener struct {
-	net.Listener
-	wait func()
-}
-
-// Accept implements net.Listener.
-func (l *delayedListener) Accept() (net.Conn, error) {
-	l.wait()
-	return l.Listener.Accept()
 }
 
 func (d *Daemon) clusterConfig() cluster.Config {
@@ -166,7 +54,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Host:      d.host,
 		Version:   version.Binary,
 
-		Network:         d.network(),
+		Network:         cluster.Network{Clients: d.clientPorts(), Gossip: cluster.GossipConfig{Join: d.cfg.Join}},
 		BootstrapExpect: d.cfg.BootstrapExpect,
 		Reader:          d.cfg.Reader,
 		Left:            d.left,
@@ -181,6 +69,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		},
 		Settings:        d.cfg.Settings,
 		Logger:          d.log,
+		Metrics:         d.metrics,
 		Conditions:      &d.conditions,
 		Errors:          &d.errorLog,
 		ReadsNeedLeader: level != consistency.Local,

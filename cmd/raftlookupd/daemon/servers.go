@@ -7,12 +7,13 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"strconv"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cmd/internal/startfiles"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/httpapi"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
@@ -25,36 +26,8 @@ import (
 // httpDrain is how long a shutdown waits for HTTP requests that are in progress.
 const httpDrain = 2 * time.Second
 
-// sessionTarget returns the current replica for the TCP server. buildHTTP must have run.
-func (d *Daemon) sessionTarget() sessionTarget {
-	return sessionTarget{replica: d.replica, channels: d.channels.Load()}
-}
-
-// startTCP starts the TCP server. The server outlasts a stand-in, so serve only stops it.
-func (d *Daemon) startTCP(hostname string, target sessionOpener, metrics prometheus.Registerer) {
-	d.tcp = tcpproto.New(tcpproto.Config{
-		Open:    target.open,
-		Admit:   target.admits,
-		Paused:  d.pauses.Since,
-		Metrics: metrics,
-		Greeting: tcpproto.Greeting{
-			BroadcastAddress: d.broadcast(),
-			Hostname:         hostname,
-			TCPPort:          portOf(d.tcpPort),
-			HTTPPort:         portOf(d.httpPort),
-			Version:          version.NSQLookupd,
-		},
-		Logger: d.log,
-	})
-	server, listener, ended := d.tcp, d.tcpListener(), make(chan error, 1)
-	d.tcpEnded = ended
-	go func() { ended <- server.Serve(listener) }()
-}
-
-// buildHTTP builds the HTTP server, and everything else that is tied to the current replica.
-func (d *Daemon) buildHTTP() {
-	addresses := d.replica.Addresses()
-	d.addresses.Store(&addresses)
+// buildServers builds the TCP and HTTP servers on the node.
+func (d *Daemon) buildServers(hostname string) {
 	d.registerMetrics()
 	d.registerCertificateStart()
 	d.channels.Store(channelcheck.New(channelcheck.Config{
@@ -66,6 +39,20 @@ func (d *Daemon) buildHTTP() {
 		Logger:     d.log,
 		Counters:   &d.counters,
 	}))
+	d.tcp = tcpproto.New(tcpproto.Config{
+		Open:    d.openSession,
+		Admit:   d.node.Admits,
+		Paused:  d.pauses.Since,
+		Metrics: d.metrics,
+		Greeting: tcpproto.Greeting{
+			BroadcastAddress: d.broadcast(),
+			Hostname:         hostname,
+			TCPPort:          portOf(d.tcpPort),
+			HTTPPort:         portOf(d.httpPort),
+			Version:          version.NSQLookupd,
+		},
+		Logger: d.log,
+	})
 	// The config package has validated the value.
 	level, _ := consistency.Parse(d.cfg.Reads.Consistency)
 	d.http = httpapi.New(httpapi.Config{
@@ -77,12 +64,11 @@ func (d *Daemon) buildHTTP() {
 		Metrics:     d.metrics,
 		Channels:    d.channels.Load(),
 		TLSRequired: d.cfg.Security.Required != "false",
-		Replica:     d.replica,
+		Replica:     d.node,
+		Identity:    d.node.Identity,
 		Info: httpapi.Info{
 			Version:     version.NSQLookupd,
 			Raftlookupd: version.Binary,
-			Name:        d.replica.Name(),
-			ID:          d.replica.ID(),
 			PID:         os.Getpid(),
 		},
 		OnPlainRequest:  d.plainRequestRecorder(),
@@ -92,6 +78,15 @@ func (d *Daemon) buildHTTP() {
 	})
 	d.http.Networks = d.networks
 	d.publishCAFile()
+}
+
+// openSession opens the session of an nsqd, with the check for missing channels.
+func (d *Daemon) openSession(info fsm.ProducerInfo, evict func()) (tcpproto.Session, error) {
+	s, err := d.node.OpenSession(info, evict)
+	if err != nil {
+		return nil, err
+	}
+	return d.channels.Load().Watch(net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)), s), nil
 }
 
 func (d *Daemon) recordUnauthorized(r *http.Request) {
@@ -110,58 +105,25 @@ func (d *Daemon) plainRequestRecorder() func(*http.Request) {
 	return d.tlsClients.RecordPlain
 }
 
-// serve runs the servers until ctx is canceled or something fails, and then stops the servers. The
-// nsqds are disconnected first, so that no more changes arrive.
-//
-// The successor is nil unless the replica is a stand-in. Once the successor has opened or failed to, serve
-// returns errSucceeded. It leaves the TCP server running, and the HTTP server finishing its last requests.
-// If ctx is canceled at the same time, serve may return errSucceeded although it has stopped both.
-func (d *Daemon) serve(ctx context.Context, successor *opening) error {
+// serve runs the replica and the servers until ctx is canceled or something fails, and then stops the servers.
+// The nsqds are disconnected first, so that no more changes arrive.
+func (d *Daemon) serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	if successor != nil {
-		g.Go(func() error {
-			if successor.awaitServing(ctx) {
-				return errSucceeded
-			}
-			return nil
-		})
+	g.Go(func() error { return d.runReplica(ctx) })
+	if d.node.AwaitServing(ctx); ctx.Err() != nil {
+		return errors.Join(g.Wait(), d.close())
 	}
+	g.Go(func() error { return d.tcp.Serve(d.tcpListener()) })
 	g.Go(func() error { return d.http.Serve(d.httpListener()) })
 	g.Go(func() error { return d.watchFiles(ctx) })
-	// The shutdown does not wait for these goroutines, because a hanging disk can block them.
-	go d.watchRestartability(ctx, d.restartChecks())
-	go d.lastBackup.sync(ctx, d.replica)
 	g.Go(func() error { return d.channels.Load().Run(ctx) })
 	g.Go(func() error {
-		select {
-		case err := <-d.replica.Failed():
-			return err
-		case err := <-d.tcpEnded:
-			return err
-		case <-d.replica.Restart():
-			return errRestart
-		case <-ctx.Done():
-			return nil
-		}
-	})
-	g.Go(func() error {
 		<-ctx.Done()
-		if errors.Is(context.Cause(ctx), errSucceeded) {
-			go func(standIn *httpapi.Server) { successor.drained <- drainHTTP(standIn) }(d.http)
-			return nil
-		}
 		d.log.Info("stopping")
-		err := errors.Join(d.tcp.Close(), drainHTTP(d.http))
-		if successor != nil {
-			successor.drained <- err
-		}
-		return err
+		err := d.tcp.Close()
+		draining, cancel := context.WithTimeout(context.WithoutCancel(ctx), httpDrain)
+		defer cancel()
+		return errors.Join(err, d.http.Close(draining))
 	})
 	return g.Wait()
-}
-
-func drainHTTP(server *httpapi.Server) error {
-	ctx, cancel := context.WithTimeout(context.Background(), httpDrain)
-	defer cancel()
-	return server.Close(ctx)
 }

@@ -115,7 +115,7 @@ func TestRejectedPlainNsqdIsLogged(t *testing.T) {
 		}
 		_, _ = io.WriteString(nc, "  V1")
 		_, _ = io.ReadAll(nc)
-		if err := errors.Join(nc.Close(), l.Close(), d.httpPort.Close(), d.clusterPort.Close()); err != nil {
+		if err := errors.Join(nc.Close(), l.Close(), d.httpPort.Close()); err != nil {
 			t.Error(err)
 		}
 		if !strings.Contains(log.String(), "-tls-required="+required+" rejects") ||

@@ -1,0 +1,85 @@
+package measure
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/metrics"
+)
+
+// Node holds the sources of the values that do not depend on Raft.
+type Node struct {
+	Ready, HasLeader func() bool
+	Findings         func() []api.Finding
+	Registry         *fsm.Registry
+	Journal          *journal.Journal
+	Local            *local.State
+}
+
+// RegisterNode registers the metrics that do not depend on Raft.
+func RegisterNode(to prometheus.Registerer, n Node) {
+	count := func(name, help string, of func(fsm.Counts) int) metrics.Reading {
+		return metrics.Gauge("raftlookupd_registry_"+name, help, metrics.Value(func() int {
+			return of(n.Registry.Head().Counts())
+		}))
+	}
+	to.MustRegister(
+		metrics.Gauge("raftlookupd_ready", "1 if this replica is ready for traffic, as reported by /readyz.",
+			metrics.Is(n.Ready)),
+		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(n.HasLeader)),
+		metrics.Gauge("raftlookupd_changes_pending", "Changes submitted to this replica that are not applied yet.",
+			metrics.Value(n.Journal.Length)),
+		metrics.Gauge("raftlookupd_overlay",
+			"1 while reads include changes that no quorum has committed (-without-quorum=overlay).",
+			metrics.Is(n.Local.UsesView)),
+		metrics.Gauge("raftlookupd_finding",
+			"Current findings, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or "+
+				"nothing.",
+			func(show metrics.Show) {
+				_, name := n.Journal.Identity()
+				showFindings(name, n.Findings(), show)
+			}, "kind", "replica"),
+		count("topics", "Topics.", func(c fsm.Counts) int { return c.Topics }),
+		count("channels", "Channels of all topics.", func(c fsm.Counts) int { return c.Channels }),
+		count("producers", "nsqds; one with several connections counts once.", func(c fsm.Counts) int {
+			return c.Producers
+		}),
+		count("sessions", "Connections of nsqds to any replica, without orphans.", func(c fsm.Counts) int {
+			return c.Sessions
+		}),
+		count("orphans", "Interrupted connections, whose nsqds stay listed for a while.", func(c fsm.Counts) int {
+			return c.Orphans
+		}),
+		count("tombstones", "Producers that are hidden from a topic.", func(c fsm.Counts) int { return c.Tombstones }),
+		metrics.Gauge("raftlookupd_producer_address_conflicts",
+			"Broadcast addresses that nsqds on different machines both advertise.",
+			metrics.Value(func() int { return len(n.Registry.State().Conflicts()) })),
+	)
+}
+
+// showFindings emits one sample per kind of finding and affected replica. Every kind also gets a
+// sample for this replica, with the value 0 if this replica is not affected. ownName is this
+// replica's name.
+func showFindings(ownName string, found []api.Finding, show metrics.Show) {
+	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
+	for _, kind := range findings.Kinds() {
+		values[[2]string{kind, ownName}] = 0
+	}
+	for _, f := range found {
+		where := f.Where
+		if len(where) == 0 {
+			where = []string{""} // The finding concerns no particular replica.
+		}
+		for _, name := range where {
+			labels := [2]string{f.Kind, name}
+			values[labels] = max(values[labels], float64(f.Severity.Level()))
+		}
+	}
+	for labels, value := range values {
+		show(value, labels[:]...)
+	}
+}

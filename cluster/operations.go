@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// Join makes this replica look for its cluster at a gossip address (host[:port]), now and after
+// every restart. The leader of that cluster then adds this replica. isMember is true if this
+// replica already belongs to that cluster.
+//
+// A replica that is alone in its own cluster and has an empty registry must restart in order to
+// join; see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent),
+// nothing was changed.
+func (n *Node) Join(ctx context.Context, address string) (isMember bool, err error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return false, err
+	}
+	if err := r.cfg.checkPorts([]string{address}); err != nil {
+		return false, api.Errorf(api.ErrRejected, "%v", err)
+	}
+	if r.local.Overlays() && r.diskFault() != nil {
+		return false, unavailable(r.diskFault())
+	}
+	return r.membership.Join(ctx, address)
+}
+
+// Leave removes this replica from its cluster. The replica stops accepting nsqds and transfers
+// leadership. Its sessions become orphans, which stay listed for the grace period while their nsqds
+// connect to other replicas. The replica must then restart; see Restart. It comes back with no data
+// and a new ID, and waits for Join.
+//
+// Leave first checks that the rest of the cluster keeps its quorum. If force is true, Leave removes
+// dead voters when that is necessary to keep the quorum. Leave may block for seconds. If the error
+// is permanent (api.AsPermanent), nothing was changed.
+func (n *Node) Leave(ctx context.Context, force bool) error {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return err
+	}
+	if r.local.Overlays() && r.diskFault() != nil {
+		return unavailable(r.diskFault())
+	}
+	return r.membership.Leave(ctx, r.roster, force)
+}
+
+// Remove removes a dead replica from the cluster and returns its ID. id may be empty if the name is
+// unambiguous. The last argument, force, has no effect, because removing a dead replica never
+// requires removing others first. Remove may block for seconds. If the error is permanent
+// (api.AsPermanent), nothing was changed.
+func (n *Node) Remove(ctx context.Context, name, id string, _ bool) (removed string, err error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return "", err
+	}
+	return r.roster.Remove(ctx, name, id)
+}
+
+// Transfer transfers leadership to the replica with the given name, or to the best voter if
+// name is empty. Transfer returns the name of the new leader, and may block for
+// seconds. If the error is permanent (api.AsPermanent), nothing was changed.
+func (n *Node) Transfer(ctx context.Context, name string) (leader string, err error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return "", err
+	}
+	return r.roster.Transfer(ctx, name)
+}
+
+// Keyring changes the keys that the replicas share, and returns their fingerprints. action is
+// rotate, install, use or remove, as in 'lookupctl keyring', or is empty to change nothing. Keyring
+// may block for seconds. If the error is permanent (api.AsPermanent), nothing was changed.
+func (n *Node) Keyring(ctx context.Context, action, fingerprint string) (api.Keyring, error) {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return api.Keyring{}, err
+	}
+	return r.roster.Keyring(ctx, action, fingerprint)
+}
+
+// WaitingFor explains why this replica has not joined any cluster, or why it has not joined the
+// cluster that it was told to join. The result is "" if there is nothing to wait for. WaitingFor
+// does not block.
+func (n *Node) WaitingFor() string {
+	if r := n.replica.Load(); r != nil {
+		return r.membership.WaitingFor()
+	}
+	return ""
+}
