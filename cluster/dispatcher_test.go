@@ -2,30 +2,27 @@ package cluster
 
 import (
 	"bytes"
-	"log/slog"
 	"testing"
+	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
 func TestDispatchOfLostAndFoundEvents(t *testing.T) {
 	table := peers.NewTable()
-	c := &dispatcher{
-		log:     slog.New(slog.DiscardHandler),
-		journal: journal.New("me", 3),
-		peers:   table,
-		seen:    duties.NewSeen(),
-	}
+	n := NewNode(Config{Logger: discard, Settings: tuning.Settings{InactiveTimeout: time.Hour}})
+	defer n.Close()
+	n.journal.Identify("me", "r1", 3)
+	c := &dispatcher{peers: table, seen: n.seen, local: n.local, limiter: n.limiter}
 	for _, id := range []string{"me", "other"} {
 		table.AddAddress(id, "h:1")
 		for _, lost := range []bool{true, false} {
 			kind := map[bool]fsm.EventKind{true: fsm.ReplicaLost, false: fsm.ReplicaFound}[lost]
-			c.dispatch(fsm.Event{Kind: kind, Replica: id, Incarnation: 3})
+			c.applied(&fsm.Outcome{Events: []fsm.Event{{Kind: kind, Replica: id, Incarnation: 3}}})
 			known := table.Get(id)
-			if denies := c.journal.IsLost(); denies != (lost && id == "me") || known.IsLost() != lost {
+			if denies := n.journal.IsLost(); denies != (lost && id == "me") || known.IsLost() != lost {
 				t.Errorf("%s lost %v: denies it %v, %+v", id, lost, denies, known)
 			}
 			if found := c.seen.Returned.Take(); found[id] == lost {
@@ -48,11 +45,11 @@ func TestLossIsLearnedFromASnapshot(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		r.dispatcher.catchUp(registry.State())
+		r.local.ObserveSnapshot(registry.State())
 		if !r.journal.IsLost() {
 			t.Error("it does not deny that it is lost")
 		}
-		r.dispatcher.catchUp(r.registry.State())
+		r.local.ObserveSnapshot(r.registry.State())
 		if r.journal.IsLost() {
 			t.Error("it still considers itself lost")
 		}
@@ -79,7 +76,7 @@ func TestSessionsDroppedWithinASnapshotAreReopened(t *testing.T) {
 		if _, err := registry.Apply(state.Index()+1, expiry); err != nil {
 			t.Fatal(err)
 		}
-		r.dispatcher.catchUp(registry.State())
+		r.local.ObserveSnapshot(registry.State())
 		awaitApplied(t, r)
 		key := fsm.SessionKey{Replica: r.ID(), Incarnation: incarnation, Number: s.Number()}
 		if s.Number() == before || !r.registry.State().Registered(nsqd(1).Producer(), key, "orders", "billing") {
@@ -96,7 +93,7 @@ func TestNsqdsComeBackAfterARestoreWithinASnapshot(t *testing.T) {
 		register(t, session(t, r, 1), "orders", "billing")
 		change(t, r, fsm.DeleteTopic("orders"))
 		change(t, r, fsm.CreateTopic("orders"))
-		r.dispatcher.catchUp(r.registry.State())
+		r.local.ObserveSnapshot(r.registry.State())
 		awaitApplied(t, r)
 		if !lists(r.registry.State(), "orders", 1) {
 			t.Error("the nsqd is not listed")

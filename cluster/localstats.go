@@ -100,6 +100,8 @@ func (r *Replica) stats() peers.Stats {
 	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
 	s.Report.Conditions = append(r.disk.conditions(r.directory.Role(s.ID)), s.Report.Conditions...)
 	s.Report.WithoutQuorum = cmp.Or(r.cfg.Mode, api.WithoutQuorumServe)
+	s.Report.Commit = r.local.Commit()
+	s.Report.PendingMS = s.Report.Commit.PendingMS
 	// A replica that is still starting has a finding of its own, and one that is rejoining needs none.
 	s.Report.Overlay = r.local.Alone() && r.journal.Applied.Load() > 0
 	s.Report.LookupsFail = r.lookupsFail()

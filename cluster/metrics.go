@@ -9,7 +9,7 @@ import (
 func (n *Node) registerMetrics() {
 	measure.RegisterNode(n.settings.Metrics, measure.Node{
 		Ready:     func() bool { ok, _ := n.Ready(); return ok },
-		HasLeader: n.hasLeader,
+		HasLeader: func() bool { known, _ := replication{n}.Leader(); return known },
 		Findings:  n.findings,
 		Registry:  n.registry,
 		Journal:   n.journal,

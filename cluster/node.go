@@ -30,13 +30,12 @@ type Node struct {
 	log      *slog.Logger
 	created  time.Time
 
-	registry  *fsm.Registry
-	journal   *journal.Journal
-	sessions  *local.Sessions
-	local     *local.State
-	limiter   *limits.Limiter
-	seen      *duties.Seen
-	deletions deletions
+	registry *fsm.Registry
+	journal  *journal.Journal
+	sessions *local.Sessions
+	local    *local.State
+	limiter  *limits.Limiter
+	seen     *duties.Seen
 
 	// replica is nil until Raft has attached.
 	replica atomic.Pointer[Replica]
@@ -154,9 +153,4 @@ func (n *Node) clusterID() string {
 func (n *Node) isLeaving() bool {
 	r := n.replica.Load()
 	return r != nil && r.self.left.Load()
-}
-
-func (n *Node) hasLeader() bool {
-	known, _ := replication{n}.Leader()
-	return known
 }

@@ -228,18 +228,15 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Log:              log,
 	})
 	dispatcher := &dispatcher{
-		data:      data,
-		stores:    stores.Stores,
-		registry:  registry,
-		peers:     table,
-		log:       log,
-		seen:      n.seen,
-		deletions: &n.deletions,
-		journal:   pending,
-		sessions:  n.sessions,
-		limiter:   n.limiter,
-		firstHand: cfg.overlays(),
-		fail:      life.fail,
+		data:     data,
+		stores:   stores.Stores,
+		registry: registry,
+		peers:    table,
+		log:      log,
+		seen:     n.seen,
+		local:    n.local,
+		limiter:  n.limiter,
+		fail:     life.fail,
 	}
 
 	measures := measure.New()
@@ -400,7 +397,6 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Outsiders:     member.OutsiderPorts,
 		Data:          data,
 		Registry:      registry,
-		Journal:       pending,
 		Sessions:      n.sessions,
 		Servers:       configuration,
 		Directory:     directory,

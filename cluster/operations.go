@@ -3,8 +3,17 @@ package cluster
 import (
 	"context"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
+
+// Change proposes a change on behalf of an HTTP client; see local.State.Write.
+func (n *Node) Change(ctx context.Context, c fsm.Change) error {
+	if n.isLeaving() { // The replica may restart before the change is applied.
+		return api.ErrNoLeader
+	}
+	return n.local.Write(ctx, c)
+}
 
 // Join makes this replica look for its cluster at a gossip address (host[:port]), now and after
 // every restart. The leader of that cluster then adds this replica. isMember is true if this

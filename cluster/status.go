@@ -59,6 +59,7 @@ func (n *Node) localStatus() (api.Status, *fsm.State) {
 		ClusterID:   n.clusterID(),
 		Reader:      n.settings.Reader,
 		Incarnation: n.journal.Incarnation(),
+		Commit:      n.local.Commit(),
 	}
 	s.ID, s.Name = n.Identity()
 	if s.Ready, s.Reason = n.Ready(); s.Ready {

@@ -41,6 +41,7 @@ func TestStatus(t *testing.T) {
 			Leader:      "r1",
 			Term:        term,
 			Ready:       true,
+			Commit:      api.Commit{State: api.CommitOK},
 			Progress:    api.Progress{CommitIndex: state.Index(), AppliedIndex: state.Index()},
 			Incarnation: identityOf(t, cfg.DataPath).Incarnation,
 			Addresses:   addresses,

@@ -1966,6 +1966,7 @@ components:
         ready:
           description: whether /readyz returns 200
           type: boolean
+        commit: {$ref: '#/components/schemas/Commit'}
         reason:
           description: why it is not ready; empty when it is
           type: string
@@ -2047,6 +2048,30 @@ components:
           description: membership, over TCP and UDP; `-join` and /cluster/join take this address
           type: string
 
+    Commit:
+      description: whether this replica can commit changes
+      type: object
+      required: [state]
+      properties:
+        state:
+          description: whether a write commits at once, may commit late, or is not expected to commit
+          type: string
+          enum: [ok, delayed, failing]
+        cause:
+          description: >-
+            unless the state is `ok`: the disk takes no writes, no leader is known, none of the pending changes has
+            been applied for 10 s, or the replica lags behind
+          type: string
+          enum: [disk, no_leader, stalled, slow]
+        for_ms:
+          description: how long the state has not been `ok`
+          type: integer
+          format: int64
+        pending_ms:
+          description: how long changes have been pending without any of them being applied
+          type: integer
+          format: int64
+
     RegistryStatus:
       description: content of its registry
       type: object
@@ -2087,7 +2112,8 @@ components:
           type: integer
         overlay:
           description: >-
-            whether reads use this replica's view instead of the replicated registry (`-without-quorum=overlay`)
+            whether lookups come from this replica's overlay instead of the replicated registry, because its commits
+            are in trouble for any cause, or have only just resumed (`-without-quorum=overlay`)
           type: boolean
         entry_format:
           description: >-

@@ -104,3 +104,35 @@ const (
 	// KeyOfGossip encrypts gossip.
 	KeyOfGossip KeyPurpose = "gossip"
 )
+
+// Commit tells whether a replica can commit changes.
+type Commit struct {
+	State CommitState `json:"state"`
+	// Cause is empty if the state is ok.
+	Cause CommitCause `json:"cause,omitempty"`
+	// ForMS is how long the state has not been ok.
+	ForMS int64 `json:"for_ms,omitempty"`
+	// PendingMS is how long changes have been pending without any of them being applied.
+	PendingMS int64 `json:"pending_ms,omitempty"`
+}
+
+// CommitState tells what becomes of a write through a replica.
+type CommitState string
+
+// A write commits at once, may commit late, or is not expected to commit.
+const (
+	CommitOK      CommitState = "ok"
+	CommitDelayed CommitState = "delayed"
+	CommitFailing CommitState = "failing"
+)
+
+// CommitCause tells why commits are delayed or failing.
+type CommitCause string
+
+// The disk takes no writes, no leader is known, nothing has been applied for 10 s, or the replica lags behind.
+const (
+	CauseDisk     CommitCause = "disk"
+	CauseNoLeader CommitCause = "no_leader"
+	CauseStalled  CommitCause = "stalled"
+	CauseSlow     CommitCause = "slow"
+)

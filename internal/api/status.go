@@ -43,6 +43,8 @@ type Status struct {
 	Ready  bool   `json:"ready"`
 	// Reason explains why the replica is not ready.
 	Reason string `json:"reason"`
+	// Commit is zero before release 0.6.0.
+	Commit Commit `json:"commit,omitzero"`
 	// WaitingFor explains why the replica has not joined a cluster.
 	WaitingFor string `json:"waiting_for"`
 	Progress
@@ -174,8 +176,8 @@ type RegistryStatus struct {
 	Tombstones int `json:"tombstones"`
 	// Pending counts this replica's own changes that have not been applied yet.
 	Pending int `json:"pending"`
-	// Overlay reports that reads include the pending changes, because there is no quorum to commit
-	// them.
+	// Overlay reports that lookups come from the overlay, because commits are in trouble or have only just
+	// resumed.
 	Overlay bool `json:"overlay"`
 	// EntryFormat is the format in which log entries are being written. LogLevel duplicates it for
 	// release 0.2.0, which knows the field only by that name.

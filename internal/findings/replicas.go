@@ -169,13 +169,17 @@ func (c *checker) checkUncommitted() {
 				do = "the cluster has a leader, so fix any other finding about " + m.Name + "; if there is none, " +
 					readLogAdvice(m.Name)
 			}
+			trouble, writes := " cannot commit", " do not last"
+			if r.Commit.Cause == api.CauseSlow {
+				trouble, writes = " commits slowly", " may time out"
+			}
 			c.add(api.Finding{
 				Kind:  Overlay,
 				Where: []string{m.Name},
 				What:  "lookups on " + Replica + " include uncommitted changes",
-				Why: m.Name + " cannot commit, so it serves its own nsqds and the last registry that it knew, as " +
+				Why: m.Name + trouble + ", so it serves its own nsqds and the last registry that it knew, as " +
 					"-without-quorum=overlay allows; replicas may return different results, and HTTP writes through " +
-					m.Name + " do not last",
+					m.Name + writes,
 				Do: do,
 			})
 		case millis(r.PendingMS) >= commitGrace && c.leader != "" && !c.explained[m.ID]:

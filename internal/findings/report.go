@@ -27,9 +27,12 @@ type Report struct {
 	MaxFiles uint64 `json:"max_files,omitempty"`
 	// SilentFor is how long DNS has been unresponsive, in milliseconds.
 	SilentFor int64 `json:"names_silent_ms,omitempty"`
+	// Commit tells whether the replica can commit. It is zero before release 0.6.0, which reads the next two
+	// fields instead.
+	Commit api.Commit `json:"commit,omitzero"`
 	// PendingMS is how long the replica's pending changes have been waiting without any commit.
 	PendingMS int64 `json:"pending_ms,omitempty"`
-	// Overlay reports that the replica's lookups include uncommitted changes.
+	// Overlay reports that the replica serves its overlay because its commits have been in trouble for 2 s.
 	Overlay bool `json:"overlay,omitempty"`
 	// Lacking counts the nsqds that failed to fetch the channels of a new topic from the replica.
 	Lacking int `json:"lacking,omitempty"`

@@ -108,9 +108,11 @@ func (c *checker) impact() string {
 	case noQuorum:
 		return "no changes can be committed without a quorum of " + Count(v.Needed, "voter") + "; " +
 			lookupState(&c.Status)
-	case v.Able < v.Needed && c.leader == c.Status.Name:
+	case v.Able < v.Needed && c.Status.Leader != "":
 		return "too few voters are available for a quorum of " + Count(v.Needed, "voter") +
 			", so changes may not commit"
+	case c.leader == "" && c.Status.Commit.State == api.CommitFailing:
+		return "no changes can be committed until there is a leader"
 	case v.MayFail == 0:
 		return "the cluster still works, but one more failure loses quorum"
 	}

@@ -326,12 +326,12 @@ func TestSlowWriteIsNotDiscarded(t *testing.T) {
 	})
 }
 
-// A write that is waiting when commits resume precedes what the sessions have held back. It must not succeed
-// without having an effect.
-func TestWriteThatOvertakesItsNsqdMustBeRepeated(t *testing.T) {
-	for name, tc := range map[string]struct{ write, wantError, listing string }{
-		"drain":     {"/producer/drain?node=nsqd-1:4151", "NOT_COMMITTED", "/publishers"},
-		"tombstone": {"/topic/tombstone?topic=orders&node=nsqd-1:4151", "repeat the request", "/lookup?topic=orders"},
+// A write that is waiting when commits resume must not overtake what the sessions have held back for its nsqd.
+func TestWriteFollowsTheRegistrationOfItsNsqd(t *testing.T) {
+	for name, tc := range map[string]struct{ write, listing string }{
+		"drain":      {"/producer/drain?node=nsqd-1:4151", "/publishers"},
+		"tombstone":  {"/topic/tombstone?topic=orders&node=nsqd-1:4151", "/lookup?topic=orders"},
+		"all topics": {"/topic/tombstone?topic=*&node=nsqd-1:4151", "/lookup?topic=orders"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
@@ -344,10 +344,6 @@ func TestWriteThatOvertakesItsNsqdMustBeRepeated(t *testing.T) {
 				w.connect(leader, 2)
 				time.Sleep(3 * time.Second)
 				w.connect(leader, 1, "REGISTER orders")
-				if err := leader.Post(tc.write); err == nil || !strings.Contains(err.Error(), tc.wantError) {
-					w.Fatalf("the first attempt: %v", err)
-				}
-				time.Sleep(time.Second)
 				w.Must(leader.Post(tc.write))
 				time.Sleep(5 * time.Second)
 				for _, r := range c {

@@ -35,7 +35,7 @@ func (l *Leader) markAlone(ctx context.Context) {
 		l.alone = make(aloneReplicas)
 	}
 	await.Tick(ctx, l.RaftTimeout, func(time.Duration) {
-		alone := l.unableToCommit(ctx)
+		alone := l.onOverlay(ctx)
 		if ctx.Err() != nil {
 			return // The end of the term may have cut the calls short.
 		}
@@ -56,9 +56,9 @@ func (l *Leader) declareLost(ids []string) {
 	l.ProposeCommands(changes...)
 }
 
-// unableToCommit returns the replicas that report that they cannot commit. With the overlay, it includes those that
+// onOverlay returns the replicas that report that they serve their overlay. With the overlay, it includes those that
 // have no current report and give none when asked: a link that is too slow for calls may still carry heartbeats.
-func (l *Leader) unableToCommit(ctx context.Context) (ids []string) {
+func (l *Leader) onOverlay(ctx context.Context) (ids []string) {
 	reports := l.Detector.About(slices.Collect(maps.Keys(l.Servers.All())))
 	for _, r := range l.Registry.Head().Replicas() {
 		if _, reported := reports[r.ID]; l.Overlay && !reported && !r.Lost && r.ID != l.Data.ID {

@@ -173,7 +173,7 @@ func TestReleaseKeepsAQueuedDeletion(t *testing.T) {
 		r.isolate()
 		r.connect(1, "orders")
 		deletion := fsm.DeleteTopic("orders")
-		r.ObserveRequest(deletion)
+		r.begin(deletion)
 		if _, err := r.cfg.Journal.AppendForClient(deletion, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -203,7 +203,7 @@ func TestReadDoesNotWaitForABacklog(t *testing.T) {
 }
 
 // An nsqd that unregisters more than its share of the journal holds does not keep the replica on its view.
-func TestManyRemovalsDoNotPreventTheHandOver(t *testing.T) {
+func TestManyRemovalsDoNotKeepTheView(t *testing.T) {
 	run(t, func(r *replica) {
 		const channels = 9000
 		topic := strings.Repeat("t", fsm.MaxNameLength)

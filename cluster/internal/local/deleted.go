@@ -16,34 +16,8 @@ import (
 
 // Delete records that a client of this replica has just deleted a topic or channel.
 func (ss *Sessions) Delete(d fsm.Deletion) {
-	ss.noteDeletion(d)
 	ss.forget(d, time.Now())
 	ss.markDeleted(func(*inspected, name) bool { return true }, d)
-}
-
-// recentDeletions maps each name that a client has deleted to the newest change that was queued at the time.
-type recentDeletions map[fsm.Deletion]uint64
-
-// noteDeletion remembers a deletion until the changes that precede it have been applied or withdrawn.
-func (ss *Sessions) noteDeletion(d fsm.Deletion) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	applied := ss.journal.Applied.Load()
-	maps.DeleteFunc(ss.deletions, func(_ fsm.Deletion, newest uint64) bool { return newest <= applied })
-	if !ss.Holding() { // No addition is queued while the sessions are holding.
-		ss.deletions[d] = ss.journal.Newest()
-	}
-}
-
-// surviving returns what the deletions have left of a name that the change with this number adds.
-func (all recentDeletions) surviving(n name, number uint64) name {
-	switch {
-	case all[fsm.Deletion{Topic: fsm.AllTopics}] >= number || all[fsm.Deletion{Topic: n.topic}] >= number:
-		return name{}
-	case all[fsm.Deletion{Topic: n.topic, Channel: n.channel}] >= number:
-		return name{topic: n.topic}
-	}
-	return n
 }
 
 // ObserveDeletions records the deletions of an entry that the registry and the journal have applied. The

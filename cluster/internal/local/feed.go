@@ -86,17 +86,16 @@ func (f *Feed) noteRemoval(info fsm.ProducerInfo, c fsm.Change) {
 }
 
 // Mirror writes the present state of all sessions to f, and from then on their changes. It replaces the
-// previous feed. A nil f ends the mirroring.
+// previous feed.
 func (ss *Sessions) Mirror(f *Feed) {
-	previous := ss.feed.Swap(f)
-	if f != nil {
-		ss.mu.Lock()
-		for c := range ss.durable.creations {
-			f.Add(c)
-		}
-		ss.mu.Unlock()
+	previous := ss.stage.Load()
+	ss.stage.Store(&stage{phase: previous.phase, mark: previous.mark, feed: f})
+	ss.mu.Lock()
+	for c := range ss.durable.creations {
+		f.Add(c)
 	}
-	if f != nil && previous == nil {
+	ss.mu.Unlock()
+	if previous.feed == nil {
 		for _, s := range ss.ended() {
 			s.mu.Lock()
 			if s.detached { // Reads have listed its pending names so far.
@@ -107,6 +106,16 @@ func (ss *Sessions) Mirror(f *Feed) {
 			s.mu.Unlock()
 		}
 	}
+	ss.mirrorAll()
+}
+
+// dropFeed enters the phase replicating.
+func (ss *Sessions) dropFeed() {
+	ss.stage.Store(&stage{})
+	ss.mirrorAll() // The sessions must let go of the feed.
+}
+
+func (ss *Sessions) mirrorAll() {
 	for _, s := range ss.All() {
 		s.mu.Lock()
 		if !s.closed {
@@ -119,7 +128,7 @@ func (ss *Sessions) Mirror(f *Feed) {
 // MirrorSurvivors writes to the feed again the names that a deletion covers, but that have been registered
 // since Delete. The private registry loses them if it applies the deletion late.
 func (ss *Sessions) MirrorSurvivors(d fsm.Deletion) {
-	f := ss.feed.Load()
+	f := ss.stage.Load().feed
 	if f == nil {
 		return
 	}
@@ -144,7 +153,7 @@ func (ss *Sessions) MirrorSurvivors(d fsm.Deletion) {
 // mirror passes a change, which may be nil, to the current feed. If that feed does not have the session
 // yet, mirror first writes the session's present state. The caller must hold s.mu.
 func (s *Session) mirror(c *fsm.Change) {
-	f := s.sessions.feed.Load()
+	f := s.sessions.stage.Load().feed
 	if f != s.feed {
 		s.feed = f
 		s.introduce()

@@ -30,19 +30,33 @@ type held struct {
 }
 
 // Holding reports whether the sessions are holding their additions back.
-func (ss *Sessions) Holding() bool { return ss.probe.Load() != 0 }
+func (ss *Sessions) Holding() bool { return ss.stage.Load().phase == alone }
+
+// probe returns the result of Hold, or 0 unless the sessions are holding.
+func (ss *Sessions) probe() uint64 {
+	if now := ss.stage.Load(); now.phase == alone {
+		return now.mark
+	}
+	return 0
+}
+
+// enter changes the phase.
+func (ss *Sessions) enter(p phase, mark uint64) {
+	ss.stage.Store(&stage{phase: p, mark: mark, feed: ss.stage.Load().feed})
+}
 
 // Withholds reports whether some acknowledged additions have been held back and are not applied yet.
-func (ss *Sessions) Withholds() bool { return ss.heldUntil.Load() > ss.journal.Applied.Load() }
+func (ss *Sessions) Withholds() bool {
+	now := ss.stage.Load()
+	return now.phase == alone || now.mark > ss.journal.Applied.Load()
+}
 
-// Hold makes the sessions hold their additions back, including those that are already queued. It
-// returns the number of a probe: a no-op that is applied once this replica can commit again and has
-// caught up. Hold and Release must be called alternately, from one goroutine.
-func (ss *Sessions) Hold() (probe uint64) {
+// Hold enters the phase alone: it makes the sessions hold their additions back, including those that are
+// already queued. It returns the number of a probe; see journal.Journal.Probe.
+func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
 	probe = ss.journal.Probe()
-	ss.heldUntil.Store(math.MaxUint64)
-	ss.probe.Store(probe)
-	for _, w := range ss.withdrawAdditions() {
+	ss.enter(alone, probe)
+	for _, w := range ss.withdrawAdditions(writes) {
 		n := w.name
 		ss.keep(w.surviving, w.queuedBy)
 		if s := w.session; s != nil {
@@ -76,15 +90,16 @@ type withdrawnAddition struct {
 
 // withdrawAdditions withdraws and returns the queued changes that add a name on behalf of an nsqd. It
 // also withdraws each Settle, which would drop the orphans that still have those names.
-func (ss *Sessions) withdrawAdditions() (withdrawn []withdrawnAddition) {
+func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdrawnAddition) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	for _, q := range slices.Collect(ss.journal.Queued("", math.MaxInt)) {
 		s, _ := q.Owner.(*Session)
-		if q.Owner == (durableNames{}) || (s != nil && (q.Kind == fsm.KindRegister || q.Kind == fsm.KindSettle)) {
+		adds := s != nil && (q.Kind == fsm.KindRegister || q.Kind == fsm.KindSettle) && !writes.needs(s)
+		if adds || q.Owner == (durableNames{}) {
 			n := nameIn(q)
 			withdrawn = append(withdrawn,
-				withdrawnAddition{s, n, ss.deletions.surviving(n, q.Number), ss.queuedBy(q.Number)})
+				withdrawnAddition{s, n, writes.surviving(n, q.Number), ss.queuedBy(q.Number)})
 			ss.journal.Withdraw(q.Number)
 		}
 	}
@@ -105,20 +120,14 @@ func (ss *Sessions) ended() (ended []*Session) {
 // registry then ignores the session's other changes. The caller must hold s.mu.
 func (s *Session) withdrawOpening() { s.sessions.journal.Withdraw(s.number) }
 
-// Release queues what the sessions have held back, and returns the number of the last change.
+// Release enters the phase rejoining: it queues what the sessions have held back, and returns the number of
+// the last change.
 func (ss *Sessions) Release() uint64 {
 	ss.mu.Lock() // No session may get a placeholder number after this; see beginHeld.
 	ss.overdrawn.Store(false)
-	ss.probe.Store(0)
+	ss.enter(rejoining, math.MaxUint64)
 	ss.mu.Unlock()
-	for _, s := range ss.All() {
-		s.mu.Lock()
-		err := s.release()
-		s.mu.Unlock()
-		if err != nil {
-			s.evict() // The nsqd registers everything when it reconnects.
-		}
-	}
+	ss.release(func(*Session) bool { return true })
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	for c := range ss.durable.creations {
@@ -127,8 +136,23 @@ func (ss *Sessions) Release() uint64 {
 	ss.durable = durableSet{}
 	last := ss.journal.Newest()
 	ss.journal.Ack(last)
-	ss.heldUntil.Store(last)
+	ss.enter(rejoining, last)
 	return last
+}
+
+// release queues what the chosen sessions have held back.
+func (ss *Sessions) release(chosen func(*Session) bool) {
+	for _, s := range ss.All() {
+		if !chosen(s) {
+			continue
+		}
+		s.mu.Lock()
+		err := s.release()
+		s.mu.Unlock()
+		if err != nil {
+			s.evict() // The nsqd registers everything when it reconnects.
+		}
+	}
 }
 
 // release queues what the session has held back. The caller must hold s.mu.
@@ -139,7 +163,7 @@ func (s *Session) release() error {
 	case h == nil || s.closed:
 		return nil
 	case h.unknown:
-		return s.reopenLocked(s.number)
+		return s.queueWhole()
 	}
 	if err := s.queueAll(s.registrations(&h.added)); err != nil || !s.settled {
 		return err
@@ -160,7 +184,7 @@ func (s *Session) beginHeld() (probe uint64, err error) {
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if probe = ss.probe.Load(); probe != 0 {
+	if probe = ss.probe(); probe != 0 {
 		ss.placeholders++
 		s.number = placeholder | ss.placeholders
 		s.hold().unknown = true

@@ -124,13 +124,14 @@ func (x *trial) unregister(port int, topic string) {
 func (x *trial) deleteTopic(topic string, unreachable int) {
 	c := fsm.DeleteTopic(topic)
 	x.atPeer(c)
-	defer x.ObserveRequest(c)()
+	w := x.begin(c)
+	defer x.end(w)
 	if x.ConnectedToLeader() {
 		number, _ := x.cfg.Journal.AppendForClient(c, nil)
 		_ = x.cfg.Journal.Wait(x.t.Context(), number)
-		x.ObserveWrite(c)
+		x.noteApplied(w, true)
 	} else {
-		x.WriteLocally(c)
+		x.showLocally(w)
 	}
 	maps.DeleteFunc(x.model, func(l listing, _ bool) bool { return l.topic == topic })
 	for port := range x.nsqds {

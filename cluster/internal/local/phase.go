@@ -5,15 +5,11 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
-	// After is how long a replica must be unable to commit before it switches to the view. An ordinary
-	// election takes less time than this.
-	After = 2 * time.Second
 	// period is the interval between steps.
 	period = 100 * time.Millisecond
 	// orphanPeriod is the interval between looks at the registry's orphans in the replicating phase.
@@ -29,6 +25,16 @@ const (
 	rejoining
 )
 
+// stage is the phase, with what the sessions need to know of it. It is immutable, and replaced only under
+// State.stepping.
+type stage struct {
+	phase phase
+	// mark is the number of the probe while alone. After that it is the number of the last released change.
+	mark uint64
+	// feed carries the sessions' changes to the view. It is nil if there is none.
+	feed *Feed
+}
+
 // facts holds everything that decides the next phase.
 type facts struct {
 	// stuck is set if the replica has been unable to commit for After, or if its clients have more
@@ -42,7 +48,7 @@ type facts struct {
 }
 
 // next returns the phase that follows p. Besides, an HTTP write that fails to commit leads to alone at once;
-// see WriteLocally.
+// see showLocally.
 func (p phase) next(f facts) phase {
 	switch {
 	case f.stuck:
@@ -55,36 +61,20 @@ func (p phase) next(f facts) phase {
 	return p
 }
 
-// progress follows this replica's ability to commit.
-type progress struct {
-	// stuckFor is how long the replica has been unable to commit, and freshFor is how long its registry
-	// has been fresh.
-	stuckFor, freshFor time.Duration
-	// freshHead is the registry at the beginning of freshFor.
-	freshHead *fsm.Head
-	// stalledFor is how long changes have been pending without any of them being applied.
-	stalledFor time.Duration
-	// applied is the journal's position at the last step.
-	applied uint64
-	// awaited is the number of the change that facts.committed waits for.
-	awaited uint64
-	// orphansSeenAt is when the registry's orphans were last looked at.
-	orphansSeenAt time.Time
-}
-
 // Run moves the State through its phases until ctx is canceled.
 func (s *State) Run(ctx context.Context) error {
-	if s.Overlays() {
-		await.Tick(ctx, period, s.step)
-	}
+	await.Tick(ctx, period, s.step)
 	return nil
 }
 
 func (s *State) step(elapsed time.Duration) {
 	s.stepping.Lock()
 	defer s.stepping.Unlock()
-	s.cfg.Sessions.SampleTime()
 	f := s.measure(elapsed)
+	if !s.Overlays() {
+		return
+	}
+	s.cfg.Sessions.SampleTime()
 	from := s.current()
 	if from == replicating {
 		s.watchOrphans(f.committed)
@@ -98,44 +88,14 @@ func (s *State) step(elapsed time.Duration) {
 	case to == rejoining:
 		s.rejoin()
 	default:
-		s.handOver()
+		s.dropView()
 	}
-}
-
-// measure advances s.progress, and returns the facts that do not depend on the view.
-func (s *State) measure(elapsed time.Duration) facts {
-	p, j := &s.progress, s.cfg.Journal
-	fresh, applied := s.isFresh(After), j.Applied.Load()
-	moving := applied != p.applied || j.Length() == 0
-	p.applied = applied
-	if p.freshFor == 0 {
-		p.freshHead = s.cfg.Registry.Head()
-	}
-	p.freshFor = lasted(p.freshFor, elapsed, fresh)
-	p.stuckFor = lasted(p.stuckFor, elapsed, !fresh || !moving)
-	p.stalledFor = lasted(p.stalledFor, elapsed, !moving)
-	s.stalled.Store(p.stalledFor >= journal.MaxCommitWait)
-	return facts{
-		stuck:     p.stuckFor >= After || s.cfg.Sessions.Overrun(),
-		committed: fresh && applied >= p.awaited,
-	}
-}
-
-// lasted returns how long a condition has lasted, given how long it had lasted one step ago.
-func lasted(before, elapsed time.Duration, holds bool) time.Duration {
-	if !holds {
-		return 0
-	}
-	return before + elapsed
 }
 
 // goAlone makes the sessions hold their additions back, and switches reads to the view. The caller must
 // hold s.stepping.
 func (s *State) goAlone() {
-	hold := func() {
-		s.phase.Store(uint32(alone))
-		s.progress.awaited = s.cfg.Sessions.Hold()
-	}
+	hold := func() { s.progress.awaited = s.cfg.Sessions.Hold(s.pendingWrites()) }
 	if s.UsesView() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -169,22 +129,16 @@ func (s *State) ServeStored(stored *fsm.State) {
 }
 
 // rejoin sends what the sessions have held back.
-func (s *State) rejoin() {
-	s.progress.awaited = s.cfg.Sessions.Release()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.phase.Store(uint32(rejoining))
-}
+func (s *State) rejoin() { s.progress.awaited = s.cfg.Sessions.Release() }
 
-// handOver switches reads back to the replicated registry.
-func (s *State) handOver() {
+// dropView switches reads back to the replicated registry.
+func (s *State) dropView() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.phase.Store(uint32(replicating))
-	s.cfg.Sessions.Mirror(nil)
+	s.cfg.Sessions.dropFeed()
 	s.origin.Store(nil)
 	s.view = nil
-	if !s.requests.includeDeletion() { // A pending deletion needs its marks. The next hand-over clears the others.
+	if len(s.pendingWrites().deletions) == 0 { // A pending deletion needs its marks. The next time clears them.
 		s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry)
 	}
 	if lost := s.discardWrites(); lost > 0 {

@@ -19,9 +19,6 @@ const (
 	// removalWait is how long a read waits for pending changes that may unlist an nsqd or a name. Only the
 	// registry can tell their effect, which depends on the nsqd's other sessions.
 	removalWait = 250 * time.Millisecond
-	// maxLag is the staleness beyond which a replica does not expect its changes to be applied soon. A
-	// healthy follower stays below 200 ms.
-	maxLag = 500 * time.Millisecond
 )
 
 // Read returns a state that lists everything that this replica has acknowledged for a topic. An empty

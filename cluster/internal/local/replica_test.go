@@ -165,15 +165,7 @@ func (r *replica) commit(entries ...[]byte) {
 			r.t.Error(err)
 			return
 		}
-		for _, e := range o.Events {
-			if e.Kind == fsm.SessionDropped && r.cfg.Journal.Owns(e.Session.Replica, e.Session.Incarnation) {
-				r.cfg.Sessions.Reopen(e.Session.Number)
-			}
-		}
-		if o.Err == nil && r.cfg.Journal.Owns(o.Replica, o.Incarnation) {
-			r.cfg.Journal.Observe(o.Last, o.Result)
-		}
-		r.cfg.Sessions.ObserveDeletions(o, r.cfg.Registry)
+		r.Observe(o)
 	}
 }
 
@@ -278,4 +270,11 @@ func (r *replica) expectPhase(want phase) {
 	if got := r.current(); got != want {
 		r.t.Fatalf("the overlay is in phase %d, want %d", got, want)
 	}
+}
+
+// writeLocally applies an HTTP write as Write does when it cannot be committed.
+func (r *replica) writeLocally(c fsm.Change) bool {
+	w := r.begin(c)
+	defer r.end(w)
+	return r.showLocally(w)
 }

@@ -107,7 +107,7 @@ func (s *Session) append(c *fsm.Change) (uint64, error) {
 // is held back, it returns the number of the probe. fromClient is true if the client requested the
 // change. The caller must hold s.mu.
 func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (number uint64, err error) {
-	if number = s.sessions.probe.Load(); !s.holdBack(c, number != 0) {
+	if number = s.sessions.probe(); !s.holdBack(c, number != 0) {
 		if number, err = s.queue(c, fromClient); err != nil {
 			return 0, err
 		}
@@ -205,6 +205,11 @@ func (s *Session) reopenLocked(dropped uint64) error {
 		s.hold().unknown = true
 		return nil
 	}
+	return s.queueWhole()
+}
+
+// queueWhole queues the session under a new number. The caller must hold s.mu.
+func (s *Session) queueWhole() error {
 	if err := s.open(false); err != nil {
 		return err
 	}

@@ -24,19 +24,13 @@ type Sessions struct {
 	// placeholders counts the sessions that were opened while holding.
 	placeholders uint64
 	durable      durableSet
-	deletions    recentDeletions
 	// samples dates the queued changes, in their order; see SampleTime.
 	samples []timeSample
 
-	// probe is the result of Hold, or 0 unless the sessions are holding.
-	probe atomic.Uint64
-	// heldUntil is the number of the last change that the sessions have released, or the highest possible
-	// number while they are holding.
-	heldUntil atomic.Uint64
+	// stage is the only record of the phase.
+	stage atomic.Pointer[stage]
 	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
 	overdrawn atomic.Bool
-	// feed is the argument of the last Mirror.
-	feed atomic.Pointer[Feed]
 
 	infos infoBudget
 }
@@ -75,14 +69,9 @@ func (c *SessionConfig) overlays() bool { return c.Mode == api.WithoutQuorumOver
 // nil. endFacts describes this replica when an nsqd closes its
 // connection; see EndOf.
 func NewSessions(cfg SessionConfig, j *journal.Journal, disk Disk, endFacts func() EndFacts) *Sessions {
-	return &Sessions{
-		cfg:       cfg,
-		journal:   j,
-		disk:      disk,
-		endFacts:  endFacts,
-		byNumber:  make(map[uint64]*Session),
-		deletions: make(recentDeletions),
-	}
+	ss := &Sessions{cfg: cfg, journal: j, disk: disk, endFacts: endFacts, byNumber: make(map[uint64]*Session)}
+	ss.stage.Store(&stage{})
+	return ss
 }
 
 // Open starts a session for an nsqd. The call blocks only if the info is large (4 KiB or more), and

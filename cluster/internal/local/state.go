@@ -62,17 +62,18 @@ type Config struct {
 
 // State serves local reads from what this replica knows first-hand. It is safe for concurrent use.
 // In serve mode it never leaves the replicating phase.
+//
+// The locks are ordered: stepping, mu, Session.mu, Sessions.mu, and last those of the journal and the feed.
 type State struct {
 	cfg Config
 
-	// phase is written while both stepping and mu are held.
-	phase atomic.Uint32
-	// stalled is the result of Stalled.
-	stalled atomic.Bool
+	// stalledFor is how long changes have been pending without any of them being applied, and troubledFor is how
+	// long commits have been delayed or failing. Both are durations, as of the last step.
+	stalledFor, troubledFor atomic.Int64
 	// origin describes the state that the view is copied from. It is nil if there is no view.
 	origin atomic.Pointer[origin]
 
-	requests requests
+	repeated deletions
 
 	// stepping serializes the transitions between phases, and guards progress. It is locked before mu.
 	stepping await.Mutex
@@ -85,8 +86,8 @@ type State struct {
 	// view is nil in the replicating phase.
 	view   *view
 	doubts doubts
-	// writes holds the HTTP writes that a new view must repeat.
-	writes []write
+	// writes holds, in order of arrival, the HTTP writes that are pending or that a new view must repeat.
+	writes []*write
 }
 
 // origin identifies a committed state, and a time at which that state was up to date.
@@ -101,7 +102,7 @@ func New(cfg Config) *State {
 	return &State{cfg: cfg, doubts: doubts{cfg: &cfg, nsqds: make(map[fsm.ProducerKey]*nsqdDoubts)}}
 }
 
-func (s *State) current() phase { return phase(s.phase.Load()) }
+func (s *State) current() phase { return s.cfg.Sessions.stage.Load().phase }
 
 // Overlays reports whether the mode is overlay.
 func (s *State) Overlays() bool { return s.cfg.Sessions.cfg.overlays() }
@@ -111,18 +112,6 @@ func (s *State) UsesView() bool { return s.current() != replicating }
 
 // Alone reports whether this replica is unable to commit. It does not block.
 func (s *State) Alone() bool { return s.current() == alone }
-
-// Impaired reports whether clients must not wait for the leader, because the replica is on the view or
-// may be about to switch to it. It does not block.
-func (s *State) Impaired() bool {
-	return s.Overlays() && (s.UsesView() || s.cfg.Journal.Overdue() || !s.isFresh(maxLag))
-}
-
-// isFresh reports whether the replica has a leader and a usable disk, and its registry is at most
-// maxAge behind.
-func (s *State) isFresh(maxAge time.Duration) bool {
-	return s.cfg.Replication.ConnectedToLeader() && time.Since(s.cfg.Replication.FreshAsOf()) <= maxAge
-}
 
 // Starting reports whether reads use a view that was built before the replica had caught up. It does
 // not block.

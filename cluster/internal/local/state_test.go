@@ -213,26 +213,26 @@ func TestTombstoneExpires(t *testing.T) {
 	})
 }
 
-// A write that cannot be committed applies to the view until the hand-over, and never to the registry.
+// A write that cannot be committed applies to the view until the view is dropped, and never to the registry.
 func TestLocalWrites(t *testing.T) {
 	run(t, func(r *replica) {
 		r.connect(1, "orders", "hidden")
 		r.isolate()
-		r.WriteLocally(fsm.Tombstone("hidden", nodeOf(1)))
-		r.WriteLocally(fsm.CreateChannel("orders", "local"))
+		r.writeLocally(fsm.Tombstone("hidden", nodeOf(1)))
+		r.writeLocally(fsm.CreateChannel("orders", "local"))
 		if _, channels := r.lookup("orders"); len(channels) != 1 {
 			t.Errorf("the view has the channels %q, want the local one", channels)
 		}
 		r.expect(lifetime-period, "hidden")
 		time.Sleep(3 * period)
 		r.expect(0, "hidden", 1)
-		if r.WriteLocally(fsm.Drain(nodeOf(1), "")) {
+		if r.writeLocally(fsm.Drain(nodeOf(1), "")) {
 			t.Error("a drain was applied locally, although nsqlookupd has no such write")
 		}
 		r.setConnected(true)
 		time.Sleep(time.Second)
 		if _, channels := r.lookup("orders"); len(channels) != 0 || r.UsesView() {
-			t.Errorf("after the hand-over there are the channels %q, want none", channels)
+			t.Errorf("after the view was dropped there are the channels %q, want none", channels)
 		}
 	})
 }
@@ -331,7 +331,7 @@ func TestViewKeepsAPendingOrphan(t *testing.T) {
 	run(t, func(r *replica) {
 		r.setConnected(false)
 		r.connect(1, "orders", "deleted").Detach()
-		r.ObserveRequest(fsm.DeleteTopic("deleted"))
+		r.begin(fsm.DeleteTopic("deleted"))
 		r.expect(2*After, "orders", 1)
 		r.expectPhase(alone)
 		r.expect(0, "deleted")

@@ -2,12 +2,6 @@ package local
 
 import "time"
 
-// patience is how long a command waits for the window without any change being applied, in overlay
-// mode. A replica that is merely busy applies a batch within that time, and needs
-// the backpressure. After a longer wait the cause is the disk or replication, which must not hold up
-// an nsqd: it talks to all its lookupds from one loop.
-const patience = 50 * time.Millisecond
-
 // unhindered reports whether commands must be acknowledged without waiting for any commit.
 func (ss *Sessions) unhindered() bool {
 	return ss.Holding() || (ss.cfg.overlays() && ss.journal.Overdue())

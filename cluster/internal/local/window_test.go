@@ -104,7 +104,7 @@ func TestFirstHandOverdrawsItsShare(t *testing.T) {
 		if !s.sessions.Overrun() {
 			t.Error("the sessions report no overrun")
 		}
-		if s.sessions.Hold(); s.sessions.Overrun() {
+		if s.sessions.Hold(pendingWrites{}); s.sessions.Overrun() {
 			t.Error("the sessions report an overrun although they are holding")
 		}
 	})

@@ -34,14 +34,14 @@ func TestOverdueDeletionSparesLaterRegistrations(t *testing.T) {
 			r.register(r.connect(1), "orders", "old")
 			time.Sleep(time.Second)
 			r.setConnected(false)
-			r.ObserveRequest(c.deletion)
+			w := r.begin(c.deletion)
 			time.Sleep(time.Second)
 			r.register(r.connect(2), "orders", "new")
 			gone := r.connect(3)
 			r.register(gone, "orders", "kept")
 			gone.Close()
 			time.Sleep(2 * time.Second)
-			r.WriteLocally(c.deletion)
+			r.showLocally(w)
 			r.expect(time.Second, "orders", c.ports...)
 			r.expectChannels("orders", c.channels...)
 		})
@@ -64,8 +64,7 @@ func TestAttachingKeepsLocalWrites(t *testing.T) {
 			fsm.Tombstone("orders", nodeOf(1)),
 			fsm.Tombstone("orders", nodeOf(2)),
 		} {
-			r.ObserveRequest(c)
-			r.WriteLocally(c)
+			r.writeLocally(c)
 		}
 		time.Sleep(lifetime / 2)
 		r.ServeStored(nil)
@@ -116,16 +115,14 @@ func testQueuedNameKeepsItsAge(t *testing.T, released bool) {
 	})
 }
 
-// A deletion that the hand-over has discarded does not unlist the nsqd in the next outage.
+// A deletion that was discarded with the view does not unlist the nsqd in the next outage.
 func TestDiscardedDeletionLeavesNoMark(t *testing.T) {
 	run(t, func(r *replica) {
 		r.connect(1, "orders").Ping()
 		time.Sleep(time.Second)
 		r.isolate()
 		deletion := fsm.DeleteTopic("orders")
-		done := r.ObserveRequest(deletion)
-		r.WriteLocally(deletion)
-		done()
+		r.writeLocally(deletion)
 		r.setConnected(true)
 		time.Sleep(5 * time.Second)
 		r.expectPhase(replicating)
@@ -134,19 +131,19 @@ func TestDiscardedDeletionLeavesNoMark(t *testing.T) {
 	})
 }
 
-// A deletion that is still pending at the hand-over applies to the view of the next outage.
+// A deletion that is still pending when the view is dropped applies to the view of the next outage.
 func TestPendingDeletionKeepsItsMark(t *testing.T) {
 	run(t, func(r *replica) {
 		r.connect(1, "orders").Ping()
 		time.Sleep(time.Second)
 		r.isolate()
 		deletion := fsm.DeleteTopic("orders")
-		defer r.ObserveRequest(deletion)()
+		w := r.begin(deletion)
 		r.setConnected(true)
 		time.Sleep(time.Second)
 		r.expectPhase(replicating)
 		r.isolate()
-		r.WriteLocally(deletion)
+		r.showLocally(w)
 		r.expect(time.Second, "orders")
 	})
 }
@@ -162,9 +159,7 @@ func TestDeletionOutranksWhatTheRegistryHadOnArrival(t *testing.T) {
 		r.setConnected(true)
 		r.atPeer(fsm.CreateChannel("orders", "old"))
 		deletion := fsm.DeleteTopic("orders")
-		done := r.ObserveRequest(deletion)
-		r.WriteLocally(deletion)
-		done()
+		r.writeLocally(deletion)
 		time.Sleep(time.Second)
 		r.expectChannels("orders")
 	})

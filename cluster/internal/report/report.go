@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
@@ -44,7 +43,6 @@ type ReporterConfig struct {
 
 	Data      *storage.DataPath
 	Registry  *fsm.Registry
-	Journal   *journal.Journal
 	Sessions  *local.Sessions
 	Servers   *servers.Configuration
 	Directory *servers.Directory
@@ -70,11 +68,7 @@ type Reporter struct {
 
 	mu sync.Mutex
 	// silent is when DNS stopped responding, or zero.
-	silent time.Time
-	// applied is how many of this replica's changes had been applied when Refresh last ran.
-	applied uint64
-	// pending is when this replica's queued changes stopped making progress, or zero.
-	pending time.Time
+	silent  time.Time
 	deleted deletedTopics
 	loops   map[string]findings.RestartLoop
 	strays  []findings.Stray
@@ -99,9 +93,6 @@ func (p *Reporter) Report() findings.Report {
 	}
 	p.mu.Lock()
 	s.SilentFor = lasted(now, p.silent)
-	if p.Journal.Applied.Load() == p.applied { // Otherwise the wait has ended since the last Refresh.
-		s.PendingMS = lasted(now, p.pending)
-	}
 	s.Deleted = p.deleted.found
 	s.RestartLoops = p.loops
 	s.Strays = p.strays
@@ -137,7 +128,6 @@ func (p *Reporter) Refresh(ctx context.Context) {
 	silent := p.dnsIsDown(ctx)
 	strays := p.findStrays(ctx)
 	loops := p.findRestartLoops(time.Now())
-	applied, pending := p.Journal.Applied.Load(), p.Journal.Length() > 0
 	now := time.Now()
 	p.mu.Lock()
 	deleted := p.deleted
@@ -146,8 +136,6 @@ func (p *Reporter) Refresh(ctx context.Context) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.silent = sinceWhen(p.silent, now, silent)
-	p.pending = sinceWhen(p.pending, now, pending && applied == p.applied)
-	p.applied = applied
 	p.deleted = deleted
 	p.loops = loops
 	p.strays = strays

@@ -128,11 +128,19 @@ func (c *client) tryEach(ctx context.Context, method, path string, tryReplica fu
 	var rejected error
 	var silentBases []string
 	silent := &transportError{}
+	var order []int64
 	for i := range int64(len(c.addrs)) {
-		at := (first + i) % int64(len(c.addrs))
+		order = append(order, (first+i)%int64(len(c.addrs)))
+	}
+	for i := 0; i < len(order); i++ {
+		at := order[i]
 		var err error
-		if method == http.MethodPost && isRegistryWrite(path) {
-			err = c.checkCanCommit(ctx, c.addrs[at], path)
+		if method == http.MethodPost && isRegistryWrite(path) && i < len(c.addrs) {
+			var troubled bool
+			if troubled, err = c.checkCanCommit(ctx, c.addrs[at], path); troubled {
+				order = append(order, at) // It is the last resort.
+				continue
+			}
 		}
 		if err == nil {
 			err = tryReplica(c.addrs[at])

@@ -66,24 +66,27 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 }
 
 // checkCanCommit returns an error if the replica would apply a write to its own view only, or does
-// not respond. If the replica rejects the check, the write is left to find out.
-func (c *client) checkCanCommit(ctx context.Context, base, path string) error {
+// not respond. troubled is true if the write may commit there, but another replica would be better. If the
+// replica rejects the check, the write is left to find out.
+func (c *client) checkCanCommit(ctx context.Context, base, path string) (troubled bool, err error) {
 	if at, found := c.overlay.checkedAt.Load(base); found && time.Since(at.(time.Time)) < recheckAfter {
-		return nil
+		return false, nil
 	}
 	s, err := c.withAddrs(c.timeout, base).status(ctx)
 	if silent, ok := errors.AsType[*transportError](err); ok {
-		return &transportError{why: silent.why}
+		return false, &transportError{why: silent.why}
 	}
-	if err != nil || !s.Registry.Overlay || (s.Leader != "" && s.Ready) {
-		c.overlay.checkedAt.Store(base, time.Now())
-		return nil
+	if err != nil || !s.Registry.Overlay || commitOf(s).State != api.CommitFailing {
+		if troubled = err == nil && isTroubled(s.Commit); !troubled {
+			c.overlay.checkedAt.Store(base, time.Now())
+		}
+		return troubled, nil
 	}
 	code := "NOT_READY"
 	if s.Leader == "" {
 		code = "NO_LEADER"
 	}
-	return &responseError{
+	return false, &responseError{
 		base:    base,
 		path:    path,
 		status:  http.StatusServiceUnavailable,
@@ -93,8 +96,21 @@ func (c *client) checkCanCommit(ctx context.Context, base, path string) error {
 	}
 }
 
+// commitOf returns a replica's commit state, or an estimate if its release reports none.
+func commitOf(s *api.Status) api.Commit {
+	if s.Commit.State == "" && (s.Leader == "" || !s.Ready) {
+		return api.Commit{State: api.CommitFailing}
+	}
+	return s.Commit
+}
+
+// isTroubled reports whether commits are failing, or have been delayed for longer than an election takes.
+func isTroubled(c api.Commit) bool {
+	return c.State == api.CommitFailing || c.ForMS > maxContact.Milliseconds()
+}
+
 func whyCannotCommit(s *api.Status) string {
-	return cmp.Or(notInCluster(s), whyLeaderless(s), s.Reason, "it has no leader")
+	return cmp.Or(notInCluster(s), whyLeaderless(s), s.Reason, "its changes are not being committed")
 }
 
 // isLocalOnly reports whether err means that a replica has applied a write to its own view only.

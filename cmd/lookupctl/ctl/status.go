@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,8 +24,9 @@ func (p *program) statusCommand() *cobra.Command {
     orphan           a session whose replica was lost; the nsqd stays listed for
                      a grace period, so that it can connect to another replica
     pending change   a change that this replica accepted but has not applied yet
-    overlay          the cluster has no quorum, and lookups on this replica
-                     include its pending changes (-without-quorum=overlay)
+    overlay          this replica's commits are slow or failing, so its lookups
+                     list its own nsqds and the last registry that it knew
+                     (-without-quorum=overlay)
     fingerprint      a checksum of the registry; it is the same on all replicas
                      at the same log index
     divergence       a time when the registry differed from the leader's, which
@@ -69,6 +71,9 @@ func writeStatus(pg *page, s *api.Status) {
 		pg.fact("Ready", good, "yes")
 	} else {
 		pg.fact("Ready", bad, "no: %s", orDash(s.Reason))
+	}
+	if c := s.Commit; isTroubled(c) {
+		pg.fact("Commits", bad, "%s (%s)", c.State, strings.ReplaceAll(string(c.Cause), "_", " "))
 	}
 	if s.Registry.Overlay {
 		pg.fact("Overlay", bad, "lookups on this replica include %s not yet committed by a quorum",

@@ -1,0 +1,61 @@
+package local
+
+import (
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+// Observe updates the journal and the sessions for an entry that the registry has applied. It does not block.
+func (s *State) Observe(o *fsm.Outcome) {
+	j, sessions := s.cfg.Journal, s.cfg.Sessions
+	for _, e := range o.Events {
+		switch {
+		case e.Kind == fsm.SessionDropped && j.Owns(e.Session.Replica, e.Session.Incarnation):
+			sessions.Reopen(e.Session.Number)
+		case e.Kind == fsm.ResyncRequested:
+			sessions.Resync(s.cfg.Registry.State(), e.Topic)
+		case e.Kind == fsm.ReplicaLost && j.Owns(e.Replica, e.Incarnation):
+			s.cfg.Log.Warn("the cluster declared this replica lost; reporting that it is back")
+			j.SetLost(true)
+		case e.Kind == fsm.ReplicaFound && j.Owns(e.Replica, e.Incarnation):
+			j.SetLost(false)
+		}
+	}
+	s.repeated.observe(o, j.ID(), time.Now())
+	// Update the journal only after delivering the events, because the journal wakes goroutines
+	// that expect the events to have taken effect.
+	if o.Err == nil && o.Replica != "" && j.Owns(o.Replica, o.Incarnation) {
+		j.Observe(o.Last, o.Result)
+	}
+	if s.Overlays() {
+		sessions.ObserveDeletions(o, s.cfg.Registry)
+	}
+}
+
+// ObserveSnapshot is like Observe for a snapshot that has replaced the registry. The entries that it covers
+// produce no events.
+func (s *State) ObserveSnapshot(state *fsm.State) {
+	j, sessions := s.cfg.Journal, s.cfg.Sessions
+	if s.Overlays() {
+		sessions.ObserveSnapshot(state)
+	}
+	me, ok := state.Replica(j.ID())
+	if !ok || !j.Owns(me.ID, me.Incarnation) {
+		return
+	}
+	sessions.ResyncSnapshot(state) // The snapshot may cover the restore of a backup.
+	known := state.SessionsOf(me.ID, me.Incarnation)
+	for _, mine := range sessions.All() {
+		if n := mine.Number(); n <= me.Last && !known[n] {
+			sessions.Reopen(n)
+		}
+	}
+	j.Observe(me.Last, nil)
+	j.SetLost(me.Lost)
+}
+
+// IsCatchingUp reports whether the entries that are applied now may be old, in overlay mode.
+func (s *State) IsCatchingUp() bool {
+	return s.Overlays() && (s.cfg.Journal.Applied.Load() == 0 || s.Alone())
+}

@@ -1,0 +1,209 @@
+package local
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+const (
+	// maxWrites bounds the HTTP writes that a new view repeats. Older ones are forgotten at a rebuild.
+	maxWrites = 4096
+	// uncommitted is the index of a write that the registry may never apply.
+	uncommitted = math.MaxUint64
+)
+
+// write is an HTTP write that is pending, or that a view's copy of the registry may lack. It is guarded by State.mu.
+type write struct {
+	fsm.Change
+	// follows is the number of the newest change that was queued when the write arrived.
+	follows uint64
+	// pending is true until the client has its result.
+	pending bool
+	// shownAt is when the write became due in the view, or zero.
+	shownAt time.Time
+	// index is a log index at which the registry includes the write.
+	index uint64
+	// applied is set once the write has been applied to a view.
+	applied bool
+	// knownIndex is the last index that precedes the write: the registry's when the request arrived, or the
+	// one that the view had from the registry or the disk.
+	knownIndex uint64
+}
+
+// isMissingFrom reports whether a new view with this base must repeat the write. An uncommitted write
+// yields to any later change of its topic in the registry: the topic may have been deleted through
+// another replica too, and created again.
+func (w *write) isMissingFrom(base *fsm.State) bool {
+	if w.index != uncommitted {
+		return w.index > base.Index()
+	}
+	exists, _, _ := base.Size(w.Topic, "")
+	return (!exists && w.Topic != fsm.AllTopics) || base.Modified(fsm.WatchKey{Topic: w.Topic}) <= w.knownIndex
+}
+
+// deletionOf returns what a write deletes, and whether it is a deletion.
+func deletionOf(c fsm.Change) (fsm.Deletion, bool) {
+	deletes := c.Kind == fsm.KindDeleteTopic || c.Kind == fsm.KindDeleteChannel
+	return fsm.Deletion{Topic: c.Topic, Channel: c.Channel}, deletes
+}
+
+// namesNsqd reports whether a write has an effect only if the registry has the nsqd that it names.
+func namesNsqd(c fsm.Change) bool { return c.Kind == fsm.KindTombstone || c.Kind == fsm.KindDrain }
+
+// worksLocally reports whether nsqlookupd has this kind of write. Only those apply without a commit.
+func worksLocally(c fsm.Change) bool {
+	_, deletes := deletionOf(c)
+	return deletes || c.Kind == fsm.KindCreateTopic || c.Kind == fsm.KindCreateChannel || c.Kind == fsm.KindTombstone
+}
+
+// begin records the arrival of a write. A deletion takes effect on the sessions at once, or what they hold back
+// could follow it into the log and undo it. The caller must call end.
+func (s *State) begin(c fsm.Change) *write {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.writes) >= maxWrites && !s.writes[0].pending {
+		s.writes = s.writes[1:]
+	}
+	w := &write{
+		Change:     c,
+		follows:    s.cfg.Journal.Newest(),
+		pending:    true,
+		index:      uncommitted,
+		knownIndex: s.cfg.Registry.Head().Index(),
+	}
+	s.writes = append(s.writes, w)
+	if d, ok := deletionOf(c); ok {
+		s.cfg.Sessions.Delete(d)
+	}
+	return w
+}
+
+// end records that a write has its result, and forgets it unless a view has shown it.
+func (s *State) end(w *write) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.pending = false
+	s.writes = slices.DeleteFunc(s.writes, func(other *write) bool { return other == w && w.shownAt.IsZero() })
+}
+
+// pendingWrites holds what Sessions.Hold must know of the pending writes.
+type pendingWrites struct {
+	// deletions maps each deletion to the newest change that precedes it.
+	deletions map[fsm.Deletion]uint64
+	// nsqds holds the addresses that the writes name; see namesNsqd.
+	nsqds map[string]bool
+}
+
+// pendingWrites describes the writes that are pending. The caller must hold s.mu.
+func (s *State) pendingWrites() pendingWrites {
+	all := pendingWrites{deletions: make(map[fsm.Deletion]uint64), nsqds: make(map[string]bool)}
+	for _, w := range s.writes {
+		if d, ok := deletionOf(w.Change); ok && w.pending {
+			all.deletions[d] = w.follows
+		} else if namesNsqd(w.Change) && w.pending {
+			all.nsqds[w.Name] = true
+		}
+	}
+	return all
+}
+
+// needs reports whether a write depends on the registrations of a session.
+func (all pendingWrites) needs(s *Session) bool {
+	return len(all.nsqds) > 0 && all.nsqds[s.info.Node()]
+}
+
+// surviving returns what the deletions have left of a name that the change with this number adds.
+func (all pendingWrites) surviving(n name, number uint64) name {
+	switch {
+	case max(all.deletions[fsm.Deletion{Topic: fsm.AllTopics}], all.deletions[fsm.Deletion{Topic: n.topic}]) >= number:
+		return name{}
+	case all.deletions[fsm.Deletion{Topic: n.topic, Channel: n.channel}] >= number:
+		return name{topic: n.topic}
+	}
+	return n
+}
+
+// showLocally applies a write that has not been committed to the view, as an nsqlookupd would, and reports
+// whether it could. The write lasts until the view is dropped. showLocally may block while the view is built.
+func (s *State) showLocally(w *write) bool {
+	if !worksLocally(w.Change) {
+		return false
+	}
+	s.stepping.Lock()
+	defer s.stepping.Unlock()
+	if !s.Alone() { // The sessions must be holding, or a REGISTER that is still queued would undo a deletion.
+		s.goAlone()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.view != nil {
+		s.show(w)
+	}
+	return s.view != nil
+}
+
+// noteApplied records that the registry has applied a write. If the write has succeeded, the view shows it.
+func (s *State) noteApplied(w *write, succeeded bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.index = s.cfg.Registry.Head().Index()
+	if succeeded && s.origin.Load() != nil {
+		s.show(w)
+	}
+}
+
+// show applies a write to the view, or to the one that is being built. The pending writes that arrived earlier
+// come first, so that the view gets all writes in their order. The caller must hold s.mu.
+func (s *State) show(w *write) {
+	for _, earlier := range s.writes[:slices.Index(s.writes, w)+1] {
+		if earlier.shownAt.IsZero() && (earlier == w || worksLocally(earlier.Change)) {
+			earlier.shownAt = time.Now()
+		}
+	}
+	if s.view != nil {
+		s.applyNewWrites()
+	}
+}
+
+// applyNewWrites applies the writes that are due, and that no view has seen. The caller must hold s.mu.
+func (s *State) applyNewWrites() {
+	s.viewState()
+	for _, w := range s.writes {
+		if w.applied || w.shownAt.IsZero() {
+			continue
+		}
+		w.applied = true
+		w.knownIndex = max(w.knownIndex, s.view.known.Index())
+		s.view.write(w.Change, w.shownAt)
+		if d, ok := deletionOf(w.Change); ok { // The request may be seconds old.
+			s.cfg.Sessions.MirrorSurvivors(d)
+			s.viewState()
+		}
+	}
+}
+
+// repeatWrites applies to a new view the earlier writes that its base lacks. It leaves out tombstones,
+// which the view inherits. The caller must hold s.mu.
+func (s *State) repeatWrites() {
+	for _, w := range s.writes {
+		if w.applied && w.Kind != fsm.KindTombstone && w.isMissingFrom(s.view.base) {
+			s.view.write(w.Change, w.shownAt)
+		}
+	}
+}
+
+// discardWrites forgets the writes that the view has shown, and returns how many of them were not committed.
+// The caller must hold s.mu.
+func (s *State) discardWrites() (lost int) {
+	for _, w := range s.writes {
+		if w.applied && w.index == uncommitted {
+			lost++
+		}
+		w.applied, w.shownAt = false, time.Time{}
+	}
+	s.writes = slices.DeleteFunc(s.writes, func(w *write) bool { return !w.pending })
+	return lost
+}
