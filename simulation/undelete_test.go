@@ -246,3 +246,36 @@ func TestDoctorReportsATopicWithoutChannels(t *testing.T) {
 		})
 	}
 }
+
+// A replica holds a registration back while the others delete the topic and undelete it. It then catches up
+// from a snapshot, whose history shows the deletion but not that it was undone.
+func TestUndeleteReachesAHeldRegistrationThroughASnapshot(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.AddCluster("r", 3, "-without-quorum=overlay")
+		for _, r := range c {
+			r.Instruments.TrailingLogs = 2
+			w.Must(r.Start())
+		}
+		w.Await("the cluster is healthy", c.Healthy)
+		cutOff := c.Without(c.AwaitLeader())[0]
+		others := c.Without(cutOff)
+		n := w.StartNsqd(w.AddMachine("n1"), c.TCPAddresses()...)
+		time.Sleep(time.Second)
+		w.Partition(cutOff)
+		time.Sleep(10 * time.Second)
+		n.Create("orders", "billing")
+		time.Sleep(time.Second)
+		mustLookupctl(w, others[0], "topic delete orders")
+		mustLookupctl(w, others[0], "topic undelete orders")
+		for i := range 10 {
+			w.Must(others[0].Post(fmt.Sprint("/topic/create?topic=filler-", i)))
+			time.Sleep(time.Second)
+		}
+		w.Heal()
+		w.Await("the cluster is healthy", c.Healthy)
+		n.SetLookupds(cutOff.TCPAddress())
+		time.Sleep(5 * time.Second)
+		w.Must(lists(c, "orders", "n1")())
+	})
+}

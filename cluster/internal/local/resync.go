@@ -24,7 +24,8 @@ func (ss *Sessions) ResyncSnapshot(state *fsm.State) {
 			return true
 		}
 		nsqd, _ := state.Producer(s.info.Producer())
-		return s.committed(n) && !s.isRegistered(state, n) && n.existsIn(state) &&
+		// A name that is held back gets its mark from the snapshot's history, which does not show undeletes.
+		return (s.held != nil || s.committed(n)) && !s.isRegistered(state, n) && n.existsIn(state) &&
 			(len(nsqd.Sessions) == 1 || state.Holds(n.topic, s.info.Producer()))
 	})
 }
