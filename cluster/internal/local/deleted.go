@@ -24,21 +24,17 @@ func (ss *Sessions) Delete(d fsm.Deletion) {
 // entry may be older than what the sessions have heard from their nsqds, so names with a pending REGISTER
 // are not affected. ObserveDeletions does not block.
 func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
-	var deletions []fsm.Deletion
 	for _, d := range o.Deleted {
 		if o.Replica != ss.journal.ID() { // Delete has seen to this replica's own deletions, in their proper order.
 			ss.withdrawNames(d, history.At(o.Millis))
 		}
-		// Ephemeral names lose their last nsqd too often to visit every session each time.
+		// Ephemeral names lose their last nsqd too often to visit their sessions each time.
 		if o.ClientDeleted || !(fsm.IsEphemeral(d.Topic) || fsm.IsEphemeral(d.Channel)) {
-			deletions = append(deletions, d)
+			ss.markDeleted(func(s *inspected, n name) bool {
+				// The same entry may have registered the name again.
+				return s.committed(n) && !s.isRegistered(registry.State(), n)
+			}, d)
 		}
-	}
-	if len(deletions) > 0 {
-		ss.markDeleted(func(s *inspected, n name) bool {
-			// The same entry may have registered the name again.
-			return s.committed(n) && !s.isRegistered(registry.State(), n)
-		}, deletions...)
 	}
 }
 
@@ -112,20 +108,14 @@ func (ss *Sessions) forget(d fsm.Deletion, deletedAt time.Time) []name {
 	return ss.durable.remove(d, deletedAt)
 }
 
-// markDeleted marks the names that the deletions cover, in each session for which affected returns true.
-func (ss *Sessions) markDeleted(affected func(*inspected, name) bool, deletions ...fsm.Deletion) {
-	sessions := ss.All()
-	if ss.cfg.overlays() { // Mirror may still pass on the names of a session that has ended.
-		sessions = append(sessions, ss.ended()...)
-	}
-	for _, session := range sessions {
+// markDeleted marks the names that a deletion covers, in each session for which affected returns true.
+func (ss *Sessions) markDeleted(affected func(*inspected, name) bool, d fsm.Deletion) {
+	for _, session := range ss.affectedBy(d) {
 		s := &inspected{Session: session}
 		s.mu.Lock()
-		for _, d := range deletions {
-			for n := range s.names.coveredBy(d) {
-				if affected(s, n) {
-					s.markDeleted(n)
-				}
+		for n := range s.names.coveredBy(d) {
+			if affected(s, n) {
+				s.markDeleted(n)
 			}
 		}
 		s.mu.Unlock()

@@ -1,8 +1,7 @@
 package local
 
 import (
-	"maps"
-	"slices"
+	"iter"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -58,12 +57,7 @@ func (set *durableSet) add(n name, registeredAt time.Time) {
 
 // remove removes the names that a deletion covers, unless they were registered after it. It returns them.
 func (set *durableSet) remove(d fsm.Deletion, deletedAt time.Time) (removed []name) {
-	topics := []string{d.Topic}
-	if d.Topic == fsm.AllTopics {
-		topics = slices.Collect(maps.Keys(set.registeredAt))
-	}
-	for _, topic := range topics {
-		channels := set.registeredAt[topic]
+	for topic, channels := range set.topics(d.Topic) {
 		for channel, registeredAt := range channels {
 			if (d.Channel == "" || d.Channel == channel) && !registeredAt.After(deletedAt) {
 				delete(channels, channel)
@@ -78,15 +72,25 @@ func (set *durableSet) remove(d fsm.Deletion, deletedAt time.Time) (removed []na
 	return removed
 }
 
-// creations yields the changes that create the names.
-func (set *durableSet) creations(yield func(fsm.Change) bool) {
-	for topic, channels := range set.registeredAt {
-		if len(channels) == 1 && !yield(fsm.CreateTopic(topic)) {
-			return
-		}
-		for channel := range channels {
-			if channel != "" && !yield(fsm.CreateChannel(topic, channel)) {
+// topics returns the part of registeredAt for one topic, or for fsm.AllTopics.
+func (set *durableSet) topics(topic string) map[string]map[string]time.Time {
+	if topic == fsm.AllTopics {
+		return set.registeredAt
+	}
+	return map[string]map[string]time.Time{topic: set.registeredAt[topic]}
+}
+
+// creations yields the changes that create the names of one topic, or of fsm.AllTopics.
+func (set *durableSet) creations(only string) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for topic, channels := range set.topics(only) {
+			if len(channels) == 1 && !yield(fsm.CreateTopic(topic)) {
 				return
+			}
+			for channel := range channels {
+				if channel != "" && !yield(fsm.CreateChannel(topic, channel)) {
+					return
+				}
 			}
 		}
 	}

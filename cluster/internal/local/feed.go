@@ -91,7 +91,7 @@ func (ss *Sessions) Mirror(f *Feed) {
 	previous := ss.stage.Load()
 	ss.stage.Store(&stage{phase: previous.phase, mark: previous.mark, feed: f})
 	ss.mu.Lock()
-	for c := range ss.durable.creations {
+	for c := range ss.durable.creations(fsm.AllTopics) {
 		f.Add(c)
 	}
 	ss.mu.Unlock()
@@ -133,13 +133,11 @@ func (ss *Sessions) MirrorSurvivors(d fsm.Deletion) {
 		return
 	}
 	ss.mu.Lock()
-	for c := range ss.durable.creations {
-		if d.Topic == c.Topic || d.Topic == fsm.AllTopics {
-			f.Add(c)
-		}
+	for c := range ss.durable.creations(d.Topic) {
+		f.Add(c)
 	}
 	ss.mu.Unlock()
-	for _, s := range ss.All() {
+	for _, s := range ss.affectedBy(d) {
 		s.mu.Lock()
 		for n := range s.names.coveredBy(d) {
 			if !s.closed && !s.deleted[n] && !s.deleted[name{topic: n.topic}] {

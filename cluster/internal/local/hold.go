@@ -130,7 +130,7 @@ func (ss *Sessions) Release() uint64 {
 	ss.release(func(*Session) bool { return true })
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	for c := range ss.durable.creations {
+	for c := range ss.durable.creations(fsm.AllTopics) {
 		_, _ = ss.journal.Append(c, durableNames{}) // Like a restarted nsqlookupd, a full journal forgets them.
 	}
 	ss.durable = durableSet{}

@@ -54,7 +54,7 @@ func (b *infoBudget) release(size int) {
 // period, during which the registry still stores the session. The caller must hold s.mu.
 func (s *Session) releaseInfo() {
 	size := s.large
-	if !s.closed || s.unapplied > 0 || size == 0 {
+	if size == 0 {
 		return
 	}
 	s.large = 0

@@ -113,6 +113,7 @@ func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (number uint64, e
 		}
 	}
 	s.mirror(c)
+	topics := s.names.topics
 	switch c.Kind {
 	case fsm.KindRegister:
 		s.names.add(c.Topic, c.Channel)
@@ -121,6 +122,7 @@ func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (number uint64, e
 		s.names.remove(c.Topic, c.Channel)
 		s.noteUnregistered(c.Topic, c.Channel)
 	}
+	s.sessions.index.count(s, c.Topic, s.names.topics-topics)
 	return number, nil
 }
 
@@ -283,7 +285,7 @@ func (s *Session) Complete(uint64, error) {
 	if s.unapplied == 0 && s.settled && s.held == nil {
 		s.unregistered = nil
 	}
-	s.releaseInfo()
+	s.retire()
 	s.mu.Unlock()
 }
 
@@ -373,7 +375,7 @@ func (s *Session) End(how fsm.Kind) {
 	s.sessions.remove(s.number)
 	if s.held != nil {
 		s.withdrawOpening()
-		s.releaseInfo()
+		s.retire()
 	}
 }
 

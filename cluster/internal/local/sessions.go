@@ -33,6 +33,8 @@ type Sessions struct {
 	overdrawn atomic.Bool
 
 	infos infoBudget
+	// index is nil in serve mode, which marks no deletions.
+	index *topicIndex
 }
 
 // SessionConfig holds the limits of sessions.
@@ -71,6 +73,9 @@ func (c *SessionConfig) overlays() bool { return c.Mode == api.WithoutQuorumOver
 func NewSessions(cfg SessionConfig, j *journal.Journal, disk Disk, endFacts func() EndFacts) *Sessions {
 	ss := &Sessions{cfg: cfg, journal: j, disk: disk, endFacts: endFacts, byNumber: make(map[uint64]*Session)}
 	ss.stage.Store(&stage{})
+	if cfg.overlays() {
+		ss.index = new(topicIndex)
+	}
 	return ss
 }
 

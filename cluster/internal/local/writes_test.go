@@ -164,3 +164,26 @@ func TestDeletionOutranksWhatTheRegistryHadOnArrival(t *testing.T) {
 		r.expectChannels("orders")
 	})
 }
+
+// The test holds the lock of a session without the topic, so a deletion that visited it would never return.
+func TestDeletionVisitsOnlyTheSessionsOfItsTopic(t *testing.T) {
+	run(t, func(r *replica) {
+		other := "other"
+		for index := r.cfg.Sessions.index; index.bucketOf(other) == index.bucketOf("orders"); {
+			other += "x"
+		}
+		r.connect(1, "orders")
+		r.connect(2, "orders").Close()
+		bystander := r.connect(3, "orders", other)
+		r.unregister(bystander, "orders")
+		time.Sleep(time.Second)
+		if visited := r.cfg.Sessions.affectedBy(fsm.Deletion{Topic: "orders"}); len(visited) != 1 {
+			t.Fatalf("a deletion visits %d sessions, want 1", len(visited))
+		}
+		bystander.mu.Lock()
+		defer bystander.mu.Unlock()
+		if err := r.Write(t.Context(), fsm.DeleteTopic("orders")); err != nil {
+			t.Error(err)
+		}
+	})
+}
