@@ -223,3 +223,29 @@ func TestManyRemovalsDoNotKeepTheView(t *testing.T) {
 		r.expectPhase(replicating)
 	})
 }
+
+// The replica restarts with its clock an hour behind, so a deletion on its disk seems to lie in the future. A
+// deletion that has replaced an entry on the disk is a later one, however.
+func TestStoredDeletionIsOlderThanTheSessions(t *testing.T) {
+	for _, c := range []struct{ inSnapshot, replaced bool }{{}, {inSnapshot: true}, {replaced: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			before := start(t, 1, nil)
+			before.atPeer(fsm.CreateTopic("orders"))
+			before.atPeer(fsm.DeleteTopic("orders"))
+			r, last := start(t, 2, before.log), len(before.log)-1
+			r.appendedAt[last] = time.Now().Add(time.Hour)
+			time.Sleep(After + 2*period)
+			r.connect(1, "orders")
+			want := []int{1}
+			if c.replaced {
+				r.appendedAt[last], want = time.Now().Add(2*time.Hour), nil
+			}
+			if c.inSnapshot {
+				r.installSnapshot()
+			}
+			r.setConnected(true)
+			time.Sleep(5 * time.Second)
+			r.expect(0, "orders", want...)
+		})
+	}
+}

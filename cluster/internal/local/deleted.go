@@ -3,6 +3,7 @@ package local
 import (
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
@@ -26,7 +27,7 @@ func (ss *Sessions) Delete(d fsm.Deletion) {
 func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
 	for _, d := range o.Deleted {
 		if o.Replica != ss.journal.ID() { // Delete has seen to this replica's own deletions, in their proper order.
-			ss.withdrawNames(d, history.At(o.Millis))
+			ss.withdrawNames(d, registry.Head().Index(), history.At(o.Millis))
 		}
 		// Ephemeral names lose their last nsqd too often to visit their sessions each time.
 		if o.ClientDeleted || !(fsm.IsEphemeral(d.Topic) || fsm.IsEphemeral(d.Channel)) {
@@ -40,10 +41,8 @@ func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
 
 // ObserveSnapshot records the deletions that a snapshot may have covered.
 func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
-	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
-		for _, record := range state.History(history.Filter{Kind: kind}) {
-			ss.withdrawNames(fsm.Deletion{Topic: record.Topic, Channel: record.Channel}, record.Time)
-		}
+	for _, record := range deletionsIn(state) {
+		ss.withdrawNames(fsm.Deletion{Topic: record.Topic, Channel: record.Channel}, record.Index, record.Time)
 	}
 	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
 	ss.markDeleted(func(s *inspected, n name) bool {
@@ -57,10 +56,37 @@ func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
 // clockTolerance is how far the leader's clock may be ahead before a deletion hits a later registration.
 const clockTolerance = 250 * time.Millisecond
 
-// withdrawNames applies a deletion in the log to the names that are held back. The log cannot tell which came
-// first, so the leader's clock is compared with this replica's. A wrong clock matters only for a name that was
-// both registered and deleted during an outage.
-func (ss *Sessions) withdrawNames(d fsm.Deletion, deletedAt time.Time) {
+func deletionsIn(state *fsm.State) []history.Record {
+	return slices.Concat(state.History(history.Filter{Kind: history.TopicDeleted}),
+		state.History(history.Filter{Kind: history.ChannelDeleted}))
+}
+
+// knownLog describes the part of the log that a view was copied from, whether it was applied or only stored.
+type knownLog struct {
+	index uint64
+	// lastDeletion is the leaders' latest time of a deletion in it. It tells those deletions from later ones at
+	// the same index, which replace a stored entry that was never committed.
+	lastDeletion time.Time
+}
+
+// noteKnown records that the deletions in a state are older than all names that are held back.
+func (ss *Sessions) noteKnown(state *fsm.State) {
+	known := &knownLog{index: state.Index()}
+	for _, record := range deletionsIn(state) {
+		if record.Time.After(known.lastDeletion) {
+			known.lastDeletion = record.Time
+		}
+	}
+	ss.known.Store(known)
+}
+
+// withdrawNames applies a deletion in the log to the names that are held back, unless this replica had the entry
+// before. For a later entry the log cannot tell which came first, so the leader's clock is compared with this
+// replica's. A wrong clock matters only for a name that was both registered and deleted during an outage.
+func (ss *Sessions) withdrawNames(d fsm.Deletion, index uint64, deletedAt time.Time) {
+	if known := ss.known.Load(); known != nil && index <= known.index && !deletedAt.After(known.lastDeletion) {
+		return
+	}
 	if names := ss.forget(d, deletedAt.Add(-clockTolerance)); len(names) > 0 {
 		withdrawn := make(map[name]bool, len(names))
 		for _, n := range names {

@@ -101,6 +101,9 @@ func (s *State) rebuild(e evidence, onSwitch func()) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.view == nil || s.cfg.Journal.Applied.Load() == 0 { // Later views add entries from the outage.
+		s.cfg.Sessions.noteKnown(v.known)
+	}
 	onSwitch()
 	previous := s.view
 	s.view = v

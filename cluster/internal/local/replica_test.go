@@ -95,7 +95,7 @@ func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
 func (r *replica) storedAfter(after uint64) iter.Seq[StoredEntry] {
 	return func(yield func(StoredEntry) bool) {
 		for i := int(after); i < r.stored; i++ {
-			if !yield(StoredEntry{Index: uint64(i + 1), Data: r.log[i]}) {
+			if !yield(StoredEntry{Index: uint64(i + 1), Millis: r.appendedAt[i].UnixMilli(), Data: r.log[i]}) {
 				return
 			}
 		}

@@ -29,6 +29,8 @@ type Sessions struct {
 
 	// stage is the only record of the phase.
 	stage atomic.Pointer[stage]
+	// known is nil until the first view is built.
+	known atomic.Pointer[knownLog]
 	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
 	overdrawn atomic.Bool
 
