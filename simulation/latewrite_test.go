@@ -131,3 +131,27 @@ func TestNamesOutliveTheStandIn(t *testing.T) {
 		})
 	})
 }
+
+// An nsqd dials a paused replica again and again, and then stops. The replica reads those IDENTIFYs afterwards.
+func TestAbandonedIdentifyIsNotListed(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"-without-quorum=overlay", "-without-quorum=serve"} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			c := w.StartCluster(3, mode)
+			paused := c.Without(c.AwaitLeader())[0]
+			paused.Pause()
+			nsqd := w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...)
+			time.Sleep(40 * time.Second)
+			nsqd.Stop()
+			time.Sleep(time.Second)
+			paused.Resume()
+			time.Sleep(5 * time.Second)
+			for _, r := range c {
+				nodes, err := r.Get("/nodes")
+				if w.Must(err); strings.Contains(string(nodes.Body), "nsqd") {
+					w.Errorf("with %s, %v lists the stopped nsqd: %s", mode, r, nodes.Body)
+				}
+			}
+		})
+	}
+}

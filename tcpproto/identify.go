@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
@@ -77,6 +78,9 @@ func (c *conn) identify() ([]byte, *protocolError) {
 	info.RemoteAddress = c.remote
 	c.srv.log.Info("IDENTIFY", "client", c.remote, "address", printable(info.BroadcastAddress),
 		"tcp", info.TCPPort, "http", info.HTTPPort, "version", printable(info.Version))
+	if c.isAbandoned() {
+		return c.srv.greeting, nil
+	}
 	session, err := c.srv.cfg.Open(info, c.evict)
 	if err != nil {
 		return nil, fatal(codeUnavailable, "IDENTIFY not accepting nsqds right now", err)
@@ -86,6 +90,21 @@ func (c *conn) identify() ([]byte, *protocolError) {
 	// As with nsqlookupd, an identified nsqd may stay idle indefinitely.
 	_ = c.nc.SetReadDeadline(time.Time{})
 	return c.srv.greeting, nil
+}
+
+// finWait is how long isAbandoned waits for the end of a stream that the kernel may already have.
+const finWait = 10 * time.Millisecond
+
+// isAbandoned reports whether the client has closed the connection after IDENTIFY, without waiting for the
+// response. It gets no session, which would stay listed for the grace period. An nsqd leaves such a connection
+// behind each time that it dials a paused replica.
+func (c *conn) isAbandoned() bool {
+	if !host.PeerClosed(c.nc) && !c.srv.cfg.Paused(c.responses.confirmed) {
+		return false
+	}
+	_ = c.nc.SetReadDeadline(time.Now().Add(finWait))
+	_, err := c.in.Peek(1)
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // checkAddress logs a warning, at most once a day, if an nsqd announces an address that consumers
