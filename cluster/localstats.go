@@ -121,14 +121,6 @@ func (r *Replica) stats() peers.Stats {
 	return s
 }
 
-// lookupsFail reports whether the replica rejects lookups at its default consistency level.
-func (r *Replica) lookupsFail() bool {
-	if r.cfg.ReadsNeedLeader {
-		return !r.leadership.Term().HasLeader()
-	}
-	return r.journal.Applied.Load() == 0 && !r.local.UsesView()
-}
-
 // busyStart is how long a replica omits round-trip times from its stats after it starts. The
 // process is busy during that time, so the times would reflect its load rather than the network.
 const busyStart = 10 * time.Second

@@ -21,6 +21,32 @@ func (n *Node) Ready() (ok bool, reason string) {
 	return ok, reason
 }
 
+// ReadyForLookups is like Ready, but reports whether this replica's lookups are worth asking for. Those of the
+// overlay are, even if the replica cannot commit.
+func (n *Node) ReadyForLookups() (ok bool, reason string) {
+	f := n.readinessFacts()
+	if ok, _, reason = f.isReady(); ok || reason == api.AwaitsPromotion {
+		if n.lookupsFail() {
+			return false, "has no leader to confirm lookups"
+		}
+		return true, reason
+	}
+	usable := n.local.Overlays() && !n.isLeaving() && !f.removed && !f.diverges && !f.stopped && !n.local.Blind()
+	return usable && n.local.Serves() && !n.lookupsFail(), reason
+}
+
+// lookupsFail reports whether the replica rejects lookups at its default consistency level.
+func (n *Node) lookupsFail() bool {
+	if n.settings.ReadsNeedLeader {
+		hasLeader, _ := replication{n}.Leader()
+		return !hasLeader
+	}
+	if n.local.UsesView() { // A blank view fails only until an nsqd registers.
+		return n.local.Blind() && !n.local.Serves()
+	}
+	return !n.local.Serves()
+}
+
 // readiness is like Ready, but also returns the kind of finding that explains why the replica is
 // not ready.
 func (n *Node) readiness() (ok bool, fault, reason string) {
@@ -51,6 +77,7 @@ func (n *Node) readinessFacts() readiness {
 		diverges:  r.dispatcher.diverges.Load(),
 		stopped:   r.raft.State() == raft.Shutdown,
 		overlay:   r.local.UsesView(),
+		blind:     r.local.Blind(),
 		joining:   r.directory.Role(r.data.ID) == api.RoleJoining,
 		age:       r.reads.Age(),
 		isolation: r.cfg.IsolationTimeout,
@@ -87,6 +114,8 @@ type readiness struct {
 	closed error
 	// overlay is true while reads include uncommitted changes.
 	overlay bool
+	// blind is the result of local.State.Blind.
+	blind bool
 	// age is the result of reads.Reads.Age.
 	age time.Duration
 	// isolation is the isolation timeout.
@@ -124,6 +153,8 @@ func (f readiness) isReady() (ok bool, fault, reason string) {
 		return false, findings.Diverged, "its registry differs from the leader's"
 	case f.stopped:
 		return false, findings.NotReady, "is stopping"
+	case f.blind:
+		return false, findings.NoLeader, "has no nsqds of its own, and cannot confirm the others"
 	case f.age > f.isolation && !f.overlay:
 		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s",
 			f.age.Truncate(min(time.Second, f.isolation)))

@@ -98,7 +98,7 @@ func inspect(dir string) (*Survivor, error) {
 		Cluster:   d.Identity().Cluster,
 		LastIndex: r.index,
 		LastTerm:  r.term,
-		Registry:  registryStatus(r.registry.State()),
+		Registry:  registryStatus(r.registry.State(), r.registry.State().Counts()),
 	}
 	for _, server := range r.configuration.Servers {
 		known, _ := r.registry.State().Replica(string(server.ID))

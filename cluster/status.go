@@ -66,7 +66,7 @@ func (n *Node) localStatus() (api.Status, *fsm.State) {
 		s.Reason = ""
 	}
 	state := n.registry.State()
-	s.Registry = registryStatus(state)
+	s.Registry = registryStatus(state, n.local.Counts())
 	s.Registry.Pending = pending
 	s.Registry.Overlay = n.local.UsesView()
 	return s, state
@@ -235,8 +235,7 @@ func conflictsOf(s *fsm.State) []api.Conflict {
 }
 
 // registryStatus summarizes a state for the status.
-func registryStatus(s *fsm.State) api.RegistryStatus {
-	c := s.Counts()
+func registryStatus(s *fsm.State, c fsm.Counts) api.RegistryStatus {
 	return api.RegistryStatus{
 		Conflicts:   conflictsOf(s),
 		Index:       s.Index(),

@@ -18,6 +18,10 @@ func (s *Server) live(http.ResponseWriter, *http.Request) response { return resp
 func (s *Server) ready(_ http.ResponseWriter, r *http.Request) response {
 	ok, reason := s.cfg.Replica.Ready()
 	q := lenientQuery(r)
+	// Other values are ignored, as releases before 0.6.0 ignore all.
+	if purpose, _ := q.get("for"); purpose == "lookups" {
+		ok, reason = s.cfg.Replica.ReadyForLookups()
+	}
 	if text, given := q.get("tolerate"); given {
 		failures, err := strconv.Atoi(text)
 		if err != nil || failures < 0 {

@@ -117,6 +117,8 @@ func (f *fakeReplica) Change(ctx context.Context, c fsm.Change) error {
 	return err
 }
 
+func (f *fakeReplica) ReadyForLookups() (bool, string) { return f.Ready() }
+
 func (f *fakeReplica) Ready() (bool, string) { return f.notReady == "", f.notReady }
 
 func (f *fakeReplica) WaitingFor() string { return f.waitsFor }

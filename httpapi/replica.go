@@ -42,6 +42,8 @@ type Replica interface {
 	// Ready reports whether this replica should receive traffic. If ok is false, reason explains
 	// why. If ok is true, reason may contain a caveat.
 	Ready() (ok bool, reason string)
+	// ReadyForLookups is like Ready, but reports whether this replica's lookups are worth asking for.
+	ReadyForLookups() (ok bool, reason string)
 	// WaitingFor explains why this replica has not yet joined any cluster, or has not yet joined
 	// the cluster that it was told to join. The result is "" if the replica is not waiting to join.
 	WaitingFor() string

@@ -431,6 +431,7 @@ paths:
         | has had no leader for … | reported after `-isolation-timeout`. Check which members are alive, and whether this replica can reach their cluster ports |
         | has had no response from the leader for … | likewise, if the leader can reach this replica but not the reverse. Check the route to the leader's cluster port |
         | has not caught up with the leader for … | likewise, if it hears from the leader but stays behind. Check its log, its disk, and that route |
+        | has no nsqds of its own, and cannot confirm the others | with `-without-quorum=overlay` only, after half of `-replica-grace`. Lookups fail after the other half. Check the route to the leader |
         | cannot connect to the leader: … | reported after 3 s. Writes to this replica fail. The message gives the cause, such as an expired certificate or a wrong clock |
         | its registry differs from the leader's | [restart it with an empty data path](../emergencies.md#losing-a-replica). Keep the old data and report the bug |
         | is stopping | nothing: Raft has stopped |
@@ -440,6 +441,13 @@ paths:
         in: query
         description: >-
           if present, with any value, the response is a plain-text list of everything that readiness depends on
+        schema: {type: string}
+      - name: for
+        in: query
+        description: >-
+          with `lookups`, reports whether this replica's lookups are worth asking for, which is what a balancer in
+          front of consumers needs. In `overlay` mode they are, even if the replica cannot commit or its disk is
+          unusable. Without it, the check tells a rollout whether the next replica may be stopped
         schema: {type: string}
       - name: tolerate
         in: query

@@ -371,3 +371,27 @@ func TestVotersWithBadDisksDoNotFloodTheLog(t *testing.T) {
 		}
 	})
 }
+
+// A balancer must still route consumers when no replica is fit for a rollout.
+func TestLookupsAreWorthAskingOnBadDisks(t *testing.T) {
+	withEachDiskFault(t, func(w *world, f diskFault) {
+		c := w.startCluster(3, overlayFlag)
+		f.inject(c...)
+		for _, r := range c {
+			w.connect(r, 1, "REGISTER orders")
+		}
+		time.Sleep(30 * time.Second)
+		w.restartOnBadDisk(f, c[0])
+		for _, r := range c {
+			if _, err := r.Get("/readyz?for=lookups"); err != nil {
+				w.Errorf("%v is not ready for lookups: %v", r, err)
+			}
+		}
+		if c[0].Ready() == nil {
+			w.Errorf("a replica without a disk is ready for a rollout")
+		}
+		for _, r := range c {
+			r.Disk.Repair()
+		}
+	})
+}

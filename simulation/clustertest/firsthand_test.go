@@ -357,3 +357,41 @@ func TestWriteFollowsTheRegistrationOfItsNsqd(t *testing.T) {
 		})
 	}
 }
+
+// A replica without nsqds of its own knows nothing first-hand. It must not claim that the others have stopped.
+func TestCutOffReaderNeverListsNothing(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		reader := w.AddReplica("reader", overlayFlag, "-reader", "-join=r1")
+		w.Must(reader.Start())
+		w.awaitReady(reader)
+		w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...).Create("orders", "")
+		time.Sleep(time.Second)
+		observe := func(d time.Duration) (listed, ready bool) {
+			for began := time.Now(); time.Since(began) < d; time.Sleep(50 * time.Millisecond) {
+				nsqds, err := reader.Lookup("orders")
+				if err == nil && len(nsqds) == 0 {
+					w.Fatalf("the reader lists no nsqd")
+				}
+				listed = err == nil
+			}
+			_, err := reader.Get("/readyz?for=lookups")
+			if ready = err == nil; ready != (reader.Ready() == nil) {
+				w.Errorf("the two kinds of readiness differ; for lookups: %v", err)
+			}
+			return listed, ready
+		}
+		for _, r := range c {
+			w.Net.SetLink(r.Machine, reader.Machine, simnet.Link{Down: true})
+		}
+		for i, want := range [][2]bool{{true, true}, {true, false}, {false, false}} {
+			if listed, ready := observe(25 * time.Second); [2]bool{listed, ready} != want {
+				w.Errorf("after %d s: listed %v, ready %v; want %v", 25*(i+1), listed, ready, want)
+			}
+		}
+		w.Net.Heal()
+		if listed, ready := observe(40 * time.Second); !listed || !ready {
+			w.Errorf("after the partition: listed %v, ready %v", listed, ready)
+		}
+	})
+}

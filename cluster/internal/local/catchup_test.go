@@ -34,6 +34,7 @@ func TestReturnOfQuorumKeepsTheGracePeriod(t *testing.T) {
 			before := start(t, 1, nil)
 			before.connectToPeer(2, "orders")
 			r := start(t, 2, before.log)
+			r.connect(9) // A replica without any nsqd would fail lookups instead.
 			time.Sleep(grace / 2)
 			r.setConnected(true)
 			time.Sleep(lossDelay)
@@ -156,6 +157,7 @@ func TestOverdueOrphanDoesNotTakeANewOneWithIt(t *testing.T) {
 // A peer that commits is alive, so its sessions need not wait for the leader to find the dead replicas.
 func TestCommitConfirmsAPeer(t *testing.T) {
 	run(t, func(r *replica) {
+		r.connect(9) // A replica without any nsqd would fail lookups instead.
 		r.connectToPeer(2, "orders")
 		r.isolate()
 		time.Sleep(grace)

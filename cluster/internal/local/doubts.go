@@ -164,6 +164,19 @@ func (all *doubts) advance(view *fsm.State) {
 	}
 }
 
+// oldest returns the longest time for which a session has gone unconfirmed. Sessions that were orphans from the
+// start do not count, because the cluster drops them too.
+func (all *doubts) oldest() (age time.Duration) {
+	for _, n := range all.nsqds {
+		for _, d := range n.sessions {
+			if !d.alwaysOrphan {
+				age = max(age, time.Since(d.confirmedAt))
+			}
+		}
+	}
+	return age
+}
+
 // hides reports whether a view must omit the session with this doubt, which may be nil.
 func (all *doubts) hides(d *doubt) bool {
 	return d != nil && (d.outdated || time.Since(d.confirmedAt) >= all.cfg.Grace)

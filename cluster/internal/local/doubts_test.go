@@ -11,6 +11,7 @@ import (
 // bring it back.
 func TestUnseenOrphanDoesNotReviveAnExpiredNsqd(t *testing.T) {
 	run(t, func(r *replica) {
+		r.connect(9) // A replica without any nsqd would fail lookups instead.
 		first := r.connectToPeer(2, "orders")
 		r.isolate()
 		time.Sleep(grace)

@@ -131,6 +131,9 @@ func (s *State) expire() *fsm.State {
 	s.doubts.advance(s.viewState())
 	s.view.expireOrphans(s.cfg.Grace, s.doubts.isHidden)
 	s.view.expireTombstones(s.cfg.TombstoneLifetime)
+	if !s.view.incomplete { // Otherwise the view still lacks what has been confirmed.
+		s.secondHandFor.Store(int64(s.doubts.oldest()))
+	}
 	return s.view.state()
 }
 

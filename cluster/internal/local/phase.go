@@ -138,6 +138,7 @@ func (s *State) dropView() {
 	s.cfg.Sessions.dropFeed()
 	s.origin.Store(nil)
 	s.view = nil
+	s.secondHandFor.Store(0)
 	if len(s.pendingWrites().deletions) == 0 { // A pending deletion needs its marks. The next time clears them.
 		s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry)
 	}

@@ -80,17 +80,50 @@ func (s *State) readView(topic string) (*fsm.State, error) {
 		return nil, nil
 	}
 	state := s.viewState()
-	if !s.view.blank {
-		return state, nil
-	}
-	// A blank replica cannot tell that a topic does not exist. An error sends the client to another replica,
-	// whereas an empty list makes some clients drop their connections.
-	known := state.Counts().Topics > 0
-	if topic != "" {
-		known, _, _ = state.Size(topic, "")
-	}
-	if !known {
+	if s.cannotTell(state, topic) {
 		return nil, api.ErrNotReady
 	}
 	return state, nil
+}
+
+// cannotTell reports whether the view knows too little about a topic. An error sends the client to another
+// replica, whereas an empty list makes some clients drop their connections. The caller must hold s.mu.
+func (s *State) cannotTell(view *fsm.State, topic string) bool {
+	switch {
+	case s.isBlindFor(s.cfg.Grace):
+		return true
+	case !s.view.blank:
+		return false
+	case topic == "":
+		return view.Counts().Topics == 0
+	}
+	known, _, _ := view.Size(topic, "")
+	return !known
+}
+
+// isBlindFor reports whether the view lacks first-hand knowledge, and has gone unconfirmed for some time.
+func (s *State) isBlindFor(d time.Duration) bool {
+	return !s.cfg.Sessions.mirrored.Load() && time.Duration(s.secondHandFor.Load()) >= d
+}
+
+// Blind reports whether this replica has no nsqds of its own, and will soon unlist the others for want of news.
+// It does not block.
+func (s *State) Blind() bool { return s.isBlindFor(s.cfg.Grace / 2) }
+
+// Serves reports whether a local read of all topics succeeds.
+func (s *State) Serves() bool {
+	view, err := s.readView("")
+	return err == nil && (view != nil || s.cfg.Journal.Applied.Load() > 0)
+}
+
+// Counts counts what lookups show. The sessions and orphans are the registry's, because the view orphans all that
+// it copies.
+func (s *State) Counts() fsm.Counts {
+	c := s.cfg.Registry.Head().Counts()
+	if view, _ := s.readView(""); view != nil {
+		sessions, orphans := c.Sessions, c.Orphans
+		c = view.Counts()
+		c.Sessions, c.Orphans = sessions, orphans
+	}
+	return c
 }

@@ -31,6 +31,8 @@ type Sessions struct {
 	stage atomic.Pointer[stage]
 	// known is nil until the first view is built.
 	known atomic.Pointer[knownLog]
+	// mirrored is true if some session has been written to a feed since the phase was last replicating.
+	mirrored atomic.Bool
 	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
 	overdrawn atomic.Bool
 

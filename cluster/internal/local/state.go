@@ -70,6 +70,8 @@ type State struct {
 	// stalledFor is how long changes have been pending without any of them being applied, and troubledFor is how
 	// long commits have been delayed or failing. Both are durations, as of the last step.
 	stalledFor, troubledFor atomic.Int64
+	// secondHandFor is the age of the oldest session in the view that nothing has confirmed, as a duration.
+	secondHandFor atomic.Int64
 	// origin describes the state that the view is copied from. It is nil if there is no view.
 	origin atomic.Pointer[origin]
 

@@ -159,6 +159,7 @@ func TestInactiveNsqdIsUnlisted(t *testing.T) {
 // orphan that the view has expired must not come back at the hand-over.
 func TestInactiveSessionDoesNotReviveAnOrphan(t *testing.T) {
 	run(t, func(r *replica) {
+		r.connect(9) // A replica without any nsqd would fail lookups instead.
 		r.atPeer(fsm.SetActive(r.connectToPeer(1, "orders"), false))
 		r.connect(1, "orders").Detach()
 		time.Sleep(period)

@@ -24,7 +24,7 @@ type Node struct {
 func RegisterNode(to prometheus.Registerer, n Node) {
 	count := func(name, help string, of func(fsm.Counts) int) metrics.Reading {
 		return metrics.Gauge("raftlookupd_registry_"+name, help, metrics.Value(func() int {
-			return of(n.Registry.Head().Counts())
+			return of(n.Local.Counts())
 		}))
 	}
 	to.MustRegister(
