@@ -36,12 +36,12 @@ type dispatcher struct {
 }
 
 // applied delivers the effects of an entry that the registry has applied.
-func (d *dispatcher) applied(o *fsm.Outcome) {
+func (d *dispatcher) applied(o *fsm.Outcome, entry []byte) {
 	for _, e := range o.Events {
 		d.dispatch(e)
 	}
 	d.limiter.Observe()
-	d.local.Observe(o)
+	d.local.Observe(o, entry)
 }
 
 func (d *dispatcher) dispatch(e fsm.Event) {

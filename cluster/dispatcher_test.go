@@ -20,7 +20,7 @@ func TestDispatchOfLostAndFoundEvents(t *testing.T) {
 		table.AddAddress(id, "h:1")
 		for _, lost := range []bool{true, false} {
 			kind := map[bool]fsm.EventKind{true: fsm.ReplicaLost, false: fsm.ReplicaFound}[lost]
-			c.applied(&fsm.Outcome{Events: []fsm.Event{{Kind: kind, Replica: id, Incarnation: 3}}})
+			c.applied(&fsm.Outcome{Events: []fsm.Event{{Kind: kind, Replica: id, Incarnation: 3}}}, nil)
 			known := table.Get(id)
 			if denies := n.journal.IsLost(); denies != (lost && id == "me") || known.IsLost() != lost {
 				t.Errorf("%s lost %v: denies it %v, %+v", id, lost, denies, known)

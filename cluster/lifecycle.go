@@ -101,6 +101,7 @@ func (r *Replica) startTasks() {
 	for _, task := range []func(context.Context) error{
 		r.membership.Form,
 		r.runMigration,
+		r.restartIfOvertaken,
 		func(ctx context.Context) error { return r.gossip.KeepJoining(ctx, r.membership.FetchKeys) },
 		r.announcer.announceToMembers,
 		r.announceFormat,

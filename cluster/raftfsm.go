@@ -23,7 +23,7 @@ type raftFSM struct {
 	// observe, which may be nil, is called before each entry is applied.
 	observe func(*raft.Log)
 	// applied is called for each entry, once readers can see its effects.
-	applied func(*fsm.Outcome)
+	applied func(o *fsm.Outcome, entry []byte)
 	// restored is called after a snapshot has replaced the registry.
 	restored func()
 	// onFailure is called once, when an entry cannot be applied.
@@ -82,7 +82,7 @@ func (m *raftFSM) ApplyBatch(entries []*raft.Log) []any {
 		if outcome.Err != nil {
 			results[i] = proposals.RejectedEntry{Err: outcome.Err}
 		}
-		m.applied(outcome)
+		m.applied(outcome, entry.Data)
 	}
 	return results
 }

@@ -26,7 +26,7 @@ func newFSMCalls() *fsmCalls {
 	l := &fsmCalls{}
 	l.registry = fsm.New()
 	l.progress = new(await.Progress)
-	l.raftFSM.applied = func(*fsm.Outcome) { l.told++ }
+	l.raftFSM.applied = func(*fsm.Outcome, []byte) { l.told++ }
 	l.raftFSM.restored = func() { l.restores++ }
 	l.raftFSM.onFailure = func(err error) { l.failures = append(l.failures, err) }
 	l.raftFSM.started = func() { l.begins++ }

@@ -98,7 +98,7 @@ func inspect(dir string) (*Survivor, error) {
 		Cluster:   d.Identity().Cluster,
 		LastIndex: r.index,
 		LastTerm:  r.term,
-		Registry:  registryStatus(r.registry.State(), r.registry.State().Counts()),
+		Registry:  registryStatus(r.registry.State(), r.registry.Head().Counts()),
 	}
 	for _, server := range r.configuration.Servers {
 		known, _ := r.registry.State().Replica(string(server.ID))
@@ -170,7 +170,7 @@ func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logg
 	m := &raftFSM{
 		registry:  fsm.New(),
 		progress:  new(await.Progress),
-		applied:   func(*fsm.Outcome) {},
+		applied:   func(*fsm.Outcome, []byte) {},
 		restored:  func() {},
 		started:   func() {},
 		onFailure: func(err error) { failure = err },

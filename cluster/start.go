@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // start identifies one run of a replica.
@@ -72,5 +74,24 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 	}
 	r.log.Warn("the registry has a higher incarnation for this replica: moving past it", "incarnation", next)
 	r.gossip.UpdateSoon()
+	return nil
+}
+
+// restartIfOvertaken starts a new incarnation if the registry turns out to be ahead of the journal. It first
+// catches up, or the other replicas would take its data path for an outdated copy.
+func (r *Replica) restartIfOvertaken(ctx context.Context) error {
+	select {
+	case <-r.local.Overtaken():
+	case <-ctx.Done():
+		return nil
+	}
+	r.log.Error("the cluster has changes from this process that it never sent, as after its virtual machine " +
+		"was reverted: restarting as a new incarnation")
+	for noticed := time.Now(); r.FreshAsOf().Before(noticed); {
+		if !await.Sleep(ctx, r.cfg.RaftTimeout/10) {
+			return nil
+		}
+	}
+	r.membership.RequestRestart()
 	return nil
 }

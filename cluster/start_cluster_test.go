@@ -7,15 +7,18 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 // Whichever stage of a start fails, Open returns that error and releases everything, even if a peer
@@ -95,4 +98,31 @@ func callWithEveryKind(t *testing.T, w *world, from *cluster.Replica, id, addres
 	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", rpc.StatsPath, id); err != nil {
 		t.Error(err)
 	}
+}
+
+// A replica's virtual machine has been reverted with its memory, so the log has changes under the numbers that
+// its journal uses next. Its own write must not be taken for one of them.
+func TestRegistryAheadOfTheJournal(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.startCluster(3)
+		r := w.follower()
+		daemon := w.daemon(r)
+		cluster.AwaitApplied(t, r)
+		h := fsm.Header{Replica: r.ID(), Incarnation: r.Journal().Incarnation(), First: r.Journal().Newest() + 1}
+		forgotten := h.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.CreateTopic("before"))))
+		daemon.Disk.Slow(100 * time.Millisecond)
+		if err := w.leader().Raft().Apply(forgotten, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Change(t.Context(), fsm.CreateTopic("after")); err == nil {
+			t.Error("a write was acknowledged that the cluster has dropped")
+		}
+		daemon.Disk.Repair()
+		restarted := w.awaitOpened(daemon, r)
+		cluster.WaitReady(t, restarted)
+		cluster.MustChange(t, restarted, fsm.CreateTopic("after"))
+		if got := restarted.Registry().State().TopicNames(); !slices.Equal(got, []string{"after", "before"}) {
+			t.Errorf("the registry has the topics %q", got)
+		}
+	})
 }

@@ -3,7 +3,9 @@ package journal
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,7 +55,9 @@ type Journal struct {
 	// first is the number of queue[0].
 	first uint64
 	// sent is the number of the last change handed to Raft.
-	sent     uint64
+	sent uint64
+	// batches maps the hash of each entry that was sent to its last number, until that is applied.
+	batches  map[uint64]uint64
 	batching batching
 	// bytes is the total size of the queued changes.
 	bytes int
@@ -104,6 +108,7 @@ func New(id string, incarnation uint64) *Journal {
 		first:       1,
 		unsent:      make(chan struct{}, 1),
 		ends:        sessionEnds{detaches: make(map[uint64]time.Time)},
+		batches:     make(map[uint64]uint64),
 		deadlines:   make(map[uint64]time.Time),
 		MaxBatch:    MaxBatchChanges,
 		LateClose:   LateClose{After: CloseAge, Paused: func(time.Time) bool { return false }},
@@ -232,6 +237,7 @@ func (j *Journal) next(known FormatAt, minChanges int) (batch, bool) {
 	}
 	j.scratch = changes
 	entry := h.AppendEntry(make([]byte, 0, size+maxHeaderBytes), n-start, changes)
+	j.batches[maphash.Bytes(hashSeed, entry)] = j.sent
 	return batch{first: from, last: j.sent, entry: entry}, true
 }
 
@@ -324,6 +330,21 @@ func (j *Journal) Incarnation() uint64 {
 	return j.incarnation
 }
 
+// Explains reports whether this journal has brought its incarnation up to the given number, with the given entry,
+// or through a snapshot if entry is nil. Otherwise another copy of this process has used the same numbers.
+func (j *Journal) Explains(last uint64, entry []byte) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if last < j.first {
+		return true
+	}
+	if entry == nil {
+		return last < j.first+uint64(len(j.queue))
+	}
+	_, sent := j.batches[maphash.Bytes(hashSeed, entry)]
+	return sent
+}
+
 // Observe is called when the registry has applied all changes up to the given number. It removes
 // those changes and notifies their owners. resultOf returns the registry's result for a change
 // number. It is nil if the results are unknown, because a snapshot has covered the changes.
@@ -343,13 +364,14 @@ func (j *Journal) Observe(last uint64, resultOf func(number uint64) error) {
 	j.first += uint64(n)
 	j.ends.applied(j.first - 1)
 	if n > 0 {
+		maps.DeleteFunc(j.batches, func(_, last uint64) bool { return last < j.first })
 		j.Applied.Set(j.first - 1)
 		j.window.release(j.first - 1)
 	}
 	j.mu.Unlock()
 	for i, q := range done {
 		if q.owner != nil {
-			q.owner.Complete(first+uint64(i), q.outcome(first+uint64(i), resultOf))
+			q.owner.Complete(first+uint64(i), j.outcome(&q, first+uint64(i), resultOf))
 		}
 	}
 	// The queue keeps its backing array, so drop the references explicitly.

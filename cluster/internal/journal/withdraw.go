@@ -61,13 +61,14 @@ func (j *Journal) withdraw(number uint64) {
 }
 
 // outcome returns the result to report for an applied change; see Observe for resultOf. A withdrawn
-// change has succeeded only if the registry is known to have applied the original.
-func (q *queued) outcome(number uint64, resultOf func(uint64) error) error {
+// change, or one of an HTTP client, has succeeded only if the registry is known to have applied that very change.
+func (j *Journal) outcome(q *queued, number uint64, resultOf func(uint64) error) error {
 	var err error
 	if resultOf != nil {
 		err = resultOf(number)
 	}
-	if q.withdrawn && (resultOf == nil || errors.Is(err, fsm.ErrSessionUnknown)) {
+	if (resultOf == nil && (q.withdrawn || q.share == &j.httpShare)) ||
+		(q.withdrawn && errors.Is(err, fsm.ErrSessionUnknown)) {
 		return api.ErrNotCommitted
 	}
 	return err

@@ -4,10 +4,11 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // Observe updates the journal and the sessions for an entry that the registry has applied. It does not block.
-func (s *State) Observe(o *fsm.Outcome) {
+func (s *State) Observe(o *fsm.Outcome, entry []byte) {
 	j, sessions := s.cfg.Journal, s.cfg.Sessions
 	for _, e := range o.Events {
 		switch {
@@ -26,6 +27,7 @@ func (s *State) Observe(o *fsm.Outcome) {
 	// Update the journal only after delivering the events, because the journal wakes goroutines
 	// that expect the events to have taken effect.
 	if o.Err == nil && o.Replica != "" && j.Owns(o.Replica, o.Incarnation) {
+		s.checkOrigin(o.Last, entry)
 		j.Observe(o.Last, o.Result)
 	}
 	if s.Overlays() {
@@ -44,6 +46,7 @@ func (s *State) ObserveSnapshot(state *fsm.State) {
 	if !ok || !j.Owns(me.ID, me.Incarnation) {
 		return
 	}
+	s.checkOrigin(me.Last, nil)
 	sessions.ResyncSnapshot(state) // The snapshot may cover the restore of a backup.
 	known := state.SessionsOf(me.ID, me.Incarnation)
 	for _, mine := range sessions.All() {
@@ -54,6 +57,23 @@ func (s *State) ObserveSnapshot(state *fsm.State) {
 	j.Observe(me.Last, nil)
 	j.SetLost(me.Lost)
 }
+
+// checkOrigin gives up the journal if the registry is ahead of it, as after a virtual machine is reverted with
+// its memory. The registry would drop the next changes as repeats. See journal.Journal.Explains.
+func (s *State) checkOrigin(last uint64, entry []byte) {
+	if j := s.cfg.Journal; !j.Explains(last, entry) {
+		j.Close()
+		j.Observe(j.Newest(), func(uint64) error { return api.ErrNotCommitted })
+		select {
+		case s.overtaken <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Overtaken returns a channel that is signaled if the registry is ahead of the journal. The replica then accepts
+// no more changes, and must restart as a new incarnation.
+func (s *State) Overtaken() <-chan struct{} { return s.overtaken }
 
 // IsCatchingUp reports whether the entries that are applied now may be old, in overlay mode.
 func (s *State) IsCatchingUp() bool {

@@ -165,7 +165,7 @@ func (r *replica) commit(entries ...[]byte) {
 			r.t.Error(err)
 			return
 		}
-		r.Observe(o)
+		r.Observe(o, r.log[index])
 	}
 }
 

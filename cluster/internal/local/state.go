@@ -75,7 +75,8 @@ type State struct {
 	// origin describes the state that the view is copied from. It is nil if there is no view.
 	origin atomic.Pointer[origin]
 
-	repeated deletions
+	repeated  deletions
+	overtaken chan struct{}
 
 	// stepping serializes the transitions between phases, and guards progress. It is locked before mu.
 	stepping await.Mutex
@@ -101,7 +102,11 @@ type origin struct {
 
 // New returns a State in the replicating phase. The caller must run Run.
 func New(cfg Config) *State {
-	return &State{cfg: cfg, doubts: doubts{cfg: &cfg, nsqds: make(map[fsm.ProducerKey]*nsqdDoubts)}}
+	return &State{
+		cfg:       cfg,
+		overtaken: make(chan struct{}, 1),
+		doubts:    doubts{cfg: &cfg, nsqds: make(map[fsm.ProducerKey]*nsqdDoubts)},
+	}
 }
 
 func (s *State) current() phase { return s.cfg.Sessions.stage.Load().phase }
