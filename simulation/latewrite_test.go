@@ -108,8 +108,8 @@ func TestTombstoneThatCommitsLate(t *testing.T) {
 	})
 }
 
-// The successor of a stand-in keeps the topics of the nsqds that came and went, as an nsqlookupd would.
-func TestNamesOutliveTheStandIn(t *testing.T) {
+// A replica that starts on a bad disk keeps the topics of the nsqds that came and went, as an nsqlookupd would.
+func TestNamesOutliveABadDisk(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
 		c := w.StartCluster(3, "-without-quorum=overlay")

@@ -239,7 +239,7 @@ func TestIndexDoesNotGoBackWhenTheDiskRecovers(t *testing.T) {
 	})
 }
 
-// The stand-in's HTTP server waits for a slow request before it stops. Other clients are served meanwhile.
+// Neither a slow request nor the start of Raft holds up other clients.
 func TestNoClientWaitsWhenTheDiskRecovers(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
 		r := w.startOne(overlayFlag)
@@ -264,7 +264,7 @@ func TestNoClientWaitsWhenTheDiskRecovers(t *testing.T) {
 }
 
 // A replica that has started on a bad disk does not help the only other voter to a quorum.
-func TestStandInDoesNotVote(t *testing.T) {
+func TestReplicaOnABadDiskDoesNotVote(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
 		c := w.startCluster(3, overlayFlag)
 		c[2].Kill()
@@ -392,6 +392,40 @@ func TestLookupsAreWorthAskingOnBadDisks(t *testing.T) {
 		}
 		for _, r := range c {
 			r.Disk.Repair()
+		}
+	})
+}
+
+// A write that a replica takes while it waits for its disk never reaches the log, however late it ends.
+func TestWriteBeforeRaftAttachesIsNeverSent(t *testing.T) {
+	withEachDiskFault(t, func(w *world, f diskFault) {
+		c := w.startCluster(3, overlayFlag)
+		sick := follower(c)
+		other := c.Without(sick)[0]
+		w.create(other, "orders")
+		w.restartOnBadDisk(f, sick)
+		if err := sick.Post("/topic/delete?topic=orders"); err == nil {
+			w.Errorf("the deletion has succeeded without a disk")
+		}
+		w.checkTopics(sick)
+		sick.Disk.Repair()
+		w.Await("the cluster is healthy", c.Healthy)
+		time.Sleep(10 * time.Second)
+		w.checkTopics(sick, "orders")
+		w.checkTopics(other, "orders")
+	})
+}
+
+// A script creates a topic as soon as a new standalone replica responds. A slow disk must not cost it that topic.
+func TestFirstStartOnASlowDisk(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.AddReplica("r1", overlayFlag)
+		r.Disk.Slow(600 * time.Millisecond)
+		w.Must(r.Start())
+		w.Await("it responds", func() error { _, err := r.Get("/ping"); return err })
+		w.Must(r.Post("/topic/create?topic=orders"))
+		if countLines(r, "level=ERROR") > 0 {
+			w.Errorf("a slow disk was logged as an error")
 		}
 	})
 }

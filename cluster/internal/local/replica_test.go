@@ -36,6 +36,7 @@ type replica struct {
 
 	mu        sync.Mutex
 	connected bool
+	changedAt time.Time
 	// stalled makes the batches fail although the replica is connected.
 	stalled   bool
 	freshAsOf time.Time
@@ -108,7 +109,11 @@ func (r *replica) ConnectedToLeader() bool {
 	return r.connected
 }
 
-func (r *replica) Leader() (known bool, since time.Time) { return r.ConnectedToLeader(), r.FreshAsOf() }
+func (r *replica) Leader() (known bool, since time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.connected, r.changedAt
+}
 
 func (*replica) DiskError() error { return nil }
 
@@ -126,7 +131,7 @@ func (r *replica) FreshAsOf() time.Time {
 func (r *replica) setConnected(connected bool) {
 	r.FreshAsOf()
 	r.mu.Lock()
-	r.connected = connected
+	r.connected, r.changedAt = connected, time.Now()
 	r.mu.Unlock()
 	r.commit()
 }

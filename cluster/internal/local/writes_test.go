@@ -1,12 +1,15 @@
 package local
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func (r *replica) expectChannels(topic string, want ...string) {
@@ -182,8 +185,66 @@ func TestDeletionVisitsOnlyTheSessionsOfItsTopic(t *testing.T) {
 		}
 		bystander.mu.Lock()
 		defer bystander.mu.Unlock()
-		if err := r.Write(t.Context(), fsm.DeleteTopic("orders")); err != nil {
+		if err := r.Write(r.t.Context(), fsm.DeleteTopic("orders")); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// The first write waits for a commit, while the second arrives when there is no hope of one.
+func TestOverlappingWritesReachTheViewInOrder(t *testing.T) {
+	run(t, func(r *replica) {
+		r.setConnected(false)
+		time.Sleep(After / 2)
+		go func() { _ = r.Write(r.t.Context(), fsm.CreateChannel("orders", "billing")) }()
+		time.Sleep(After)
+		if err := r.Write(r.t.Context(), fsm.DeleteTopic("orders")); !errors.Is(err, api.ErrLocalOnly) {
+			t.Errorf("the deletion: %v", err)
+		}
+		time.Sleep(journal.MaxCommitWait)
+		r.expectChannels("orders")
+	})
+}
+
+// nsqadmin sends a deletion to every replica. Wherever a REGISTER is still queued, the deletion follows it.
+func TestQueuedRegisterDoesNotUndoADeletion(t *testing.T) {
+	for outage := period; outage < 3*journal.MaxCommitWait/2; outage += 3 * period {
+		run(t, func(r *replica) {
+			s := r.connect(1)
+			r.setConnected(false)
+			r.register(s, "orders", "billing")
+			r.atPeer(fsm.DeleteTopic("orders"))
+			go func() { _ = r.Write(r.t.Context(), fsm.DeleteTopic("orders")) }()
+			time.Sleep(outage)
+			r.setConnected(true)
+			time.Sleep(5 * time.Second)
+			if got := r.cfg.Registry.State().TopicNames(); len(got) > 0 {
+				t.Errorf("after an outage of %s, the registry has the topics %q", outage, got)
+			}
+		})
+	}
+}
+
+func TestCommitState(t *testing.T) {
+	run(t, func(r *replica) {
+		expect := func(after time.Duration, state api.CommitState, cause api.CommitCause) {
+			t.Helper()
+			time.Sleep(after)
+			if got := r.Commit(); got.State != state || got.Cause != cause {
+				t.Errorf("got %+v, want %s (%s)", got, state, cause)
+			}
+		}
+		expect(period, api.CommitOK, "")
+		r.setConnected(false)
+		expect(After/2, api.CommitDelayed, api.CauseNoLeader)
+		expect(After, api.CommitFailing, api.CauseNoLeader)
+		r.setConnected(true)
+		expect(time.Second, api.CommitOK, "")
+		r.mu.Lock()
+		r.stalled = true
+		r.mu.Unlock()
+		r.connect(1)
+		expect(2*After, api.CommitDelayed, api.CauseSlow)
+		expect(maxStall, api.CommitFailing, api.CauseStalled)
 	})
 }
