@@ -138,12 +138,12 @@ func TestAbandonedIdentifyIsNotListed(t *testing.T) {
 	for _, mode := range []string{"-without-quorum=overlay", "-without-quorum=serve"} {
 		simulation.Run(t, 1, func(w *simulation.World) {
 			c := w.StartCluster(3, mode)
+			time.Sleep(5 * time.Second)
 			paused := c.Without(c.AwaitLeader())[0]
 			paused.Pause()
 			nsqd := w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...)
-			time.Sleep(40 * time.Second)
+			time.Sleep(1500 * time.Millisecond)
 			nsqd.Stop()
-			time.Sleep(time.Second)
 			paused.Resume()
 			time.Sleep(5 * time.Second)
 			for _, r := range c {
