@@ -193,17 +193,18 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	}
 	terms := servers.NewLeadership(data.ID, abdicating{lateRaft: late, id: data.ID, disk: disk})
 	transport := raftnet.New(raftnet.Config{
-		ID:        data.ID,
-		Dialer:    clusterPort,
-		Peers:     table,
-		Raft:      late.Load,
-		LogStore:  stores.Log,
-		Votes:     stores.Stable,
-		Disk:      disk,
-		Snapshots: stores.Snapshots,
-		Dir:       data.Dir,
-		Log:       log,
-		RaftLog:   raftLog,
+		ID:         data.ID,
+		Dialer:     clusterPort,
+		Peers:      table,
+		Raft:       late.Load,
+		LogStore:   stores.Log,
+		Votes:      stores.Stable,
+		Disk:       disk,
+		Snapshots:  stores.Snapshots,
+		Dir:        data.Dir,
+		Log:        log,
+		RaftLog:    raftLog,
+		Conditions: cfg.Conditions,
 	})
 	life.atRelease(func() error { _ = transport.Close(); return nil })
 	electionTimeout := leadership.NewTimeout(data.ID, late.Load, cfg.RaftTimeout, log)

@@ -13,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 const (
@@ -108,7 +109,7 @@ func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck)
 			if err != nil && await.Sleep(ctx, restartRecheck) {
 				err = check.run()
 			}
-			if err == nil || ctx.Err() != nil {
+			if err == nil || ctx.Err() != nil || platform.IsShortage(err) {
 				d.conditions.Clear(findings.RestartBlocked, check.subject)
 				continue
 			}
