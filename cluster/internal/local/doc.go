@@ -1,19 +1,49 @@
-// Package local makes a replica that cannot commit behave like an nsqlookupd with a memory. It is
-// used with -without-quorum=overlay.
+// Package local holds what a replica knows first-hand: the sessions of its nsqds, the HTTP writes that are in
+// progress, and whether it can commit. It needs no disk and no Raft, which reach it through Replication,
+// State.Observe and State.ObserveSnapshot.
 //
-// Registrations are soft state: a replica knows first-hand, from its own connections, everything that
-// an nsqlookupd in its place would know. Raft and the disk add to that knowledge, and never stand in
-// its way. A State is in one of three phases, and phase.go holds all transitions between them:
+// Registrations are soft state: from its own connections, a replica knows everything that an nsqlookupd in its
+// place would know. In overlay mode, Raft and the disk add to that knowledge, and never stand in its way. A State
+// is in one of three phases. phase.go holds all transitions, and commit.go measures what they depend on. In serve
+// mode the phase is always replicating, and reads use only the registry.
 //
 //	replicating   Reads use the replicated registry, plus this replica's pending registrations.
-//	alone         The replica cannot commit. Sessions hold their additions back, and reads use the view.
-//	rejoining     The replica commits again and has sent the net effect of what was held back. Reads use
-//	              the view until the registry lists nothing that the view has dropped.
+//	alone         Commits have been stuck for 2 s, or a write has failed. Sessions hold their additions
+//	              back, and reads use the view. A probe waits in the journal.
+//	rejoining     The probe has been applied, and the sessions have queued the net effect of what they held
+//	              back. Reads use the view until the registry lists nothing that the view has dropped.
 //
-// The view is a private copy of the last known registry in which every replica is lost, and a new
-// incarnation of this replica has the live sessions. The registry's own rules for orphans then let
-// first-hand knowledge win. The State does the leader's duties for the view: it expires second-hand
-// nsqds and tombstones by the local clock. The replicated registry is changed only through the journal.
+// The view, which the manual calls the overlay, is a private copy of the last known registry. In it every replica
+// is lost, and a new incarnation of this replica has the live sessions, whose changes arrive through a Feed. The
+// registry's own rules for orphans then let first-hand knowledge win. The State does the leader's duties for the
+// view: it expires tombstones, and the nsqds that nothing has confirmed for the grace period (doubts.go). The
+// replicated registry is changed only through the journal.
 //
-// The package starts no goroutines; the caller runs State.Run.
+// # A REGISTER
+//
+// The Session always records the name, and clears its deletion mark (session.go).
+//
+//	replicating   It is queued in the journal. Until it is applied, reads add it themselves (pending.go).
+//	alone         It goes to the feed, and is held back (hold.go). Entering this phase withdraws the REGISTERs
+//	              that were queued, and holds them too. Names that are not ephemeral are also kept apart from
+//	              their session, so that they outlive it (durable.go).
+//	rejoining     It goes to the feed and to the journal.
+//
+// # A deletion
+//
+// A deletion through this replica (write.go) first marks the name as deleted in each session that has it. Neither
+// a new view nor a release brings a marked name back (deleted.go).
+//
+//	replicating   It is queued behind any REGISTER of the name. If it fails to commit, the phase becomes alone.
+//	alone         It is queued, unless commits are failing. The view shows it when it commits, or after 3 s, or
+//	              at once if it was not queued. After 4 s it is withdrawn, so that it cannot hit a newer topic.
+//	rejoining     As while replicating. The view shows it when it commits.
+//
+// A deletion that only the view has shown is discarded together with the view, and so are its marks.
+//
+// A deletion through another replica marks the names that the registry had for a session. It also removes a name
+// that is held back, if it is the later of the two. The log decides that if this replica had the entry when it
+// went alone. Otherwise the clocks do.
+//
+// The caller runs State.Run and Sessions.WatchSilence.
 package local

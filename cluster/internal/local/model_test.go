@@ -36,7 +36,7 @@ type trial struct {
 
 var trialTopics = []string{"t0", "t1", "t2"}
 
-// Through outages and hand-overs, a replica lists whatever an nsqlookupd in its place would. It lists
+// Through outages and recoveries, a replica lists whatever an nsqlookupd in its place would. It lists
 // nothing else either, except in the first two seconds of an outage.
 func TestSameAsNsqlookupd(t *testing.T) {
 	seeds := []uint64{987, 1393} // These delete a topic while other changes of its nsqd are pending.

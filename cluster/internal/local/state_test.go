@@ -156,7 +156,7 @@ func TestInactiveNsqdIsUnlisted(t *testing.T) {
 }
 
 // An nsqd that has vanished may keep an open but inactive session at a peer. That is no sign of life, so the
-// orphan that the view has expired must not come back at the hand-over.
+// orphan that the view has expired must not come back with the registry.
 func TestInactiveSessionDoesNotReviveAnOrphan(t *testing.T) {
 	run(t, func(r *replica) {
 		r.connect(9) // A replica without any nsqd would fail lookups instead.
