@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -29,16 +31,16 @@ const (
 )
 
 // Attach opens the data path, starts Raft and adds both to the Node. It may block for seconds, because it reads
-// the whole log and the newest snapshot. Each attempt calls network, which may block too.
+// the whole log and the newest snapshot. Each attempt calls openNetwork, which may block too.
 //
 // In overlay mode, Attach waits for a disk that is full, has failed or hangs, while the Node serves its own
 // nsqds and the stored registry. To the other replicas, this one is down meanwhile. Only what an operator must
 // fix ends the wait. An error that wraps ErrData describes what is wrong with the data path.
 //
 // If ctx is canceled, Attach returns its error, and leaves an attempt in progress to Close.
-func (n *Node) Attach(ctx context.Context, network func() (Network, error)) (*Replica, error) {
+func (n *Node) Attach(ctx context.Context, openNetwork func() (Network, error)) (*Replica, error) {
 	ctx, end := context.WithCancelCause(ctx)
-	w := &diskWait{Node: n, network: network, end: end}
+	w := &diskWait{Node: n, network: openNetwork, end: end}
 	go func() { end(w.run(ctx)) }()
 	<-ctx.Done()
 	if err := context.Cause(ctx); !errors.Is(err, errAttached) {
@@ -179,5 +181,36 @@ func (w *diskWait) serveStored() {
 		w.storedCluster.Store(&me.Cluster)
 		w.journal.Identify(me.ID, me.Name, 0)
 		w.local.ServeStored(stored)
+	}
+}
+
+// standalonePoll is how often awaitStandalone checks whether the replica is ready.
+const standalonePoll = 2 * time.Millisecond
+
+// awaitStandalone blocks until a replica that is the only member of its cluster is ready, or until
+// ctx is done. awaitStandalone returns immediately if readiness depends on other replicas, or on a
+// disk that is full.
+//
+// Raft waits for a heartbeat timeout before its first election, but a sole server will never
+// receive a heartbeat. awaitStandalone therefore starts the election immediately.
+func (r *Replica) awaitStandalone(ctx context.Context) {
+	identity := r.data.Identity()
+	if len(seeds(r.cfg, r.data)) > 0 || identity.Expects(r.cfg.BootstrapExpect) != 1 || r.cfg.Reader {
+		return
+	}
+	elected := false
+	for len(r.servers.All()) <= 1 && !r.self.left.Load() && r.stores.Space.Fault() == nil {
+		if ready, _ := r.Ready(); ready || r.raft.State() == raft.Shutdown {
+			return
+		}
+		if !elected && r.servers.SoleServer() && r.raft.State() == raft.Follower {
+			elected = true
+			// Call Elect in the background, because it blocks while Raft waits for the disk. If
+			// Elect fails, Raft's own timeout starts the election.
+			r.lifecycle.background.Go(func() { _ = r.transport.Elect() })
+		}
+		if !await.Sleep(ctx, standalonePoll) {
+			return
+		}
 	}
 }

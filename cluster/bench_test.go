@@ -237,7 +237,7 @@ func BenchmarkFailover(b *testing.B) {
 		c.settle()
 		start := time.Now()
 		old.port.Close()
-		for other.leadership.Term().Leader == old.ID() || other.leadership.Term().Leader == "" {
+		for other.terms.Term().Leader == old.ID() || other.terms.Term().Leader == "" {
 			time.Sleep(time.Millisecond)
 		}
 		committed(b, other, fmt.Sprintf("topic-%d", n))

@@ -47,7 +47,7 @@ func (c *benchCluster) leader() (leader *Replica) {
 	c.b.Helper()
 	eventually.True(c.b, eventually.Soon, "a leader", func() error {
 		for _, leader = range c.replicas {
-			if leader.leadership.Term().Own && leader.raft.VerifyLeader().Error() == nil {
+			if leader.terms.Term().Own && leader.raft.VerifyLeader().Error() == nil {
 				return nil
 			}
 		}

@@ -74,7 +74,7 @@ func TestCompactionGivesUpOnABlockedSnapshot(t *testing.T) {
 		done := make(chan error)
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			go func() { done <- r.compactor.compact(ctx, false) }()
+			go func() { done <- r.compactor.Compact(ctx, false) }()
 			select {
 			case err := <-done:
 				if err == nil {

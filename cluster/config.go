@@ -8,7 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/network"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -67,6 +69,14 @@ type Config struct {
 	// Instruments is set only in simulations.
 	Instruments Instruments
 }
+
+// These types describe the addresses of a replica.
+type (
+	Network      = network.Network
+	ClientPorts  = network.ClientPorts
+	Without      = network.Without
+	GossipConfig = gossip.Config
+)
 
 // Limits bounds what clients can add to the registry, and controls how many changes may be
 // acknowledged before they are committed. For the counts of topics, channels and registrations, 0

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/apply"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/tuning"
@@ -15,17 +16,17 @@ func TestDispatchOfLostAndFoundEvents(t *testing.T) {
 	n := NewNode(Config{Logger: discard, Settings: tuning.Settings{InactiveTimeout: time.Hour}})
 	defer n.Close()
 	n.journal.Identify("me", "r1", 3)
-	c := &dispatcher{peers: table, seen: n.seen, local: n.local, limiter: n.limiter}
+	c := &apply.Dispatcher{Peers: table, Seen: n.seen, Local: n.local, Limiter: n.limiter}
 	for _, id := range []string{"me", "other"} {
 		table.AddAddress(id, "h:1")
 		for _, lost := range []bool{true, false} {
 			kind := map[bool]fsm.EventKind{true: fsm.ReplicaLost, false: fsm.ReplicaFound}[lost]
-			c.applied(&fsm.Outcome{Events: []fsm.Event{{Kind: kind, Replica: id, Incarnation: 3}}}, nil)
+			c.Applied(&fsm.Outcome{Events: []fsm.Event{{Kind: kind, Replica: id, Incarnation: 3}}}, nil)
 			known := table.Get(id)
 			if denies := n.journal.IsLost(); denies != (lost && id == "me") || known.IsLost() != lost {
 				t.Errorf("%s lost %v: denies it %v, %+v", id, lost, denies, known)
 			}
-			if found := c.seen.Returned.Take(); found[id] == lost {
+			if found := c.Seen.Returned.Take(); found[id] == lost {
 				t.Errorf("%s lost %v: found %v", id, lost, found)
 			}
 		}

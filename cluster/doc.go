@@ -6,7 +6,7 @@
 //
 // Everything that clients can see is in the registry (see the fsm package), which each replica builds
 // from Raft's log. Open starts a Replica. The tcpproto package calls OpenSession for each nsqd, and the
-// httpapi package uses the other methods. Recover works on the data path of a stopped replica. DESIGN.md
+// httpapi package uses the other methods. Package recovery works on the data path of a stopped replica. DESIGN.md
 // shows how data flows.
 //
 // The package guarantees the following:

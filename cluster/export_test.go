@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/proposals"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/roster"
@@ -38,7 +39,6 @@ func (r *Replica) Directory() *servers.Directory        { return r.directory }
 func (r *Replica) Duties() *duties.Leader               { return r.leader }
 func (r *Replica) EndFacts() local.EndFacts             { return r.endFacts() }
 func (r *Replica) Format() journal.FormatAt             { return r.format() }
-func (r *Replica) Forwarder() *rpc.Forwarder            { return r.router.forwarder }
 func (r *Replica) Gossip() *gossip.Gossip               { return r.gossip }
 func (r *Replica) ID() string                           { return r.data.ID }
 func (r *Replica) Name() string                         { return r.data.Name }
@@ -58,13 +58,13 @@ func (r *Replica) Registry() *fsm.Registry              { return r.registry }
 func (r *Replica) Roster() *roster.Leader               { return r.roster }
 func (r *Replica) Servers() *servers.Configuration      { return r.servers }
 func (r *Replica) Stores() *storage.Stores              { return r.stores }
-func (r *Replica) Term() *servers.Term                  { return r.leadership.Term() }
+func (r *Replica) Term() *servers.Term                  { return r.terms.Term() }
 func (r *Replica) Transport() *raftnet.Transport        { return r.transport }
 
-func (r *Replica) SetDiverged()                            { r.dispatcher.diverges.Store(true) }
+func (r *Replica) SetDiverged()                            { r.dispatcher.Diverges.Store(true) }
 func (r *Replica) SetLeft(left bool)                       { r.self.left.Store(left) }
 func (r *Replica) SetEndingsPaused(f func(time.Time) bool) { r.settings.Paused = f }
-func (r *Replica) PretendSnapshotInstalled()               { r.dispatcher.restored() }
+func (r *Replica) PretendSnapshotInstalled()               { r.dispatcher.Restored() }
 
 func (r *Replica) ReplaceIncarnation(known uint64) error {
 	return r.replaceIncarnation(&fsm.IncarnationError{Known: known})
@@ -72,7 +72,7 @@ func (r *Replica) ReplaceIncarnation(known uint64) error {
 
 // ConnectToLeader dials the leader of a term with a new router.
 func (r *Replica) ConnectToLeader(term *servers.Term) error {
-	_, err := (&router{client: r.client}).connect(term)
+	_, err := (&proposals.Router{Client: r.client}).Connect(term)
 	return err
 }
 
@@ -84,8 +84,8 @@ func (r *Replica) LimitMemory(bytes int64, heap limits.Heap) {
 	cfg.Max = r.cfg.max()
 	cfg.Heap = heap
 	*r.limiter = *limits.New(cfg)
-	r.limiter.Attach(r.leadership, r.client, &r.lifecycle.background)
-	r.compactor.snapshotDue = r.limiter.SnapshotDue()
+	r.limiter.Attach(r.terms, r.client, &r.lifecycle.background)
+	r.compactor.SnapshotDue = r.limiter.SnapshotDue()
 }
 
 type FixedPeer = fixedPeer
@@ -131,3 +131,9 @@ var (
 	WaitReady         = waitReady
 	WithDial          = withDial
 )
+
+// Forwarder returns the connection to the leader.
+func (r *Replica) Forwarder() *rpc.Forwarder {
+	f, _ := r.router.Connect(r.Term())
+	return f
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/reads"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -49,7 +50,7 @@ func TestSingleReplicaSurvivesAFullDisk(t *testing.T) {
 		checkFull(t, r, s)
 		const probes = 6 // Each probe for free space is two writes.
 		term, failed := r.raft.CurrentTerm(), disk.faults()
-		time.Sleep(probes * diskRetry)
+		time.Sleep(probes * storage.DiskRetry)
 		if r.raft.CurrentTerm() != term || disk.faults()-failed > 2*probes {
 			t.Errorf("%d elections and %d writes while the disk is full",
 				r.raft.CurrentTerm()-term, disk.faults()-failed)

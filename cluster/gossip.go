@@ -2,18 +2,16 @@ package cluster
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/network"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
-
-// GossipConfig holds a replica's own gossip addresses, and the addresses at which it looks for other
-// replicas.
-type GossipConfig = gossip.Config
 
 // startGossip starts gossip and gives it the addresses at which to look for other replicas.
 // startGossip may block on a DNS lookup.
@@ -71,4 +69,22 @@ func (r *Replica) announceFormat(ctx context.Context) error {
 		}
 	})
 	return nil
+}
+
+// OwnAddresses returns the value of Network.Former for reopening this replica.
+func (r *Replica) OwnAddresses() []netip.Addr { return r.cfg.OwnAddresses() }
+
+func (r *Replica) addressWatcher() *network.Watcher {
+	return &network.Watcher{
+		Network:    r.cfg.Network,
+		Host:       r.cfg.Host,
+		ID:         r.data.ID,
+		Space:      r.stores.Space,
+		Members:    r.members,
+		Seeds:      func() []string { return seeds(r.cfg, r.data) },
+		Resolve:    r.peers.Resolver.LookUpOwn,
+		Restart:    r.membership.RequestRestart,
+		Conditions: r.cfg.Conditions,
+		Log:        r.log,
+	}
 }

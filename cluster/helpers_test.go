@@ -94,7 +94,7 @@ func openReady(t testing.TB, cfg Config) *Replica {
 	t.Helper()
 	r := open(t, cfg)
 	waitReady(t, r)
-	if r.leadership.Term().Own {
+	if r.terms.Term().Own {
 		awaitFormat(t, r)
 		eventually.True(t, eventually.Soon, "the cluster's id is stored", func() error {
 			if r.data.Cluster() == "" {

@@ -102,7 +102,7 @@ func (r *Replica) Inspect() Inspection {
 	for id, server := range r.servers.All() {
 		servers[id] = server.Suffrage == raft.Voter
 	}
-	ready, _, _ := r.readinessFacts().isReady()
+	ready, _, _ := r.readinessFacts().IsReady()
 	// hashicorp/raft stores the term of its last vote under this key.
 	votedIn, _ := r.stores.Stable.GetUint64([]byte("LastVoteTerm"))
 	return Inspection{
@@ -118,6 +118,6 @@ func (r *Replica) Inspect() Inspection {
 		Servers:     servers,
 		Registry:    r.registry.State(),
 		Pending:     r.journal.Length(),
-		Divergences: r.dispatcher.divergences.Load(),
+		Divergences: r.dispatcher.Divergences.Load(),
 	}
 }

@@ -39,8 +39,9 @@ func TestReplicaThatCannotReachTheLeaderIsNotReady(t *testing.T) {
 		if ok, reason := other.Ready(); !ok {
 			t.Errorf("it %s, although its own connection is open", reason)
 		}
-		other.Forwarder().Close()
-		<-other.Forwarder().Done()
+		forwarder := other.Forwarder()
+		forwarder.Close()
+		<-forwarder.Done()
 		if ok, reason := other.Ready(); ok || !strings.Contains(reason, "cannot connect to the leader: ") {
 			t.Errorf("ready %v: %q", ok, reason)
 		}

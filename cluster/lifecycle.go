@@ -103,29 +103,29 @@ func (r *Replica) startTasks() {
 		r.runMigration,
 		r.restartIfOvertaken,
 		func(ctx context.Context) error { return r.gossip.KeepJoining(ctx, r.membership.FetchKeys) },
-		r.announcer.announceToMembers,
+		r.announcer.Run,
 		r.announceFormat,
 		r.peers.SaveLoop,
 		r.membership.Remember,
 		func(ctx context.Context) error { return r.membership.Report(ctx, r.cfg.Conditions) },
-		r.watchAddress,
+		r.addressWatcher().Run,
 		sender.Send,
 		sender.Collect,
 		r.limiter.Run,
 		r.watchIsolation,
-		func(ctx context.Context) error { return r.leadership.Follow(ctx, r.raft) },
+		func(ctx context.Context) error { return r.terms.Follow(ctx, r.raft) },
 		r.noteLeaders,
-		r.notifier.run,
+		r.notifier.Run,
 		r.succession.Run,
 		r.access.Run,
 		r.coordinator.Run,
-		func(ctx context.Context) error { return r.electionTimeout.Run(ctx, r.leadership) },
+		func(ctx context.Context) error { return r.electionTimeout.Run(ctx, r.terms) },
 		r.detector.Run,
 		r.reads.LeaderIndex.Run,
 		r.reads.LinearizableIndex.Run,
 		r.reads.KeepFresh,
-		r.compactor.run,
-		r.disk.run,
+		r.compactor.Run,
+		r.disk.Run,
 		r.watchFindings,
 		func(ctx context.Context) error { return r.leader.ForgetUnused(ctx, r.journal) },
 		r.leader.WatchOrphans,
@@ -200,7 +200,7 @@ func (r *Replica) shutdown() error {
 	r.journal.Close()
 	// A leader that has hit a fatal error also skips the flush and the transfer, because those
 	// steps would only delay the next election.
-	failedLeader := r.lifecycle.failing.Load() && r.leadership.Term().Own
+	failedLeader := r.lifecycle.failing.Load() && r.terms.Term().Own
 	// Neither step can succeed with an unusable disk, which only a replica with the overlay outlives.
 	unusable := r.local.Overlays() && r.stores.Space.Fault() != nil
 	if !r.servers.Removed() && !r.port.IsClosed() && !failedLeader && !unusable {

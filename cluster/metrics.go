@@ -33,7 +33,7 @@ func (r *Replica) registerRaftMetrics() {
 		Raft:       r.raft,
 		Log:        r.stores.Counted,
 		Servers:    r.servers,
-		Leadership: r.leadership,
+		Leadership: r.terms,
 		Directory:  r.directory,
 		Peers:      r.peers,
 		Detector:   r.detector,

@@ -4,7 +4,9 @@ import (
 	"context"
 	"net/netip"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/network"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
@@ -29,7 +31,7 @@ func (r *Replica) runMigration(ctx context.Context) error {
 func (r *Replica) PrepareRestart() error {
 	switch r.Migration().TakeVerdict() {
 	case predecessor.Recover:
-		_, err := Recover(r.cfg.DataPath, false, r.log)
+		_, err := recovery.Recover(r.cfg.DataPath, false, r.log)
 		return err
 	case predecessor.Abandon:
 		kept, err := storage.Abandon(r.cfg.DataPath)
@@ -51,25 +53,25 @@ func (c migratingCluster) ReplicaID() string { return c.r.data.ID }
 func (c migratingCluster) Members() (ips []netip.Addr) {
 	for _, m := range c.r.members.All() {
 		if m.Alive && m.ID != c.r.data.ID && m.Cluster != "" && m.Cluster == c.ID() {
-			ips = append(ips, gossipIP(m.Gossip))
+			ips = append(ips, network.GossipIP(m.Gossip))
 		}
 	}
 	return ips
 }
 
 func (c migratingCluster) LostVoters() (voters []predecessor.Voter) {
-	if c.r.leadership.Term().HasLeader() {
+	if c.r.terms.Term().HasLeader() {
 		return nil
 	}
 	for _, id := range c.r.servers.OtherVoters() {
 		known := c.r.peers.Get(id)
-		voters = append(voters, predecessor.Voter{IP: gossipIP(known.Gossip), HTTP: known.HTTP})
+		voters = append(voters, predecessor.Voter{IP: network.GossipIP(known.Gossip), HTTP: known.HTTP})
 	}
 	return voters
 }
 
 func (c migratingCluster) Create(ctx context.Context, topic, channel string) error {
-	if ready, _ := c.r.Ready(); !ready || !c.r.leadership.Term().HasLeader() {
+	if ready, _ := c.r.Ready(); !ready || !c.r.terms.Term().HasLeader() {
 		// Fail without proposing, because each retry would leave another change in the journal.
 		return api.ErrNoLeader
 	}
@@ -78,12 +80,6 @@ func (c migratingCluster) Create(ctx context.Context, topic, channel string) err
 		return nil
 	}
 	return c.r.createIfValid(ctx, topic, channel)
-}
-
-// gossipIP returns the IP address of a gossip address, or the zero address if that is not known.
-func gossipIP(address string) netip.Addr {
-	parsed, _ := netip.ParseAddrPort(address)
-	return parsed.Addr()
 }
 
 // createIfValid creates a topic, or a channel of that topic if channel is not empty. createIfValid

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/apply"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/backup"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
@@ -56,7 +57,7 @@ func (n *Node) open(cfg Config) error {
 		return life.abort(err)
 	}
 	r.registerRaftMetrics()
-	n.limiter.Attach(r.leadership, r.client, &life.background)
+	n.limiter.Attach(r.terms, r.client, &life.background)
 	n.replica.Store(r)
 	if n.local.UsesView() { // The view may lack what is on the disk.
 		n.local.ServeStored(nil)
@@ -96,7 +97,7 @@ func restoreFromDisk(cfg *Config, life *lifecycle) (*restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := cfg.checkPorts(seeds(*cfg, data)); err != nil {
+	if err := cfg.CheckPorts(seeds(*cfg, data)); err != nil {
 		return nil, err
 	}
 	stores, err := openStores(data, cfg.Logger)
@@ -106,7 +107,7 @@ func restoreFromDisk(cfg *Config, life *lifecycle) (*restored, error) {
 	life.atRelease(stores.close)
 	stores.Space.Tolerant = cfg.overlays()
 	table := loadPeers(*cfg, data, stores.Space)
-	cfg.findAddress(cfg.Host, seeds(*cfg, data), table.Resolver.LookUpOwn)
+	cfg.FindAddress(cfg.Host, seeds(*cfg, data), table.Resolver.LookUpOwn)
 
 	// Every message carries the incarnation, so the incarnation must be durable before the port
 	// opens.
@@ -131,7 +132,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 	}
 	stores, keyStore, table, start := found.stores, found.keys, found.peers, found.start
 	data := stores.data
-	monitor := &diskMonitor{data: data, stores: stores.Stores, log: log}
+	monitor := &storage.Monitor{Data: data, Stores: stores.Stores, Log: log}
 	pending.Identify(data.ID, data.Name, start.incarnation)
 	pending.NoteCommit(2 * start.took) // A commit is two writes in sequence: the leader's, then a follower's.
 	applied := new(await.Progress)
@@ -174,8 +175,8 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 
 	// Announce this start to the other replicas before Raft runs. If this replica runs from a
 	// copied data path, they can detect that before it casts a vote.
-	announcer := &announcer{data: data, port: clusterPort, peers: table, members: members}
-	clusterPort.Announce(announcer.announce)
+	announcer := &membership.Announcer{Data: data, Port: clusterPort, Peers: table, Members: members}
+	clusterPort.Announce(announcer.Announce)
 	if err := life.failed(); err != nil {
 		return nil, err
 	}
@@ -228,24 +229,28 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Background:       &life.background,
 		Log:              log,
 	})
-	dispatcher := &dispatcher{
-		data:     data,
-		stores:   stores.Stores,
-		registry: registry,
-		peers:    table,
-		log:      log,
-		seen:     n.seen,
-		local:    n.local,
-		limiter:  n.limiter,
-		fail:     life.fail,
+	dispatcher := &apply.Dispatcher{
+		Stores:   stores.Stores,
+		Registry: registry,
+		Peers:    table,
+		Log:      log,
+		Seen:     n.seen,
+		Local:    n.local,
+		Limiter:  n.limiter,
 	}
 
 	measures := measure.New()
 	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout, late.leads)
-	logStarted := func() { monitor.recordMembership(life.running, life.fail) }
-	stateMachine := newRaftFSM(registry, applied, dispatcher, logStarted)
+	stateMachine := &apply.FSM{
+		Registry:  registry,
+		Progress:  applied,
+		Started:   func() { monitor.RecordMembership(life.running, life.fail) },
+		Applied:   dispatcher.Applied,
+		Restored:  dispatcher.Restored,
+		OnFailure: life.fail,
+	}
 	if applying := cfg.Instruments.Applying; applying != nil {
-		stateMachine.observe = func(entry *raft.Log) { applying(data.Identity().Cluster, entry) }
+		stateMachine.Observe = func(entry *raft.Log) { applying(data.Identity().Cluster, entry) }
 	}
 	node, err := startRaft(raftParts{
 		config:    raftConfig(cfg, data.ID, raftLog),
@@ -289,18 +294,18 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Members:    members,
 		Peers:      table,
 	})
-	raftStats := &localStats{
+	raftStats := &report.RaftStats{
 		Configuration: configuration,
-		data:          data,
-		log:           stores.Log,
-		disk:          disk,
-		keys:          keyStore,
-		port:          clusterPort,
-		raft:          node,
-		leadership:    terms,
-		applied:       applied,
-		divergences:   &dispatcher.divergences,
-		reads:         reader,
+		Data:          data,
+		Log:           stores.Log,
+		Disk:          disk,
+		Keys:          keyStore,
+		Port:          clusterPort,
+		Raft:          node,
+		Terms:         terms,
+		Applied:       applied,
+		Divergences:   &dispatcher.Divergences,
+		Reads:         reader,
 	}
 	detector := peers.NewFailureDetector(peers.DetectorConfig{
 		ID:      data.ID,
@@ -382,7 +387,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Servers:    configuration,
 		Leadership: terms,
 		Registry:   registry,
-		Seen:       dispatcher.seen,
+		Seen:       dispatcher.Seen,
 		Members:    members,
 		Peers:      table,
 		Detector:   detector,
@@ -401,6 +406,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Sessions:      n.sessions,
 		Servers:       configuration,
 		Directory:     directory,
+		Members:       members,
 		Peers:         table,
 		Detector:      detector,
 		Prober:        clusterPort,
@@ -422,11 +428,17 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		cfg:       cfg,
 		lifecycle: life,
 
-		data:      data,
-		stores:    stores.Stores,
-		keys:      keyStore,
-		disk:      monitor,
-		compactor: &compactor{stores: stores.Stores, raft: node, snapshotDue: n.limiter.SnapshotDue(), log: log},
+		data:   data,
+		stores: stores.Stores,
+		keys:   keyStore,
+		disk:   monitor,
+		compactor: &storage.Compactor{
+			Stores:      stores.Stores,
+			Raft:        node,
+			SnapshotDue: n.limiter.SnapshotDue(),
+			Log:         log,
+			Retry:       snapshotInterval,
+		},
 
 		self:      self,
 		peers:     table,
@@ -440,7 +452,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		raft:            node,
 		transport:       transport,
 		servers:         configuration,
-		leadership:      terms,
+		terms:           terms,
 		directory:       directory,
 		electionTimeout: electionTimeout,
 		succession:      leadership.NewSuccession(leadershipConfig),
@@ -450,20 +462,19 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		roster:          rosterLeader,
 		leader:          leader,
 
-		router:     &router{leadership: terms, local: proposer, client: client, background: &life.background},
+		router:     &proposals.Router{Terms: terms, Local: proposer, Client: client, Background: &life.background},
 		proposer:   proposer,
 		applied:    applied,
 		dispatcher: dispatcher,
-		notifier: &commitNotifier{
-			id:         data.ID,
-			raft:       node,
-			log:        stores.Log,
-			transport:  transport,
-			servers:    configuration,
-			leadership: terms,
-			peers:      table,
-			applied:    applied,
-			followers:  make(map[raft.ServerID]notifiedFollower),
+		notifier: &leadership.CommitNotifier{
+			ID:        data.ID,
+			Raft:      node,
+			Log:       stores.Log,
+			Transport: transport,
+			Servers:   configuration,
+			Terms:     terms,
+			Peers:     table,
+			Applied:   applied,
 		},
 		reads:    reader,
 		restorer: restorer,

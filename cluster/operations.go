@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -27,7 +28,7 @@ func (n *Node) Join(ctx context.Context, address string) (isMember bool, err err
 	if err != nil {
 		return false, err
 	}
-	if err := r.cfg.checkPorts([]string{address}); err != nil {
+	if err := r.cfg.CheckPorts([]string{address}); err != nil {
 		return false, api.Errorf(api.ErrRejected, "%v", err)
 	}
 	if r.local.Overlays() && r.diskFault() != nil {
@@ -97,4 +98,61 @@ func (n *Node) WaitingFor() string {
 		return r.membership.WaitingFor()
 	}
 	return ""
+}
+
+// Reload rereads the files of Network.TLS and Network.GossipKeyFile, and reports whether they have
+// changed. New certificates apply to new connections. Connections are closed if they are plaintext, or
+// if their CA has been removed. If a file cannot be read, its previous content stays in use.
+func (n *Node) Reload() (changed bool, err error) {
+	r := n.replica.Load()
+	if r == nil {
+		return false, nil // A later call notices the changes.
+	}
+	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
+	if newKeys {
+		r.gossip.Rekey()
+	}
+	if r.cfg.TLS == nil {
+		return newKeys, err
+	}
+	newCertificates, tlsErr := r.cfg.TLS.Reload()
+	if newCertificates {
+		r.port.ApplyCertificates()
+	}
+	return newKeys || newCertificates, errors.Join(err, tlsErr)
+}
+
+// maxResyncTopics is the most topics that are resynced one by one. Each takes a commit, and makes
+// every replica visit all its sessions.
+const maxResyncTopics = 32
+
+// Resync makes every replica register its connected nsqds again for the given topics; see
+// local.Sessions.Resync. It blocks until this replica has queued its own registrations.
+//
+// Resync covers all topics instead if it is given none, fsm.AllTopics or very many, and while the
+// replicas run different versions, because 0.4.0 ignores the resync of a single topic.
+func (n *Node) Resync(ctx context.Context, topics ...string) error {
+	r, err := n.attached(ctx)
+	if err != nil {
+		return err
+	}
+	if len(topics) == 0 || len(topics) > maxResyncTopics || r.versionsDiffer() {
+		topics = []string{fsm.AllTopics}
+	}
+	for _, topic := range topics {
+		if err := r.Change(ctx, fsm.Resync(topic)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// versionsDiffer reports whether any member may run another version than this replica.
+func (r *Replica) versionsDiffer() bool {
+	for id := range r.servers.All() {
+		if id != r.data.ID && r.peers.Get(id).Version != r.cfg.Version {
+			return true
+		}
+	}
+	return false
 }

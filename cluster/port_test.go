@@ -45,9 +45,9 @@ func TestRaftMessagesFromAnotherClusterAreRejected(t *testing.T) {
 				t.Errorf("%s: error %v, want %q", name, err, as.want)
 			}
 		}
-		if r.raft.CurrentTerm() != term || r.raft.LastIndex() != last || !r.leadership.Term().Own {
+		if r.raft.CurrentTerm() != term || r.raft.LastIndex() != last || !r.terms.Term().Own {
 			t.Errorf("term %d, was %d; %d entries, were %d; leads: %v",
-				r.raft.CurrentTerm(), term, r.raft.LastIndex(), last, r.leadership.Term().Own)
+				r.raft.CurrentTerm(), term, r.raft.LastIndex(), last, r.terms.Term().Own)
 		}
 		beat := &raft.AppendEntriesRequest{RPCHeader: plainraft.HeaderOf("leader"), Term: 100}
 		if err := appendAs(t, r, port.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/apply"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -18,7 +19,7 @@ const (
 	// maxAppendEntries bounds the entries in one AppendEntries request.
 	maxAppendEntries = 256
 	// commitTimeout is the longest that Raft itself takes to tell followers about a commit.
-	// commitNotifier normally tells them sooner.
+	// leadership.CommitNotifier normally tells them sooner.
 	commitTimeout = 200 * time.Millisecond
 )
 
@@ -42,7 +43,7 @@ func raftConfig(cfg Config, id string, logger hclog.Logger) *raft.Config {
 // raftParts holds the arguments of raft.NewRaft.
 type raftParts struct {
 	config    *raft.Config
-	fsm       *raftFSM
+	fsm       *apply.FSM
 	log       raft.LogStore
 	stable    raft.StableStore
 	transport raft.Transport
@@ -69,10 +70,10 @@ func startRaft(p raftParts, stores *raftStores, measures *measure.Measures) (nod
 	}
 	node, err = raft.NewRaft(p.config, measures.FSM(p.fsm, newest), p.log, p.stable, stores.Snapshots, p.transport)
 	switch {
-	case errors.Is(p.fsm.err, fsm.ErrTooNew):
-		return nil, storage.DataError(data.Dir, "%w", p.fsm.err)
-	case p.fsm.err != nil:
-		return nil, data.Damaged("the newest snapshot", p.fsm.err)
+	case errors.Is(p.fsm.RestoreErr, fsm.ErrTooNew):
+		return nil, storage.DataError(data.Dir, "%w", p.fsm.RestoreErr)
+	case p.fsm.RestoreErr != nil:
+		return nil, data.Damaged("the newest snapshot", p.fsm.RestoreErr)
 	case err != nil:
 		return nil, storage.DataError(data.Dir, "cannot start Raft: %w", err)
 	}
@@ -92,7 +93,7 @@ func (r *Replica) format() journal.FormatAt {
 // until ctx is canceled.
 func (r *Replica) noteLeaders(ctx context.Context) error {
 	for ctx.Err() == nil {
-		term := r.leadership.Term()
+		term := r.terms.Term()
 		if term.HasLeader() {
 			r.measures.LeaderChanges.Inc()
 			if elected := r.cfg.Instruments.Elected; elected != nil {

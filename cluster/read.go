@@ -82,7 +82,7 @@ func (n *Node) Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm
 	}
 	if r := n.replica.Load(); r == nil {
 		return 0, fsm.Fingerprint{}, api.ErrNotReached
-	} else if r.raftStats.appliedIndex() < index {
+	} else if r.raftStats.AppliedIndex() < index {
 		ctx, cancel := context.WithTimeout(ctx, indexWait)
 		defer cancel()
 		if r.applied.Wait(ctx, index) != nil {
@@ -96,3 +96,37 @@ func (n *Node) Fingerprint(ctx context.Context, index uint64) (at uint64, fp fsm
 // Watch returns a Watcher for changes to parts of the registry. See fsm.Registry.Watch. Watch does
 // not block.
 func (n *Node) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return n.registry.Watch(keys...) }
+
+// Applied returns the newest committed state that this replica has applied, or nil if the replica
+// has not caught up since it started. Unlike Read, Applied does not wait for pending changes.
+func (n *Node) Applied() *fsm.State {
+	if n.FreshAsOf().IsZero() {
+		return nil
+	}
+	return n.registry.State()
+}
+
+// Leadership returns the leader's name, the leader's term, and the time at which this replica
+// learned of that leader. While there is no leader, Leadership returns an empty name, term 0 and
+// the time at which the last leader was lost.
+func (n *Node) Leadership() (leader string, term uint64, since time.Time) {
+	r := n.replica.Load()
+	if r == nil {
+		return "", 0, n.created
+	}
+	t := r.terms.Term()
+	if t.HasLeader() {
+		leader = r.directory.NameOf(t.Leader)
+	}
+	return leader, t.Number, t.StartedAt
+}
+
+// Tombstone returns when this replica applied the tombstone with the given ID, and when the
+// tombstone expires. Both times are zero if there is no such tombstone.
+func (n *Node) Tombstone(id uint64) (since, until time.Time) {
+	since = n.seen.Tombstones.Seen(id)
+	if !since.IsZero() {
+		until = since.Add(n.settings.TombstoneLifetime)
+	}
+	return since, until
+}

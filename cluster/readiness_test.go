@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,37 +37,6 @@ func TestNewLeaderAcceptsNsqdsRightAfterIsolation(t *testing.T) {
 			t.Errorf("the leader is not ready: %s", reason)
 		}
 	})
-}
-
-func TestReadiness(t *testing.T) {
-	good := readiness{caughtUp: true, isolation: 30 * time.Second}
-	for want, spoil := range map[string]func(*readiness){
-		"":                                   func(*readiness) {},
-		"has not caught up since its start":  func(f *readiness) { f.caughtUp = false },
-		"has not caught up since its start ": func(f *readiness) { f.age = -1 },
-		"was removed from its cluster":       func(f *readiness) { f.removed = true },
-		"has had no leader for 30s": func(f *readiness) {
-			f.rejection, f.age = api.ErrIsolated, time.Minute
-		},
-		"has had no response from the leader for 30s": func(f *readiness) {
-			f.rejection, f.age = api.ErrLeaderSilent, time.Minute
-		},
-		"has left its cluster":                         func(f *readiness) { f.left, f.caughtUp = true, false },
-		"is refused by the cluster that it is to join": func(f *readiness) { f.rejected, f.caughtUp = true, false },
-		"its registry differs from the leader's":       func(f *readiness) { f.diverges = true },
-		api.AwaitsPromotion:                            func(f *readiness) { f.joining = true },
-		"is stopping":                                  func(f *readiness) { f.stopped = true },
-		"has not caught up with the leader for 34s":    func(f *readiness) { f.age = 34567 * time.Millisecond },
-		" ":  func(f *readiness) { f.age = 30 * time.Second },
-		"  ": func(f *readiness) { f.age, f.overlay = time.Minute, true },
-	} {
-		f := good
-		spoil(&f)
-		want = strings.TrimSpace(want)
-		if ok, _, reason := f.isReady(); reason != want || ok != (want == "") {
-			t.Errorf("%+v: %v %q, want %q", f, ok, reason, want)
-		}
-	}
 }
 
 func TestNotReadyBeforeItHasCaughtUp(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
@@ -65,7 +66,7 @@ func TestRecoverDryRunWritesNothing(t *testing.T) {
 				return files
 			}
 			before := list()
-			if s, err := Recover(dir, true, discard); err != nil || s.Registry.Topics != 3 {
+			if s, err := recovery.Recover(dir, true, discard); err != nil || s.Registry.Topics != 3 {
 				t.Fatalf("found %+v, error %v", s, err)
 			}
 			if after := list(); !maps.Equal(before, after) {
@@ -97,7 +98,7 @@ func TestRecoverPreservesOwnerModeAndLinks(t *testing.T) {
 			})
 		}
 
-		if _, err := Recover(dir, false, discard); err != nil {
+		if _, err := recovery.Recover(dir, false, discard); err != nil {
 			t.Fatal(err)
 		}
 

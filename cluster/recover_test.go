@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
@@ -27,7 +28,7 @@ func TestRecoverKeepsTheDataOfAReplicaThatLeft(t *testing.T) {
 		}
 		mustClose(t, r)
 		for _, dry := range []bool{true, false} {
-			if _, err := Recover(cfg.DataPath, dry, discard); err == nil ||
+			if _, err := recovery.Recover(cfg.DataPath, dry, discard); err == nil ||
 				!strings.Contains(err.Error(), `remove "reset"`) {
 				t.Errorf("dry %v: %v", dry, err)
 			}
@@ -45,7 +46,7 @@ func TestRecoverForgetsTheOldCluster(t *testing.T) {
 		old := identityOf(t, dir)
 		old.Peers, old.Phase = []string{"10.0.0.1:4163"}, storage.Forming
 		writeIdentity(t, dir, old)
-		if _, err := Recover(dir, false, discard); err != nil {
+		if _, err := recovery.Recover(dir, false, discard); err != nil {
 			t.Fatal(err)
 		}
 		if is := identityOf(t, dir); is.Cluster == old.Cluster || is.Cluster == "" || len(is.Peers) > 0 ||
@@ -82,29 +83,14 @@ func TestRecoverReportsTheNewestConfiguration(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
-		s, err := Recover(dir, true, discard)
+		s, err := recovery.Recover(dir, true, discard)
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := []Server{{ID: "reader"}, {Name: "r1", ID: id.ID, Votes: true}}
+		want := []recovery.Server{{ID: "reader"}, {Name: "r1", ID: id.ID, Votes: true}}
 		if !slices.Equal(s.Servers, want) || s.LastIndex != last+1 {
 			t.Errorf("at entry %d its servers are %+v, want %+v at %d", s.LastIndex, s.Servers, want, last+1)
 		}
-	})
-}
-
-func TestRecoverReportsAFailedWrite(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		dir := storagetest.New(t)
-		d, s, closeData := dataOf(t, dir)
-		defer closeData()
-		if err := os.RemoveAll(d.Path(storage.SnapshotDir)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(d.Path(storage.SnapshotDir), nil, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		checkDataError(t, writeNewCluster(d, s, discard), dir, "cannot be recovered")
 	})
 }
 
@@ -124,7 +110,7 @@ func TestRecoverRejectsUnusableDataPaths(t *testing.T) {
 			filepath.Join(blank, "data"): "never part of a cluster",
 			running.DataPath:             "in use",
 		} {
-			if _, err := Recover(dir, false, discard); !errors.Is(err, ErrData) ||
+			if _, err := recovery.Recover(dir, false, discard); !errors.Is(err, ErrData) ||
 				!strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", dir, err, want)
 			}
@@ -148,7 +134,7 @@ func TestRecoverFromASnapshot(t *testing.T) {
 		want := r.registry.State().Fingerprint()
 		mustClose(t, r)
 		for _, dry := range []bool{true, false, true} {
-			s, err := Recover(cfg.DataPath, dry, discard)
+			s, err := recovery.Recover(cfg.DataPath, dry, discard)
 			if err != nil {
 				t.Fatal(err)
 			}

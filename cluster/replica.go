@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/apply"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/backup"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
@@ -34,15 +35,15 @@ type Replica struct {
 	data      *storage.DataPath
 	stores    *storage.Stores
 	keys      *keys.Store
-	disk      *diskMonitor
-	compactor *compactor
+	disk      *storage.Monitor
+	compactor *storage.Compactor
 
 	// These fields handle communication with other replicas.
 	self      *identity
 	peers     *peers.Table
 	port      *port.Port
 	client    *rpc.Client
-	announcer *announcer
+	announcer *membership.Announcer
 	gossip    *gossip.Gossip
 	members   *gossip.Members
 	detector  *peers.FailureDetector
@@ -51,7 +52,7 @@ type Replica struct {
 	raft            *raft.Raft
 	transport       *raftnet.Transport
 	servers         *servers.Configuration
-	leadership      *servers.Leadership
+	terms           *servers.Leadership
 	directory       *servers.Directory
 	electionTimeout *leadership.Timeout
 	succession      *leadership.Succession
@@ -62,22 +63,25 @@ type Replica struct {
 	leader          *duties.Leader
 
 	// These fields handle changes and reads.
-	router   *router
+	router   *proposals.Router
 	proposer *proposals.Proposer
 	// applied is the index of the last entry that the registry applied, counting configuration changes as
 	// applied.
 	applied    *await.Progress
-	dispatcher *dispatcher
-	notifier   *commitNotifier
+	dispatcher *apply.Dispatcher
+	notifier   *leadership.CommitNotifier
 	reads      *reads.Reads
 	restorer   *backup.Restorer
 
 	// These fields provide the status and the metrics.
-	raftStats *localStats
+	raftStats *report.RaftStats
 	reporter  *report.Reporter
 	watcher   *report.Watcher
 	measures  *measure.Measures
 }
+
+// ErrKeyFile means that Config.GossipKeyFile is unreadable or invalid.
+var ErrKeyFile = keys.ErrFile
 
 // ErrData means that the data path cannot be used. The error's text says what to do. Nothing in the
 // data path was changed.

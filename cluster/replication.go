@@ -18,7 +18,7 @@ func (n replication) ConnectedToLeader() bool {
 
 func (n replication) Leader() (known bool, since time.Time) {
 	if r := n.replica.Load(); r != nil {
-		term := r.leadership.Term()
+		term := r.terms.Term()
 		return term.HasLeader(), term.StartedAt
 	}
 	return false, n.created
@@ -33,7 +33,7 @@ func (n replication) DiskError() error {
 
 func (n replication) Recall() {
 	if r := n.replica.Load(); r != nil {
-		r.router.recall()
+		r.router.Recall()
 	}
 }
 

@@ -49,7 +49,7 @@ func (r *Replica) rpcHandler() http.Handler {
 	members.HandleFunc("POST "+limits.GrantsPath, r.limiter.ServeGrants)
 	r.reads.RegisterHandlers(members)
 
-	leader := func() string { return r.leadership.Term().Leader }
+	leader := func() string { return r.terms.Term().Leader }
 	all := http.NewServeMux()
 	all.HandleFunc("GET "+rpc.StatsPath, r.serveStats)
 	all.HandleFunc("GET "+rpc.AdmissionPath, r.roster.ServeAdmission)

@@ -80,7 +80,7 @@ func (n *Node) nsqdRejection() error {
 	}
 	if f.isolated {
 		f.connected = r.reads.ConnectedToLeader()
-		f.leaderKnown = r.leadership.Term().HasLeader()
+		f.leaderKnown = r.terms.Term().HasLeader()
 	}
 	return f.rejection()
 }
@@ -125,7 +125,7 @@ func (n *Node) endFacts() local.EndFacts {
 		Paused:  n.settings.paused(now.Add(-recent)),
 	}
 	if r := n.replica.Load(); r != nil {
-		term := r.leadership.Term()
+		term := r.terms.Term()
 		f.Leads, f.Leader = term.Own, term.HasLeader()
 		f.Contact = now.Sub(r.raft.LastContact())
 		f.Isolated = r.reads.IsIsolated()

@@ -10,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -95,7 +96,7 @@ func TestRestartsAfterInstallingASnapshot(t *testing.T) {
 			if state.Snapshot.Index == 0 || state.Gap() != 0 || state.Obsolete() != 0 || len(state.Spans) == 0 {
 				t.Errorf("start %d: it leaves %+v", run, state)
 			}
-			if _, err := cluster.Recover(dir, true, cluster.Discard); err != nil {
+			if _, err := recovery.Recover(dir, true, cluster.Discard); err != nil {
 				t.Errorf("start %d: recover: %v", run, err)
 			}
 		}
@@ -143,7 +144,7 @@ func TestStartClosesAGapLeftByRelease010(t *testing.T) {
 		before := spansOf(t, dir)
 		for _, dry := range []bool{true, true, false} {
 			copied := trees.Copy(t, dir)
-			s, err := cluster.Recover(copied, dry, cluster.Discard)
+			s, err := recovery.Recover(copied, dry, cluster.Discard)
 			if err != nil {
 				t.Fatalf("dry %v: %v", dry, err)
 			}

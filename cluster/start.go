@@ -65,7 +65,7 @@ func (r *Replica) replaceIncarnation(known *fsm.IncarnationError) error {
 		return fmt.Errorf("data path %s: %w", r.data.Dir, err)
 	}
 	save := func() error { return r.data.Update(func(me *storage.Identity) { me.Incarnation = next }) }
-	if err := r.disk.persist(r.lifecycle.running, save); err != nil {
+	if err := r.disk.Persist(r.lifecycle.running, save); err != nil {
 		return err
 	}
 	if !r.journal.Reopen(next) {

@@ -150,7 +150,7 @@ func TestReplicaStopsIfItCannotRecordItsFirstEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 		blocked(t, r.data.Dir, storage.IdentityFile)
-		r.disk.recordMembership(t.Context(), r.lifecycle.fail)
+		r.disk.RecordMembership(t.Context(), r.lifecycle.fail)
 		select {
 		case err := <-r.Failed():
 			if !errors.Is(err, ErrData) {

@@ -3,11 +3,10 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/report"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -27,17 +26,17 @@ func (n *Node) Status(ctx context.Context) api.Status {
 	s.Term = r.raft.CurrentTerm()
 	s.Progress = api.Progress{
 		CommitIndex:   r.raft.CommitIndex(),
-		AppliedIndex:  r.raftStats.appliedIndex(),
-		LastContactMS: r.raftStats.lastContactMS(),
+		AppliedIndex:  r.raftStats.AppliedIndex(),
+		LastContactMS: r.raftStats.LastContactMS(),
 	}
-	s.Divergences = r.dispatcher.divergences.Load()
+	s.Divergences = r.dispatcher.Divergences.Load()
 	s.Addresses = r.Addresses()
 	seen := r.detector.Survey(ctx)
 	if own, listed := seen[s.ID]; listed {
 		own.Stats = r.stats()
 		seen[s.ID] = own
 	}
-	s.Members = r.memberStatus(seen)
+	s.Members = r.reporter.MemberStatus(seen, r.raft.CommitIndex())
 	s.WaitingFor = r.membership.WaitingFor()
 	s.Replaces = r.Migration().Replaces()
 	n.addLeader(&s)
@@ -66,7 +65,7 @@ func (n *Node) localStatus() (api.Status, *fsm.State) {
 		s.Reason = ""
 	}
 	state := n.registry.State()
-	s.Registry = registryStatus(state, n.local.Counts())
+	s.Registry = report.RegistryStatus(state, n.local.Counts())
 	s.Registry.Pending = pending
 	s.Registry.Overlay = n.local.UsesView()
 	return s, state
@@ -95,11 +94,11 @@ func (n *Node) statusWithoutRaft() api.Status {
 		Addresses:     s.Addresses,
 		WithoutQuorum: n.settings.Mode,
 	}}
-	report := findings.Report{UptimeMS: time.Since(n.created).Milliseconds(), WithoutQuorum: n.settings.Mode}
+	own := findings.Report{UptimeMS: time.Since(n.created).Milliseconds(), WithoutQuorum: n.settings.Mode}
 	if fault := n.diskFault(); fault != nil {
-		report.Fault, report.Conditions = findingOf(fault), []findings.Condition{diskCondition(fault)}
+		own.Fault, own.Conditions = report.DiskFinding(fault), []findings.Condition{report.DiskCondition(fault)}
 	}
-	s = findings.Diagnose(findings.Facts{Status: s, Now: time.Now(), Reports: map[string]findings.Report{s.ID: report}})
+	s = findings.Diagnose(findings.Facts{Status: s, Now: time.Now(), Reports: map[string]findings.Report{s.ID: own}})
 	n.startFindings.Date(time.Now(), s.Findings)
 	return s
 }
@@ -117,136 +116,34 @@ func (n *Node) Position() (applied uint64, cluster, leader string, lastContact t
 	if r == nil {
 		return 0, n.clusterID(), "", -1
 	}
-	if term := r.leadership.Term(); term.HasLeader() {
+	if term := r.terms.Term(); term.HasLeader() {
 		leader = r.directory.NameOf(term.Leader)
 	}
 	return r.applied.Load(), r.data.Cluster(), leader, r.reads.Age()
 }
 
-// memberStatus returns the status of Raft's servers and of the other replicas that gossip reports, sorted by name.
-func (r *Replica) memberStatus(survey map[string]peers.Seen) []api.Member {
-	var all []api.Member
-	newest := r.raft.CommitIndex()
-	for id, seen := range survey {
-		m := r.memberOf(id, seen)
-		if _, added := r.registry.Head().Replica(id); isOver(m, seen.Liveness, added) {
-			continue
-		}
-		newest = max(newest, m.AppliedIndex)
-		all = append(all, m)
+// stats returns the complete Stats that this replica sends to other replicas, including its report.
+func (r *Replica) stats() peers.Stats {
+	s := r.raftStats.Stats()
+	ready, fault, reason := r.readiness()
+	if !ready {
+		s.Unready = reason
 	}
-	for i := range all {
-		if m := &all[i]; m.AppliedIndex > 0 {
-			m.Lag = newest - m.AppliedIndex
-		}
+	s.CommitMS = float64(r.measures.Commits.Median().Microseconds()) / 1000
+	s.Report = r.reporter.Report()
+	s.Report.Fault = fault
+	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
+	s.Report.Conditions = append(report.DiskConditions(r.stores.Space, r.directory.Role(s.ID)), s.Report.Conditions...)
+	s.Report.WithoutQuorum = cmp.Or(r.cfg.Mode, api.WithoutQuorumServe)
+	s.Report.Commit = r.local.Commit()
+	s.Report.PendingMS = s.Report.Commit.PendingMS
+	// A replica that is still starting has a finding of its own, and one that is rejoining needs none.
+	s.Report.Overlay = r.local.Alone() && r.journal.Applied.Load() > 0
+	s.Report.LookupsFail = r.lookupsFail()
+	if r.cfg.TLS != nil {
+		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
 	}
-	slices.SortFunc(all, func(a, b api.Member) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
-	})
-	return all
-}
-
-// isOver reports whether to omit a replica from the status. A replica is omitted if it has been
-// removed, or if it died without ever joining. wasAdded is true if the replica has ever been a
-// member. Gossip may list a removed replica as alive for a few more seconds.
-func isOver(m api.Member, seen peers.Liveness, wasAdded bool) bool {
-	return m.Role == api.RoleNone && seen.State != peers.Alive &&
-		(wasAdded || seen.State == peers.Dead && m.Health == seen.Health)
-}
-
-// memberOf returns the status of a replica, given the result of its last probe.
-func (r *Replica) memberOf(id string, seen peers.Seen) api.Member {
-	known := r.peers.Get(id)
-	s := api.Member{
-		Name:          r.directory.NameOf(id),
-		ID:            id,
-		Role:          r.directory.Role(id),
-		Alive:         seen.State == peers.Alive,
-		Health:        seen.Health,
-		AppliedIndex:  seen.Stats.AppliedIndex,
-		LastContactMS: -1,
-		Version:       known.Version,
-		EntryFormat:   known.Format,
-		LogLevel:      known.Format,
-		Addresses:     known.LastKnown(),
-		LedMS:         seen.Stats.LedMS,
-		CommitMS:      seen.Stats.CommitMS,
-		ClusterTLS:    seen.Stats.TLS,
-		Key:           seen.Stats.Key,
-		Fitness:       api.Fitness{WriteMS: seen.Stats.WriteMS, RoundTripMS: roundedUp(r.peers.RoundTrip(id))},
-	}
-	s.WithoutQuorum = seen.Stats.Report.WithoutQuorum
-	s.LookupsFail = seen.Stats.Report.LookupsFail
-	s.ClientTLS = seen.Stats.Report.ClientTLS
-	if s.AppliedIndex > 0 {
-		s.LastContactMS = seen.Stats.LastContactMS
-		s.Divergences = seen.Stats.Divergences
-	}
-	// Fall back to the TLS mode that the peer table has from an earlier handshake.
-	if s.ClusterTLS.Mode == "" && known.Format > 0 {
-		s.ClusterTLS.Mode = api.TLSMode(known.TLS.String())
-	}
-	if !seen.Since.IsZero() {
-		s.GoneMS = max(1, time.Since(seen.Since).Milliseconds())
-	}
-	if m, gossiped := r.members.Get(id); gossiped {
-		s.Name = m.Name
-		s.Addresses = m.Addresses(m.Gossip)
-		s.Leaving = m.Left
-		// To a replica with an empty data path no cluster is foreign: the member may hold the last copy of the data.
-		if own := r.data.Cluster(); m.Alive && own != "" && !m.IsOf(own) {
-			s.Alive = false
-			s.Health = api.HealthOtherCluster
-			s.GoneMS = 0
-		}
-	}
-	// This replica cannot reach the member, but other replicas still can.
-	if seen.State != peers.Alive && seen.Stats.ID != "" {
-		s.Alive = true
-		s.Health = api.HealthHealthy
-		s.GoneMS = 0
-	}
-	if last := seen.Last.TLS; s.ClusterTLS.Until.IsZero() &&
-		(s.ClusterTLS.Mode == "" || s.ClusterTLS.Mode == last.Mode) {
-		s.ClusterTLS = last
-	}
-	if s.Health == api.HealthHealthy && seen.Stats.Unready != "" {
-		s.Health = api.Health(seen.Stats.Unready)
-	}
+	s.RaftTimeoutMS = r.cfg.RaftTimeout.Milliseconds()
+	s.RoundTripsMS = r.reporter.RoundTrips()
 	return s
-}
-
-// conflictsOf converts the registry's address conflicts for the status.
-func conflictsOf(s *fsm.State) []api.Conflict {
-	all := []api.Conflict{}
-	for _, c := range s.Conflicts() {
-		conflict := api.Conflict{Producer: c.Producer.String()}
-		for _, claim := range c.Claims {
-			rep, _ := s.Replica(claim.Session.Replica)
-			conflict.Claims = append(conflict.Claims, api.Claim{
-				Hostname:      claim.Info.Hostname,
-				RemoteAddress: claim.Info.RemoteAddress,
-				Replica:       rep.Name,
-			})
-		}
-		all = append(all, conflict)
-	}
-	return all
-}
-
-// registryStatus summarizes a state for the status.
-func registryStatus(s *fsm.State, c fsm.Counts) api.RegistryStatus {
-	return api.RegistryStatus{
-		Conflicts:   conflictsOf(s),
-		Index:       s.Index(),
-		Fingerprint: s.Fingerprint().String(),
-		Topics:      c.Topics,
-		Channels:    c.Channels,
-		Producers:   c.Producers,
-		Sessions:    c.Sessions,
-		Orphans:     c.Orphans,
-		Tombstones:  c.Tombstones,
-		EntryFormat: s.Format(),
-		LogLevel:    s.Format(),
-	}
 }

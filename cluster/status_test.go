@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -96,7 +95,7 @@ func TestStatus(t *testing.T) {
 			t.Errorf("cluster %q, term %d", want.ClusterID, term)
 		}
 
-		r.dispatcher.divergences.Add(2)
+		r.dispatcher.Divergences.Add(2)
 		if got := r.Status(t.Context()); got.Divergences != 2 || got.Members[0].Divergences != 2 {
 			t.Errorf("%d divergences, and %d of the member, want 2", got.Divergences, got.Members[0].Divergences)
 		}
@@ -138,26 +137,4 @@ func TestStatusWithoutALeader(t *testing.T) {
 			t.Errorf("role %q, leader %q, last contact %d", s.Role, s.Leader, s.LastContactMS)
 		}
 	})
-}
-
-// A removed replica is hidden from the status even while gossip considers it alive. A replica that is trying to join is
-// shown.
-func TestIsOver(t *testing.T) {
-	for name, c := range map[string]struct {
-		role  string
-		state peers.State
-		added bool
-		want  bool
-	}{
-		"removed":            {"none", peers.Unreachable, true, true},
-		"dead stranger":      {"none", peers.Dead, false, true},
-		"dead voter":         {"voter", peers.Dead, true, false},
-		"silent stranger":    {"none", peers.Unreachable, false, false},
-		"removed, and alive": {"none", peers.Alive, true, false},
-	} {
-		if got := isOver(api.Member{Role: api.Role(c.role), Health: "h"}, peers.Liveness{State: c.state, Health: "h"},
-			c.added); got != c.want {
-			t.Errorf("%s: %v", name, got)
-		}
-	}
 }

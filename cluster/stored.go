@@ -9,10 +9,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/apply"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // readStored returns the registry that a data path holds, or nil if it belongs to no cluster. It writes nothing,
@@ -42,7 +43,7 @@ func readStored(cfg Config) (me storage.Identity, stored *fsm.State, err error) 
 		func(entry *raft.Log) error {
 			// Serve what precedes an unusable entry. Raft reports it, should it be committed.
 			if entry.Type == raft.LogCommand && unusable == nil {
-				_, unusable = registry.ApplyAt(appendedAt(entry), entry.Index, entry.Data)
+				_, unusable = registry.ApplyAt(apply.AppendedAt(entry), entry.Index, entry.Data)
 			}
 			return nil
 		})
@@ -59,7 +60,7 @@ func (n *Node) storedEntries(after uint64) iter.Seq[local.StoredEntry] {
 			if r.stores.Log.GetLog(index, &entry) != nil {
 				return
 			}
-			stored := local.StoredEntry{Index: index, Millis: appendedAt(&entry), Data: entry.Data}
+			stored := local.StoredEntry{Index: index, Millis: apply.AppendedAt(&entry), Data: entry.Data}
 			if entry.Type == raft.LogCommand && !yield(stored) {
 				return
 			}
@@ -67,32 +68,10 @@ func (n *Node) storedEntries(after uint64) iter.Seq[local.StoredEntry] {
 	}
 }
 
-// appendedAt returns when the leader wrote an entry.
-//
-//nolint:forbidigo // The history shows this time to operators.
-func appendedAt(entry *raft.Log) int64 { return entry.AppendedAt.UnixMilli() }
-
 // tombstoneSince implements local.Config.TombstoneSince.
 func (n *Node) tombstoneSince(state *fsm.State, e fsm.Event) time.Time {
 	if since := n.seen.Tombstones.Seen(e.ID); !since.IsZero() {
 		return since
 	}
-	return storedTombstoneSince(state, e)
-}
-
-// storedTombstoneSince returns when a tombstone was set that this replica has found on its disk or in the
-// log that it missed. Only the wall clock can tell. At worst, a wrong clock ends the tombstone early,
-// whereas a restarted nsqlookupd always forgets it.
-func storedTombstoneSince(state *fsm.State, e fsm.Event) time.Time {
-	now := time.Now()
-	records := state.History(history.Filter{
-		Kind:     history.Tombstoned,
-		Topic:    e.Topic,
-		Producer: e.Producer.String(),
-		Limit:    1,
-	})
-	if len(records) == 0 {
-		return now
-	}
-	return now.Add(-max(0, now.Sub(records[0].Time)))
+	return duties.TombstoneSetAt(state, e)
 }

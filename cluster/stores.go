@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftlog"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // raftStores owns Raft's stores from the moment they are opened until they are closed.
@@ -123,4 +125,16 @@ func closeGap(data *storage.DataPath, stores *storage.Stores, log *slog.Logger) 
 			"snapshot", stores.Found.Snapshot.Index)
 	}
 	return nil
+}
+
+// CheckDataPath returns an error if the replica could not restart from its data path. It blocks if
+// the disk hangs.
+func (r *Replica) CheckDataPath() error {
+	if err := platform.CheckWritable(r.data.Dir); err != nil {
+		return fmt.Errorf("its data path is not writable: %w", err)
+	}
+	if err := platform.CheckWritable(r.data.Path(storage.SnapshotDir)); err != nil {
+		return fmt.Errorf("its snapshot directory is not writable: %w", err)
+	}
+	return r.stores.CheckRestart()
 }

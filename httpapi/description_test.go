@@ -228,7 +228,7 @@ func TestDescriptionHasEveryEnumeratedValue(t *testing.T) {
 	compareNames(t, "role", enumOf(d.Components.Schemas["Role"].Value),
 		submatches(`\bRole += "(\w+)"`, sources(t, "internal/api")))
 
-	_, body, _ := strings.Cut(sources(t, "cluster"), ") isReady() (")
+	_, body, _ := strings.Cut(sources(t, "cluster/internal/report"), ") IsReady() (")
 	body, _, _ = strings.Cut(body, "\n}\n")
 	reasons := submatches(`"([^"]+)"`, strings.NewReplacer("%s", "…", `""`, "").Replace(body))
 	readyz, _ := d.Find(http.MethodGet, "/readyz")

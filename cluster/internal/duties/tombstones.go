@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // tombstones records when this replica applied each tombstone. Every replica tracks these times, so
@@ -135,4 +136,21 @@ func (t *tombstones) clear(ctx context.Context, lifetime time.Duration, propose 
 			timer.Reset(time.Until(next))
 		}
 	}
+}
+
+// TombstoneSetAt returns when a tombstone was set that this replica has found on its disk or in the
+// log that it missed. Only the wall clock can tell. At worst, a wrong clock ends the tombstone early,
+// whereas a restarted nsqlookupd always forgets it.
+func TombstoneSetAt(state *fsm.State, e fsm.Event) time.Time {
+	now := time.Now()
+	records := state.History(history.Filter{
+		Kind:     history.Tombstoned,
+		Topic:    e.Topic,
+		Producer: e.Producer.String(),
+		Limit:    1,
+	})
+	if len(records) == 0 {
+		return now
+	}
+	return now.Add(-max(0, now.Sub(records[0].Time)))
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
@@ -78,4 +79,39 @@ func unheldChannels(state *fsm.State, now time.Time) []findings.UnheldChannel {
 		})
 	}
 	return unheld
+}
+
+// conflictsOf converts the registry's address conflicts for the status.
+func conflictsOf(s *fsm.State) []api.Conflict {
+	all := []api.Conflict{}
+	for _, c := range s.Conflicts() {
+		conflict := api.Conflict{Producer: c.Producer.String()}
+		for _, claim := range c.Claims {
+			rep, _ := s.Replica(claim.Session.Replica)
+			conflict.Claims = append(conflict.Claims, api.Claim{
+				Hostname:      claim.Info.Hostname,
+				RemoteAddress: claim.Info.RemoteAddress,
+				Replica:       rep.Name,
+			})
+		}
+		all = append(all, conflict)
+	}
+	return all
+}
+
+// RegistryStatus summarizes a state for the status.
+func RegistryStatus(s *fsm.State, c fsm.Counts) api.RegistryStatus {
+	return api.RegistryStatus{
+		Conflicts:   conflictsOf(s),
+		Index:       s.Index(),
+		Fingerprint: s.Fingerprint().String(),
+		Topics:      c.Topics,
+		Channels:    c.Channels,
+		Producers:   c.Producers,
+		Sessions:    c.Sessions,
+		Orphans:     c.Orphans,
+		Tombstones:  c.Tombstones,
+		EntryFormat: s.Format(),
+		LogLevel:    s.Format(),
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
@@ -46,6 +47,7 @@ type ReporterConfig struct {
 	Sessions  *local.Sessions
 	Servers   *servers.Configuration
 	Directory *servers.Directory
+	Members   *gossip.Members
 	Peers     *peers.Table
 	Detector  *peers.FailureDetector
 	Prober    Prober

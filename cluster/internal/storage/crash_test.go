@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
@@ -156,9 +156,9 @@ func (i *image) start(t *testing.T, n int, holes *int) {
 // recover makes a cluster from the image. Its registry must be one of the states in branches.
 func (i *image) recover(t *testing.T, branches ...*branch) {
 	dir := trees.Copy(t, i.dir)
-	var stats *cluster.Survivor
+	var stats *recovery.Survivor
 	for _, dry := range []bool{true, false, true} { // The last dry run shows the result.
-		s, err := cluster.Recover(dir, dry, discard)
+		s, err := recovery.Recover(dir, dry, discard)
 		if err != nil {
 			t.Fatalf("recover, dry %v: %v", dry, err)
 		}

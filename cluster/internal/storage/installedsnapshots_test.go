@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
@@ -85,7 +85,7 @@ func TestStartWithPartialSnapshots(t *testing.T) {
 			}
 			i := image{dir: dir, acked: storage.Entry{Index: 44, Term: 4}}
 			i.keeps(t, i.found(t))
-			if s, err := cluster.Recover(trees.Copy(t, dir), false, discard); err != nil ||
+			if s, err := recovery.Recover(trees.Copy(t, dir), false, discard); err != nil ||
 				s.Registry.Fingerprint != final.states[44].Fingerprint().String() {
 				t.Errorf("recovered %+v, error %v", s, err)
 			}

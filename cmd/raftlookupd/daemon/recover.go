@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/raftlookupd/raftlookupd/cluster"
+	"github.com/raftlookupd/raftlookupd/cluster/recovery"
 )
 
 // dryRunText is a format that takes the replica's name and its data path.
@@ -34,7 +34,7 @@ const recoveredText = `Replica %s is now the only member of a new cluster. Next:
 // Recover writes a summary of a data path to out. If confirmed is true, Recover also makes the data
 // path's replica the only member of a new cluster.
 func Recover(out io.Writer, dataPath string, confirmed bool, log *slog.Logger) error {
-	s, err := cluster.Recover(dataPath, !confirmed, log)
+	s, err := recovery.Recover(dataPath, !confirmed, log)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func Recover(out io.Writer, dataPath string, confirmed bool, log *slog.Logger) e
 	return err
 }
 
-func otherServers(s *cluster.Survivor) string {
+func otherServers(s *recovery.Survivor) string {
 	var list []string
 	for _, server := range s.Servers {
 		if server.ID == s.ID {

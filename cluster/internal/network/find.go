@@ -1,4 +1,4 @@
-package cluster
+package network
 
 import (
 	"context"
@@ -12,14 +12,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
-// findAddress fills in the advertised addresses that were not configured, and may block on DNS.
+// FindAddress fills in the advertised addresses that were not configured, and may block on DNS.
 // seedAddrs lists the gossip addresses of other replicas. resolve looks up this machine's own
 // names.
 //
 // Gossip needs an IP address that other replicas can reach. Many systems resolve their own hostname
-// to the loopback address 127.0.1.1. findAddress replaces such a name with a local address from
+// to the loopback address 127.0.1.1. FindAddress replaces such a name with a local address from
 // which the seeds are reachable.
-func (n *Network) findAddress(h host.Host, seedAddrs []string, resolve func(context.Context, string) []netip.Addr) {
+func (n *Network) FindAddress(h host.Host, seedAddrs []string, resolve func(context.Context, string) []netip.Addr) {
 	n.configured = n.advertised()
 	// A stale DNS record would make a former address look like the outer address of a NAT.
 	lookUp := func(ctx context.Context, name string) []netip.Addr {
@@ -35,7 +35,7 @@ func (n *Network) advertised() advertised {
 	return advertised{gossip: n.Gossip.Advertise, cluster: n.ClusterAdvertise}
 }
 
-// fillIn chooses the addresses for findAddress.
+// fillIn chooses the addresses for FindAddress.
 func (n *Network) fillIn(h host.Host, seeds []string, lookUp func(context.Context, string) []netip.Addr) {
 	host, port, err := net.SplitHostPort(n.Gossip.Advertise)
 	if err != nil {
@@ -61,9 +61,9 @@ func (n *Network) fillIn(h host.Host, seeds []string, lookUp func(context.Contex
 	}
 }
 
-// checkPorts returns an error if this replica has peers but no ports to which those peers could
+// CheckPorts returns an error if this replica has peers but no ports to which those peers could
 // connect.
-func (n *Network) checkPorts(seeds []string) error {
+func (n *Network) CheckPorts(seeds []string) error {
 	if n.Without.Ports == "" || len(seeds) == 0 {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package cluster
+package apply
 
 import (
 	"bytes"
@@ -15,21 +15,21 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-// fsmCalls counts the calls that a raftFSM makes.
+// fsmCalls counts the calls that a FSM makes.
 type fsmCalls struct {
-	raftFSM
+	FSM
 	told, restores, begins int
 	failures               []error
 }
 
 func newFSMCalls() *fsmCalls {
 	l := &fsmCalls{}
-	l.registry = fsm.New()
-	l.progress = new(await.Progress)
-	l.raftFSM.applied = func(*fsm.Outcome, []byte) { l.told++ }
-	l.raftFSM.restored = func() { l.restores++ }
-	l.raftFSM.onFailure = func(err error) { l.failures = append(l.failures, err) }
-	l.raftFSM.started = func() { l.begins++ }
+	l.Registry = fsm.New()
+	l.Progress = new(await.Progress)
+	l.FSM.Applied = func(*fsm.Outcome, []byte) { l.told++ }
+	l.FSM.Restored = func() { l.restores++ }
+	l.FSM.OnFailure = func(err error) { l.failures = append(l.failures, err) }
+	l.FSM.Started = func() { l.begins++ }
 	return l
 }
 
@@ -52,9 +52,9 @@ func TestFSMReturnsRejections(t *testing.T) {
 	if rejected, ok := got.(proposals.RejectedEntry); !ok || !errors.As(rejected.Err, &gap) || gap.Expected != 2 {
 		t.Errorf("answered %v, want a gap", got)
 	}
-	if l.told != 2 || l.progress.Load() != 3 || l.begins != 1 || len(l.failures) != 0 {
+	if l.told != 2 || l.Progress.Load() != 3 || l.begins != 1 || len(l.failures) != 0 {
 		t.Errorf("told %d times, index %d, begun %d times, failures %v",
-			l.told, l.progress.Load(), l.begins, l.failures)
+			l.told, l.Progress.Load(), l.begins, l.failures)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestFSMStopsAtAnInvalidEntry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newFSMCalls()
 			l.Apply(&raft.Log{Index: 2, Data: journalEntry(1, 1, fsm.OpenReplica("r1"))})
-			before := l.registry.State()
+			before := l.Registry.State()
 			l.Apply(&raft.Log{Index: 3, Data: data})
 			l.Apply(&raft.Log{Index: 4, Data: journalEntry(1, 2, topicChange(1))})
 			l.Apply(&raft.Log{Index: 5, Data: data})
@@ -76,8 +76,8 @@ func TestFSMStopsAtAnInvalidEntry(t *testing.T) {
 			if len(l.failures) != 1 || !strings.Contains(l.failures[0].Error(), "entry 3") {
 				t.Errorf("failures %v, want one, at entry 3", l.failures)
 			}
-			if l.registry.State() != before || l.told != 1 || l.progress.Load() != 2 {
-				t.Errorf("it went on to index %d", l.progress.Load())
+			if l.Registry.State() != before || l.told != 1 || l.Progress.Load() != 2 {
+				t.Errorf("it went on to index %d", l.Progress.Load())
 			}
 			if _, err := l.Snapshot(); err == nil {
 				t.Error("it makes snapshots of it")
@@ -89,8 +89,8 @@ func TestFSMStopsAtAnInvalidEntry(t *testing.T) {
 func TestFSMCountsConfigurationEntries(t *testing.T) {
 	l := newFSMCalls()
 	l.Apply(&raft.Log{Index: 1, Type: raft.LogConfiguration})
-	if l.progress.Load() != 1 || l.begins != 1 || l.told != 0 {
-		t.Errorf("index %d, begun %d times, told %d times", l.progress.Load(), l.begins, l.told)
+	if l.Progress.Load() != 1 || l.begins != 1 || l.told != 0 {
+		t.Errorf("index %d, begun %d times, told %d times", l.Progress.Load(), l.begins, l.told)
 	}
 }
 
@@ -114,19 +114,19 @@ func TestFSMBatch(t *testing.T) {
 		}
 	}
 	last := entries[len(entries)-1].Index
-	if whole.registry.State().Fingerprint() != single.registry.State().Fingerprint() ||
-		whole.registry.State().Index() != last ||
-		whole.progress.Load() != last || whole.told != single.told || whole.begins != 1 {
-		t.Errorf("at %d, told %d times, begun %d times", whole.progress.Load(), whole.told, whole.begins)
+	if whole.Registry.State().Fingerprint() != single.Registry.State().Fingerprint() ||
+		whole.Registry.State().Index() != last ||
+		whole.Progress.Load() != last || whole.told != single.told || whole.begins != 1 {
+		t.Errorf("at %d, told %d times, begun %d times", whole.Progress.Load(), whole.told, whole.begins)
 	}
 	responses = whole.ApplyBatch([]*raft.Log{
 		{Index: last + 1, Data: journalEntry(2, 1, fsm.OpenReplica("r1"))},
 		{Index: last + 2, Data: []byte("corrupt")},
 		{Index: last + 3, Data: journalEntry(2, 2, topicChange(99))},
 	})
-	if len(responses) != 3 || len(whole.failures) != 1 || whole.progress.Load() != last+1 ||
-		whole.registry.State().Index() != last+1 {
-		t.Errorf("%d answers, failures %v, at %d", len(responses), whole.failures, whole.progress.Load())
+	if len(responses) != 3 || len(whole.failures) != 1 || whole.Progress.Load() != last+1 ||
+		whole.Registry.State().Index() != last+1 {
+		t.Errorf("%d answers, failures %v, at %d", len(responses), whole.failures, whole.Progress.Load())
 	}
 }
 
@@ -146,12 +146,12 @@ func TestFSMRestore(t *testing.T) {
 	if err := to.Restore(io.NopCloser(bytes.NewReader(sink.Bytes()))); err != nil {
 		t.Fatal(err)
 	}
-	if to.progress.Load() != 7 || to.restores != 1 || to.begins != 1 ||
-		string(to.registry.State().Topics()) != `{"topics":["t1"]}` {
-		t.Errorf("index %d, %d restores, topics %s", to.progress.Load(), to.restores, to.registry.State().Topics())
+	if to.Progress.Load() != 7 || to.restores != 1 || to.begins != 1 ||
+		string(to.Registry.State().Topics()) != `{"topics":["t1"]}` {
+		t.Errorf("index %d, %d restores, topics %s", to.Progress.Load(), to.restores, to.Registry.State().Topics())
 	}
 	err = to.Restore(io.NopCloser(bytes.NewReader(sink.Bytes()[:sink.Len()-1])))
-	if err == nil || !errors.Is(to.err, err) || to.restores != 1 || to.progress.Load() != 7 {
+	if err == nil || !errors.Is(to.RestoreErr, err) || to.restores != 1 || to.Progress.Load() != 7 {
 		t.Errorf("a snapshot that is cut short: error %v, %d restores", err, to.restores)
 	}
 }
@@ -182,3 +182,5 @@ func (s *memorySink) Write(b []byte) (int, error) {
 func (s *memorySink) ID() string    { return "memory" }
 func (s *memorySink) Close() error  { s.closed = true; return nil }
 func (s *memorySink) Cancel() error { s.canceled = true; return nil }
+
+func topicChange(n int) fsm.Change { return fsm.CreateTopic(fmt.Sprintf("t%d", n)) }

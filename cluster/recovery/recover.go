@@ -1,4 +1,4 @@
-package cluster
+package recovery
 
 import (
 	"errors"
@@ -10,8 +10,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/apply"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftlog"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/report"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -46,7 +48,7 @@ type Server struct {
 // lost. The new cluster gets a new ID, so that the other replicas of the old cluster cannot rejoin
 // with their data.
 //
-// Recover reads the whole log, and may block for seconds. An error that wraps ErrData describes
+// Recover reads the whole log, and may block for seconds. An error that wraps cluster.ErrData describes
 // what is wrong with the data path.
 func Recover(dir string, dry bool, log *slog.Logger) (*Survivor, error) {
 	survivor, err := inspect(dir)
@@ -98,7 +100,7 @@ func inspect(dir string) (*Survivor, error) {
 		Cluster:   d.Identity().Cluster,
 		LastIndex: r.index,
 		LastTerm:  r.term,
-		Registry:  registryStatus(r.registry.State(), r.registry.Head().Counts()),
+		Registry:  report.RegistryStatus(r.registry.State(), r.registry.Head().Counts()),
 	}
 	for _, server := range r.configuration.Servers {
 		known, _ := r.registry.State().Replica(string(server.ID))
@@ -167,13 +169,13 @@ func writeNewCluster(d *storage.DataPath, stores *storage.Stores, log *slog.Logg
 	cfg.NoLegacyTelemetry = true
 	cfg.Logger = raftlog.Plain(log)
 	var failure error
-	m := &raftFSM{
-		registry:  fsm.New(),
-		progress:  new(await.Progress),
-		applied:   func(*fsm.Outcome, []byte) {},
-		restored:  func() {},
-		started:   func() {},
-		onFailure: func(err error) { failure = err },
+	m := &apply.FSM{
+		Registry:  fsm.New(),
+		Progress:  new(await.Progress),
+		Applied:   func(*fsm.Outcome, []byte) {},
+		Restored:  func() {},
+		Started:   func() {},
+		OnFailure: func(err error) { failure = err },
 	}
 	_, transport := raft.NewInmemTransport("")
 	err = raft.RecoverCluster(cfg, m, stores.Log, stores.Stable, stores.Snapshots, transport, raft.Configuration{

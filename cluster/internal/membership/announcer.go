@@ -1,4 +1,4 @@
-package cluster
+package membership
 
 import (
 	"context"
@@ -20,34 +20,34 @@ const (
 	announceRetry = 2 * time.Second
 )
 
-// announcer tells the other replicas that this replica has started, by opening a connection to each
+// Announcer tells the other replicas that this replica has started, by opening a connection to each
 // of them and performing only the handshake.
 //
 // Each replica remembers the start history of the others. From that history it can tell when a peer
 // runs on a data path that was copied or restored from an older version, and it rejects that peer
 // in the handshake. See peers.Table.Meet.
-type announcer struct {
-	data    *storage.DataPath
-	port    *port.Port
-	peers   *peers.Table
-	members *gossip.Members
+type Announcer struct {
+	Data    *storage.DataPath
+	Port    *port.Port
+	Peers   *peers.Table
+	Members *gossip.Members
 }
 
-// announce sends the handshake to all known replicas, and blocks for announceTimeout at most.
+// Announce sends the handshake to all known replicas, and blocks for announceTimeout at most.
 // Replicas that do not respond are ignored. If a replica rejects this data path, the cluster port
-// calls identity.DataRejected.
-func (a *announcer) announce() {
+// calls port.Local.DataRejected.
+func (a *Announcer) Announce() {
 	var wg sync.WaitGroup
-	for _, known := range a.peers.All() {
+	for _, known := range a.Peers.All() {
 		wg.Go(func() { a.announceTo(context.Background(), known.ID) })
 	}
 	wg.Wait()
 }
 
-// announceToMembers performs a handshake with a member when gossip reports that the member has
+// Run performs a handshake with a member when gossip reports that the member has
 // restarted, or when the member's IP address is not cached. The handshake records the restart and
-// the address in the peer table. announceToMembers runs until ctx is canceled.
-func (a *announcer) announceToMembers(ctx context.Context) error {
+// the address in the peer table. Run runs until ctx is canceled.
+func (a *Announcer) Run(ctx context.Context) error {
 	t := time.NewTicker(announceRetry)
 	defer t.Stop()
 	for {
@@ -55,13 +55,13 @@ func (a *announcer) announceToMembers(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-t.C:
-		case <-a.peers.NewStart:
+		case <-a.Peers.NewStart:
 		}
 		var wg sync.WaitGroup
-		for _, m := range a.members.All() {
-			known := a.peers.Get(m.ID)
-			if m.ID == a.data.ID || !m.Alive || m.Cluster != a.data.Cluster() || m.Cluster == "" ||
-				!known.HasNewStart() && !a.peers.LacksIP(m.ID) {
+		for _, m := range a.Members.All() {
+			known := a.Peers.Get(m.ID)
+			if m.ID == a.Data.ID || !m.Alive || m.Cluster != a.Data.Cluster() || m.Cluster == "" ||
+				!known.HasNewStart() && !a.Peers.LacksIP(m.ID) {
 				continue
 			}
 			wg.Go(func() { a.announceTo(ctx, m.ID) })
@@ -71,10 +71,10 @@ func (a *announcer) announceToMembers(ctx context.Context) error {
 }
 
 // announceTo performs one handshake with the replica that has the given ID.
-func (a *announcer) announceTo(ctx context.Context, id string) {
-	ctx, cancel := context.WithTimeout(ctx, a.peers.ScaleTimeout(announceTimeout))
+func (a *Announcer) announceTo(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(ctx, a.Peers.ScaleTimeout(announceTimeout))
 	defer cancel()
-	if c, err := a.port.Dial(ctx, port.KindCall, id); err == nil {
+	if c, err := a.Port.Dial(ctx, port.KindCall, id); err == nil {
 		_ = c.Close()
 	}
 }

@@ -1,23 +1,22 @@
-package cluster
+package proposals
 
 import (
 	"context"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/proposals"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-// router sends the journal's batches to the leader, either directly to the local Raft or over the
+// Router sends the journal's batches to the leader, either directly to the local Raft or over the
 // cluster port. It implements journal.Proposer.
-type router struct {
-	leadership *servers.Leadership
-	client     *rpc.Client
-	background *await.Group
-	local      *proposals.Proposer
+type Router struct {
+	Terms      *servers.Leadership
+	Client     *rpc.Client
+	Background *await.Group
+	Local      *Proposer
 
 	// mu guards forwarder and term, and is held while dialing the leader.
 	mu await.Mutex
@@ -28,24 +27,24 @@ type router struct {
 }
 
 // Changed implements journal.Proposer.
-func (r *router) Changed() <-chan struct{} { return r.leadership.Term().Ended }
+func (r *Router) Changed() <-chan struct{} { return r.Terms.Term().Ended }
 
 // Propose implements journal.Proposer. It may block while it dials the leader.
-func (r *router) Propose(entry []byte) func(context.Context) error {
-	term := r.leadership.Term()
+func (r *Router) Propose(entry []byte) func(context.Context) error {
+	term := r.Terms.Term()
 	if term.Own {
-		return r.local.ProposeBatch(entry)
+		return r.Local.ProposeBatch(entry)
 	}
-	f, err := r.connect(term)
+	f, err := r.Connect(term)
 	if err != nil {
 		return rpc.Failed(err)
 	}
 	return f.Propose(entry)
 }
 
-// connect returns a connection to the leader of a term, dialing if necessary. connect abandons the
+// Connect returns a connection to the leader of a term, dialing if necessary. connect abandons the
 // dial when the term ends, because the old leader may be suspended.
-func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
+func (r *Router) Connect(term *servers.Term) (*rpc.Forwarder, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.isOpen(term) {
@@ -56,13 +55,13 @@ func (r *router) connect(term *servers.Term) (*rpc.Forwarder, error) {
 	}
 	ctx, cancel := term.Context(context.Background())
 	defer cancel()
-	f, err := r.client.DialLeader(ctx, term.Leader)
+	f, err := r.Client.DialLeader(ctx, term.Leader)
 	if err != nil {
 		return nil, err
 	}
 	r.forwarder = f
 	r.term = term
-	r.background.Go(func() { closeAfter(term, f) })
+	r.Background.Go(func() { closeAfter(term, f) })
 	return f, nil
 }
 
@@ -77,9 +76,9 @@ func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 	}
 }
 
-// recall discards the batches that are still on their way to the leader, so that they are sent again without the
+// Recall discards the batches that are still on their way to the leader, so that they are sent again without the
 // changes that have been withdrawn. It may block while the leader is dialed.
-func (r *router) recall() {
+func (r *Router) Recall() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.forwarder != nil {
@@ -88,14 +87,14 @@ func (r *router) recall() {
 }
 
 // isOpen reports whether there is a connection to the leader of a term. The caller holds the lock.
-func (r *router) isOpen(term *servers.Term) bool { return r.term == term && r.forwarder.Alive() }
+func (r *Router) isOpen(term *servers.Term) bool { return r.term == term && r.forwarder.Alive() }
 
-// isConnected reports whether there is a connection to the current leader. It does not block.
-func (r *router) isConnected() bool {
+// IsConnected reports whether there is a connection to the current leader. It does not block.
+func (r *Router) IsConnected() bool {
 	// If the lock is held, a dial is in progress.
 	if !r.mu.TryLock() {
 		return false
 	}
 	defer r.mu.Unlock()
-	return r.isOpen(r.leadership.Term())
+	return r.isOpen(r.Terms.Term())
 }

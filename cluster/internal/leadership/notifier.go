@@ -1,4 +1,4 @@
-package cluster
+package leadership
 
 import (
 	"context"
@@ -17,24 +17,24 @@ import (
 // meanwhile.
 const notifyRetry = 100 * time.Millisecond
 
-// commitNotifier tells followers about a commit immediately. Raft alone would tell them only when
+// CommitNotifier tells followers about a commit immediately. Raft alone would tell them only when
 // it sends the next entries or its next idle message. Sending idle messages more often would
 // shorten that delay, but would use CPU all the time.
 //
-// After the leader applies an entry, commitNotifier sends each follower an empty AppendEntries with
+// After the leader applies an entry, CommitNotifier sends each follower an empty AppendEntries with
 // the commit index, one request at a time. Raft could send the same message, so followers need no
 // special handling.
-type commitNotifier struct {
-	id         string
-	raft       *raft.Raft
-	log        raft.LogStore
-	transport  *raftnet.Transport
-	servers    *servers.Configuration
-	leadership *servers.Leadership
-	peers      *peers.Table
-	applied    *await.Progress
+type CommitNotifier struct {
+	ID        string
+	Raft      *raft.Raft
+	Log       raft.LogStore
+	Transport *raftnet.Transport
+	Servers   *servers.Configuration
+	Terms     *servers.Leadership
+	Peers     *peers.Table
+	Applied   *await.Progress
 
-	// followers is used only by the run method.
+	// followers is used only by Run.
 	followers map[raft.ServerID]notifiedFollower
 }
 
@@ -45,28 +45,29 @@ type notifiedFollower struct {
 	stop context.CancelFunc
 }
 
-// run notifies the followers while this replica leads, until ctx is canceled.
-func (n *commitNotifier) run(ctx context.Context) error {
+// Run notifies the followers while this replica leads, until ctx is canceled.
+func (n *CommitNotifier) Run(ctx context.Context) error {
+	n.followers = make(map[raft.ServerID]notifiedFollower)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for applied := uint64(0); n.applied.Wait(ctx, applied+1) == nil; {
-		applied = n.applied.Load()
-		if term := n.leadership.Term(); !term.Own {
+	for applied := uint64(0); n.Applied.Wait(ctx, applied+1) == nil; {
+		applied = n.Applied.Load()
+		if term := n.Terms.Term(); !term.Own {
 			// This replica is a follower, so it sends no notifications. It only records in the peer
 			// table that the leader has the entry just applied. That must be true, because a Raft
 			// leader has every committed entry.
 			if term.HasLeader() {
-				n.peers.SetAcked(term.Leader, applied)
+				n.Peers.SetAcked(term.Leader, applied)
 			}
 			continue
 		}
 		// No notification is needed, because the next entries will carry the commit index.
-		if n.raft.LastIndex() > applied {
+		if n.Raft.LastIndex() > applied {
 			continue
 		}
-		servers := n.servers.All()
+		servers := n.Servers.All()
 		for id := range servers {
-			if id != n.id {
+			if id != n.ID {
 				n.wake(ctx, &wg, raft.ServerID(id))
 			}
 		}
@@ -81,7 +82,7 @@ func (n *commitNotifier) run(ctx context.Context) error {
 }
 
 // wake signals a follower's goroutine, starting it first if necessary.
-func (n *commitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.ServerID) {
+func (n *CommitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.ServerID) {
 	f, ok := n.followers[id]
 	if !ok {
 		ctx, stop := context.WithCancel(ctx)
@@ -96,7 +97,7 @@ func (n *commitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.S
 }
 
 // serve notifies one follower each time the wake channel is signaled, until ctx is canceled.
-func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-chan struct{}) {
+func (n *CommitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-chan struct{}) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -112,7 +113,7 @@ func (n *commitNotifier) serve(ctx context.Context, id raft.ServerID, wake <-cha
 // notifyFollower sends one notification. If the follower does not have the committed entry yet,
 // notifyFollower retries for a few milliseconds, because the notification may have arrived before
 // the entry.
-func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) error {
+func (n *CommitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) error {
 	for wait := 2 * time.Millisecond; wait <= 16*time.Millisecond; wait *= 2 {
 		if known, err := n.send(id); known || err != nil {
 			return err
@@ -127,17 +128,17 @@ func (n *commitNotifier) notifyFollower(ctx context.Context, id raft.ServerID) e
 // that entry, or if this replica is not the leader. The message carries a term, and only the leader
 // of that term may send it. send therefore checks that the term did not change while the entry was
 // being read.
-func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
-	term := n.leadership.Term()
-	index := n.applied.Load()
+func (n *CommitNotifier) send(id raft.ServerID) (known bool, err error) {
+	term := n.Terms.Term()
+	index := n.Applied.Load()
 	var entry raft.Log
-	if err := n.log.GetLog(index, &entry); err != nil {
+	if err := n.Log.GetLog(index, &entry); err != nil {
 		return false, err
 	}
-	if !term.Own || n.leadership.Term() != term {
+	if !term.Own || n.Terms.Term() != term {
 		return true, nil
 	}
-	me := []byte(n.id)
+	me := []byte(n.ID)
 	request := raft.AppendEntriesRequest{
 		RPCHeader:         raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: me, Addr: me},
 		Term:              term.Number,
@@ -146,6 +147,6 @@ func (n *commitNotifier) send(id raft.ServerID) (known bool, err error) {
 		LeaderCommitIndex: index,
 	}
 	var response raft.AppendEntriesResponse
-	err = n.transport.AppendOnce(id, raft.ServerAddress(id), &request, &response)
+	err = n.Transport.AppendOnce(id, raft.ServerAddress(id), &request, &response)
 	return response.Success, err
 }

@@ -1,12 +1,11 @@
-package cluster
+package network
 
 import (
-	"errors"
 	"net"
 	"net/netip"
 	"strconv"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -23,7 +22,7 @@ type Network struct {
 	// TLS configures TLS on the cluster port. If it is nil, all connections are plaintext.
 	TLS     *certs.Peers
 	Clients ClientPorts
-	Gossip  GossipConfig
+	Gossip  gossip.Config
 	Without Without
 	// GossipKeyFile, if set, names a file of gossip keys for a cluster that has no keys of its own.
 	// See keys.Store.ReadFile.
@@ -35,9 +34,9 @@ type Network struct {
 	// on another machine appears, this one calls the function and asks to be reopened with others.
 	OnPeerElsewhere func()
 
-	// configured holds the advertised addresses as they were before findAddress filled them in.
+	// configured holds the advertised addresses as they were before FindAddress filled them in.
 	configured advertised
-	// own holds the advertised IP addresses that findAddress found on this machine.
+	// own holds the advertised IP addresses that FindAddress found on this machine.
 	own []netip.Addr
 }
 
@@ -70,29 +69,4 @@ func (c ClientPorts) Addresses() api.Addresses {
 		TCP:  net.JoinHostPort(c.Host, strconv.Itoa(c.TCP)),
 		HTTP: net.JoinHostPort(c.Host, strconv.Itoa(c.HTTP)),
 	}
-}
-
-// ErrKeyFile means that Config.GossipKeyFile is unreadable or invalid.
-var ErrKeyFile = keys.ErrFile
-
-// Reload rereads the files of Network.TLS and Network.GossipKeyFile, and reports whether they have
-// changed. New certificates apply to new connections. Connections are closed if they are plaintext, or
-// if their CA has been removed. If a file cannot be read, its previous content stays in use.
-func (n *Node) Reload() (changed bool, err error) {
-	r := n.replica.Load()
-	if r == nil {
-		return false, nil // A later call notices the changes.
-	}
-	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
-	if newKeys {
-		r.gossip.Rekey()
-	}
-	if r.cfg.TLS == nil {
-		return newKeys, err
-	}
-	newCertificates, tlsErr := r.cfg.TLS.Reload()
-	if newCertificates {
-		r.port.ApplyCertificates()
-	}
-	return newKeys || newCertificates, errors.Join(err, tlsErr)
 }

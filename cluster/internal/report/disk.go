@@ -1,0 +1,53 @@
+package report
+
+import (
+	"errors"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// DiskConditions describes the fault of the disk, given this replica's role. The full disk of a member has a
+// finding of its own.
+func DiskConditions(space *storage.Space, role api.Role) []findings.Condition {
+	fault := space.Fault()
+	if fault == nil || !space.Tolerant || (storage.IsDiskFull(fault) && role != api.RoleNone) {
+		return nil
+	}
+	return []findings.Condition{DiskCondition(fault)}
+}
+
+// DiskFinding returns the kind of finding for a fault of the disk.
+func DiskFinding(fault error) string {
+	switch {
+	case errors.Is(fault, storage.ErrDiskFull):
+		return findings.DiskFull
+	case errors.Is(fault, storage.ErrDiskHangs):
+		return findings.SlowDisk
+	}
+	return findings.DiskFailed
+}
+
+// DiskCondition describes a fault of the disk.
+func DiskCondition(fault error) findings.Condition {
+	const name = findings.Replica
+	c := findings.Condition{
+		Kind:      DiskFinding(fault),
+		Severity:  api.Problem,
+		Why:       name + " cannot commit or lead, so it lists only its own nsqds and the last known registry",
+		RootCause: true,
+		Do: "read the kernel's messages on " + name + ": `sudo dmesg -T`; " + name + " resumes on its own once " +
+			"the disk takes writes; to repair or replace the file system, stop " + name + " first",
+	}
+	switch c.Kind {
+	case findings.DiskFull:
+		c.What = "the disk on " + name + " is full"
+		c.Do = "check the disk usage on " + name + ": `df -h`; " + name + " resumes on its own once you free some space"
+	case findings.SlowDisk:
+		c.What = "the disk on " + name + " hangs"
+	default:
+		c.What = "the disk on " + name + " has failed: " + storage.CauseOf(fault).Error()
+	}
+	return c
+}

@@ -1,0 +1,89 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// Readiness holds the facts that decide whether a replica should get traffic.
+type Readiness struct {
+	// CaughtUp is true once the replica has applied the first change that it proposed after
+	// starting. Applying that change shows that the replica has caught up with the log.
+	CaughtUp bool
+	// Left is true if the replica has left its cluster and discarded its data.
+	Left bool
+	// Rejected is true if the replica asked to join a cluster and was rejected.
+	Rejected bool
+	// Removed is true if the replica's cluster has removed it.
+	Removed bool
+	// Joining is true if the replica is waiting to be promoted to a voter.
+	Joining bool
+	// Rejection is the reason why the replica rejects nsqds, or nil.
+	Rejection error
+	// Disk is the fault of the disk, or nil.
+	Disk error
+	// Diverges is true if the replica's registry differs from the leader's.
+	Diverges bool
+	// Stopped is true if Raft has shut down.
+	Stopped bool
+	// Closed is the error from new connections to the leader, or nil if they succeed. Changes
+	// cannot reach the leader while this error is set.
+	Closed error
+	// Overlay is true while reads include uncommitted changes.
+	Overlay bool
+	// Blind is the result of local.State.Blind.
+	Blind bool
+	// Age is the result of reads.Reads.Age.
+	Age time.Duration
+	// Isolation is the isolation timeout.
+	Isolation time.Duration
+}
+
+// IsReady returns the verdict. fault is the kind of finding that explains why the replica is not ready.
+func (f Readiness) IsReady() (ok bool, fault, reason string) {
+	switch {
+	case f.Left:
+		return false, findings.NotReady, "has left its cluster"
+	case f.Rejected:
+		// Do not change this text, because every release of `lookupctl join` matches on it.
+		return false, findings.NoCluster, "is refused by the cluster that it is to join"
+	// Without the overlay, a full disk is a reason to reject nsqds, and is handled below.
+	case errors.Is(f.Disk, storage.ErrDiskFull) && f.Rejection == nil:
+		return false, findings.DiskFull, "its disk is full"
+	case errors.Is(f.Disk, storage.ErrDiskHangs) && f.Rejection == nil:
+		return false, findings.SlowDisk, "its disk hangs"
+	case f.Disk != nil && f.Rejection == nil:
+		return false, findings.DiskFailed, fmt.Sprintf("its disk has failed (%s)", storage.CauseOf(f.Disk))
+	case !f.CaughtUp || f.Age < 0:
+		return false, findings.NoLeader, "has not caught up since its start"
+	case f.Removed:
+		return false, findings.NotReady, "was removed from its cluster"
+	case errors.Is(f.Rejection, api.ErrDiskFull):
+		return false, findings.DiskFull, "its disk is full"
+	case errors.Is(f.Rejection, api.ErrIsolated):
+		return false, findings.NoLeader, fmt.Sprintf("has had no leader for %s", f.Isolation)
+	case errors.Is(f.Rejection, api.ErrLeaderSilent):
+		return false, findings.NoLeader, fmt.Sprintf("has had no response from the leader for %s", f.Isolation)
+	case f.Closed != nil:
+		return false, findings.Partition, fmt.Sprintf("cannot connect to the leader: %s", api.OneLine(f.Closed))
+	case f.Diverges:
+		return false, findings.Diverged, "its registry differs from the leader's"
+	case f.Stopped:
+		return false, findings.NotReady, "is stopping"
+	case f.Blind:
+		return false, findings.NoLeader, "has no nsqds of its own, and cannot confirm the others"
+	case f.Age > f.Isolation && !f.Overlay:
+		return false, findings.NoLeader, fmt.Sprintf("has not caught up with the leader for %s",
+			f.Age.Truncate(min(time.Second, f.Isolation)))
+	case f.Joining:
+		// A rolling update stops the next replica as soon as this one is ready, so this one must
+		// not report ready until it is a voter.
+		return false, findings.NotReady, api.AwaitsPromotion
+	}
+	return true, "", ""
+}

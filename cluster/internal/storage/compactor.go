@@ -1,0 +1,71 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+)
+
+// snapshotWait is how long a compaction waits for its snapshot.
+const snapshotWait = time.Minute
+
+// Compactor bounds the size of the log in bytes. hashicorp/raft bounds only the number of entries.
+// See CountedLog.
+type Compactor struct {
+	Stores *Stores
+	Raft   *raft.Raft
+	// SnapshotDue asks for a snapshot, however small the log is.
+	SnapshotDue <-chan struct{}
+	Log         *slog.Logger
+	// Retry is the pause after a failure.
+	Retry time.Duration
+}
+
+// Run compacts the log whenever the log has grown too large. It returns when ctx is canceled.
+func (c *Compactor) Run(ctx context.Context) error {
+	for {
+		requested := false
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-c.Stores.Counted.Grown:
+		case <-c.SnapshotDue:
+			requested = true
+		}
+		if err := c.Compact(ctx, requested); err != nil && ctx.Err() == nil {
+			c.Log.Warn("cannot compact the log yet", "error", err)
+			await.Sleep(ctx, c.Retry)
+		}
+	}
+}
+
+// lazySnapshot is a raft.Future that does not request the snapshot until Error is called.
+// Requesting a snapshot blocks until Raft has finished the previous one. Because the request is
+// made inside Error, the timeout of await.Future covers that wait too.
+type lazySnapshot func() raft.SnapshotFuture
+
+// Error implements raft.Future.
+func (s lazySnapshot) Error() error { return s().Error() }
+
+// Compact takes a snapshot if one is due or requested. It then deletes the log entries that the newest
+// snapshot covers, except for the last few.
+func (c *Compactor) Compact(ctx context.Context, requested bool) error {
+	log, snapshots := c.Stores.Counted, c.Stores.Snapshots
+	if due, _ := log.Excess(snapshots.Newest().Index); due || requested {
+		ctx, cancel := context.WithTimeout(ctx, snapshotWait)
+		defer cancel()
+		if err := await.Future(ctx, lazySnapshot(c.Raft.Snapshot)); err != nil &&
+			!errors.Is(err, raft.ErrNothingNewToSnapshot) {
+			return err
+		}
+	}
+	if _, upTo := log.Excess(snapshots.Newest().Index); upTo > 0 {
+		return DeleteTo(c.Stores.RaftLog, upTo)
+	}
+	return nil
+}

@@ -1,0 +1,3 @@
+// Package recovery turns the data path of a stopped replica into a new cluster, after the old one has lost its
+// quorum for good. It is not a supported API.
+package recovery
