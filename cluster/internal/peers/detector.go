@@ -148,8 +148,11 @@ func (d *FailureDetector) LivenessOf(id string) Liveness {
 // gossipState returns what gossip reports about a replica.
 func (d *FailureDetector) gossipState(id string) gossipState {
 	m, known := d.Members.Get(id)
+	if !known {
+		return gossipState{}
+	}
 	own := d.Local.ClusterID() // To a replica with an empty data path, no cluster is foreign.
-	return gossipState{responds: known && m.Alive && (own == "" || m.IsOf(own)), gone: m.Gone}
+	return gossipState{responds: m.Alive && (own == "" || m.IsOf(own)), gone: m.Gone}
 }
 
 // SeenByGossip reports whether gossip lists a replica as alive. A replica that belongs to another
