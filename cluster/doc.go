@@ -5,9 +5,9 @@
 // module is the discovery package.
 //
 // Everything that clients can see is in the registry (see the fsm package), which each replica builds
-// from Raft's log. Open starts a Replica. The tcpproto package calls OpenSession for each nsqd, and the
-// httpapi package uses the other methods. Package recovery works on the data path of a stopped replica. DESIGN.md
-// shows how data flows.
+// from Raft's log. A Node serves clients: the tcpproto package calls OpenSession for each nsqd, and the
+// httpapi package uses its other methods. Node.Attach adds the disk, Raft and gossip, which make it a Replica.
+// DESIGN.md shows how data flows.
 //
 // The package guarantees the following:
 //

@@ -213,7 +213,7 @@ func (f *Forwarder) Recall() {
 	}
 }
 
-// Failed is a stand-in for Propose when a batch could not be sent. The returned function returns
+// Failed replaces Propose when a batch could not be sent. The returned function returns
 // err immediately.
 func Failed(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
