@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -59,7 +60,8 @@ func (n *Node) AwaitServing(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, probeLimit+probeGap)
 		defer cancel()
 	}
-	if r, err := n.attached(ctx); err == nil {
+	n.awaitStart(ctx)
+	if r := n.replica.Load(); r != nil {
 		ctx, cancel := context.WithTimeout(ctx, standaloneLimit)
 		defer cancel()
 		r.awaitStandalone(ctx)
@@ -145,6 +147,9 @@ func (w *diskWait) open(ctx context.Context) (err error) {
 	}
 	if cfg.Network, err = w.network(); err != nil {
 		return err
+	}
+	if err := cfg.Validate(); err != nil {
+		return errors.Join(fmt.Errorf("configure replica: %w", err), cfg.Listener.Close())
 	}
 	return w.Node.open(cfg)
 }

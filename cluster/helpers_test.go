@@ -399,3 +399,15 @@ type fixedPeer port.Peer
 func (i fixedPeer) Self() port.Peer     { return port.Peer(i) }
 func (i fixedPeer) Hello() peers.Hello  { return peers.Hello{} }
 func (i fixedPeer) DataRejected(string) {}
+
+// Open is NewNode followed by a single attempt to attach. The caller must call Close, unless Open fails.
+func Open(cfg Config) (*Replica, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("configure replica: %w", err)
+	}
+	n := NewNode(cfg)
+	if err := n.open(n.settings); err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
+	return n.replica.Load(), nil
+}

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"time"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -8,13 +10,22 @@ import (
 // registerMetrics registers the metrics that do not depend on Raft.
 func (n *Node) registerMetrics() {
 	measure.RegisterNode(n.settings.Metrics, measure.Node{
-		Ready:     func() bool { ok, _ := n.Ready(); return ok },
-		HasLeader: func() bool { known, _ := replication{n}.Leader(); return known },
-		Findings:  n.findings,
-		Registry:  n.registry,
-		Journal:   n.journal,
-		Local:     n.local,
+		Ready:       func() bool { ok, _ := n.Ready(); return ok },
+		HasLeader:   func() bool { known, _ := replication{n}.Leader(); return known },
+		IsLeader:    func() bool { r := n.replica.Load(); return r != nil && r.terms.Term().Own },
+		LastContact: n.lastContactSeconds,
+		Findings:    n.findings,
+		Registry:    n.registry,
+		Journal:     n.journal,
+		Local:       n.local,
 	})
+}
+
+func (n *Node) lastContactSeconds() float64 {
+	if _, _, _, age := n.Position(); age >= 0 {
+		return age.Seconds()
+	}
+	return time.Since(n.created).Seconds()
 }
 
 // findings returns the findings that have not been resolved. It does not block.
@@ -29,7 +40,6 @@ func (n *Node) findings() []api.Finding {
 func (r *Replica) registerRaftMetrics() {
 	r.measures.Register(r.cfg.Metrics, measure.Replica{
 		ID:         r.data.ID,
-		Started:    r.reads.Started,
 		Raft:       r.raft,
 		Log:        r.stores.Counted,
 		Servers:    r.servers,
@@ -40,7 +50,6 @@ func (r *Replica) registerRaftMetrics() {
 		Members:    r.members,
 		Gossip:     r.gossip,
 		Local:      r.raftStats,
-		Reads:      r.reads,
 		Watcher:    r.watcher,
 	})
 }

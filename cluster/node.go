@@ -18,6 +18,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -118,16 +119,27 @@ func newJournal(cfg Config) *journal.Journal {
 // when it leaves its cluster.
 func (n *Node) Identity() (id, name string) { return n.journal.Identity() }
 
-// attached returns the replica for a request that needs Raft. It waits for a start that is merely slow.
+// attachWait is how long a request that needs Raft waits for a start that is merely slow.
+const attachWait = 500 * time.Millisecond
+
+// attached returns the replica for a request that needs Raft, or api.ErrNoLeader.
 func (n *Node) attached(ctx context.Context) (*Replica, error) {
-	select {
-	case <-n.serving.Done():
-	case <-ctx.Done():
+	if n.serving.Err() == nil {
+		ctx, cancel := context.WithTimeout(ctx, attachWait)
+		defer cancel()
+		n.awaitStart(ctx)
 	}
 	if r := n.replica.Load(); r != nil {
 		return r, nil
 	}
-	return nil, unavailable(n.diskFault())
+	return nil, api.ErrNoLeader
+}
+
+func (n *Node) awaitStart(ctx context.Context) {
+	select {
+	case <-n.serving.Done():
+	case <-ctx.Done():
+	}
 }
 
 // diskFault returns why the disk is unusable, or nil. It does not block.

@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -30,18 +28,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-// Open is NewNode followed by a single attempt to attach. The caller must call Close, unless Open fails.
-func Open(cfg Config) (*Replica, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("configure replica: %w", err)
-	}
-	n := NewNode(cfg)
-	if err := n.open(n.settings); err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	return n.replica.Load(), nil
-}
-
 // open starts the replica whose data is in cfg.DataPath, and attaches it. If that fails, open releases
 // everything that it has acquired, and closes cfg.Listener.
 func (n *Node) open(cfg Config) error {
@@ -59,9 +45,7 @@ func (n *Node) open(cfg Config) error {
 	r.registerRaftMetrics()
 	n.limiter.Attach(r.terms, r.client, &life.background)
 	n.replica.Store(r)
-	if n.local.UsesView() { // The view may lack what is on the disk.
-		n.local.ServeStored(nil)
-	}
+	n.local.ObserveAttach()
 	if opened := cfg.Instruments.Opened; opened != nil {
 		opened(r)
 	}

@@ -24,15 +24,15 @@ func (n *Node) Change(ctx context.Context, c fsm.Change) error {
 // join; see Restart. Join may block for seconds. If the error is permanent (api.AsPermanent),
 // nothing was changed.
 func (n *Node) Join(ctx context.Context, address string) (isMember bool, err error) {
+	if n.local.Overlays() && n.diskFault() != nil {
+		return false, unavailable(n.diskFault())
+	}
 	r, err := n.attached(ctx)
 	if err != nil {
 		return false, err
 	}
 	if err := r.cfg.CheckPorts([]string{address}); err != nil {
 		return false, api.Errorf(api.ErrRejected, "%v", err)
-	}
-	if r.local.Overlays() && r.diskFault() != nil {
-		return false, unavailable(r.diskFault())
 	}
 	return r.membership.Join(ctx, address)
 }
@@ -46,12 +46,12 @@ func (n *Node) Join(ctx context.Context, address string) (isMember bool, err err
 // dead voters when that is necessary to keep the quorum. Leave may block for seconds. If the error
 // is permanent (api.AsPermanent), nothing was changed.
 func (n *Node) Leave(ctx context.Context, force bool) error {
+	if n.local.Overlays() && n.diskFault() != nil {
+		return unavailable(n.diskFault())
+	}
 	r, err := n.attached(ctx)
 	if err != nil {
 		return err
-	}
-	if r.local.Overlays() && r.diskFault() != nil {
-		return unavailable(r.diskFault())
 	}
 	return r.membership.Leave(ctx, r.roster, force)
 }

@@ -429,3 +429,30 @@ func TestFirstStartOnASlowDisk(t *testing.T) {
 		}
 	})
 }
+
+// Every disk operation is in time, but together they take long.
+func TestRequestsDoNotWaitForASlowStart(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := follower(w.startCluster(3, overlayFlag))
+		r.Kill()
+		r.Disk.Slow(450 * time.Millisecond)
+		began := time.Now()
+		w.Must(r.Start())
+		if status := w.status(r); status.Ready || time.Since(began) > 1400*time.Millisecond {
+			w.Errorf("after %s, the status is %+v", time.Since(began), status)
+		}
+		r.Disk.Repair()
+	})
+}
+
+// lookupctl goes on to the next replica only after an error that proves that nothing was done.
+func TestOperationsWithoutADiskFindNoLeader(t *testing.T) {
+	withEachDiskFault(t, func(w *world, f diskFault) {
+		r := follower(w.startCluster(3, overlayFlag))
+		w.restartOnBadDisk(f, r)
+		if err := r.Post("/cluster/transfer"); err == nil || !strings.Contains(err.Error(), "NO_LEADER") {
+			w.Errorf("got %v", err)
+		}
+		r.Disk.Repair()
+	})
+}

@@ -83,3 +83,10 @@ func mustAppend(t testing.TB, j *journal.Journal, c fsm.Change, owner journal.Co
 		t.Fatal(err)
 	}
 }
+
+// Unapplied returns the number of this session's changes that have not been applied locally.
+func (s *Session) Unapplied() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unapplied
+}

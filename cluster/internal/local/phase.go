@@ -115,8 +115,7 @@ func (s *State) goAlone() {
 }
 
 // ServeStored switches to a new view, for a replica whose disk has kept Raft from starting. The view is a copy
-// of stored, which is what could be read from that disk. A nil stored stands for the registry and Config.Stored.
-// The caller must pass nil before Raft catches up.
+// of stored, which is what could be read from that disk. It is nil if nothing could.
 func (s *State) ServeStored(stored *fsm.State) {
 	s.stepping.Lock()
 	defer s.stepping.Unlock()
@@ -125,6 +124,17 @@ func (s *State) ServeStored(stored *fsm.State) {
 		s.rebuild(s.evidence(alone, false), func() {})
 	} else {
 		s.goAlone()
+	}
+}
+
+// ObserveAttach replaces any view with one that has the stored log. Call it once Config.Stored works, and before
+// Raft catches up.
+func (s *State) ObserveAttach() {
+	s.stepping.Lock()
+	defer s.stepping.Unlock()
+	s.stored = nil
+	if s.UsesView() {
+		s.rebuild(s.evidence(alone, false), func() {})
 	}
 }
 

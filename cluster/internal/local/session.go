@@ -387,13 +387,6 @@ func (s *Session) Number() uint64 {
 	return s.number
 }
 
-// Unapplied returns the number of this session's changes that have not been applied locally.
-func (s *Session) Unapplied() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.unapplied
-}
-
 // Has returns the nsqd's info and reports whether the nsqd has registered the given topic on this
 // connection. The registry may have deleted the topic since.
 func (s *Session) Has(topic string) (info fsm.ProducerInfo, has bool) {

@@ -70,7 +70,7 @@ func TestAttachingKeepsLocalWrites(t *testing.T) {
 			r.writeLocally(c)
 		}
 		time.Sleep(lifetime / 2)
-		r.ServeStored(nil)
+		r.ObserveAttach()
 		time.Sleep(2 * period)
 		r.expectChannels("orders", "new")
 		r.expect(lifetime/2-time.Second, "orders")

@@ -13,11 +13,13 @@ import (
 
 // Node holds the sources of the values that do not depend on Raft.
 type Node struct {
-	Ready, HasLeader func() bool
-	Findings         func() []api.Finding
-	Registry         *fsm.Registry
-	Journal          *journal.Journal
-	Local            *local.State
+	Ready, HasLeader, IsLeader func() bool
+	// LastContact returns seconds.
+	LastContact func() float64
+	Findings    func() []api.Finding
+	Registry    *fsm.Registry
+	Journal     *journal.Journal
+	Local       *local.State
 }
 
 // RegisterNode registers the metrics that do not depend on Raft.
@@ -31,6 +33,10 @@ func RegisterNode(to prometheus.Registerer, n Node) {
 		metrics.Gauge("raftlookupd_ready", "1 if this replica is ready for traffic, as reported by /readyz.",
 			metrics.Is(n.Ready)),
 		metrics.Gauge("raftlookupd_has_leader", "1 if this replica knows a leader.", metrics.Is(n.HasLeader)),
+		metrics.Gauge("raftlookupd_is_leader", "1 if this replica is the leader.", metrics.Is(n.IsLeader)),
+		metrics.Gauge("raftlookupd_last_contact_seconds",
+			"Time since this replica was last fully caught up, or since it started. 0 on the leader.",
+			metrics.Value(n.LastContact)),
 		metrics.Gauge("raftlookupd_changes_pending", "Changes submitted to this replica that are not applied yet.",
 			metrics.Value(n.Journal.Length)),
 		metrics.Gauge("raftlookupd_overlay",

@@ -16,8 +16,6 @@ import (
 // Replica holds the sources of the values that are read at each scrape. None of them may block.
 type Replica struct {
 	ID string
-	// Started is when the replica started.
-	Started time.Time
 
 	Raft       *raft.Raft
 	Log        *storage.CountedLog
@@ -29,7 +27,6 @@ type Replica struct {
 	Members    *gossip.Members
 	Gossip     *gossip.Gossip
 	Local      interface{ Stats() peers.Stats }
-	Reads      interface{ Age() time.Duration }
 	Watcher    Watcher
 }
 
@@ -55,18 +52,12 @@ func (m *Measures) Register(to prometheus.Registerer, r Replica) {
 
 func (r Replica) ofRaft() []metrics.Reading {
 	return []metrics.Reading{
-		metrics.Gauge("raftlookupd_is_leader", "1 if this replica is the leader.", metrics.Is(func() bool {
-			return r.Leadership.Term().Own
-		})),
 		metrics.Gauge("raftlookupd_term", "Raft's term, which grows with each election.",
 			metrics.Value(r.Raft.CurrentTerm)),
 		metrics.Gauge("raftlookupd_commit_index", "Newest log entry that this replica knows to be committed.",
 			metrics.Value(r.Raft.CommitIndex)),
 		metrics.Gauge("raftlookupd_applied_index", "Newest log entry that the registry has applied.",
 			metrics.Value(func() uint64 { return r.Local.Stats().AppliedIndex })),
-		metrics.Gauge("raftlookupd_last_contact_seconds",
-			"Time since this replica was last fully caught up, or since it started. 0 on the leader.",
-			metrics.Value(r.lastContact)),
 		metrics.Counter("raftlookupd_registry_divergences_total",
 			"Checkpoints at which the registry differed from the leader's.", metrics.Value(func() int64 {
 				return r.Local.Stats().Divergences
@@ -75,13 +66,6 @@ func (r Replica) ofRaft() []metrics.Reading {
 			return r.Log.Sizes().Total
 		})),
 	}
-}
-
-func (r Replica) lastContact() float64 {
-	if age := r.Reads.Age(); age >= 0 {
-		return age.Seconds()
-	}
-	return time.Since(r.Started).Seconds()
 }
 
 func (r Replica) ofMembers() []metrics.Reading {
