@@ -15,10 +15,15 @@ import (
 // registers the name again. A session keeps such a name for Resync, but marks it as deleted, so that
 // neither a reopened session nor a Feed brings it back.
 
-// Delete records that a client of this replica has just deleted a topic or channel.
-func (ss *Sessions) Delete(d fsm.Deletion) {
-	ss.forget(d, time.Now())
-	ss.markDeleted(func(*inspected, name) bool { return true }, d)
+// Delete records that a client of this replica has just deleted a topic or channel. It reports whether that has
+// removed a name whose REGISTER is held back.
+func (ss *Sessions) Delete(d fsm.Deletion) (wasHeld bool) {
+	wasHeld = len(ss.forget(d, time.Now())) > 0
+	ss.markDeleted(func(s *inspected, n name) bool {
+		wasHeld = wasHeld || (s.held != nil && s.held.added.contains(n) && !s.deleted[n])
+		return true
+	}, d)
+	return wasHeld
 }
 
 // ObserveDeletions records the deletions of an entry that the registry and the journal have applied. The
@@ -163,12 +168,14 @@ func (s *Session) undelete(topic, channel string) {
 }
 
 // UndeleteRegistered clears the marks of the names that the registry still has for their sessions, because the
-// deletion was never committed. No deletion that was passed to Delete may be pending.
-func (ss *Sessions) UndeleteRegistered(registry *fsm.Registry) {
+// deletion was never committed. A pending deletion keeps its marks.
+func (ss *Sessions) UndeleteRegistered(registry *fsm.Registry, writes pendingWrites) {
 	for _, s := range ss.All() {
 		s.mu.Lock()
 		// Read the state under the lock, so that it includes every committed deletion that has left a mark.
-		maps.DeleteFunc(s.deleted, func(n name, _ bool) bool { return s.isRegistered(registry.State(), n) })
+		maps.DeleteFunc(s.deleted, func(n name, _ bool) bool {
+			return writes.surviving(n, 1) == n && s.isRegistered(registry.State(), n)
+		})
 		s.mu.Unlock()
 	}
 }

@@ -4,7 +4,7 @@
 //
 // Registrations are soft state: from its own connections, a replica knows everything that an nsqlookupd in its
 // place would know. In overlay mode, Raft and the disk add to that knowledge, and never stand in its way. A State
-// is in one of three phases. phase.go holds all transitions, and commit.go measures what they depend on. In serve
+// is in one of three phases. State.step in phase.go moves between them, by what commit.go measures. In serve
 // mode the phase is always replicating, and reads use only the registry.
 //
 //	replicating   Reads use the replicated registry, plus this replica's pending registrations.
@@ -34,16 +34,17 @@
 // A deletion through this replica (write.go) first marks the name as deleted in each session that has it. Neither
 // a new view nor a release brings a marked name back (deleted.go).
 //
-//	replicating   It is queued behind any REGISTER of the name. If it fails to commit, the phase becomes alone.
+//	replicating   It is queued behind any REGISTER of the name. If it takes 3 s, the phase becomes alone.
 //	alone         It is queued, unless commits are failing. The view shows it when it commits, or after 3 s, or
 //	              at once if it was not queued. After 4 s it is withdrawn, so that it cannot hit a newer topic.
 //	rejoining     As while replicating. The view shows it when it commits.
 //
-// A deletion that only the view has shown is discarded together with the view, and so are its marks.
+// A deletion that only the view has shown is discarded together with the view, and so are its marks on
+// names that the registry still has. A name that was only held back stays deleted.
 //
-// A deletion through another replica marks the names that the registry had for a session. It also removes a name
-// that is held back, if it is the later of the two. The log decides that if this replica had the entry when it
-// went alone. Otherwise the clocks do.
+// A deletion through another replica marks the names that the registry had for a session. It also removes a durable
+// name that is held back, if it is the later of the two. The log decides that if this replica had the entry
+// when it went alone. Otherwise the clocks do.
 //
 // The caller runs State.Run and Sessions.WatchSilence.
 package local

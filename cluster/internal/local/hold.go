@@ -202,7 +202,7 @@ func (s *Session) hold() *held {
 }
 
 // holdBack reports whether a change must stay out of the journal, and records it for release.
-// isHolding is the result of Sessions.Holding. The caller must hold s.mu, and must not have applied
+// isHolding is true in the phase alone. The caller must hold s.mu, and must not have applied
 // the change to s.names yet.
 func (s *Session) holdBack(c *fsm.Change, isHolding bool) bool {
 	if s.held == nil && !isHolding {

@@ -149,9 +149,7 @@ func (s *State) dropView() {
 	s.origin.Store(nil)
 	s.view = nil
 	s.secondHandFor.Store(0)
-	if len(s.pendingWrites().deletions) == 0 { // A pending deletion needs its marks. The next time clears them.
-		s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry)
-	}
+	s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry, s.pendingWrites())
 	if lost := s.discardWrites(); lost > 0 {
 		s.cfg.Log.Warn("discarded HTTP writes that were applied only to this replica, without a quorum; "+
 			"repeat them to make them last", "writes", lost)

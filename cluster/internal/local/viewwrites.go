@@ -22,6 +22,8 @@ type write struct {
 	follows uint64
 	// pending is true until the client has its result.
 	pending bool
+	// removedHeld is true if the write has deleted a name that was held back, which the registry may never see.
+	removedHeld bool
 	// shownAt is when the write became due in the view, or zero.
 	shownAt time.Time
 	// index is a log index at which the registry includes the write.
@@ -76,7 +78,7 @@ func (s *State) begin(c fsm.Change) *write {
 	}
 	s.writes = append(s.writes, w)
 	if d, ok := deletionOf(c); ok {
-		s.cfg.Sessions.Delete(d)
+		w.removedHeld = s.cfg.Sessions.Delete(d)
 	}
 	return w
 }
@@ -87,6 +89,16 @@ func (s *State) end(w *write) {
 	defer s.mu.Unlock()
 	w.pending = false
 	s.writes = slices.DeleteFunc(s.writes, func(other *write) bool { return other == w && w.shownAt.IsZero() })
+}
+
+// cancel undoes begin for a write that could not be queued.
+func (s *State) cancel(w *write) {
+	s.end(w)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, deletes := deletionOf(w.Change); deletes && s.view == nil {
+		s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry, s.pendingWrites())
+	}
 }
 
 // pendingWrites holds what Sessions.Hold must know of the pending writes.

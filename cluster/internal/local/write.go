@@ -28,7 +28,7 @@ func (c changeResult) Complete(_ uint64, err error) { c <- err }
 
 // Write proposes a change on behalf of an HTTP client, and blocks until the change is committed
 // and applied on this replica. The call times out after 3 s. When commits are slow, the timeout
-// grows to at most 10 s.
+// grows to at most 10 s. A drain or a tombstone may first wait 3 s for the replica to catch up.
 //
 // An error from the fsm package means that the registry rejected the change. api.ErrRejected means
 // that some replica runs a release that does not support the change. After api.ErrNoLeader or
@@ -70,6 +70,7 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 	}
 	q, err := s.queue(c, queued)
 	if err != nil {
+		s.cancel(w)
 		return err
 	}
 	return s.awaitOrWithdraw(ctx, w, q)
@@ -178,6 +179,9 @@ func (s *State) awaitOrWithdraw(ctx context.Context, w *write, q queuedWrite) er
 	if errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrNotCommitted) {
 		withdraw()
 		return s.giveUp(w, err)
+	}
+	if w.removedHeld && errors.Is(err, fsm.ErrChannelNotFound) {
+		err = nil
 	}
 	s.noteApplied(w, err == nil)
 	return err

@@ -248,3 +248,45 @@ func TestCommitState(t *testing.T) {
 		expect(maxStall, api.CommitFailing, api.CauseStalled)
 	})
 }
+
+// Lookups list a channel that is held back, so its deletion succeeds although the registry never had it.
+func TestDeletionOfAHeldChannelSucceeds(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		time.Sleep(period)
+		r.isolate()
+		r.register(s, "orders", "billing")
+		time.Sleep(period / 2)
+		r.setConnected(true)
+		if err := r.Write(r.t.Context(), fsm.DeleteChannel("orders", "billing")); err != nil {
+			t.Error(err)
+		}
+		r.expectChannels("orders")
+	})
+}
+
+// The marks of a deletion that never commits go, whatever else is pending, and also if it was not even queued.
+func TestOnlyPendingDeletionsKeepMarks(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(time.Second)
+		r.isolate()
+		r.writeLocally(fsm.DeleteTopic("orders"))
+		r.begin(fsm.DeleteTopic("other"))
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		r.expectPhase(replicating)
+		r.isolate()
+		r.expect(time.Second, "orders", 1)
+	})
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(time.Second)
+		r.cfg.Journal.Close()
+		if err := r.Write(r.t.Context(), fsm.DeleteTopic("orders")); !errors.Is(err, api.ErrClosed) {
+			t.Errorf("got %v", err)
+		}
+		r.isolate()
+		r.expect(time.Second, "orders", 1)
+	})
+}
