@@ -63,3 +63,18 @@ func TestRemovalPrecedesTheLastScan(t *testing.T) {
 		})
 	}
 }
+
+// An nsqd that came and went says nothing about the others. One that was seen to stop is known to be gone.
+func TestReplicaWithoutSessionsIsBlind(t *testing.T) {
+	for visitor, wantBlind := range map[int]bool{1: true, 2: false} {
+		run(t, func(r *replica) {
+			r.connectToPeer(2, "orders")
+			r.isolate()
+			r.connect(visitor).Close()
+			time.Sleep(grace)
+			if _, err := r.Read(r.t.Context(), "orders"); r.Blind() != wantBlind || (err != nil) != wantBlind {
+				t.Errorf("after a visit of nsqd %d: blind %v, error %v", visitor, r.Blind(), err)
+			}
+		})
+	}
+}

@@ -113,7 +113,6 @@ func (ss *Sessions) Mirror(f *Feed) {
 func (ss *Sessions) dropFeed() {
 	ss.stage.Store(&stage{})
 	ss.mirrorAll() // The sessions must let go of the feed.
-	ss.mirrored.Store(false)
 }
 
 func (ss *Sessions) mirrorAll() {
@@ -167,7 +166,6 @@ func (s *Session) introduce() {
 	if s.feed == nil {
 		return
 	}
-	s.sessions.mirrored.Store(true)
 	s.feedNumber = s.feed.Add(fsm.OpenSession(s.info))
 	// The private registry starts as a copy, in which the nsqd's other sessions may still have these names.
 	for _, n := range s.unregistered {

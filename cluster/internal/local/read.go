@@ -103,7 +103,7 @@ func (s *State) cannotTell(view *fsm.State, topic string) bool {
 
 // isBlindFor reports whether the view lacks first-hand knowledge, and has gone unconfirmed for some time.
 func (s *State) isBlindFor(d time.Duration) bool {
-	return !s.cfg.Sessions.mirrored.Load() && time.Duration(s.secondHandFor.Load()) >= d
+	return time.Duration(s.secondHandFor.Load()) >= d && s.cfg.Sessions.isEmpty()
 }
 
 // Blind reports whether this replica has no nsqds of its own, and will soon unlist the others for want of news.

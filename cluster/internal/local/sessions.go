@@ -31,8 +31,6 @@ type Sessions struct {
 	stage atomic.Pointer[stage]
 	// known is nil until the first view is built.
 	known atomic.Pointer[knownLog]
-	// mirrored is true if some session has been written to a feed since the phase was last replicating.
-	mirrored atomic.Bool
 	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
 	overdrawn atomic.Bool
 
@@ -154,6 +152,12 @@ func (ss *Sessions) Get(number uint64) *Session {
 // IsOpen reports whether a session of the registry is one of the open sessions.
 func (ss *Sessions) IsOpen(key fsm.SessionKey) bool {
 	return ss.journal.Owns(key.Replica, key.Incarnation) && ss.Get(key.Number) != nil
+}
+
+func (ss *Sessions) isEmpty() bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return len(ss.byNumber) == 0
 }
 
 // All returns the open sessions in no particular order.
