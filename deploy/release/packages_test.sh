@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs, upgrades and removes the packages as root on a booted Debian. packages_test.go runs it with "deb" and with "rpm".
-# /before, /now and /next contain the packages of release 0.4.0, of this version and of a later one. Each has a different
+# /before, /now and /next contain the packages of release 0.5.0, of this version and of a later one. The last has a new
 # template for the settings. /v0.1.0 is a checkout of that release after `make build`.
 set +h -euxo pipefail # +h disables the command cache, because the programs move.
 settings=/etc/default/raftlookupd data=/var/lib/raftlookupd backups=/var/lib/raftlookupd-backup
@@ -154,3 +154,12 @@ rm /usr/local/bin/{raftlookupd,lookupctl} /etc/systemd/system/raftlookupd.servic
 systemctl daemon-reload
 systemctl restart raftlookupd
 serves /usr/bin/raftlookupd
+
+: A purge with the data path on a volume of its own. RPM has no purge.
+test "$1" = deb || exit 0
+systemctl stop raftlookupd
+mount -t tmpfs none $data
+systemctl start raftlookupd
+test -s $data/raft.db
+purge
+test -z "$(ls -A $data)"
