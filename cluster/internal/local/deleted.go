@@ -74,15 +74,14 @@ type knownLog struct {
 	lastDeletion time.Time
 }
 
-// noteKnown records that the deletions in a state are older than all names that are held back.
-func (ss *Sessions) noteKnown(state *fsm.State) {
+func knownLogOf(state *fsm.State) *knownLog {
 	known := &knownLog{index: state.Index()}
 	for _, record := range deletionsIn(state) {
 		if record.Time.After(known.lastDeletion) {
 			known.lastDeletion = record.Time
 		}
 	}
-	ss.known.Store(known)
+	return known
 }
 
 // withdrawNames applies a deletion in the log to the names that are held back, unless this replica had the entry

@@ -66,10 +66,10 @@ type evidence struct {
 }
 
 // scan brings the doubts in line with a state. It reports whether a hidden session turned out to be live.
-func (all *doubts) scan(state *fsm.State, e evidence) (foundLive bool) {
+func (all *doubts) scan(state census, e evidence) (foundLive bool) {
 	all.scans++
 	e.self = all.cfg.Journal.ID()
-	for s := range state.Sessions {
+	for s := range state.sessions {
 		n := all.nsqds[s.Producer]
 		if all.confirms(e, state.Head, s, n) {
 			if n != nil {

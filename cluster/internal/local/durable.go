@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
-// maxDurable bounds the names that are remembered for nsqds that come and go while holding.
-const maxDurable = 1 << 16
+// maxDurable bounds the names that are remembered for nsqds that come and go while holding. Each
+// takes about 256 bytes.
+var maxDurable = platform.MemoryShare(16<<20, 64) / 256
 
 // durableSet holds the durable names that were registered while the sessions were holding. An nsqlookupd
 // keeps such a name after its nsqd has gone. The zero value is empty.

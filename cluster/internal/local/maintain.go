@@ -40,7 +40,7 @@ func (s *State) watchOrphans(committed bool) {
 	defer s.mu.Unlock()
 	if s.cfg.Registry.Head().Counts().Orphans > 0 || len(s.doubts.nsqds) > 0 {
 		registry := s.cfg.Registry.State()
-		s.doubts.scan(registry, s.evidence(replicating, committed))
+		s.doubts.scan(census{registry.Head, registry.Sessions}, s.evidence(replicating, committed))
 		s.unlistAbandoned(registry)
 	}
 }
@@ -57,11 +57,13 @@ func (s *State) maintain(p phase, committed bool) (agrees bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	registry := s.view.known
+	var registry *fsm.State
+	sessions := s.view.known
 	if trusted {
 		registry = s.cfg.Registry.State()
+		sessions = census{registry.Head, registry.Sessions}
 	}
-	if s.scan(registry, e) {
+	if s.scan(sessions, e) {
 		s.view.incomplete = true
 	}
 	view := s.expire()
@@ -73,7 +75,7 @@ func (s *State) maintain(p phase, committed bool) (agrees bool) {
 }
 
 // scan is doubts.scan after the removals that precede the state. The caller must hold s.mu.
-func (s *State) scan(state *fsm.State, e evidence) (foundLive bool) {
+func (s *State) scan(state census, e evidence) (foundLive bool) {
 	s.viewState()
 	return s.doubts.scan(state, e)
 }
@@ -102,7 +104,7 @@ func (s *State) rebuild(e evidence, onSwitch func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.view == nil || s.cfg.Journal.Applied.Load() == 0 { // Later views add entries from the outage.
-		s.cfg.Sessions.noteKnown(v.known)
+		s.cfg.Sessions.known.Store(v.knownLog)
 	}
 	onSwitch()
 	previous := s.view

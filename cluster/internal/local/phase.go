@@ -120,6 +120,7 @@ func (s *State) ServeStored(stored *fsm.State) {
 	s.stepping.Lock()
 	defer s.stepping.Unlock()
 	s.stored = stored
+	defer func() { s.stored = nil }() // No other view is built until Raft attaches.
 	if s.UsesView() {
 		s.rebuild(s.evidence(alone, false), func() {})
 	} else {
@@ -132,7 +133,6 @@ func (s *State) ServeStored(stored *fsm.State) {
 func (s *State) ObserveAttach() {
 	s.stepping.Lock()
 	defer s.stepping.Unlock()
-	s.stored = nil
 	if s.UsesView() {
 		s.rebuild(s.evidence(alone, false), func() {})
 	}

@@ -29,7 +29,7 @@ type Sessions struct {
 
 	// stage is the only record of the phase.
 	stage atomic.Pointer[stage]
-	// known is nil until the first view is built.
+	// known holds the deletions that are older than all names that are held back. It is nil before the first view.
 	known atomic.Pointer[knownLog]
 	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
 	overdrawn atomic.Bool

@@ -81,7 +81,7 @@ type State struct {
 	// stepping serializes the transitions between phases, and guards progress. It is locked before mu.
 	stepping await.Mutex
 	progress progress
-	// stored is the argument of the last ServeStored.
+	// stored is the argument of a ServeStored in progress.
 	stored *fsm.State
 
 	// mu guards the following fields.

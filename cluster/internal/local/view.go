@@ -1,9 +1,10 @@
 package local
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
+	"io"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -13,8 +14,9 @@ import (
 type view struct {
 	// base is the replicated state that the view was copied from.
 	base *fsm.State
-	// known is base with the entries that are only on disk.
-	known    *fsm.State
+	// known describes base with the entries that are only on disk.
+	known    census
+	knownLog *knownLog
 	registry *fsm.Registry
 	// feed carries the sessions' changes, and operator carries the HTTP writes.
 	feed, operator *Feed
@@ -37,6 +39,12 @@ type view struct {
 	latest, served *fsm.State
 }
 
+// census holds the sessions of a state. Unlike the state, it does not keep a copy of every topic in memory.
+type census struct {
+	*fsm.Head
+	sessions iter.Seq[fsm.Session]
+}
+
 // tombstone is a tombstone of the view.
 type tombstone struct {
 	fsm.Event
@@ -57,11 +65,13 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 		tombstones: make(map[uint64]tombstone),
 		lifted:     make(map[uint64]bool),
 	}
-	var snapshot bytes.Buffer
-	if _, err := cmp.Or(stored, v.base).WriteTo(&snapshot); err != nil {
-		return nil, fmt.Errorf("write snapshot: %w", err)
-	}
-	if err := v.registry.Restore(&snapshot); err != nil {
+	snapshot, writer := io.Pipe()
+	defer snapshot.Close()
+	go func() {
+		_, err := cmp.Or(stored, v.base).WriteTo(writer)
+		writer.CloseWithError(err)
+	}()
+	if err := v.registry.Restore(snapshot); err != nil {
 		return nil, err
 	}
 	if !caughtUp {
@@ -72,7 +82,8 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 		}
 	}
 	known := v.registry.State()
-	v.known = known
+	v.known = census{known.Head, slices.Values(slices.Collect(known.Sessions))}
+	v.knownLog = knownLogOf(known)
 	for e := range known.Tombstones {
 		v.tombstones[e.ID] = tombstone{Event: e, since: cfg.TombstoneSince(known, e)}
 	}
