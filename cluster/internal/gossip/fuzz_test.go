@@ -103,9 +103,7 @@ func FuzzMessages(f *testing.F) {
 			})
 			c := replayConn{in: bytes.NewReader(b), closed: make(chan struct{}, 1)}
 			c.Conn, _ = net.Pipe()
-			if err := transport.transport.(*memberlist.NetTransport).IngestStream(c); err != nil {
-				t.Fatal(err)
-			}
+			transport.streams <- &stream{Conn: c, guard: transport}
 			<-c.closed
 		}
 		if n := g.list.NumMembers(); n > 1+maxNonServers {

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"strings"
 	"sync"
 	"time"
 
+	metrics "github.com/hashicorp/go-metrics"
 	"github.com/hashicorp/memberlist"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -22,12 +24,14 @@ const (
 	// 4 s.
 	maxStreams     = 64
 	maxStreamsFrom = 16
+	// acceptRetryDelay is the pause after Accept fails, for example for lack of file descriptors.
+	acceptRetryDelay = 50 * time.Millisecond
 )
 
-// guard wraps memberlist's transport, and passes on only what a replica could have sent. Without
+// guard is memberlist's transport. It passes on only what a replica could have sent. Without
 // the guard, a 30-byte message could make memberlist allocate 100 MB.
 type guard struct {
-	transport
+	sockets
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 
@@ -39,8 +43,6 @@ type guard struct {
 
 	// stopping is closed when the guard stops passing on traffic.
 	stopping chan struct{}
-	// stopped is closed when the underlying transport has shut down.
-	stopped  chan struct{}
 	shutdown sync.Once
 	running  sync.WaitGroup
 }
@@ -48,28 +50,28 @@ type guard struct {
 // listen opens a guard on mc's bind address and installs it as mc.Transport. If the port is 0,
 // listen stores the chosen port in mc. The caller must shut down either the guard or memberlist.
 func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, log *slog.Logger) (*guard, error) {
-	inner, err := newTransport(h, mc)
+	inner, err := openSockets(h, mc.BindAddr, mc.BindPort)
 	// The port was chosen because it is free for TCP, but it may be in use for UDP. In that case,
 	// try again.
 	for range 9 {
 		if err == nil || mc.BindPort != 0 {
 			break
 		}
-		inner, err = newTransport(h, mc)
+		inner, err = openSockets(h, mc.BindAddr, mc.BindPort)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if mc.BindPort == 0 {
-		mc.BindPort = inner.GetAutoBindPort()
+		mc.BindPort = inner.port()
 		mc.AdvertisePort = mc.BindPort
 	}
 	g := &guard{
-		transport: inner,
-		packets:   make(chan *memberlist.Packet),
-		streams:   make(chan net.Conn),
-		log:       log,
-		shuns:     shuns,
+		sockets: inner,
+		packets: make(chan *memberlist.Packet),
+		streams: make(chan net.Conn),
+		log:     log,
+		shuns:   shuns,
 		gate: gate.New(gate.Config{
 			Name:          "gossip",
 			Max:           maxStreams,
@@ -77,32 +79,48 @@ func listen(h host.Host, mc *memberlist.Config, shuns func(node string) bool, lo
 			Logger:        log,
 		}),
 		stopping: make(chan struct{}),
-		stopped:  make(chan struct{}),
 	}
-	g.running.Go(g.run)
+	g.running.Go(g.acceptStreams)
+	g.running.Go(g.readPackets)
 	mc.Transport = g
 	return g, nil
 }
 
-// run passes on packets and connections until Shutdown.
-func (g *guard) run() {
+// acceptStreams passes on connections until Shutdown.
+func (g *guard) acceptStreams() {
 	for {
-		select {
-		case <-g.stopped:
+		c, err := g.tcp.Accept()
+		if errors.Is(err, net.ErrClosed) {
 			return
-		case p := <-g.transport.PacketCh():
-			g.pass(p)
-		case c := <-g.transport.StreamCh():
-			admitted, ok := g.gate.Admit(c)
-			if !ok {
-				continue
+		}
+		if err != nil {
+			if left, ok := g.rejections.Pass(time.Now(), "accept"); ok {
+				g.log.Warn("gossip: accept failed, retrying", "error", err, "left_out", left)
 			}
-			s := &stream{Conn: admitted, guard: g}
+			time.Sleep(acceptRetryDelay)
+			continue
+		}
+		if admitted, ok := g.gate.Admit(c); ok {
 			select {
-			case g.streams <- s:
+			case g.streams <- &stream{Conn: admitted, guard: g}:
 			case <-g.stopping:
-				_ = s.Close()
+				_ = admitted.Close()
 			}
+		}
+	}
+}
+
+// readPackets passes on packets until Shutdown. Any other error concerns only one packet.
+func (g *guard) readPackets() {
+	buf := make([]byte, math.MaxUint16)
+	for {
+		n, from, err := g.udp.ReadFrom(buf)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err == nil {
+			metrics.IncrCounter([]string{"memberlist", "udp", "received"}, float32(n))
+			g.pass(&memberlist.Packet{Buf: buf[:n], From: from, Timestamp: time.Now()})
 		}
 	}
 }
@@ -123,8 +141,7 @@ func (g *guard) pass(p *memberlist.Packet) {
 		g.reject("packet", p.From, err.Error())
 	}
 	for _, part := range parts {
-		// Copy the message. Without the copy, each queued message would keep the packet's 64 KiB
-		// buffer in memory, and memberlist may queue 2,048 packets.
+		// Copy the message, because the next packet is read into the same buffer.
 		b, err := memberlist.AddLabelHeaderToPacket(append([]byte(nil), part...), label)
 		if err != nil {
 			return
@@ -156,7 +173,7 @@ func (g *guard) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error
 	if g.shuns(a.Name) {
 		return time.Now(), nil
 	}
-	return g.transport.WriteToAddress(b, a)
+	return g.WriteTo(b, a.Addr)
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport. Responses are checked like inbound
@@ -165,7 +182,7 @@ func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 	if g.shuns(a.Name) {
 		return nil, errors.New("the node belongs to another cluster")
 	}
-	c, err := g.transport.DialAddressTimeout(a, timeout)
+	c, err := g.DialTimeout(a.Addr, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -176,9 +193,7 @@ func (g *guard) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 func (g *guard) Shutdown() (err error) {
 	g.shutdown.Do(func() {
 		close(g.stopping)
-		// This blocks until run has drained the transport's channels.
-		err = g.transport.Shutdown()
-		close(g.stopped)
+		err = errors.Join(g.tcp.Close(), g.udp.Close())
 	})
 	g.running.Wait()
 	return err

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math"
+	"net"
 	"net/netip"
 	"runtime"
 	"strings"
@@ -154,8 +156,7 @@ func TestListWithABadNode(t *testing.T) {
 }
 
 // Whatever size a message claims or inflates to, memory is allocated for at most a few hundred
-// nodes. This test runs on real sockets, and so also covers the guard on top of memberlist's own
-// transport.
+// nodes. This test runs on real sockets.
 func TestLongMessages(t *testing.T) {
 	var h host.Host
 	g, other := startNode(t, h, "a", nil), startNode(t, h, "b", nil)
@@ -366,5 +367,28 @@ func TestMessagesOfReplicasPass(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// failingListener fails a number of times, and is closed after that.
+type failingListener struct {
+	net.Listener
+	left int
+}
+
+func (l *failingListener) Accept() (net.Conn, error) {
+	if l.left--; l.left < 0 {
+		return nil, net.ErrClosed
+	}
+	return nil, errors.New("too many open files")
+}
+
+func TestFailedAcceptsAreRetriedAndLoggedOnce(t *testing.T) {
+	var out strings.Builder
+	l := &failingListener{left: 3}
+	g := &guard{sockets: sockets{tcp: l}, log: slog.New(slog.NewTextHandler(&out, nil))}
+	g.acceptStreams()
+	if l.left >= 0 || strings.Count(out.String(), "too many open files") != 1 {
+		t.Errorf("%d failures were not met, and the log is %q", l.left+1, out.String())
 	}
 }

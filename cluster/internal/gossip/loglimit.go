@@ -11,8 +11,8 @@ import (
 )
 
 // logLimiter rate-limits memberlist's log. It allows one line per minute for each remote host
-// (which covers port scans), for each kind of ignored node update, for each kind of failed send,
-// and for failed accepts. Other lines are not limited.
+// (which covers port scans), for each kind of ignored node update, and for each kind of failed
+// send. Other lines are not limited.
 type logLimiter struct {
 	to    io.Writer
 	lines logging.Repeats
@@ -33,10 +33,10 @@ var fromAddress = regexp.MustCompile(`from=(\S+):\d+`)
 // aboutNode matches lines about claims that memberlist ignores or refutes (state.go in memberlist).
 var aboutNode = regexp.MustCompile(`[Ii]gnoring (an )?alive message|Refuting an? \w+ message|Conflicting address`)
 
-// aboutSocket matches lines about failed sends, which memberlist logs for every probe (state.go in
-// memberlist), and about failed accepts (net_transport.go).
-var aboutSocket = regexp.MustCompile(
-	`Failed to send( indirect)?( UDP)? \w+|Failed fallback TCP ping|Push/Pull with|Was able to connect to|Error accepting`)
+// aboutSending matches lines about failed sends, which memberlist logs for every probe (state.go in
+// memberlist).
+var aboutSending = regexp.MustCompile(
+	`Failed to send( indirect)?( UDP)? \w+|Failed fallback TCP ping|Push/Pull with|Was able to connect to`)
 
 // aboutKey matches lines about messages that were encrypted with a wrong key or not at all (net.go
 // in memberlist). memberlist has no metric for such messages.
@@ -55,7 +55,7 @@ func (l *logLimiter) Write(line []byte) (int, error) {
 	}
 	key := aboutNode.Find(line)
 	if key == nil {
-		key = aboutSocket.Find(line)
+		key = aboutSending.Find(line)
 	}
 	if from := fromAddress.FindSubmatch(line); from != nil && !bytes.HasPrefix(line, []byte("[DEBUG]")) {
 		key = from[1]

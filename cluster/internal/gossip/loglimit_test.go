@@ -24,8 +24,6 @@ func TestLogLimit(t *testing.T) {
 		"[ERR] memberlist: Failed to send UDP ping: no route", "[ERR] memberlist: Failed to send UDP ping: no route",
 		"[ERR] memberlist: Failed to send UDP compound ping and suspect message to 10.0.0.9:1: no route",
 		"[ERR] memberlist: Failed to send gossip to 10.0.0.9:1: no route",
-		"[ERR] memberlist: Error accepting TCP connection: too many open files",
-		"[ERR] memberlist: Error accepting TCP connection: too many open files",
 		"[ERR] memberlist: Failed fallback TCP ping: timeout 1s: no route",
 		"[ERR] memberlist: Failed fallback TCP ping: timeout 1s: no route"} {
 		if n, err := log.Write([]byte(line + "\n")); n != len(line)+1 || err != nil {
@@ -34,7 +32,7 @@ func TestLogLimit(t *testing.T) {
 	}
 	if got := out.String(); strings.Count(got, "no message") != 2 || strings.Count(got, "Stream") != 2 ||
 		strings.Count(got, "ignoring") != 1 || strings.Count(got, "no route") != 4 ||
-		strings.Count(got, "accepting") != 1 || !strings.Contains(got, "without") {
+		!strings.Contains(got, "without") {
 		t.Error(got)
 	}
 }
