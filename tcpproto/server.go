@@ -135,11 +135,10 @@ func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
 	running, stop := context.WithCancel(context.Background())
 	s := &Server{
-		cfg:        cfg,
-		log:        cfg.Logger,
-		ok:         frame("OK"),
-		greeting:   cfg.Greeting.frame(),
-		rejections: logging.Repeats{Every: logging.RepeatEvery},
+		cfg:      cfg,
+		log:      cfg.Logger,
+		ok:       frame("OK"),
+		greeting: cfg.Greeting.frame(),
 
 		unreachable: logging.Repeats{Every: 24 * time.Hour},
 

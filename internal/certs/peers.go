@@ -154,17 +154,11 @@ func (p *Peers) checkRole(c tls.ConnectionState) error {
 // check returns an error if replicas with the same CAs would reject the certificate. An expired
 // certificate passes this check; the Expiry type reports it instead.
 func (p *Peers) check(l *loaded) error {
-	between := x509.NewCertPool()
-	for _, der := range l.pair.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil {
-			between.AddCert(c)
-		}
-	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth} {
 		_, err := l.pair.Leaf.Verify(x509.VerifyOptions{
 			DNSName:       p.role,
 			Roots:         l.roots,
-			Intermediates: between,
+			Intermediates: intermediates(l.pair),
 			KeyUsages:     []x509.ExtKeyUsage{usage},
 		})
 		var invalid x509.CertificateInvalidError

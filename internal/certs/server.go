@@ -93,22 +93,14 @@ func (s *Server) Leaf() *x509.Certificate { return s.current.Load().Certificates
 // already trust the certificate.
 func (s *Server) CAFile(files ...string) string {
 	pair := s.current.Load().Certificates[0]
-	with := x509.VerifyOptions{Intermediates: x509.NewCertPool()}
-	for _, der := range pair.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil {
-			with.Intermediates.AddCert(c)
-		}
-	}
+	with := x509.VerifyOptions{Intermediates: intermediates(pair)}
 	if _, err := pair.Leaf.Verify(with); err == nil {
 		return ""
 	}
 	for _, file := range files {
-		if file == "" {
-			continue
-		}
 		var err error
 		if with.Roots, err = pemfile.ReadPool(file); err != nil {
-			continue // Reload reports unreadable files.
+			continue // The file is not set, or Reload reports it.
 		}
 		if _, err = pair.Leaf.Verify(with); err != nil {
 			continue
@@ -118,6 +110,17 @@ func (s *Server) CAFile(files ...string) string {
 		}
 	}
 	return ""
+}
+
+// intermediates returns the certificates that follow the leaf.
+func intermediates(pair tls.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, der := range pair.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			pool.AddCert(c)
+		}
+	}
+	return pool
 }
 
 // loaded holds the parsed contents of Files.
@@ -153,18 +156,15 @@ type contents struct{ cert, key, ca pemfile.File }
 // read returns the contents of the files, and a checksum of all of them.
 func (f Files) read() (c contents, sum [sha256.Size]byte, err error) {
 	hash := sha256.New()
-	var errs []error
-	for _, file := range []struct {
-		path string
-		to   *pemfile.File
-	}{{f.Cert, &c.cert}, {f.Key, &c.key}, {f.CA, &c.ca}} {
-		if file.path == "" {
-			continue
+	read := func(path string) pemfile.File {
+		if path == "" {
+			return pemfile.File{}
 		}
-		read, err := pemfile.Read(file.path)
-		errs = append(errs, err)
-		*file.to = read
-		_, _ = fmt.Fprintf(hash, "%d\n%s", len(read.Text), read.Text) // Writing to a hash cannot fail.
+		file, readErr := pemfile.Read(path)
+		err = errors.Join(err, readErr)
+		_, _ = fmt.Fprintf(hash, "%d\n%s", len(file.Text), file.Text) // Writing to a hash cannot fail.
+		return file
 	}
-	return c, [sha256.Size]byte(hash.Sum(nil)), errors.Join(errs...)
+	c = contents{cert: read(f.Cert), key: read(f.Key), ca: read(f.CA)}
+	return c, [sha256.Size]byte(hash.Sum(nil)), err
 }

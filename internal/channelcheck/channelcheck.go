@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
@@ -126,16 +127,8 @@ func (c *Check) note(client string, p *problem) {
 // create channels and returns.
 func (c *Check) Run(ctx context.Context) error {
 	defer c.creator.close()
-	t := time.NewTicker(followTime / 2)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case now := <-t.C:
-			c.check(now)
-		}
-	}
+	await.Tick(ctx, followTime/2, func(time.Duration) { c.check(time.Now()) })
+	return nil
 }
 
 func (c *Check) check(now time.Time) {

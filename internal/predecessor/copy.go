@@ -81,8 +81,6 @@ func (c *copier) run(ctx, reading context.Context) {
 	c.advance(0)
 	done := make(chan error, 1)
 	go func() { done <- c.copy(ctx, reading) }()
-	tick := time.NewTicker(retryInterval)
-	defer tick.Stop()
 	for logged := time.Now(); ; {
 		select {
 		case err := <-done:
@@ -91,7 +89,7 @@ func (c *copier) run(ctx, reading context.Context) {
 				c.finish(err)
 			}
 			return
-		case <-tick.C:
+		case <-time.After(retryInterval):
 		}
 		c.reportStall()
 		if time.Since(logged) >= progressInterval {
@@ -138,10 +136,6 @@ func (c *copier) copy(ctx, reading context.Context) error {
 	writers.Wait()
 	return err
 }
-
-// isEphemeral reports whether a topic or channel is ephemeral. These are not copied, because their
-// nsqds register them again.
-func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
 
 func (c *copier) fetch(ctx context.Context, path string, into any) error {
 	return c.retry(ctx, func() error { return c.read(ctx, path, into) })
@@ -243,3 +237,7 @@ func (c *copier) condition(err error, advice string) findings.Condition {
 		Do:  advice,
 	}
 }
+
+// isEphemeral reports whether a topic or channel is ephemeral. These are not copied, because their
+// nsqds register them again.
+func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }

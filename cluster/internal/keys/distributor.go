@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -91,18 +90,14 @@ func (d *Distributor) round(ctx context.Context, repeats *logging.Repeats) (agai
 	if len(now.Members.Keys) == 0 {
 		return true, d.replace(now, First(cluster))
 	}
-	var wg sync.WaitGroup
-	for _, id := range d.confirmations.lacking(d.cluster.OtherServers(), now) {
-		wg.Go(func() {
-			if err := d.give(ctx, id, now); err != nil && ctx.Err() == nil {
-				if _, ok := repeats.Pass(time.Now(), id); ok {
-					d.log.Warn("cannot send the cluster's keys to a replica; retrying",
-						"name", d.cluster.NameOf(id), "error", err)
-				}
+	await.Each(d.confirmations.lacking(d.cluster.OtherServers(), now), func(id string) {
+		if err := d.give(ctx, id, now); err != nil && ctx.Err() == nil {
+			if _, ok := repeats.Pass(time.Now(), id); ok {
+				d.log.Warn("cannot send the cluster's keys to a replica; retrying",
+					"name", d.cluster.NameOf(id), "error", err)
 			}
-		})
-	}
-	wg.Wait()
+		}
+	})
 	d.rotationMu.Lock()
 	defer d.rotationMu.Unlock()
 	next, more := d.next(now)

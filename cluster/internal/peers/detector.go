@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -80,9 +81,7 @@ type Seen struct {
 // Listed returns the IDs of all servers, and of any other replicas that gossip reports as alive.
 func (d *FailureDetector) Listed() (ids []string) {
 	servers := d.Local.ServerIDs()
-	for id := range servers {
-		ids = append(ids, id)
-	}
+	ids = slices.Collect(maps.Keys(servers))
 	for _, m := range d.Members.All() {
 		if m.Alive && !servers[m.ID] {
 			ids = append(ids, m.ID)

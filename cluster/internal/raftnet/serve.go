@@ -139,9 +139,7 @@ func (t *Transport) deliver(request any, data io.Reader) raft.RPCResponse {
 	var poll <-chan time.Time
 	beat, _ := request.(*raft.AppendEntriesRequest)
 	if beat != nil && isHeartbeat(beat) {
-		ticker := time.NewTicker(busyPoll)
-		defer ticker.Stop()
-		poll = ticker.C
+		poll = time.Tick(busyPoll)
 	}
 	respond := make(chan raft.RPCResponse, 1)
 	for taken := false; !taken; {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -135,13 +136,12 @@ func New(cfg Config) *Transport {
 			Timeout:         timeout,
 			Logger:          cfg.RaftLog,
 		}),
-		stream:     outbound,
-		timeout:    timeout,
-		incoming:   newIncoming(cfg.Dir),
-		requests:   make(chan raft.RPC),
-		logLock:    make(chan struct{}, 1),
-		rejections: logging.Repeats{Every: logging.RepeatEvery},
-		closed:     make(chan struct{}),
+		stream:   outbound,
+		timeout:  timeout,
+		incoming: newIncoming(cfg.Dir),
+		requests: make(chan raft.RPC),
+		logLock:  make(chan struct{}, 1),
+		closed:   make(chan struct{}),
 	}
 	t.inbound = flow.Limiter{Max: maxInboundConns, Known: t.IsServer}
 	return t
@@ -159,15 +159,8 @@ func (t *Transport) Close() error {
 // started.
 func (t *Transport) IsServer(id string) bool {
 	server := t.Raft()
-	if server == nil {
-		return false
-	}
-	for _, s := range server.GetConfiguration().Configuration().Servers {
-		if string(s.ID) == id {
-			return true
-		}
-	}
-	return false
+	isIt := func(s raft.Server) bool { return string(s.ID) == id }
+	return server != nil && slices.ContainsFunc(server.GetConfiguration().Configuration().Servers, isIt)
 }
 
 // RequestVote implements raft.Transport. It waits until this replica's vote for itself is durable.
@@ -219,8 +212,7 @@ var errAbstaining = errors.New("not sent: this replica has just stepped aside as
 // Abstain keeps this replica from starting an election for the duration d. The replica still votes,
 // and it still campaigns if a leader transfers leadership to it.
 func (t *Transport) Abstain(d time.Duration) {
-	until := time.Now().Add(d)
-	t.abstainUntil.Store(&until)
+	t.abstainUntil.Store(new(time.Now().Add(d)))
 }
 
 // TimeoutNow implements raft.Transport.

@@ -120,12 +120,9 @@ func (r *Resolver) LookUp(ctx context.Context, host string) ([]netip.Addr, error
 func (r *Resolver) ask(host string, l *lookup) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
 	defer cancel()
-	ips, err := r.host.LookupNetIP(ctx, "ip", host)
-	if err != nil {
+	var err error
+	if l.ips, err = Resolve(ctx, r.host, host); err != nil {
 		l.err = ResolveError{err}
-	}
-	for _, ip := range ips {
-		l.ips = append(l.ips, ip.Unmap())
 	}
 	close(l.done)
 	time.AfterFunc(resultLifetime, func() {

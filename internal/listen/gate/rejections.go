@@ -58,7 +58,6 @@ func NewRejections(portName string, log *slog.Logger, c *counters.Set, family *c
 		family:   family,
 		listener: listener,
 		counters: c,
-		lines:    logging.Repeats{Every: logging.RepeatEvery},
 	}
 }
 

@@ -17,7 +17,7 @@ const firstAcceptDelay, maxAcceptDelay = 5 * time.Millisecond, time.Second
 // Retry returns a listener whose Accept waits out temporary errors, such as a shortage of file
 // descriptors, with exponential backoff. It logs them once a minute under the name of the port.
 func Retry(l net.Listener, name string, log *slog.Logger) net.Listener {
-	r := &retrying{Listener: l, name: name, log: log, repeats: logging.Repeats{Every: logging.RepeatEvery}}
+	r := &retrying{Listener: l, name: name, log: log}
 	r.open, r.stop = context.WithCancel(context.Background())
 	return r
 }

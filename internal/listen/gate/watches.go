@@ -35,7 +35,7 @@ func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	if max == 0 {
 		return nil
 	}
-	return &Watches{max: max, log: log, counters: c, lines: logging.Repeats{Every: logging.RepeatEvery}}
+	return &Watches{max: max, log: log, counters: c}
 }
 
 // Enter counts a request until Leave is called. If the limit has been reached, Enter returns an
