@@ -27,13 +27,13 @@ type durableNames struct{}
 func (durableNames) Complete(uint64, error) {}
 
 // keep remembers the durable part of a registered name.
-func (ss *Sessions) keep(n name, registeredAt time.Time) {
+func (ss *Sessions) keep(n name) {
 	if n = n.durablePart(); n.topic == "" {
 		return
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	ss.durable.add(n, registeredAt)
+	ss.durable.add(n, time.Now())
 }
 
 func (set *durableSet) add(n name, registeredAt time.Time) {

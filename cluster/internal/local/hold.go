@@ -3,7 +3,6 @@ package local
 import (
 	"math"
 	"slices"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -58,7 +57,6 @@ func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
 	ss.enter(alone, probe)
 	for _, w := range ss.withdrawAdditions(writes) {
 		n := w.name
-		ss.keep(w.surviving, w.queuedBy)
 		if s := w.session; s != nil {
 			s.mu.Lock()
 			if h := s.hold(); s.names.contains(n) {
@@ -82,24 +80,25 @@ type withdrawnAddition struct {
 	// session is nil for a change that only creates the name.
 	session *Session
 	name    name
-	// surviving is the part of the name that no later deletion has removed.
-	surviving name
-	// queuedBy is no earlier than the time at which the change was queued.
-	queuedBy time.Time
 }
 
 // withdrawAdditions withdraws and returns the queued changes that add a name on behalf of an nsqd. It
-// also withdraws each Settle, which would drop the orphans that still have those names.
+// also withdraws each Settle, which would drop the orphans that still have those names. What a
+// pending write needs stays queued. The durable names are kept either way.
 func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdrawnAddition) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	for _, q := range slices.Collect(ss.journal.Queued("", math.MaxInt)) {
 		s, _ := q.Owner.(*Session)
-		adds := s != nil && (q.Kind == fsm.KindRegister || q.Kind == fsm.KindSettle) && !writes.needs(s)
-		if adds || q.Owner == (durableNames{}) {
-			n := nameIn(q)
-			withdrawn = append(withdrawn,
-				withdrawnAddition{s, n, writes.surviving(n, q.Number), ss.queuedBy(q.Number)})
+		if q.Owner != (durableNames{}) && (s == nil || (q.Kind != fsm.KindRegister && q.Kind != fsm.KindSettle)) {
+			continue
+		}
+		n := nameIn(q)
+		if kept := writes.surviving(n, q.Number).durablePart(); kept.topic != "" {
+			ss.durable.add(kept, ss.queuedBy(q.Number))
+		}
+		if s == nil || !writes.needs(s) {
+			withdrawn = append(withdrawn, withdrawnAddition{s, n})
 			ss.journal.Withdraw(q.Number)
 		}
 	}
@@ -212,7 +211,7 @@ func (s *Session) holdBack(c *fsm.Change, isHolding bool) bool {
 	switch c.Kind {
 	case fsm.KindRegister:
 		h.added.add(n.topic, n.channel)
-		s.sessions.keep(n, time.Now())
+		s.sessions.keep(n)
 		return true
 	case fsm.KindUnregister:
 		sent := h.sent.contains(n)

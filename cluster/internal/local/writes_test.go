@@ -290,3 +290,17 @@ func TestOnlyPendingDeletionsKeepMarks(t *testing.T) {
 		r.expect(time.Second, "orders", 1)
 	})
 }
+
+// A pending tombstone keeps its nsqd's REGISTERs in the journal. The view must have their names all the same.
+func TestPendingTombstoneLosesNoName(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		time.Sleep(period)
+		r.setConnected(false)
+		r.register(s, "orders", "billing")
+		r.unregister(s, "orders")
+		r.begin(fsm.Tombstone("orders", nodeOf(1)))
+		r.isolate()
+		r.expectChannels("orders", "billing")
+	})
+}
