@@ -430,12 +430,11 @@ func TestFirstStartOnASlowDisk(t *testing.T) {
 	})
 }
 
-// Every disk operation is in time, but together they take long.
+// A first start waits for a slow disk without calling that a fault.
 func TestRequestsDoNotWaitForASlowStart(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := follower(w.startCluster(3, overlayFlag))
-		r.Kill()
-		r.Disk.Slow(450 * time.Millisecond)
+		r := w.AddReplica("r1", overlayFlag, "-join=r2")
+		r.Disk.Slow(2 * time.Second)
 		began := time.Now()
 		w.Must(r.Start())
 		if status := w.status(r); status.Ready || time.Since(began) > 1400*time.Millisecond {

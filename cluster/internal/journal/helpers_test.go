@@ -38,11 +38,6 @@ func (o *owner) Complete(number uint64, result error) {
 	o.told = append(o.told, fmt.Sprintf("%d:%v", number, result))
 }
 
-// httpRequest is an owner that is not a session.
-type httpRequest struct{}
-
-func (httpRequest) Complete(uint64, error) {}
-
 func nsqd(n int) fsm.ProducerInfo {
 	return fsm.ProducerInfo{
 		RemoteAddress:    fmt.Sprintf("10.0.0.1:%d", 50000+n),

@@ -78,7 +78,8 @@ func TestWatchSilence(t *testing.T) {
 		time.Sleep(cfg.InactiveTimeout / 2)
 		open[1].Ping()
 		time.Sleep(cfg.InactiveTimeout/2 + 5*time.Second)
-		checkQueued(t, j, fsm.OpenSession(nsqdInfo(0)), fsm.OpenSession(nsqdInfo(1)), fsm.Settle(2), fsm.SetActive(1, false))
+		checkQueued(t, j, fsm.OpenSession(nsqdInfo(0)), fsm.OpenSession(nsqdInfo(1)),
+			fsm.Settle(2), fsm.SetActive(1, false))
 	})
 }
 

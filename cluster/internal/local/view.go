@@ -66,7 +66,7 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 		lifted:     make(map[uint64]bool),
 	}
 	snapshot, writer := io.Pipe()
-	defer snapshot.Close()
+	defer snapshot.CloseWithError(io.ErrClosedPipe) // This ends the writer if Restore fails.
 	go func() {
 		_, err := cmp.Or(stored, v.base).WriteTo(writer)
 		writer.CloseWithError(err)

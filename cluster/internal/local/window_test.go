@@ -33,7 +33,12 @@ func TestRegisterWaitsForItsWindow(t *testing.T) {
 		"first-hand, with stalled commits":   {window: 1, mode: "overlay", took: patience},
 		"first-hand, each commit is awaited": {window: 0, mode: "overlay", applied: 2, took: time.Second},
 		"within that of the replica":         {window: 2, others: journal.MaxUnapplied - 2},
-		"beyond that of the replica":         {window: 2, others: journal.MaxUnapplied - 1, applied: 1, took: time.Second},
+		"beyond that of the replica": {
+			window:  2,
+			others:  journal.MaxUnapplied - 1,
+			applied: 1,
+			took:    time.Second,
+		},
 		"beyond that of the replica by more": {
 			window:  2,
 			others:  journal.MaxUnapplied,

@@ -15,7 +15,12 @@ import (
 )
 
 func (d *Daemon) clientPorts() cluster.ClientPorts {
-	return cluster.ClientPorts{Host: d.broadcast(), TCP: portOf(d.tcpPort), HTTP: portOf(d.httpPort), Describe: d.describe}
+	return cluster.ClientPorts{
+		Host:     d.broadcast(),
+		TCP:      portOf(d.tcpPort),
+		HTTP:     portOf(d.httpPort),
+		Describe: d.describe,
+	}
 }
 
 // network returns the replica's listener and the addresses that it advertises.
