@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -37,10 +38,17 @@ func (l *Leader) commitChange(change func() raft.IndexFuture) error {
 	defer cancel()
 	if l.Disk.Fault() != nil {
 		// Failing to write a configuration would shut this replica down; see storage.ConfigurationWatch.
-		// Failing to write a barrier only makes it step down, so that another voter can make the change.
-		return cmp.Or[error](await.Future(ctx, l.Raft.Barrier(configTimeout)), api.ErrDiskFull)
+		// Failing to write a checkpoint only makes it step down, so that another voter can make the change.
+		return cmp.Or[error](await.Future(ctx, l.appendCheckpoint()), api.ErrDiskFull)
 	}
 	return await.Future(ctx, change())
+}
+
+// appendCheckpoint appends an entry that changes nothing. A barrier would not do, because reads wait for the last
+// committed entry to reach the registry.
+func (l *Leader) appendCheckpoint() raft.Future {
+	head := l.Registry.Head()
+	return l.Raft.Apply(fsm.EncodeCommands(fsm.Checkpoint(head.Index(), head.Fingerprint())), configTimeout)
 }
 
 // removeServer removes a server from Raft's configuration, unless the check function returns an

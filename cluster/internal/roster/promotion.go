@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
@@ -89,10 +88,8 @@ func (l *Leader) promote(ctx context.Context, id string) error {
 	}, func() raft.IndexFuture {
 		promotion := l.Raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, configTimeout)
 		// Raft sends the promotion before it counts the new voter, and drops an acknowledgment that
-		// arrives in between. The acknowledgment of a later entry makes up for it. A barrier would not
-		// do, because reads wait for the last committed entry to reach the registry.
-		head := l.Registry.Head()
-		l.Raft.Apply(fsm.EncodeCommands(fsm.Checkpoint(head.Index(), head.Fingerprint())), configTimeout)
+		// arrives in between. The acknowledgment of a later entry makes up for it.
+		l.appendCheckpoint()
 		return promotion
 	})
 	if err == nil {
