@@ -39,7 +39,8 @@ type Finder struct {
 	id string
 }
 
-// listensAt reports whether an address is known to lead to this replica's HTTP port without asking.
+// listensAt reports whether this replica's HTTP port is open on an address. That is only a hint, because a
+// local address may be forwarded to another machine, as kube-proxy does with IPVS.
 func (f Finder) listensAt(ip netip.Addr) bool {
 	return ip == f.Bound || ((!f.Bound.IsValid() || f.Bound.IsUnspecified()) && f.IsOwn(ip))
 }
@@ -53,7 +54,7 @@ const (
 	replica
 	// member is a live replica of this replica's cluster.
 	member
-	// self is this replica. Behind a NAT or a proxy, only its ID gives it away.
+	// self is this replica. Its ID decides, unless /info cannot be read, for example without a token.
 	self
 )
 
@@ -82,13 +83,13 @@ func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 			m := &machines[i]
 			lookup, cancel := context.WithTimeout(ctx, probeTimeout)
 			defer cancel()
-			switch m.ips = f.LookUp(lookup, m.host); {
-			case slices.ContainsFunc(m.ips, f.listensAt):
-				m.runs = self
-			case overlap(m.ips, members):
-				m.runs = member
-			default:
+			m.ips = f.LookUp(lookup, m.host)
+			isMember := overlap(m.ips, members)
+			if !isMember || slices.ContainsFunc(m.ips, f.listensAt) {
 				m.runs, m.address = f.identify(ctx, client, m.ips)
+			}
+			if isMember && m.runs != self {
+				m.runs = member
 			}
 		})
 	}
@@ -108,12 +109,15 @@ func overlap(a, b []netip.Addr) bool {
 	return slices.ContainsFunc(a, func(ip netip.Addr) bool { return slices.Contains(b, ip) })
 }
 
-// identify tries a machine's addresses in order and returns the first lookupd that responds. A
-// lookupd may listen on only one address family.
+// identify returns the first lookupd that responds at a machine's addresses, or this replica if it is
+// at any of them. A lookupd may listen on only one address family.
 func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.Addr) (program, netip.AddrPort) {
 	found := await.Map(ips, func(ip netip.Addr) program {
 		return f.programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port)))
 	})
+	if slices.Contains(found, self) {
+		return self, netip.AddrPort{}
+	}
 	i := slices.IndexFunc(found, func(p program) bool { return p != unknown })
 	if i < 0 {
 		return unknown, netip.AddrPort{}
@@ -131,8 +135,10 @@ func (f Finder) programAt(ctx context.Context, client *http.Client, address neti
 			Version string `json:"version"`
 		} `json:"data"`
 	}
-	switch {
-	case get(ctx, client, address, "/info", probeTimeout, &info) != nil:
+	switch err := get(ctx, client, address, "/info", probeTimeout, &info); {
+	case err != nil && f.listensAt(address.Addr()):
+		return self
+	case err != nil:
 		return unknown
 	case info.ID != "" && info.ID == f.id:
 		return self
@@ -161,6 +167,6 @@ func (f Finder) clusterAt(ctx context.Context, address netip.AddrPort, own strin
 		return own, false
 	}
 	return status.ClusterID, slices.ContainsFunc(status.Replaces, func(a netip.AddrPort) bool {
-		return int(a.Port()) == f.Port && (f.listensAt(a.Addr()) || f.programAt(ctx, client, a) == self)
+		return int(a.Port()) == f.Port && f.programAt(ctx, client, a) == self
 	})
 }

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	ownIP   = netip.MustParseAddr("10.0.0.1") // never dialed
+	ownIP   = netip.MustParseAddr("::1") // Nothing listens there.
 	otherIP = netip.MustParseAddr("127.0.0.1")
 	discard = slog.New(slog.DiscardHandler)
 )
@@ -88,15 +88,31 @@ func TestNsqlookupdOnAnotherAddressOfThisMachine(t *testing.T) {
 	}
 }
 
+// An address that looks local may be forwarded to another machine, so the response decides.
+func TestOnlyTheIDIdentifiesThisReplica(t *testing.T) {
+	for info, others := range map[string]int{
+		`{"version":"1.3.0"}`:                        1,
+		`{"raftlookupd_version":"0.6.0","id":"you"}`: 1,
+		`{"raftlookupd_version":"0.6.0","id":"me"}`:  0,
+		`unreadable`: 0,
+	} {
+		finder := finderFor(serve(t, map[string]string{"/info": info}), "lookup2")
+		finder.id, finder.IsOwn = "me", func(netip.Addr) bool { return true }
+		if found := finder.probe(t.Context(), nil); len(found) != others {
+			t.Errorf("%s: found %+v, want %d other machines", info, found, others)
+		}
+	}
+}
+
 // A replica gives up its data only for another cluster that has seen an nsqlookupd on its machine.
 func TestSuperseded(t *testing.T) {
 	for status, want := range map[string]bool{
-		`{"cluster_id":"new","replaces":["10.0.0.1:PORT"]}`:  true,
+		`{"cluster_id":"new","replaces":["[::1]:PORT"]}`:     true,
 		`{"cluster_id":"new","replaces":["127.0.0.1:PORT"]}`: false,
-		`{"cluster_id":"new","replaces":["10.0.0.1:1"]}`:     false,
+		`{"cluster_id":"new","replaces":["[::1]:1"]}`:        false,
 		`{"cluster_id":"new"}`:                               false,
-		`{"cluster_id":"own","replaces":["10.0.0.1:PORT"]}`:  false,
-		`{"cluster_id":"","replaces":["10.0.0.1:PORT"]}`:     false,
+		`{"cluster_id":"own","replaces":["[::1]:PORT"]}`:     false,
+		`{"cluster_id":"","replaces":["[::1]:PORT"]}`:        false,
 	} {
 		other := serve(t, map[string]string{"/info": `{"raftlookupd_version":"0.4.0"}`, "/cluster/status": status})
 		m := NewMigration(finderFor(other, "lookup1 lookup2"), 2, discard, nil)
