@@ -119,8 +119,11 @@ func (s *Service) read(path string) string {
 	if err != nil {
 		s.Err = errors.Join(s.Err, fmt.Errorf("read the settings of %s: %w", unitName, err))
 	}
-	return string(text)
+	return loneCR.Replace(string(text))
 }
+
+// loneCR replaces a carriage return that is not part of CRLF. systemd takes it for the end of a line.
+var loneCR = strings.NewReplacer("\r\n", "\r\n", "\r", "\n")
 
 // readEnvironment sets the variables. Environment files override the unit, wherever they are named.
 func (s *Service) readEnvironment() {

@@ -69,6 +69,7 @@ func TestEnvironmentFileSyntax(t *testing.T) {
 	for text, want := range map[string]string{
 		"A=1\nA=2":               "A=2",
 		"  A = one two \r\n":     "A=one two",
+		"# first\rA=1\rB=2\r":    "A=1|B=2",
 		"A=1 # no comment":       "A=1 # no comment",
 		"A=$HOME":                "A=$HOME",
 		`A="x \"y\" \z" 'q'`:     `A=x "y" \zq`,
