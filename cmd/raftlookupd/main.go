@@ -75,7 +75,10 @@ func run(args []string, stderr *logging.Buffer) int {
 	defer stop()
 	d := daemon.New(cfg, log)
 	d.WatchConfig(args, os.Environ())
-	if len(args) > 0 && config.FindSource(systemd.System(), args, os.Environ()).Service != nil {
+	if service := config.FindSource(systemd.System(), args, os.Environ()).Service; len(args) > 0 && service != nil {
+		for _, line := range service.Ignored {
+			log.Warn(config.WhyIgnored(line))
+		}
 		d.WatchService(systemd.System())
 	}
 	defer onHangup(d.Reload)()

@@ -77,8 +77,8 @@ func (p *parser) checkPrefix(key, value string) {
 // attemptedVariable matches the name and the value in a malformed assignment to one of our variables.
 var attemptedVariable = regexp.MustCompile(envPrefix + `(\w+)[\s\x{a0}:=]*(.*)`)
 
-// noteIgnoredLine notes a line of an environment file that systemd ignores.
-func (p *parser) noteIgnoredLine(line systemd.Variable) {
+// WhyIgnored describes a line of an environment file that systemd ignores.
+func WhyIgnored(line systemd.Variable) string {
 	why := "it is not of the form NAME=value"
 	switch {
 	case strings.HasPrefix(line.Value, "export"):
@@ -86,7 +86,11 @@ func (p *parser) noteIgnoredLine(line systemd.Variable) {
 	case strings.HasPrefix(line.Value, "\ufeff"):
 		why = "it begins with a byte order mark: save the file as UTF-8 without one"
 	}
-	problem := fmt.Sprintf("%s, line %d: systemd ignores this line, because %s", line.File, line.Line, why)
+	return fmt.Sprintf("%s, line %d: systemd ignores this line, because %s", line.File, line.Line, why)
+}
+
+func (p *parser) noteIgnoredLine(line systemd.Variable) {
+	problem := WhyIgnored(line)
 	p.warn("%s", problem)
 	if parts := attemptedVariable.FindStringSubmatch(line.Value); parts != nil && parts[1] == "CONFIG" {
 		p.noteUnreadSettings(valuesIn(strings.Trim(parts[2], anyQuotes)), "%s", problem)
