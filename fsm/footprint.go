@@ -24,8 +24,23 @@ func (h *Head) Footprint() int64 {
 func (r *Registry) HistoryBytes() int64 { return int64(r.notes.log.Bytes()) }
 
 // SetBudget makes the names that deletions removed yield to the registry, so that both fit in the given
-// bytes. It affects only what LastRemoval knows, so replicas with different budgets still agree.
+// bytes. It affects only what LastRemoval knows and what Lookup caches, so replicas with different budgets
+// still agree.
 func (r *Registry) SetBudget(bytes int64) { r.budget.Store(bytes) }
+
+// Budget returns the argument of SetBudget, or 0.
+func (r *Registry) Budget() int64 { return r.budget.Load() }
+
+// canCacheLookups reports whether the /lookup bodies of all topics would fit in half of the budget, if all
+// nsqds were like the given ones. A body repeats what its nsqds have sent in IDENTIFY, so the bodies can be
+// many times larger than the registry.
+func (h *Head) canCacheLookups(sample []*session) bool {
+	var bytes int64
+	for _, s := range sample {
+		bytes += int64(len(s.infoJSON))
+	}
+	return h.budget == 0 || h.holderBytes/topicHolderBytes*bytes <= h.budget/2*int64(len(sample))
+}
 
 // roomForRemoved returns how many bytes of removed names to keep beside the given registry. A third of the
 // budget holds all the names of a full registry. The minimum lets even a full registry undo

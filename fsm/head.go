@@ -15,6 +15,8 @@ type Head struct {
 	ephemeral   int
 	// holderBytes is the part of the Footprint that records which nsqds hold which names.
 	holderBytes int64
+	// budget is the argument of Registry.SetBudget, or 0.
+	budget int64
 	// replicas holds the record of every replica, sorted by ID. Consecutive Heads share this slice,
 	// so Replica.Last may be out of date unless the replica is lost. For the other replicas, use
 	// liveReplicas.
@@ -62,6 +64,7 @@ func (r *Registry) newHead() *Head {
 		counts:       r.counts,
 		ephemeral:    r.ephemeral,
 		holderBytes:  r.holderBytes,
+		budget:       r.budget.Load(),
 		replicas:     r.roster.snapshot,
 		liveReplicas: make([]Replica, len(r.roster.livePositions)),
 		drained:      r.drained,

@@ -146,3 +146,29 @@ func TestLastRemovalWithoutNames(t *testing.T) {
 		}
 	}
 }
+
+// Lookups of every topic must not keep more than the budget allows, and a registry that fits still caches them.
+func TestCachedLookupsFitTheBudget(t *testing.T) {
+	const budget, nsqds = 1 << 20, 50
+	for topics, wantCached := range map[int]bool{10: true, 200: false} {
+		l := newTape(t)
+		l.r.SetBudget(budget)
+		j := l.journal("a")
+		for n := range nsqds {
+			session := j.identify(nsqd(fmt.Sprintf("nsqd-%d.nsqd.messaging.svc.cluster.local", n)))
+			for i := range topics {
+				j.send(Register(session, fmt.Sprint(i), ""))
+			}
+		}
+		state, kept := l.r.State(), 0
+		for i := range topics {
+			first, _ := state.Lookup(fmt.Sprint(i))
+			if second, _ := state.Lookup(fmt.Sprint(i)); &first[0] == &second[0] {
+				kept += len(first)
+			}
+		}
+		if kept > budget/2 || (kept > 0) != wantCached {
+			t.Errorf("%d topics: %d bytes are cached", topics, kept)
+		}
+	}
+}

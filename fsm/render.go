@@ -10,7 +10,7 @@ import (
 )
 
 // Lookup returns the JSON body of /lookup for a topic, or false if the topic does not exist. The
-// body is cached until the topic changes, so the caller must not modify it.
+// body may be cached until the topic changes, so the caller must not modify it.
 func (s *State) Lookup(name string) ([]byte, bool) {
 	body, _, ok := s.LookupModified(name)
 	return body, ok
@@ -55,8 +55,15 @@ func (s *State) lookup(name string) (body []byte, modified uint64, ok bool) {
 	if !t.isRegistered {
 		return nil, t.modifiedIndex, false
 	}
-	body = cached(&t.cache.lookup, func() []byte { return renderLookup(t.channels.names(), s.visibleSessions(t)) })
-	return body, t.modifiedIndex, true
+	if body := t.cache.lookup.Load(); body != nil {
+		return *body, t.modifiedIndex, true
+	}
+	producers := s.visibleSessions(t)
+	rendered := renderLookup(t.channels.names(), producers)
+	if s.canCacheLookups(producers) {
+		t.cache.lookup.Store(&rendered)
+	}
+	return rendered, t.modifiedIndex, true
 }
 
 func renderLookup(channels []string, producers []*session) []byte {
