@@ -263,7 +263,7 @@ type abortingLogger struct {
 func (l *abortingLogger) Errorf(_ string, args ...any) {
 	for _, arg := range args {
 		if err, ok := arg.(error); ok && l.armed {
-			panic(err)
+			panic(err) //nolint:forbidigo // catchFaults recovers it.
 		}
 	}
 }

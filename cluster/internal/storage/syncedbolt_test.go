@@ -191,7 +191,8 @@ func TestReopenRejectsAnotherFile(t *testing.T) {
 	}
 	withLog(t, func(s *Stores) {
 		failLastSync(t, s, nil)
-		if err := errors.Join(os.Rename(s.logPath, s.logPath+".moved"), os.WriteFile(s.logPath, nil, 0o600)); err != nil {
+		err := errors.Join(os.Rename(s.logPath, s.logPath+".moved"), os.WriteFile(s.logPath, nil, 0o600))
+		if err != nil {
 			t.Fatal(err)
 		}
 		if s.TrySpace() == nil {
