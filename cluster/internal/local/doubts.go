@@ -165,11 +165,11 @@ func (all *doubts) advance(view *fsm.State) {
 }
 
 // oldest returns the longest time for which a session has gone unconfirmed. Sessions that were orphans from the
-// start do not count, because the cluster drops them too, and nor do those of nsqds that were seen to stop.
+// start do not count, because the cluster drops them too.
 func (all *doubts) oldest() (age time.Duration) {
 	for _, n := range all.nsqds {
 		for _, d := range n.sessions {
-			if !d.alwaysOrphan && n.stoppedAt.IsZero() {
+			if !d.alwaysOrphan {
 				age = max(age, time.Since(d.confirmedAt))
 			}
 		}

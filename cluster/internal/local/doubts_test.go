@@ -64,16 +64,17 @@ func TestRemovalPrecedesTheLastScan(t *testing.T) {
 	}
 }
 
-// An nsqd that came and went says nothing about the others. One that was seen to stop is known to be gone.
+// A replica whose nsqds have only just gone knows as much as an nsqlookupd. One that has long had none does not.
 func TestReplicaWithoutSessionsIsBlind(t *testing.T) {
-	for visitor, wantBlind := range map[int]bool{1: true, 2: false} {
+	for idle, wantBlind := range map[time.Duration]bool{2 * grace: true, grace / 2: false} {
 		run(t, func(r *replica) {
 			r.connectToPeer(2, "orders")
+			r.connect(1).Close()
+			time.Sleep(idle)
 			r.isolate()
-			r.connect(visitor).Close()
 			time.Sleep(grace)
 			if _, err := r.Read(r.t.Context(), "orders"); r.Blind() != wantBlind || (err != nil) != wantBlind {
-				t.Errorf("after a visit of nsqd %d: blind %v, error %v", visitor, r.Blind(), err)
+				t.Errorf("%s after its last nsqd: blind %v, error %v", idle, r.Blind(), err)
 			}
 		})
 	}

@@ -101,9 +101,11 @@ func (s *State) cannotTell(view *fsm.State, topic string) bool {
 	return !known
 }
 
-// isBlindFor reports whether the view lacks first-hand knowledge, and has gone unconfirmed for some time.
+// isBlindFor reports whether the view has gone unconfirmed for some time, and lacks first-hand knowledge: no nsqd
+// has been connected meanwhile, or in the grace period before. Any other replica answers as an nsqlookupd would.
 func (s *State) isBlindFor(d time.Duration) bool {
-	return time.Duration(s.secondHandFor.Load()) >= d && s.cfg.Sessions.isEmpty()
+	age := time.Duration(s.secondHandFor.Load())
+	return age >= d && s.cfg.Sessions.emptyFor() > age+s.cfg.Grace
 }
 
 // Blind reports whether this replica has no nsqds of its own, and will soon unlist the others for want of news.

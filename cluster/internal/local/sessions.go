@@ -21,6 +21,8 @@ type Sessions struct {
 
 	mu       sync.Mutex
 	byNumber map[uint64]*Session
+	// lastEnded is when a session last ended, or zero.
+	lastEnded time.Time
 	// placeholders counts the sessions that were opened while holding.
 	placeholders uint64
 	durable      durableSet
@@ -132,6 +134,7 @@ func (ss *Sessions) remove(number uint64) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	delete(ss.byNumber, number)
+	ss.lastEnded = time.Now()
 }
 
 // Reopen registers the session with the given number again. It is called when the registry has
@@ -154,10 +157,14 @@ func (ss *Sessions) IsOpen(key fsm.SessionKey) bool {
 	return ss.journal.Owns(key.Replica, key.Incarnation) && ss.Get(key.Number) != nil
 }
 
-func (ss *Sessions) isEmpty() bool {
+// emptyFor returns how long there has been no session.
+func (ss *Sessions) emptyFor() time.Duration {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return len(ss.byNumber) == 0
+	if len(ss.byNumber) > 0 {
+		return 0
+	}
+	return time.Since(ss.lastEnded)
 }
 
 // All returns the open sessions in no particular order.
