@@ -55,7 +55,7 @@ func (d *Dispatcher) dispatch(e fsm.Event) {
 		d.Divergences.Add(1)
 		d.Diverges.Store(true)
 		d.Log.Error("this replica's registry differs from the leader's: it is not ready; stop it, "+
-			"move its data path away and start it again", "index", e.ID, "have", e.Have, "want", e.Want)
+			"move the files out of its data path and start it again", "index", e.ID, "have", e.Have, "want", e.Want)
 	}
 }
 

@@ -157,12 +157,12 @@ func (h holdings) check() error {
 	case h.servers == 0 && h.cluster != "":
 		return api.Errorf(api.ErrRejected,
 			"replica %s was added to cluster %.8s…, and has not received its log yet: "+
-				"run lookupctl leave first, or stop it and move its data path away", h.name, h.cluster)
+				"run lookupctl leave first, or stop it and move the files out of its data path", h.name, h.cluster)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
 		return api.Errorf(api.ErrRejected,
 			"replica %s would lose its own registry of %d topics and %d producers: "+
-				"save it with lookupctl snapshot save, then stop it, move its data path away, and start it again "+
-				"with -join",
+				"save it with lookupctl snapshot save, then stop it, move the files out of its data path, "+
+				"and start it again with -join",
 			h.name, h.topics, h.producers)
 	}
 	return nil

@@ -18,7 +18,7 @@ const (
 // ErrIncarnation means that the incarnations are exhausted, which only a corrupt or forged value
 // can cause.
 var ErrIncarnation = errors.New(
-	"this replica has run out of incarnation numbers: remove it from the cluster and move its data path away")
+	"this replica has run out of incarnation numbers: remove it from the cluster and empty its data path")
 
 // NextIncarnation returns the current incarnation plus a random step. The step is random because
 // the identity can be older than the log, for example after a backup is restored. If the step were

@@ -14,10 +14,10 @@ const dryRunText = `Recovery makes %s the only replica of a new cluster with thi
 that only the other replicas have are lost, and no replica can join the new
 cluster with its old data.
 
-First stop the other replicas and move their data paths away. Otherwise a
-majority of them would keep the old cluster running: a split brain. If several
-replicas survived, recover the one with the longest log: the highest term, then
-the highest entry.
+First stop the other replicas and move the files out of their data paths.
+Otherwise a majority of them would keep the old cluster running: a split brain.
+If several replicas survived, recover the one with the longest log: the highest
+term, then the highest entry.
 
 Nothing was changed. To recover, run: raftlookupd recover -data-path %s -yes
 `
@@ -27,8 +27,8 @@ const recoveredText = `Replica %s is now the only member of a new cluster. Next:
   1. Make sure that no other replica of the old cluster is running. A majority
      of them would keep that cluster alive.
   2. Start %[1]s as usual.
-  3. On each other machine, move the data path away and start the replica as
-     usual. It joins as a new member.
+  3. On each other machine, move the files out of the data path and start the
+     replica as usual. It joins as a new member.
 `
 
 // Recover writes a summary of a data path to out. If confirmed is true, Recover also makes the data
