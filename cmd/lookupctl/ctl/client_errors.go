@@ -55,6 +55,7 @@ func (r *responseError) summary() string {
 var adviceFor = map[string]string{
 	"NO_LEADER":     "the cluster has no leader; check the replicas with 'lookupctl members'",
 	"NOT_COMMITTED": "the change was not committed in time",
+	"NOT_CONFIRMED": "no quorum confirmed the read in time; retry, or see 'lookupctl members'",
 	"NOT_READY": "the replica is not ready; see 'lookupctl status', retry, or choose another replica with " +
 		"--addr",
 	"CLOSED":              "the replica is shutting down; choose another replica with --addr",
