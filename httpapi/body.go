@@ -10,19 +10,16 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 const (
 	// bodyChunk is how much of a large body must arrive within one BodyTimeout.
 	bodyChunk = 64 << 10
+	// maxBufferedBytes bounds the bodies that all requests together keep in memory.
+	maxBufferedBytes = 2 * maxApplyBytes
 
 	symbolPath = "/debug/pprof/symbol"
 )
-
-// maxBufferedBytes bounds the bodies that all requests together keep in memory. Under a memory limit, it
-// still admits a body with more names than the registry can hold.
-var maxBufferedBytes = int64(platform.MemoryShare(2*maxApplyBytes, 4))
 
 // These are the errors from reading a body. Each error is returned with a reason that names the
 // exceeded limit.
@@ -47,7 +44,7 @@ type bodyRule struct {
 func (s *Server) bodyRuleFor(r *http.Request) bodyRule {
 	switch post := r.Method == http.MethodPost; {
 	case post && r.URL.Path == applyPath:
-		return bodyRule{maxBytes: min(maxApplyBytes, maxBufferedBytes), isLarge: true, isBuffered: true}
+		return bodyRule{maxBytes: maxApplyBytes, isLarge: true, isBuffered: true}
 	case post && (r.URL.Path == restorePath || r.URL.Path == previewPath || r.URL.Path == restoreTopicsPath):
 		return bodyRule{maxBytes: s.cfg.MaxSnapshotBytes, isLarge: true}
 	}

@@ -39,17 +39,6 @@ func TestApplyObjectLimit(t *testing.T) {
 	}
 }
 
-// Under a small memory limit, a body that can never fit is too large, and not worth trying again.
-func TestApplyBodyShrinksWithTheMemoryLimit(t *testing.T) {
-	defer func(before int64) { maxBufferedBytes = before }(maxBufferedBytes)
-	maxBufferedBytes = 1 << 10
-	s := New(Config{Replica: newFakeReplica(t)})
-	w := recordPost(t.Context(), s, applyPath, strings.NewReader(paddedChange(2000)))
-	if w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "limit of 1 KiB") {
-		t.Errorf("%d %s", w.Code, w.Body)
-	}
-}
-
 func TestConcurrentBodiesShareABudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeReplica(t)
