@@ -62,7 +62,8 @@ func (t *Transport) receiveSnapshot(request *raft.InstallSnapshotRequest, id str
 	file, err := t.incoming.spool(from, request)
 	if err != nil {
 		if left, ok := t.rejections.Pass(time.Now(), "snapshot"); ok {
-			t.RaftLog.Warn("cannot receive a snapshot", "from", id, "bytes", request.Size, "error", err, "left_out", left)
+			t.RaftLog.Warn("cannot receive a snapshot", "from", id, "bytes", request.Size,
+				"error", err, "left_out", left)
 		}
 		return raft.RPCResponse{Error: fmt.Errorf("receive snapshot: %w", err)}
 	}

@@ -201,13 +201,16 @@ func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
 		if got := to.Conditions.Active(); len(got) != 1 || got[0].Kind != findings.DiskFull {
 			t.Errorf("conditions: %+v", got)
 		}
-		if got := log.String(); !strings.Contains(got, "cannot receive a snapshot") || strings.Contains(got, "invalid") {
+		if got := log.String(); !strings.Contains(got, "cannot receive a snapshot") ||
+			strings.Contains(got, "invalid") {
 			t.Errorf("log: %s", got)
 		}
 
 		to.acceptAnySnapshot()
-		go install(t, to, "data")
-		if err := send(4, strings.NewReader("data")); err != nil || len(to.Conditions.Active()) > 0 {
+		sent := make(chan error, 1)
+		go func() { sent <- send(4, strings.NewReader("data")) }()
+		install(t, to, "data")
+		if err := <-sent; err != nil || len(to.Conditions.Active()) > 0 {
 			t.Errorf("with room: %v, conditions %+v", err, to.Conditions.Active())
 		}
 	})

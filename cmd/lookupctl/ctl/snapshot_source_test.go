@@ -61,7 +61,8 @@ func TestRestoreWarnsOfAnUnconfirmedSnapshot(t *testing.T) {
 	a := serve(t, routes{"POST " + previewPath: ok(`{"message":"PREVIEWED"}`)})
 	for _, unconfirmed := range []bool{true, false} {
 		file := filepath.Join(t.TempDir(), "registry.snap")
-		if err := os.WriteFile(file, []byte(snapshotWith(t, snapfile.Header{Unconfirmed: unconfirmed})), 0o600); err != nil {
+		content := snapshotWith(t, snapfile.Header{Unconfirmed: unconfirmed})
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		r := lookupctl(t, a, "snapshot", "restore", "--dry-run", file)

@@ -153,7 +153,8 @@ func (m machine) checkPorts(_ context.Context) (found []Finding) {
 // checkBroadcast checks the address that is advertised to nsqds and consumers. The check is skipped
 // if -join is empty or lists only loopback addresses.
 func (m machine) checkBroadcast(ctx context.Context) []Finding {
-	if m.BroadcastAddress == "" || !slices.ContainsFunc(m.Join, func(a string) bool { return !hostaddr.IsLoopback(a) }) {
+	isRemote := func(address string) bool { return !hostaddr.IsLoopback(address) }
+	if m.BroadcastAddress == "" || !slices.ContainsFunc(m.Join, isRemote) {
 		return nil
 	}
 	return checkBroadcastAddress(ctx, m.host.LookupHost, m.BroadcastAddress)
