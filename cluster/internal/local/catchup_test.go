@@ -235,12 +235,13 @@ func TestStoredDeletionIsOlderThanTheSessions(t *testing.T) {
 			before.atPeer(fsm.CreateTopic("orders"))
 			before.atPeer(fsm.DeleteTopic("orders"))
 			r, last := start(t, 2, before.log), len(before.log)-1
-			r.appendedAt[last] = time.Now().Add(time.Hour)
+			r.setAppendedAt(last, time.Now().Add(time.Hour))
 			time.Sleep(After + 2*period)
 			r.connect(1, "orders")
 			want := []int{1}
 			if c.replaced {
-				r.appendedAt[last], want = time.Now().Add(2*time.Hour), nil
+				r.setAppendedAt(last, time.Now().Add(2*time.Hour))
+				want = nil
 			}
 			if c.inSnapshot {
 				r.installSnapshot()

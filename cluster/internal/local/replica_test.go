@@ -96,11 +96,20 @@ func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
 func (r *replica) storedAfter(after uint64) iter.Seq[StoredEntry] {
 	return func(yield func(StoredEntry) bool) {
 		for i := int(after); i < r.stored; i++ {
-			if !yield(StoredEntry{Index: uint64(i + 1), Millis: r.appendedAt[i].UnixMilli(), Data: r.log[i]}) {
+			r.mu.Lock()
+			entry := StoredEntry{Index: uint64(i + 1), Millis: r.appendedAt[i].UnixMilli(), Data: r.log[i]}
+			r.mu.Unlock()
+			if !yield(entry) {
 				return
 			}
 		}
 	}
+}
+
+func (r *replica) setAppendedAt(position int, at time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.appendedAt[position] = at
 }
 
 func (r *replica) ConnectedToLeader() bool {
