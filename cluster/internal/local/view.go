@@ -65,6 +65,7 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 		tombstones: make(map[uint64]tombstone),
 		lifted:     make(map[uint64]bool),
 	}
+	v.registry.SetBudget(cfg.Registry.Budget())
 	snapshot, writer := io.Pipe()
 	defer snapshot.CloseWithError(io.ErrClosedPipe) // This ends the writer if Restore fails.
 	go func() {
