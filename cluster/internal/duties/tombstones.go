@@ -8,6 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/history"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // tombstones records when this replica applied each tombstone. Every replica tracks these times, so
@@ -53,10 +54,7 @@ func (t *tombstones) Backdate(id uint64, since time.Time) {
 
 // wake makes the leader look for expired tombstones. It does not block.
 func (t *tombstones) wake() {
-	select {
-	case t.woken <- struct{}{}:
-	default:
-	}
+	await.Wake(t.woken)
 }
 
 // Restore replaces the recorded tombstones with the tombstones of a restored state. Tombstones that

@@ -261,10 +261,7 @@ func (j *Journal) SetLost(lost bool) {
 
 // wake tells the Sender to check for unsent changes. It does not block.
 func (j *Journal) wake() {
-	select {
-	case j.unsent <- struct{}{}:
-	default:
-	}
+	await.Wake(j.unsent)
 }
 
 // rewind marks all unapplied changes as unsent.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
@@ -158,9 +159,6 @@ func (s *Sender) check(ctx context.Context, b sentBatch) error {
 			return err
 		}
 	}
-	select {
-	case s.failed <- struct{}{}:
-	default:
-	}
+	await.Wake(s.failed)
 	return nil
 }

@@ -90,10 +90,7 @@ func (n *CommitNotifier) wake(ctx context.Context, wg *sync.WaitGroup, id raft.S
 		n.followers[id] = f
 		wg.Go(func() { n.serve(ctx, id, f.wake) })
 	}
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	await.Wake(f.wake)
 }
 
 // serve notifies one follower each time the wake channel is signaled, until ctx is canceled.

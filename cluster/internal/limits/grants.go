@@ -75,7 +75,11 @@ type pendingGrant struct {
 
 // isElsewhere reports whether another replica leads. g may be nil.
 func (g *grantClient) isElsewhere() bool {
-	return g != nil && g.leadership.Term().HasLeader() && !g.leadership.Term().Own
+	if g == nil {
+		return false
+	}
+	term := g.leadership.Term()
+	return term.HasLeader() && !term.Own
 }
 
 // ask asks the leader to reserve a name, and returns the limit that the name would exceed. The

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
@@ -100,9 +101,6 @@ func (w *memoryWatch) requestSnapshot(registry *fsm.Head) {
 	w.lowest = min(w.lowest, footprint)
 	if footprint-w.lowest >= w.budget.Load()/snapshotSteps {
 		w.lowest = footprint
-		select {
-		case w.snapshotDue <- struct{}{}:
-		default:
-		}
+		await.Wake(w.snapshotDue)
 	}
 }

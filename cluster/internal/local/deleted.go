@@ -46,7 +46,7 @@ func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
 
 // ObserveSnapshot records the deletions that a snapshot may have covered.
 func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
-	for _, record := range deletionsIn(state) {
+	for _, record := range DeletionsIn(state) {
 		ss.withdrawNames(fsm.Deletion{Topic: record.Topic, Channel: record.Channel}, record.Index, record.Time)
 	}
 	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
@@ -61,7 +61,8 @@ func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
 // clockTolerance is how far the leader's clock may be ahead before a deletion hits a later registration.
 const clockTolerance = 250 * time.Millisecond
 
-func deletionsIn(state *fsm.State) []history.Record {
+// DeletionsIn returns the deletions of topics, and then those of channels, in a state's history.
+func DeletionsIn(state *fsm.State) []history.Record {
 	return slices.Concat(state.History(history.Filter{Kind: history.TopicDeleted}),
 		state.History(history.Filter{Kind: history.ChannelDeleted}))
 }
@@ -76,7 +77,7 @@ type knownLog struct {
 
 func knownLogOf(state *fsm.State) *knownLog {
 	known := &knownLog{index: state.Index()}
-	for _, record := range deletionsIn(state) {
+	for _, record := range DeletionsIn(state) {
 		if record.Time.After(known.lastDeletion) {
 			known.lastDeletion = record.Time
 		}

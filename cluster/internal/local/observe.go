@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // Observe updates the journal and the sessions for an entry that the registry has applied. It does not block.
@@ -64,10 +65,7 @@ func (s *State) checkOrigin(last uint64, entry []byte) {
 	if j := s.cfg.Journal; !j.Explains(last, entry) {
 		j.Close()
 		j.Observe(j.Newest(), func(uint64) error { return api.ErrNotCommitted })
-		select {
-		case s.overtaken <- struct{}{}:
-		default:
-		}
+		await.Wake(s.overtaken)
 	}
 }
 

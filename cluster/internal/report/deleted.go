@@ -107,10 +107,7 @@ func bareTopics(state *fsm.State, now time.Time) (found []findings.BareTopic) {
 		}
 		return true
 	})
-	var deletions []history.Record
-	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
-		deletions = append(deletions, state.History(history.Filter{Kind: kind})...)
-	}
+	deletions := local.DeletionsIn(state)
 	slices.SortFunc(deletions, func(a, b history.Record) int { return cmp.Compare(b.Index, a.Index) })
 	for _, r := range deletions {
 		if !bare[r.Topic] || now.Sub(r.Time) >= findings.GoneFor || len(found) == maxReportedTopics {

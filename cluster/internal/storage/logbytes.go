@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
@@ -108,10 +110,7 @@ func (c *CountedLog) StoreLogs(entries []*raft.Log) error {
 		c.recent = c.recent[1:]
 	}
 	if c.sizes.Total > c.Limits.Snapshot+c.Limits.Trailing {
-		select {
-		case c.Grown <- struct{}{}:
-		default:
-		}
+		await.Wake(c.Grown)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 )
 
@@ -104,10 +105,7 @@ func (s *Space) Note(err error) (tolerated bool) {
 	defer s.mu.Unlock()
 	if fault := asFault(err); !s.closed && s.fault.Swap(&fault) == nil {
 		s.cleared = make(chan struct{})
-		select {
-		case s.Broke <- struct{}{}:
-		default:
-		}
+		await.Wake(s.Broke)
 	}
 	return true
 }
