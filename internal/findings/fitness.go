@@ -59,7 +59,7 @@ func (f *Facts) assess() {
 		facts, report := factsOf(&f.Status, *m), f.Reports[m.ID]
 		facts.Overdue = f.Overdue[m.ID]
 		facts.DiskFault = report.HasDiskFault()
-		facts.CannotCommit = isLeftBehind(*f, *m)
+		facts.CannotCommit = hasCommitTrouble(*f, *m)
 		_, facts.RestartLoop = restartLoopOf(*f, m.ID)
 		// A condition counts even if another finding explains it, and so hides it.
 		for _, c := range report.Conditions {
@@ -79,9 +79,9 @@ func (f *Facts) assess() {
 	f.Status.Voting = votingOf(*f)
 }
 
-// isLeftBehind reports whether a replica says that its commits are in trouble although the cluster has a leader.
+// hasCommitTrouble reports whether a replica reports slow or failing commits although the cluster has a leader.
 // Such a replica may well respond, and with -without-quorum=overlay it is even ready.
-func isLeftBehind(f Facts, m api.Member) bool {
+func hasCommitTrouble(f Facts, m api.Member) bool {
 	r := f.Reports[m.ID]
 	return leaderOf(&f.Status) != "" && (missesLeader(f, m) || r.Overlay || millis(r.PendingMS) >= commitGrace)
 }

@@ -120,7 +120,7 @@ func (g *group) ordersAbout(producer entry) []*order {
 	return slices.DeleteFunc(orders, func(o *order) bool { return o == nil })
 }
 
-// hasLostOrder reports whether one of those orders had no quorum, so that it lasts only until the hand-over.
+// hasLostOrder reports whether one of those orders had no quorum, so that it lasts only as long as the view.
 func (g *group) hasLostOrder(producer entry) bool {
 	return slices.ContainsFunc(g.ordersAbout(producer), func(o *order) bool { return len(o.acknowledgedBy) == 0 })
 }

@@ -56,7 +56,7 @@ func (l *Leader) declareLost(ids []string) {
 	l.ProposeCommands(changes...)
 }
 
-// onOverlay returns the replicas that report that they serve their overlay. With the overlay, it includes those that
+// onOverlay returns the replicas that say that they serve their overlay. In overlay mode, it includes those that
 // have no current report and give none when asked: a link that is too slow for calls may still carry heartbeats.
 func (l *Leader) onOverlay(ctx context.Context) (ids []string) {
 	reports := l.Detector.About(slices.Collect(maps.Keys(l.Servers.All())))

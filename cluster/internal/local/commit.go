@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// These are all the limits on how long commits may take, from the shortest.
+// These limits decide the commit state, from the shortest.
 const (
 	// patience is how long an nsqd's command waits for its window without any change being applied, in overlay
 	// mode. A replica that is merely busy applies a batch within that time, and needs the backpressure. After a
@@ -38,7 +38,7 @@ func (s *State) Commit() api.Commit {
 		c.Cause = api.CauseDisk
 	case !hasLeader && time.Since(since) >= After:
 		c.Cause = api.CauseNoLeader
-	case min(time.Duration(s.stalledFor.Load()), time.Since(since)) >= maxStall: // A new leader gets its chance.
+	case min(time.Duration(s.stalledFor.Load()), time.Since(since)) >= maxStall: // Count from the last election.
 		c.Cause = api.CauseStalled
 	case !hasLeader:
 		c.State, c.Cause = api.CommitDelayed, api.CauseNoLeader

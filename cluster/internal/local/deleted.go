@@ -174,7 +174,7 @@ func (ss *Sessions) UndeleteRegistered(registry *fsm.Registry, writes pendingWri
 		s.mu.Lock()
 		// Read the state under the lock, so that it includes every committed deletion that has left a mark.
 		maps.DeleteFunc(s.deleted, func(n name, _ bool) bool {
-			return writes.surviving(n, 1) == n && s.isRegistered(registry.State(), n)
+			return !writes.deletes(n) && s.isRegistered(registry.State(), n)
 		})
 		s.mu.Unlock()
 	}

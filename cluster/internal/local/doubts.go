@@ -66,7 +66,7 @@ type evidence struct {
 }
 
 // scan brings the doubts in line with a state. It reports whether a hidden session turned out to be live.
-func (all *doubts) scan(state census, e evidence) (foundLive bool) {
+func (all *doubts) scan(state sessionList, e evidence) (foundLive bool) {
 	all.scans++
 	e.self = all.cfg.Journal.ID()
 	for s := range state.sessions {

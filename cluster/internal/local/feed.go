@@ -89,7 +89,7 @@ func (f *Feed) noteRemoval(info fsm.ProducerInfo, c fsm.Change) {
 // previous feed.
 func (ss *Sessions) Mirror(f *Feed) {
 	previous := ss.stage.Load()
-	ss.stage.Store(&stage{phase: previous.phase, mark: previous.mark, feed: f})
+	ss.stage.Store(&stage{phase: previous.phase, lastQueued: previous.lastQueued, feed: f})
 	ss.mu.Lock()
 	for c := range ss.durable.creations(fsm.AllTopics) {
 		f.Add(c)

@@ -34,20 +34,20 @@ func (ss *Sessions) Holding() bool { return ss.stage.Load().phase == alone }
 // probe returns the result of Hold, or 0 unless the sessions are holding.
 func (ss *Sessions) probe() uint64 {
 	if now := ss.stage.Load(); now.phase == alone {
-		return now.mark
+		return now.lastQueued
 	}
 	return 0
 }
 
 // enter changes the phase.
-func (ss *Sessions) enter(p phase, mark uint64) {
-	ss.stage.Store(&stage{phase: p, mark: mark, feed: ss.stage.Load().feed})
+func (ss *Sessions) enter(p phase, lastQueued uint64) {
+	ss.stage.Store(&stage{phase: p, lastQueued: lastQueued, feed: ss.stage.Load().feed})
 }
 
 // Withholds reports whether some acknowledged additions have been held back and are not applied yet.
 func (ss *Sessions) Withholds() bool {
 	now := ss.stage.Load()
-	return now.phase == alone || now.mark > ss.journal.Applied.Load()
+	return now.phase == alone || now.lastQueued > ss.journal.Applied.Load()
 }
 
 // Hold enters the phase alone: it makes the sessions hold their additions back, including those that are

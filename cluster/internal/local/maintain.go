@@ -40,7 +40,7 @@ func (s *State) watchOrphans(committed bool) {
 	defer s.mu.Unlock()
 	if s.cfg.Registry.Head().Counts().Orphans > 0 || len(s.doubts.nsqds) > 0 {
 		registry := s.cfg.Registry.State()
-		s.doubts.scan(census{registry.Head, registry.Sessions}, s.evidence(replicating, committed))
+		s.doubts.scan(sessionList{registry.Head, registry.Sessions}, s.evidence(replicating, committed))
 		s.unlistAbandoned(registry)
 	}
 }
@@ -61,7 +61,7 @@ func (s *State) maintain(p phase, committed bool) (agrees bool) {
 	sessions := s.view.known
 	if trusted {
 		registry = s.cfg.Registry.State()
-		sessions = census{registry.Head, registry.Sessions}
+		sessions = sessionList{registry.Head, registry.Sessions}
 	}
 	if s.scan(sessions, e) {
 		s.view.incomplete = true
@@ -75,7 +75,7 @@ func (s *State) maintain(p phase, committed bool) (agrees bool) {
 }
 
 // scan is doubts.scan after the removals that precede the state. The caller must hold s.mu.
-func (s *State) scan(state census, e evidence) (foundLive bool) {
+func (s *State) scan(state sessionList, e evidence) (foundLive bool) {
 	s.viewState()
 	return s.doubts.scan(state, e)
 }

@@ -16,7 +16,7 @@ const (
 	orphanPeriod = time.Second
 )
 
-// phase is the state of a State; see the package comment.
+// phase decides where reads and additions go; see the package comment.
 type phase uint32
 
 const (
@@ -29,8 +29,8 @@ const (
 // State.stepping.
 type stage struct {
 	phase phase
-	// mark is the number of the probe while alone. After that it is the number of the last released change.
-	mark uint64
+	// lastQueued is the number of the probe while alone, and then that of the last released change.
+	lastQueued uint64
 	// feed carries the sessions' changes to the view. It is nil if there is none.
 	feed *Feed
 }

@@ -108,7 +108,7 @@ func (s *State) isBlindFor(d time.Duration) bool {
 	return age >= d && s.cfg.Sessions.emptyFor() > age+s.cfg.Grace
 }
 
-// Blind reports whether this replica has no nsqds of its own, and will soon unlist the others for want of news.
+// Blind reports whether this replica has no nsqds of its own, and cannot confirm the others.
 // It does not block.
 func (s *State) Blind() bool { return s.isBlindFor(s.cfg.Grace / 2) }
 
@@ -118,8 +118,8 @@ func (s *State) Serves() bool {
 	return err == nil && (view != nil || s.cfg.Journal.Applied.Load() > 0)
 }
 
-// Counts counts what lookups show. The sessions and orphans are the registry's, because the view orphans all that
-// it copies.
+// Counts returns the counts of what lookups show. The sessions and orphans are the registry's, because
+// every copied session is an orphan in the view.
 func (s *State) Counts() fsm.Counts {
 	c := s.cfg.Registry.Head().Counts()
 	if view, _ := s.readView(""); view != nil {

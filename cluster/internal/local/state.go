@@ -117,7 +117,7 @@ func (s *State) Overlays() bool { return s.cfg.Sessions.cfg.overlays() }
 // UsesView reports whether reads use the view. It does not block.
 func (s *State) UsesView() bool { return s.current() != replicating }
 
-// Alone reports whether this replica is unable to commit. It does not block.
+// Alone reports whether the sessions are holding their additions back. It does not block.
 func (s *State) Alone() bool { return s.current() == alone }
 
 // Starting reports whether reads use a view that was built before the replica had caught up. It does

@@ -15,7 +15,7 @@ type view struct {
 	// base is the replicated state that the view was copied from.
 	base *fsm.State
 	// known describes base with the entries that are only on disk.
-	known    census
+	known    sessionList
 	knownLog *knownLog
 	registry *fsm.Registry
 	// feed carries the sessions' changes, and operator carries the HTTP writes.
@@ -39,8 +39,8 @@ type view struct {
 	latest, served *fsm.State
 }
 
-// census holds the sessions of a state. Unlike the state, it does not keep a copy of every topic in memory.
-type census struct {
+// sessionList holds the sessions of a state, without keeping the state's topics in memory.
+type sessionList struct {
 	*fsm.Head
 	sessions iter.Seq[fsm.Session]
 }
@@ -83,7 +83,7 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 		}
 	}
 	known := v.registry.State()
-	v.known = census{known.Head, slices.Values(slices.Collect(known.Sessions))}
+	v.known = sessionList{known.Head, slices.Values(slices.Collect(known.Sessions))}
 	v.knownLog = knownLogOf(known)
 	for e := range known.Tombstones {
 		v.tombstones[e.ID] = tombstone{Event: e, since: cfg.TombstoneSince(known, e)}

@@ -127,6 +127,9 @@ func (all pendingWrites) needs(s *Session) bool {
 	return len(all.nsqds) > 0 && all.nsqds[s.info.Node()]
 }
 
+// deletes reports whether a pending deletion covers a name. Every deletion follows the first change.
+func (all pendingWrites) deletes(n name) bool { return all.surviving(n, 1) != n }
+
 // surviving returns what the deletions have left of a name that the change with this number adds.
 func (all pendingWrites) surviving(n name, number uint64) name {
 	switch {

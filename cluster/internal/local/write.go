@@ -36,13 +36,13 @@ func (c changeResult) Complete(_ uint64, err error) { c <- err }
 // the change has already reached the leader, and an error that wraps api.ErrLocalOnly means that
 // the change has been applied to this replica's view instead.
 func (s *State) Write(ctx context.Context, c fsm.Change) error {
-	hopeless := s.whyHopeless()
-	if hopeless == nil {
+	rejection := s.writeRejection()
+	if rejection == nil {
 		if err := s.checkFormat(c); err != nil {
 			return err
 		}
 	} else if !s.Overlays() {
-		return hopeless
+		return rejection
 	}
 	queued := func(uint64) {}
 	if admit := s.cfg.Sessions.cfg.Admit; admit != nil {
@@ -59,14 +59,14 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 		return s.await(ctx, q, func() {})
 	}
 	w := s.begin(c)
-	if namesNsqd(c) && hopeless == nil {
+	if namesNsqd(c) && rejection == nil {
 		defer s.holdAgain(w)
-		hopeless = s.releaseNsqd(c.Name)
+		rejection = s.releaseNsqd(c.Name)
 	}
 	defer s.end(w)
-	if hopeless != nil {
+	if rejection != nil {
 		defer queued(s.cfg.Journal.Newest())
-		return s.giveUp(w, hopeless)
+		return s.giveUp(w, rejection)
 	}
 	q, err := s.queue(c, queued)
 	if err != nil {
@@ -76,9 +76,9 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 	return s.awaitOrWithdraw(ctx, w, q)
 }
 
-// whyHopeless returns the reason why a write is not worth queueing, or nil. Without the overlay, a queued write
-// waits for a leader.
-func (s *State) whyHopeless() error {
+// writeRejection returns the error for a write that should not be queued, or nil. In serve mode, a write is
+// queued even without a leader.
+func (s *State) writeRejection() error {
 	switch c := s.Commit(); {
 	case c.Cause == api.CauseDisk:
 		return cmp.Or[error](s.cfg.Replication.DiskError(), api.ErrNotCommitted)

@@ -110,7 +110,7 @@ func (m *Monitor) awaitRecovery(ctx context.Context, retry time.Duration) bool {
 	return true
 }
 
-// Persist makes a write that the replica cannot go on without. With the overlay, persist repeats the
+// Persist makes a write that the replica cannot go on without. In overlay mode, Persist repeats the
 // write while the disk is unusable, until ctx is canceled.
 func (m *Monitor) Persist(ctx context.Context, write func() error) error {
 	for space := m.Stores.Space; ; {
