@@ -248,12 +248,12 @@ var causes = map[string]struct {
 	"a diverged registry": {func(f *Facts) {
 		f.fail(1, Diverged, "its registry differs from the leader's")
 		f.Status.Members[1].Divergences = 1
-	}, []string{"problem|registry_differs|r2|`lookupctl members`; only if|cd /data && mv"},
+	}, []string{"problem|registry_differs|r2|`lookupctl members`; only if|cd /data && " + moveFiles},
 		"registry on r2 differs"},
 	"with a space in its data path": {func(f *Facts) {
 		f.Status.Members[1].Divergences = 1
 		f.report(1, func(r *Report) { r.DataPath = "/my data" })
-	}, []string{`problem|registry_differs|r2|cd '\''/my data'\'' && mv`},
+	}, []string{`problem|registry_differs|r2|cd '\''/my data'\'' && ` + moveFiles},
 		"registry on r2 differs"},
 	"far behind, of release 0.2.0": {func(f *Facts) {
 		f.Status.Members[1].Lag = health.FarBehind
@@ -378,7 +378,7 @@ var causes = map[string]struct {
 		}
 		f.Status.Members[2].Health = "not in gossip"
 		f.report(2, func(r *Report) { *r = Report{DataPath: "/data"} })
-	}, []string{"problem|other_keys|r3|r3 has different cluster keys|cd /data && mv"},
+	}, []string{"problem|other_keys|r3|r3 has different cluster keys|cd /data && " + moveFiles},
 		"r3 has different cluster keys"},
 	"our own keys": {func(f *Facts) {
 		for i, key := range []string{"bb", "aa", "aa"} {
@@ -390,7 +390,7 @@ var causes = map[string]struct {
 			f.Status.Members[i].Health = "not in gossip"
 			f.report(i, func(r *Report) { *r = Report{} })
 		}
-	}, []string{"problem|other_keys|r1|r1 has different cluster keys|the cluster still works|cd /data && mv"},
+	}, []string{"problem|other_keys|r1|r1 has different cluster keys|the cluster still works|cd /data && " + moveFiles},
 		"r1 has different cluster keys"},
 	"keys of two": {func(f *Facts) {
 		f.Status.Members = f.Status.Members[:2]
@@ -596,3 +596,6 @@ func TestOf(t *testing.T) {
 		}
 	}
 }
+
+// moveFiles is the part of ResetCommand that must move nothing if mktemp fails.
+const moveFiles = "old=$(mktemp -d .old-XXXXXX) && mv -- * $old"

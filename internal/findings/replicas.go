@@ -263,7 +263,7 @@ func (c *checker) resetAdvice(m api.Member) string {
 // ResetCommand returns the command, in backticks, that restarts a replica with an empty data path. The
 // data moves to a hidden subdirectory, because the data path may be a mount point, which cannot be renamed.
 func ResetCommand(path string) string {
-	script := fmt.Sprintf("systemctl stop raftlookupd && cd %s && mv -- * $(mktemp -d .old-XXXXXX) && "+
-		"systemctl start raftlookupd", Quote(path))
+	script := fmt.Sprintf("systemctl stop raftlookupd && cd %s && old=$(mktemp -d .old-XXXXXX) && "+
+		"mv -- * $old && systemctl start raftlookupd", Quote(path))
 	return "`sudo sh -c " + Quote(script) + "`"
 }
