@@ -5,16 +5,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/logscan"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/netlab"
 )
-
-// checkLab returns an error if network namespaces cannot be created on this machine.
-var checkLab = sync.OnceValue(netlab.Check)
 
 // NewFleet prepares n replicas with the given flags in a network lab of their own, without starting
 // them. NewFleet marks the test as parallel, and skips the test if network namespaces are
@@ -26,7 +22,7 @@ func NewFleet(t *testing.T, n int, args ...string) *fleet.Fleet {
 		t.Skip("takes up to a minute")
 	}
 	SkipForNsqlookupd(t)
-	Needs(t, checkLab())
+	Needs(t, netlab.Check())
 	name := strings.ToLower(strings.NewReplacer("Test", "", "/", "-").Replace(t.Name()))
 	dir := filepath.Join(Programs.Dir, name)
 	if keep := os.Getenv("E2E_KEEP"); keep != "" {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // namespaces is the directory in which ip keeps named namespaces.
@@ -16,8 +17,12 @@ const namespaces = "/run/netns"
 
 // Check returns an error if labs cannot be created on this host. The error wraps ErrNotPermitted if
 // the user lacks the privileges or the kernel does not allow it. Any other error means that a
-// program is missing. Check must not be called concurrently within a process.
-func Check() error {
+// program is missing. The check runs once, because a process has one name for its trial namespace.
+func Check() error { return checkOnce() }
+
+var checkOnce = sync.OnceValue(check)
+
+func check() error {
 	var missing []error
 	for program, pkg := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(program); err != nil {
