@@ -7,8 +7,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// registerMetrics registers the metrics that do not depend on Raft.
 func (n *Node) registerMetrics() {
+	n.measures.Register(n.settings.Metrics)
 	measure.RegisterNode(n.settings.Metrics, measure.Node{
 		Ready:       func() bool { ok, _ := n.Ready(); return ok },
 		HasLeader:   func() bool { known, _ := replication{n}.Leader(); return known },
@@ -36,9 +36,8 @@ func (n *Node) findings() []api.Finding {
 	return n.statusWithoutRaft().Findings
 }
 
-// registerRaftMetrics registers the other metrics.
-func (r *Replica) registerRaftMetrics() {
-	r.measures.Register(r.cfg.Metrics, measure.Replica{
+func (r *Replica) attachMetrics() {
+	r.measures.Attach(&measure.Replica{
 		ID:         r.data.ID,
 		Raft:       r.raft,
 		Log:        r.stores.Counted,

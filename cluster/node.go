@@ -16,6 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -37,6 +38,7 @@ type Node struct {
 	local    *local.State
 	limiter  *limits.Limiter
 	seen     *duties.Seen
+	measures *measure.Measures
 
 	// replica is nil until Raft has attached.
 	replica atomic.Pointer[Replica]
@@ -71,6 +73,7 @@ func NewNode(cfg Config) *Node {
 		registry: fsm.New(),
 		journal:  newJournal(cfg),
 		seen:     duties.NewSeen(),
+		measures: measure.New(),
 		tasks:    newLifecycle(),
 	}
 	n.serving, n.startServing = context.WithCancel(context.Background())

@@ -12,7 +12,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
@@ -42,7 +41,7 @@ func (n *Node) open(cfg Config) error {
 	if err != nil {
 		return life.abort(err)
 	}
-	r.registerRaftMetrics()
+	r.attachMetrics()
 	n.limiter.Attach(r.terms, r.client, &life.background)
 	n.replica.Store(r)
 	n.local.ObserveAttach()
@@ -223,8 +222,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Limiter:  n.limiter,
 	}
 
-	measures := measure.New()
-	logStore, stableStore := stores.forRaft(disk, measures, electionTimeout, late.leads)
+	logStore, stableStore := stores.forRaft(disk, n.measures, electionTimeout, late.leads)
 	stateMachine := &apply.FSM{
 		Registry:  registry,
 		Progress:  applied,
@@ -242,7 +240,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		log:       transport.Retaining(logStore),
 		stable:    stableStore,
 		transport: cfg.Instruments.watchVotes(transport, data),
-	}, stores, measures)
+	}, stores, n.measures)
 	if err != nil {
 		return nil, err
 	}
@@ -466,6 +464,5 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		raftStats: raftStats,
 		reporter:  reporter,
 		watcher:   report.NewWatcher(data.Name, cfg.Without.Ports, configuration, terms, directory),
-		measures:  measures,
 	}, nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
-	"github.com/raftlookupd/raftlookupd/cluster/internal/measure"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/membership"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
@@ -77,7 +76,6 @@ type Replica struct {
 	raftStats *report.RaftStats
 	reporter  *report.Reporter
 	watcher   *report.Watcher
-	measures  *measure.Measures
 }
 
 // ErrKeyFile means that Config.GossipKeyFile is unreadable or invalid.

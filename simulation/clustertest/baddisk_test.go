@@ -217,6 +217,26 @@ func TestOverlayStartsOnBadDisks(t *testing.T) {
 	})
 }
 
+// Dashboards and alerts must find the same series while a replica waits for its disk.
+func TestStartOnABadDiskKeepsAllMetrics(t *testing.T) {
+	withEachDiskFault(t, func(w *world, f diskFault) {
+		r := w.startOne(overlayFlag)
+		w.restartOnBadDisk(f, r)
+		metrics := w.metrics(r)
+		for _, sample := range []string{"term 0", "voters_alive 0", `gossip_members{state="alive"} 0`,
+			"leader_changes_seen_total 0", "log_sync_duration_seconds_count 0"} {
+			if !strings.Contains(metrics, "\nraftlookupd_"+sample+"\n") {
+				w.Errorf("the metrics lack %s", sample)
+			}
+		}
+		r.Disk.Repair()
+		w.awaitReady(r)
+		if !strings.Contains(w.metrics(r), "\nraftlookupd_voters_alive 1\n") {
+			w.Errorf("the metrics do not follow Raft once it has attached")
+		}
+	})
+}
+
 // The stored log may never have been committed, so it must not count towards the index of a response.
 func TestIndexDoesNotGoBackWhenTheDiskRecovers(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {

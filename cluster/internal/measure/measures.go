@@ -5,6 +5,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,6 +28,8 @@ type Measures struct {
 
 	// Commits holds the durations of the latest successful attempts to commit a batch.
 	Commits Recent
+
+	replica atomic.Pointer[Replica]
 }
 
 // New returns Measures that are not registered yet.
@@ -56,8 +59,10 @@ func New() *Measures {
 	}
 }
 
-func (m *Measures) all() []prometheus.Collector {
-	return []prometheus.Collector{m.LeaderChanges, m.commit, m.apply, m.sync, m.snapshot, m.size, m.taken, m.installs}
+// Register registers the metrics of Raft and gossip.
+func (m *Measures) Register(to prometheus.Registerer) {
+	to.MustRegister(m.LeaderChanges, m.commit, m.apply, m.sync, m.snapshot, m.size, m.taken, m.installs)
+	to.MustRegister(m.readings()...)
 }
 
 // Log wraps a log store to measure the duration of its writes.
