@@ -204,7 +204,7 @@ func TestFounderLosesPowerBeforeItHasTheKeys(t *testing.T) {
 				w.Await("the founder says what to do", func() error {
 					found := statusOf(w, founder).Findings
 					if !slices.ContainsFunc(found, func(f api.Finding) bool {
-						return strings.Contains(f.What, "move its data path away")
+						return strings.Contains(f.What, "move the files out of its data path")
 					}) {
 						return fmt.Errorf("the findings are %v", found)
 					}

@@ -143,7 +143,7 @@ func expectDiskExit(t *testing.T, r *harness.Replica, p *harness.Process, repair
 			t.Errorf("%s exited with %q, which does not contain %q", p.Name, said[0], part)
 		}
 	}
-	if strings.Contains(said[0], "move the data path away") {
+	if strings.Contains(said[0], "move the files out of the data path") {
 		t.Errorf("%s exited with %q, but the data is intact", p.Name, said[0])
 	}
 }

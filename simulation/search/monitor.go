@@ -127,7 +127,7 @@ func (n *node) supervise() {
 }
 
 // checkExit fails if the daemon has exited for a reason that was not injected at this replica. If the
-// daemon has rejected a damaged data path, the operator moves the data path away, as the error
+// daemon has rejected a damaged data path, the operator moves the files out of it, as the error
 // message advises.
 func (n *node) checkExit() {
 	g := n.group
@@ -163,8 +163,7 @@ func (n *node) shutdownTimedOutInPause() bool {
 
 // advisesReset reports whether the daemon has exited with the advice to start it on an empty data path.
 func (n *node) advisesReset() bool {
-	reason := fmt.Sprint(n.Err())
-	return strings.Contains(reason, "move the data path away") || strings.Contains(reason, "move this one away")
+	return strings.Contains(fmt.Sprint(n.Err()), "move the files out of the data path")
 }
 
 // checkQuorumSurvives fails if the cluster has become permanently unable to elect a leader, unless

@@ -222,7 +222,7 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 		concerned := slices.Contains(f.Where, n.Name()) || (aboutItself && n == at)
 		switch {
 		case !concerned:
-		case n.needsReset() && (offers("&& mv ") || offers("move its data path away")):
+		case n.needsReset() && (offers("&& mv ") || offers("move the files out of its data path")):
 			return n.reset
 		case n.needsAddress() && offers("`lookupctl join ADDRESS`") && len(g.members()) > 0:
 			address := pick(g.Rand, g.members()...).GossipAddress()

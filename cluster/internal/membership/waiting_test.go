@@ -76,7 +76,7 @@ func TestWaitsFor(t *testing.T) {
 			"was removed from its cluster"},
 		"no leader, and sees another cluster": {situation{cluster: "c", seesOther: true},
 			"its own cluster (c…)"},
-		"no leader, and other keys":          {situation{otherKeys: true}, "move its data path away"},
+		"no leader, and other keys":          {situation{otherKeys: true}, "move the files out of its data path"},
 		"other keys, as of one that is back": {situation{otherKeys: true, hasLeader: true}, ""},
 		"sees another cluster":               {situation{hasLeader: true, seesOther: true}, ""},
 		"sees another cluster that it is to join": {situation{

@@ -117,9 +117,9 @@ func (j Verdict) Rejects() bool { return j >= OlderStart }
 
 // adviceNewStart tells the operator what to do with the data path of a rejected replica. When a new
 // replica joins under the same name, the leader removes the old one.
-const adviceNewStart = "start it on its newest data path; if that is lost, move this one away and start it with an " +
-	"empty one, " +
-	"so that it joins as a new replica (if its name changes, remove the old one with lookupctl remove); " +
+const adviceNewStart = "start it on its newest data path; if that is lost, " +
+	"move the files out of the data path and start it again, so that it joins as a new replica " +
+	"(if its name changes, remove the old one with lookupctl remove); " +
 	"if a majority of the data paths is lost, see raftlookupd recover"
 
 // Explain returns one line that says why a replica is rejected and what to do, or "" if it is

@@ -14,9 +14,10 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// moveAway is the advice that is appended to an error about corrupt data.
-const moveAway = "move the data path away and restart; a cluster member recovers its data from the other " +
-	"replicas, and a standalone replica starts empty until its nsqds register again"
+// moveAway is the advice that is appended to an error about corrupt data. It names the files,
+// because the data path may be a mount point, which cannot be renamed.
+const moveAway = "move the files out of the data path and restart; a cluster member recovers its data from the " +
+	"other replicas, and a standalone replica starts empty until its nsqds register again"
 
 // CheckDisk is the advice that is appended to an error about data that is inaccessible but may be
 // intact.

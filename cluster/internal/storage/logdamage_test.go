@@ -26,7 +26,7 @@ func TestMissingLog(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, storage.LogFile)); err != nil {
 		t.Fatal(err)
 	}
-	checkRejected(t, dir, storage.LogFile, "move the data path away")
+	checkRejected(t, dir, storage.LogFile, "move the files out of the data path")
 }
 
 func TestEmptyLogThatHadEntries(t *testing.T) {
@@ -35,7 +35,7 @@ func TestEmptyLogThatHadEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	storagetest.WithLog(t, dir, func(*raftboltdb.BoltStore) {})
-	checkRejected(t, dir, "lost all entries", "move the data path away")
+	checkRejected(t, dir, "lost all entries", "move the files out of the data path")
 }
 
 func TestLogThatLostEntries(t *testing.T) {
@@ -58,7 +58,7 @@ func TestLogThatLostEntries(t *testing.T) {
 					t.Fatal(err)
 				}
 			})
-			checkRejected(t, dir, "move the data path away")
+			checkRejected(t, dir, "move the files out of the data path")
 		})
 	}
 }
@@ -75,7 +75,7 @@ func TestTruncatedLog(t *testing.T) {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:length] })
-			checkRejected(t, dir, storage.LogFile, "move the data path away")
+			checkRejected(t, dir, storage.LogFile, "move the files out of the data path")
 		})
 	}
 }
@@ -96,7 +96,7 @@ func TestLogShorterThanItsMetaPage(t *testing.T) {
 	for _, missing := range []int64{1, int64(os.Getpagesize())} {
 		dir := trees.Copy(t, dir)
 		storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:size-missing] })
-		checkRejected(t, dir, "move the data path away")
+		checkRejected(t, dir, "move the files out of the data path")
 	}
 	storagetest.RewriteLog(t, dir, func(raw []byte) []byte { return raw[:size] })
 	if _, rejected := survivors(t, dir); rejected {
@@ -124,7 +124,7 @@ func TestKeysOutOfOrder(t *testing.T) {
 	storagetest.RewriteLog(t, dir, func(raw []byte) []byte {
 		return bytes.ReplaceAll(raw, append(key(5), value...), append(key(4), value...))
 	})
-	checkRejected(t, dir, "out of order", "move the data path away")
+	checkRejected(t, dir, "out of order", "move the files out of the data path")
 }
 
 func TestGarbageInPlaceOfTheLog(t *testing.T) {
@@ -147,7 +147,7 @@ func TestGarbageInPlaceOfTheLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			storagetest.RewriteLog(t, dir, change)
-			checkRejected(t, dir, storage.LogFile, "move the data path away")
+			checkRejected(t, dir, storage.LogFile, "move the files out of the data path")
 		})
 	}
 }
@@ -192,7 +192,7 @@ func survivors(t testing.TB, dir string) (all []raft.Log, rejected bool) {
 	t.Helper()
 	before := trees.Read(t, dir, storage.LockFile)
 	if err := start(dir); err != nil {
-		checkRejection(t, err, before, dir, "move the data path away")
+		checkRejection(t, err, before, dir, "move the files out of the data path")
 		return nil, true
 	}
 	return storagetest.Entries(t, dir), false
@@ -267,7 +267,7 @@ func TestContradictionsInTheLog(t *testing.T) {
 			entry := middle
 			alter(&entry)
 			storagetest.Store(t, dir, entry)
-			checkRejected(t, dir, "entry", "move the data path away")
+			checkRejected(t, dir, "entry", "move the files out of the data path")
 		})
 	}
 }
@@ -285,7 +285,7 @@ func TestEntryInThePlaceOfAnother(t *testing.T) {
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	checkRejected(t, dir, "entry 4", "move the data path away")
+	checkRejected(t, dir, "entry 4", "move the files out of the data path")
 }
 
 func TestEntryOfANewerVersion(t *testing.T) {

@@ -75,7 +75,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := trees.Copy(t, base)
 			damage(dir)
-			checkRejected(t, dir, "move the data path away")
+			checkRejected(t, dir, "move the files out of the data path")
 		})
 	}
 }
@@ -96,7 +96,7 @@ func TestDamagedNewestOfTwoSnapshots(t *testing.T) {
 		t.Run(damage.file, func(t *testing.T) {
 			dir := trees.Copy(t, dir)
 			storagetest.Overwrite(t, filepath.Join(newestSnapshot(t, dir), damage.file), damage.content)
-			checkRejected(t, dir, "snapshot", "move the data path away")
+			checkRejected(t, dir, "snapshot", "move the files out of the data path")
 		})
 	}
 }
@@ -155,7 +155,7 @@ func TestSnapshotOfANewerVersion(t *testing.T) {
 func TestSnapshotThatContradictsItself(t *testing.T) {
 	dir := compacted(t)
 	replaceState(t, dir, func(state []byte) []byte { return bytes.Replace(state, []byte("1.3.0"), []byte("1.3.1"), 1) })
-	checkRejected(t, dir, "move the data path away")
+	checkRejected(t, dir, "move the files out of the data path")
 }
 
 // replaceState changes the state in a snapshot, and updates the checksum.
@@ -241,7 +241,7 @@ func TestSnapshotWhoseMetaIsAltered(t *testing.T) {
 				t.Fatalf("%s is not in %s", change[0], raw)
 			}
 			storagetest.Overwrite(t, path, []byte(altered))
-			checkRejected(t, dir, "does not match its name", "move the data path away")
+			checkRejected(t, dir, "does not match its name", "move the files out of the data path")
 		})
 	}
 }

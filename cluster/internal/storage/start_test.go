@@ -122,12 +122,12 @@ func TestDamagedIdentity(t *testing.T) {
 		content string
 		advice  string
 	}{
-		"empty":     {"", "move the data path away"},
-		"cut short": {string(whole[:len(whole)/2]), "move the data path away"},
-		"garbage":   {"\x00\xff{{{\n\n", "move the data path away"},
-		"no object": {"[]", "move the data path away"},
-		"no id":     {strings.Replace(string(whole), `"id"`, `"ID2"`, 1), "move the data path away"},
-		"no name":   {strings.Replace(string(whole), `"name"`, `"name2"`, 1), "move the data path away"},
+		"empty":     {"", "move the files out of the data path"},
+		"cut short": {string(whole[:len(whole)/2]), "move the files out of the data path"},
+		"garbage":   {"\x00\xff{{{\n\n", "move the files out of the data path"},
+		"no object": {"[]", "move the files out of the data path"},
+		"no id":     {strings.Replace(string(whole), `"id"`, `"ID2"`, 1), "move the files out of the data path"},
+		"no name":   {strings.Replace(string(whole), `"name"`, `"name2"`, 1), "move the files out of the data path"},
 		"newer":     {strings.Replace(string(whole), `"format": 1`, `"format": 2`, 1), "upgrade"},
 		"far newer": {`{"format": 9, "id": {"all": "else"}, "name": ["differs"]}`, "upgrade"},
 	} {
@@ -152,7 +152,7 @@ func TestMissingIdentityBesideALog(t *testing.T) {
 					}
 				}
 			}
-			checkRejected(t, dir, kept, storage.IdentityFile, "move the data path away")
+			checkRejected(t, dir, kept, storage.IdentityFile, "move the files out of the data path")
 		})
 	}
 }

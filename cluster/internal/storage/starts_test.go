@@ -41,7 +41,7 @@ func TestStartsAreCounted(t *testing.T) {
 		t.Errorf("under another id: %v", l)
 	}
 	path := filepath.Join(dir, StartsFile)
-	for content, advice := range map[string]string{"{": "move the data path away", `{"format":9}`: "upgrade"} {
+	for content, advice := range map[string]string{"{": "move the files out", `{"format":9}`: "upgrade"} {
 		if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
