@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-
-	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
 )
 
 type duration = time.Duration
@@ -103,7 +101,7 @@ type durationField func(*Config) *duration
 func (f durationField) set(c *Config, value any) error {
 	switch v := value.(type) {
 	case string:
-		d, err := time.ParseDuration(quantity.ExpandDays(v))
+		d, err := time.ParseDuration(ExpandDays(v))
 		if err != nil {
 			return mismatch(`a duration like "45s" or "700ms"`, strconv.Quote(v))
 		}

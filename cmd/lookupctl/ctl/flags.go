@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
+	"github.com/raftlookupd/raftlookupd/internal/config"
 )
 
 // normalizeFlags rewrites long flags that have one dash, such as -addr, to the two-dash form that
@@ -44,10 +44,10 @@ func addDashes(cmd *cobra.Command, args []string) []string {
 		f := flags.Lookup(strings.TrimPrefix(flag, "--"))
 		isDuration := f != nil && f.Value.Type() == "duration"
 		if hasValue && isDuration {
-			args[i] = flag + "=" + quantity.ExpandDays(value)
+			args[i] = flag + "=" + config.ExpandDays(value)
 		} else if takesNextArg(flags, args[i]) {
 			if i++; isDuration && i < len(args) {
-				args[i] = quantity.ExpandDays(args[i])
+				args[i] = config.ExpandDays(args[i])
 			}
 		}
 	}

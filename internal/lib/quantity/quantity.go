@@ -1,4 +1,4 @@
-// Package quantity formats measurements for tables and plots, and reads the units that people type.
+// Package quantity formats measurements for tables and plots.
 package quantity
 
 import (
