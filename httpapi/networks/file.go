@@ -168,9 +168,5 @@ func parseEndpoint(text string) (e endpoint, ok bool) {
 		host = strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
 	}
 	e.host = host
-	if strings.Contains(host, ":") {
-		_, err := netip.ParseAddr(host)
-		return e, err == nil
-	}
-	return e, host != "" && !strings.ContainsAny(host, " \t/[]")
+	return e, hostaddr.IsValidHost(host)
 }

@@ -2,9 +2,10 @@ package config
 
 import (
 	"net"
-	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // split leniently extracts the host and the port from an address or a URL. Either may be empty.
@@ -28,18 +29,10 @@ func suggestAddress(address string) string {
 	if err != nil {
 		host, port = address, "0"
 	}
-	if !validHost(host) || !validPort(port) {
+	if !hostaddr.IsValidHost(host) || !validPort(port) {
 		return ""
 	}
 	return ": write " + address
-}
-
-func validHost(host string) bool {
-	if strings.Contains(host, ":") {
-		_, err := netip.ParseAddr(host)
-		return err == nil
-	}
-	return host != "" && !strings.ContainsAny(host, " \t/[]")
 }
 
 // validPort accepts numbers and the service names that net.Listen accepts.

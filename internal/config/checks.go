@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // check validates the value of one option. Its errors do not name the option.
@@ -135,7 +136,7 @@ func cidr(network string) error {
 
 // hostOnly accepts a hostname or an IP address without a scheme or a port.
 func hostOnly(address string) error {
-	if host, port := split(address); port != "" || host != strings.Trim(address, "[]") || !validHost(host) {
+	if host, port := split(address); port != "" || host != strings.Trim(address, "[]") || !hostaddr.IsValidHost(host) {
 		return fmt.Errorf("must be only a hostname or IP address, not %q%s", address, suggestAddress(host))
 	}
 	return nil
@@ -161,7 +162,7 @@ func dialAddress(address string) error {
 	if err != nil {
 		host, port = strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"), "0"
 	}
-	if validHost(host) && validPort(port) {
+	if hostaddr.IsValidHost(host) && validPort(port) {
 		return nil
 	}
 	host, port = split(address)

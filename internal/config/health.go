@@ -7,6 +7,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // Health is the configuration of "raftlookupd healthcheck".
@@ -99,7 +101,7 @@ func urlAt(address, path string) (string, error) {
 		host = strings.Trim(address, "[]")
 	}
 	number, err := net.LookupPort("tcp", port)
-	if err != nil || !validHost(host) && host != "" {
+	if err != nil || !hostaddr.IsValidHost(host) && host != "" {
 		return "", fmt.Errorf("%q is not an address: give HOST:PORT or a URL", address)
 	}
 	if number == 0 {

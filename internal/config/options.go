@@ -347,7 +347,6 @@ func clusterOptions() []option {
 			usage: "number of replicas that must find each other before they form a new cluster; 0 only " +
 				"joins an existing one",
 			field:           countField(func(c *Config) *int { return &c.BootstrapExpect }),
-			checkValue:      checkOf(notNegative[int]),
 			isCommon:        true,
 			computedDefault: "1 without -join, else 0",
 		},

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/keyfile"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 const (
@@ -76,7 +77,7 @@ func (p *parser) broadcastHost(text string, at place) string {
 		return text
 	case host == "" && port != "":
 		return ""
-	case validHost(host):
+	case hostaddr.IsValidHost(host):
 		p.warn("%s: must be only a hostname or IP address, so %q is taken as %s", at, text, host)
 		return host
 	}

@@ -3,6 +3,7 @@ package hostaddr
 import (
 	"net"
 	"net/netip"
+	"strings"
 )
 
 // SplitName splits host:port, and returns empty strings if the host is an IP address.
@@ -20,4 +21,13 @@ func WithPort(ips []netip.Addr, port string) (addresses []string) {
 		addresses = append(addresses, net.JoinHostPort(ip.String(), port))
 	}
 	return addresses
+}
+
+// IsValidHost reports whether text can be a hostname, or an IP address without brackets.
+func IsValidHost(text string) bool {
+	if strings.Contains(text, ":") {
+		_, err := netip.ParseAddr(text)
+		return err == nil
+	}
+	return text != "" && !strings.ContainsAny(text, " \t/[]")
 }
