@@ -1,14 +1,11 @@
 package certs
 
 import (
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
@@ -23,13 +20,8 @@ type Peers struct {
 	// Counters counts failed handshakes. It may be nil.
 	Counters *counters.Set
 
-	files Files
-	role  string
-
-	reloading sync.Mutex
-	// sum is the checksum of the files from which the current settings were built.
-	sum     [sha256.Size]byte
-	current atomic.Pointer[tls.Config]
+	role string
+	settings
 }
 
 // Use is a replica's -cluster-tls mode. The numeric values are part of the protocol between
@@ -68,21 +60,14 @@ func RoleOf(tlsName string) string { return "replica." + tlsName }
 
 // NewPeers loads a replica's certificate, key and CA. All three files are required.
 func NewPeers(files Files, cluster string) (*Peers, error) {
-	p := &Peers{files: files, role: RoleOf(cluster)}
+	p := &Peers{settings: settings{files: files}, role: RoleOf(cluster)}
 	_, err := p.Reload()
 	return p, err
 }
 
 // Server returns the configuration for incoming connections. Each handshake uses the most recently
 // loaded files.
-func (p *Peers) Server() *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			return p.current.Load(), nil
-		},
-	}
-}
+func (p *Peers) Server() *tls.Config { return p.forServer(tls.VersionTLS13) }
 
 // Client returns the configuration for one connection to another replica.
 func (p *Peers) Client() *tls.Config {
@@ -113,9 +98,6 @@ func (p *Peers) Trusts(chains [][]*x509.Certificate) bool {
 		return err == nil
 	})
 }
-
-// Leaf returns the certificate of this replica.
-func (p *Peers) Leaf() *x509.Certificate { return p.current.Load().Certificates[0].Leaf }
 
 // Reload rereads the files and reports whether they changed. On error, the previous settings stay
 // in use.

@@ -35,11 +35,9 @@ func (f Files) Warnings() []string {
 	return warnings
 }
 
-// Server holds the TLS settings of a listener. It is safe for concurrent use.
-type Server struct {
-	files      Files
-	clientAuth tls.ClientAuthType
-	minVersion uint16
+// settings holds the configuration that was last built from a set of files.
+type settings struct {
+	files Files
 
 	reloading sync.Mutex
 	// sum is the checksum of the files from which the current settings were built.
@@ -47,24 +45,37 @@ type Server struct {
 	current atomic.Pointer[tls.Config]
 }
 
+// forServer returns a configuration that defers each handshake to the current one.
+func (s *settings) forServer(minVersion uint16) *tls.Config {
+	return &tls.Config{
+		MinVersion: minVersion,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return s.current.Load(), nil
+		},
+	}
+}
+
+// Leaf returns the certificate that this replica presents.
+func (s *settings) Leaf() *x509.Certificate { return s.current.Load().Certificates[0].Leaf }
+
+// Server holds the TLS settings of a listener. It is safe for concurrent use.
+type Server struct {
+	settings
+	clientAuth tls.ClientAuthType
+	minVersion uint16
+}
+
 // NewServer loads the files for a listener. minVersion is a crypto/tls constant such as
 // tls.VersionTLS12.
 func NewServer(files Files, clientAuth tls.ClientAuthType, minVersion uint16) (*Server, error) {
-	s := &Server{files: files, clientAuth: clientAuth, minVersion: minVersion}
+	s := &Server{settings: settings{files: files}, clientAuth: clientAuth, minVersion: minVersion}
 	_, err := s.Reload()
 	return s, err
 }
 
 // Config returns a configuration for tls.Server. Each handshake uses the most recently loaded
 // files.
-func (s *Server) Config() *tls.Config {
-	return &tls.Config{
-		MinVersion: s.minVersion,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			return s.current.Load(), nil
-		},
-	}
-}
+func (s *Server) Config() *tls.Config { return s.forServer(s.minVersion) }
 
 // Reload rereads the files and reports whether they changed. On error, the previous settings stay
 // in use.
@@ -84,9 +95,6 @@ func (s *Server) Reload() (changed bool, err error) {
 	})
 	return true, nil
 }
-
-// Leaf returns the certificate that the listener presents.
-func (s *Server) Leaf() *x509.Certificate { return s.current.Load().Certificates[0].Leaf }
 
 // CAFile searches the given files for the CA that signed the listener's certificate, and returns
 // the absolute path of the first match. It returns "" if there is no match, or if the system's CAs
