@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"net"
@@ -22,20 +21,11 @@ import (
 func (m machine) checkAdmission(ctx context.Context, ip, resolvedAddr, joinEntry string) []Finding {
 	const why = "this replica cannot join its cluster"
 	secured := m.ClusterTLS.Mode != api.TLSOff
-	if secured {
-		if o := m.tlsProblem(ctx, ip, resolvedAddr); o.What != "" {
-			return []Finding{{
-				Severity: api.Problem,
-				What:     "the TLS handshake with a peer fails: " + o.What,
-				Why:      why,
-				Do:       o.Do,
-			}}
+	if !secured {
+		packet, err := m.ping()
+		if err != nil || m.respondsToPing(ctx, resolvedAddr, packet) { // checkFiles reports the error.
+			return nil
 		}
-		return nil // A replica with a valid certificate gets the gossip key from the cluster.
-	}
-	packet, err := m.ping()
-	if err != nil || m.respondsToPing(ctx, resolvedAddr, packet) { // checkFiles reports the error.
-		return nil
 	}
 	if o := m.tlsProblem(ctx, ip, resolvedAddr); o.What != "" {
 		return []Finding{{
@@ -44,6 +34,9 @@ func (m machine) checkAdmission(ctx context.Context, ip, resolvedAddr, joinEntry
 			Why:      why,
 			Do:       o.Do,
 		}}
+	}
+	if secured {
+		return nil // A replica with a valid certificate gets the gossip key from the cluster.
 	}
 	f := Finding{
 		Severity: api.Problem,
@@ -108,15 +101,11 @@ func (m machine) ping() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	gcm, err := cipher.NewGCM(block)
+	gcm, err := cipher.NewGCMWithRandomNonce(block)
 	if err != nil {
 		return nil, err
 	}
-	packet := make([]byte, 1+gcm.NonceSize())
-	packet[0] = 1
-	// rand.Read never fails.
-	_, _ = rand.Read(packet[1:])
-	return gcm.Seal(packet, packet[1:], []byte(ping), nil), nil
+	return gcm.Seal([]byte{1}, nil, []byte(ping), nil), nil
 }
 
 // encrypted is memberlist's message type for encrypted messages.

@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -72,11 +73,6 @@ func (c *Cluster) isOutside(ctx context.Context) bool {
 	return len(members) > 1 && !slices.Contains(lost, false)
 }
 
-func isIP(host string) bool {
-	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return err == nil
-}
-
 // liveMembers returns the members that are alive and have no reported problem. Probing any other
 // member would only report symptoms of a known cause.
 func (c *Cluster) liveMembers() []api.Member {
@@ -126,26 +122,22 @@ func (c *Cluster) hasFinding(m api.Member, kind string) bool {
 // checkExpiry returns a finding if a certificate has expired or is due for renewal. The last
 // argument names the certificate. A zero expiry time means that there is no certificate.
 func checkExpiry(now, from, until time.Time, what string) []Finding {
-	const do = "renew the certificate, for example with: `lookupctl tls renew`; " +
-		"the replica loads the new certificate without a restart"
-	left := until.Sub(now)
-	switch {
-	case until.IsZero() || !findings.RenewalDue(now, from, until):
+	if until.IsZero() || !findings.RenewalDue(now, from, until) {
 		return nil
-	case left <= 0:
-		return []Finding{{
-			Severity: api.Problem,
-			What:     "a TLS certificate has expired: " + what,
-			Why:      "new TLS connections are rejected",
-			Do:       do,
-		}}
 	}
-	return []Finding{{
-		Severity: api.Warning,
-		What:     fmt.Sprintf("a TLS certificate expires in %s: %s", findings.Count(int(left.Hours()/24), "day"), what),
-		Why:      "once the certificate expires, new TLS connections are rejected",
-		Do:       do,
-	}}
+	f := Finding{
+		Severity: api.Problem,
+		What:     "a TLS certificate has expired: " + what,
+		Why:      "new TLS connections are rejected",
+		Do: "renew the certificate, for example with: `lookupctl tls renew`; " +
+			"the replica loads the new certificate without a restart",
+	}
+	if left := until.Sub(now); left > 0 {
+		f.Severity = api.Warning
+		f.What = fmt.Sprintf("a TLS certificate expires in %s: %s", findings.Count(int(left.Hours()/24), "day"), what)
+		f.Why = "once the certificate expires, " + f.Why
+	}
+	return []Finding{f}
 }
 
 // checkDNS checks that this machine can resolve the hostnames that replicas and nsqds advertise.
@@ -170,15 +162,13 @@ func checkResolvable(
 	advertisers map[string]string,
 ) (found []Finding) {
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, maxConcurrentLookups)
+	var lookups errgroup.Group
+	lookups.SetLimit(maxConcurrentLookups)
 	for host, user := range advertisers {
-		if isIP(host) || hostaddr.Fault(host) != "" {
+		if hostaddr.IsLiteral(host) || hostaddr.Fault(host) != "" {
 			continue
 		}
-		wg.Go(func() {
-			slots <- struct{}{}
-			defer func() { <-slots }()
+		lookups.Go(func() error {
 			if _, err := resolve(ctx, host); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
@@ -189,9 +179,10 @@ func checkResolvable(
 					Do:       "add " + host + " to DNS, or set -broadcast-address to a name that resolves",
 				})
 			}
+			return nil
 		})
 	}
-	wg.Wait()
+	_ = lookups.Wait()
 	slices.SortFunc(found, func(a, b Finding) int { return strings.Compare(a.What, b.What) })
 	return found
 }

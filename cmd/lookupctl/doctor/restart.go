@@ -42,15 +42,13 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 			alive[m.Name] = true
 		}
 	}
+	which := "another"
 	if single {
-		alive[name] = true
+		alive[name], which = true, "any"
 	}
-	if lost := disconnected(nsqds, alive); len(lost) > 0 && single {
+	if lost := disconnected(nsqds, alive); len(lost) > 0 {
 		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("%s not connected to any replica: %s", nsqdsAre(len(lost)), joinNames(lost)))
-	} else if len(lost) > 0 {
-		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("%s not connected to another replica: %s", nsqdsAre(len(lost)), joinNames(lost)))
+			fmt.Sprintf("%s not connected to %s replica: %s", nsqdsAre(len(lost)), which, joinNames(lost)))
 	}
 	r.Can = len(r.Reasons) == 0
 	return r, nil
