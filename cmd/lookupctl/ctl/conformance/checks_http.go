@@ -119,12 +119,10 @@ func changeChecks() []check {
 }
 
 func badArguments(path string) step {
-	return func(r *run) error {
-		return r.play([]step{post(path, 400, message("MISSING_ARG_TOPIC")),
-			post(path+"?topic=$!", 400, message("INVALID_ARG_TOPIC")),
-			post(path+"?topic=$", 400, message("MISSING_ARG_CHANNEL")),
-			post(path+"?topic=$&channel=c!", 400, message("INVALID_ARG_CHANNEL"))})
-	}
+	return sequence(post(path, 400, message("MISSING_ARG_TOPIC")),
+		post(path+"?topic=$!", 400, message("INVALID_ARG_TOPIC")),
+		post(path+"?topic=$", 400, message("MISSING_ARG_CHANNEL")),
+		post(path+"?topic=$&channel=c!", 400, message("INVALID_ARG_CHANNEL")))
 }
 
 func tombstoneChecks() []check {

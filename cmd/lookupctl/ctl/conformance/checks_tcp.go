@@ -152,9 +152,7 @@ func registerChecks() []check {
 
 // badName connects an nsqd, sends a command with an invalid name, and expects the given error code.
 func badName(line, code string) step {
-	return func(r *run) error {
-		return r.play([]step{connectNsqd("a"), sendNamed(line + "\n"), expectRejection(line, code)})
-	}
+	return sequence(connectNsqd("a"), sendNamed(line+"\n"), expectRejection(line, code))
 }
 
 func disconnectChecks() []check {

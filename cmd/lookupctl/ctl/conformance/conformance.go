@@ -124,6 +124,7 @@ func Run(ctx context.Context, target Target, o Options) (Verdict, error) {
 		result := c.Result
 		if c.Needs == "" || o.Write && (c.Needs == NeedsWrite || o.Slow) {
 			r := &run{Target: target, ctx: ctx, name: fmt.Sprintf("%s-%d", prefix, i+1), writes: c.Needs != ""}
+			r.nsqds, r.topics = make(map[string]*conn), make(map[string]bool)
 			result = c.resultOf(r.play(c.steps))
 			v.Left = append(v.Left, r.cleanup()...)
 		}

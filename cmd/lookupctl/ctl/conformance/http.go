@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -33,9 +34,7 @@ func (r *run) request(method, target string) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	for name, values := range r.header {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, r.header)
 	resp, err := r.Client.Do(req)
 	if err != nil {
 		return response{}, err
@@ -45,33 +44,33 @@ func (r *run) request(method, target string) (response, error) {
 	return response{resp.StatusCode, resp.Header, body}, err
 }
 
-// checkRequest sends a request and passes the response to the check callback. A GET is retried
+// checkRequest returns a step that sends a request and passes the response to check. A GET is retried
 // until the callback accepts the response.
-func (r *run) checkRequest(method, target string, check func(at string, a response) error) error {
-	target = r.expand(target)
-	if u, err := url.Parse(target); err == nil {
-		r.note(u.Query().Get("topic"))
-	}
-	limit := r.patience
-	if method != http.MethodGet {
-		limit = 0
-	}
-	return r.retryFor(limit, func() error {
-		a, err := r.request(method, target)
-		if err != nil {
-			return err
+func checkRequest(method, target string, check func(r *run, at string, a response) error) step {
+	return func(r *run) error {
+		target := r.expand(target)
+		if u, err := url.Parse(target); err == nil {
+			r.note(u.Query().Get("topic"))
 		}
-		return check(method+" "+target, a)
-	})
+		limit := r.patience
+		if method != http.MethodGet {
+			limit = 0
+		}
+		return r.retryFor(limit, func() error {
+			a, err := r.request(method, target)
+			if err != nil {
+				return err
+			}
+			return check(r, method+" "+target, a)
+		})
+	}
 }
 
 // ask returns a step that sends a request and expects the given status and body.
 func ask(method, target string, status int, body string) step {
-	return func(r *run) error {
-		return r.checkRequest(method, target, func(at string, a response) error {
-			return compare(at, response{status: status, body: []byte(r.expand(body))}.String(), a.String())
-		})
-	}
+	return checkRequest(method, target, func(r *run, at string, a response) error {
+		return compare(at, response{status: status, body: []byte(r.expand(body))}.String(), a.String())
+	})
 }
 
 func get(target string, status int, body string) step {
@@ -90,11 +89,9 @@ func message(code string) string { return fmt.Sprintf(`{"message":%q}`, code) }
 
 // header returns a step that expects a response header to have the given value.
 func header(method, target, name, want string) step {
-	return func(r *run) error {
-		return r.checkRequest(method, target, func(at string, a response) error {
-			return compare(at, name+": "+want, name+": "+a.header.Get(name))
-		})
-	}
+	return checkRequest(method, target, func(_ *run, at string, a response) error {
+		return compare(at, name+": "+want, name+": "+a.header.Get(name))
+	})
 }
 
 // accept returns a step that sets the Accept header of subsequent requests.
@@ -107,14 +104,12 @@ func accept(kind string) step {
 
 // object returns a step that expects the response to be a JSON object with the given fields.
 func object(target string, fields ...string) step {
-	return func(r *run) error {
-		return r.checkRequest(http.MethodGet, target, func(at string, a response) error {
-			if a.status != http.StatusOK {
-				return compare(at, "200", a.String())
-			}
-			return hasFields(at, string(a.body), fields...)
-		})
-	}
+	return checkRequest(http.MethodGet, target, func(_ *run, at string, a response) error {
+		if a.status != http.StatusOK {
+			return compare(at, "200", a.String())
+		}
+		return hasFields(at, string(a.body), fields...)
+	})
 }
 
 // hasFields returns an error unless text is a JSON object in which all of the fields are present
@@ -151,15 +146,13 @@ type producer struct {
 // shows returns a step that expects a listing to contain exactly the given values, in any order.
 // pickValues extracts the values from the listing.
 func shows(target string, pickValues func(*run, listing) []string, want ...string) step {
-	return func(r *run) error {
-		return r.checkRequest(http.MethodGet, target, func(at string, a response) error {
-			var l listing
-			if a.status != http.StatusOK || a.decode(&l) != nil {
-				return compare(at, "200 and a listing", a.String())
-			}
-			return compare(at, r.expand(set(want)), set(pickValues(r, l)))
-		})
-	}
+	return checkRequest(http.MethodGet, target, func(r *run, at string, a response) error {
+		var l listing
+		if a.status != http.StatusOK || a.decode(&l) != nil {
+			return compare(at, "200 and a listing", a.String())
+		}
+		return compare(at, r.expand(set(want)), set(pickValues(r, l)))
+	})
 }
 
 func set(names []string) string {
@@ -214,21 +207,19 @@ func tombstones(want ...string) step {
 // debugRows returns a step that expects the check's nsqds to appear under exactly the given keys of
 // /debug.
 func debugRows(want ...string) step {
-	return func(r *run) error {
-		return r.checkRequest(http.MethodGet, "/debug", func(at string, a response) error {
-			var rows map[string][]producer
-			if a.status != http.StatusOK || a.decode(&rows) != nil {
-				return compare(at, "200 and an object of lists", a.String())
+	return checkRequest(http.MethodGet, "/debug", func(r *run, at string, a response) error {
+		var rows map[string][]producer
+		if a.status != http.StatusOK || a.decode(&rows) != nil {
+			return compare(at, "200 and an object of lists", a.String())
+		}
+		var keys []string
+		for key, of := range rows {
+			if len(r.own(of)) > 0 {
+				keys = append(keys, key)
 			}
-			var keys []string
-			for key, of := range rows {
-				if len(r.own(of)) > 0 {
-					keys = append(keys, key)
-				}
-			}
-			return compare(at, r.expand(set(want)), set(keys))
-		})
-	}
+		}
+		return compare(at, r.expand(set(want)), set(keys))
+	})
 }
 
 // own returns the producers that are the check's own fake nsqds.
@@ -246,9 +237,7 @@ func (r *run) names(producers []producer) (names []string) {
 
 // statusOf returns a step that expects the given status and ignores the body.
 func statusOf(target string, want int) step {
-	return func(r *run) error {
-		return r.checkRequest(http.MethodGet, target, func(at string, a response) error {
-			return compare(at, fmt.Sprint(want), fmt.Sprint(a.status))
-		})
-	}
+	return checkRequest(http.MethodGet, target, func(_ *run, at string, a response) error {
+		return compare(at, fmt.Sprint(want), fmt.Sprint(a.status))
+	})
 }

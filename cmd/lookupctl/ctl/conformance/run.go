@@ -40,6 +40,11 @@ func (r *run) play(steps []step) error {
 	return nil
 }
 
+// sequence returns a step that plays the given steps.
+func sequence(steps ...step) step {
+	return func(r *run) error { return r.play(steps) }
+}
+
 // longestName is the maximum length of a topic or channel name, in bytes.
 const longestName = 64
 
@@ -56,13 +61,9 @@ func (r *run) expand(text string) string {
 
 // note schedules a topic for cleanup if the topic belongs to this check.
 func (r *run) note(topic string) {
-	if !r.writes || !strings.HasPrefix(topic, r.name) {
-		return
+	if r.writes && strings.HasPrefix(topic, r.name) {
+		r.topics[topic] = true
 	}
-	if r.topics == nil {
-		r.topics = make(map[string]bool)
-	}
-	r.topics[topic] = true
 }
 
 // host returns the broadcast address of a fake nsqd. Names under .invalid never resolve.

@@ -149,9 +149,7 @@ func expectResponses(at string, want ...string) step {
 }
 
 // say returns a step that sends a command and expects OK.
-func say(line string) step {
-	return func(r *run) error { return r.play([]step{sendNamed(line + "\n"), expectResponses(line, "OK")}) }
-}
+func say(line string) step { return sequence(sendNamed(line+"\n"), expectResponses(line, "OK")) }
 
 // expectRejection returns a step that expects an error with the given code, and then expects the
 // server to close the connection. The text after the code is ignored.
@@ -177,10 +175,7 @@ func expectRejection(at, code string) step {
 
 // invalid returns a step that sends a command on a new connection and expects E_INVALID.
 func invalid(line string) step {
-	return func(r *run) error {
-		return r.play([]step{connect, sendNamed(line + "\n"),
-			expectRejection(cmp.Or(line, "an empty line"), "E_INVALID")})
-	}
+	return sequence(connect, sendNamed(line+"\n"), expectRejection(cmp.Or(line, "an empty line"), "E_INVALID"))
 }
 
 // framed returns an IDENTIFY command with the given body.
@@ -226,19 +221,13 @@ func connectNsqd(name string, registrations ...string) step {
 // connectNsqdAt is like connectNsqd, but advertises the given TCP port.
 func connectNsqdAt(name string, port int, registrations ...string) step {
 	return func(r *run) error {
-		if err := identifies(r.identity(name, port))(r); err != nil {
-			return err
-		}
-		if r.nsqds == nil {
-			r.nsqds = make(map[string]*conn)
-		}
-		r.nsqds[name] = r.conn
+		steps := []step{identifies(r.identity(name, port))}
 		for _, registration := range registrations {
-			if err := say("REGISTER " + registration)(r); err != nil {
-				return err
-			}
+			steps = append(steps, say("REGISTER "+registration))
 		}
-		return nil
+		err := r.play(steps)
+		r.nsqds[name] = r.conn
+		return err
 	}
 }
 
