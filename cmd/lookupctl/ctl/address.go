@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"net/url"
@@ -74,10 +75,7 @@ func parseAddr(addr, preset string) (string, error) {
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return "", usagef("%q: the scheme must be http or https", addr)
 	}
-	port := u.Port()
-	if port == "" {
-		port = defaultPort
-	}
+	port := cmp.Or(u.Port(), defaultPort)
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return "", bad
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -14,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // findNsqlookupd returns the HTTP address of the nsqlookupd on the named machine, if an in-place
@@ -23,10 +23,7 @@ func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string
 	if isReplica || len(s.Replaces) == 0 {
 		return ""
 	}
-	ips, _ := p.host.LookupNetIP(ctx, "ip", name) // The caller reports an unknown name.
-	for i := range ips {
-		ips[i] = ips[i].Unmap()
-	}
+	ips, _ := hostaddr.Resolve(ctx, p.host, name) // The caller reports an unknown name.
 	for _, address := range s.Replaces {
 		if at, err := netip.ParseAddrPort(address); err == nil && slices.Contains(ips, at.Addr()) {
 			return address
@@ -69,15 +66,11 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 func (c *client) isNsqlookupd(ctx context.Context, base string) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	resp, err := c.open(ctx, http.MethodGet, base, "/info", nil, nil)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = resp.Body.Close() }()
+	r := c.fetch(ctx, http.MethodGet, base, "/info", nil, nil)
 	var info struct {
 		Raftlookupd string `json:"raftlookupd_version"`
 	}
-	return json.NewDecoder(io.LimitReader(resp.Body, c.limit)).Decode(&info) == nil && info.Raftlookupd == ""
+	return r.err == nil && json.Unmarshal(r.body, &info) == nil && info.Raftlookupd == ""
 }
 
 // checkNsqdsOf returns reasons to wait if the nsqlookupd lists nsqds that are not connected to any

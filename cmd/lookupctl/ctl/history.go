@@ -114,10 +114,7 @@ func (p *program) howToUndo(r history.Record) string {
 
 // describeRecord describes a history record in words.
 func describeRecord(r history.Record) string {
-	what := "topic " + r.Topic
-	if r.Channel != "" {
-		what = "channel " + r.Channel + " of topic " + r.Topic
-	}
+	what := api.RegistryName{Topic: r.Topic, Channel: r.Channel}.String()
 	if r.Topic == history.AllTopics {
 		what = "all topics"
 	}
@@ -143,9 +140,7 @@ func describeRecord(r history.Record) string {
 		history.NsqdUndrained:  nsqd + " undrained" + requester(r),
 		history.TopicIdle:      what + " lost its last nsqd, " + r.Producer.String(),
 	}[r.Kind]
-	if text == "" {
-		text = "unknown kind of change; upgrade lookupctl to display it"
-	}
+	text = cmp.Or(text, "unknown kind of change; upgrade lookupctl to display it")
 	if r.Unlisted {
 		text += "; no longer listed"
 	}

@@ -36,13 +36,7 @@ perform the same steps one at a time, for the gossip key only.`,
 how many are using it. A key that is installed but not in use is still accepted.`,
 			Example: `  lookupctl keyring status
   lookupctl -o json keyring status | jq -e '.waiting == []'`,
-			RunE: p.online(func(ctx context.Context, _ []string) error {
-				k, err := p.client.keyring(ctx, http.MethodGet)
-				if err != nil {
-					return err
-				}
-				return p.showKeyring(k)
-			}),
+			RunE: p.online(p.keyringRequest(http.MethodGet, "")),
 		},
 		&cobra.Command{
 			Use:   "rotate",
@@ -81,13 +75,18 @@ func (p *program) keyringChange(use, short, long string) *cobra.Command {
 		Short:   short,
 		Long:    long,
 		Example: example,
-		RunE: p.online(func(ctx context.Context, args []string) error {
-			k, err := p.client.keyring(ctx, http.MethodPost, "action", action, "key", strings.Join(args, ""))
-			if err != nil {
-				return err
-			}
-			return p.showKeyring(k)
-		}),
+		RunE:    p.online(p.keyringRequest(http.MethodPost, action)),
+	}
+}
+
+// keyringRequest returns an action that sends one request and shows the resulting keyring.
+func (p *program) keyringRequest(method, change string) action {
+	return func(ctx context.Context, args []string) error {
+		k, err := p.client.keyring(ctx, method, "action", change, "key", strings.Join(args, ""))
+		if err != nil {
+			return err
+		}
+		return p.showKeyring(k)
 	}
 }
 

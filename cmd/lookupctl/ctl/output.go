@@ -145,11 +145,10 @@ const maxLine = 2000
 // sanitize makes an untrusted string safe to print on a terminal. sanitize replaces line breaks and
 // control characters, and truncates the string to maxLine.
 func sanitize(text string) string {
-	cut := len(text) > maxLine
-	if cut {
-		text = strings.ToValidUTF8(text[:maxLine], "")
+	if len(text) > maxLine {
+		text = strings.ToValidUTF8(text[:maxLine], "") + "…"
 	}
-	text = strings.Map(func(r rune) rune {
+	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\n' || r == '\t':
 			return ' '
@@ -158,10 +157,6 @@ func sanitize(text string) string {
 		}
 		return r
 	}, text)
-	if cut {
-		text += "…"
-	}
-	return text
 }
 
 // warn prints warnings about input files on stderr.

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,9 +139,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	root := p.root()
 	root.SetArgs(normalizeFlags(root, args))
 	cmd, err := root.ExecuteContextC(ctx)
-	if err == nil {
-		err = p.unknownCommand
-	}
+	err = cmp.Or(err, p.unknownCommand)
 	if p.client != nil {
 		p.client.close()
 	}

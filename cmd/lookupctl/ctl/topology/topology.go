@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/tomltext"
 )
 
 // Topics maps each topic to its channels.
 type Topics map[string][]string
 
-const ephemeral = "#ephemeral"
+func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
 
 var validName = regexp.MustCompile(`^[.a-zA-Z0-9_-]{1,64}$`).MatchString
 
@@ -70,7 +71,7 @@ func Parse(text string) (Topics, error) {
 }
 
 func checkName(add func(string, ...any), kind, name string) {
-	if strings.HasSuffix(name, ephemeral) {
+	if isEphemeral(name) {
 		add("%s %s is ephemeral and cannot be declared", kind, name)
 	} else if !validName(name) {
 		add("%s %q: names must be 1 to 64 characters from . _ - a-z A-Z 0-9", kind, name)
@@ -82,17 +83,10 @@ func checkName(add func(string, ...any), kind, name string) {
 func (t Topics) Lasting() Topics {
 	lasting := Topics{}
 	for name, channels := range t {
-		if strings.HasSuffix(name, ephemeral) {
-			continue
+		if !isEphemeral(name) {
+			lasting[name] = slices.DeleteFunc(append([]string{}, channels...), isEphemeral)
+			slices.Sort(lasting[name])
 		}
-		kept := []string{}
-		for _, c := range channels {
-			if !strings.HasSuffix(c, ephemeral) {
-				kept = append(kept, c)
-			}
-		}
-		slices.Sort(kept)
-		lasting[name] = kept
 	}
 	return lasting
 }
@@ -136,10 +130,7 @@ type Change struct {
 
 // String formats the change as one line of a plan.
 func (c Change) String() string {
-	name, nsqds := "topic "+c.Topic, strings.Join(c.Nsqds, ", ")
-	if c.Channel != "" {
-		name = "channel " + c.Channel + " of topic " + c.Topic
-	}
+	name, nsqds := api.RegistryName{Topic: c.Topic, Channel: c.Channel}.String(), strings.Join(c.Nsqds, ", ")
 	switch {
 	case c.Action == Create && nsqds != "":
 		return "+ " + name + ", also on " + nsqds
