@@ -100,14 +100,10 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) response {
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	return response{
-		code: http.StatusOK,
-		form: formJSON,
-		body: encodeKnown(struct {
-			Message string `json:"message"`
-			Changes int    `json:"changes"`
-		}{"APPLIED", changes.count}),
-	}
+	return s.encode(w, struct {
+		Message string `json:"message"`
+		Changes int    `json:"changes"`
+	}{"APPLIED", changes.count})
 }
 
 // applyLines proposes the change for each line of a changeSet. After an error, it proposes no

@@ -1,11 +1,11 @@
 package httpapi
 
 import (
-	"net"
 	"net/http"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 func (s *Server) createTopic(w http.ResponseWriter, r *http.Request, _ query, topic string) response {
@@ -55,10 +55,7 @@ func channelOf(q query, topic string) (channel string, problem *response) {
 
 // requesterOf identifies the client of a request for the history.
 func requesterOf(r *http.Request) fsm.Requester {
-	by := fsm.Requester{Address: r.RemoteAddr}
-	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
-		by.Address = host
-	}
+	by := fsm.Requester{Address: hostaddr.HostOf(r.RemoteAddr)}
 	if caller, authorized := r.Context().Value(callerKey{}).(auth.Caller); authorized {
 		by.Caller = caller.Name()
 	}

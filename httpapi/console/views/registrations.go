@@ -204,12 +204,11 @@ func (b *builder) addExpiries(rows []Registration) {
 	if len(tombstoned) == 0 {
 		return
 	}
-	b.State.Tombstones(func(e fsm.Event) bool {
+	for e := range b.State.Tombstones {
 		for _, r := range tombstoned[e.Topic] {
 			if r.Nsqd == e.Producer.String() {
 				_, r.Expires = b.Replica.Tombstone(e.ID)
 			}
 		}
-		return true
-	})
+	}
 }

@@ -77,12 +77,11 @@ func (b *builder) summarize(rows []fsm.TopicRow, found int) ([]Topic, int) {
 // tombstonedTopics returns the topics that match the search and have a tombstone.
 func (b *builder) tombstonedTopics() map[string]bool {
 	topics := make(map[string]bool)
-	b.State.Tombstones(func(e fsm.Event) bool {
+	for e := range b.State.Tombstones {
 		if b.matches(e.Topic) && b.mayRead(e.Topic) {
 			topics[e.Topic] = true
 		}
-		return true
-	})
+	}
 	return topics
 }
 
