@@ -10,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/internal/startfiles"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
@@ -31,12 +32,7 @@ func (d *Daemon) loadFiles() error {
 
 // Reload makes the daemon reread its certificates, gossip keys, auth file and networks file. Reload
 // does not wait for the files to be read, and is safe for concurrent use.
-func (d *Daemon) Reload() {
-	select {
-	case d.reloadRequests <- struct{}{}:
-	default: // A reload is already pending.
-	}
-}
+func (d *Daemon) Reload() { await.Wake(d.reloadRequests) }
 
 // certificate is a certificate that can be reloaded from its files.
 type certificate interface {

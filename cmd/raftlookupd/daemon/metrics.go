@@ -1,40 +1,35 @@
 package daemon
 
 import (
+	"crypto/x509"
+	"time"
+
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
-// registerMetrics registers the expiry times of the certificates and the time of the last backup. The
-// node and the servers register their own metrics.
+// registerMetrics registers the validity periods of the certificates and the time of the last backup.
+// The node and the servers register their own metrics.
 //
 //nolint:forbidigo // Prometheus uses Unix time.
 func (d *Daemon) registerMetrics() {
-	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_after_timestamp_seconds",
-		"Expiry time of each certificate in use, for clients and for other replicas.", func(show metrics.Show) {
+	perCertificate := func(timeOf func(*x509.Certificate) time.Time) func(metrics.Show) {
+		return func(show metrics.Show) {
 			if d.certs != nil {
-				show(float64(d.certs.Leaf().NotAfter.Unix()), "clients")
+				show(float64(timeOf(d.certs.Leaf()).Unix()), "clients")
 			}
 			if d.peers != nil {
-				show(float64(d.peers.Leaf().NotAfter.Unix()), "replicas")
+				show(float64(timeOf(d.peers.Leaf()).Unix()), "replicas")
 			}
-		}, "usage"))
+		}
+	}
+	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_after_timestamp_seconds",
+		"Expiry time of each certificate in use, for clients and for other replicas.",
+		perCertificate(func(c *x509.Certificate) time.Time { return c.NotAfter }), "usage"))
+	// Alerts compute a certificate's total lifetime from this metric.
+	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_before_timestamp_seconds",
+		"Start of the validity period of each certificate in use.",
+		perCertificate(func(c *x509.Certificate) time.Time { return c.NotBefore }), "usage"))
 	d.metrics.MustRegister(metrics.Gauge("raftlookupd_backup_last_timestamp_seconds",
 		"Time of the cluster's last backup, or 0 if it has never been backed up.",
 		metrics.Value(func() float64 { return float64(max(0, d.lastBackup.get().Unix())) })))
-}
-
-// registerCertificateStart registers the metric from which alerts compute a certificate's total
-// lifetime.
-//
-//nolint:forbidigo // Prometheus uses Unix time.
-func (d *Daemon) registerCertificateStart() {
-	d.metrics.MustRegister(metrics.Gauge("raftlookupd_tls_certificate_not_before_timestamp_seconds",
-		"Start of the validity period of each certificate in use.", func(show metrics.Show) {
-			if d.certs != nil {
-				show(float64(d.certs.Leaf().NotBefore.Unix()), "clients")
-			}
-			if d.peers != nil {
-				show(float64(d.peers.Leaf().NotBefore.Unix()), "replicas")
-			}
-		}, "usage"))
 }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
@@ -58,17 +59,11 @@ func otherServers(s *recovery.Survivor) string {
 		if server.ID == s.ID {
 			continue
 		}
-		name := server.Name
-		if name == "" {
-			name = fmt.Sprintf("id %.8s…", server.ID)
-		}
+		name := cmp.Or(server.Name, fmt.Sprintf("id %.8s…", server.ID))
 		if !server.Votes {
 			name += " (reader)"
 		}
 		list = append(list, name)
 	}
-	if len(list) == 0 {
-		return "none"
-	}
-	return strings.Join(list, ", ")
+	return cmp.Or(strings.Join(list, ", "), "none")
 }

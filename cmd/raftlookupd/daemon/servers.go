@@ -29,7 +29,6 @@ const httpDrain = 2 * time.Second
 // buildServers builds the TCP and HTTP servers on the node.
 func (d *Daemon) buildServers(hostname string) {
 	d.registerMetrics()
-	d.registerCertificateStart()
 	d.channels.Store(channelcheck.New(channelcheck.Config{
 		Host:       d.host,
 		Nsqds:      d.nsqds,
