@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -73,27 +72,20 @@ type machine struct {
 func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 	client := newClient(f.Host)
 	defer client.CloseIdleConnections()
-	var machines []machine
-	for _, address := range f.Hosts {
-		machines = append(machines, machine{host: hostaddr.HostOf(address)})
-	}
-	var wg sync.WaitGroup
-	for i := range machines {
-		wg.Go(func() {
-			m := &machines[i]
-			lookup, cancel := context.WithTimeout(ctx, probeTimeout)
-			defer cancel()
-			m.ips = f.LookUp(lookup, m.host)
-			isMember := overlap(m.ips, members)
-			if !isMember || slices.ContainsFunc(m.ips, f.listensAt) {
-				m.runs, m.address = f.identify(ctx, client, m.ips)
-			}
-			if isMember && m.runs != self {
-				m.runs = member
-			}
-		})
-	}
-	wg.Wait()
+	machines := await.Map(f.Hosts, func(address string) machine {
+		m := machine{host: hostaddr.HostOf(address)}
+		lookup, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		m.ips = f.LookUp(lookup, m.host)
+		isMember := overlap(m.ips, members)
+		if !isMember || slices.ContainsFunc(m.ips, f.listensAt) {
+			m.runs, m.address = f.identify(ctx, client, m.ips)
+		}
+		if isMember && m.runs != self {
+			m.runs = member
+		}
+		return m
+	})
 	var others []machine
 	for _, m := range machines {
 		listedTwice := slices.ContainsFunc(others, func(o machine) bool { return overlap(m.ips, o.ips) })

@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -108,7 +107,5 @@ func (r Ring) next() Ring {
 func (r Ring) LogValue() slog.Value { return slog.AnyValue(r.Fingerprints()) }
 
 func (r Ring) equal(other Ring) bool {
-	return r.Sole == other.Sole && slices.EqualFunc(r.Keys, other.Keys, func(a, b Key) bool {
-		return bytes.Equal(a, b)
-	})
+	return r.Sole == other.Sole && slices.EqualFunc(r.Keys, other.Keys, slices.Equal)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -55,15 +54,12 @@ func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 
 	ctx, cancel := context.WithTimeout(ctx, p.Peers.ScaleTimeout(strayProbeWait))
 	defer cancel()
-	results := make([]whereabouts, len(candidates))
-	var probes sync.WaitGroup
-	for i, peer := range candidates {
+	results := await.Map(candidates, func(peer storage.FormerPeer) whereabouts {
 		if address, found := moved[peer.ID]; found {
 			peer.Addresses = []string{address}
 		}
-		probes.Go(func() { results[i] = p.locate(ctx, peer) })
-	}
-	probes.Wait()
+		return p.locate(ctx, peer)
+	})
 
 	var strays []findings.Stray
 	changed := false
@@ -103,19 +99,14 @@ func (p *Reporter) identifyOutsiders(ctx context.Context) map[string]string {
 
 // locate probes all addresses of a replica at the same time.
 func (p *Reporter) locate(ctx context.Context, peer storage.FormerPeer) whereabouts {
-	rejections := make(chan string, len(peer.Addresses))
-	var probes sync.WaitGroup
-	for _, address := range peer.Addresses {
-		probes.Go(func() {
-			if _, err := p.Prober.Probe(ctx, peer.ID, address); err != nil {
-				rejections <- err.Error()
-			}
-		})
-	}
-	probes.Wait()
-	close(rejections)
+	rejections := await.Map(peer.Addresses, func(address string) string {
+		if _, err := p.Prober.Probe(ctx, peer.ID, address); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
 	taken := 0
-	for reason := range rejections {
+	for _, reason := range rejections {
 		if strings.Contains(reason, port.OtherClusterText) {
 			return inOtherCluster
 		}

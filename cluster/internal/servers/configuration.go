@@ -65,13 +65,9 @@ func (c *Configuration) Voters() map[string]bool {
 
 // OtherVoters returns the IDs of all voters except this replica.
 func (c *Configuration) OtherVoters() []string {
-	var ids []string
-	for id := range c.Voters() {
-		if id != c.own {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+	voters := c.Voters()
+	delete(voters, c.own)
+	return slices.Collect(maps.Keys(voters))
 }
 
 // Removed reports whether this replica was removed from its cluster, as far as it knows.

@@ -7,6 +7,7 @@ package consistency
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -37,10 +38,8 @@ func (l Level) String() string {
 
 // Parse returns the level with that name, or an error that lists the names.
 func Parse(name string) (Level, error) {
-	for l, is := range names {
-		if is == name {
-			return Level(l), nil
-		}
+	if l := slices.Index(names[:], name); l >= 0 {
+		return Level(l), nil
 	}
 	return 0, fmt.Errorf("must be %s, not %q", strings.Join(names[:], ", "), name)
 }
