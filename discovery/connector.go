@@ -30,6 +30,8 @@ type listing struct {
 	complete bool
 	// overlay is set if the listing is a replica's overlay response; see isOverlay.
 	overlay bool
+	// cluster is the ID of the cluster that has responded to a poll, or "".
+	cluster string
 	// gone is set if a stream has reported that the topic does not exist.
 	gone bool
 	// previousPollAt is the time of the previous poll, and thus the earliest time at which a newly

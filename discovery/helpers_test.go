@@ -140,10 +140,11 @@ type fakeReplica struct {
 	down      bool // It does not respond.
 	stock     bool // It is an nsqlookupd, without /watch.
 	mute      bool
-	hasty     bool   // It closes streams immediately.
-	hangs     bool   // It accepts connections and sends nothing.
-	modern    bool   // It honors the requested heartbeat interval.
-	overlay   bool   // It has no quorum, rejects /watch, and serves its view.
+	hasty     bool // It closes streams immediately.
+	hangs     bool // It accepts connections and sends nothing.
+	modern    bool // It honors the requested heartbeat interval.
+	overlay   bool // It has no quorum, rejects /watch, and serves its view.
+	cluster   string
 	contact   string // staleness header in milliseconds, or "" to omit it
 	status    int    // forced status for every response, or 0
 	producers []string
@@ -187,6 +188,7 @@ func (n *fakeNet) RoundTrip(r *http.Request) (*http.Response, error) {
 			io.NopCloser(strings.NewReader(`{"message":"X"}`))), nil
 	case r.URL.Path == "/lookup":
 		resp := respond(r, http.StatusOK, "application/json", io.NopCloser(strings.NewReader(replica.respond("{"))))
+		resp.Header.Set("X-Raftlookup-Cluster", replica.cluster)
 		if replica.contact != "" {
 			resp.Header.Set("X-Raftlookup-Last-Contact", replica.contact)
 		}
@@ -199,6 +201,7 @@ func (n *fakeNet) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	resp := respond(r, http.StatusOK, "text/event-stream; charset=utf-8", replica.stream(r.Context(), beat))
+	resp.Header.Set("X-Raftlookup-Cluster", replica.cluster)
 	if replica.modern {
 		resp.Header.Set("X-Raftlookup-Heartbeat", fmt.Sprint(beat.Milliseconds()))
 	}

@@ -41,7 +41,7 @@ func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	// An overlay follows its nsqds first-hand, so it is up to date even without a leader.
-	v := listing{overlay: isOverlay(resp.Header)}
+	v := listing{overlay: isOverlay(resp.Header), cluster: clusterOf(resp.Header)}
 	v.complete = v.overlay || isFresh(resp.Header)
 	switch resp.StatusCode {
 	case http.StatusNotFound: // The topic does not exist yet.

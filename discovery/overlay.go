@@ -17,6 +17,8 @@ const deletionMemory = 2 * time.Minute
 // not committed. The other replicas may never learn of those nsqds.
 func isOverlay(h http.Header) bool { return h.Get("X-Raftlookup-Overlay") == "true" }
 
+func clusterOf(h http.Header) string { return h.Get("X-Raftlookup-Cluster") }
+
 // pollOthers polls every server but the followed one at each PollInterval, until ctx is canceled.
 // A sole address is polled too, because it may belong to a load balancer.
 func (s *source) pollOthers(ctx context.Context, followed *server, results chan<- result) {
@@ -42,8 +44,12 @@ func (s *source) pollOthers(ctx context.Context, followed *server, results chan<
 	}
 }
 
-// merger adds the producers in other replicas' overlay responses to a stream's listing.
+// merger adds to a stream's listing the producers that its replica may never learn of: those in overlay
+// responses, and those of another cluster. The stream itself may be the one that has reached the wrong
+// cluster, through an IP address that was reused.
 type merger struct {
+	// cluster is the ID of the stream's cluster, or "".
+	cluster  string
 	streamed listing
 	polled   pollResults
 	// deleted holds the producers that the topic had when the stream last reported its deletion.
@@ -66,7 +72,7 @@ func (m *merger) addStreamed(v listing, now time.Time) listing {
 // addPolled records a server's response, and returns the combined listing. changed is false if that
 // server has added nothing to the stream, either now or in its previous response.
 func (m *merger) addPolled(from *server, response listing, now time.Time) (v listing, changed bool) {
-	if !response.overlay {
+	if !response.overlay && (response.cluster == m.cluster || response.cluster == "" || m.cluster == "") {
 		response = listing{}
 	}
 	previous := m.polled[from]

@@ -32,6 +32,20 @@ func TestProducerKnownOnlyToAnOverlay(t *testing.T) {
 	})
 }
 
+// A replica's IP address may pass to a replica of another cluster just as the stream connects.
+func TestStreamFromAnotherClusterHidesNoProducer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2")
+		net.set("r1", func(r *fakeReplica) { r.cluster = "other" })
+		net.set("r2", func(r *fakeReplica) { r.cluster, r.down, r.producers = "own", true, []string{a} })
+		consumer, _ := net.begin(t, nil)
+		time.Sleep(time.Minute)
+		net.set("r2", func(r *fakeReplica) { r.down = false })
+		time.Sleep(time.Hour)
+		consumer.expect("+" + a)
+	})
+}
+
 // A replica that missed the deletion lists the producer for the grace period.
 func TestOverlayDoesNotRecreateDeletedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

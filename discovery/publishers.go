@@ -140,7 +140,7 @@ func (p *Publishers) ask(ctx context.Context, base, after string) (next string, 
 		return "", err
 	}
 	p.take(list.Publishers, base)
-	index, cluster := list.header.Get("X-Raftlookup-Index"), list.header.Get("X-Raftlookup-Cluster")
+	index, cluster := list.header.Get("X-Raftlookup-Index"), clusterOf(list.header)
 	return "&index=" + url.QueryEscape(index) + "&cluster=" + url.QueryEscape(cluster) + "&wait=" +
 		publishersWait.String(), nil
 }

@@ -20,8 +20,9 @@ const (
 
 // stream is an open /watch response from a replica.
 type stream struct {
-	from   *server
-	events *eventReader
+	from    *server
+	cluster string
+	events  *eventReader
 	// ctx is the request's context.
 	ctx     context.Context
 	end     func(error)
@@ -73,7 +74,7 @@ func (s *source) begin(t *stream) error {
 	if err != nil {
 		return err
 	}
-	t.body = resp.Body
+	t.body, t.cluster = resp.Body, clusterOf(resp.Header)
 	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	switch {
 	case resp.StatusCode == http.StatusNotFound, resp.StatusCode == http.StatusOK && kind != "text/event-stream":
@@ -122,6 +123,7 @@ func (s *source) follow(ctx context.Context, t *stream) error {
 	defer all.Wait()
 	defer stop()
 	m := &s.merger
+	m.cluster = t.cluster
 	if len(s.order) > 1 {
 		delete(m.polled, t.from) // pollOthers does not update it.
 	}

@@ -79,6 +79,9 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) response {
 	s.metrics.Streams.Inc()
 	defer s.metrics.Streams.Dec()
 	_, clusterID, _, _ := s.cfg.Replica.Position()
+	if clusterID != "" {
+		w.Header().Set(headerCluster, clusterID)
+	}
 	c := &watcher{
 		s:         s,
 		out:       eventWriter{s: s, w: w},

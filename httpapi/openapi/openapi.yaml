@@ -336,6 +336,7 @@ paths:
         '200':
           description: The stream.
           headers:
+            X-Raftlookup-Cluster: {$ref: '#/components/headers/X-Raftlookup-Cluster'}
             X-Raftlookup-Heartbeat:
               description: the heartbeat interval in milliseconds
               required: true
