@@ -55,7 +55,7 @@ func (n *Node) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) err
 //
 // Topics and channels that nsqds have registered are kept even if the file lacks them. The file's
 // sessions, producers, tombstones and ephemeral names are ignored. Instead, every replica registers
-// its connected nsqds again for the restored topics; see local.Sessions.Resync.
+// its connected nsqds again for the restored topics; see fsm.Resync.
 //
 // Limits do not apply, because a recovery must not stop halfway. The report lists any limits that the
 // result exceeds.

@@ -127,7 +127,7 @@ func (n *Node) Reload() (changed bool, err error) {
 const maxResyncTopics = 32
 
 // Resync makes every replica register its connected nsqds again for the given topics; see
-// local.Sessions.Resync. It blocks until this replica has queued its own registrations.
+// fsm.Resync. It blocks until this replica has queued its own registrations.
 //
 // Resync covers all topics instead if it is given none, fsm.AllTopics or very many, and while the
 // replicas run different versions, because 0.4.0 ignores the resync of a single topic.

@@ -12,7 +12,7 @@ import (
 )
 
 // An nsqlookupd forgets a name that an operator deletes, even if an nsqd still has it, until the nsqd
-// registers the name again. A session keeps such a name for Resync, but marks it as deleted, so that
+// registers the name again. A session keeps such a name for resync, but marks it as deleted, so that
 // neither a reopened session nor a Feed brings it back.
 
 // Delete records that a client of this replica has just deleted a topic or channel. It reports whether that has
@@ -36,10 +36,8 @@ func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
 		}
 		// Ephemeral names lose their last nsqd too often to visit their sessions each time.
 		if o.ClientDeleted || !(fsm.IsEphemeral(d.Topic) || fsm.IsEphemeral(d.Channel)) {
-			ss.markDeleted(func(s *inspected, n name) bool {
-				// The same entry may have registered the name again.
-				return s.committed(n) && !s.isRegistered(registry.State(), n)
-			}, d)
+			// The same entry may have registered the name again.
+			ss.markDeleted(func(s *inspected, n name) bool { return s.hasLost(registry.State(), n) }, d)
 		}
 	}
 }
@@ -52,9 +50,9 @@ func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
 	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
 	ss.markDeleted(func(s *inspected, n name) bool {
 		if known[s.number] {
-			return !s.isRegistered(state, n) && s.committed(n)
+			return s.hasLost(state, n)
 		}
-		return !n.existsIn(state) && n == n.durablePart() && s.committed(n)
+		return !n.existsIn(state) && n == n.durablePart() && s.hasLost(state, n)
 	}, fsm.Deletion{Topic: fsm.AllTopics})
 }
 
@@ -108,24 +106,33 @@ type inspected struct {
 	queued map[name]bool
 }
 
-// committed reports whether the session's last REGISTER of a name is known to have been applied.
-func (s *inspected) committed(n name) bool {
+// hasLost reports whether a state lacks a name for the session, although no REGISTER of it is held back or queued.
+func (s *inspected) hasLost(state *fsm.State, n name) bool {
+	if s.isRegistered(state, n) {
+		return false
+	}
 	if s.held != nil {
 		return !s.held.added.contains(n)
 	}
 	if s.queued == nil {
 		s.queued = make(map[name]bool)
 		if s.unapplied > 0 {
-			s.collectRegisters()
+			s.collectRegisters(state)
 		}
 	}
 	return !s.queued[n]
 }
 
-// collectRegisters fills s.queued.
-func (s *inspected) collectRegisters() {
-	for q := range s.sessions.journal.Queued("", math.MaxInt) {
-		if q.Owner == journal.Completer(s.Session) && q.Kind == fsm.KindRegister {
+// collectRegisters fills s.queued. It leaves out what the state has applied, because the journal still holds the
+// changes that a new snapshot covers.
+func (s *inspected) collectRegisters(state *fsm.State) {
+	j := s.sessions.journal
+	me, _ := state.Replica(j.ID())
+	if !j.Owns(me.ID, me.Incarnation) {
+		me.Last = 0
+	}
+	for q := range j.Queued("", math.MaxInt) {
+		if q.Owner == journal.Completer(s.Session) && q.Kind == fsm.KindRegister && q.Number > me.Last {
 			n := nameIn(q)
 			s.queued[n], s.queued[name{topic: n.topic}] = true, true
 		}

@@ -16,7 +16,7 @@ func (s *State) Observe(o *fsm.Outcome, entry []byte) {
 		case e.Kind == fsm.SessionDropped && j.Owns(e.Session.Replica, e.Session.Incarnation):
 			sessions.Reopen(e.Session.Number)
 		case e.Kind == fsm.ResyncRequested:
-			sessions.Resync(s.cfg.Registry.State(), e.Topic)
+			s.resync(s.cfg.Registry.State(), e.Topic)
 		case e.Kind == fsm.ReplicaLost && j.Owns(e.Replica, e.Incarnation):
 			s.cfg.Log.Warn("the cluster declared this replica lost; reporting that it is back")
 			j.SetLost(true)
@@ -48,7 +48,7 @@ func (s *State) ObserveSnapshot(state *fsm.State) {
 		return
 	}
 	s.checkOrigin(me.Last, nil)
-	sessions.ResyncSnapshot(state) // The snapshot may cover the restore of a backup.
+	s.resyncSnapshot(state) // The snapshot may cover the restore of a backup.
 	known := state.SessionsOf(me.ID, me.Incarnation)
 	for _, mine := range sessions.All() {
 		if n := mine.Number(); n <= me.Last && !known[n] {

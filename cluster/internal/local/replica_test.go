@@ -38,7 +38,9 @@ type replica struct {
 	connected bool
 	changedAt time.Time
 	// stalled makes the batches fail although the replica is connected.
-	stalled   bool
+	stalled bool
+	// lagging keeps the replica from applying the entries that commit.
+	lagging   bool
 	freshAsOf time.Time
 	log       [][]byte
 	// appendedAt holds when each entry of the log was written, by position.
@@ -145,6 +147,13 @@ func (r *replica) setConnected(connected bool) {
 	r.commit()
 }
 
+// set changes a flag of the replica.
+func (r *replica) set(flag *bool, value bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	*flag = value
+}
+
 // isolate disconnects the replica, and waits until it is alone.
 func (r *replica) isolate() {
 	r.setConnected(false)
@@ -172,7 +181,7 @@ func (r *replica) commit(entries ...[]byte) {
 		r.appendedAt[len(r.log)] = time.Now()
 		r.log = append(r.log, entry)
 	}
-	for r.connected && int(r.cfg.Registry.Head().Index()) < len(r.log) {
+	for r.connected && !r.lagging && int(r.cfg.Registry.Head().Index()) < len(r.log) {
 		index := r.cfg.Registry.Head().Index()
 		o, err := r.cfg.Registry.ApplyAt(r.appendedAt[int(index)].UnixMilli(), index+1, r.log[index])
 		if err != nil {
@@ -237,8 +246,7 @@ func (r *replica) installSnapshot() {
 			r.t.Fatal(err)
 		}
 	}
-	r.cfg.Sessions.ObserveSnapshot(r.cfg.Registry.State())
-	r.cfg.Sessions.ResyncSnapshot(r.cfg.Registry.State())
+	r.ObserveSnapshot(r.cfg.Registry.State())
 }
 
 // connectToPeer opens a settled session at the peer, and returns its number.

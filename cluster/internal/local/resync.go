@@ -2,48 +2,63 @@ package local
 
 import "github.com/raftlookupd/raftlookupd/fsm"
 
-// Resync repairs the registrations of connected nsqds for one topic, or for fsm.AllTopics. If an
-// nsqd has announced a topic or channel that the given state lacks, Resync registers that name again.
+// resync repairs the registrations of connected nsqds for one topic, or for fsm.AllTopics. If an
+// nsqd has announced a topic or channel that the given state lacks, resync registers that name again.
 // A name goes missing when it is deleted in the registry but not on the nsqd. The nsqd does not
-// repair that itself, because it announces each name only once per connection. Resync does not wait
+// repair that itself, because it announces each name only once per connection. resync does not wait
 // for the changes to be committed.
 //
-// Resync does not recreate a topic or channel that no longer exists in the state, unless it is
-// ephemeral. There is one exception: when Resync registers a topic again for an nsqd, it also
+// resync does not recreate a topic or channel that no longer exists in the state, unless it is
+// ephemeral. There is one exception: when resync registers a topic again for an nsqd, it also
 // registers all of that nsqd's channels in the topic. Those channels were deleted along with the
 // topic, and may be too new to be in any backup.
-func (ss *Sessions) Resync(state *fsm.State, only string) {
-	ss.resync(state, func(_ *inspected, n name) bool { return only == fsm.AllTopics || n.topic == only })
+func (s *State) resync(state *fsm.State, only string) {
+	s.repair(state, func(_ *inspected, n name) bool { return only == fsm.AllTopics || n.topic == only })
 }
 
-// ResyncSnapshot is like Resync for a snapshot, which may or may not cover a restore. A name that is marked as
+// resyncSnapshot is like resync for a snapshot, which may or may not cover a restore. A name that is marked as
 // deleted stays so, unless it has come back for the nsqd's other sessions, or the nsqd has none that could tell.
-func (ss *Sessions) ResyncSnapshot(state *fsm.State) {
-	ss.resync(state, func(s *inspected, n name) bool {
-		if !s.deleted[n] {
+func (s *State) resyncSnapshot(state *fsm.State) {
+	s.repair(state, func(session *inspected, n name) bool {
+		if !session.deleted[n] {
 			return true
 		}
-		nsqd, _ := state.Producer(s.info.Producer())
+		key := session.info.Producer()
+		nsqd, _ := state.Producer(key)
 		// A name that is held back gets its mark from the snapshot's history, which does not show undeletes.
-		return (s.held != nil || s.committed(n)) && !s.isRegistered(state, n) && n.existsIn(state) &&
-			(len(nsqd.Sessions) == 1 || state.Holds(n.topic, s.info.Producer()))
+		lacks := session.hasLost(state, n) || (session.held != nil && !session.isRegistered(state, n))
+		return lacks && n.existsIn(state) && (len(nsqd.Sessions) == 1 || state.Holds(n.topic, key))
 	})
 }
 
-// resync repairs the names for which restored returns true.
-func (ss *Sessions) resync(state *fsm.State, restored func(*inspected, name) bool) {
+// repair repairs the names for which restored returns true, unless a deletion through this replica is later than
+// the state.
+func (s *State) repair(state *fsm.State, restored func(*inspected, name) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	later := s.selectWrites(func(w *write) bool {
+		return (w.pending && w.follows >= s.cfg.Journal.Applied.Load()) || (w.applied && w.isMissingFrom(state))
+	})
+	s.cfg.Sessions.repair(state, func(session *inspected, n name) bool {
+		return (!session.deleted[n] || !later.deletes(n)) && restored(session, n)
+	})
+}
+
+func (ss *Sessions) repair(state *fsm.State, restored func(*inspected, name) bool) {
 	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
 	for _, session := range ss.All() {
 		s := &inspected{Session: session}
 		s.mu.Lock()
+		marks := len(s.deleted)
 		for n := range s.deleted {
 			if restored(s, n) && n.existsIn(state) {
 				delete(s.deleted, n)
 			}
 		}
 		var err error
-		if known[s.number] && !s.closed { // Otherwise its registrations have not been applied yet.
-			err = s.resync(state, restored)
+		// A session that the state lacks is yet to be applied, with all its names that had no mark.
+		if (known[s.number] || len(s.deleted) < marks) && !s.closed {
+			err = s.repair(state, restored)
 		}
 		s.mu.Unlock()
 		if err != nil {
@@ -52,21 +67,19 @@ func (ss *Sessions) resync(state *fsm.State, restored func(*inspected, name) boo
 	}
 }
 
-// resync does the work of Sessions.resync for one session.
-func (s *inspected) resync(state *fsm.State, restored func(*inspected, name) bool) (err error) {
+func (s *inspected) repair(state *fsm.State, restored func(*inspected, name) bool) (err error) {
 	register := func(n name) {
 		if err == nil {
 			err = s.appendAcked(fsm.Register(0, n.topic, n.channel))
 		}
 	}
-	// A name that is held back or queued will be registered anyway.
-	missing := func(n name) bool { return restored(s, n) && !s.isRegistered(state, n) && s.committed(n) }
+	missing := func(n name) bool { return restored(s, n) && s.hasLost(state, n) }
 	for topic, channels := range s.names.all() {
 		t := name{topic: topic}
 		rejoins := missing(t) && (t.existsIn(state) || fsm.IsEphemeral(topic))
 		if rejoins {
 			register(t)
-		} else if !s.isRegistered(state, t) {
+		} else if s.deleted[t] || s.hasLost(state, t) {
 			continue
 		}
 		for _, channel := range channels {

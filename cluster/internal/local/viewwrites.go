@@ -111,11 +111,16 @@ type pendingWrites struct {
 
 // pendingWrites describes the writes that are pending. The caller must hold s.mu.
 func (s *State) pendingWrites() pendingWrites {
+	return s.selectWrites(func(w *write) bool { return w.pending })
+}
+
+// selectWrites describes the writes for which chosen returns true. The caller must hold s.mu.
+func (s *State) selectWrites(chosen func(*write) bool) pendingWrites {
 	all := pendingWrites{deletions: make(map[fsm.Deletion]uint64), nsqds: make(map[string]bool)}
 	for _, w := range s.writes {
-		if d, ok := deletionOf(w.Change); ok && w.pending {
+		if d, ok := deletionOf(w.Change); ok && chosen(w) {
 			all.deletions[d] = w.follows
-		} else if namesNsqd(w.Change) && w.pending {
+		} else if namesNsqd(w.Change) && chosen(w) {
 			all.nsqds[w.Name] = true
 		}
 	}

@@ -1,0 +1,101 @@
+package local
+
+import (
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
+
+func (r *replica) undeleteChannel(topic, channel string) {
+	r.atPeer(fsm.CreateChannel(topic, channel))
+	r.atPeer(fsm.Resync(topic))
+}
+
+func (r *replica) expectRegistered(s *Session, n name, want bool) {
+	r.t.Helper()
+	time.Sleep(5 * time.Second)
+	r.expectPhase(replicating)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if got := s.isRegistered(r.cfg.Registry.State(), n); got != want {
+		r.t.Errorf("the session has %v in the registry: %v, want %v", n, got, want)
+	}
+}
+
+// The nsqd has registered another channel of the deleted topic, and that REGISTER is still queued.
+func TestUndeleteWhileTheTopicIsQueued(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		r.register(s, "orders", "billing")
+		time.Sleep(period)
+		r.atPeer(fsm.DeleteTopic("orders"))
+		r.set(&r.stalled, true)
+		r.register(s, "orders", "newer")
+		r.undeleteChannel("orders", "billing")
+		r.set(&r.stalled, false)
+		r.expectRegistered(s, name{"orders", "billing"}, true)
+	})
+}
+
+// The session has been queued anew, without the deleted channel.
+func TestUndeleteWhileTheSessionIsQueued(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		r.register(s, "orders", "billing")
+		time.Sleep(period)
+		r.atPeer(fsm.DeleteChannel("orders", "billing"))
+		r.set(&r.stalled, true)
+		r.cfg.Sessions.Reopen(s.Number())
+		r.undeleteChannel("orders", "billing")
+		r.set(&r.stalled, false)
+		r.expectRegistered(s, name{"orders", "billing"}, true)
+	})
+}
+
+// The journal still holds a REGISTER that the snapshot covers, along with the later deletion.
+func TestSnapshotCoversARegisterAndItsDeletion(t *testing.T) {
+	for _, undeleted := range []bool{false, true} {
+		run(t, func(r *replica) {
+			s := r.connect(1, "orders")
+			time.Sleep(period)
+			r.set(&r.lagging, true)
+			r.register(s, "orders", "billing")
+			time.Sleep(period)
+			r.atPeer(fsm.DeleteChannel("orders", "billing"))
+			if undeleted {
+				r.undeleteChannel("orders", "billing")
+			}
+			r.installSnapshot()
+			r.set(&r.lagging, false)
+			if !undeleted {
+				r.cfg.Sessions.Reopen(s.Number())
+			}
+			r.expectRegistered(s, name{"orders", "billing"}, undeleted)
+		})
+	}
+}
+
+// The registry catches up with entries that are older than a deletion through this replica.
+func TestOlderEntriesDoNotUndoADeletion(t *testing.T) {
+	for _, c := range []struct{ pending, inSnapshot bool }{{}, {true, false}, {false, true}, {true, true}} {
+		run(t, func(r *replica) {
+			r.connectToPeer(1, "orders")
+			r.isolate()
+			r.connect(1, "orders")
+			r.atPeer(fsm.Resync("orders"))
+			w := r.begin(fsm.DeleteTopic("orders"))
+			r.showLocally(w)
+			if !c.pending {
+				r.end(w)
+			}
+			if c.inSnapshot {
+				r.installSnapshot()
+			} else {
+				r.set(&r.stalled, true)
+				r.setConnected(true)
+			}
+			r.expect(time.Second, "orders")
+		})
+	}
+}
