@@ -214,8 +214,11 @@ func (g *group) checkEphemeralRemoved(s *sighting, name entry) {
 	// After a fault, an orphan must expire before the grace period of its names begins.
 	since := valid.Add(-g.setup.grace() * 11 / 10)
 	ephemeral := nsqlookupd.IsEphemeral(name.Channel) || (name.Channel == "" && isEphemeral(name))
+	mayHold := func(d *nsqd) bool {
+		return d.vanished || !d.troubled.IsZero() || (d.hung && d.process.Queued(unregisterCommand(name)))
+	}
 	if ephemeral && s.began.Sub(valid) > soon && g.isCalm(valid) && g.undisturbed(since.Add(-g.setup.grace()), nil) &&
-		!slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.vanished || !d.troubled.IsZero() }) {
+		!slices.ContainsFunc(g.nsqds, mayHold) {
 		g.verifyListing(checkEphemerals, !s.shows[name], s, "without any fault, %s lists %s, which ended at %s",
 			s.node, name, g.clock(valid))
 	}

@@ -201,6 +201,20 @@ func (d *nsqd) noteLastPings() {
 	}
 }
 
+// noteUnacknowledged records that a lookupd may list an nsqd that lost power while a response was on its way. Only a
+// retransmission can then reveal the loss, which may come later than the keepalive probe of an idle connection. It is
+// luck whether that hits a replica or its reference.
+func (d *nsqd) noteUnacknowledged() {
+	g := d.group
+	if time.Since(d.lostPower) >= g.setup.inactiveTimeout() || d.process != nil ||
+		!slices.ContainsFunc(g.nodes, func(n *node) bool { return g.Net.Retransmitting(n.Machine, d.machine) }) {
+		return
+	}
+	for _, name := range append(d.lostTopics, entry{}) {
+		g.lastValid[entry{Topic: name.Topic, Nsqd: d.name()}] = time.Now()
+	}
+}
+
 // noteCreation records that a name was sent to a replica. A request that was not acknowledged may take
 // effect at any later time.
 func (g *group) noteCreation(name entry, acknowledged bool) {

@@ -44,10 +44,12 @@ type nsqd struct {
 	// claimed is true while a step controls the process.
 	claimed bool
 	hung    bool
-	// vanished is set while the machine has no power, and lostPower from then on.
-	vanished  bool
-	lostPower bool
-	started   time.Time
+	// vanished is set while the machine has no power. lostPower is when it last lost it, and lostTopics is what
+	// the nsqd had then.
+	vanished   bool
+	lostPower  time.Time
+	lostTopics []entry
+	started    time.Time
 	// troubled is the last time at which the nsqd may have left a session behind: it lost a connection, its
 	// machine came back on, or it resumed after hanging.
 	troubled time.Time
@@ -242,6 +244,7 @@ func (d *nsqd) noteValid() {
 	if d.hung || d.vanished {
 		d.noteLastPings()
 	}
+	d.noteUnacknowledged()
 	if d.process == nil {
 		return
 	}

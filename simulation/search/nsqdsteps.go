@@ -70,7 +70,7 @@ func (t *task) cutNsqdPower() {
 	}
 	t.Logf("cut the power of %s", d.name())
 	d.machine.PowerOff()
-	d.vanished, d.lostPower = true, true
+	d.vanished, d.lostPower, d.lostTopics = true, time.Now(), sortedEntries(d.names)
 	d.stop()
 	t.outlastInactivity()
 	t.Logf("power %s on", d.name())

@@ -25,7 +25,7 @@ func (g *group) isHealthy(since time.Time) bool {
 // isAccountedFor reports whether, by the given time, the replicas knew which of the nsqd's connections had ended.
 // A connection whose machine has lost power looks open, to an nsqlookupd too.
 func (d *nsqd) isAccountedFor(at time.Time) bool {
-	return !d.lostPower && d.troubled.Before(at.Add(-atOnce))
+	return d.lostPower.IsZero() && d.troubled.Before(at.Add(-atOnce))
 }
 
 // checkUnregistered checks that the nsqd loses a name that it deleted at the given time, as soon as it has told

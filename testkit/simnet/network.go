@@ -174,6 +174,14 @@ func (n *Network) ResetConnections(a, b *Machine) {
 	}
 }
 
+// Retransmitting reports whether a stream from one machine to another waits for a retransmission. It then sends no
+// keepalive probes.
+func (n *Network) Retransmitting(from, to *Machine) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.ContainsFunc(from.streams(), func(c *conn) bool { return c.peer.process.machine == to && c.stalled })
+}
+
 // packet describes one IP packet, or a burst of packets that is delivered as a unit.
 type packet struct {
 	from, to netip.AddrPort
