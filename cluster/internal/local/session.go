@@ -142,8 +142,8 @@ func (s *Session) queue(c *fsm.Change, fromClient bool) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	// Keep a fast nsqd from running into its window.
-	if s.unapplied++; s.unapplied == s.sessions.cfg.RegisterWindow/2 {
+	// Keep a fast nsqd from running into its window, with as few commits as possible.
+	if s.unapplied++; s.unapplied == s.sessions.cfg.RegisterWindow*7/8 {
 		s.sessions.journal.Hurry(number)
 	}
 	return number, nil

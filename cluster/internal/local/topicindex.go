@@ -2,7 +2,6 @@ package local
 
 import (
 	"hash/maphash"
-	"maps"
 	"slices"
 	"sync"
 
@@ -13,10 +12,28 @@ import (
 // hash, which costs no memory for each name. A nil index records nothing.
 type topicIndex [4096]indexBucket
 
-// indexBucket counts, by session, the topics with one hash. Its lock comes after Session.mu.
+// indexBucket lists a session once for each of its topics with one hash. Appending misses the CPU cache less often
+// than updating a map. Its lock comes after Session.mu.
 type indexBucket struct {
-	mu     sync.Mutex
-	topics map[*Session]int32
+	mu sync.Mutex
+	// lost holds the elements that compact has yet to remove from gained.
+	gained, lost []*Session
+}
+
+// compact applies the losses. The caller must hold b.mu.
+func (b *indexBucket) compact() {
+	if len(b.lost) == 0 {
+		return
+	}
+	losses := make(map[*Session]int)
+	for _, s := range b.lost {
+		losses[s]++
+	}
+	b.gained = slices.DeleteFunc(b.gained, func(s *Session) bool {
+		losses[s]--
+		return losses[s] >= 0
+	})
+	b.lost = nil
 }
 
 func (x *topicIndex) bucketOf(topic string) *indexBucket {
@@ -31,16 +48,15 @@ func (x *topicIndex) count(s *Session, topic string, change int) {
 	b := x.bucketOf(topic)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.topics == nil {
-		b.topics = make(map[*Session]int32)
-	}
-	if b.topics[s] += int32(change); b.topics[s] <= 0 {
-		delete(b.topics, s)
+	if change > 0 {
+		b.gained = append(b.gained, s)
+	} else if b.lost = append(b.lost, s); 4*len(b.lost) >= len(b.gained) {
+		b.compact()
 	}
 }
 
 // affectedBy returns the sessions that may have a name that a deletion covers. That includes those whose end is
-// still queued, because Mirror passes their names on.
+// still queued, because Mirror passes their names on. A session may occur more than once.
 func (ss *Sessions) affectedBy(d fsm.Deletion) []*Session {
 	if d.Topic == fsm.AllTopics {
 		return append(ss.All(), ss.ended()...)
@@ -48,7 +64,8 @@ func (ss *Sessions) affectedBy(d fsm.Deletion) []*Session {
 	b := ss.index.bucketOf(d.Topic)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Collect(maps.Keys(b.topics))
+	b.compact()
+	return slices.Clone(b.gained)
 }
 
 // retire frees what a session has reserved, once its end has been applied. The caller must hold s.mu.
