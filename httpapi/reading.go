@@ -223,10 +223,10 @@ func (s *Server) responseFrom(v reading, o *readOptions) response {
 }
 
 // entityTag returns the ETag, which is the same on all replicas because equal indexes imply equal
-// bodies. viewTag comes from bodyFor, and distinguishes clients that see different addresses at the
+// bodies. networkTag comes from bodyFor, and distinguishes clients that see different addresses at the
 // same index.
-func entityTag(cluster string, modified uint64, viewTag string) string {
-	return `"` + cursorAt(cluster, modified).cluster + "-" + strconv.FormatUint(modified, 16) + viewTag + `"`
+func entityTag(cluster string, modified uint64, networkTag string) string {
+	return `"` + cursorAt(cluster, modified).cluster + "-" + strconv.FormatUint(modified, 16) + networkTag + `"`
 }
 
 // matches reports whether an If-None-Match header contains the tag (RFC 9110, 13.1.2).

@@ -31,9 +31,9 @@ func (r resource) waitsFor() string {
 func (r resource) modified(s *fsm.State) uint64 { return max(1, s.Modified(r.WatchKey)) }
 
 // bodyFor returns the body as this client should see it, and the index of the resource's last
-// change. The body is nil if the topic does not exist. viewTag is an ETag suffix that identifies
+// change. The body is nil if the topic does not exist. networkTag is an ETag suffix that identifies
 // the addresses at which the client sees nsqds.
-func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, viewTag string) {
+func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modified uint64, networkTag string) {
 	var r networks.Response
 	switch {
 	case o.Topics && o.visible == nil:
