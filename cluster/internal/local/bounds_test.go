@@ -40,3 +40,16 @@ func TestUnappliedChangesAreBounded(t *testing.T) {
 		register(t, sessions[1], "again", "")
 	})
 }
+
+func TestViewHasTheBudgetOfTheRegistry(t *testing.T) {
+	run(t, func(r *replica) {
+		const budget = 1 << 20
+		r.cfg.Registry.SetBudget(budget)
+		r.isolate()
+		r.State.mu.Lock()
+		defer r.State.mu.Unlock()
+		if got := r.view.registry.Budget(); got != budget {
+			t.Errorf("the view may use %d bytes, want %d", got, budget)
+		}
+	})
+}

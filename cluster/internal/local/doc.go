@@ -46,5 +46,8 @@
 // name that is held back, if it is the later of the two. The log decides that if this replica had the entry
 // when it went alone. Otherwise the clocks do.
 //
+// An undelete or a restore clears the marks and registers the names again, unless a deletion through this replica
+// is later (resync.go).
+//
 // The caller runs State.Run and Sessions.WatchSilence.
 package local
