@@ -78,7 +78,7 @@ to NAME stay listed, and reconnect within 30 seconds.`,
 
 func describeRestartable(r doctor.Restart) string {
 	if r.Leads {
-		return r.Name + " is safe to stop. It is the leader, so first transfer leadership with 'lookupctl transfer'."
+		return r.Name + " is safe to stop. It is the leader, and transfers its leadership when it is stopped cleanly."
 	}
 	return r.Name + " is safe to stop."
 }

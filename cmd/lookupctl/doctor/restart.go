@@ -14,7 +14,7 @@ import (
 type Restart struct {
 	Name string `json:"name"`
 	Can  bool   `json:"can"`
-	// Leads is true if the replica is the leader. Transferring leadership first avoids an election.
+	// Leads is true if the replica is the leader.
 	Leads bool `json:"leads"`
 	// Reasons explains why the replica must not be stopped.
 	Reasons []string `json:"reasons"`
