@@ -38,5 +38,6 @@ done
 scheme=http
 if [[ $* == *-tls-required* ]]; then scheme=https; fi
 echo "Three replicas are running, with their logs in $data/r*.log. Press Ctrl-C to stop them."
+echo "Point nsqd at 127.0.0.1:4160, 127.0.0.1:4170 and 127.0.0.1:4180."
 echo "Console: $scheme://127.0.0.1:4161/"
 wait
