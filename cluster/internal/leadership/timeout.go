@@ -68,6 +68,9 @@ func (t *Timeout) Voted(candidate string, took time.Duration) {
 // Only a repeated election doubles the timeout. The first may well succeed, and if it ends in a split
 // vote, a prompt second attempt is the cure.
 func electionTimeout(configured, voteWriteTime time.Duration, tries int) time.Duration {
+	if voteWriteTime > maxTimeout { // That was a hang, which says nothing about the next write.
+		voteWriteTime = 0
+	}
 	timeout := max(configured, writesPerTimeout*voteWriteTime)
 	for ; tries > 1 && timeout < maxBackoff; tries-- {
 		timeout = min(2*timeout, maxBackoff)

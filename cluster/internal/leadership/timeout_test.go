@@ -29,6 +29,7 @@ func TestElectionTimeout(t *testing.T) {
 		{300 * ms, 500 * ms, 1000, 5 * time.Second},
 		{300 * ms, 1200 * ms, 2, 5 * time.Second},
 		{300 * ms, 9 * time.Second, 1, maxTimeout},
+		{300 * ms, 30 * time.Second, 1, 300 * ms},
 		{20 * time.Second, 5 * ms, 1, 20 * time.Second},
 	} {
 		if got := electionTimeout(c.configured, c.write, c.tries); got != c.want {

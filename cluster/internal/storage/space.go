@@ -123,13 +123,21 @@ func (s *Space) Clear() {
 // write exceeds stallLimit until it ends.
 func (s *Space) Time() (end func()) {
 	done := make(chan struct{})
+	// Whichever comes second, the timer or the end of the write, ends the hang.
+	var second atomic.Bool
+	arrive := func() {
+		if second.Swap(true) {
+			s.hungWrites.Add(-1)
+		}
+	}
 	stop := pause.AfterFunc(stallLimit, func() {
 		s.hungWrites.Add(1)
-		defer s.hungWrites.Add(-1)
+		arrive()
 		s.blockUntil(done)
 	})
 	return func() {
 		stop()
+		arrive()
 		close(done)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/output"
@@ -63,4 +65,21 @@ func TestFullDiskIsLoggedOnce(t *testing.T) {
 	if all := lines.String(); strings.Count(all, "\n") != 2 || strings.Contains(all, "two") {
 		t.Errorf("unexpected log: %s", all)
 	}
+}
+
+// Raft campaigns as soon as a hung vote is stored, and would be refused for the hang that has just ended.
+func TestHangEndsWithItsWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		space := NewSpace()
+		for range 100 {
+			end := space.Time()
+			time.Sleep(2 * stallLimit)
+			if !space.Hangs() {
+				t.Fatal("the disk does not count as hung")
+			}
+			if end(); space.Hangs() {
+				t.Fatal("the disk still counts as hung after the write has ended")
+			}
+		}
+	})
 }
