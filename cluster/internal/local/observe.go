@@ -44,11 +44,14 @@ func (s *State) ObserveSnapshot(state *fsm.State) {
 		sessions.ObserveSnapshot(state)
 	}
 	me, ok := state.Replica(j.ID())
-	if !ok || !j.Owns(me.ID, me.Incarnation) {
+	isKnown := ok && j.Owns(me.ID, me.Incarnation)
+	if isKnown {
+		s.checkOrigin(me.Last, nil)
+	}
+	s.resyncSnapshot(state) // The snapshot may cover the restore of a backup.
+	if !isKnown {
 		return
 	}
-	s.checkOrigin(me.Last, nil)
-	s.resyncSnapshot(state) // The snapshot may cover the restore of a backup.
 	known := state.SessionsOf(me.ID, me.Incarnation)
 	for _, mine := range sessions.All() {
 		if n := mine.Number(); n <= me.Last && !known[n] {

@@ -1,6 +1,10 @@
 package local
 
-import "github.com/raftlookupd/raftlookupd/fsm"
+import (
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
+)
 
 // resync repairs the registrations of connected nsqds for one topic, or for fsm.AllTopics. If an
 // nsqd has announced a topic or channel that the given state lacks, resync registers that name again.
@@ -23,11 +27,14 @@ func (s *State) resyncSnapshot(state *fsm.State) {
 		if !session.deleted[n] {
 			return true
 		}
-		key := session.info.Producer()
-		nsqd, _ := state.Producer(key)
+		producer := session.info.Producer()
+		nsqd, _ := state.Producer(producer)
+		canTell := slices.ContainsFunc(nsqd.Sessions, func(other fsm.SessionRow) bool {
+			return !other.Orphan && other.SessionKey != session.key()
+		})
 		// A name that is held back gets its mark from the snapshot's history, which does not show undeletes.
 		lacks := session.hasLost(state, n) || (session.held != nil && !session.isRegistered(state, n))
-		return lacks && n.existsIn(state) && (len(nsqd.Sessions) == 1 || state.Holds(n.topic, key))
+		return lacks && n.existsIn(state) && (!canTell || state.Holds(n.topic, producer))
 	})
 }
 
@@ -93,7 +100,11 @@ func (s *inspected) repair(state *fsm.State, restored func(*inspected, name) boo
 
 // isRegistered reports whether a state has a name for this session. The caller must hold s.mu.
 func (s *Session) isRegistered(state *fsm.State, n name) bool {
+	return state.Registered(s.info.Producer(), s.key(), n.topic, n.channel)
+}
+
+// key returns the session's key in the registry. The caller must hold s.mu.
+func (s *Session) key() fsm.SessionKey {
 	j := s.sessions.journal
-	key := fsm.SessionKey{Replica: j.ID(), Incarnation: j.Incarnation(), Number: s.number}
-	return state.Registered(s.info.Producer(), key, n.topic, n.channel)
+	return fsm.SessionKey{Replica: j.ID(), Incarnation: j.Incarnation(), Number: s.number}
 }

@@ -2,6 +2,7 @@ package local
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -98,4 +99,41 @@ func TestOlderEntriesDoNotUndoADeletion(t *testing.T) {
 			r.expect(time.Second, "orders")
 		})
 	}
+}
+
+// The registry does not know this incarnation yet, and the snapshot covers both a deletion and its undoing.
+func TestFirstSnapshotCoversAnUndelete(t *testing.T) {
+	for _, peerHasNsqd := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := start(t, 1, nil)
+			time.Sleep(After + 2*period)
+			s := r.connect(1, "orders")
+			time.Sleep(time.Second)
+			r.atPeer(fsm.CreateTopic("orders"))
+			r.atPeer(fsm.DeleteTopic("orders"))
+			r.atPeer(fsm.CreateTopic("orders"))
+			r.atPeer(fsm.Resync("orders"))
+			if peerHasNsqd {
+				r.connectToPeer(1, "orders")
+			}
+			r.installSnapshot()
+			r.setConnected(true)
+			r.expectRegistered(s, name{topic: "orders"}, true)
+		})
+	}
+}
+
+// The nsqd's session at the peer shows that the topic was created again, and not undeleted.
+func TestSnapshotTellsACreationFromAnUndelete(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(1, "orders")
+		r.isolate()
+		s := r.connect(1, "orders")
+		time.Sleep(time.Second)
+		r.atPeer(fsm.DeleteTopic("orders"))
+		r.atPeer(fsm.CreateTopic("orders"))
+		r.installSnapshot()
+		r.setConnected(true)
+		r.expectRegistered(s, name{topic: "orders"}, false)
+	})
 }
