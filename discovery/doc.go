@@ -21,7 +21,8 @@
 //   - The consumer is told to connect to each listed producer immediately, and again every few
 //     seconds, which restores lost connections.
 //   - A producer that only a replica without a quorum knows (-without-quorum=overlay) is found
-//     within [Config.PollInterval]. So are the producers of all clusters, if the addresses lead to several.
+//     within [Config.PollInterval]. So are the producers of all clusters, if the addresses lead to
+//     several. [Publishers] follows one address, and cannot tell if that leads to the wrong cluster.
 //   - The consumer is told to disconnect from a producer once that producer has been unlisted for
 //     [Config.Linger]. Time during which the list may be incomplete is not counted. Connections
 //     therefore stay open when a replica restarts, when all replicas are lost, and when an nsqd has
