@@ -151,6 +151,7 @@ func (w *workload) wake(poll history.Operation, at *node, r *rand.Rand) {
 func (g *group) perform(ctx context.Context, at *node, o *history.Operation) {
 	method, target := o.Request()
 	o.Replica = at.Name()
+	life := at.life.Load()
 	g.block(func() {
 		ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 		defer cancel()
@@ -167,7 +168,10 @@ func (g *group) perform(ctx context.Context, at *node, o *history.Operation) {
 			g.checkFreshness(at, began, response.Header)
 		}
 	})
-	o.Life = int(at.life.Load())
+	if life != at.life.Load() { // Either process may have responded, so the operation matches no other.
+		life = g.lives.Add(1)
+	}
+	o.Life = int(life)
 	if o.Action.Changes() && o.Status == http.StatusOK {
 		at.noteCommit()
 	}
