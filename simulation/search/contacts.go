@@ -201,19 +201,13 @@ func (d *nsqd) noteLastPings() {
 	}
 }
 
-// keepaliveInterval is the time between the keepalive probes of nsqlookupd, which uses Go's default.
-const keepaliveInterval = 15 * time.Second
-
-// noteHalfOpen records that a lookupd may list an nsqd that has lost power until the machine refuses a packet. That
-// is a retransmission if a response was on its way, and otherwise a keepalive probe. Which of the two a replica and
-// its reference send is luck.
-func (d *nsqd) noteHalfOpen() {
+// noteUnacknowledged records that a lookupd may list an nsqd that lost power while a response was on its way. Only a
+// retransmission can then reveal the loss, which may come later than the keepalive probe of an idle connection. It is
+// luck whether that hits a replica or its reference.
+func (d *nsqd) noteUnacknowledged() {
 	g := d.group
-	waits := func(n *node) bool {
-		open, retransmitting := g.Net.Streams(n.Machine, d.machine)
-		return retransmitting || (open && time.Since(d.troubled) <= keepaliveInterval)
-	}
-	if time.Since(d.lostPower) >= g.setup.inactiveTimeout() || d.process != nil || !slices.ContainsFunc(g.nodes, waits) {
+	if time.Since(d.lostPower) >= g.setup.inactiveTimeout() || d.process != nil ||
+		!slices.ContainsFunc(g.nodes, func(n *node) bool { return g.Net.Retransmitting(n.Machine, d.machine) }) {
 		return
 	}
 	for _, name := range append(d.lostTopics, entry{}) {

@@ -98,7 +98,7 @@ func (g *group) lastDeletion(e entry) *order {
 
 // noteRegistered records the topics under which a replica may list an nsqd that its reference lists. Those are the
 // topics that it was told of, if the nsqd hung or vanished before it told the reference too, or if the order that
-// removed them had no quorum. A REGISTER that the network has held up may add one more.
+// removed them had no quorum or preceded a restore. A REGISTER that the network has held up may add one more.
 func (g *group) noteRegistered(n *node, d *nsqd) {
 	if topic := d.contact(n).unanswered; topic != "" {
 		g.lastValid[entry{Topic: topic, Nsqd: d.name()}] = time.Now()
@@ -107,7 +107,7 @@ func (g *group) noteRegistered(n *node, d *nsqd) {
 		producer := entry{Topic: topic, Nsqd: d.name()}
 		// A tombstone removes nothing, and may end before the nsqd is marked inactive.
 		deletion := g.orders[entry{Topic: topic}]
-		removed := deletion != nil && deletion.ended.After(registeredAt)
+		removed := deletion != nil && deletion.ended.After(registeredAt) && deletion.ended.After(g.comparedSince)
 		if g.hasLostOrder(producer) || (!removed && (!d.isLive() || d.has(entry{Topic: topic}))) {
 			g.lastValid[producer] = time.Now()
 		}

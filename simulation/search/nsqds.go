@@ -244,7 +244,7 @@ func (d *nsqd) noteValid() {
 	if d.hung || d.vanished {
 		d.noteLastPings()
 	}
-	d.noteHalfOpen()
+	d.noteUnacknowledged()
 	if d.process == nil {
 		return
 	}

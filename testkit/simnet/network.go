@@ -174,17 +174,12 @@ func (n *Network) ResetConnections(a, b *Machine) {
 	}
 }
 
-// Streams reports whether one machine has a stream to another, and whether such a stream waits for a
-// retransmission, during which it sends no keepalive probes.
-func (n *Network) Streams(from, to *Machine) (open, retransmitting bool) {
+// Retransmitting reports whether a stream from one machine to another waits for a retransmission. It then sends no
+// keepalive probes.
+func (n *Network) Retransmitting(from, to *Machine) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, c := range from.streams() {
-		if c.peer.process.machine == to {
-			open, retransmitting = true, retransmitting || c.stalled
-		}
-	}
-	return open, retransmitting
+	return slices.ContainsFunc(from.streams(), func(c *conn) bool { return c.peer.process.machine == to && c.stalled })
 }
 
 // packet describes one IP packet, or a burst of packets that is delivered as a unit.
