@@ -15,13 +15,13 @@ type Uncommitted struct {
 // if s already lists all of them, which is the usual case for an nsqd that is connected to several
 // replicas. The cost depends on the topics that change, not on the size of the registry.
 func (s *State) With(registrations []Uncommitted) *State {
-	first := slices.IndexFunc(registrations, s.lacks)
+	first := slices.IndexFunc(registrations, s.Lacks)
 	if first < 0 {
 		return s
 	}
 	d := newDraft(s)
 	for _, u := range registrations[first:] {
-		if d.lacks(u) {
+		if d.Lacks(u) {
 			d.add(u)
 		}
 	}
@@ -29,8 +29,8 @@ func (s *State) With(registrations []Uncommitted) *State {
 	return d.Over(s)
 }
 
-// lacks reports whether adding the registration would change a listing.
-func (s *State) lacks(u Uncommitted) bool {
+// Lacks reports whether adding the registration would change a listing.
+func (s *State) Lacks(u Uncommitted) bool {
 	if u.Topic == "" {
 		return u.Info != nil && s.activeSession(u.Info.Producer()) == nil
 	}

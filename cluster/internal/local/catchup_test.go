@@ -252,3 +252,23 @@ func TestStoredDeletionIsOlderThanTheSessions(t *testing.T) {
 		})
 	}
 }
+
+// A read skips the pending registrations that repeat others, but none that adds an nsqd or a name.
+func TestReadAddsEachPendingNsqdAndName(t *testing.T) {
+	run(t, func(r *replica) {
+		first, second, third := r.connect(1), r.connect(2), r.connect(3)
+		r.atPeer(fsm.CreateChannel("orders", "a"))
+		time.Sleep(period)
+		r.set(&r.stalled, true)
+		r.register(third, "orders", "b#ephemeral")
+		r.unregister(third, "orders")
+		r.register(first, "orders", "a")
+		r.register(second, "orders", "a")
+		r.register(second, "orders", "b#ephemeral")
+		r.register(first, "orders", "c")
+		ports, channels := r.lookup("orders")
+		if !slices.Equal(ports, []int{1, 2}) || !slices.Equal(channels, []string{"a", "b#ephemeral", "c"}) {
+			t.Errorf("got the nsqds %v and the channels %v", ports, channels)
+		}
+	})
+}

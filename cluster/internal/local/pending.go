@@ -17,54 +17,70 @@ type pendingChange struct {
 	change  journal.Queued
 }
 
-// Pending describes the unapplied changes of the sessions that affect one topic, or all topics.
-type Pending struct {
-	// LastRemoval is the number of the last change that may unlist an nsqd or a name, or 0.
-	LastRemoval uint64
-
-	replica     string
-	incarnation uint64
-	additions   []pendingChange
+// lastRemoval returns the number of the last unapplied change that may unlist an nsqd or a name of a topic, or 0.
+// An empty topic stands for all topics.
+func (ss *Sessions) lastRemoval(topic string) (number uint64) {
+	for q := range ss.journal.Queued(topic, journal.MaxScan) {
+		removes := q.Kind == fsm.KindUnregister || q.Kind == fsm.KindCloseSession || q.Kind == fsm.KindSetActive
+		if _, ok := q.Owner.(*Session); ok && removes {
+			number = q.Number
+		}
+	}
+	return number
 }
 
-// Pending returns the unapplied changes that affect a topic. An empty topic stands for all topics.
-// A state that the caller reads afterwards includes every acknowledged change that the result lacks.
-func (ss *Sessions) Pending(topic string) Pending {
-	p := Pending{replica: ss.journal.ID(), incarnation: ss.journal.Incarnation()}
+// pendingAdditions returns the unapplied changes that add an nsqd or a name to a topic. An empty topic stands for
+// all topics. A state that the caller reads afterwards includes every acknowledged addition that the result lacks.
+func (ss *Sessions) pendingAdditions(topic string) (all []pendingChange) {
 	for q := range ss.journal.Queued(topic, journal.MaxScan) {
-		s, ok := q.Owner.(*Session)
-		if !ok {
+		if s, ok := q.Owner.(*Session); ok && (q.Kind == fsm.KindOpenSession || q.Kind == fsm.KindRegister) {
+			all = append(all, pendingChange{s, q})
+		}
+	}
+	return all
+}
+
+// withAdditions returns a state that also lists the additions. Of one that its nsqd has taken back, only the
+// durable names remain.
+//
+// A mass registration has thousands pending, which repeat each other and what other replicas have committed. Those
+// are skipped without waiting for their sessions' locks.
+func (ss *Sessions) withAdditions(state *fsm.State, all []pendingChange) *fsm.State {
+	key := fsm.SessionKey{Replica: ss.journal.ID(), Incarnation: ss.journal.Incarnation()}
+	var lacking []fsm.Uncommitted
+	listedNames, listedUnder := make(map[name]bool), make(map[*Session]string, len(all)/2)
+	for _, pending := range all {
+		n, s := nameIn(pending.change), pending.session
+		if listedNames[n] && n.topic != "" && listedUnder[s] == n.topic {
 			continue
 		}
-		switch q.Kind {
-		case fsm.KindOpenSession, fsm.KindRegister:
-			p.additions = append(p.additions, pendingChange{s, q})
-		case fsm.KindUnregister, fsm.KindCloseSession, fsm.KindSetActive:
-			p.LastRemoval = q.Number
+		listsAll := !state.Lacks(fsm.Uncommitted{Info: &s.info, Topic: n.topic, Channel: n.channel})
+		if !listsAll {
+			lacking, listsAll = s.appendUncommitted(lacking, key, n)
+		}
+		if listsAll {
+			listedNames[n], listedUnder[s] = true, n.topic
 		}
 	}
-	return p
+	return state.With(lacking)
 }
 
-// Additions returns the pending registrations. Of one that its nsqd has taken back, only the durable
-// names remain.
-func (p Pending) Additions() []fsm.Uncommitted {
-	found := make([]fsm.Uncommitted, 0, len(p.additions))
-	for _, pending := range p.additions {
-		n, s := nameIn(pending.change), pending.session
-		s.mu.Lock()
-		key := fsm.SessionKey{Replica: p.replica, Incarnation: p.incarnation, Number: s.number}
-		listed := !s.closed || s.detached // The registry keeps a detached session as an orphan.
-		holds := func(n name) bool { return listed && (n.topic == "" || s.names.contains(n)) }
-		if !holds(n) {
-			kept := n.durablePart()
-			found = append(found, fsm.Uncommitted{Topic: kept.topic, Channel: kept.channel})
-			n.channel = ""
-		}
-		if holds(n) {
-			found = append(found, fsm.Uncommitted{Session: key, Info: &s.info, Topic: n.topic, Channel: n.channel})
-		}
-		s.mu.Unlock()
+// appendUncommitted appends what remains of a pending addition, and reports whether that is all of it. key
+// names this incarnation.
+func (s *Session) appendUncommitted(to []fsm.Uncommitted, key fsm.SessionKey, n name) ([]fsm.Uncommitted, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key.Number = s.number
+	listed := !s.closed || s.detached // The registry keeps a detached session as an orphan.
+	holds := func(n name) bool { return listed && (n.topic == "" || s.names.contains(n)) }
+	whole := holds(n)
+	if !whole {
+		kept := n.durablePart()
+		to = append(to, fsm.Uncommitted{Topic: kept.topic, Channel: kept.channel})
+		n.channel = ""
 	}
-	return found
+	if whole || holds(n) {
+		to = append(to, fsm.Uncommitted{Session: key, Info: &s.info, Topic: n.topic, Channel: n.channel})
+	}
+	return to, whole
 }

@@ -39,12 +39,12 @@ func (s *State) Read(ctx context.Context, topic string) (*fsm.State, error) {
 	if acked <= j.Applied.Load() && !s.UsesView() {
 		return s.cfg.Registry.Read(), nil
 	}
-	additions := s.cfg.Sessions.Pending(topic).Additions()
+	additions := s.cfg.Sessions.pendingAdditions(topic)
 	// Check the phase again, because the switch to the view withdraws the pending additions.
 	if state, err := s.readView(topic); state != nil || err != nil {
 		return state, err
 	}
-	return s.cfg.Registry.Read().With(additions), nil
+	return s.cfg.Sessions.withAdditions(s.cfg.Registry.Read(), additions), nil
 }
 
 // awaitPending waits briefly for the change with the given number to be applied, and longer for the
@@ -61,7 +61,7 @@ func (s *State) awaitPending(ctx context.Context, topic string, acked uint64) {
 			return
 		}
 	}
-	removal := s.cfg.Sessions.Pending(topic).LastRemoval
+	removal := s.cfg.Sessions.lastRemoval(topic)
 	long, cancel := context.WithDeadline(ctx, began.Add(removalWait))
 	defer cancel()
 	if errors.Is(j.Wait(long, removal), context.DeadlineExceeded) && ctx.Err() == nil {
