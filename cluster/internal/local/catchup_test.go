@@ -264,7 +264,7 @@ func TestReadAddsEachPendingNsqdAndName(t *testing.T) {
 		r.unregister(third, "orders")
 		r.register(first, "orders", "a")
 		r.register(second, "orders", "a")
-		r.register(second, "orders", "b#ephemeral")
+		r.register(first, "orders", "b#ephemeral")
 		r.register(first, "orders", "c")
 		ports, channels := r.lookup("orders")
 		if !slices.Equal(ports, []int{1, 2}) || !slices.Equal(channels, []string{"a", "b#ephemeral", "c"}) {
