@@ -160,6 +160,7 @@ test "$1" = deb || exit 0
 systemctl stop raftlookupd
 mount -t tmpfs none $data
 systemctl start raftlookupd
+until raftlookupd healthcheck; do sleep 0.2; done
 test -s $data/raft.db
 purge
 test -z "$(ls -A $data)"
