@@ -125,9 +125,10 @@ func (l *lifecycle) checkService(name string) {
 			"$(find /var/lib/raftlookupd-backup -name 'registry-*' -newer checked | sort | tail -n 1)"`)
 	}
 	l.prometheus.awaitScraped(l.members...)
-	const recent = `count by (job) (time() - min by (job) (raftlookupd_backup_last_timestamp_seconds) < 30)`
-	l.prometheus.prints(query(recent), "raftlookupd")
 }
+
+// recentBackup selects the job if every replica knows of a backup from the last 30 s.
+const recentBackup = `count by (job) (time() - min by (job) (raftlookupd_backup_last_timestamp_seconds) < 30)`
 
 // check checks a healthy cluster after a procedure.
 func (l *lifecycle) check(name string, fired ...string) {
@@ -135,6 +136,7 @@ func (l *lifecycle) check(name string, fired ...string) {
 	l.awaitVoters(l.members...)
 	l.awaitOrders(l.members, "nsqd1")
 	l.checkService(name)
+	l.prometheus.prints(query(recentBackup), "raftlookupd")
 	l.prometheus.awaitQuiet()
 	l.prometheus.checkFired(fired...)
 	l.admin.eventually("lookupctl verify")
@@ -272,6 +274,7 @@ func (l *lifecycle) loseTwoMachines() {
 	l.checkService("outage")
 	<-time.After(time.Until(end))
 	l.checkService("long-outage")
+	l.prometheus.prints(query(recentBackup), "") // The files are written, but no leader has confirmed them.
 	stop()
 	l.prometheus.checkFired("RaftlookupdNoLeader")
 }
