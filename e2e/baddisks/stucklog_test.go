@@ -276,15 +276,18 @@ func TestSecondSignal(t *testing.T) {
 		if err := os.Mkdir(r.DataPath, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := unix.Mkfifo(filepath.Join(r.DataPath, "replica.json"), 0o600); err != nil {
+		fifo := filepath.Join(r.DataPath, "replica.json")
+		if err := unix.Mkfifo(fifo, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		r.Launch(t)
+		// Until the replica reads the FIFO, one signal stops it cleanly. Opening the other end fails until then.
 		harness.Eventually(t, harness.Timeout, func() error {
-			if !strings.Contains(r.Stderr.String(), "INFO: raftlookupd v") {
-				return errors.New("it has not started")
+			writer, err := os.OpenFile(fifo, os.O_WRONLY|unix.O_NONBLOCK, 0)
+			if err == nil {
+				t.Cleanup(func() { _ = writer.Close() })
 			}
-			return nil
+			return err
 		})
 		// Keep signaling, because the kernel merges signals that arrive together.
 		harness.Eventually(t, harness.Timeout, func() error {
