@@ -26,7 +26,7 @@ type Info struct {
 	PID         int    `json:"pid,omitempty"`
 }
 
-// Config configures a Server. A limit of 0 selects the default.
+// Config configures a Server. A limit of 0 selects the value in DefaultConfig.
 //
 // The limits bound the memory of each connection. A connection needs a goroutine, 8 KiB of buffers,
 // another 8 KiB while a body is read, and space for the request line and header. A typical header
@@ -101,7 +101,23 @@ type Config struct {
 	MaxSnapshotBytes int64
 }
 
+// DefaultConfig returns the default limits.
+func DefaultConfig() Config {
+	return Config{
+		ReadHeaderTimeout: 10 * time.Second,
+		BodyTimeout:       10 * time.Second,
+		WriteTimeout:      30 * time.Second,
+		IdleTimeout:       120 * time.Second,
+		LingerTimeout:     10 * time.Second,
+		StopTimeout:       5 * time.Second,
+		MaxHeaderBytes:    96 << 10,
+		MaxBodyBytes:      1 << 20,
+		MaxSnapshotBytes:  256 << 20,
+	}
+}
+
 func (c Config) withDefaults() Config {
+	d := DefaultConfig()
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -111,15 +127,15 @@ func (c Config) withDefaults() Config {
 	if c.Metrics == nil {
 		c.Metrics = prometheus.NewRegistry()
 	}
-	c.ReadHeaderTimeout = cmp.Or(c.ReadHeaderTimeout, 10*time.Second)
-	c.BodyTimeout = cmp.Or(c.BodyTimeout, 10*time.Second)
-	c.WriteTimeout = cmp.Or(c.WriteTimeout, 30*time.Second)
-	c.IdleTimeout = cmp.Or(c.IdleTimeout, 120*time.Second)
-	c.LingerTimeout = cmp.Or(c.LingerTimeout, 10*time.Second)
-	c.StopTimeout = cmp.Or(c.StopTimeout, 5*time.Second)
-	c.MaxHeaderBytes = cmp.Or(c.MaxHeaderBytes, 96<<10)
-	c.MaxBodyBytes = cmp.Or(c.MaxBodyBytes, 1<<20)
-	c.MaxSnapshotBytes = cmp.Or(c.MaxSnapshotBytes, 256<<20)
+	c.ReadHeaderTimeout = cmp.Or(c.ReadHeaderTimeout, d.ReadHeaderTimeout)
+	c.BodyTimeout = cmp.Or(c.BodyTimeout, d.BodyTimeout)
+	c.WriteTimeout = cmp.Or(c.WriteTimeout, d.WriteTimeout)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, d.IdleTimeout)
+	c.LingerTimeout = cmp.Or(c.LingerTimeout, d.LingerTimeout)
+	c.StopTimeout = cmp.Or(c.StopTimeout, d.StopTimeout)
+	c.MaxHeaderBytes = cmp.Or(c.MaxHeaderBytes, d.MaxHeaderBytes)
+	c.MaxBodyBytes = cmp.Or(c.MaxBodyBytes, d.MaxBodyBytes)
+	c.MaxSnapshotBytes = cmp.Or(c.MaxSnapshotBytes, d.MaxSnapshotBytes)
 	c.Watch = c.Watch.withDefaults()
 	return c
 }
