@@ -136,20 +136,15 @@ func TestOrphansOfAnUnsettledNsqdExpire(t *testing.T) {
 // An nsqd has moved to a peer, which fails just as the old orphan is overdue. The new orphan has its own grace period.
 func TestOverdueOrphanDoesNotTakeANewOneWithIt(t *testing.T) {
 	run(t, func(r *replica) {
-		setStalled := func(stalled bool) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.stalled = stalled
-		}
 		r.connect(1, "orders").Detach()
 		time.Sleep(period)
 		r.atPeer(fsm.Register(r.atPeer(fsm.OpenSession(infoOf(1))), "orders", ""))
-		setStalled(true)
+		r.set(&r.stalled, true)
 		for began := time.Now(); r.cfg.Journal.Length() == 0 && time.Since(began) < 2*grace; {
 			time.Sleep(period)
 		}
 		r.command(fsm.LoseReplica("peer", 1))
-		setStalled(false)
+		r.set(&r.stalled, false)
 		r.expect(grace/2, "orders", 1)
 	})
 }
@@ -190,9 +185,7 @@ func TestReadDoesNotWaitForABacklog(t *testing.T) {
 	run(t, func(r *replica) {
 		s := r.connect(1)
 		time.Sleep(period)
-		r.mu.Lock()
-		r.stalled = true
-		r.mu.Unlock()
+		r.set(&r.stalled, true)
 		for n := range maxAwaited + 1 {
 			r.register(s, "orders", fmt.Sprint("c", n))
 		}

@@ -31,9 +31,7 @@ func TestViewIsKeptUntilTheReleaseIsApplied(t *testing.T) {
 		time.Sleep(period / 4)
 		r.setConnected(true)
 		time.Sleep(period / 2) // The probe is applied, and the next step will release.
-		r.mu.Lock()
-		r.stalled = true
-		r.mu.Unlock()
+		r.set(&r.stalled, true)
 		time.Sleep(period)
 		r.atPeer(fsm.CreateTopic("other"))
 		time.Sleep(time.Second)

@@ -156,9 +156,7 @@ func TestDeletionOutranksWhatTheRegistryHadOnArrival(t *testing.T) {
 	run(t, func(r *replica) {
 		r.isolate()
 		time.Sleep(period / 2) // No step may rebuild the view before the write.
-		r.mu.Lock()
-		r.stalled = true
-		r.mu.Unlock()
+		r.set(&r.stalled, true)
 		r.setConnected(true)
 		r.atPeer(fsm.CreateChannel("orders", "old"))
 		deletion := fsm.DeleteTopic("orders")
@@ -240,9 +238,7 @@ func TestCommitState(t *testing.T) {
 		expect(After, api.CommitFailing, api.CauseNoLeader)
 		r.setConnected(true)
 		expect(time.Second, api.CommitOK, "")
-		r.mu.Lock()
-		r.stalled = true
-		r.mu.Unlock()
+		r.set(&r.stalled, true)
 		r.connect(1)
 		expect(2*After, api.CommitDelayed, api.CauseSlow)
 		expect(maxStall, api.CommitFailing, api.CauseStalled)
