@@ -85,8 +85,10 @@ func TestBetterConnectedVoter(t *testing.T) {
 		w.cutLink(leader, f)
 		says(leader.ID(), f.ID())
 		choose(third.ID())
+		// Forwarder dials if there is no connection, so it must come first.
+		forwarder := third.Forwarder()
 		w.refuseDials(third, leader) // It still responds to the leader.
-		third.Forwarder().Close()
+		forwarder.Close()
 		third.Client().Close() // This closes only its idle connections.
 		says(f.ID())
 		choose("")
