@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/tomltext"
 )
 
 // Topics maps each topic to its channels.
 type Topics map[string][]string
+
+func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
 
 var validName = regexp.MustCompile(`^[.a-zA-Z0-9_-]{1,64}$`).MatchString
 
@@ -70,7 +71,7 @@ func Parse(text string) (Topics, error) {
 }
 
 func checkName(add func(string, ...any), kind, name string) {
-	if fsm.IsEphemeral(name) {
+	if isEphemeral(name) {
 		add("%s %s is ephemeral and cannot be declared", kind, name)
 	} else if !validName(name) {
 		add("%s %q: names must be 1 to 64 characters from . _ - a-z A-Z 0-9", kind, name)
@@ -82,8 +83,8 @@ func checkName(add func(string, ...any), kind, name string) {
 func (t Topics) Lasting() Topics {
 	lasting := Topics{}
 	for name, channels := range t {
-		if !fsm.IsEphemeral(name) {
-			lasting[name] = slices.DeleteFunc(append([]string{}, channels...), fsm.IsEphemeral)
+		if !isEphemeral(name) {
+			lasting[name] = slices.DeleteFunc(append([]string{}, channels...), isEphemeral)
 			slices.Sort(lasting[name])
 		}
 	}
