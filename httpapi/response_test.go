@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -193,15 +194,20 @@ type nullConn struct{ net.Conn }
 
 func (nullConn) Write(p []byte) (int, error) { return len(p), nil }
 
-// allocationsOf counts the allocations of a GET request, apart from those of net/http.
+// allocationsOf counts the allocations of a GET request, apart from those of net/http. It returns the
+// minimum of several requests, because under the race detector a sync.Pool drops items at random.
 func allocationsOf(s *Server, path string) float64 {
 	w, conn := nullWriter{http.Header{}}, &clientConn{Conn: nullConn{}, server: s}
 	r := httptest.NewRequestWithContext(withClientConn(context.Background(), conn), http.MethodGet, path, nil)
 	head := []byte("HTTP/1.1 200 OK\r\n\r\n")
-	return testing.AllocsPerRun(100, func() {
-		s.handler.ServeHTTP(w, r)
-		_, _ = conn.Write(head)
-	})
+	fewest := math.Inf(1)
+	for range 50 {
+		fewest = min(fewest, testing.AllocsPerRun(1, func() {
+			s.handler.ServeHTTP(w, r)
+			_, _ = conn.Write(head)
+		}))
+	}
+	return fewest
 }
 
 // Each of several pipelined responses gets its own freshness headers, and a response without any gets none.
