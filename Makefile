@@ -39,9 +39,10 @@ up: image ## run three replicas in containers
 down: ## stop the containers and delete their data
 	$(COMPOSE) -f docker-compose.yml -f deploy/secure/docker-compose.yml --profile nsq down -v
 
-# Some packages mostly wait, so two run per processor.
+# Some packages mostly wait, so two run per processor. The race detector gets one processor per package, because it
+# crashes if two threads run timers of the same synctest bubble (https://go.dev/issue/78156).
 test: ## run the unit and simulation tests; RACE=1 adds the race detector, which needs a C compiler
-	$(if $(RACE),CGO_ENABLED=1 )go test $(if $(RACE),-race )-p $$((2 * $$(getconf _NPROCESSORS_ONLN))) \
+	$(if $(RACE),CGO_ENABLED=1 )go test $(if $(RACE),-race -cpu 1 )-p $$((2 * $$(getconf _NPROCESSORS_ONLN))) \
 		-vet=off -shuffle=on -timeout 20m $(TESTFLAGS) $(or $(PKG),./...)
 
 GOLANGCI_VERSION := v2.15.0
