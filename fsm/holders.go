@@ -43,12 +43,8 @@ type cohort struct {
 	topicCount int
 }
 
-// sortsBefore reports whether c sorts before o.
-func (c *cohort) sortsBefore(o *cohort) bool {
-	if order := c.producer.compare(o.producer); order != 0 {
-		return order < 0
-	}
-	return c.serial < o.serial
+func (c *cohort) compare(o *cohort) int {
+	return cmp.Or(c.producer.compare(o.producer), cmp.Compare(c.serial, o.serial))
 }
 
 // join gives a session a free slot. It returns false if the cohort is full.
@@ -125,7 +121,7 @@ func (s *holderSet) find(c *cohort) (int, sessionMask) {
 		switch h := all[middle]; {
 		case h.cohort == c:
 			return middle, h.sessions
-		case h.cohort.sortsBefore(c):
+		case h.cohort.compare(c) < 0:
 			low = middle + 1
 		default:
 			high = middle
@@ -175,6 +171,22 @@ func (s *holderSet) setHolder(i int, h holder, e epoch) {
 		all[i] = h
 	}
 	s.shared.holders = all
+}
+
+// union returns a set that also has the given holders, and takes over their slice. Inserting them one by one would
+// take quadratic time, and far longer during a garbage collection, when every moved pointer needs a write barrier.
+func (s *holderSet) union(all []holder) holderSet {
+	all = append(all, s.sortedHolders()...)
+	slices.SortFunc(all, func(a, b holder) int { return a.cohort.compare(b.cohort) })
+	merged := all[:0]
+	for _, h := range all {
+		if last := len(merged) - 1; last >= 0 && merged[last].cohort == h.cohort {
+			merged[last].sessions |= h.sessions
+		} else {
+			merged = append(merged, h)
+		}
+	}
+	return holderSet{shared: &holderList{holders: merged}}
 }
 
 // byProducer yields each producer in the set, in order, together with its holders.

@@ -63,3 +63,16 @@ func crowdedWorld(t *rapid.T) *world {
 	w.deliver(t, batch{Header{"a", 1, 1}, slices.Clone(changes)})
 	return w
 }
+
+func TestUnionSortsAndMergesHolders(t *testing.T) {
+	a, b, c := &cohort{serial: 1}, &cohort{serial: 2}, &cohort{serial: 3}
+	original := []holder{{a, 0b01}, {c, 0b01}}
+	set := holderSet{shared: &holderList{holders: slices.Clone(original)}}
+	union := set.union([]holder{{c, 0b10}, {b, 0b01}, {b, 0b01}})
+	if got, want := union.sortedHolders(), []holder{{a, 0b01}, {b, 0b01}, {c, 0b11}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if !slices.Equal(set.sortedHolders(), original) {
+		t.Errorf("the original has changed to %v", set.sortedHolders())
+	}
+}

@@ -25,6 +25,9 @@ func (s *State) With(registrations []Uncommitted) *State {
 			d.add(u)
 		}
 	}
+	for t, holders := range d.added { // order does not matter: each topic is set on its own
+		t.holders = t.holders.union(holders)
+	}
 	d.counts.Producers = d.producers.Len()
 	return d.Over(s)
 }
@@ -58,7 +61,10 @@ func (s *State) activeSession(k ProducerKey) *session {
 // draft is a State under construction. It shares with its origin everything that it has not changed.
 type draft struct {
 	*State
-	epoch epoch
+	// nextIndex marks the topics that the draft may modify.
+	nextIndex uint64
+	// added collects the new holders of each topic, which With inserts at the end.
+	added map[*topic][]holder
 }
 
 func newDraft(origin *State) draft {
@@ -69,19 +75,21 @@ func newDraft(origin *State) draft {
 	s.producers = producers.Copy()
 	s.allTopics = new(listing)
 	s.allNodes = new(listing)
-	return draft{State: &s, epoch: epoch{index: origin.index + 1, publishedIndex: origin.index}}
+	return draft{State: &s, nextIndex: origin.index + 1, added: make(map[*topic][]holder)}
 }
 
 func (d draft) add(u Uncommitted) {
-	var holder *session
+	var s *session
 	if u.Info != nil {
-		holder = d.sessionFor(u)
+		s = d.sessionFor(u)
 	}
 	if u.Topic == "" {
 		return
 	}
 	t := d.ownTopic(u.Topic)
-	d.hold(&t.holders, holder)
+	if s != nil {
+		d.added[t] = append(d.added[t], holder{s.cohort, s.bit()})
+	}
 	// No listing tells which nsqds hold a channel.
 	if u.Channel != "" && !t.channels.has(u.Channel) {
 		t.channels.add(channel{name: u.Channel})
@@ -122,9 +130,9 @@ func (d draft) ownTopic(name string) *topic {
 	t, _ := d.topics.Get(name)
 	switch {
 	case t == nil:
-		t = newTopic(name, d.epoch.index)
-	case t.modifiedIndex != d.epoch.index:
-		t = t.clone(d.epoch.index)
+		t = newTopic(name, d.nextIndex)
+	case t.modifiedIndex != d.nextIndex:
+		t = t.clone(d.nextIndex)
 	default:
 		return t
 	}
@@ -134,12 +142,4 @@ func (d draft) ownTopic(name string) *topic {
 	}
 	d.topics.Set(name, t)
 	return t
-}
-
-// hold adds a session, which may be nil, to a set.
-func (d draft) hold(set *holderSet, s *session) {
-	if s != nil {
-		i, held := set.find(s.cohort)
-		set.setHolder(i, holder{s.cohort, held | s.bit()}, d.epoch)
-	}
 }
