@@ -11,12 +11,6 @@ func (ss *Sessions) Overrun() bool {
 	return ss.journal.FromClients() > journal.MaxScan || (ss.overdrawn.Load() && !ss.Holding())
 }
 
-// pendingChange is an unapplied change of a session.
-type pendingChange struct {
-	session *Session
-	change  journal.Queued
-}
-
 // lastRemoval returns the number of the last unapplied change that may unlist an nsqd or a name of a topic, or 0.
 // An empty topic stands for all topics.
 func (ss *Sessions) lastRemoval(topic string) (number uint64) {
@@ -31,10 +25,16 @@ func (ss *Sessions) lastRemoval(topic string) (number uint64) {
 
 // pendingAdditions returns the unapplied changes that add an nsqd or a name to a topic. An empty topic stands for
 // all topics. A state that the caller reads afterwards includes every acknowledged addition that the result lacks.
-func (ss *Sessions) pendingAdditions(topic string) (all []pendingChange) {
-	for q := range ss.journal.Queued(topic, journal.MaxScan) {
-		if s, ok := q.Owner.(*Session); ok && (q.Kind == fsm.KindOpenSession || q.Kind == fsm.KindRegister) {
-			all = append(all, pendingChange{s, q})
+func (ss *Sessions) pendingAdditions(topic string) []journal.Queued {
+	// Allocate while the journal is unlocked, or every nsqd would wait while this goroutine assists the collector.
+	queued, count := ss.journal.Queued(topic, journal.MaxScan), 0
+	for range queued {
+		count++
+	}
+	all := make([]journal.Queued, 0, count+count/8)
+	for q := range queued {
+		if _, ok := q.Owner.(*Session); ok && (q.Kind == fsm.KindOpenSession || q.Kind == fsm.KindRegister) {
+			all = append(all, q)
 		}
 	}
 	return all
@@ -45,12 +45,12 @@ func (ss *Sessions) pendingAdditions(topic string) (all []pendingChange) {
 //
 // A mass registration has thousands pending, which repeat each other and what other replicas have committed. Those
 // are skipped without waiting for their sessions' locks.
-func (ss *Sessions) withAdditions(state *fsm.State, all []pendingChange) *fsm.State {
+func (ss *Sessions) withAdditions(state *fsm.State, all []journal.Queued) *fsm.State {
 	key := fsm.SessionKey{Replica: ss.journal.ID(), Incarnation: ss.journal.Incarnation()}
-	var lacking []fsm.Uncommitted
+	lacking := make([]fsm.Uncommitted, 0, len(all)/2)
 	listedNames, listedUnder := make(map[name]bool), make(map[*Session]string, len(all)/2)
 	for _, pending := range all {
-		n, s := nameIn(pending.change), pending.session
+		n, s := nameIn(pending), pending.Owner.(*Session)
 		if listedNames[n] && n.topic != "" && listedUnder[s] == n.topic {
 			continue
 		}
