@@ -205,10 +205,10 @@ func (g *group) keepLargestSide() bool {
 func (g *group) actionFor(at *node, f api.Finding) func() {
 	g.observe()
 	offers := func(command string) bool { return strings.Contains(f.What+f.Do, command) }
-	if g.doomed {
-		if offers("`raftlookupd recover") {
-			return g.recoverFromSurvivor
-		}
+	switch {
+	case g.doomed && offers("`raftlookupd recover"):
+		return g.recoverFromSurvivor
+	case g.doomed && g.leader() == nil: // A leader of two voters may still have removed the lost one in time.
 		return nil
 	}
 	for _, name := range f.Where {
