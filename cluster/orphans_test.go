@@ -101,6 +101,29 @@ func TestDisconnectFromALostReplica(t *testing.T) {
 	})
 }
 
+// One voter has lost power and another is in a crash loop, so that no term lasts for two failed heartbeats.
+func TestReplicaIsLostDespiteShortTerms(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.startCluster(3)
+		w.checkSameState()
+		survivor := w.leader()
+		followers := w.others(survivor)
+		dead, looping := followers[0], w.daemon(followers[1])
+		w.refuseDials(followers[1], survivor) // Only the survivor can win an election.
+		w.daemon(dead).PowerCut()
+		for range 10 {
+			looping.Kill()
+			time.Sleep(500 * time.Millisecond)
+			w.Must(looping.Start())
+			w.leader()
+			time.Sleep(time.Second)
+		}
+		if known, _ := survivor.Registry().State().Replica(dead.ID()); !known.Lost {
+			t.Error("the dead replica has not been declared lost")
+		}
+	})
+}
+
 // A leader that was suspended must not declare a replica lost because of earlier failed heartbeats, since responses may
 // have arrived in the meantime.
 func TestNoReplicaIsLostAcrossAPause(t *testing.T) {

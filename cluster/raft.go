@@ -89,7 +89,7 @@ func (r *Replica) format() journal.FormatAt {
 	return journal.FormatAt{Format: r.registry.Head().Format(), At: at}
 }
 
-// noteLeaders counts leader changes, and resets the heartbeat failures at each change. It runs
+// noteLeaders counts leader changes, and resets the heartbeat failures when another replica leads. It runs
 // until ctx is canceled.
 func (r *Replica) noteLeaders(ctx context.Context) error {
 	for ctx.Err() == nil {
@@ -100,7 +100,10 @@ func (r *Replica) noteLeaders(ctx context.Context) error {
 				elected(r.data.Identity().Cluster, term.Number, term.Leader)
 			}
 		}
-		r.peers.ResetHeartbeats()
+		// Failures must add up over short terms, or a voter in a crash loop would hide a dead one.
+		if term.HasLeader() && !term.Own {
+			r.peers.ResetHeartbeats()
+		}
 		select {
 		case <-term.Ended:
 		case <-ctx.Done():

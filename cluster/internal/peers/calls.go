@@ -46,7 +46,7 @@ func (t *Table) Heartbeat(id string, err error) {
 	}
 }
 
-// ResetHeartbeats forgets all heartbeat failures. It must be called when the leader changes.
+// ResetHeartbeats forgets all heartbeat failures. It must be called when another replica becomes leader.
 func (t *Table) ResetHeartbeats() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
