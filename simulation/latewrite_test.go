@@ -42,39 +42,63 @@ func TestDeletionThatWaitedInAPausedReplica(t *testing.T) {
 	})
 }
 
-// nsqadmin's deletion is stuck on its way to the leader, while the topic is deleted and used again. The slow commit
-// before it has made the replica wait longer for its batches than nsqadmin waits.
-func TestDeletionThatWaitedInASendBuffer(t *testing.T) {
+// A write is stuck on its way to the leader until its client has given up. It must not be delivered when the network
+// heals: a deletion would hit a new topic, a creation would undo a deletion, and a tombstone would hide a live nsqd.
+func TestWriteThatWaitedInASendBuffer(t *testing.T) {
 	t.Parallel()
-	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
-		leader := c.AwaitLeader()
-		r := c.Without(leader)[0]
-		for _, slow := range c.Without(leader) { // A slow leader would hand over.
-			slow.Disk.Slow(time.Second)
-		}
-		w.Must(r.Post("/topic/create?topic=orders"))
-		for _, slow := range c {
-			slow.Disk.Repair()
-		}
-		w.Net.SetOneWay(r.Machine, leader.Machine, simnet.Link{MTU: 1400})
-		ctx, cancel := context.WithTimeout(w.Context(), 4500*time.Millisecond)
-		defer cancel()
-		large := strings.Repeat(`{"action":"create","topic":"`+strings.Repeat("x", 64)+`"}`, 40)
-		w.Go(func(context.Context) { _, _ = r.Do(ctx, http.MethodPost, "/topics/apply", strings.NewReader(large)) })
-		time.Sleep(100 * time.Millisecond)
-		if got, _ := r.Do(ctx, http.MethodPost, "/topic/delete?topic=orders", nil); got.Code == http.StatusOK {
-			w.Fatalf("the deletion has reached the leader")
-		}
-		w.Must(leader.Post("/topic/delete?topic=orders"))
-		w.Must(leader.Post("/topic/create?topic=orders"))
-		w.Net.Heal()
-		for began := time.Now(); time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
-			if topics, err := leader.Topics(); err == nil && !slices.Contains(topics, "orders") {
-				w.Fatalf("the late deletion has hit the new topic")
-			}
-		}
-	})
+	for name, target := range map[string]string{
+		"deletion":  "/topic/delete?topic=orders",
+		"creation":  "/topic/create?topic=retired",
+		"tombstone": "/topic/tombstone?topic=orders&node=nsqd:4151",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulation.Run(t, 1, func(w *simulation.World) {
+				c := w.StartCluster(3, "-without-quorum=overlay")
+				leader := c.AwaitLeader()
+				w.StartNsqd(w.AddMachine("nsqd"), leader.TCPAddress()).Create("orders", "")
+				strandWrite(w, c, target)
+				w.Must(leader.Post("/topic/create?topic=retired"))
+				w.Must(leader.Post("/topic/delete?topic=retired"))
+				w.Net.Heal()
+				time.Sleep(10 * time.Second)
+				if nsqds, err := leader.Lookup("orders"); len(nsqds) != 1 {
+					w.Errorf("the leader lists %q under orders: %v", nsqds, err)
+				}
+				if topics, err := leader.Topics(); err != nil || slices.Contains(topics, "retired") {
+					w.Errorf("the topics are %q: %v", topics, err)
+				}
+			})
+		})
+	}
+}
+
+// strandWrite sends a write to a follower, between batches that an MTU black hole drops, and gives up on it. A slow
+// commit first makes that follower wait longer for its batches than the client waits.
+func strandWrite(w *simulation.World, c simulation.Cluster, target string) {
+	leader := c.AwaitLeader()
+	r := c.Without(leader)[0]
+	for _, slow := range c.Without(leader) { // A slow leader would hand over.
+		slow.Disk.Slow(time.Second)
+	}
+	w.Must(r.Post("/topic/create?topic=slow"))
+	for _, slow := range c {
+		slow.Disk.Repair()
+	}
+	w.Net.SetOneWay(r.Machine, leader.Machine, simnet.Link{MTU: 1400})
+	ctx, cancel := context.WithTimeout(w.Context(), 4500*time.Millisecond)
+	defer cancel()
+	large := strings.Repeat(`{"action":"create","topic":"`+strings.Repeat("x", 64)+`"}`, 40)
+	for _, delay := range []time.Duration{0, 200 * time.Millisecond} {
+		w.Go(func(context.Context) {
+			time.Sleep(delay)
+			_, _ = r.Do(ctx, http.MethodPost, "/topics/apply", strings.NewReader(large))
+		})
+	}
+	time.Sleep(100 * time.Millisecond)
+	if got, _ := r.Do(ctx, http.MethodPost, target, nil); got.Code == http.StatusOK {
+		w.Fatalf("the write has reached the leader")
+	}
 }
 
 // A tombstone reaches the leader's log just as the followers fail, and commits after their return. Its lifetime

@@ -158,15 +158,12 @@ func (s *State) giveUp(w *write, cause error) error {
 }
 
 // awaitOrWithdraw waits for a write, and makes sure that this replica does not send it after the client
-// has given up. A deletion that commits late could hit a topic that has been created since.
+// has given up. A write that commits late could undo a newer one, or hide an nsqd long after it was tombstoned.
 func (s *State) awaitOrWithdraw(ctx context.Context, w *write, q queuedWrite) error {
 	s.cfg.Journal.WithdrawAt(q.number, time.Now().Add(sendWait))
 	withdraw := func() {
 		s.cfg.Journal.Withdraw(q.number)
-		// The kernel would deliver the original when the network heals. Only a deletion is worth a new connection.
-		if _, deletes := deletionOf(q.Change); deletes {
-			go s.cfg.Replication.Recall()
-		}
+		go s.cfg.Replication.Recall() // The kernel would deliver the original when the network heals.
 	}
 	defer time.AfterFunc(sendWait, withdraw).Stop()
 	// A client that has only half-closed its connection cancels ctx too, so ignore ctx at first.
