@@ -146,11 +146,19 @@ func (n *node) checkExit() {
 		return
 	}
 	// With the overlay, a replica outlives any fault of its disk, but may be unable to stop cleanly.
-	// And it takes a read-only disk that has never held it for a wrong configuration.
-	_, err := os.Stat(filepath.Join(n.DataPath(), "replica.json"))
-	misconfigured := err != nil && errors.Is(n.Err(), syscall.EROFS)
-	blamesDisk := (!g.setup.Recommended || n.claimed || misconfigured) && g.hadDiskFault(n, time.Now().Add(-diskWindow))
+	mayExit := !g.setup.Recommended || n.claimed || n.rejectsReadOnlyPath()
+	blamesDisk := mayExit && g.hadDiskFault(n, time.Now().Add(-diskWindow))
 	g.verify(checkNoExit, !advisesReset && blamesDisk, "%s has exited: %v", n, n.Err())
+}
+
+// rejectsReadOnlyPath reports whether the daemon has exited because its data path is read-only and has never held
+// it. The daemon takes that for a wrong configuration.
+func (n *node) rejectsReadOnlyPath() bool {
+	if !errors.Is(n.Err(), syscall.EROFS) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(n.DataPath(), "replica.json"))
+	return err != nil
 }
 
 // shutdownTimedOutInPause reports whether the daemon's shutdown ran into its time limit because of a pause that has

@@ -109,11 +109,11 @@ func (n *node) servesSince(since time.Time) bool {
 	return r != nil && !r.paused && !r.servingSince.After(since) && !n.mayLeave
 }
 
-// noteExit stops the reference if the daemon has exited although its disk works, or has found its
-// files damaged. The comparison counts that as a restart of the lookupd.
-// checkExit decides whether the exit was justified.
+// noteExit stops the reference if the daemon has exited although its disk works, has found its
+// files damaged, or has rejected a read-only data path. The comparison counts that as a restart of the
+// lookupd. checkExit decides whether the exit was justified.
 func (n *node) noteExit() {
-	if !n.Running() && (n.advisesReset() || !n.group.hadDiskFault(n, time.Now())) {
+	if !n.Running() && (n.advisesReset() || n.rejectsReadOnlyPath() || !n.group.hadDiskFault(n, time.Now())) {
 		n.stopReference()
 	}
 }
