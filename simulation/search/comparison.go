@@ -156,11 +156,16 @@ func (g *group) checkUnlisted(s *sighting, e entry) {
 		g.hasLostOrder(e) {
 		return
 	}
+	// The nsqd can have told a replica of the entry only before the entry ended.
+	told := d.contact(n).lastResponse
+	if told.After(valid) {
+		told = valid
+	}
 	omitted := n.omitted[e]
 	if omitted.After(valid) && n.servesSince(omitted) && omitted.Before(s.began) {
 		g.verifyListing(checkNoReturn, !s.shows[e], s, "%s lists %s again, which ended at %s and was gone at %s",
 			n, e, g.clock(valid), g.clock(omitted))
-	} else if !s.shows[e] && n.servesSince(latest(n.shown[e], d.contact(n).lastResponse)) {
+	} else if !s.shows[e] && n.servesSince(latest(n.shown[e], told)) {
 		// A replica that has not heard of the registration yet cannot have unlisted it.
 		n.omitted[e] = s.ended
 	}
