@@ -13,8 +13,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// expiryDelay is how long after its grace period a working leader may take to remove an orphan.
-const expiryDelay = 5 * time.Second
+const (
+	// expiryDelay is how long after its grace period a working leader may take to remove an orphan.
+	expiryDelay = 5 * time.Second
+	// takeoverDelay is how long a new leader may take to remove an orphan that is overdue at its election. Its
+	// predecessor may have joined or restarted later, and so have counted a shorter age.
+	takeoverDelay = 2 * time.Second
+)
 
 // checkExpiry checks that an entry removes no orphan before its grace period is over, unless it comes from a
 // journal, which knows that the nsqd has reconnected or stopped. It may be called from any goroutine in the bubble.
@@ -56,7 +61,9 @@ func (g *group) watchOrphans() {
 				if orphans.Since != 0 && working && n.inspection.Term == leader.inspection.Term {
 					ages[orphans] += monitorInterval
 				}
-				if n == leader && working {
+				if n != leader {
+					ages[orphans] = min(ages[orphans], g.setup.grace()+expiryDelay-takeoverDelay)
+				} else if working {
 					g.verify(checkGraceEnds, ages[orphans] <= g.setup.grace()+expiryDelay,
 						"%s leads, and has known the orphans of entry %d for %s; the grace period is %s",
 						n, orphans.Since, ages[orphans], g.setup.grace())
