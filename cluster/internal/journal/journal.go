@@ -139,7 +139,9 @@ func (j *Journal) Add(c *fsm.Change, owner Completer, share *Share) (uint64, err
 		j.fromClients++
 	}
 	number := j.push(queued{change: encoded, owner: owner, topic: scopeOf(c), share: share})
-	j.ends.queued(number, c.Kind)
+	if owner != nil || c.Kind != fsm.KindCloseSession { // See LateClose.
+		j.ends.queued(number, c.Kind)
+	}
 	return number, nil
 }
 

@@ -14,6 +14,9 @@ const CloseAge = time.Second
 // Detach instead. During the delay, the cluster may have declared this replica lost and orphaned
 // its sessions. Those sessions must stay listed until their nsqds reconnect, and a CloseSession
 // would unlist them immediately.
+//
+// A CloseSession without an owner is never late. It ends no connection, and serves only to unlist an
+// nsqd, which a Detach would list again.
 type LateClose struct {
 	// After is how long a CloseSession may wait in the journal before it becomes a Detach.
 	After time.Duration

@@ -86,20 +86,29 @@ func TestLateClose(t *testing.T) {
 	}
 }
 
+// A detached session would list the nsqd that the close is meant to unlist.
+func TestCloseWithoutAnOwnerIsNeverLate(t *testing.T) {
+	j := New("id", 1)
+	j.LateClose.Paused = func(time.Time) bool { return true }
+	mustAppend(t, j, fsm.CloseSession(8), nil)
+	mustAppend(t, j, fsm.CloseSession(9), &owner{})
+	checkBatch(t, j, 1, 1, fsm.CloseSession(8), fsm.Detach(9))
+}
+
 // Only late CloseSessions become Detach, also when there are several in one batch.
 func TestOnlyLateClosesChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("id", 1)
-		mustAppend(t, j, fsm.CloseSession(1), nil)
-		mustAppend(t, j, fsm.CloseSession(2), nil)
+		mustAppend(t, j, fsm.CloseSession(1), &owner{})
+		mustAppend(t, j, fsm.CloseSession(2), &owner{})
 		time.Sleep(CloseAge / 2)
-		mustAppend(t, j, fsm.CloseSession(3), nil)
+		mustAppend(t, j, fsm.CloseSession(3), &owner{})
 		time.Sleep(CloseAge/2 + 1)
 		checkBatch(t, j, 1, 1, fsm.Detach(1), fsm.Detach(2), fsm.CloseSession(3))
 		j.rewind()
 		j.Observe(1, ok)
 		time.Sleep(CloseAge)
-		mustAppend(t, j, fsm.CloseSession(4), nil)
+		mustAppend(t, j, fsm.CloseSession(4), &owner{})
 		checkBatch(t, j, 1, 2, fsm.Detach(2), fsm.Detach(3), fsm.CloseSession(4))
 		j.rewind()
 		checkBatch(t, j, 0, 2, fsm.CloseSession(2), fsm.CloseSession(3), fsm.CloseSession(4))
@@ -143,7 +152,7 @@ func TestDetachOfAnUnknownFormat(t *testing.T) {
 func TestLateCloseOfAnUnknownFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("id", 1)
-		mustAppend(t, j, fsm.CloseSession(9), nil)
+		mustAppend(t, j, fsm.CloseSession(9), &owner{})
 		time.Sleep(CloseAge)
 		known := FormatAt{Format: 0, At: time.Now()} // At this time the change was still a CloseSession.
 		time.Sleep(time.Nanosecond)
