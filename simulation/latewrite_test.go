@@ -61,12 +61,13 @@ func TestWriteThatWaitedInASendBuffer(t *testing.T) {
 				w.Must(leader.Post("/topic/create?topic=retired"))
 				w.Must(leader.Post("/topic/delete?topic=retired"))
 				w.Net.Heal()
-				time.Sleep(10 * time.Second)
-				if nsqds, err := leader.Lookup("orders"); len(nsqds) != 1 {
-					w.Errorf("the leader lists %q under orders: %v", nsqds, err)
-				}
-				if topics, err := leader.Topics(); err != nil || slices.Contains(topics, "retired") {
-					w.Errorf("the topics are %q: %v", topics, err)
+				for began := time.Now(); time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
+					if nsqds, err := leader.Lookup("orders"); len(nsqds) != 1 {
+						w.Fatalf("the leader lists %q under orders: %v", nsqds, err)
+					}
+					if topics, err := leader.Topics(); err != nil || slices.Contains(topics, "retired") {
+						w.Fatalf("the topics are %q: %v", topics, err)
+					}
 				}
 			})
 		})
