@@ -151,8 +151,8 @@ func (n *node) checkExit() {
 	g.verify(checkNoExit, !advisesReset && blamesDisk, "%s has exited: %v", n, n.Err())
 }
 
-// rejectsReadOnlyPath reports whether the daemon has exited because its data path is read-only and has never held
-// it. The daemon takes that for a wrong configuration.
+// rejectsReadOnlyPath reports whether the daemon has exited because its data path is read-only at its first
+// start. The daemon treats that as a misconfiguration.
 func (n *node) rejectsReadOnlyPath() bool {
 	if !errors.Is(n.Err(), syscall.EROFS) {
 		return false
