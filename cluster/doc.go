@@ -1,8 +1,7 @@
 // Package cluster runs one replica. The replica ties together Raft, gossip, the registry and the
 // packages under cluster/internal.
 //
-// This package is not a supported API, and may change in any release. The only supported Go API of this
-// module is the discovery package.
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 //
 // Everything that clients can see is in the registry (see the fsm package), which each replica builds
 // from Raft's log. A Node serves clients: the tcpproto package calls OpenSession for each nsqd, and the

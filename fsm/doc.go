@@ -1,8 +1,7 @@
 // Package fsm implements the registry of topics, channels, sessions, producers and tombstones as a
 // deterministic state machine that the Raft log drives.
 //
-// This package is exported for use within raftlookupd and may change in any release. The discovery
-// package is the only supported Go API.
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 //
 // Header.AppendEntry and EncodeCommands encode Changes as log entries, and Registry.Apply applies
 // them. A State serves reads, either as cached JSON bodies or as typed values, and a Head is a

@@ -1,8 +1,7 @@
 // Package httpapi serves nsqlookupd's HTTP API, and the routes that raftlookupd adds for health
 // checks, cluster administration and change streams.
 //
-// This package is not a supported Go API and may change in any release. The only supported package
-// of this module is discovery.
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 //
 // A Server translates requests into calls on a Replica, and the results into responses. The Replica
 // is responsible for consistency: this package knows nothing about Raft or the journal, and keeps no

@@ -1,5 +1,7 @@
 // Package simulation runs whole raftlookupd clusters in virtual time, for tests.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // Run creates a World inside a testing/synctest bubble. Each Replica in it is the real daemon, configured by a real
 // command line, with real files in a temporary directory. Only its host.Host is simulated: the network comes from
 // the simnet package, and syncs go through a Disk. A test acts as users do, through a Client, an Nsqd, a Session or
@@ -17,6 +19,4 @@
 // Besides what the test checks, a simulation fails if virtual time stops, if an HTTP handler panics, if a goroutine
 // outlives the simulation, or if a daemon stops cleanly but leaves a socket open. README.md lists what is not
 // simulated.
-//
-// This package is not a supported API.
 package simulation

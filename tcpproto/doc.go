@@ -3,8 +3,7 @@
 // with a 4-byte big-endian length prefix for each. Responses, error strings, the order of checks
 // and the set of fatal errors match nsqlookupd v1.3.0 exactly, apart from the exceptions below.
 //
-// This package is exported for use within raftlookupd and may change in any release. The discovery
-// package is the only supported Go API.
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 //
 // The replica supplies sessions through Config.Open and decides everything else: what a
 // registration means, when it is committed, when an nsqd is inactive and when a session ends.

@@ -1,5 +1,7 @@
 // Package manual runs the procedures in docs/ and checks that they have the documented results.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // The tests execute the sh blocks of the pages as written, on a site of simulated machines. A machine
 // has its own host name, network address, processes, /etc and /var. The scripts in testdata/bin stand
 // in for ssh, sudo, apt and systemctl, and the service runs from the real unit files as an

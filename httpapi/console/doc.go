@@ -1,5 +1,7 @@
 // Package console serves the web console, which a browser gets at GET / of any replica.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // The console is a set of static files that are embedded in the binary: one HTML document, one
 // style sheet and ES modules that need no build step. The console is read-only, and gets all its
 // data by polling /cluster/overview. The views package builds that data, and the sampler package

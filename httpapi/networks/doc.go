@@ -2,6 +2,8 @@
 // nearest nsqds first and translates their addresses for clients behind a NAT. It starts no
 // goroutines.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // The package is configured by a networks file, which is TOML with one table per network:
 //
 //	["10.1.0.0/16"]                           # clients and nsqds in this network

@@ -1,5 +1,7 @@
 // Package openapi holds the OpenAPI 3.0 description of the HTTP API.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // openapi.yaml is written by hand, and is the only source of the API's documentation: replicas serve
 // it at /openapi.json, and `make docs` generates docs/reference/http.md from it. Tests in httpapi
 // compare it with the routes, parameters, error codes and response types in the code, and

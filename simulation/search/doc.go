@@ -1,5 +1,7 @@
 // Package search looks for faults in raftlookupd by running random plans in simulated clusters.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // Draw turns a seed into a Plan: one or two clusters, and a timeline of faults and operator actions.
 // Run executes a plan under client traffic and checks the product's promises. Shrink reduces a
 // failing plan to the fewest steps that still fail. The simulate command does all this for many
@@ -12,6 +14,4 @@
 //
 // In the recommended deployment, each node also runs a reference: a model of nsqlookupd that gets the
 // same traffic. Each sighting, which is a consumer's response from a replica, is compared with it.
-//
-// This package is not a supported API.
 package search

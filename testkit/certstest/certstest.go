@@ -1,4 +1,6 @@
 // Package certstest creates certificates for tests.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package certstest
 
 import (

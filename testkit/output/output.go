@@ -1,4 +1,6 @@
 // Package output captures logs and other output that a test reads while they are being written.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package output
 
 import (

@@ -1,4 +1,6 @@
 // Package parallel controls the parallelism of tests that spend most of their time waiting.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package parallel
 
 import (

@@ -1,5 +1,7 @@
 // Package ports hands out loopback ports without reusing them. The kernel reuses ports immediately,
 // which would let replicas of different tests find each other.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package ports
 
 import (

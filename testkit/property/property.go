@@ -1,4 +1,6 @@
 // Package property configures property tests that use pgregory.net/rapid.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package property
 
 import (

@@ -1,5 +1,7 @@
 // Package raftleader starts in-memory Raft servers for tests. They need neither a disk nor a
 // network, and run until the test ends.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package raftleader
 
 import (

@@ -1,4 +1,7 @@
 // Package repocheck tests the properties of the repository that a linter cannot express: that fsm
-// is deterministic, that the root module can be installed and does not depend on NSQ, and that a
-// release is published with the right notes. The import rules are in .golangci.yml.
+// is deterministic, that the root module can be installed and does not depend on NSQ, that unstable
+// packages say so, and that a release is published with the right notes. The import rules are in
+// .golangci.yml.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package repocheck

@@ -1,5 +1,7 @@
 // Package simnet is an in-memory network for tests, designed to run inside a testing/synctest bubble.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // A Network holds Machines, each with a hostname and IP addresses. A Process runs on a machine and owns sockets. A
 // Process implements host.Network, so any code that takes a host.Host can run on it:
 //

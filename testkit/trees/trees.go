@@ -1,4 +1,6 @@
 // Package trees reads, compares and copies directory trees in tests.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package trees
 
 import (

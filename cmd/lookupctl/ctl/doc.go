@@ -2,6 +2,8 @@
 // replicas and prints the responses as tables or JSON. Every error is reported as one line that
 // names the problem and the next step.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // The package makes no decisions about the cluster: the replicas decide whether a leave, a removal
 // or a restore is safe. The package keeps no state between runs, and no goroutine outlives Run. The
 // JSON output is a stable interface, defined by the exported types of this package and of the api

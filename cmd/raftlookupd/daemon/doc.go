@@ -1,6 +1,8 @@
 // Package daemon assembles a raftlookupd from a replica (the cluster package), nsqlookupd's TCP protocol (the
 // tcpproto package) and the HTTP API (the httpapi package). No other package connects the three.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // A Daemon starts in four steps. When its replica has left or joined a cluster, the Daemon repeats the steps on
 // the same ports:
 //

@@ -2,6 +2,8 @@
 // rewrites links so that they work in the installed layout, and turns links to other files of the
 // repository into URLs.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // The package uses only the standard library, so that `make install` downloads no modules.
 package documents
 

@@ -1,5 +1,7 @@
 // Package consoletest scripts the registry of a three-replica cluster for tests of the console,
 // without Raft or a network.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package consoletest
 
 import (

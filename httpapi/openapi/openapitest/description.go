@@ -1,5 +1,7 @@
 // Package openapitest lets tests compare the HTTP API with its OpenAPI description. The package
 // uses kin-openapi, a dependency that is linked only into tests.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package openapitest
 
 import (

@@ -1,6 +1,8 @@
 // Package reference generates the command references and man pages, and tests all documentation.
 // `make docs` regenerates these pages, and TestPagesAreUpToDate fails if they are stale:
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 //	raftlookupd.tmpl + internal/config    ->  docs/reference/flags.md,     docs/man/raftlookupd.8
 //	lookupctl.tmpl   + cmd/lookupctl/ctl  ->  docs/reference/lookupctl.md, docs/man/lookupctl.1
 //	httpapi/openapi/openapi.yaml          ->  docs/reference/http.md, by package httpdoc

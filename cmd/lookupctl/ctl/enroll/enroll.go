@@ -1,6 +1,8 @@
 // Package enroll reconfigures a running nsqd to register with every replica of a cluster. The
 // nsqd's old lookupd addresses are removed only after the nsqd has connected to every replica, so
 // the nsqd never drops out of lookups.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package enroll
 
 import (

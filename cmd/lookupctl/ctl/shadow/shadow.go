@@ -1,5 +1,7 @@
 // Package shadow compares the responses of nsqlookupds with those of a raftlookupd cluster over a
 // series of polls. It neither sends requests nor reads the clock.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package shadow
 
 import (
