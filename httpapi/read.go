@@ -34,25 +34,25 @@ func (s *Server) showInfo(http.ResponseWriter, *http.Request) response {
 }
 
 func (s *Server) lookup(w http.ResponseWriter, r *http.Request, q query, topic string) response {
-	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Topic: topic}})
+	return s.serveRead(w, r, q, resource{WatchKey: fsm.WatchKey{Topic: topic}})
 }
 
 func (s *Server) channels(w http.ResponseWriter, r *http.Request, q query, topic string) response {
 	s.cfg.Channels.Served(r.RemoteAddr)
-	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Topic: topic}, channels: true})
+	return s.serveRead(w, r, q, resource{WatchKey: fsm.WatchKey{Topic: topic}, channels: true})
 }
 
 func (s *Server) topics(w http.ResponseWriter, r *http.Request) response {
 	q := lenientQuery(r)
 	if with, _ := q.get("channels"); with == "true" {
 		// Watch everything, because a channel can change while the list of topics does not.
-		return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{All: true}})
+		return s.serveRead(w, r, q, resource{WatchKey: fsm.WatchKey{All: true}})
 	}
-	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Topics: true}})
+	return s.serveRead(w, r, q, resource{WatchKey: fsm.WatchKey{Topics: true}})
 }
 
 func (s *Server) nodes(w http.ResponseWriter, r *http.Request) response {
-	return s.read(w, r, lenientQuery(r), resource{WatchKey: fsm.WatchKey{Nodes: true}})
+	return s.serveRead(w, r, lenientQuery(r), resource{WatchKey: fsm.WatchKey{Nodes: true}})
 }
 
 func (s *Server) publishers(w http.ResponseWriter, r *http.Request, q query) response {
@@ -62,12 +62,12 @@ func (s *Server) publishers(w http.ResponseWriter, r *http.Request, q query) res
 	}
 	// Copy the topic so that a long poll does not keep the request in memory.
 	topic = strings.Clone(topic)
-	return s.read(w, r, q, resource{WatchKey: fsm.WatchKey{Nodes: true}, publishers: &topic})
+	return s.serveRead(w, r, q, resource{WatchKey: fsm.WatchKey{Nodes: true}, publishers: &topic})
 }
 
-// read serves a read, either immediately or, with ?index=, once the resource has changed after that
-// index.
-func (s *Server) read(w http.ResponseWriter, r *http.Request, q query, res resource) response {
+// serveRead serves a read, either immediately or, with ?index=, once the resource has changed after
+// that index.
+func (s *Server) serveRead(w http.ResponseWriter, r *http.Request, q query, res resource) response {
 	o := s.optionsOf(res)
 	if problem := o.parse(q); problem != nil {
 		return *problem
@@ -76,9 +76,9 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, q query, res resou
 		return *problem
 	}
 	if o.seenCursor.index == 0 {
-		return s.readNow(r, &o)
+		return s.serveImmediately(r, &o)
 	}
-	return s.readAfter(w, r, o)
+	return s.serveAfterChange(w, r, o)
 }
 
 // readOptions holds the resource that a read returns and the parameters common to all reads.

@@ -93,13 +93,13 @@ type waitingRead struct {
 	recheck time.Duration
 }
 
-// readAfter serves a read with ?index=, once the resource has changed after that index or the wait
+// serveAfterChange serves a read with ?index=, once the resource has changed after that index or the wait
 // has expired.
-func (s *Server) readAfter(w http.ResponseWriter, r *http.Request, o readOptions) response {
+func (s *Server) serveAfterChange(w http.ResponseWriter, r *http.Request, o readOptions) response {
 	// Copy the topic so that a long poll does not keep the request in memory.
 	o.Topic = strings.Clone(o.Topic)
 	read := &waitingRead{s: s, options: o}
-	// Use the server's context rather than the request's; see readNow for the reason.
+	// Use the server's context rather than the request's; see serveImmediately for the reason.
 	a, err := read.check(s.base, false)
 	if err == nil && a.form == formNone {
 		if err := s.cfg.Watches.Enter(gate.WaitingRead, r.RemoteAddr); err != nil {
@@ -173,7 +173,7 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 	}()
 	// Read the position before the state, so that the state is at least as new as the position.
 	applied, cluster, _, _ := r.s.cfg.Replica.Position()
-	v, err := r.s.reading(ctx, &r.options)
+	v, err := r.s.stateToServe(ctx, &r.options)
 	if err != nil {
 		return response{}, err
 	}
@@ -216,7 +216,7 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 // check. A client takes the lack of a response to mean that nothing has changed. The poll must
 // therefore end as soon as this replica can no longer guarantee that at the requested consistency
 // level.
-func (v reading) lasts(behind bool) time.Duration {
+func (v stateWithAge) lasts(behind bool) time.Duration {
 	switch {
 	case behind:
 		return behindPeriod

@@ -225,25 +225,25 @@ func (f *fakeReplica) stage(t testing.TB, changes ...fsm.Change) {
 func TestRecheckTime(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
-		v         reading
+		v         stateWithAge
 		behind    bool
 		min, most time.Duration
 	}{
-		"behind": {reading{asOf: now, maxStale: time.Hour}, true, behindPeriod, behindPeriod},
-		"confirmed": {reading{level: consistency.Linearizable, maxStale: -1}, false,
+		"behind": {stateWithAge{asOf: now, maxStale: time.Hour}, true, behindPeriod, behindPeriod},
+		"confirmed": {stateWithAge{level: consistency.Linearizable, maxStale: -1}, false,
 			confirmPeriod, confirmPeriod},
-		"of the leader": {reading{asOf: now, level: consistency.Leader, maxStale: -1},
+		"of the leader": {stateWithAge{asOf: now, level: consistency.Leader, maxStale: -1},
 			false, confirmPeriod, confirmPeriod},
-		"of the leader, fresh": {reading{
+		"of the leader, fresh": {stateWithAge{
 			asOf:     now,
 			level:    consistency.Leader,
 			maxStale: time.Second,
 		}, false, leastPeriod, time.Second},
-		"of any age":      {reading{asOf: now, maxStale: -1}, false, maxWait, maxWait},
-		"fresh as of now": {reading{asOf: now, maxStale: 0}, false, leastPeriod, leastPeriod},
-		"an hour old, two asked": {reading{asOf: now.Add(-time.Hour), maxStale: 2 * time.Hour},
+		"of any age":      {stateWithAge{asOf: now, maxStale: -1}, false, maxWait, maxWait},
+		"fresh as of now": {stateWithAge{asOf: now, maxStale: 0}, false, leastPeriod, leastPeriod},
+		"an hour old, two asked": {stateWithAge{asOf: now.Add(-time.Hour), maxStale: 2 * time.Hour},
 			false, leastPeriod, time.Hour},
-		"too old": {reading{asOf: now.Add(-time.Hour), maxStale: time.Minute}, false,
+		"too old": {stateWithAge{asOf: now.Add(-time.Hour), maxStale: time.Minute}, false,
 			leastPeriod, leastPeriod},
 	} {
 		if got := c.v.lasts(c.behind); got < c.min || got > c.most {

@@ -116,7 +116,7 @@ func (s *Server) age() time.Duration {
 	if s.cfg.Replica.UsesView() {
 		return -1
 	}
-	return reading{asOf: s.cfg.Replica.FreshAsOf()}.age()
+	return stateWithAge{asOf: s.cfg.Replica.FreshAsOf()}.age()
 }
 
 // watchQuery holds the parameters of a /watch request.

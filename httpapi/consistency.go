@@ -22,7 +22,7 @@ const (
 	pendingChannelsWait = 10 * time.Millisecond
 	// leaseWait is how long a read on the leader may wait for committed entries to be applied. The
 	// read waits only if the state's age plus leaseWait would exceed the client's max_stale; see
-	// currentReading.
+	// stateUnderLease.
 	leaseWait = 250 * time.Millisecond
 )
 
@@ -31,19 +31,19 @@ var (
 	responseNotConfirmed = message(http.StatusServiceUnavailable, "NOT_CONFIRMED")
 )
 
-// readNow serves a read immediately, at the requested consistency.
-func (s *Server) readNow(r *http.Request, o *readOptions) response {
+// serveImmediately serves a read immediately, at the requested consistency.
+func (s *Server) serveImmediately(r *http.Request, o *readOptions) response {
 	// Use the server's context rather than the request's. The request's context is canceled when
 	// the client half-closes the connection, but such a client can still read the response.
-	v, err := s.reading(s.base, o)
+	v, err := s.stateToServe(s.base, o)
 	if err != nil {
 		return s.requestError(r, err)
 	}
 	return s.responseFrom(v, o)
 }
 
-// reading is a state of the registry, together with what is known about its staleness.
-type reading struct {
+// stateWithAge is a state of the registry, together with what is known about its staleness.
+type stateWithAge struct {
 	state *fsm.State
 	// asOf is a time at which the state was up to date: it contains everything committed before
 	// then. It is zero if no such time is known.
@@ -62,7 +62,7 @@ type reading struct {
 }
 
 // age returns an upper bound on the state's staleness, or a negative value if that is unknown.
-func (v reading) age() time.Duration {
+func (v stateWithAge) age() time.Duration {
 	if v.asOf.IsZero() {
 		return -1
 	}
@@ -70,7 +70,7 @@ func (v reading) age() time.Duration {
 }
 
 // tooStale reports whether the state may be older than the client accepts.
-func (v reading) tooStale() bool {
+func (v stateWithAge) tooStale() bool {
 	return v.maxStale >= 0 && v.level != consistency.Linearizable && !v.current && isTooStale(v.age(), v.maxStale)
 }
 
@@ -79,7 +79,7 @@ func (v reading) tooStale() bool {
 func isTooStale(age, allowed time.Duration) bool { return allowed >= 0 && (age < 0 || age > allowed) }
 
 // result returns the label under which the read is counted.
-func (v reading) result() metrics.ReadResult {
+func (v stateWithAge) result() metrics.ReadResult {
 	switch {
 	case v.tooStale():
 		return metrics.ReadStale
@@ -89,50 +89,50 @@ func (v reading) result() metrics.ReadResult {
 	return metrics.ReadOK
 }
 
-// reading returns the state to serve a read from. /channels first attempts a linearizable read, unless
+// stateToServe returns the state to serve a read from. /channels first attempts a linearizable read, unless
 // the client chose a level.
-func (s *Server) reading(ctx context.Context, o *readOptions) (reading, error) {
+func (s *Server) stateToServe(ctx context.Context, o *readOptions) (stateWithAge, error) {
 	if !o.channels || o.given || o.level == consistency.Linearizable {
-		return s.readingAt(ctx, o.level, o)
+		return s.stateAtLevel(ctx, o.level, o)
 	}
 	if s.cfg.Overlay && o.level == consistency.Local {
-		return s.firstHandChannels(ctx, o)
+		return s.channelsWithOverlay(ctx, o)
 	}
 	try, cancel := context.WithTimeout(ctx, channelsWait)
 	defer cancel()
-	if v, err := s.readingAt(try, consistency.Linearizable, o); err == nil {
+	if v, err := s.stateAtLevel(try, consistency.Linearizable, o); err == nil {
 		return v, nil
 	}
-	v, err := s.readingAt(ctx, o.level, o)
+	v, err := s.stateAtLevel(ctx, o.level, o)
 	v.unconfirmed = true
 	return v, err
 }
 
-// firstHandChannels returns the reading for /channels with the overlay. nsqd holds back a new topic's first
+// channelsWithOverlay returns the state for /channels with the overlay. nsqd holds back a new topic's first
 // message until all its lookupds have responded, so this replica must not wait for a commit. The local read
 // includes the channels that are still pending here.
-func (s *Server) firstHandChannels(ctx context.Context, o *readOptions) (reading, error) {
+func (s *Server) channelsWithOverlay(ctx context.Context, o *readOptions) (stateWithAge, error) {
 	confirmed := s.cfg.Replica.Confirm(ctx) == nil
 	ctx, cancel := context.WithTimeout(ctx, pendingChannelsWait)
 	defer cancel()
-	v, err := s.readingAt(ctx, consistency.Local, o)
+	v, err := s.stateAtLevel(ctx, consistency.Local, o)
 	if v.unconfirmed = !confirmed; confirmed {
 		v.level = consistency.Linearizable
 	}
 	return v, err
 }
 
-// readingAt returns a reading at a consistency level, and tries to keep it within the client's max_stale.
-func (s *Server) readingAt(ctx context.Context, level consistency.Level, o *readOptions) (reading, error) {
-	v, err := s.takeReading(ctx, level, o)
+// stateAtLevel returns a state at a consistency level, and tries to keep it within the client's max_stale.
+func (s *Server) stateAtLevel(ctx context.Context, level consistency.Level, o *readOptions) (stateWithAge, error) {
+	v, err := s.readStateOnce(ctx, level, o)
 	// The read may have waited for an election, so the replica may be fresher now than when the
 	// read began.
 	if err == nil && level == consistency.Leader && v.tooStale() {
-		v, err = s.takeReading(ctx, level, o)
+		v, err = s.readStateOnce(ctx, level, o)
 	}
 	if err == nil && o.maxStale >= 0 && level != consistency.Linearizable &&
 		isTooStale(v.age()+leaseWait, o.maxStale) && s.leads() {
-		v = s.currentReading(ctx, v, o)
+		v = s.stateUnderLease(ctx, v, o)
 	}
 	if err != nil {
 		s.metrics.Read(level, metrics.ReadFailed)
@@ -140,13 +140,13 @@ func (s *Server) readingAt(ctx context.Context, level consistency.Level, o *read
 	return v, err
 }
 
-// takeReading reads the state once. It reads the replica's freshness first and the state second, because
+// readStateOnce reads the state once. It reads the replica's freshness first and the state second, because
 // the opposite order could overstate how fresh the state is.
-func (s *Server) takeReading(ctx context.Context, level consistency.Level, o *readOptions) (v reading, err error) {
+func (s *Server) readStateOnce(ctx context.Context, level consistency.Level, o *readOptions) (stateWithAge, error) {
 	asOf := s.cfg.Replica.FreshAsOf()
 	overlayAsOf, outdated := s.cfg.Replica.OverlayOutdated()
-	v = reading{level: level, maxStale: o.maxStale, asOf: asOf, registryAsOf: asOf}
-	v.state, err = s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
+	state, err := s.cfg.Replica.ReadFresh(ctx, level, o.waitsFor())
+	v := stateWithAge{state: state, level: level, maxStale: o.maxStale, asOf: asOf, registryAsOf: asOf}
 	if err == nil && outdated && isOverlay(v.state) {
 		v.asOf = overlayAsOf
 	}
@@ -163,11 +163,11 @@ func (s *Server) leads() bool {
 	return leader != "" && leader == name
 }
 
-// currentReading returns a reading that includes everything committed so far. currentReading is needed for a
+// stateUnderLease returns a state that includes everything committed so far. It is needed for a
 // client whose max_stale is so small that v could become too stale while the response is built.
-// Only a leader that holds its lease can provide such a reading without a round trip, so on any other
-// replica currentReading returns v.
-func (s *Server) currentReading(ctx context.Context, v reading, o *readOptions) reading {
+// Only a leader that holds its lease can provide such a state without a round trip, so any other
+// replica returns v.
+func (s *Server) stateUnderLease(ctx context.Context, v stateWithAge, o *readOptions) stateWithAge {
 	ctx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
 	asked := time.Now()
@@ -182,9 +182,9 @@ func (s *Server) currentReading(ctx context.Context, v reading, o *readOptions) 
 // noChannels is the body of /channels for a topic that has none, or does not exist.
 const noChannels = `{"channels":[]}`
 
-// responseFrom builds the response from a reading. It checks the reading's age last, since rendering the
+// responseFrom builds the response from a state. It checks the state's age last, since rendering the
 // body takes time.
-func (s *Server) responseFrom(v reading, o *readOptions) response {
+func (s *Server) responseFrom(v stateWithAge, o *readOptions) response {
 	applied, cluster, leader, _ := s.cfg.Replica.Position()
 	body, modified, seen := s.bodyFor(o, v.state)
 	s.metrics.Read(v.level, v.result())
