@@ -55,7 +55,7 @@ spec:
             app.kubernetes.io/name: raftlookupd
       containers:
       - name: raftlookupd
-        image: ghcr.io/raftlookupd/raftlookupd:0.6.0
+        image: ghcr.io/raftlookupd/raftlookupd:1.0.0
         imagePullPolicy: IfNotPresent
         args:
         - -data-path=/data

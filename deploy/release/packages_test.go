@@ -48,7 +48,8 @@ func TestPackages(t *testing.T) {
 	run(t, "make", "-C", first, "build")
 	later := checkout(t)
 	run(t, "sed", "-i", "1i # A new comment.", later+"/deploy/systemd/raftlookupd.default")
-	before := makeRelease(t, checkoutRelease(t, "v0.5.0"), "0.5.0", target)
+	older := makeRelease(t, checkoutRelease(t, "v0.5.0"), "0.5.0", target)
+	before := makeRelease(t, checkoutRelease(t, "v0.6.0"), "0.6.0", target)
 	now, next := makeRelease(t, root, version.Binary, target), makeRelease(t, later, "99.0.0", target)
 	script, err := filepath.Abs("packages_test.sh")
 	if err != nil {
@@ -61,7 +62,7 @@ func TestPackages(t *testing.T) {
 			run(t, "systemd-nspawn", "--directory="+debian, "--volatile=overlay", "--private-network",
 				"--register=no", "--keep-unit",
 				"--bind-ro="+first+":/v0.1.0", "--bind-ro="+now+":/now", "--bind-ro="+next+":/next",
-				"--bind-ro="+before+":/before", "--bind-ro="+script+":/test.sh",
+				"--bind-ro="+older+":/older", "--bind-ro="+before+":/before", "--bind-ro="+script+":/test.sh",
 				"--boot", "systemd.show_status=no", "systemd.run=timeout 200 bash /test.sh "+format)
 		})
 	}

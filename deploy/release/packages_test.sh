@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs, upgrades and removes the packages as root on a booted Debian. packages_test.go runs it with "deb" and with "rpm".
-# /before, /now and /next contain the packages of release 0.5.0, of this version and of a later one. The last has a new
+# /older, /before, /now and /next contain the packages of 0.5.0, 0.6.0, this version and a later one. The last has a new
 # template for the settings. /v0.1.0 is a checkout of that release after `make build`.
 set +h -euxo pipefail # +h disables the command cache, because the programs move.
 settings=/etc/default/raftlookupd data=/var/lib/raftlookupd backups=/var/lib/raftlookupd-backup
@@ -114,8 +114,8 @@ cp /tmp/settings $settings
 lookupctl doctor | grep $settings
 lookupctl doctor $settings || test $? = 1 # The disk may be slow.
 
-: A rollback and two upgrades, which keep the settings
-for step in 'downgrade /before' 'install_package /now' 'install_package /next'; do
+: Rollbacks and upgrades, which keep the settings
+for step in 'downgrade /older' 'install_package /now' 'downgrade /before' 'install_package /now' 'install_package /next'; do
 	$step
 	cmp /tmp/settings $settings
 	serves /usr/bin/raftlookupd

@@ -21,8 +21,10 @@ const (
 	Third = "v0.3.0"
 	// Fourth is the last release without undelete.
 	Fourth = "v0.4.0"
+	// Fifth is the last release that does not say whether a snapshot is up to date.
+	Fifth = "v0.5.0"
 	// Last is the newest release.
-	Last = "v0.5.0"
+	Last = "v0.6.0"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -31,7 +33,7 @@ const (
 )
 
 // All returns the tags of all releases, oldest first.
-func All() []string { return []string{First, Second, Third, Fourth, Last} }
+func All() []string { return []string{First, Second, Third, Fourth, Fifth, Last} }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
 var ErrNoHistory = errors.New(
