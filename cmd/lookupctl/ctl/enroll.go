@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -40,7 +42,7 @@ use its HTTP address (host:port).`,
 		Example: `  lookupctl enroll nsqd1:4151
   lookupctl enroll --all --keep        # after adding a replica
   lookupctl enroll --all               # also remove all other lookupds
-  lookupctl enroll --keep nsqd1:4150   # stay registered with nsqlookupd too`,
+  lookupctl enroll --keep nsqd1:4151   # stay registered with nsqlookupd too`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if all == (len(args) > 0) {
 				return usagef("enroll requires either NODE or --all")
@@ -80,6 +82,9 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 		Keep:      keep,
 		Patience:  min(p.flags.longTimeout, max(p.flags.timeout, nsqdReconnectTime)),
 		PollEvery: p.pollEvery,
+		Identified: func(node string, as api.Nsqd) {
+			p.names.byAddress.Store(node, as.BroadcastAddress+":"+strconv.Itoa(as.TCPPort))
+		},
 	}
 	result := Enrolled{Nsqds: []enroll.Nsqd{}, Flags: []string{}}
 	for _, r := range replicas {

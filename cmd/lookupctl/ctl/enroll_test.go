@@ -30,7 +30,7 @@ This change is lost when an nsqd restarts. To make it permanent, use these flags
 `
 	for _, arg := range []string{"--all", nsqd.host(), "127.0.0.1"} {
 		r := lookupctl(t, a, "enroll", arg)
-		if got := strings.ReplaceAll(strings.ReplaceAll(r.stdout.String(), "127.0.0.1:4150", "n1"),
+		if got := strings.ReplaceAll(strings.ReplaceAll(r.stdout.String(), "n1:4150", "n1"),
 			"  ", " "); r.code != 0 ||
 			strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(table), " ") {
 			t.Errorf("%s: exit code %d, %s\n%s", arg, r.code, r.stderr.String(), got)
@@ -47,6 +47,23 @@ This change is lost when an nsqd restarts. To make it permanent, use these flags
 	if r := lookupctl(t, a, "enroll", strings.TrimPrefix(dead(t), "http://")); r.code != 1 ||
 		!strings.Contains(r.stderr.String(), "connection refused") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+}
+
+func TestEnrollShowsAnUnregisteredNsqdByItsTCPPort(t *testing.T) {
+	nsqd := serve(t, routes{
+		"GET /info":                            ok(`{"broadcast_address":"n1","tcp_port":4150}`),
+		"GET /config/nsqlookupd_tcp_addresses": ok(`["old:4160"]`),
+		"PUT /config/nsqlookupd_tcp_addresses": ok(`[]`),
+	})
+	replica := serve(t, routes{
+		"GET /cluster/status": ok(statusJSON),
+		"GET /nodes":          ok(`{"producers":[]}`),
+		"GET /cluster/nsqds": ok(
+			`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"sessions":[{"replica":"r1"},{"replica":"r2"}]}]}`),
+	})
+	if r := lookupctl(t, replica, "enroll", "--keep", nsqd.host()); !strings.Contains(r.stdout.String(), "\nn1:4150 ") {
+		t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }
 

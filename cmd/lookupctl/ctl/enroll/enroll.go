@@ -41,7 +41,7 @@ func Replicas(members []api.Member) (replicas []Replica, unknown []string) {
 	return replicas, unknown
 }
 
-// Cluster enrolls nsqds in one cluster. All fields except Keep are required.
+// Cluster enrolls nsqds in one cluster. The fields after PollEvery, and Keep, are optional.
 type Cluster struct {
 	Replicas []Replica
 	Nsqds    nsqdapi.Client
@@ -50,6 +50,8 @@ type Cluster struct {
 	Keep      bool          // keep the nsqd's other addresses too
 	Patience  time.Duration // how long to wait for the nsqd to connect
 	PollEvery time.Duration
+	// Identified is told under which name the nsqd at an HTTP address has registered.
+	Identified func(node string, as api.Nsqd)
 }
 
 // Nsqd holds an nsqd's lookupd addresses before and after enrollment.
@@ -168,6 +170,9 @@ func (c Cluster) lacking(nsqds []api.Nsqd, node string, info nsqdapi.Info) (lack
 			TCPPort:          n.TCPPort,
 		}) {
 			continue
+		}
+		if c.Identified != nil {
+			c.Identified(node, n)
 		}
 		for _, s := range n.Sessions {
 			connected[s.Replica] = connected[s.Replica] || !s.Orphan
