@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strconv"
@@ -21,6 +22,7 @@ import (
 
 func (p *program) enrollCommand() *cobra.Command {
 	var all, keep bool
+	var stateFile string
 	cmd := &cobra.Command{
 		Use:   "enroll [NODE…]",
 		Short: "Point running nsqds at every replica",
@@ -37,6 +39,11 @@ commands that put it back.
 The change is lost when the nsqd restarts. enroll prints the nsqd flags that
 make it permanent.
 
+--state-file is for repeated runs, as from raftlookupd-enroll.timer. enroll then
+records the replicas' addresses in that file, and removes only those that no
+longer belong to a replica. It prints only changes and errors, and succeeds if
+no nsqd is registered.
+
 NODE is a name from 'lookupctl nodes'. For an nsqd that is not registered yet,
 use its HTTP address (host:port).`,
 		Example: `  lookupctl enroll nsqd1:4151
@@ -47,17 +54,27 @@ use its HTTP address (host:port).`,
 			if all == (len(args) > 0) {
 				return usagef("enroll requires either NODE or --all")
 			}
-			return p.enroll(ctx, args, keep)
+			return p.enroll(ctx, args, keep, stateFile)
 		}),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "enroll every registered nsqd")
 	cmd.Flags().BoolVar(&keep, "keep", false, "add the replicas' addresses without removing any others")
+	cmd.Flags().StringVar(&stateFile, "state-file", "",
+		"remember the replicas in this `file`, remove only former ones, and print only changes")
 	acceptYes(cmd)
 	return cmd
 }
 
+var errNoNsqds = errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
+
 // enroll reconfigures the named nsqds, or all registered nsqds if no names are given.
-func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
+func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFile string) error {
+	unattended := stateFile != ""
+	// This read is linearizable, so the members that are read next are current too.
+	nodes, err := p.nsqdAddresses(ctx, names)
+	if err != nil && (!unattended || !errors.Is(err, errNoNsqds)) {
+		return err
+	}
 	s, err := p.client.status(ctx)
 	if err != nil {
 		return err
@@ -69,22 +86,28 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	for _, name := range unknown {
 		p.note("the address of %s is unknown; run enroll again when it is back up", name)
 	}
-	nodes, err := p.nsqdAddresses(ctx, names)
-	if err != nil {
-		return err
-	}
 	nsqds := p.nsqdAPI()
 	defer nsqds.HTTP.CloseIdleConnections()
 	c := enroll.Cluster{
 		Replicas:  replicas,
 		Nsqds:     nsqds,
 		Connected: p.client.nsqds,
-		Keep:      keep,
+		Keep:      keep || unattended,
 		Patience:  min(p.flags.longTimeout, max(p.flags.timeout, nsqdReconnectTime)),
 		PollEvery: p.pollEvery,
 		Identified: func(node string, as api.Nsqd) {
 			p.names.byAddress.Store(node, as.BroadcastAddress+":"+strconv.Itoa(as.TCPPort))
 		},
+		SkipUnchanged: unattended,
+	}
+	if unattended {
+		p.progressEvery = math.MaxInt64 // Progress does not belong in a log.
+		if c.Former, err = formerAddresses(stateFile, s.ClusterID, replicas); err != nil {
+			p.warn(fmt.Sprintf("--state-file: %v; removed replicas may stay in the nsqds' lists", err))
+		}
+		if len(unknown) > 0 {
+			c.Former = nil // Any of them may belong to such a member.
+		}
 	}
 	result := Enrolled{Nsqds: []enroll.Nsqd{}, Flags: []string{}}
 	for _, r := range replicas {
@@ -104,13 +127,12 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 		if err != nil {
 			failures = append(failures, fmt.Errorf("%w%s", err, adviceOnTLS(err)))
 		}
-		isRemoved := func(address string) bool { return !slices.Contains(n.After, address) }
-		if len(warnings) > 0 && slices.ContainsFunc(n.Before, isRemoved) {
+		if len(warnings) > 0 && len(enroll.Without(n.Before, n.After)) > 0 {
 			before, _ := json.Marshal(n.Before) // Strings always encode.
 			p.note("  to undo: curl -X PUT -d %s %s", findings.Quote(string(before)),
 				findings.Quote("http://"+node+"/config/nsqlookupd_tcp_addresses"))
 		}
-		if err == nil || !slices.Equal(n.Before, n.After) {
+		if (err == nil && !unattended) || !slices.Equal(n.Before, n.After) {
 			result.Nsqds = append(result.Nsqds, n)
 		}
 		return ctx.Err()
@@ -120,7 +142,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	}
 	slices.SortFunc(result.Nsqds, func(a, b enroll.Nsqd) int { return strings.Compare(a.Node, b.Node) })
 	if len(result.Nsqds) > 0 || len(failures) == 0 {
-		err = p.show(result, func(pg *page) { p.writeEnrolled(pg, result, keep) })
+		err = p.show(result, func(pg *page) { p.writeEnrolled(pg, result, keep, unattended) })
 	}
 	for _, failure := range failures[min(1, len(failures)):] {
 		p.note("%v", failure)
@@ -131,7 +153,14 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool) error {
 	return err
 }
 
-func (p *program) writeEnrolled(pg *page, e Enrolled, keep bool) {
+func (p *program) writeEnrolled(pg *page, e Enrolled, keep, unattended bool) {
+	if unattended {
+		for _, n := range e.Nsqds {
+			added, removed := enroll.Without(n.After, n.Before), enroll.Without(n.Before, n.After)
+			pg.line("nsqd %s: added %v, removed %v", p.names.nameOf(n.Node), added, removed)
+		}
+		return
+	}
 	rows := [][]cell{head("NODE", "BEFORE", "AFTER")}
 	for _, n := range e.Nsqds {
 		before, after := strings.Join(n.Before, ", "), strings.Join(n.After, ", ")
@@ -160,7 +189,7 @@ func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses 
 	}
 	if len(names) == 0 {
 		if names = nodeNames(nodes); len(names) == 0 {
-			return nil, errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
+			return nil, errNoNsqds
 		}
 	}
 	for _, name := range names {

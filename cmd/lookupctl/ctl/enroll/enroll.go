@@ -50,6 +50,10 @@ type Cluster struct {
 	Keep      bool          // keep the nsqd's other addresses too
 	Patience  time.Duration // how long to wait for the nsqd to connect
 	PollEvery time.Duration
+	// Former holds the addresses of removed replicas, which are removed in spite of Keep.
+	Former []string
+	// SkipUnchanged does not wait for the connections of an nsqd whose addresses are already right.
+	SkipUnchanged bool
 	// Identified is told under which name the nsqd at an HTTP address has registered.
 	Identified func(node string, as api.Nsqd)
 }
@@ -79,18 +83,35 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	}
 	n.After = n.Before
 	all, last := c.addressLists(n.Before)
-	for _, next := range [][]string{all, last} {
-		if !slices.Equal(next, n.After) {
-			if err := c.Nsqds.SetLookupds(ctx, node, next); err != nil {
-				return n, err
-			}
-			n.After = next
-		}
-		if err := c.wait(ctx, node, info); err != nil {
-			return n, err
-		}
+	if c.SkipUnchanged && slices.Equal(last, n.Before) {
+		return n, nil
 	}
-	return n, nil
+	if err := c.set(ctx, &n, all, info); err != nil || slices.Equal(all, last) {
+		return n, err
+	}
+	// The wait may have been long, so keep what another run has added in the meantime.
+	current, err := c.Nsqds.Lookupds(ctx, node)
+	if err != nil {
+		return n, err
+	}
+	err = c.set(ctx, &n, append(last, Without(current, all)...), info)
+	return n, err
+}
+
+// set gives the nsqd these addresses, and waits until it is connected to every live replica.
+func (c Cluster) set(ctx context.Context, n *Nsqd, addresses []string, info nsqdapi.Info) error {
+	if !slices.Equal(addresses, n.After) {
+		if err := c.Nsqds.SetLookupds(ctx, n.Node, addresses); err != nil {
+			return err
+		}
+		n.After = addresses
+	}
+	return c.wait(ctx, n.Node, info)
+}
+
+// Without returns the addresses that are not among the omitted ones.
+func Without(addresses, omitted []string) []string {
+	return slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return slices.Contains(omitted, a) })
 }
 
 // checkDistinct returns an error if live replicas share an address, because an nsqd opens only one
@@ -122,19 +143,19 @@ func (c Cluster) addressLists(before []string) (all, last []string) {
 		}
 	}
 	if c.Keep || len(all) == len(last) {
-		last = all
+		last = Without(all, c.Former)
 	}
 	return all, last
 }
 
-// Dropped returns the lookupd addresses that Enroll would remove from an nsqd.
+// Dropped returns the lookupd addresses that Enroll would remove from an nsqd because Keep is not set.
 func (c Cluster) Dropped(ctx context.Context, node string) ([]string, error) {
 	if c.Keep {
 		return nil, nil
 	}
 	before, err := c.Nsqds.Lookupds(ctx, node)
 	_, last := c.addressLists(before)
-	return slices.DeleteFunc(before, func(address string) bool { return slices.Contains(last, address) }), err
+	return Without(before, last), err
 }
 
 // wait blocks until the nsqd is connected to every live replica, for at most c.Patience.
