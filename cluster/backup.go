@@ -70,7 +70,8 @@ func (n *Node) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) err
 //	ErrNotReady       this replica has not caught up since it started, or has left its cluster
 //
 // RestoreBackup then blocks until all changes are applied on this replica. After any other error the
-// restore may be partly applied, and repeating the restore is safe.
+// restore may be partly applied, and repeating the restore is safe. What has not reached the leader by
+// then is withdrawn, in either mode.
 func (n *Node) RestoreBackup(
 	ctx context.Context, by fsm.Requester, body io.Reader, o api.RestoreOptions,
 ) (api.RestoreReport, error) {
@@ -78,7 +79,7 @@ func (n *Node) RestoreBackup(
 	if err != nil {
 		return api.RestoreReport{}, api.ErrNotReady
 	}
-	return r.restorer.Restore(ctx, r, by, body, o)
+	return r.restorer.Restore(ctx, replication{n}, by, body, o)
 }
 
 // PreviewRestore reports what RestoreBackup would do now, and changes nothing. PreviewRestore
@@ -89,7 +90,7 @@ func (n *Node) PreviewRestore(ctx context.Context, body io.Reader, o api.Restore
 	if err != nil {
 		return api.RestoreReport{}, api.ErrNotReady
 	}
-	return r.restorer.Preview(ctx, r, body, o)
+	return r.restorer.Preview(ctx, replication{n}, body, o)
 }
 
 // lastBackupFile holds a lastBackup. The replica works without the file.

@@ -8,7 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// replication implements local.Replication. Until Raft has attached, there has been no leader since the start.
+// replication implements local.Replication and backup.Replica. Until Raft has attached, there has been
+// no leader since the start.
 type replication struct{ *Node }
 
 func (n replication) ConnectedToLeader() bool {

@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -178,5 +179,56 @@ func TestAbandonedIdentifyIsNotListed(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A restore is interrupted while its deletions are on their way to the leader. They must not be delivered when
+// the network heals, because the operator may have gone on through another replica.
+func TestInterruptedRestoreDoesNotCommitLate(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		mode   string
+		paused bool
+	}{{"overlay", false}, {"serve", false}, {"overlay", true}} {
+		t.Run(fmt.Sprint(c.mode, ",paused=", c.paused), func(t *testing.T) {
+			t.Parallel()
+			simulation.Run(t, 1, func(w *simulation.World) { interruptRestore(w, c.mode, c.paused) })
+		})
+	}
+}
+
+func interruptRestore(w *simulation.World, mode string, paused bool) {
+	const topics = 50 // Their deletions do not fit into one packet.
+	c := w.StartCluster(3, "-without-quorum="+mode)
+	leader := c.AwaitLeader()
+	r := c.Without(leader)[0]
+	backup, err := leader.Get("/cluster/snapshot")
+	w.Must(err)
+	for n := range topics {
+		w.Must(leader.Post(fmt.Sprintf("/topic/create?topic=%064d", n)))
+	}
+	w.Net.SetOneWay(r.Machine, leader.Machine, simnet.Link{MTU: 1400})
+	w.Go(func(context.Context) {
+		time.Sleep(time.Second)
+		w.Partition(r)
+		if paused {
+			time.Sleep(5 * time.Second) // The batch has failed, and waits in the journal.
+			r.Pause()
+		}
+	})
+	ctx, cancel := context.WithTimeout(w.Context(), 30*time.Second)
+	defer cancel()
+	got, _ := r.Do(ctx, http.MethodPost, "/cluster/restore", bytes.NewReader(backup.Body))
+	if got.Code == http.StatusOK {
+		w.Fatalf("the restore has succeeded")
+	}
+	w.Heal()
+	if paused {
+		r.Resume()
+	}
+	time.Sleep(10 * time.Second)
+	w.Await("the replicas agree", c.Agree)
+	if got, err := leader.Topics(); len(got) != topics {
+		w.Errorf("%d of %d topics remain: %v", len(got), topics, err)
 	}
 }

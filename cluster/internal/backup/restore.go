@@ -28,6 +28,9 @@ const (
 	Window = 4096
 	// restoreWait is how long a restore waits for its next change to be applied.
 	restoreWait = 10 * time.Second
+	// sendWait is how long a change may be sent for, even if the process is paused before the restore can
+	// fail. The window holds two full batches, and each may take restoreWait.
+	sendWait = 2 * restoreWait
 )
 
 // Replica is the replica that a backup is restored on.
@@ -38,6 +41,8 @@ type Replica interface {
 	Resync(ctx context.Context, topics ...string) error
 	// ReadFresh returns the registry's state at the given consistency level.
 	ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error)
+	// Recall discards the batches that are still on their way to the leader. It may block.
+	Recall()
 }
 
 // Config holds the settings and dependencies of a Restorer.
@@ -81,8 +86,7 @@ func (r *Restorer) Restore(
 		return api.RestoreReport{}, err
 	}
 	// Use a no-op change as a barrier (no topic has an empty name). Once this replica has applied
-	// the barrier, it has also applied all earlier commits and any changes that an interrupted
-	// restore left in the journal.
+	// the barrier, it has also applied all earlier commits.
 	if err := replica.Change(ctx, fsm.Prune("")); err != nil {
 		return api.RestoreReport{}, err
 	}
@@ -94,6 +98,10 @@ func (r *Restorer) Restore(
 		listCreated: len(o.Topics) > 0,
 	}
 	err = p.run(ctx, changesFor(o, r.Registry.State(), wanted))
+	if err != nil { // If the rest committed later, it would undo what has been written since.
+		r.Journal.Withdraw(p.queued...)
+		go replica.Recall()
+	}
 	if err == nil {
 		err = replica.Resync(ctx, chosenTopics(o, wanted)...)
 	}
@@ -186,6 +194,8 @@ type restoration struct {
 	// results has room for all changes in flight.
 	results  chan restoredChange
 	inFlight int
+	// queued holds the journal's numbers of all changes so far.
+	queued []uint64
 	// listCreated makes the report name what is created.
 	listCreated bool
 	done        api.RestoreReport
@@ -208,15 +218,22 @@ func (o restoreOwner) Complete(_ uint64, err error) { o.results <- restoredChang
 
 // run proposes the changes, and blocks until all of them are applied.
 func (p *restoration) run(ctx context.Context, changes iter.Seq[fsm.Change]) error {
+	deadline := time.Now().Add(sendWait)
 	for c := range changes {
 		if p.inFlight == Window {
 			if err := p.awaitNext(ctx); err != nil {
 				return err
 			}
 		}
-		if _, err := p.journal.Append(c.AskedBy(p.by), restoreOwner{c, p.results}); err != nil {
+		if time.Now().After(deadline) { // The process was paused, so the remaining changes are out of date.
+			return p.stalled()
+		}
+		deadline = time.Now().Add(sendWait)
+		number, err := p.journal.AppendUntil(deadline, c.AskedBy(p.by), restoreOwner{c, p.results})
+		if err != nil {
 			return err
 		}
+		p.queued = append(p.queued, number)
 		p.inFlight++
 	}
 	for p.inFlight > 0 {

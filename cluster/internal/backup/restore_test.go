@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -52,4 +55,37 @@ func TestRestoreCounts(t *testing.T) {
 	if p.done.Restored != want {
 		t.Errorf("done %+v, want %+v", p.done, want)
 	}
+}
+
+// sentEntries is a journal.Proposer that passes the entries on, and never learns their outcome.
+type sentEntries chan []byte
+
+func (sentEntries) Changed() <-chan struct{} { return nil }
+
+func (s sentEntries) Propose(entry []byte) func(context.Context) error {
+	s <- entry
+	return nil
+}
+
+// The process is paused between two changes of a restore. When it resumes, the Sender may run before
+// the restore does. Neither the queued change nor the next one reaches the registry.
+func TestPausedRestoreSendsNothingMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j, registry := journal.New("id", 1), fsm.New()
+		j.Identify("id", "r1", 1)
+		p := restoration{journal: j, hasLeader: func() bool { return true }}
+		err := p.run(t.Context(), func(yield func(fsm.Change) bool) {
+			yield(fsm.CreateTopic("before"))
+			time.Sleep(time.Minute)
+			yield(fsm.CreateTopic("after"))
+		})
+		sent := make(sentEntries)
+		go journal.NewSender(j, sent, func() journal.FormatAt { return journal.FormatAt{} }, nil).Send(t.Context())
+		if _, err := registry.Apply(1, <-sent); err != nil {
+			t.Fatal(err)
+		}
+		if topics := registry.State().TopicNames(); len(topics) > 0 || !errors.Is(err, api.ErrNotCommitted) {
+			t.Errorf("the restore has created %q, and returned %v", topics, err)
+		}
+	})
 }

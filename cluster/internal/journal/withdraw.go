@@ -19,12 +19,14 @@ func (j *Journal) Probe() uint64 {
 	return j.push(queued{change: noOp, topic: noTopic})
 }
 
-// Withdraw replaces a queued change with a no-op. The numbers must stay consecutive, so the change
+// Withdraw replaces queued changes with no-ops. The numbers must stay consecutive, so a change
 // cannot simply be removed. If the original has already reached the leader, it may be applied instead.
-func (j *Journal) Withdraw(number uint64) {
+func (j *Journal) Withdraw(numbers ...uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.withdraw(number)
+	for _, number := range numbers {
+		j.withdraw(number)
+	}
 }
 
 // WithdrawAt withdraws a change at the deadline. Unlike a timer, it cannot lose the race against the
@@ -33,6 +35,13 @@ func (j *Journal) WithdrawAt(number uint64, deadline time.Time) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.deadlines[number] = deadline
+}
+
+// AppendUntil is Append for a change that must not commit long after it was decided; see WithdrawAt.
+func (j *Journal) AppendUntil(deadline time.Time, c fsm.Change, owner Completer) (uint64, error) {
+	number, err := j.Append(c, owner)
+	j.WithdrawAt(number, deadline) // The number 0 has no effect.
+	return number, err
 }
 
 // withdrawExpired withdraws the changes whose deadline has passed. The caller must hold j.mu.
