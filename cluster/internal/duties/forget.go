@@ -58,11 +58,13 @@ func (l *Leader) ForgetUnused(ctx context.Context, j *journal.Journal) error {
 }
 
 // commitWhileLeading commits changes one batch at a time, so that the journal always has room for
-// changes from nsqds. After an error, the next scan finds the remaining changes again.
+// changes from nsqds. After an error, the next scan finds the remaining changes again. A change that
+// has to be resent is withdrawn, because after an outage it could end a drain that is newer.
 func (l *Leader) commitWhileLeading(ctx context.Context, j *journal.Journal, changes []fsm.Change) {
 	for batch := range slices.Chunk(changes, journal.MaxBatchChanges) {
+		deadline := time.Now().Add(journal.BatchWait)
 		for _, c := range batch {
-			if _, err := j.Append(c.AskedBy(expiryRequester), nil); err != nil {
+			if _, err := j.AppendUntil(deadline, c.AskedBy(expiryRequester), nil); err != nil {
 				return
 			}
 		}

@@ -2,10 +2,13 @@ package duties
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
@@ -150,4 +153,42 @@ func TestDrainEndsWhenAnotherNsqdTakesTheAddress(t *testing.T) {
 	expect("the drained nsqd has gone", fsm.Undrain("10.0.0.1:4151"))
 	r.send(fsm.Drain("10.0.0.1:4151", ""))
 	expect("the new nsqd is drained too")
+}
+
+// entrySink is a journal.Proposer that applies each batch to a registry.
+type entrySink struct {
+	*scriptedRegistry
+	journal *journal.Journal
+}
+
+func (entrySink) Changed() <-chan struct{} { return nil }
+
+func (s entrySink) Propose(entry []byte) func(context.Context) error {
+	o, err := s.Apply(s.Head().Index()+1, entry)
+	if err == nil {
+		s.journal.Observe(o.Last, o.Result)
+	}
+	return func(context.Context) error { return err }
+}
+
+// A leader is cut off just as it ends a drain. When it returns, the operator has drained the nsqd again.
+func TestExpiryDoesNotCommitLate(t *testing.T) {
+	for outage, wantDrained := range map[time.Duration]int{time.Second: 0, time.Minute: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			l, r, j := leads(t), newScriptedRegistry(t), journal.New("me", 1)
+			j.Identify("me", "me", 1)
+			go l.commitWhileLeading(t.Context(), j, []fsm.Change{fsm.Undrain("a:4151")})
+			time.Sleep(outage)
+			r.connect("a", 4150)
+			r.send(fsm.Drain("a:4151", ""))
+			format := func() journal.FormatAt { return journal.FormatAt{Format: fsm.MaxFormat} }
+			go journal.NewSender(j, entrySink{r, j}, format, nil).Send(t.Context())
+			if err := j.Wait(t.Context(), j.Newest()); err != nil {
+				t.Fatal(err)
+			}
+			if got := r.Head().Drained(); len(got) != wantDrained {
+				t.Errorf("after an outage of %s, the drains are %+v, want %d", outage, got, wantDrained)
+			}
+		})
+	}
 }

@@ -265,3 +265,24 @@ func TestReadAddsEachPendingNsqdAndName(t *testing.T) {
 		}
 	})
 }
+
+// The replica is cut off just as it ends an overdue orphan. The nsqd later becomes an orphan anew, with a grace
+// period of its own.
+func TestUnlistingDoesNotCommitLate(t *testing.T) {
+	run(t, func(r *replica) {
+		r.atPeer(fsm.Detach(r.connectToPeer(1, "orders")))
+		r.set(&r.stalled, true)
+		for began := time.Now(); r.cfg.Journal.Length() == 0; time.Sleep(period) {
+			if time.Since(began) > 2*grace {
+				t.Fatal("the replica does not unlist the overdue orphan")
+			}
+		}
+		time.Sleep(grace)
+		r.atPeer(fsm.Detach(r.connectToPeer(1, "orders")))
+		r.set(&r.stalled, false)
+		time.Sleep(5 * time.Second)
+		if counts := r.cfg.Registry.Head().Counts(); counts.Orphans != 1 || counts.Sessions != 0 {
+			t.Errorf("the registry has %+v, want only the new orphan", counts)
+		}
+	})
+}

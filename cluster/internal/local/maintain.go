@@ -161,6 +161,10 @@ func (s *State) unlistAbandoned(registry *fsm.State) {
 		nsqd, _ := registry.Producer(key)
 		Unlist(nsqd.ProducerInfo, func(c fsm.Change) uint64 {
 			number, _ := s.cfg.Journal.Append(c, nil) // After a failure, a later step tries again.
+			// Committed late, the change would drop newer orphans too. A session that has opened must still close.
+			if c.Kind != fsm.KindCloseSession {
+				s.cfg.Journal.WithdrawAt(number, time.Now().Add(sendWait))
+			}
 			s.progress.awaited = max(s.progress.awaited, number)
 			return number
 		})
