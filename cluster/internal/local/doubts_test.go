@@ -1,6 +1,7 @@
 package local
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -73,6 +74,27 @@ func TestReplicaWithoutSessionsIsBlind(t *testing.T) {
 			time.Sleep(grace)
 			if _, err := r.Read(r.t.Context(), "orders"); r.Blind() != wantBlind || (err != nil) != wantBlind {
 				t.Errorf("%s after its last nsqd: blind %v, error %v", idle, r.Blind(), err)
+			}
+		})
+	}
+}
+
+// After an outage, the leader starts the grace period of an nsqd that has stayed away. A replica without nsqds
+// would fail its lookups until that ends, if it kept its view.
+func TestBlindReplicaServesOnceItHasCaughtUp(t *testing.T) {
+	for _, outage := range []time.Duration{grace / 4, grace * 3 / 4, 2 * grace} {
+		run(t, func(r *replica) {
+			r.connectToPeer(1, "orders")
+			away := r.connectToPeer(2, "orders")
+			r.isolate()
+			time.Sleep(outage)
+			r.atPeer(fsm.Detach(away))
+			r.setConnected(true)
+			time.Sleep(time.Second)
+			for began := time.Now(); time.Since(began) < grace; time.Sleep(period) {
+				if ports, _ := r.lookup("orders"); r.Blind() || !slices.Contains(ports, 1) {
+					r.t.Fatalf("%s after an outage of %s: blind %v, nsqds %v", time.Since(began), outage, r.Blind(), ports)
+				}
 			}
 		})
 	}

@@ -71,7 +71,8 @@ func (s *State) maintain(p phase, committed bool) (agrees bool) {
 		return false
 	}
 	s.unlistAbandoned(registry)
-	return !s.doubts.revives(view) && !s.view.hasLifted(registry)
+	// A blind view has no first-hand knowledge to defend, and would soon fail lookups that the registry can serve.
+	return s.Blind() || (!s.doubts.revives(view) && !s.view.hasLifted(registry))
 }
 
 // scan is doubts.scan after the removals that precede the state. The caller must hold s.mu.

@@ -43,7 +43,8 @@ type facts struct {
 	// committed is set if the replica is fresh, and has applied the changes that it queued when it
 	// entered the phase: the probe if it is alone, and what it held back if it is rejoining.
 	committed bool
-	// agrees is set if the registry lists no nsqd or tombstone that the view has dropped.
+	// agrees is set if the registry lists no nsqd or tombstone that the view has dropped, or if the view is
+	// blind.
 	agrees bool
 }
 
