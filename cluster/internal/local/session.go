@@ -28,7 +28,7 @@ type Session struct {
 	names nameSet
 	// unapplied is the number of this session's unapplied changes.
 	unapplied int
-	// windowOpened is closed when the number of unapplied changes falls to RegisterWindow. The
+	// windowOpened is closed when the number of unapplied changes falls to the window. The
 	// channel is nil if nothing is waiting.
 	windowOpened chan struct{}
 	// lastPing is the time of the last PING, or of IDENTIFY if there has been no PING.
@@ -143,7 +143,7 @@ func (s *Session) queue(c *fsm.Change, fromClient bool) (uint64, error) {
 		return 0, err
 	}
 	// Keep a fast nsqd from running into its window, with as few commits as possible.
-	if s.unapplied++; s.unapplied == s.sessions.cfg.RegisterWindow*7/8 {
+	if s.unapplied++; s.unapplied == s.window()*7/8 {
 		s.sessions.journal.Hurry(number)
 	}
 	return number, nil
@@ -278,7 +278,7 @@ func (s *Session) registrations(names *nameSet) iter.Seq[fsm.Change] {
 func (s *Session) Complete(uint64, error) {
 	s.mu.Lock()
 	s.unapplied--
-	if s.windowOpened != nil && s.unapplied <= s.sessions.cfg.RegisterWindow {
+	if s.windowOpened != nil && s.unapplied <= s.window() {
 		close(s.windowOpened)
 		s.windowOpened = nil
 	}

@@ -46,6 +46,8 @@ type SessionConfig struct {
 	// RegisterWindow is how many of a session's changes may be acknowledged before they are
 	// applied. If it is 0, every command waits for its commit.
 	RegisterWindow int
+	// WidenFirstWindow replaces RegisterWindow with firstWindow until a session's first PING, in overlay mode.
+	WidenFirstWindow bool
 	// CommitTimeout bounds how long a REGISTER or UNREGISTER blocks.
 	CommitTimeout time.Duration
 	// ReplicaGrace is how long the registry keeps a detached session listed.

@@ -1,14 +1,33 @@
 package local
 
-import "time"
+import (
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+)
+
+// firstWindow is the window of an nsqd that has just connected. A starting nsqd creates topics without their
+// channels until it has registered everything, so it should not wait for the disk. A larger window of the longest
+// names would not fit into the session's share of the journal.
+const firstWindow = journal.MaxUnapplied / 2
+
+// window returns how many of the session's changes may be acknowledged before they are applied. The caller must
+// hold s.mu.
+func (s *Session) window() int {
+	cfg := &s.sessions.cfg
+	if cfg.WidenFirstWindow && cfg.overlays() && !s.settled {
+		return firstWindow
+	}
+	return cfg.RegisterWindow
+}
 
 // unhindered reports whether commands must be acknowledged without waiting for any commit.
 func (ss *Sessions) unhindered() bool {
 	return ss.Holding() || (ss.cfg.overlays() && ss.journal.Overdue())
 }
 
-// awaitWindow blocks until the change with this number may be acknowledged. That requires at most
-// RegisterWindow unapplied changes in the session, and at most journal.MaxUnapplied in the replica. The
+// awaitWindow blocks until the change with this number may be acknowledged. The session's
+// unapplied changes must then fit into its window, and the replica's into journal.MaxUnapplied. The
 // result is false if the commit timeout, measured from began, expires first.
 //
 // In overlay mode the limits give way when commits stall, unless the operator has asked with a
@@ -51,12 +70,12 @@ func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	return true
 }
 
-// overWindow returns nil if the session has at most RegisterWindow unapplied changes. If the
-// session has more, overWindow returns a channel that is closed when the caller should check again.
+// overWindow returns nil if the session's unapplied changes fit into its window. Otherwise it
+// returns a channel that is closed when the caller should check again.
 func (s *Session) overWindow() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unapplied <= s.sessions.cfg.RegisterWindow {
+	if s.unapplied <= s.window() {
 		return nil
 	}
 	if s.windowOpened == nil {

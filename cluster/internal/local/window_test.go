@@ -221,3 +221,43 @@ func TestLimitsOfASession(t *testing.T) {
 type fakeDisk struct{ err error }
 
 func (d *fakeDisk) DiskError() error { return d.err }
+
+// The first registration waits for no commit until it has filled the wider window, which even the longest names
+// can do. The replica's bound still applies.
+func TestFirstWindow(t *testing.T) {
+	for name, c := range map[string]struct {
+		mode   api.WithoutQuorum
+		pinged bool
+		others int
+		want   int // the session's OpenSession and Settle count towards its window too
+	}{
+		"first registration":   {mode: api.WithoutQuorumOverlay, want: firstWindow - 1},
+		"after the first PING": {mode: api.WithoutQuorumOverlay, pinged: true, want: 256 - 2},
+		"serve mode":           {want: 256 - 1},
+		"busy replica":         {mode: api.WithoutQuorumOverlay, others: journal.MaxUnapplied - 1000, want: 1000 - 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cfg := testConfig()
+				cfg.Mode, cfg.WidenFirstWindow = c.mode, true
+				s, j := loneSession(t, cfg, func() {})
+				for n := range c.others {
+					mustAppend(t, j, topicChange(n), nil)
+				}
+				if c.pinged {
+					s.Ping()
+				}
+				sent := 0
+				for began := time.Now(); time.Since(began) == 0; sent++ {
+					long := fmt.Sprintf("%064d", sent)
+					if _, err := s.Register(long, long); err != nil {
+						t.Fatalf("REGISTER %d: %v", sent, err)
+					}
+				}
+				if sent-1 != c.want {
+					t.Errorf("%d commands were acknowledged at once, want %d", sent-1, c.want)
+				}
+			})
+		})
+	}
+}
