@@ -119,6 +119,8 @@ nsqlookupd:
       memory: 512Mi
 
   # Preferred, not required, so that three replicas also run on two nodes, or on one. The chart adds the labelSelector.
+  # It renders this list's zone entry as pod anti-affinity, because the scheduler does not spread over nodes that lack
+  # the key of any ScheduleAnyway constraint. Any other list is used as it is, and adds nothing to `affinity`.
   topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname

@@ -2,7 +2,7 @@
 #   helm install raftlookupd deploy/helm -n nsq --create-namespace -f examples/helm/three-zones.yaml
 # Give every nsqd the addresses of all three replicas, which `helm install` prints.
 nsqlookupd:
-  # Never schedule two replicas in the same zone.
+  # Never schedule two replicas in the same zone. A node without the zone label gets no replica.
   topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: topology.kubernetes.io/zone

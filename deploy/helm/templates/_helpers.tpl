@@ -57,6 +57,43 @@ those of chart 0.3.0 do.
 {{- if and .Values.nsqlookupd.tls.enabled .Values.nsqlookupd.tls.required }}true{{ end -}}
 {{- end }}
 
+{{- /*
+The pods' affinity and topologySpreadConstraints. The scheduler does not spread over nodes that lack the key of any
+ScheduleAnyway constraint, so the default list would not spread at all on nodes without zones. Its zone constraint becomes
+anti-affinity, whose terms are scored one by one. The term for hosts keeps a free node ahead if only some have zones.
+The list is recognized by its content, because `helm upgrade --reuse-values` and copied values files contain it too.
+*/}}
+{{- define "raftlookupd.placement" -}}
+{{- $affinity := .Values.nsqlookupd.affinity | default dict | deepCopy -}}
+{{- $constraints := .Values.nsqlookupd.topologySpreadConstraints -}}
+{{- $selector := dict "matchLabels" (include "raftlookupd.labels" . | fromYaml) -}}
+{{- $host := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "ScheduleAnyway" -}}
+{{- $zone := dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway" -}}
+{{- if eq (toJson $constraints) (toJson (list $host $zone)) -}}
+  {{- $constraints = list $host -}}
+  {{- $apart := $affinity.podAntiAffinity | default dict -}}
+  {{- $terms := $apart.preferredDuringSchedulingIgnoredDuringExecution | default list -}}
+  {{- range $key, $weight := dict $host.topologyKey 100 $zone.topologyKey 50 -}}
+    {{- $term := dict "topologyKey" $key "labelSelector" $selector -}}
+    {{- $terms = append $terms (dict "weight" $weight "podAffinityTerm" $term) -}}
+  {{- end -}}
+  {{- $_ := set $affinity "podAntiAffinity" (set $apart "preferredDuringSchedulingIgnoredDuringExecution" $terms) -}}
+{{- end -}}
+{{- with $affinity }}
+{{ toYaml (dict "affinity" .) }}
+{{- end }}
+{{- with $constraints }}
+topologySpreadConstraints:
+{{- range . }}
+{{ toYaml (list .) }}
+  {{- if not .labelSelector }}
+  labelSelector:
+    {{- toYaml $selector | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "raftlookupd.volumes" -}}
 {{- $v := .Values.nsqlookupd -}}
 {{- $name := include "raftlookupd.fullname" . -}}

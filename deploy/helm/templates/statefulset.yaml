@@ -49,21 +49,13 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- range $key := list "affinity" "nodeSelector" "priorityClassName" "serviceAccountName" "tolerations" }}
+      {{- range $key := list "nodeSelector" "priorityClassName" "serviceAccountName" "tolerations" }}
       {{- with get $v $key }}
       {{- toYaml (dict $key .) | nindent 6 }}
       {{- end }}
       {{- end }}
-      {{- with $v.topologySpreadConstraints }}
-      topologySpreadConstraints:
-      {{- range . }}
-      {{- toYaml (list .) | nindent 6 }}
-        {{- if not .labelSelector }}
-        labelSelector:
-          matchLabels:
-            {{- include "raftlookupd.labels" $ | nindent 12 }}
-        {{- end }}
-      {{- end }}
+      {{- with include "raftlookupd.placement" . | trim }}
+      {{- . | nindent 6 }}
       {{- end }}
       containers:
       - name: raftlookupd
