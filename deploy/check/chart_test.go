@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -275,6 +277,31 @@ func TestNotesWarnWithoutPersistence(t *testing.T) {
 		}
 		if notes := files["NOTES.txt"]; strings.Contains(notes, "WARNING: nsqlookupd.persistence") == enabled {
 			t.Errorf("persistence.enabled=%v: want a warning only without persistence, got\n%s", enabled, notes)
+		}
+	}
+}
+
+func TestCertificateCoversTheSuggestedAddresses(t *testing.T) {
+	for _, mode := range []string{"replicas", "service"} {
+		values := chartutil.MergeTables(set("nsqlookupd.tls.enabled", true), set("nsqlookupd.nsqdsConnectTo", mode))
+		files, err := render(values)
+		m, manifestsErr := manifestsOf(values)
+		if err := errors.Join(err, manifestsErr); err != nil {
+			t.Fatal(err)
+		}
+		var certificate x509.Certificate
+		for _, c := range m.certs {
+			certificate.DNSNames = append(certificate.DNSNames, c.Spec.DNSNames...)
+		}
+		for _, file := range []string{"services.yaml", "NOTES.txt"} {
+			found := regexp.MustCompile(`-lookupd-\w+-address=([^:]+):`).FindAllStringSubmatch(files[file], -1)
+			err := unless(len(found) > 0, "it suggests no address")
+			for _, host := range found {
+				err = errors.Join(err, certificate.VerifyHostname(host[1]))
+			}
+			if err != nil {
+				t.Errorf("%s for %s: %v", file, mode, err)
+			}
 		}
 	}
 }

@@ -139,7 +139,7 @@ spec:
 ---
 # This service routes only to ready replicas. It has no endpoints while none is ready.
 # nsqds, consumers and nsqadmin list every replica instead:
-# -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers:4160, and so on.
+# -lookupd-tcp-address=raftlookupd-0.raftlookupd-peers.nsq.svc:4160, and so on.
 apiVersion: v1
 kind: Service
 metadata:

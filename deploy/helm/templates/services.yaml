@@ -4,7 +4,7 @@
 # nsqds use -lookupd-tcp-address={{ $name }}:4160.
 {{- else }}
 # nsqds, consumers and nsqadmin list every replica instead:
-# -lookupd-tcp-address={{ $name }}-0.{{ include "raftlookupd.peers" . }}:4160, and so on.
+# -lookupd-tcp-address={{ $name }}-0.{{ include "raftlookupd.peers" . }}.{{ .Release.Namespace }}.svc:4160, and so on.
 {{- end }}
 apiVersion: v1
 kind: Service
