@@ -66,6 +66,8 @@ nsqlookupd:
     # certificates.
     tokenSecret: ""
     certificateSecret: ""
+    # For the job's pod. With Istio: {sidecar.istio.io/nativeSidecar: "true"}
+    podAnnotations: {}
 
   # A hook that stops `helm upgrade` unless the cluster can spare a pod. See
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#restarting
@@ -73,6 +75,8 @@ nsqlookupd:
     enabled: false
     # Needed if the auth file denies anonymous reads: a Secret with the key token.
     tokenSecret: ""
+    # For the job's pod. With Istio: {sidecar.istio.io/nativeSidecar: "true"}
+    podAnnotations: {}
 
   # The Service for clients. It routes only to ready replicas.
   service:

@@ -16,6 +16,7 @@ spec:
   - name: tcp
     port: 4160
     targetPort: tcp
+    appProtocol: tcp
   - name: http
     port: 4161
     targetPort: http
@@ -38,15 +39,18 @@ spec:
   - name: tcp
     port: 4160
     targetPort: tcp
+    appProtocol: tcp
   - name: http
     port: 4161
     targetPort: http
   - name: cluster
     port: 4162
     targetPort: cluster
+    appProtocol: tcp
   - name: gossip
     port: 4163
     targetPort: gossip
+    appProtocol: tcp
   - name: gossip-udp
     port: 4163
     targetPort: gossip-udp

@@ -154,9 +154,12 @@ spec:
   - name: tcp
     port: 4160
     targetPort: tcp
+    appProtocol: tcp
   - name: http
     port: 4161
     targetPort: http
+    # The port serves both HTTP and HTTPS, but Istio would take its name for plain HTTP.
+    appProtocol: tcp
 ---
 # This service gives each replica its own DNS name. It includes replicas that are not ready, because
 # replicas find each other by these names before they are ready. Clients that list all replicas use them too.
@@ -176,15 +179,20 @@ spec:
   - name: tcp
     port: 4160
     targetPort: tcp
+    appProtocol: tcp
   - name: http
     port: 4161
     targetPort: http
+    # The port serves both HTTP and HTTPS, but Istio would take its name for plain HTTP.
+    appProtocol: tcp
   - name: cluster
     port: 4162
     targetPort: cluster
+    appProtocol: tcp
   - name: gossip
     port: 4163
     targetPort: gossip
+    appProtocol: tcp
   - name: gossip-udp
     port: 4163
     targetPort: gossip-udp

@@ -58,6 +58,17 @@ those of chart 0.3.0 do.
 {{- end }}
 
 {{- /*
+The appProtocol of the port http. Without TLS the name says enough, and "appProtocol: http" would make Azure's load
+balancer probe GET /, to which a replica responds with 404.
+*/}}
+{{- define "raftlookupd.httpProtocol" -}}
+{{- if .Values.nsqlookupd.tls.enabled }}
+    # The port serves both HTTP and HTTPS, but Istio would take its name for plain HTTP.
+    appProtocol: tcp
+{{- end }}
+{{- end }}
+
+{{- /*
 The pods' affinity and topologySpreadConstraints. The scheduler does not spread over nodes that lack the key of any
 ScheduleAnyway constraint, so the default list would not spread at all on nodes without zones. Its zone constraint becomes
 anti-affinity, whose terms are scored one by one. The term for hosts keeps a free node ahead if only some have zones.

@@ -36,6 +36,10 @@ spec:
       # This must differ from the replicas' label, which the Services and the NetworkPolicy select.
       labels:
         app.kubernetes.io/name: {{ $name }}
+      {{- with $check.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
