@@ -3,6 +3,7 @@ package check
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/ptr"
 
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/subprocess"
@@ -116,4 +118,83 @@ func TestUpgradeCheckFailsWhileAPodIsDown(t *testing.T) {
 	eventually.True(t, eventually.Soon, "the check passes", failing())
 	pods[0].Kill()
 	eventually.True(t, eventually.Soon, "the check fails", failing("pod-1", "pod-2"))
+}
+
+// blindCheck returns the pod of the check as Argo CD renders it, without a view of the running pods.
+func blindCheck(t *testing.T, settings string) corev1.PodSpec {
+	t.Helper()
+	values, err := chartutil.ReadValues([]byte("nsqlookupd: {" + settings + "}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := manifestsOf(chartutil.MergeTables(set("nsqlookupd.upgradeCheck.enabled", true), values))
+	if err != nil || m.upgradeCheck == nil {
+		t.Fatalf("{%s}: there is no check: %v", settings, err)
+	}
+	return m.upgradeCheck.Spec.Template.Spec
+}
+
+func TestBlindUpgradeCheckAsksForNoNewPod(t *testing.T) {
+	for settings, want := range map[string]int{
+		"replicaCount: 5":                     3,
+		"replicaCount: 5, bootstrapExpect: 3": 3,
+		"replicaCount: 7, bootstrapExpect: 5": 5,
+		"replicaCount: 4, bootstrapExpect: 5": 4,
+		"replicaCount: 3, bootstrapExpect: 1": 3,
+	} {
+		if got := len(blindCheck(t, settings).Containers); got != want {
+			t.Errorf("{%s}: checks %d pods, want %d", settings, got, want)
+		}
+	}
+}
+
+// The sync that enables TLS finds replicas without TLS and no Secret, and later ones find both.
+func TestBlindUpgradeCheckReachesReplicasWithAndWithoutTLS(t *testing.T) {
+	t.Parallel()
+	certs := t.TempDir()
+	runLookupctl(t, nil, "tls", "init", "r1", "--dir", certs)
+	ca, err := os.ReadFile(certs + "/ca.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	plain := start(t, raftlookupd, nil, nil)
+	secure := start(t, raftlookupd,
+		[]string{"-tls-cert=" + certs + "/r1.pem", "-tls-key=" + certs + "/r1-key.pem", "-tls-required=true"}, nil)
+	plain.awaitResponse(t, "/readyz")
+	secure.awaitResponse(t, "/readyz")
+
+	const token = ", upgradeCheck: {tokenSecret: reader}"
+	for _, c := range []struct {
+		settings string
+		running  *replica
+		reaches  bool
+	}{
+		{"tls: {enabled: true}", plain, true},
+		{"tls: {enabled: true}", secure, true},
+		{"tls: {enabled: true, required: false}" + token, plain, true},
+		{"tls: {enabled: true}" + token, secure, true},
+		{"tls: {enabled: true}" + token, plain, false}, // The token must not travel in plain text.
+	} {
+		existing := secrets{"reader": {"token": "secret"}}
+		if c.running == secure {
+			existing["raftlookupd-tls"] = map[string]string{"ca.crt": string(ca)}
+		}
+		pod := blindCheck(t, c.settings)
+		for _, v := range pod.Volumes {
+			if existing[v.Secret.SecretName] == nil && !ptr.Deref(v.Secret.Optional, false) {
+				t.Errorf("{%s}: the pod waits for the Secret %s", c.settings, v.Secret.SecretName)
+			}
+		}
+		relocate := mountVolumes(t, pod, existing)
+		cmd := exec.Command(lookupctl, "members")
+		cmd.Env = subprocess.Environ()
+		for _, v := range pod.Containers[0].Env {
+			value := strings.ReplaceAll(v.Value, "raftlookupd:4161", c.running.http)
+			cmd.Env = append(cmd.Env, v.Name+"="+relocate(value))
+		}
+		if out, err := cmd.CombinedOutput(); (err == nil) != c.reaches {
+			t.Errorf("{%s}, running with TLS %t: %v, want success %t\n%s",
+				c.settings, c.running == secure, err, c.reaches, out)
+		}
+	}
 }

@@ -6,11 +6,24 @@
 {{- /* The check runs before the new values apply, so the size and the certificates are those of the running pods. */}}
 {{- $replicas := int $v.replicaCount -}}
 {{- $certificates := $v.tls.enabled | ternary (include "raftlookupd.certificates" .) "" -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $service -}}
+{{- $address := printf "%s:4161" $service -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $service -}}
+{{- with $running -}}
   {{- $replicas = min $replicas (dig "spec" "replicas" 1 .) | int -}}
   {{- $certificates = "" -}}
   {{- range dig "spec" "template" "spec" "volumes" list . -}}
     {{- if eq .name "certs" }}{{ $certificates = .secret.secretName }}{{ end -}}
+  {{- end -}}
+{{- else -}}
+  {{- /*
+  Argo CD cannot look up the running pods, so the check must not rely on what this sync may be about to create: the pods
+  beyond the original ones, and TLS. A token is sent without TLS only while the values allow plain HTTP.
+  */}}
+  {{- $replicas = min $replicas (max 3 ($v.bootstrapExpect | default 0)) | int -}}
+  {{- if and $certificates $v.tls.required $check.tokenSecret -}}
+    {{- $address = printf "https://%s" $address -}}
+  {{- else if $certificates -}}
+    {{- $address = printf "https://%s,http://%s" $address $address -}}
   {{- end -}}
 {{- end -}}
 {{- /* Fewer than three replicas can never spare one. */}}
@@ -72,9 +85,12 @@ spec:
         {{- end }}
         - {{ $service }}-{{ $i }}
         env:
-        - {name: LOOKUPCTL_ADDR, value: "{{ $service }}:4161"}
-        {{- if $certificates }}
+        - {name: LOOKUPCTL_ADDR, value: {{ $address | quote }}}
+        {{- if and $certificates $running }}
         - {name: LOOKUPCTL_CACERT, value: /ca/ca.crt}
+        {{- else if $certificates }}
+        # Unlike LOOKUPCTL_CACERT, this may name a file that does not exist yet.
+        - {name: SSL_CERT_FILE, value: /ca/ca.crt}
         {{- end }}
         {{- if $check.tokenSecret }}
         - {name: LOOKUPCTL_TOKEN_FILE, value: /token/token}
@@ -104,6 +120,7 @@ spec:
         secret:
           secretName: {{ . }}
           items: [{key: ca.crt, path: ca.crt}]
+          optional: {{ not $running }}
       {{- end }}
       {{- with $check.tokenSecret }}
       - name: token
