@@ -15,7 +15,7 @@ install_prometheus() {
 # Each program that the tests run, and the package that contains it.
 declare -A package_of=(
 	[make]=make [git]=git [gcc]="gcc libc6-dev" [strace]=strace [mount]=mount [ip]=iproute2 [nft]=nftables
-	[fsfreeze]=util-linux [mkfs.ext4]=e2fsprogs [chromium]=chromium [haproxy]=haproxy [nginx]=nginx
+	[fsfreeze]=util-linux [mkfs.ext4]=e2fsprogs [chromium]=chromium [haproxy]=haproxy [nginx]=nginx [jq]=jq
 	[mmdebstrap]=mmdebstrap [systemd-nspawn]=systemd-container [qemu-aarch64-static]=qemu-user-static
 )
 missing=()
