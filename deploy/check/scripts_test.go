@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"helm.sh/helm/v3/pkg/chartutil"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -175,6 +176,33 @@ func TestRecoveryPodResemblesTheSurvivor(t *testing.T) {
 		}
 		if pod.Labels["sidecar.istio.io/inject"] != "false" {
 			t.Errorf("a sidecar would keep the pod from ending:\n%s", got.created)
+		}
+	}
+}
+
+func TestRestorePassesItsFlags(t *testing.T) {
+	m, err := manifestsOf(set("nsqlookupd.backup.enabled", true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for given, want := range map[string]string{
+		"restore a.snap":                   "snapshot restore /backups/a.snap",
+		"restore a.snap --force":           "snapshot restore /backups/a.snap --force",
+		"restore --force a.snap":           "snapshot restore --force /backups/a.snap",
+		"restore a.snap --topic billing.*": "snapshot restore /backups/a.snap --topic billing.*",
+		"restore --force":                  "",
+		"restore":                          "",
+		"save":                             "snapshot save --keep=168 /backups",
+		"list":                             "/backups",
+	} {
+		got := objects{"cronjob.raftlookupd-backup": m.backup}.run(t, "backups.sh", strings.Fields(given)...)
+		var job batchv1.Job
+		var args []string
+		if json.Unmarshal(got.created, &job) == nil {
+			args = job.Spec.Template.Spec.Containers[0].Args
+		}
+		if !slices.Equal(args, strings.Fields(want)) || (got.err == nil) != (want != "") {
+			t.Errorf("%s: runs %q (%v), want %q:\n%s", given, args, got.err, want, got.output)
 		}
 	}
 }

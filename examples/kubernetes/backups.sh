@@ -1,15 +1,30 @@
 #!/bin/bash
 # Takes, lists or restores backups by running a copy of the backup CronJob, which has the volume and the
 # credentials. It needs kubectl and jq. Set NAMESPACE if the cluster is not in the namespace nsq.
+#
+#   backups.sh save
+#   backups.sh list
+#   backups.sh restore FILE [FLAG...]   takes the flags of `lookupctl snapshot restore`. A backup from
+#                                       before a reinstall or a recovery needs --force.
 set -euo pipefail
 
 namespace=${NAMESPACE:-nsq}
 case ${1:-} in
 save) changes='{}' ;;
 list) changes='{image: "busybox", command: ["ls"], args: ["/backups"]}' ;;
-restore) changes="{args: [\"snapshot\", \"restore\", \"/backups/${2:?name a file that list shows}\"]}" ;;
+restore)
+	args='"snapshot", "restore"' file=
+	for arg in "${@:2}"; do
+		if [[ -z $file && $arg != -* ]]; then
+			file=$arg arg=/backups/$arg
+		fi
+		args+=", \"$arg\""
+	done
+	: "${file:?name a file that list shows}"
+	changes="{args: [$args]}"
+	;;
 *)
-	echo "usage: $0 save | list | restore FILE" >&2
+	echo "usage: $0 save | list | restore FILE [FLAG...]" >&2
 	exit 2
 	;;
 esac
