@@ -35,7 +35,7 @@ jobs:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {fetch-depth: 0, persist-credentials: false} # tests build earlier releases from the history
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-      with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
+      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
     # Tests create network namespaces and file systems, which requires root.
     - run: sudo -E env "PATH=$PATH" make test-tools ${{ matrix.target }}
       env: {E2E_STRICT: 1}
@@ -52,5 +52,5 @@ jobs:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-      with: {go-version-file: go.mod, cache-dependency-path: "**/go.sum"}
+      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: bash scripts/smoke.sh

@@ -1,0 +1,67 @@
+package repocheck
+
+import (
+	"go/version"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// step is a step of a job in a GitHub workflow.
+type step struct {
+	Uses, Run, If string
+	With          map[string]string
+}
+
+// jobs returns the steps of all workflows, by file and job, such as "ci.yml/make".
+func jobs(t *testing.T) map[string][]step {
+	t.Helper()
+	files, err := filepath.Glob(root + "/.github/workflows/*.yml")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no workflows: %v", err)
+	}
+	all := map[string][]step{}
+	for _, file := range files {
+		var workflow struct {
+			Jobs map[string]struct{ Steps []step }
+		}
+		if err := yaml.Unmarshal([]byte(read(t, file)), &workflow); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		for name, job := range workflow.Jobs {
+			all[filepath.Base(file)+"/"+name] = job.Steps
+		}
+	}
+	return all
+}
+
+// actions/setup-go forbids any toolchain but the one it installs. Given go.mod, it installs that
+// exact patch. Without check-latest, it takes whichever patch the runner has.
+func TestWorkflowsUseTheNewestPatchOfGo(t *testing.T) {
+	modules, _ := filepath.Glob(root + "/*/go.mod")
+	var needed string
+	for _, file := range append(modules, root+"/go.mod") {
+		v := version.Lang("go" + regexp.MustCompile(`(?m)^go (\S+)`).FindStringSubmatch(read(t, file))[1])
+		if version.Compare(v, needed) > 0 {
+			needed = v
+		}
+	}
+	found := 0
+	for job, steps := range jobs(t) {
+		for _, s := range steps {
+			if !strings.HasPrefix(s.Uses, "actions/setup-go@") {
+				continue
+			}
+			found++
+			if "go"+s.With["go-version"] != needed || s.With["check-latest"] != "true" {
+				t.Errorf("%s sets up Go with %v, want the go-version of %s and check-latest", job, s.With, needed)
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no job sets up Go")
+	}
+}
