@@ -28,6 +28,9 @@ jobs:
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: sudo -E env "PATH=$PATH" make test-tools ${{ matrix.target }}
+    # The upload does not run as root, and fails on a directory that it cannot read.
+    - run: shopt -s nullglob && sudo chown -R "$(id -u)" . /tmp/simulate* /tmp/torture*
+      if: failure()
     # simulation/README.md and e2e/cmd/torture/README.md explain the results.
     # Failing fuzz inputs are in testdata/fuzz.
     - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1

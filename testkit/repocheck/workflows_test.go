@@ -2,8 +2,11 @@ package repocheck
 
 import (
 	"go/version"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,5 +66,36 @@ func TestWorkflowsUseTheNewestPatchOfGo(t *testing.T) {
 	}
 	if found == 0 {
 		t.Error("no job sets up Go")
+	}
+}
+
+// The nightly checks run as root, but actions/upload-artifact does not, and fails on a directory
+// that it cannot read. The steps between the two run here with a sudo that prints its arguments.
+func TestNightlyEvidenceIsHandedToTheRunner(t *testing.T) {
+	steps := jobs(t)["nightly.yml/make"]
+	checks := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.Run, "sudo ") })
+	upload := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.Uses, "/upload-artifact@") })
+	if checks < 0 || upload < checks {
+		t.Fatalf("want checks and then an upload, got %v", steps)
+	}
+	script := `sudo() { echo "$@"; }` + "\n"
+	for _, s := range steps[checks+1 : upload] {
+		if s.If == steps[upload].If {
+			script += s.Run + "\n"
+		}
+	}
+	for _, evidence := range [][]string{nil, {"simulate"}, {"torture", "torture-1234"}} {
+		tmp := t.TempDir()
+		want := []string{"."}
+		for _, name := range evidence {
+			want = append(want, filepath.Join(tmp, name))
+			if err := os.Mkdir(filepath.Join(tmp, name), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+		out, err := exec.Command("bash", "-ec", strings.ReplaceAll(script, "/tmp/", tmp+"/")).CombinedOutput()
+		if !regexp.MustCompile(`^chown -R \d+ ` + regexp.QuoteMeta(strings.Join(want, " ")) + "\n$").Match(out) {
+			t.Errorf("ran %q (%v), want a chown of exactly %q", out, err, want)
+		}
 	}
 }
