@@ -11,10 +11,13 @@ if ! grep -q "^const Binary = \"${TAG#v}\"" internal/version/version.go; then
 fi
 
 # The notes are the release's section of the changelog, with its relative links made absolute.
-notes=$(awk -v heading="## ${TAG#v}" '/^## / {on = index($0, heading) == 1; next} on' "$changes" |
+notes=$(awk -v version="${TAG#v}" '/^## / {on = $2 == version; next} on' "$changes" |
 	sed -E "s#\]\(([^:)]+\))#](https://github.com/raftlookupd/raftlookupd/blob/$TAG/\1#g")
 if [[ -z $notes ]]; then
 	echo "$changes has no section \"## ${TAG#v}\"" >&2
 	exit 1
 fi
-gh release create "$TAG" --verify-tag --title "$TAG" --notes "$notes" "${DIST:-dist}"/*
+flags=(--verify-tag --title "$TAG" --notes "$notes")
+# GitHub would offer a version such as v1.1.0-rc.1 as the latest release.
+[[ $TAG != *-* ]] || flags+=(--prerelease)
+gh release create "$TAG" "${flags[@]}" "${DIST:-dist}"/*

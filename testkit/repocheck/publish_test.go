@@ -1,6 +1,7 @@
 package repocheck
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -53,5 +54,35 @@ func TestPublish(t *testing.T) {
 	}
 	if out, err := publish("v0.0.1"); err == nil || !strings.Contains(out, "another version") {
 		t.Errorf("a tag that is not the version: %v, %s", err, out)
+	}
+}
+
+// GitHub offers the newest release as the latest one, unless it is marked as a prerelease.
+func TestPublishTellsVersionsApart(t *testing.T) {
+	const changes = "## 1.0.10\nten\n## 1.0.1 (2027-01-01)\none\n## 1.0.1-rc.1\ncandidate\n"
+	for version, want := range map[string]string{
+		"1.0.1":      "--notes one dist/a",
+		"1.0.1-rc.1": "--notes candidate --prerelease dist/a",
+	} {
+		dir := t.TempDir()
+		for name, text := range map[string]string{
+			"scripts/publish.sh":          read(t, root+"/scripts/publish.sh"),
+			"scripts/common.bash":         read(t, root+"/scripts/common.bash"),
+			"internal/version/version.go": `const Binary = "` + version + `"`,
+			"CHANGELOG.md":                changes,
+			"dist/a":                      "",
+			"gh":                          "#!/bin/sh\necho \"$@\"\n",
+		} {
+			file := filepath.Join(dir, name)
+			err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o700))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		cmd := exec.Command("bash", dir+"/scripts/publish.sh")
+		cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "TAG=v" + version}
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), want+"\n") {
+			t.Errorf("%s: gh got %q (%v), want it to end in %q", version, out, err, want)
+		}
 	}
 }
