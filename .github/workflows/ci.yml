@@ -24,6 +24,7 @@ jobs:
         - test RACE=1
         - e2e
         - torture-quick
+        - api-check
         - deploy-check
         - bench-quick
         - fuzz FUZZTIME=10s
