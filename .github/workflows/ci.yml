@@ -23,6 +23,8 @@ jobs:
         - test
         - test RACE=1
         - e2e
+        - e2e E2ESUITES=./upgrade E2E_LONG=1
+        - lifecycle-check
         - torture-quick
         - api-check
         - deploy-check
@@ -31,6 +33,7 @@ jobs:
         - library-proofs
         - install-check
         - dist-check
+        - smoke
         - dist
     steps:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
