@@ -188,6 +188,10 @@ func storedRecords(records []history.Record) iter.Seq[*history.Record] {
 				extra = history.Record{Index: r.Index, Time: r.Time, Kind: removedKind, Topic: part}
 				more = yield(&extra)
 			}
+			if more && r.Pruned {
+				extra = history.Record{Index: r.Index, Time: r.Time, Kind: prunedKind}
+				more = yield(&extra)
+			}
 			if !more {
 				return
 			}
@@ -248,13 +252,15 @@ func (d *decoder) records(maxRemoved int) ([]history.Record, error) {
 			r.Nsqd = usualDetails(r.Producer)
 		}
 		switch last := len(records) - 1; {
-		case r.Kind != removedKind && r.Kind != detailsKind:
+		case r.Kind != removedKind && r.Kind != detailsKind && r.Kind != prunedKind:
 			records = append(records, r)
 		case last < 0:
 		case r.Kind == detailsKind && records[last].Departure():
 			records[last].Nsqd = history.NsqdDetails{Hostname: r.Producer.Address, HTTPPort: r.Producer.Port}
 		case r.Kind == removedKind && records[last].Deletion():
 			removed[last] = append(removed[last], r.Topic)
+		case r.Kind == prunedKind:
+			records[last].Pruned = true
 		}
 	}
 	joinRemoved(records, removed, maxRemoved)

@@ -170,6 +170,8 @@ type Outcome struct {
 	Results []error
 	Events  []Event
 	Deleted []Deletion
+	// Requested holds those of Deleted that a DeleteTopic or DeleteChannel made. Only they overrule the nsqds.
+	Requested []Deletion
 	// ClientDeleted is set if a client asked for any of the deletions, so that nsqds may still have the name.
 	ClientDeleted bool
 	// Millis is the argument of ApplyAt.
@@ -186,8 +188,13 @@ func (r *Registry) deleted(topic, channel, removed string) {
 	if channel != "" {
 		kind = history.ChannelDeleted
 	}
-	r.note(kind, topic, channel).Removed = removed
+	record, cause := r.note(kind, topic, channel), r.notes.change.Kind
+	record.Removed, record.Pruned = removed, cause == KindPrune
 	r.outcome.Deleted = append(r.outcome.Deleted, Deletion{topic, channel})
+	if cause == KindDeleteTopic || cause == KindDeleteChannel {
+		r.outcome.Requested = append(r.outcome.Requested, Deletion{topic, channel})
+		r.outcome.ClientDeleted = true
+	}
 }
 
 // Result returns the result of one change. The change's number must be between First and Last.
@@ -345,13 +352,11 @@ func (r *Registry) applyChange(rep *Replica, number uint64, c *Change) error {
 		r.createTopic(c.Topic)
 		r.declare(Name{Topic: c.Topic}, c.By != Requester{})
 	case KindDeleteTopic:
-		r.outcome.ClientDeleted = true
 		r.deleteTopics(c.Topic)
 	case KindCreateChannel:
 		r.addChannel(r.createTopic(c.Topic), c.Channel)
 		r.declare(Name{c.Topic, c.Channel}, c.By != Requester{})
 	case KindDeleteChannel:
-		r.outcome.ClientDeleted = true
 		return r.deleteChannel(c.Topic, c.Channel)
 	case KindTombstone:
 		r.setTombstone(c.Topic, c.Name)

@@ -127,6 +127,10 @@ func durable(names []RemovedName) []RemovedName {
 // field of the record before them. Releases that do not know this kind skip the extra records.
 const removedKind history.Kind = 254
 
+// prunedKind marks an extra history record in a snapshot, which sets Pruned in the record before it. It
+// comes after those of removedKind, because releases that do not know it would attach them to it.
+const prunedKind history.Kind = 251
+
 // joinRemoved sets the Removed field of the newest records from their parts, up to a total of limit bytes.
 func joinRemoved(records []history.Record, parts map[int][]string, limit int) {
 	for i := range slices.Backward(records) {

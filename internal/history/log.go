@@ -39,6 +39,8 @@ type Record struct {
 	Producer Producer `json:"producer"`
 	// Unlisted is set if the change removed the nsqd from all listings.
 	Unlisted bool `json:"unlisted"`
+	// Pruned is set if the change was a Prune, which deletes only what no session has registered.
+	Pruned bool `json:"-"`
 	// Replica is the replica that the nsqd or client was connected to.
 	Replica string `json:"replica"`
 	// Address is the remote address of the nsqd or client.
