@@ -26,34 +26,41 @@ func (ss *Sessions) Delete(d fsm.Deletion) (wasHeld bool) {
 	return wasHeld
 }
 
-// ObserveDeletions records the deletions of an entry that the registry and the journal have applied. The
-// entry may be older than what the sessions have heard from their nsqds, so names with a pending REGISTER
-// are not affected. ObserveDeletions does not block.
-func (ss *Sessions) ObserveDeletions(o *fsm.Outcome, registry *fsm.Registry) {
-	for _, d := range o.Deleted {
+// observeDeletions records the clients' deletions in an entry that the registry and the journal have applied.
+// The entry may be older than what the sessions have heard from their nsqds, so names with a pending REGISTER
+// are not affected. observeDeletions does not block.
+func (s *State) observeDeletions(o *fsm.Outcome) {
+	ss, registry := s.cfg.Sessions, s.cfg.Registry
+	for _, d := range o.Requested {
+		s.deletionsUpTo = registry.Head().Index()
 		if o.Replica != ss.journal.ID() { // Delete has seen to this replica's own deletions, in their proper order.
-			ss.withdrawNames(d, registry.Head().Index(), history.At(o.Millis))
+			ss.withdrawNames(d, s.deletionsUpTo, history.At(o.Millis))
 		}
-		// Ephemeral names lose their last nsqd too often to visit their sessions each time.
-		if o.ClientDeleted || !(fsm.IsEphemeral(d.Topic) || fsm.IsEphemeral(d.Channel)) {
-			// The same entry may have registered the name again.
-			ss.markDeleted(func(s *inspected, n name) bool { return s.hasLost(registry.State(), n) }, d)
-		}
+		// The same entry may have registered the name again.
+		ss.markDeleted(func(session *inspected, n name) bool { return session.hasLost(registry.State(), n) }, d)
 	}
 }
 
-// ObserveSnapshot records the deletions that a snapshot may have covered.
-func (ss *Sessions) ObserveSnapshot(state *fsm.State) {
-	for _, record := range DeletionsIn(state) {
-		ss.withdrawNames(fsm.Deletion{Topic: record.Topic, Channel: record.Channel}, record.Index, record.Time)
-	}
+// observeCoveredDeletions is like observeDeletions for the entries that a snapshot has covered.
+func (s *State) observeCoveredDeletions(state *fsm.State) {
+	ss := s.cfg.Sessions
+	// Only a deletion takes a name from a session that the registry still has.
 	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
-	ss.markDeleted(func(s *inspected, n name) bool {
-		if known[s.number] {
-			return s.hasLost(state, n)
-		}
-		return !n.existsIn(state) && n == n.durablePart() && s.hasLost(state, n)
+	ss.markDeleted(func(session *inspected, n name) bool {
+		return known[session.number] && session.hasLost(state, n)
 	}, fsm.Deletion{Topic: fsm.AllTopics})
+	// For the names that are held back, and the sessions that the registry has dropped, only the history can tell.
+	for _, record := range DeletionsIn(state) {
+		if record.Pruned || record.Index <= s.deletionsUpTo {
+			continue
+		}
+		d := fsm.Deletion{Topic: record.Topic, Channel: record.Channel}
+		ss.withdrawNames(d, record.Index, record.Time)
+		ss.markDeleted(func(session *inspected, n name) bool {
+			return n == n.durablePart() && !n.existsIn(state) && session.hasLost(state, n)
+		}, d)
+	}
+	s.deletionsUpTo = state.Index()
 }
 
 // clockTolerance is how far the leader's clock may be ahead before a deletion hits a later registration.

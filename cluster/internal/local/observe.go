@@ -32,7 +32,7 @@ func (s *State) Observe(o *fsm.Outcome, entry []byte) {
 		j.Observe(o.Last, o.Result)
 	}
 	if s.Overlays() {
-		sessions.ObserveDeletions(o, s.cfg.Registry)
+		s.observeDeletions(o)
 	}
 }
 
@@ -41,7 +41,7 @@ func (s *State) Observe(o *fsm.Outcome, entry []byte) {
 func (s *State) ObserveSnapshot(state *fsm.State) {
 	j, sessions := s.cfg.Journal, s.cfg.Sessions
 	if s.Overlays() {
-		sessions.ObserveSnapshot(state)
+		s.observeCoveredDeletions(state)
 	}
 	me, ok := state.Replica(j.ID())
 	isKnown := ok && j.Owns(me.ID, me.Incarnation)

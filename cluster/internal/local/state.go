@@ -77,6 +77,9 @@ type State struct {
 
 	repeated  deletions
 	overtaken chan struct{}
+	// deletionsUpTo is a log index up to which the sessions know all deletions. Only Observe and
+	// ObserveSnapshot use it.
+	deletionsUpTo uint64
 
 	// stepping serializes the transitions between phases, and guards progress. It is locked before mu.
 	stepping await.Mutex
