@@ -122,19 +122,10 @@ func (j *Journal) Add(c *fsm.Change, owner Completer, share *Share) (uint64, err
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	encoded := j.encode(c)
-	if err := check(encoded); err != nil {
+	if err := j.refusal(c.Kind, encoded, share); err != nil {
 		return 0, err
 	}
-	if j.closed {
-		return 0, api.ErrClosed
-	}
-	if j.bytes > maxQueuedBytes && c.Kind != fsm.KindCloseSession && c.Kind != fsm.KindDetach {
-		return 0, api.ErrOverloaded
-	}
 	if share != nil {
-		if share.bytes+len(encoded) > j.maxShare() {
-			return 0, api.ErrOverloaded
-		}
 		share.bytes += len(encoded)
 		j.fromClients++
 	}
@@ -143,6 +134,21 @@ func (j *Journal) Add(c *fsm.Change, owner Completer, share *Share) (uint64, err
 		j.ends.queued(number, c.Kind)
 	}
 	return number, nil
+}
+
+// refusal returns the error of Add, or nil if the journal accepts the change. The caller must hold j.mu.
+func (j *Journal) refusal(kind fsm.Kind, encoded []byte, share *Share) error {
+	if err := check(encoded); err != nil {
+		return err
+	}
+	if j.closed {
+		return api.ErrClosed
+	}
+	full := j.bytes > maxQueuedBytes && kind != fsm.KindCloseSession && kind != fsm.KindDetach
+	if full || (share != nil && share.bytes+len(encoded) > j.maxShare()) {
+		return api.ErrOverloaded
+	}
+	return nil
 }
 
 // Check returns api.ErrTooLarge or api.ErrInvalid if the registry would reject an entry with the change. Such

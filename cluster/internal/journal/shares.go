@@ -25,5 +25,12 @@ func (j *Journal) AppendForClient(c fsm.Change, owner Completer) (uint64, error)
 	return j.Add(&c, owner, &j.httpShare)
 }
 
+// CheckForClient returns the error that AppendForClient would return now.
+func (j *Journal) CheckForClient(c fsm.Change) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.refusal(c.Kind, fsm.AppendChange(nil, &c), &j.httpShare)
+}
+
 // Append is Add for a change that the replica makes on its own behalf.
 func (j *Journal) Append(c fsm.Change, owner Completer) (uint64, error) { return j.Add(&c, owner, nil) }

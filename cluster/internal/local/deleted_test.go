@@ -1,11 +1,14 @@
 package local
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // atPeerTogether commits changes of the peer in one entry.
@@ -53,4 +56,61 @@ func TestPruneIsNoDeletion(t *testing.T) {
 			})
 		})
 	}
+}
+
+// fillHTTPShare queues changes without effect until the journal refuses those of HTTP clients.
+func (r *replica) fillHTTPShare() {
+	for _, size := range []int{10000, 100, 1} {
+		for err := error(nil); err == nil; {
+			_, err = r.cfg.Journal.AppendForClient(fsm.Tombstone("x", strings.Repeat("x", size)), nil)
+		}
+	}
+}
+
+// A deletion that is refused was neither queued nor applied locally, so it must change nothing.
+func TestRefusedDeletionChangesNothing(t *testing.T) {
+	for _, c := range []struct{ alone, stops bool }{{}, {true, false}, {false, true}, {true, true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			run(t, func(r *replica) {
+				r.set(&r.stalled, true)
+				s := r.connect(1)
+				if c.alone {
+					time.Sleep(After + 3*period)
+					r.expectPhase(alone)
+				}
+				r.register(s, "orders", "billing")
+				want := []int{1}
+				if c.stops {
+					s.Close()
+					want = nil
+				}
+				r.fillHTTPShare()
+				err := r.Write(r.t.Context(), fsm.DeleteTopic("orders"))
+				if !errors.Is(err, api.ErrOverloaded) || errors.Is(err, api.ErrLocalOnly) {
+					r.t.Fatalf("the deletion returned %v, want only ErrOverloaded", err)
+				}
+				r.expect(After+3*period, "orders", want...)
+				r.set(&r.stalled, false)
+				r.expect(5*time.Second, "orders", want...)
+				r.expectPhase(replicating)
+				r.expectChannels("orders", "billing")
+			})
+		})
+	}
+}
+
+// If the journal fills up after it was checked, the deletion has its effect on the sessions, and says so.
+func TestDeletionThatLosesItsRoomIsLocal(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		r.connect(1, "orders")
+		r.cfg.Sessions.cfg.Admit = func(fsm.Change, int) (func(uint64), error) {
+			r.fillHTTPShare()
+			return func(uint64) {}, nil
+		}
+		if err := r.Write(r.t.Context(), fsm.DeleteTopic("orders")); !errors.Is(err, api.ErrLocalOnly) {
+			t.Errorf("the deletion returned %v, want ErrLocalOnly", err)
+		}
+		r.expect(time.Second, "orders")
+	})
 }

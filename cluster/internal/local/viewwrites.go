@@ -91,16 +91,6 @@ func (s *State) end(w *write) {
 	s.writes = slices.DeleteFunc(s.writes, func(other *write) bool { return other == w && w.shownAt.IsZero() })
 }
 
-// cancel undoes begin for a write that could not be queued.
-func (s *State) cancel(w *write) {
-	s.end(w)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, deletes := deletionOf(w.Change); deletes && s.view == nil {
-		s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry, s.pendingWrites())
-	}
-}
-
 // pendingWrites holds what Sessions.Hold must know of the pending writes.
 type pendingWrites struct {
 	// deletions maps each deletion to the newest change that precedes it.

@@ -38,7 +38,8 @@ func (c changeResult) Complete(_ uint64, err error) { c <- err }
 func (s *State) Write(ctx context.Context, c fsm.Change) error {
 	rejection := s.writeRejection()
 	if rejection == nil {
-		if err := s.checkFormat(c); err != nil {
+		// Every refusal comes before begin, which cannot be undone.
+		if err := cmp.Or(s.checkFormat(c), s.cfg.Journal.CheckForClient(c)); err != nil {
 			return err
 		}
 	} else if !s.Overlays() {
@@ -69,9 +70,8 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 		return s.giveUp(w, rejection)
 	}
 	q, err := s.queue(c, queued)
-	if err != nil {
-		s.cancel(w)
-		return err
+	if err != nil { // Other writes have just taken the last room.
+		return s.giveUp(w, err)
 	}
 	return s.awaitOrWithdraw(ctx, w, q)
 }
