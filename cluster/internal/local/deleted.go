@@ -197,14 +197,14 @@ func (ss *Sessions) UndeleteRegistered(registry *fsm.Registry, writes pendingWri
 // maxUnregistered bounds Session.unregistered.
 const maxUnregistered = 1024
 
-// noteUnregistered records an UNREGISTER for a later Feed, and drops the marks of the names that the
-// session has lost. The caller must hold s.mu.
+// noteUnregistered records an UNREGISTER for a later Feed, and drops the marks of the names that it
+// removes. The caller must hold s.mu, and must not have applied the UNREGISTER to s.names yet.
 func (s *Session) noteUnregistered(topic, channel string) {
 	if s.sessions.cfg.overlays() && len(s.unregistered) < maxUnregistered {
 		s.unregistered = append(s.unregistered, name{topic, channel})
 	}
-	for n := range s.deleted {
-		if n.topic == topic && (channel == "" || n.channel == channel) {
+	if len(s.deleted) > 0 {
+		for n := range s.names.coveredBy(fsm.Deletion{Topic: topic, Channel: channel}) {
 			delete(s.deleted, n)
 		}
 	}

@@ -119,8 +119,8 @@ func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (number uint64, e
 		s.names.add(c.Topic, c.Channel)
 		s.undelete(c.Topic, c.Channel)
 	case fsm.KindUnregister:
-		s.names.remove(c.Topic, c.Channel)
 		s.noteUnregistered(c.Topic, c.Channel)
+		s.names.remove(c.Topic, c.Channel)
 	}
 	s.sessions.index.count(s, c.Topic, s.names.topics-topics)
 	return number, nil
