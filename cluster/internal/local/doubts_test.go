@@ -99,3 +99,77 @@ func TestBlindReplicaServesOnceItHasCaughtUp(t *testing.T) {
 		})
 	}
 }
+
+// stayRejoining leaves the replica rejoining with everything applied, and with commits stalled from then on. The
+// registry keeps it there, because it still lists an nsqd that the view has expired.
+func (r *replica) stayRejoining() {
+	r.t.Helper()
+	r.connect(9) // A replica without any nsqd would drop its view.
+	r.connectToPeer(8)
+	r.isolate()
+	time.Sleep(grace)
+	r.command(fsm.LoseReplica("peer", 1))
+	r.setConnected(true)
+	time.Sleep(time.Second)
+	r.expectPhase(rejoining)
+	r.set(&r.stalled, true)
+}
+
+// A name that is registered while the replica is rejoining outlives its nsqd in the next views, although the
+// registry does not have it yet. A later deletion removes it.
+func TestNewViewHasTheQueuedNames(t *testing.T) {
+	for leaving, leave := range map[string]func(*Session){
+		"stops":       (*Session).Close,
+		"breaks":      (*Session).Detach,
+		"unregisters": func(s *Session) { s.Unregister("orders", "") },
+	} {
+		t.Run(leaving, func(t *testing.T) {
+			run(t, func(r *replica) {
+				r.stayRejoining()
+				s := r.connect(1, "idle")
+				for _, channel := range []string{"billing", "deleted", "tail#ephemeral"} {
+					r.register(s, "orders", channel)
+				}
+				r.begin(fsm.DeleteChannel("orders", "deleted"))
+				leave(s)
+				for range 2 {
+					r.command(fsm.RaiseFormat(fsm.MaxFormat)) // Any entry makes a new view due.
+					time.Sleep(minViewAge + period)
+					r.expectPhase(rejoining)
+					r.expectChannels("orders", "billing")
+					if state, _ := r.Read(t.Context(), ""); !(name{topic: "idle"}).existsIn(state) {
+						t.Error("the view has lost the topic without channels")
+					}
+				}
+			})
+		})
+	}
+}
+
+// The view shows a deletion only when it commits. A name that was registered in between outlives its nsqd.
+func TestRejoiningDeletionSparesLaterNames(t *testing.T) {
+	run(t, func(r *replica) {
+		r.stayRejoining()
+		w := r.begin(fsm.DeleteTopic("orders"))
+		s := r.connect(1)
+		r.register(s, "orders", "billing")
+		s.Close()
+		r.noteApplied(w, true)
+		r.expectChannels("orders", "billing")
+	})
+}
+
+// Once the registry has had a name that was queued while rejoining, a new view leaves it to the registry.
+func TestNewViewDoesNotRepeatAppliedNames(t *testing.T) {
+	run(t, func(r *replica) {
+		r.stayRejoining()
+		r.set(&r.stalled, false)
+		r.register(r.connect(1), "orders", "billing")
+		time.Sleep(period / 2)
+		r.commit(fsm.Header{Replica: "third", Incarnation: 1, First: 1}.AppendEntry(nil, 2,
+			fsm.AppendChange(fsm.AppendChange(nil, new(fsm.OpenReplica("r3"))), new(fsm.DeleteTopic("orders")))))
+		time.Sleep(time.Second)
+		r.expectPhase(rejoining)
+		r.expectChannels("orders")
+	})
+}

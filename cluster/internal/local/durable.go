@@ -2,6 +2,7 @@ package local
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -34,6 +35,42 @@ func (ss *Sessions) keep(n name) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	ss.durable.add(n, time.Now())
+}
+
+// queuedName is the durable part of a REGISTER in the journal.
+type queuedName struct {
+	name
+	number uint64
+}
+
+// keepQueued is like keep for a change that has been queued. It matters only while rejoining, when a new view
+// may be copied from a registry that lacks the change, and the nsqd may have gone by then.
+func (ss *Sessions) keepQueued(c *fsm.Change, number uint64) {
+	if c.Kind != fsm.KindRegister || ss.stage.Load().phase != rejoining {
+		return
+	}
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if len(ss.queuedNames) < maxDurable {
+		ss.queuedNames = append(ss.queuedNames, queuedName{name{c.Topic, c.Channel}.durablePart(), number})
+	}
+}
+
+// repeatQueuedNames creates in the view the queued names that its base lacks, unless they have been deleted
+// through this replica since. The caller must hold s.mu.
+func (s *State) repeatQueuedNames() {
+	ss, writes := s.cfg.Sessions, s.selectWrites(func(*write) bool { return true })
+	me, _ := s.view.base.Replica(ss.journal.ID())
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.queuedNames = slices.DeleteFunc(ss.queuedNames, func(q queuedName) bool { return q.number <= me.Last })
+	for _, q := range ss.queuedNames {
+		if n := writes.surviving(q.name, q.number); n.channel != "" {
+			s.view.feed.Add(fsm.CreateChannel(n.topic, n.channel))
+		} else if n.topic != "" {
+			s.view.feed.Add(fsm.CreateTopic(n.topic))
+		}
+	}
 }
 
 func (set *durableSet) add(n name, registeredAt time.Time) {

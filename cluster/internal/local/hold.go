@@ -88,6 +88,7 @@ type withdrawnAddition struct {
 func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdrawnAddition) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
+	ss.queuedNames = nil
 	for _, q := range slices.Collect(ss.journal.Queued("", math.MaxInt)) {
 		s, _ := q.Owner.(*Session)
 		if q.Owner != (durableNames{}) && (s == nil || (q.Kind != fsm.KindRegister && q.Kind != fsm.KindSettle)) {

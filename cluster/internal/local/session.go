@@ -111,6 +111,7 @@ func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (number uint64, e
 		if number, err = s.queue(c, fromClient); err != nil {
 			return 0, err
 		}
+		s.sessions.keepQueued(c, number)
 	}
 	s.mirror(c)
 	topics := s.names.topics

@@ -26,6 +26,8 @@ type Sessions struct {
 	// placeholders counts the sessions that were opened while holding.
 	placeholders uint64
 	durable      durableSet
+	// queuedNames holds the names that were registered while rejoining, until a view's base has them.
+	queuedNames []queuedName
 	// samples dates the queued changes, in their order; see SampleTime.
 	samples []timeSample
 

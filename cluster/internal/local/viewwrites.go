@@ -178,7 +178,8 @@ func (s *State) show(w *write) {
 	}
 }
 
-// applyNewWrites applies the writes that are due, and that no view has seen. The caller must hold s.mu.
+// applyNewWrites applies the writes that are due, and that no view has seen. It completes a new view, and restores
+// what a late deletion takes from one. The caller must hold s.mu.
 func (s *State) applyNewWrites() {
 	s.viewState()
 	for _, w := range s.writes {
@@ -193,6 +194,7 @@ func (s *State) applyNewWrites() {
 			s.viewState()
 		}
 	}
+	s.repeatQueuedNames()
 }
 
 // repeatWrites applies to a new view the earlier writes that its base lacks. It leaves out tombstones,
