@@ -1,8 +1,13 @@
 package upgrade
 
 import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
@@ -40,4 +45,43 @@ func TestBackupsOfEarlierReleases(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestBackupTokenWithEarlierReleases saves a backup with the token that the manual gives the timer, which
+// may not read. Every healthy replica's backup must count, and that of a replica without a quorum must not.
+func TestBackupTokenWithEarlierReleases(t *testing.T) {
+	t.Parallel()
+	forReleases(t, []string{releases.Fifth, releases.Last}, func(t *testing.T, tag string) {
+		dir := t.TempDir()
+		auth, token := filepath.Join(dir, "auth.toml"), filepath.Join(dir, "token")
+		entry := fmt.Appendf(nil, "[[entry]]\nname = 'backup'\ntoken_sha256 = '%x'\nmay = ['admin']\n",
+			sha256.Sum256([]byte("secret")))
+		err := errors.Join(os.WriteFile(auth, entry, 0o600), os.WriteFile(token, []byte("secret"), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := harness.PrepareCluster(t, 3, "-auth-file", auth)
+		for _, r := range c.Replicas {
+			r.Bin = harness.Release(t, tag)
+			r.Launch(t)
+		}
+		save := func(r *harness.Replica) result {
+			return runOld(t, harness.Programs.Lookupctl, r, []string{"--token-file", token, "snapshot", "save", "-"})
+		}
+		for _, r := range c.Replicas {
+			harness.Eventually(t, harness.ClusterTimeout, func() error {
+				if out := save(r); out.code != 0 || strings.Contains(out.stderr, "warning") {
+					return errors.New(out.stderr)
+				}
+				return nil
+			})
+		}
+		c.StopAll(t, c.Replicas[1:]...)
+		harness.Eventually(t, harness.ClusterTimeout, func() error {
+			if out := save(c.Replicas[0]); !strings.Contains(out.stderr, "does not count as a backup") {
+				return errors.New(out.stderr)
+			}
+			return nil
+		})
+	})
 }

@@ -182,9 +182,7 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 	}
 	var n atomic.Int64
 	defer p.progress(func() string { return "received " + humanBytes(n.Load()) })()
-	confirmed, currentAt := p.client.chooseBackupSource(ctx)
-	source := p.client.serving()
-	err := p.client.download(ctx, "/cluster/snapshot", &n, func(body io.Reader) (err error) {
+	confirmed, currentAt, err := p.client.downloadBackup(ctx, &n, func(body io.Reader) (err error) {
 		copied := &progressReader{Reader: io.TeeReader(body, w), n: new(atomic.Int64), onProgress: func() {}}
 		saved.Snapshot, err = verifySnapshot(copied)
 		if copied.err != nil {
@@ -200,7 +198,7 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 	})
 	saved.Bytes = n.Load()
 	// Releases before 0.6.0 do not mark a stale file.
-	if h := &saved.Snapshot; !h.Unconfirmed && h.CurrentAt.IsZero() && (!confirmed || p.client.serving() != source) {
+	if h := &saved.Snapshot; !h.Unconfirmed && h.CurrentAt.IsZero() && !confirmed {
 		h.Unconfirmed, h.CurrentAt = true, currentAt
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package ctl
 import (
 	"bytes"
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,6 +43,44 @@ func TestSavePrefersAConfirmedReplica(t *testing.T) {
 			t.Errorf("%s, with a current replica: %s", name, r.stderr.String())
 		}
 	}
+}
+
+func TestSaveWithoutTheReadPermission(t *testing.T) {
+	unmarked := snapshotWith(t, snapfile.Header{Index: 1})
+	current := snapshotWith(t, snapfile.Header{Index: 1, CurrentAt: time.Now()})
+	marked := snapshotWith(t, snapfile.Header{Index: 1, Unconfirmed: true})
+	caughtUp := func(age time.Duration) string {
+		return "ready: yes\ncluster: c1\nleader: r1\ncaught up with the leader: " + age.String() + " ago\n"
+	}
+	cutOff := func() http.HandlerFunc {
+		at := time.Now().Add(-time.Millisecond)
+		return func(w http.ResponseWriter, r *http.Request) { ok(caughtUp(time.Since(at)))(w, r) }
+	}
+	inBubble(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			snapshot string
+			ready    http.HandlerFunc
+			backups  int
+		}{
+			"the leader of 0.5.0":    {unmarked, ok(caughtUp(0)), 1},
+			"a follower of 0.5.0":    {unmarked, ok(caughtUp(80 * time.Millisecond)), 1},
+			"0.5.0, just cut off":    {unmarked, cutOff(), 0},
+			"0.5.0, not ready":       {unmarked, reply(503, "ready: no\n"), 0},
+			"confirmed":              {current, reply(503, "ready: no\n"), 1},
+			"ready, but unconfirmed": {marked, ok(caughtUp(0)), 0},
+		} {
+			a := serve(t, routes{
+				"GET /channels":       reply(403, `{"message":"FORBIDDEN"}`),
+				"GET /readyz?verbose": c.ready,
+				"GET " + snapshotPath: ok(c.snapshot),
+			})
+			r := lookupctl(t, a, "snapshot", "save", "-")
+			downloads := strings.Count(strings.Join(a.asked("GET"), " "), snapshotPath)
+			if r.stdout.String() != c.snapshot || downloads != 1 || len(a.asked("POST")) != c.backups {
+				t.Errorf("%s: %d downloads, reported %q: %s", name, downloads, a.asked("POST"), r.stderr.String())
+			}
+		}
+	})
 }
 
 func TestStaleSnapshotsSpareTheLastConfirmedOne(t *testing.T) {
