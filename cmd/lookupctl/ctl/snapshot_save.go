@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -181,7 +182,14 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 			"a snapshot is binary and cannot be written to a terminal; specify a file or redirect the output")
 	}
 	var n atomic.Int64
-	defer p.progress(func() string { return "received " + humanBytes(n.Load()) })()
+	var asked atomic.Value // the address of the latest request
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(address string) { asked.Store(address) }})
+	defer p.progress(func() string {
+		if n.Load() == 0 && asked.Load() != nil {
+			return fmt.Sprint("waiting for ", asked.Load())
+		}
+		return "received " + humanBytes(n.Load())
+	})()
 	confirmed, currentAt, err := p.client.downloadBackup(ctx, &n, func(body io.Reader) (err error) {
 		copied := &progressReader{Reader: io.TeeReader(body, w), n: new(atomic.Int64), onProgress: func() {}}
 		saved.Snapshot, err = verifySnapshot(copied)

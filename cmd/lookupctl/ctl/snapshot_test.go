@@ -58,6 +58,18 @@ const headerJSON = `{"format":1,"cluster_id":"c1","index":42,"fingerprint":"f1",
 const restoredJSON = `{"message":"RESTORED","topics_created":1,"channels_created":2,"topics_removed":3,` +
 	`"channels_removed":4,"topics_kept":5,"channels_kept":6,"index":77}`
 
+func TestSaveNamesASilentReplica(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a := serve(t, routes{"GET /channels": hang, "GET /cluster/status": hang})
+		b := saves(t, ok(string(snapshotBytes(t, "body"))))
+		r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
+		if said := r.stderr.String(); r.code != 0 || !strings.HasPrefix(said, "waiting for "+a.host()+"\n") ||
+			strings.Contains(said, "received 0 B") {
+			t.Errorf("exit code %d, %s", r.code, said)
+		}
+	})
+}
+
 func TestProgress(t *testing.T) {
 	const line = "received 100 B\n"
 	seen := make(chan struct{})
