@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // doctorLimit is the overall time limit of the doctor command.
@@ -29,8 +31,9 @@ func (p *program) doctorCommand() *cobra.Command {
 Without arguments, it checks the running cluster. It reports the findings that
 'lookupctl members' shows, and then checks each replica's reachability, address,
 certificate and clock from this machine. It also reports nsqds whose lookupd
-addresses do not suit the replicas' -without-quorum setting. If this machine
-has raftlookupd.service, doctor also checks the service's settings and files.
+addresses do not suit the replicas' -without-quorum setting, and any replica in
+--addr that has not joined the cluster. If this machine has raftlookupd.service,
+doctor also checks the service's settings and files.
 
 Given a replica's configuration FILE, or its flags after --, doctor checks this
 machine instead: the configuration, the disk and its speed, the open file limit,
@@ -86,8 +89,16 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 		}
 		return err
 	}
+	given := p.client.askEach(ctx, s)
+	// A replica without a cluster knows only about itself.
+	i := slices.IndexFunc(given, func(g doctor.Given) bool { return g.Err == nil && g.Status.Role != api.RoleNone })
+	if s.Role == api.RoleNone && i >= 0 {
+		s = given[i].Status
+		p.client.current.Store(int64(i))
+	}
 	c := doctor.Cluster{
 		Status:  *s,
+		Given:   given,
 		Now:     p.clock(),
 		Resolve: p.host.LookupHost,
 		Probe: func(ctx context.Context, m api.Member) doctor.Response {
@@ -101,6 +112,20 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 	report := c.Examine(ctx, doctorLimit)
 	report.AddService(ctx, local)
 	return p.showReport(report)
+}
+
+// askEach returns the status at each of the client's addresses. known is that of the serving replica.
+func (c *client) askEach(ctx context.Context, known *api.Status) []doctor.Given {
+	return await.Map(c.addrs, func(base string) doctor.Given {
+		if base == c.serving() {
+			return doctor.Given{Address: base, Status: known}
+		}
+		s, err := c.withAddrs(min(c.timeout, maxDial), base).status(ctx)
+		if err != nil {
+			err = errors.New(brief(base, err))
+		}
+		return doctor.Given{Address: base, Status: s, Err: err}
+	})
 }
 
 // nsqdReconnectTime is how long an nsqd may take to reconnect to a restarted replica. The nsqd

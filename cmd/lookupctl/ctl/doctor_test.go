@@ -44,6 +44,43 @@ func TestDoctor(t *testing.T) {
 	})
 }
 
+func TestDoctorAsksEveryAddress(t *testing.T) {
+	const (
+		member = `{"name":"r1","id":"1","cluster_id":"c1","role":"leader","summary":{"title":"fine"},"findings":[` +
+			`{"severity":"note","kind":"number_of_voters","what":"a migration is in progress","do":"continue"}]}`
+		stranded = `{"name":"r2","id":"2","role":"none","summary":{"title":"alone"},"findings":[` +
+			`{"severity":"problem","kind":"no_cluster","where":["r2"],"what":"r2 has not joined","do":"run ` +
+			"`lookupctl join ADDRESS`" + `"}]}`
+	)
+	inBubble(t, func(t *testing.T) {
+		at := func(status string) string {
+			return serve(t, routes{"GET /cluster/status": ok(status), "GET /cluster/nsqds": ok(`{"nsqds":[]}`)}).URL
+		}
+		r1, r2, nsqlookupd, silent := at(member), at(stranded), serve(t, routes{}).URL, dead(t)
+		peer := strings.NewReplacer(`"r1"`, `"r3"`, `"1"`, `"3"`).Replace(member)
+		foreign := at(strings.Replace(peer, "c1", "c2", 1))
+		unjoined := []string{"r2 has not joined", "`lookupctl --addr " + r2 + " join ADDRESS`", "until r2 has joined",
+			"1 problem, 0 warnings, 1 note"}
+		for name, c := range map[string]struct {
+			addrs, want []string
+			code        int
+		}{
+			"not joined":        {[]string{r1, r2, nsqlookupd}, unjoined, exitFailed},
+			"not joined, first": {[]string{r2, r1, r2 + "/"}, unjoined, exitFailed},
+			"another cluster":   {[]string{r1, foreign}, []string{"r3 at " + foreign + " is not in"}, exitFailed},
+			"joined":            {[]string{r1, at(peer)}, []string{"continue", "0 problems, 0 warnings, 1 note"}, 0},
+			"no replica":        {[]string{silent, r1, nsqlookupd}, []string{"Not checked: " + silent, nsqlookupd}, 0},
+		} {
+			r := (&run{}).do(t, "--addr", strings.Join(c.addrs, ","), "doctor")
+			for _, want := range c.want {
+				if r.code != c.code || !strings.Contains(r.stdout.String(), want) {
+					t.Errorf("%s: exit code %d, want %d and %q in\n%s", name, r.code, c.code, want, r.stdout.String())
+				}
+			}
+		}
+	})
+}
+
 // After a rolling restart, nsqds can be missing connections even though none of them lost all of
 // its connections.
 func TestDoctorAllowsForReconnecting(t *testing.T) {

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -61,6 +62,10 @@ func (p *program) withConnectionFlags(text string) string {
 		return text
 	}
 	typed := strings.ReplaceAll(text, "`lookupctl ", "`lookupctl "+strings.Join(flags, " ")+" ")
+	if p.flags.typedAddr != "" { // A command for one replica keeps its own address.
+		own := slices.Concat(flags, []string{"--addr"})
+		typed = strings.ReplaceAll(typed, strings.Join(own, " "), strings.Join(own[1:], " "))
+	}
 	// Remove the flags again from `lookupctl tls renew`, which does not contact a replica.
 	return strings.ReplaceAll(typed, strings.Join(flags, " ")+" tls renew", "tls renew")
 }

@@ -22,7 +22,9 @@ const maxConcurrentLookups = 16
 // Cluster holds what lookupctl has fetched from a running cluster, and the means to probe it.
 type Cluster struct {
 	Status api.Status
-	Nsqds  []api.Nsqd
+	// Given holds the response from each address that the operator gave.
+	Given []Given
+	Nsqds []api.Nsqd
 	// Reconnecting is true if nsqds recently lost their connection to a replica, and may not have
 	// reconnected yet.
 	Reconnecting bool
@@ -46,7 +48,7 @@ type Response struct {
 // Examine returns the cluster's own findings, plus the findings of checks that must run on this
 // machine.
 func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
-	known := slices.Concat(c.Status.Findings, c.checkDeployment())
+	known := slices.Concat(c.withOutsiders(), c.checkDeployment())
 	checks := []Check{{stepReplicas, nonBlocking(func() []Finding { return known })}}
 	look, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -61,6 +63,11 @@ func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 	r.classify()
 	if outside != "" {
 		r.NotChecked = append(r.NotChecked, outside)
+	}
+	for _, g := range c.Given {
+		if g.Err != nil {
+			r.NotChecked = append(r.NotChecked, fmt.Sprintf("%s, which returned no status (%v)", g.Address, g.Err))
+		}
 	}
 	return r
 }

@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// Given is the response from an address that the operator gave. Status is nil if Err is set.
+type Given struct {
+	Address string
+	Status  *api.Status
+	Err     error
+}
+
+// withOutsiders returns the cluster's findings, and those about the given replicas that are not part of
+// it. The cluster cannot report a replica that has never reached it.
+func (c *Cluster) withOutsiders() []Finding {
+	all := slices.Clone(c.Status.Findings)
+	migration := slices.IndexFunc(all, func(f Finding) bool {
+		return f.Kind == findings.Voters && f.Severity == api.Note
+	})
+	for _, g := range c.Given {
+		s := g.Status
+		if g.Err != nil || s.ID == c.Status.ID || (s.Role != api.RoleNone && s.ClusterID == c.Status.ClusterID) {
+			continue
+		}
+		if migration >= 0 {
+			all[migration].Do = "do not replace another nsqlookupd until " + s.Name + " has joined"
+		}
+		for _, f := range c.whyOutside(g) {
+			isSame := func(known Finding) bool { return known.Kind == f.Kind && slices.Contains(known.Where, s.Name) }
+			if slices.Contains(f.Where, s.Name) && !slices.ContainsFunc(all, isSame) {
+				// Sent to another replica, this command would move the wrong one.
+				join := "`lookupctl --addr " + findings.Quote(g.Address) + " join"
+				f.Do = strings.ReplaceAll(f.Do, "`lookupctl join", join)
+				all = append(all, f)
+			}
+		}
+	}
+	return all
+}
+
+// whyOutside returns the findings about a replica that is not part of the cluster.
+func (c *Cluster) whyOutside(g Given) []Finding {
+	if g.Status.Role == api.RoleNone {
+		return g.Status.Findings
+	}
+	return []Finding{{
+		Severity: api.Problem,
+		Kind:     findings.NoCluster,
+		Where:    []string{g.Status.Name},
+		What:     g.Status.Name + " at " + g.Address + " is not in the same cluster as " + c.Status.Name,
+		Why:      "the clusters have separate registries, and a command may reach either one",
+		Do:       "correct --addr, or merge the clusters as docs/emergencies.md describes for a split brain",
+	}}
+}
