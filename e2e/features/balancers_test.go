@@ -101,14 +101,14 @@ func TestNginx(t *testing.T) {
 	t.Parallel()
 	ready, unready := harness.StartReadyAndUnready(t)
 	config, _, http := balancerOf(t, "nginx", ready, unready)
-	balanced := startBalancer(t, "nginx", config, http)
+	balanced, _ := startBalancer(t, "nginx", config, http)
 	if err := servesAll(balanced); err != nil {
 		t.Error(err)
 	}
 }
 
 // startBalancer starts nginx or HAProxy, and returns once it forwards requests at address.
-func startBalancer(t *testing.T, program, config, address string) *harness.Lookupd {
+func startBalancer(t *testing.T, program, config, address string) (*harness.Lookupd, *harness.Process) {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, program+".conf")
@@ -124,11 +124,11 @@ func startBalancer(t *testing.T, program, config, address string) *harness.Looku
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	harness.StartProcess(t, program, program, args...)
+	process := harness.StartProcess(t, program, program, args...)
 	balanced := &harness.Lookupd{HTTP: address, Client: harness.NewHTTPClient()}
 	t.Cleanup(balanced.Client.CloseIdleConnections)
 	harness.Eventually(t, harness.Timeout, func() error { return balanced.Get("/ping", nil) })
-	return balanced
+	return balanced, process
 }
 
 // TestBalancersIsolateStaleReads checks that a 503 caused by one client's max_stale does not take
@@ -139,7 +139,7 @@ func TestBalancersIsolateStaleReads(t *testing.T) {
 	for _, program := range []string{"nginx", "haproxy"} {
 		t.Run(program, func(t *testing.T) {
 			config, _, address := balancerOf(t, program, follower, follower)
-			balanced := startBalancer(t, program, config, address)
+			balanced, _ := startBalancer(t, program, config, address)
 			rejected := 0
 			harness.Eventually(t, harness.Timeout, func() error {
 				if balanced.Get("/topics?max_stale=1ms", nil) != nil {
@@ -169,10 +169,41 @@ func TestBalancersRetryAtAnotherReplica(t *testing.T) {
 			t.Run(program+"/"+name, func(t *testing.T) {
 				config, _, address := balancerOf(t, program, ready, failing)
 				withoutChecks := regexp.MustCompile(`(?m) check( port \d+)?$`).ReplaceAllString(config, "")
-				if err := servesAll(startBalancer(t, program, withoutChecks, address)); err != nil {
+				balanced, _ := startBalancer(t, program, withoutChecks, address)
+				if err := servesAll(balanced); err != nil {
 					t.Error(err)
 				}
 			})
 		}
+	}
+}
+
+// TestBalancersFallBackToALiveReplica checks that lookups reach the survivor of a lost quorum, which
+// answers them in serve mode although it is not ready.
+func TestBalancersFallBackToALiveReplica(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, 3, "-without-quorum=serve")
+	survivor, stopped := c.Replicas[0], c.Replicas[1]
+	c.CreateTopics(t, "orders")
+	c.StopAll(t, c.Replicas[1:]...)
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		return survivor.Unavailable("/readyz?for=lookups", "")
+	})
+	for _, program := range []string{"nginx", "haproxy"} {
+		t.Run(program, func(t *testing.T) {
+			config, _, address := balancerOf(t, program, survivor, stopped)
+			balanced, process := startBalancer(t, program, config, address)
+			if program == "haproxy" {
+				harness.Eventually(t, harness.Timeout, func() error {
+					if !strings.Contains(process.Stderr.String(), "'lookups' has no server available") {
+						return errors.New("HAProxy has not noticed that no replica is ready")
+					}
+					return nil
+				})
+			}
+			if err := errors.Join(servesAll(balanced), balanced.HasTopic("orders")); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
