@@ -131,6 +131,8 @@ func TestAuthFile(t *testing.T) {
 
 	// Suggested commands include what lookupctl needs in order to reach this replica.
 	p.Click("#banner a", "Details")
+	p.Shows("#findings", "sudo systemctl restart raftlookupd")
+	p.Hides("#findings", "token")
 	p.Click(".destructive > summary", "")
 	p.Shows("#findings", "export LOOKUPCTL_TOKEN_FILE=FILE", "on lookup1, which has the CA file")
 	p.Click(".destructive button", "Copy")

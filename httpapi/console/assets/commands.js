@@ -14,17 +14,21 @@ const destructive = [
 
 export const isDestructive = (line) => destructive.some((pattern) => pattern.test(line));
 
+// These arguments of lookupctl need only the permission that the console itself has.
+const readOnly = /^(members|status|doctor|topics|nodes|can-restart)\b/;
+
 const quoted = (word) => (/^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
 // The path is empty unless a reverse proxy serves the console under one.
 const basePath = location.pathname.replace(/\/[^/]*$/, "");
 
-let replica = { name: "", caFile: "" };
+let replica = { name: "", caFile: "", auth: false, hasToken: false };
 
 // setConnection takes from a response what commands need in order to reach this replica. A proxy
 // that rewrites paths presents its own certificate, so the replica's CA does not apply to it.
-export function setConnection({ status, cacert }) {
-  replica = { name: status.name, caFile: location.protocol === "https:" && basePath === "" ? cacert : "" };
+export function setConnection({ status, cacert, auth }, hasToken) {
+  const caFile = location.protocol === "https:" && basePath === "" ? cacert : "";
+  replica = { name: status.name, caFile, auth, hasToken };
 }
 
 // connectionFlags returns the flags that lookupctl needs in order to reach this replica.
@@ -57,10 +61,16 @@ export function command(line) {
   const text = args ? `lookupctl ${connectionFlags(caFile)}${args}` : line;
   // Each word is an element, so that a line never breaks inside a flag such as --addr.
   const words = text.split(/( )/).map((word) => (word === " " ? word : h("span", null, word)));
-  return h("div", { class: "command" },
-    h("code", null, words),
-    h("button", { type: "button", "aria-label": `Copy ${text}`, onclick: copy }, "Copy"),
-    caFile && quiet(`on ${replica.name}, which has the CA file`));
+  const mayNeedToken = args && replica.auth && (replica.hasToken || !readOnly.test(args));
+  return [
+    h("div", { class: "command" },
+      h("code", null, words),
+      h("button", { type: "button", "aria-label": `Copy ${text}`, onclick: copy }, "Copy"),
+      caFile && quiet(`on ${replica.name}, which has the CA file`)),
+    mayNeedToken && h("p", { class: "quiet" },
+      "If this command needs a token, save one in a file, and first run ",
+      h("code", null, "export LOOKUPCTL_TOKEN_FILE=FILE")),
+  ];
 }
 
 async function copy({ currentTarget: button }) {

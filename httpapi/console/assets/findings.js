@@ -42,9 +42,6 @@ function finding(f, data, open) {
       details && h("p", null, details),
       h("p", null, why),
       related(f),
-      data.auth && f.do.includes("`lookupctl ") && h("p", { class: "quiet" },
-        "lookupctl needs your token. Save it in a file, and first run ",
-        h("code", null, "export LOOKUPCTL_TOKEN_FILE=FILE")),
       steps.map(([, text, line]) => step(text ?? "", line, data))));
 }
 

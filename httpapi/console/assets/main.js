@@ -47,7 +47,7 @@ function render() {
   const isStale = poller.failures > 0 && (!data || poller.dataAge > staleAfter);
 
   showNavigation(view);
-  if (data) setConnection(data);
+  if (data) setConnection(data, poller.hasToken);
   if (rejection) {
     showRejection(rejection);
   } else if (data || isStale) {
