@@ -140,3 +140,35 @@ func TestHealth(t *testing.T) {
 	p.Shows("#history", "Replica started")
 	p.Await(`document.querySelector("#banner a").href == "http://lookup2:4161/#/history"`)
 }
+
+// In an overlay, the sessions on the other replicas are orphans, whatever their real state.
+func TestOverlayShowsOtherConnectionsAsUnknown(t *testing.T) {
+	r := newReplica(t)
+	r.Connect("queue1", "orders")
+	r.Connect("queue2", "orders").Interrupt()
+	r.Lose("lookup2")
+	r.Lose("lookup3")
+	r.setFault(func(f *findings.Facts) { f.Status.Registry.Overlay = true })
+	r.serve(t, nil)
+
+	p := browser.Open(t, r.url, 1366, 768)
+	p.Shows("#replicas", "unknown")
+	const counts = `[...document.querySelectorAll("#replicas tbody tr")].map((row) => row.cells[5].textContent)`
+	if got := p.Eval(counts); got != "1,unknown,unknown" {
+		t.Errorf("the replicas have these nsqds: %s", got)
+	}
+	for page, want := range map[string]string{
+		"#/nsqds":             "others unknown",
+		"#/nsqds/queue1:4150": "does not know the connections to other replicas",
+		"#/nsqds/queue2:4150": "unconfirmed",
+		"#/topics/orders":     "does not know the connections to other replicas",
+	} {
+		p.Visit(page)
+		p.Shows("#view", want)
+		p.Hides("#view", "Its connection was interrupted", "connected to 1 replica")
+	}
+	p.Visit("#/nsqds/queue1:4150")
+	p.Shows("#connections", "unknown")
+	p.Hides("#connections", "interrupted")
+	wantNoErrors(t, p)
+}

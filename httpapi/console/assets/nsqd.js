@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { byWhom, departure, historyCard } from "./events.js";
 import { absence, findings } from "./findings.js";
 import { count } from "./format.js";
-import { nsqdState, place, stateTone } from "./nsqds.js";
+import { isUnconfirmed, nsqdState, place, stateTone, whyUnconfirmed } from "./nsqds.js";
 import { registrations } from "./registrations.js";
 import { ago, at, card, heading, link, mark, name, none, notice, quiet, split, table } from "./widgets.js";
 
@@ -13,7 +13,7 @@ export function nsqdDetail(data, route) {
   const title = [link({ view: "nsqds" }, "nsqds"), quiet(" / "), name(nsqd?.name ?? route.nsqd)];
   return [
     heading(title, nsqd && [h("span", null, nsqdState(nsqd, status)), facts(nsqd)]),
-    nsqd ? verdict(nsqd) : notice("neutral", "This nsqd is not in the registry.",
+    nsqd ? verdict(nsqd, status) : notice("neutral", "This nsqd is not in the registry.",
       "It has never connected, or it left so long ago that the history no longer shows it. ",
       link({ view: "search", q: route.nsqd.replace(/:\d*$/, "") }, "Search for its host")),
     findings(data, (f) => f.what.split(/[ ,;]/).includes(nsqd?.name) || (nsqd?.offline && f.offline)),
@@ -30,16 +30,22 @@ function facts(n) {
     .map(([label, value]) => h("div", null, h("dt", null, label), h("dd", null, name(value)))));
 }
 
-function verdict(n) {
+function verdict(n, status) {
   const since = n.cause && [" at ", at(n.cause.time)];
   const drain = n.drain && [
     n.drain.retired ? " Retired" : " Drained", byWhom(n.drain.cause),
     n.drain.reason && [": ", name(n.drain.reason)], ".",
   ];
+  if (isUnconfirmed(n.state, status)) {
+    return notice("warning", "Not connected to this replica, but still in its lookups.", whyUnconfirmed, drain);
+  }
+  const connected = status.registry.overlay
+    ? whyUnconfirmed
+    : `It is connected to ${count(n.replicas.length, "replica")}.`;
   const [title, ...text] = {
     online: n.drain
       ? ["Consumers find it, but publishers do not."]
-      : [`Online with ${count(n.topics, "topic")}.`, `It is connected to ${count(n.replicas.length, "replica")}.`],
+      : [`Online with ${count(n.topics, "topic")}.`, connected],
     interrupted: ["Not connected, but still in lookups.", "Its connection was interrupted", since,
       ". It stays listed for the grace period."],
     inactive: ["Not in any lookup.", "It was unlisted", since, " because it stopped sending PINGs. It may be frozen."],
@@ -55,6 +61,7 @@ function connections(sessions, status) {
     .map((m) => ({ replica: m.name }));
   const rows = [...sessions, ...unused].sort((a, b) => a.replica.localeCompare(b.replica));
   const state = (s) => {
+    if (status.registry.overlay && s.replica !== status.name) return mark("neutral", "unknown");
     if (!("orphan" in s)) return mark("neutral", "not connected");
     const absent = status.members.find((m) => m.name === s.replica && !m.alive);
     if (absent) return mark("warning", `replica ${absence(absent, status)}`);

@@ -40,7 +40,13 @@ const tones = { online: "ok", interrupted: "warning", inactive: "problem", gone:
 // stateTone leaves an nsqd uncolored if it is gone, and no finding misses it.
 export const stateTone = (n) => (n.state === "gone" && !n.offline ? "neutral" : tones[n.state]);
 
-function stateName(n) {
+// isUnconfirmed reports whether an nsqd may be connected to another replica, which an overlay cannot show.
+export const isUnconfirmed = (state, status) => state === "interrupted" && status.registry.overlay;
+
+export const whyUnconfirmed = "This replica serves its overlay, and does not know the connections to other replicas.";
+
+function stateName(n, status) {
+  if (isUnconfirmed(n.state, status)) return "unconfirmed";
   if (n.state !== "gone") return n.state;
   return n.offline ? "offline" : "former";
 }
@@ -50,7 +56,7 @@ export const place = (n) => [n.region, n.zone].filter(Boolean).join(" / ");
 export function nsqdState(n, status) {
   const hasConflict = (status.registry.conflicts ?? []).some((c) => c.producer === n.name);
   return [
-    mark(stateTone(n), stateName(n)),
+    mark(stateTone(n), stateName(n, status)),
     n.drain && [" ", tag("neutral", n.drain.retired ? "retired" : "drained")],
     hasConflict && [" ", tag("warning", "address conflict")],
   ];
@@ -61,13 +67,18 @@ export function nsqdTable(nsqds, status, sorting) {
   const topics = (n) => (n.state === "gone" ? none() : number(n.topics));
   const zone = (n) => (place(n) ? name(place(n)) : none());
   const version = (n) => quiet(name(n.version || "–"));
+  const replicas = (n) => {
+    const isPartial = status.registry.overlay && n.state !== "gone";
+    if (isPartial && n.replicas.length === 0) return quiet("unknown");
+    return [chips({ first: n.replicas }), isPartial && quiet("others unknown")];
+  };
   const hasOwnHostname = (n) => n.hostname && !n.name.startsWith(`${n.hostname}:`);
   const columns = [
     { title: "nsqd", style: "name", sort: "name", cell: (n) => nsqdLink(n.name) },
     { title: "State", style: "unbroken", sort: "-state", cell: (n) => nsqdState(n, status) },
     { title: "Since", style: "labeled", sort: "-since", cell: (n) => (n.cause ? at(n.cause.time) : none()) },
     anyPresent && { title: "Topics", style: "number labeled", sort: "-topics", cell: topics },
-    anyPresent && { title: "Connected to", sort: "replicas", cell: (n) => chips({ first: n.replicas }) },
+    anyPresent && { title: "Connected to", sort: "replicas", cell: replicas },
     nsqds.some(hasOwnHostname) && { title: "Host", style: "optional", sort: "host", cell: (n) => name(n.hostname) },
     nsqds.some(place) && { title: "Zone", style: "optional", sort: "zone", cell: zone },
     anyPresent && { title: "Version", style: "optional", sort: "version", cell: version },

@@ -39,7 +39,7 @@ function counts(status, { topics, nsqds }) {
   return h("section", { id: "counts", "aria-label": "Counts" },
     tile("nsqds", nsqds.all - nsqds.gone, "nsqd",
       part(nsqds.offline, "nsqds", "offline", "offline", tone("nsqd_gone"), mayOmitOffline(status)),
-      part(nsqds.impaired, "nsqds", "impaired", "impaired", "warning"),
+      part(nsqds.impaired, "nsqds", "impaired", registry.overlay ? "unconfirmed or impaired" : "impaired", "warning"),
       part(nsqds.drained, "nsqds", "drained", "drained")),
     tile("topics", topics.all, "topic",
       part(topics.idle, "topics", "idle", "without nsqds", tone("nsqd_gone") === "problem" && "problem"),

@@ -2,6 +2,7 @@
 
 import { byWhom, departure } from "./events.js";
 import { age, duration } from "./format.js";
+import { isUnconfirmed, whyUnconfirmed } from "./nsqds.js";
 import {
   at, card, chips, empty, filterBox, filterTabs, mark, nsqdLink, pager, quiet, sortedBy, table, tag, topicLink,
 } from "./widgets.js";
@@ -59,7 +60,7 @@ export function registrations(id, page, route, status) {
     return r.reason === "gone" && !isOffline ? mark("neutral", "Former") : mark(tone, label);
   };
   const details = (r) => [
-    reasons[r.reason][2](r),
+    isUnconfirmed(r.reason, status) ? whyUnconfirmed : reasons[r.reason][2](r),
     r.drained && [" ", tag("neutral", r.reason === "gone" ? "stopped on purpose" : "drained")],
   ];
   const columns = [

@@ -9,6 +9,8 @@ import { card, mark, name, none, quiet, sortedBy, table } from "./widgets.js";
 // replicas shows the members of a status. sessions counts the nsqds of each, and may be missing.
 export function replicas(status, route, sessions) {
   const ifAlive = (cell) => (m) => (m.alive && cell(m)) || none();
+  // An overlay has only this replica's own sessions.
+  const isUnknown = (m) => status.registry.overlay && m.id !== status.id;
   const milliseconds = (ms) => `${rounded(ms)} ms`;
   return card("replicas", null, null, table([
     { title: "Replica", sort: "name", cell: (m) => replicaName(m, status) },
@@ -33,7 +35,7 @@ export function replicas(status, route, sessions) {
       style: "number labeled",
       sort: "-nsqds",
       hint: "nsqds that are connected to the replica",
-      cell: ifAlive((m) => sessions && number(sessions[m.id] ?? 0)),
+      cell: ifAlive((m) => sessions && (isUnknown(m) ? quiet("unknown") : number(sessions[m.id] ?? 0))),
     },
     { title: "Address", style: "optional", cell: (m) => quiet(name(m.addresses.http || "–")) },
     { title: "Version", style: "optional", sort: "version", cell: version },
