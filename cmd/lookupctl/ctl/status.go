@@ -78,6 +78,7 @@ func writeStatus(pg *page, s *api.Status) {
 	if s.Registry.Overlay {
 		pg.fact("Overlay", bad, "lookups on this replica include %s not yet committed by a quorum",
 			findings.Count(s.Registry.Pending, "change"))
+		pg.fact("", plain, "the counts below include the last known sessions on other replicas")
 	}
 	if s.WaitingFor != "" {
 		pg.fact("Waiting for", bad, "%s", s.WaitingFor)

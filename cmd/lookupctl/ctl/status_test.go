@@ -78,7 +78,8 @@ func TestStatusOfAnOverlay(t *testing.T) {
 		"GET /cluster/status": ok(
 			`{"name":"r1","id":"1","role":"voter","ready":true,"registry":{"pending":3,"overlay":true},"members":[]}`),
 	})
-	const want = "\nOverlay      lookups on this replica include 3 changes not yet committed by a quorum\n"
+	const want = "\nOverlay      lookups on this replica include 3 changes not yet committed by a quorum\n" +
+		"             the counts below include the last known sessions on other replicas\n"
 	if r := lookupctl(t, a, "status"); !strings.Contains(r.stdout.String(), want) {
 		t.Errorf("%q is not in\n%s", want, r.stdout.String())
 	}
