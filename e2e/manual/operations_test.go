@@ -103,6 +103,12 @@ func TestBackupAndRestore(t *testing.T) {
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
 	s.on("lookup1").run("lookupctl snapshot inspect /var/lib/raftlookupd-backup/*.snap")
 
+	// Only lookup1 has snapshots, which must not keep the loop from reporting the others.
+	copyOff := "{\n" + step(t, "docs/backups.md#copying-snapshots-to-another-machine") + "} 2>&1 | grep ^cannot"
+	s.admin.prints(copyOff, "cannot copy the snapshots of lookup2 cannot copy the snapshots of lookup3")
+	s.admin.run("lookupctl snapshot inspect backups/lookup1/*.snap")
+	s.admin.prints("stat -c %a backups/lookup1/*.snap", "600")
+
 	// A restore brings back invoices and removes the typo, but keeps the topic that an nsqd holds.
 	s.admin.run("lookupctl topic delete invoices; lookupctl topic create invocies")
 	s.admin.run("curl -fsS -X POST nsqd1:4151/topic/create?topic=refunds")
@@ -134,6 +140,15 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.run(step(t, "docs/backups.md#restoring-into-a-new-cluster"))
 	s.admin.prints("lookupctl channels invoices", "archive")
 	checkMessages()
+}
+
+func TestBackupOfAReplicaWithoutLoopback(t *testing.T) {
+	m := newSite(t).on("lookup1")
+	m.run(`echo RAFTLOOKUPD_HTTP_ADDRESS=` + m.node.IP + `:4161 >>/etc/default/raftlookupd
+		ln -s /var/cache/current/raftlookupd /usr/local/bin; systemctl start raftlookupd`)
+	m.eventually("lookupctl --addr lookup1 topic create orders")
+	m.fails(1, "systemctl start raftlookupd-backup")
+	m.run("echo LOOKUPCTL_ADDR=lookup1:4161 >>/etc/default/raftlookupd; systemctl start raftlookupd-backup")
 }
 
 func TestBackupsOnAFullVolume(t *testing.T) {

@@ -95,7 +95,8 @@ func TestSecuringARunningCluster(t *testing.T) {
 	// Go's HTTP client keeps its plain addresses, and survives enforcement by following redirects.
 	publisher.restart("certs/ca.pem")
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
-	s.admin.run(step(t, "docs/backups.md#backups-of-a-secured-cluster"))
+	s.admin.run("umask 022\n" + replace(t, step(t, "docs/backups.md#backups-of-a-secured-cluster"),
+		"rm backup.txt", `test "$(stat -c %a backup.txt backup.token | uniq)" = 600 || exit; rm backup.txt`))
 	s.admin.run(blocks[1])
 	const safety = "lookupctl -o json tls status --since 2s | jq .safe,.safe_with_ca,.cluster_safe"
 	s.admin.prints("curl -fsS -o /dev/null lookup1:4161/topics; "+safety, "false false true")
@@ -171,7 +172,8 @@ func TestTokens(t *testing.T) {
 		return fmt.Sprintf("env -u LOOKUPCTL_CERT -u LOOKUPCTL_KEY lookupctl --addr %s --token-file %s", replica, file)
 	}
 	create := step(t, "docs/authentication.md#creating-a-token")
-	s.admin.run(create)
+	s.admin.run("umask 022\n" + create)
+	s.admin.prints("stat -c %a ci.token", "600")
 	s.admin.run(replace(t, create, "create ci", "create next", "ci.token", "next.token"))
 	logscan.Keep(s.admin.run("cat ci.token next.token"))
 	for _, name := range replicas {
