@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,6 +76,19 @@ func TestResizing(t *testing.T) {
 	s.on("lookup5").fails(1, "systemctl is-active raftlookupd")
 	s.admin.run(replace(t, remove, "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
+}
+
+func TestReplacingAllMachines(t *testing.T) {
+	added := []string{"lookup4", "lookup5", "lookup6"}
+	s := newCluster(t, added...)
+	s.configure(added...)
+	s.start(added...)
+	s.awaitVoters(slices.Concat(replicas, added)...)
+	s.admin.run("lookupctl enroll --all --keep")
+	s.admin.run(step(t, "docs/replacing.md#adding-all-new-replicas-first"))
+	s.awaitVoters(added...)
+	s.awaitOrders(added, "nsqd1")
+	s.admin.prints("lookupctl --addr lookup4 -o json status | jq .voting.may_fail", "1")
 }
 
 func TestDrainingAnNsqd(t *testing.T) {
