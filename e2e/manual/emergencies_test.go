@@ -39,15 +39,18 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s := newCluster(t)
 	s.useVolumes(replicas...)
 	checkMessages := s.publish("nsqd1")
-	s.admin.run("lookupctl channel create invoices archive")
+	s.admin.run("lookupctl channel create invoices archive; lookupctl snapshot save earlier.snap")
 	s.on("lookup2").powerOff()
 	s.on("lookup3").powerOff()
 	s.admin.prints("lookupctl channels invoices", "archive")
 
 	blocks := steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)
 	s.admin.run(blocks[0])
+	s.admin.fails(7, "curl -sS lookup1:4161/lookup?topic=orders")
 	s.admin.run(blocks[1])
 	s.awaitVoters("lookup1")
+	s.admin.fails(1, "lookupctl --addr lookup1 snapshot restore earlier.snap")
+	s.admin.run("lookupctl --addr lookup1 snapshot restore --force earlier.snap")
 
 	// A replica that returns with its old data stays out until its data path is emptied.
 	s.on("lookup2").powerOn()
