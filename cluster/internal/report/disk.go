@@ -49,5 +49,9 @@ func DiskCondition(fault error) findings.Condition {
 	default:
 		c.What = "the disk on " + name + " has failed: " + storage.CauseOf(fault).Error()
 	}
+	if errors.Is(fault, storage.ErrCorruptEntry) {
+		c.Do = "take a backup: `lookupctl snapshot save FILE`; " + name + " cannot restart from this log, so " +
+			"check its disk, and start it with an empty data path once the other voters are healthy"
+	}
 	return c
 }

@@ -10,6 +10,8 @@ import (
 	"regexp"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 // Each checksum in this file is stored in a place that earlier releases ignore. Checksums are
@@ -17,6 +19,9 @@ import (
 // one is stored.
 
 var errChecksum = errors.New("checksum mismatch")
+
+// ErrCorruptEntry means that the disk has returned a log entry that differs from the one that was stored.
+var ErrCorruptEntry = errors.New("corrupt log entry")
 
 // jsonChecksum matches a "checksum" member at the end of a compact JSON object.
 var jsonChecksum = regexp.MustCompile(`,"checksum":"([^"]*)"}$`)
@@ -66,7 +71,8 @@ func entryChecksum(entry *raft.Log) []byte {
 	return binary.BigEndian.AppendUint32(nil, crc32.Checksum(covered, castagnoli))
 }
 
-// GetLog implements raft.LogStore.
+// GetLog implements raft.LogStore. It verifies a command's own checksum too. Followers would reject a
+// corrupt command forever, and its sender would never learn that its own disk is at fault.
 func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
 	// Clear the entry first. Otherwise the decoder would keep the old values of fields that the
 	// stored entry omits.
@@ -75,10 +81,11 @@ func (l checksummedLog) GetLog(index uint64, entry *raft.Log) error {
 		return err
 	}
 	if entry.Index != index {
-		return fmt.Errorf("claims to be %d", entry.Index)
+		return fmt.Errorf("%w: claims to be %d", ErrCorruptEntry, entry.Index)
 	}
-	if len(entry.Extensions) > 0 && !bytes.Equal(entry.Extensions, entryChecksum(entry)) {
-		return errChecksum
+	if (len(entry.Extensions) > 0 && !bytes.Equal(entry.Extensions, entryChecksum(entry))) ||
+		(entry.Type == raft.LogCommand && errors.Is(fsm.CheckEntry(entry.Data), fsm.ErrCorrupt)) {
+		return fmt.Errorf("%w: %w", ErrCorruptEntry, errChecksum)
 	}
 	entry.Extensions = nil
 	return nil

@@ -11,7 +11,7 @@
 //	ConfigurationWatch  shuts a leader down if it cannot write a configuration
 //	SpaceGuard          rejects entries while the disk is full or has failed, and repeats reads
 //	TruncationWatch     shuts the replica down if truncated entries cannot be replaced
-//	WatchedLog          shuts the replica down if writes hang or keep failing
+//	WatchedLog          shuts the replica down if writes hang, or if reads or writes keep failing
 //	AnchoredLog         prevents holes, and stands in for the last entry of a snapshot
 //	coveredLog          keeps the term in raft.db ahead of the entries; see VoteStore
 //	CountedLog          tracks the size of the log, and caches the newest entries

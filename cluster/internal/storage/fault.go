@@ -53,6 +53,9 @@ func asFault(err error) error {
 	if errors.Is(err, ErrDiskHangs) {
 		return ErrDiskHangs
 	}
+	if errors.Is(err, ErrCorruptEntry) {
+		return diskFailure{ErrCorruptEntry}
+	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return diskFailure{errno}
 	}

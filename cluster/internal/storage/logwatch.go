@@ -20,9 +20,9 @@ const (
 	// stallLimit is how long a write of entries may take before a leader stops sending heartbeats.
 	// On a tolerant Space, it is also how long any write may take before the disk counts as hung.
 	stallLimit = 3 * time.Second
-	// FailureLimit is the number of failed writes within failureSpan that shuts the replica down. A
-	// successful write does not reset the count, because a nearly full disk often accepts the small
-	// entry that follows an election while larger writes keep failing.
+	// FailureLimit is the number of failed reads and writes within failureSpan that shuts the replica
+	// down. A successful write does not reset the count, because a nearly full disk often accepts the
+	// small entry that follows an election while larger writes keep failing.
 	FailureLimit = 3
 	failureSpan  = time.Minute
 )
@@ -59,7 +59,7 @@ type DiskWatch struct {
 	writeTimes [2]atomic.Int64
 
 	mu sync.Mutex
-	// failures holds the time of each failed write within the last failureSpan.
+	// failures holds the time of each failure within the last failureSpan.
 	failures []time.Time
 	// fatal is the error that was passed to the Failed callback.
 	fatal error
@@ -94,6 +94,8 @@ func (w *DiskWatch) time(what string) (end func()) {
 }
 
 func (w *DiskWatch) tolerant() bool { return w.Space != nil && w.Space.Tolerant }
+
+func (w *DiskWatch) isSoleVoter() bool { return w.SoleVoter != nil && w.SoleVoter() }
 
 // waitsOut reports whether a write that Raft cannot do without is repeated after failing with err.
 func (w *DiskWatch) waitsOut(err error) bool { return w.tolerant() && w.Space.Tolerates(err) }
@@ -149,8 +151,8 @@ func (w *DiskWatch) Fault() error {
 // makeRoom is the advice that is appended to an error about a failed write.
 const makeRoom = "free up space or replace the disk, then restart"
 
-// count records the error of a write, and returns the number of failures within failureSpan. The result is 0 if
-// err is nil.
+// count records the error of a read or write, and returns the number of failures within failureSpan.
+// The result is 0 if err is nil.
 func (w *DiskWatch) count(err error) int {
 	if err == nil {
 		return 0
@@ -180,10 +182,25 @@ func (w *DiskWatch) failure() error {
 	return w.fatal
 }
 
-// WatchedLog is a log whose writes are monitored by a DiskWatch.
+// WatchedLog is a log whose writes and failed reads are monitored by a DiskWatch.
 type WatchedLog struct {
 	raft.LogStore
 	*DiskWatch
+}
+
+// GetLog implements raft.LogStore. A failed read counts like a failed write, because it strands the
+// follower that needs the entry. A sole voter keeps running, since nobody could take over, and its
+// memory may hold the only intact copy of the registry.
+func (w *WatchedLog) GetLog(index uint64, entry *raft.Log) error {
+	err := w.LogStore.GetLog(index, entry)
+	if err == nil || errors.Is(err, raft.ErrLogNotFound) || w.Space.Tolerates(err) {
+		return err
+	}
+	if !w.isSoleVoter() && w.count(err) >= FailureLimit {
+		w.fail(fmt.Errorf("cannot read entry %d (%w); shutting down so that another replica can lead: "+
+			"check or replace the disk, then restart", index, err))
+	}
+	return err
 }
 
 // StoreLog implements raft.LogStore.
@@ -289,7 +306,7 @@ func (w *WatchedStable) SetUint64(key []byte, n uint64) error {
 		if n == bootstrapTerm {
 			return fault
 		}
-		if w.SoleVoter != nil && w.SoleVoter() {
+		if w.isSoleVoter() {
 			w.Space.await()
 		}
 	}

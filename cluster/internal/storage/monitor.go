@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
@@ -85,12 +87,25 @@ func (m *Monitor) checkWrites() {
 	}
 }
 
-// awaitRecovery blocks until a test write succeeds. It returns false if ctx is canceled first.
+// tryDisk makes a test write, and repeats the last read that has failed. A disk that takes writes may
+// still be unable to return an entry.
+func (m *Monitor) tryDisk() error {
+	if err := m.Stores.TrySpace(); err != nil {
+		return err
+	}
+	err := m.Stores.Log.GetLog(m.Stores.Space.failedRead.Load(), new(raft.Log))
+	if errors.Is(err, raft.ErrLogNotFound) {
+		return nil
+	}
+	return err
+}
+
+// awaitRecovery blocks until tryDisk succeeds. It returns false if ctx is canceled first.
 func (m *Monitor) awaitRecovery(ctx context.Context, retry time.Duration) bool {
 	space, start := m.Stores.Space, time.Now()
 	ended := "the disk has room again"
 	var logged time.Time
-	for err := space.Fault(); err != nil; err = m.Stores.TrySpace() {
+	for err := space.Fault(); err != nil; err = m.tryDisk() {
 		space.Note(err) // A full disk may fail later, or the other way around.
 		if time.Since(logged) >= diskLogInterval {
 			logged = time.Now()

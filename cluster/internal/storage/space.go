@@ -41,6 +41,8 @@ type Space struct {
 
 	// hungWrites counts the writes in progress that have exceeded stallLimit.
 	hungWrites atomic.Int32
+	// failedRead is the index of the last entry that Raft could not read, or 0.
+	failedRead atomic.Uint64
 	// fault is the fault that Note has recorded, or nil. It is written while holding mu.
 	fault atomic.Pointer[error]
 
@@ -221,6 +223,7 @@ func (l *SpaceGuard) GetLog(index uint64, entry *raft.Log) error {
 		if errors.Is(err, raft.ErrLogNotFound) || (!errors.Is(err, ErrDiskHangs) && !l.Space.Note(err)) {
 			return err
 		}
+		l.Space.failedRead.Store(index)
 		if !l.Space.pause() {
 			runtime.Goexit()
 		}

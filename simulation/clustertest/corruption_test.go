@@ -1,0 +1,80 @@
+package clustertest
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// needle is the name of the topic whose stored bytes the tests damage.
+const needle = "needle-in-the-log"
+
+// corrupt changes one byte of each copy of the needle in a file that a replica may have open.
+func (w *world) corrupt(path string) {
+	content, err := os.ReadFile(path)
+	w.Must(err)
+	if !bytes.Contains(content, []byte(needle)) {
+		w.Fatalf("%s does not contain the topic", path)
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	w.Must(err)
+	defer f.Close()
+	_, err = f.Write(bytes.ReplaceAll(content, []byte(needle), []byte("N"+needle[1:])))
+	w.Must(err)
+}
+
+// corruptEntry commits an entry, pushes it out of the leader's cache, and damages it in the leader's log.
+func (w *world) corruptEntry(leader replica) {
+	w.create(leader, needle)
+	for i := range 1030 {
+		w.create(leader, fmt.Sprint("t", i))
+	}
+	w.Settle()
+	w.corrupt(filepath.Join(leader.DataPath(), "raft.db"))
+}
+
+// catchUpFromCorruptLeader makes a follower depend on an entry that is corrupt in the leader's log alone.
+func (w *world) catchUpFromCorruptLeader(flags ...string) (leader, behind replica) {
+	c := w.startCluster(3, flags...)
+	leader, behind = c.AwaitLeader(), follower(c)
+	w.stop(behind)
+	w.corruptEntry(leader)
+	w.start(behind)
+	w.agree(c.Without(leader))
+	return leader, behind
+}
+
+func TestCorruptEntryIsAFaultOfTheLeadersDisk(t *testing.T) {
+	simulate(t, func(w *world) {
+		leader, behind := w.catchUpFromCorruptLeader(overlayFlag)
+		w.awaitProblem(behind, "the disk on "+leader.Name()+" has failed: corrupt log entry", "empty data path")
+		time.Sleep(10 * time.Second)
+		if countLines(leader, "the disk works again") > 0 {
+			w.Errorf("the fault has ended although the entry is still corrupt")
+		}
+		w.reset(leader)
+		w.awaitAllWell(w.Replicas())
+	})
+}
+
+func TestCorruptEntryStopsALeaderWithoutTheOverlay(t *testing.T) {
+	simulate(t, func(w *world) {
+		leader, _ := w.catchUpFromCorruptLeader("-without-quorum=serve")
+		w.awaitExit(leader, "cannot read entry", "corrupt log entry")
+	})
+}
+
+// The memory of a sole voter holds the only intact copy of the registry.
+func TestCorruptEntryDoesNotStopASoleVoter(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne("-without-quorum=serve")
+		w.corruptEntry(r)
+		w.startJoining("r2")
+		w.awaitLine(r, "corrupt log entry")
+		time.Sleep(10 * time.Second)
+		w.create(r, "afterwards")
+	})
+}
