@@ -78,3 +78,24 @@ func TestCorruptEntryDoesNotStopASoleVoter(t *testing.T) {
 		w.create(r, "afterwards")
 	})
 }
+
+func TestLeaderReplacesACorruptSnapshot(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.AddReplica("r1")
+		r.Instruments.TrailingLogs = 8
+		w.start(r)
+		w.create(r, needle)
+		for i := range 20 {
+			w.create(r, fmt.Sprint("t", i))
+		}
+		time.Sleep(5 * time.Second)
+		states, err := filepath.Glob(filepath.Join(r.DataPath(), "snapshots", "*", "state.bin"))
+		w.Must(err)
+		if len(states) != 1 {
+			w.Fatalf("the snapshots are %q", states)
+		}
+		w.corrupt(states[0])
+		w.awaitVoter(w.startJoining("r2"), r)
+		w.restart(r)
+	})
+}

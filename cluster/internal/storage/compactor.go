@@ -26,7 +26,8 @@ type Compactor struct {
 	Retry time.Duration
 }
 
-// Run compacts the log whenever the log has grown too large. It returns when ctx is canceled.
+// Run compacts the log whenever the log has grown too large, and replaces a snapshot that cannot be read,
+// which would strand any follower that needs it. Run returns when ctx is canceled.
 func (c *Compactor) Run(ctx context.Context) error {
 	for {
 		requested := false
@@ -35,6 +36,8 @@ func (c *Compactor) Run(ctx context.Context) error {
 			return nil
 		case <-c.Stores.Counted.Grown:
 		case <-c.SnapshotDue:
+			requested = true
+		case <-c.Stores.Snapshots.unreadable:
 			requested = true
 		}
 		if err := c.Compact(ctx, requested); err != nil && ctx.Err() == nil {

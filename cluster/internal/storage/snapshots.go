@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
@@ -20,6 +21,9 @@ import (
 // compacted past the older one, the library then panics or loses acknowledged entries.
 type SnapshotStore struct {
 	raft.SnapshotStore
+	// unreadable is signaled when Open fails, so that Compactor replaces the snapshot.
+	unreadable chan struct{}
+
 	host host.Host
 	dir  string
 	// cover is set to the VoteStore.cover method, or is nil.
@@ -35,7 +39,7 @@ type SnapshotStore struct {
 // newSnapshotStore wraps a snapshot store. snapshotEnd is the last entry of that store's newest
 // snapshot.
 func newSnapshotStore(below raft.SnapshotStore, dir string, snapshotEnd Entry) *SnapshotStore {
-	return &SnapshotStore{SnapshotStore: below, dir: dir, last: snapshotEnd}
+	return &SnapshotStore{SnapshotStore: below, unreadable: make(chan struct{}, 1), dir: dir, last: snapshotEnd}
 }
 
 // Newest returns the last entry that the newest snapshot covers, or the zero Entry if there is no
@@ -67,7 +71,12 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // Open implements raft.SnapshotStore. Unlike the library, it verifies the checksum of the metadata.
 // The metadata holds the cluster's configuration, which a leader sends to its followers.
-func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s *SnapshotStore) Open(id string) (_ *raft.SnapshotMeta, _ io.ReadCloser, err error) {
+	defer func() {
+		if err != nil && !platform.IsShortage(err) {
+			await.Wake(s.unreadable)
+		}
+	}()
 	// If the metadata is unreadable, the library's Open reports the error.
 	if files, err := readSnapshotMeta(filepath.Join(s.dir, id)); err == nil {
 		if err := files.verifyMeta(); err != nil {
