@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,6 +76,8 @@ type diskWait struct {
 	end     context.CancelCauseFunc
 	// firstStart is true if the data path has never been used.
 	firstStart bool
+	// storedID is the ID of the cluster member that the data path was seen to hold, or nil.
+	storedID atomic.Pointer[string]
 	// reading is held while the stored registry is read or the replica is opened. Each locks the data path.
 	reading await.Mutex
 	// reported runs once, at the first fault.
@@ -108,7 +111,10 @@ func (w *diskWait) probe(first bool) error {
 	defer hang.Stop()
 	if first {
 		_, err := os.Stat(filepath.Join(cfg.DataPath, storage.IdentityFile))
-		w.firstStart = errors.Is(err, fs.ErrNotExist)
+		w.firstStart = errors.Is(err, fs.ErrNotExist) && !cfg.Reopened
+	}
+	if fault := w.checkIdentity(); fault != nil {
+		return fault
 	}
 	if w.firstStart { // There is nothing to serve yet, and a slow disk must not cost the first writes.
 		hang.Reset(standaloneLimit)
@@ -117,6 +123,15 @@ func (w *diskWait) probe(first bool) error {
 		return w.faultOf(err)
 	}
 	return w.faultOf(storage.Probe(cfg.Host, cfg.DataPath))
+}
+
+// checkIdentity returns a fault if the replica's files have gone since Attach began. Otherwise a replica whose
+// volume is unmounted for a repair would start anew on the bare mount point.
+func (w *diskWait) checkIdentity() error {
+	if w.firstStart || !w.settings.overlays() {
+		return nil
+	}
+	return storage.CheckIdentity(w.settings.DataPath, *cmp.Or(w.storedID.Load(), new(string)))
 }
 
 // faultOf is like storage.FaultOf, but a read-only file system that has never held this replica is no
@@ -151,6 +166,9 @@ func (w *diskWait) open(ctx context.Context) (err error) {
 	if err := cfg.Validate(); err != nil {
 		return errors.Join(fmt.Errorf("configure replica: %w", err), cfg.Listener.Close())
 	}
+	if fault := w.checkIdentity(); fault != nil { // Seconds may have passed since the probe.
+		return errors.Join(fault, cfg.Listener.Close())
+	}
 	return w.Node.open(cfg)
 }
 
@@ -177,7 +195,11 @@ func (w *diskWait) serveStored() {
 	if w.replica.Load() != nil || w.tasks.running.Err() != nil {
 		return
 	}
-	switch me, stored, err := readStored(w.settings); {
+	me, stored, err := readStored(w.settings)
+	if me.Cluster != "" && me.Phase != storage.Leaving { // Opening gives a replica that is leaving a new ID.
+		w.storedID.Store(&me.ID)
+	}
+	switch {
 	case storage.FaultOf(err) != nil:
 		w.log.Warn("cannot read the stored registry; lookups list only this replica's own nsqds", "error", err)
 	case err != nil:

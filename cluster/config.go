@@ -44,6 +44,9 @@ type Config struct {
 	// the same process. If Left is true, the replica does not look for a cluster until Join is
 	// called.
 	Left bool
+	// Reopened is true if this process has run a replica on the data path before. In overlay mode, an
+	// empty data path then counts as a fault of the disk, not as a first start.
+	Reopened bool
 
 	// Mode is -without-quorum. With the overlay, this replica stays ready and keeps accepting nsqds when it
 	// cannot commit. Its local reads then include uncommitted changes.

@@ -52,6 +52,9 @@ func DiskCondition(fault error) findings.Condition {
 	if errors.Is(fault, storage.ErrCorruptEntry) {
 		c.Do = "take a backup: `lookupctl snapshot save FILE`; " + name + " cannot restart from this log, so " +
 			"check its disk, and start it with an empty data path once the other voters are healthy"
+	} else if errors.Is(fault, storage.ErrDataMissing) {
+		c.Do = "mount the volume of " + name + " again, and " + name + " resumes on its own; if the data is lost " +
+			"for good, restart " + name + ": `sudo systemctl restart raftlookupd`"
 	}
 	return c
 }

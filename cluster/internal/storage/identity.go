@@ -79,6 +79,19 @@ func (d *DataPath) readIdentity() (Identity, error) {
 	return is, d.unusable(IdentityFile, err)
 }
 
+// ErrDataMissing is the cause of the fault that CheckIdentity returns.
+var ErrDataMissing = errors.New("the data path no longer holds this replica's files")
+
+// CheckIdentity returns a fault if dir holds no identity, as when its volume is unmounted, or holds one with
+// another ID. An empty id matches any. CheckIdentity leaves all other problems for the opening to explain.
+func CheckIdentity(dir, id string) error {
+	is, err := (&DataPath{Dir: dir}).readIdentity()
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && id != "" && is.ID != id) {
+		return diskFailure{ErrDataMissing}
+	}
+	return nil
+}
+
 // load reads the identity, or creates one if the data path is new. See OpenDataPath for the
 // arguments.
 func (d *DataPath) load(name string, nameGiven bool) (err error) {

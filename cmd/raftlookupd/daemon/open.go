@@ -58,6 +58,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		BootstrapExpect: d.cfg.BootstrapExpect,
 		Reader:          d.cfg.Reader,
 		Left:            d.left,
+		Reopened:        d.replica != nil,
 		Mode:            d.cfg.Reads.WithoutQuorum,
 		Limits: cluster.Limits{
 			RegisterWindow:   d.cfg.RegisterWindow,
