@@ -83,6 +83,7 @@ func (r *Replica) addressWatcher() *network.Watcher {
 		Members:    r.members,
 		Seeds:      func() []string { return seeds(r.cfg, r.data) },
 		Resolve:    r.peers.Resolver.LookUpOwn,
+		Responds:   r.gossip.Responds,
 		Restart:    r.membership.RequestRestart,
 		Conditions: r.cfg.Conditions,
 		Log:        r.log,

@@ -90,7 +90,7 @@ func restoreFromDisk(cfg *Config, life *lifecycle) (*restored, error) {
 	life.atRelease(stores.close)
 	stores.Space.Tolerant = cfg.overlays()
 	table := loadPeers(*cfg, data, stores.Space)
-	cfg.FindAddress(cfg.Host, seeds(*cfg, data), table.Resolver.LookUpOwn)
+	cfg.FindAddress(life.running, cfg.Host, seeds(*cfg, data), table.Resolver.LookUpOwn)
 
 	// Every message carries the incarnation, so the incarnation must be durable before the port
 	// opens.

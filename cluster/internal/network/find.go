@@ -12,22 +12,25 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
+// LookUp resolves a name of this machine.
+type LookUp func(ctx context.Context, name string) []netip.Addr
+
 // FindAddress fills in the advertised addresses that were not configured, and may block on DNS.
-// seedAddrs lists the gossip addresses of other replicas. resolve looks up this machine's own
-// names.
+// seedAddrs lists the gossip addresses of other replicas.
 //
 // Gossip needs an IP address that other replicas can reach. Many systems resolve their own hostname
 // to the loopback address 127.0.1.1. FindAddress replaces such a name with a local address from
 // which the seeds are reachable.
-func (n *Network) FindAddress(h host.Host, seedAddrs []string, resolve func(context.Context, string) []netip.Addr) {
+func (n *Network) FindAddress(ctx context.Context, h host.Host, seedAddrs []string, resolve LookUp) {
 	n.configured = n.advertised()
+	n.guessed, n.unrouted = false, false
 	// A stale DNS record would make a former address look like the outer address of a NAT.
 	lookUp := func(ctx context.Context, name string) []netip.Addr {
 		return slices.DeleteFunc(slices.Clone(resolve(ctx, name)), func(ip netip.Addr) bool {
 			return slices.Contains(n.Former, ip) && !hostaddr.IsOwn(h, ip)
 		})
 	}
-	n.fillIn(h, seedAddrs, lookUp)
+	n.fillIn(ctx, h, seedAddrs, lookUp)
 	n.own = slices.DeleteFunc(n.advertised().ips(), func(ip netip.Addr) bool { return !hostaddr.IsOwn(h, ip) })
 }
 
@@ -36,19 +39,21 @@ func (n *Network) advertised() advertised {
 }
 
 // fillIn chooses the addresses for FindAddress.
-func (n *Network) fillIn(h host.Host, seeds []string, lookUp func(context.Context, string) []netip.Addr) {
+func (n *Network) fillIn(ctx context.Context, h host.Host, seeds []string, lookUp LookUp) {
 	host, port, err := net.SplitHostPort(n.Gossip.Advertise)
 	if err != nil {
 		host = n.Gossip.Advertise
 	}
-	ip, usable := canAnnounce(host, n.Gossip.Given, lookUp)
+	ip, usable := canAnnounce(ctx, host, n.Gossip.Given, lookUp)
 	if ip != "" {
 		n.Gossip.Advertise = withPort(ip, port)
 	}
 	if usable && n.ClusterAdvertise != "" {
 		return
 	}
-	facts := hostaddr.GatherFacts(h, seeds, n.Gossip.Bind, lookUp)
+	facts := hostaddr.GatherFacts(ctx, h, seeds, n.Gossip.Bind, lookUp)
+	n.guessed = !facts.OneHost
+	n.unrouted = len(facts.ToOthers) < len(seeds) && !slices.ContainsFunc(facts.ToOthers, hostaddr.Reachable)
 	found := facts.Choose().String()
 	if !usable {
 		n.Gossip.Advertise = withPort(found, port)
@@ -83,11 +88,11 @@ func withPort(host, port string) string {
 // canAnnounce reports whether gossip can advertise the given host. If the host is a DNS name,
 // canAnnounce also returns the IP address to advertise. isExplicit is true if the operator
 // configured the host specifically for gossip.
-func canAnnounce(host string, isExplicit bool, lookUp func(context.Context, string) []netip.Addr) (ip string, ok bool) {
+func canAnnounce(ctx context.Context, host string, isExplicit bool, lookUp LookUp) (ip string, ok bool) {
 	if host == "" || hostaddr.IsLiteral(host) || isExplicit && hostaddr.IsLoopback(host) {
 		return "", host != ""
 	}
-	ips := lookUp(context.Background(), host)
+	ips := lookUp(ctx, host)
 	if i := slices.IndexFunc(ips, hostaddr.Reachable); i >= 0 {
 		return ips[i].String(), true
 	}

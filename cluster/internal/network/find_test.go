@@ -34,7 +34,7 @@ func TestFindAddress(t *testing.T) {
 			[]string{"127.0.0.1:4173"}, "localhost", "127.0.0.1"},
 	} {
 		c.n.Gossip.Bind = "0.0.0.0:4163"
-		c.n.FindAddress(host.Host{}, c.seeds, func(ctx context.Context, name string) []netip.Addr {
+		c.n.FindAddress(t.Context(), host.Host{}, c.seeds, func(ctx context.Context, name string) []netip.Addr {
 			return hostaddr.LookUp(ctx, host.Host{}, name)
 		})
 		if c.n.ClusterAdvertise != c.cluster || c.n.Gossip.Advertise != c.gossip {

@@ -17,7 +17,7 @@ type Network struct {
 	// Listener accepts connections to the cluster port. The replica closes it.
 	Listener net.Listener
 	// ClusterAdvertise is the host or host:port at which other replicas reach the cluster port. If
-	// the field is empty, Open detects the address.
+	// the field is empty, FindAddress detects the address.
 	ClusterAdvertise string
 	// TLS configures TLS on the cluster port. If it is nil, all connections are plaintext.
 	TLS     *certs.Peers
@@ -38,6 +38,10 @@ type Network struct {
 	configured advertised
 	// own holds the advertised IP addresses that FindAddress found on this machine.
 	own []netip.Addr
+	// guessed is true if FindAddress has chosen an address, until another replica has responded there.
+	guessed bool
+	// unrouted is true if no route to another replica backed that choice.
+	unrouted bool
 }
 
 // advertised holds the values of Network.Gossip.Advertise and Network.ClusterAdvertise.

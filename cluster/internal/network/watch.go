@@ -6,10 +6,12 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -40,7 +42,7 @@ func (n *Network) OwnAddresses() []netip.Addr {
 	return all[max(0, len(all)-maxFormer):]
 }
 
-// Watcher notices when the machine loses an advertised address.
+// Watcher notices when an advertised address was a wrong guess, or when the machine loses one.
 type Watcher struct {
 	Network
 	Host    host.Host
@@ -48,9 +50,10 @@ type Watcher struct {
 	Space   *storage.Space
 	Members *gossip.Members
 	// Seeds returns the gossip addresses at which this replica looks for others.
-	Seeds func() []string
-	// Resolve looks up the names of this machine.
-	Resolve func(context.Context, string) []netip.Addr
+	Seeds   func() []string
+	Resolve LookUp
+	// Responds pings a replica through gossip. The response goes to this replica's advertised address.
+	Responds func(id string) bool
 	// Restart asks for the replica to be reopened.
 	Restart    func()
 	Conditions *findings.Conditions
@@ -61,8 +64,8 @@ type Watcher struct {
 // because memberlist cannot change its address. If a restart would not help, Run reports the
 // lost address. It runs until ctx is canceled.
 //
-// A restart needs the old address to be gone from the machine. A change in DNS is not enough, so that a
-// wrong record cannot restart all replicas at once.
+// Once an address has worked, a restart needs it to be gone from the machine. A change in DNS is not enough,
+// so that a wrong record cannot restart all replicas of a running cluster at once.
 func (w *Watcher) Run(ctx context.Context) error {
 	defer w.Conditions.Clear(findings.Address, "")
 	wasLost := false
@@ -75,11 +78,13 @@ func (w *Watcher) Run(ctx context.Context) error {
 				"restarting to advertise an address that it can reach")
 			w.OnPeerElsewhere()
 			w.Restart()
+		case lost < 0 && len(others) > 0 && w.guessed:
+			w.reviewGuess(ctx, others)
 		// A standalone replica keeps its connections, since no other replica needs its address.
 		case lost < 0 || len(others) == 0:
 			w.Conditions.Clear(findings.Address, "")
 		case !wasLost: // The interface may be in the middle of its reconfiguration.
-		case w.canMove(ctx, others):
+		case w.canMove(ctx, w.chooseAgain(ctx), others):
 			w.Log.Warn("this machine's IP address has changed: restarting to advertise the new one",
 				"old", w.own[lost])
 			w.Restart()
@@ -89,6 +94,29 @@ func (w *Watcher) Run(ctx context.Context) error {
 		wasLost = lost >= 0
 	})
 	return nil
+}
+
+// reviewGuess requests a restart if that would advertise a better address, because a DNS record or a private
+// network has appeared since the start. It may block on DNS and on pings.
+func (w *Watcher) reviewGuess(ctx context.Context, others []string) {
+	next := w.chooseAgain(ctx)
+	responds := slices.ContainsFunc(w.Members.All(), func(m gossip.Member) bool {
+		return ctx.Err() == nil && m.Alive && m.ID != w.ID && w.Responds(m.ID)
+	})
+	if next.unrouted && !responds {
+		w.Conditions.Set(guessedAddress(w.advertised(), w.Seeds()))
+		return
+	}
+	w.Conditions.Clear(findings.Address, "")
+	switch {
+	case next.unrouted:
+	case next.advertised() == w.advertised():
+		w.guessed = !responds
+	case w.canMove(ctx, next, others):
+		w.Log.Warn("the route to the other replicas has appeared or changed: restarting to advertise an address "+
+			"that they can reach", "old", w.advertised().ips(), "new", next.own)
+		w.Restart()
+	}
 }
 
 func (w *Watcher) isForeign(ip netip.Addr) bool { return hostaddr.IsForeign(w.Host, ip) }
@@ -111,15 +139,20 @@ func (w *Watcher) peerAddresses() []string {
 	return all
 }
 
-// canMove reports whether a restart would advertise only addresses that the machine has, and from which
-// there is a route to the other replicas. It may block on DNS.
-func (w *Watcher) canMove(ctx context.Context, others []string) bool {
+// chooseAgain returns the addresses that a restart would advertise. It may block on DNS.
+func (w *Watcher) chooseAgain(ctx context.Context) Network {
+	n := w.Network
+	n.Gossip.Advertise, n.ClusterAdvertise, n.Former = n.configured.gossip, n.configured.cluster, w.OwnAddresses()
+	n.FindAddress(ctx, w.Host, w.Seeds(), w.Resolve)
+	return n
+}
+
+// canMove reports whether n advertises only addresses that the machine has, and whether there is a route to
+// the other replicas. It may block on DNS.
+func (w *Watcher) canMove(ctx context.Context, n Network, others []string) bool {
 	if w.Space.Full() != nil { // The replica could not be opened again.
 		return false
 	}
-	n := w.Network
-	n.Gossip.Advertise, n.ClusterAdvertise, n.Former = n.configured.gossip, n.configured.cluster, w.OwnAddresses()
-	n.FindAddress(w.Host, w.Seeds(), w.Resolve)
 	next := n.advertised()
 	if !hostaddr.IsLiteral(hostaddr.HostOf(next.gossip)) || len(n.own) == 0 || len(n.own) < len(next.ips()) {
 		return false
@@ -141,6 +174,19 @@ func lostAddress(ip netip.Addr) findings.Condition {
 		Do: "give the machine that address back, or replace it in the flags and DNS records of " + findings.Replica +
 			" and restart it: `sudo systemctl restart raftlookupd`",
 		RootCause: true,
+	}
+}
+
+func guessedAddress(a advertised, seeds []string) findings.Condition {
+	return findings.Condition{
+		Kind:     findings.Address,
+		Severity: api.Warning,
+		What: fmt.Sprintf("%s advertises a guessed address: %s for Raft, and %s for gossip",
+			findings.Replica, a.cluster, a.gossip),
+		Why: findings.Replica + " takes its address from the route to the other replicas, but cannot resolve or " +
+			"has no route to " + strings.Join(seeds, ", "),
+		Do: "repair DNS or the network, and " + findings.Replica + " chooses again on its own; or restart it with " +
+			"an address that the others can reach: `-cluster-advertise-address IP -gossip-advertise-address IP`",
 	}
 }
 

@@ -129,7 +129,7 @@ func (d *Daemon) ownHost() string {
 	}
 	noDNS := func(context.Context, string) []netip.Addr { return nil }
 	return advertiseAddress("", d.cfg.HTTPAddress,
-		hostaddr.GatherFacts(d.host, nil, d.cfg.HTTPAddress, noDNS).Choose().String())
+		hostaddr.GatherFacts(context.Background(), d.host, nil, d.cfg.HTTPAddress, noDNS).Choose().String())
 }
 
 // warnAboutUnspecified logs a warning for each advertise address that is unspecified, such as

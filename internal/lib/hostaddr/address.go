@@ -76,17 +76,17 @@ func Reachable(ip netip.Addr) bool { return ip.IsGlobalUnicast() }
 
 // GatherFacts collects the addresses at which a listener on the given bind address (host:port) can
 // be reached. The seeds are the -join addresses, and the lookUp callback resolves the hostname as
-// the LookUp function does. GatherFacts waits at most resolveWait for DNS.
+// the LookUp function does. GatherFacts waits for DNS for resolveWait, or until ctx is canceled.
 //
 // Go listens on both IPv4 and IPv6 when it is given 0.0.0.0, so that bind address only expresses a
 // preference for IPv4. IPv6 is still used if it has better connectivity.
-func GatherFacts(h host.Host, seeds []string, bind string,
+func GatherFacts(ctx context.Context, h host.Host, seeds []string, bind string,
 	lookUp func(context.Context, string) []netip.Addr) AddressFacts {
 	limit := resolveWait
 	if len(seeds) == 0 {
 		limit = standaloneResolveWait
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ip, err := netip.ParseAddr(HostOf(bind))
 	switch {

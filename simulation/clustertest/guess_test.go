@@ -1,0 +1,87 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// addTwoNetworkCluster installs three replicas that join the name "lookups", which does not exist yet.
+// Each machine has the IPv4 address of its default route, and an IPv6 address on the private network.
+func (w *world) addTwoNetworkCluster() (c cluster, public, private []string) {
+	for i := 1; i <= 3; i++ {
+		public, private = append(public, fmt.Sprint("198.51.100.", i)), append(private, fmt.Sprint("fd77::", i))
+		m := w.Net.Add(fmt.Sprint("r", i), public[i-1], private[i-1])
+		c = append(c, w.Install(m, "-join=lookups", "-bootstrap-expect=3", overlayFlag))
+	}
+	return c, public, private
+}
+
+// awaitAdvertised waits until each replica advertises the IPv6 address with its index.
+func (w *world) awaitAdvertised(c cluster, ips []string) {
+	for i, r := range c {
+		w.awaitStatus(r, "it advertises "+ips[i], func(s api.Status) bool {
+			return s.Addresses.Cluster == fmt.Sprintf("[%s]:%d", ips[i], clusterPort) &&
+				s.Addresses.Gossip == fmt.Sprintf("[%s]:%d", ips[i], gossipPort)
+		})
+	}
+}
+
+func (w *world) checkStarts(c cluster, want int) {
+	for _, r := range c {
+		if starts := countLines(r, "replica started"); starts != want {
+			w.Errorf("%s has started %d times, want %d", r, starts, want)
+		}
+	}
+}
+
+func TestAddressIsChosenAgainWhenTheJoinNameResolves(t *testing.T) {
+	simulate(t, func(w *world) {
+		c, public, private := w.addTwoNetworkCluster()
+		w.launch(c...)
+		w.awaitStatus(c[0], "the guess is reported", func(s api.Status) bool {
+			return slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
+				return f.Kind == findings.Address &&
+					containsAll(f.What+f.Why+f.Do, public[0], "lookups", "-cluster-advertise-address")
+			})
+		})
+		w.Net.SetName("lookups", private...)
+		w.awaitAdvertised(c, private)
+		w.awaitAllWell(c)
+		w.checkStarts(c, 2)
+	})
+}
+
+func TestAddressIsChosenAgainWhenTheRouteChanges(t *testing.T) {
+	simulate(t, func(w *world) {
+		c, _, private := w.addTwoNetworkCluster()
+		w.Net.SetName("lookups", "203.0.113.9")
+		w.launch(c...)
+		time.Sleep(10 * time.Second)
+		w.Net.SetName("lookups", private...)
+		w.awaitAdvertised(c, private)
+		w.awaitAllWell(c)
+	})
+}
+
+// Neither a guess that proves right nor a later change in DNS restarts a replica.
+func TestAddressThatWorksIsKept(t *testing.T) {
+	simulate(t, func(w *world) {
+		c, public, private := w.addTwoNetworkCluster()
+		w.launch(c...)
+		time.Sleep(10 * time.Second)
+		w.Net.SetName("lookups", public...)
+		w.awaitAllWell(c)
+		time.Sleep(5 * time.Second)
+		w.Net.SetName("lookups", private...)
+		for _, r := range c {
+			w.Partition(r)
+		}
+		time.Sleep(20 * time.Second)
+		w.checkStarts(c, 1)
+	})
+}
