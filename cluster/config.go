@@ -28,7 +28,7 @@ type Config struct {
 	// NameGiven is true if the operator chose Name. If NameGiven is false, a name stored in the
 	// data path takes precedence over Name.
 	NameGiven bool
-	// DataPath is the directory for the log and the snapshots. Open creates it if necessary.
+	// DataPath is the directory for the log and the snapshots. Attach creates it if necessary.
 	DataPath string
 	// Version is the program version shown in the status.
 	Version string

@@ -12,9 +12,9 @@ import (
 
 // lateRaft breaks the dependency cycle between Raft and its components. raft.NewRaft takes the
 // transport, the stores and the FSM as arguments, yet those components and the FSM's observers need
-// to query Raft. Each of them is given a lateRaft instead, and Open stores the real Raft in it as
-// soon as Raft has started. Until then, a lateRaft behaves like a Raft without servers, a leader or
-// a log.
+// to query Raft. Each of them is given a lateRaft instead, and Node.assemble stores the real Raft in
+// it as soon as Raft has started. Until then, a lateRaft behaves like a Raft without servers, a leader
+// or a log.
 type lateRaft struct{ atomic.Pointer[raft.Raft] }
 
 func (l *lateRaft) leads() bool {

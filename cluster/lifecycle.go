@@ -27,7 +27,7 @@ const (
 type lifecycle struct {
 	// acquired holds the cleanup functions that the release method calls.
 	acquired []func() error
-	// started is true once Open can no longer fail.
+	// started is true once Node.open can no longer fail.
 	started bool
 	// running is the context of the tasks. It is canceled by the stop function, or when a task
 	// fails.
@@ -66,7 +66,7 @@ func (l *lifecycle) fail(err error) {
 	})
 }
 
-// failed returns and consumes the fatal error, if there is one. Only Open calls it.
+// failed returns and consumes the fatal error, if there is one. Only Node.assemble calls it.
 func (l *lifecycle) failed() error {
 	select {
 	case err := <-l.failure:
@@ -76,7 +76,7 @@ func (l *lifecycle) failed() error {
 	}
 }
 
-// abort releases what a failed Open has acquired, and returns an error that wraps cause. It stops
+// abort releases what a failed Node.open has acquired, and returns an error that wraps cause. It stops
 // waiting after closeWait if the cleanup hangs, for example on a dead disk.
 func (l *lifecycle) abort(cause error) error {
 	return errors.Join(cause, runWithin(closeWait, l.release))
@@ -85,7 +85,7 @@ func (l *lifecycle) abort(cause error) error {
 // atRelease registers a cleanup function. release calls them in reverse order.
 func (l *lifecycle) atRelease(f func() error) { l.acquired = append(l.acquired, f) }
 
-// release frees everything that Open has acquired, even if Open failed halfway.
+// release frees everything that Node.open has acquired, even if it failed halfway.
 func (l *lifecycle) release() error {
 	var errs []error
 	for _, f := range slices.Backward(l.acquired) {

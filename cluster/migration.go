@@ -13,7 +13,7 @@ import (
 )
 
 // Migration returns Config.Clients.Migration. If this process reopens the replica, it must pass the
-// same value to Open.
+// same value in the Network for the next Attach.
 func (r *Replica) Migration() *predecessor.Migration { return r.cfg.Clients.Migration }
 
 // runMigration runs the migration from nsqlookupds until ctx is canceled. If the data path is left
@@ -26,7 +26,7 @@ func (r *Replica) runMigration(ctx context.Context) error {
 }
 
 // PrepareRestart changes the data path as the migration requires before a restart. Call it after
-// Close and before the next Open. If the process exits before the call, the migration requests the
+// Close and before the next Attach. If the process exits before the call, the migration requests the
 // same changes at the next start.
 func (r *Replica) PrepareRestart() error {
 	switch r.Migration().TakeVerdict() {

@@ -91,5 +91,5 @@ var ErrData = storage.ErrData
 func (r *Replica) Restart() <-chan struct{} { return r.membership.Restart() }
 
 // HasLeft reports whether this replica has left its cluster and has not been told to join another.
-// The caller must pass the result to the next Open as Config.Left.
+// The caller must pass the result to the next NewNode as Config.Left.
 func (r *Replica) HasLeft() bool { return r.membership.HasLeft() }

@@ -29,7 +29,7 @@ func (m *Membership) isStoredAsLeaving() bool {
 func (m *Membership) Restart() <-chan struct{} { return m.restart }
 
 // HasLeft reports whether this replica has left its cluster and has not been told to join another.
-// The caller must pass the result to the next Open.
+// The caller must pass the result to the reopened replica as cluster.Config.Left.
 func (m *Membership) HasLeft() bool { return m.Left.Load() && len(m.Data.Identity().GivenAddrs) == 0 }
 
 // RequestRestart asks for this replica to be closed and opened again. See Restart.
