@@ -153,6 +153,7 @@ func TestOverlayShowsOtherConnectionsAsUnknown(t *testing.T) {
 
 	p := browser.Open(t, r.url, 1366, 768)
 	p.Shows("#replicas", "unknown")
+	p.Hides("#view", "cluster-wide")
 	const counts = `[...document.querySelectorAll("#replicas tbody tr")].map((row) => row.cells[5].textContent)`
 	if got := p.Eval(counts); got != "1,unknown,unknown" {
 		t.Errorf("the replicas have these nsqds: %s", got)

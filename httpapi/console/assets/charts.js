@@ -51,7 +51,7 @@ export function charts(activity, status, redraw) {
       onblur: () => cursor !== null && queueMicrotask(() => select(null)),
     },
     chart("Lookups/s", `on ${status.name}`, activity.lookups, true),
-    chart("Changes/s", "cluster-wide", activity.changes),
+    chart("Changes/s", status.registry.overlay ? `on ${status.name}` : "cluster-wide", activity.changes),
     chart("nsqds", "registered", activity.nsqds),
     h("svg", { class: "axis", "aria-hidden": "true" }, ticks(axis))));
 }
