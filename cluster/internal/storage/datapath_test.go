@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,8 +26,21 @@ func TestAdviceAboutDamage(t *testing.T) {
 	for err, advice := range cases {
 		stats := d.Damaged(LogFile, fmt.Errorf("read: %w", err))
 		if !errors.Is(stats, ErrData) || !strings.Contains(stats.Error(), "/data: "+LogFile) ||
-			!strings.HasSuffix(stats.Error(), advice) {
+			!strings.Contains(stats.Error(), "): "+advice) {
 			t.Errorf("%v: %v", err, stats)
+		}
+	}
+}
+
+func TestMissingPermissionNamesTheUser(t *testing.T) {
+	if os.Geteuid() < 0 {
+		t.Skip("this system has no user IDs")
+	}
+	advice := fmt.Sprintf("user ID %d: give it the data path with `chown -R %[1]d`", os.Geteuid())
+	for cause, want := range map[error]bool{syscall.EACCES: true, syscall.EPERM: true, syscall.EIO: false} {
+		err := DataError("/data", "cannot be opened: %w", &fs.PathError{Op: "open", Path: "/data/lock", Err: cause})
+		if strings.Contains(err.Error(), advice) != want || errors.As(err, new(OperatorError)) != want {
+			t.Errorf("%v: %v", cause, err)
 		}
 	}
 }

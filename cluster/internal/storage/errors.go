@@ -35,9 +35,14 @@ type OperatorError struct{ error }
 func (e OperatorError) Unwrap() error { return e.error }
 
 // DataError returns an error that wraps ErrData and names the directory. The format should end with
-// advice, such as CheckDisk. The result is an OperatorError if its cause says so.
+// advice, such as CheckDisk. The result is an OperatorError if its cause says so. A missing
+// permission gets advice of its own, because nothing else tells the user of a container who needs it.
 func DataError(dir, format string, args ...any) error {
 	err := fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
+	if uid := os.Geteuid(); uid >= 0 && errors.Is(err, fs.ErrPermission) { // Windows has no user IDs.
+		err = fmt.Errorf("%w; this process runs as user ID %d: give it the data path with `chown -R %[2]d`, which "+
+			"in a container means the folder that is mounted there; in Kubernetes, set fsGroup", err, uid)
+	}
 	mistakes := []error{fs.ErrPermission, bolterrors.ErrTimeout, fsm.ErrTooNew, ErrIncarnation}
 	if slices.ContainsFunc(mistakes, func(cause error) bool { return errors.Is(err, cause) }) || isMisplaced(dir, err) {
 		return OperatorError{err}
