@@ -15,14 +15,10 @@ import (
 // parseArgs returns the values on the command line by option name. It also handles -help and
 // -version.
 func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, error) {
-	if len(args) > 0 && args[0] != "" && args[0][0] != '-' {
-		// Tolerate a repeated program name, which is common when the program is an image's
-		// entrypoint.
-		if name := path.Base(args[0]); name != program && name != "nsqlookupd" {
-			p.checkStrayWords(args[:1])
-			p.rejectSlips()
-			return nil, errors.Join(append(p.problems, unknownCommand(args[0]))...)
-		}
+	if len(args) > 0 && args[0] != "" && args[0][0] != '-' && !isProgramName(args[0]) {
+		p.checkStrayWords(args[:1])
+		p.rejectSlips()
+		return nil, errors.Join(append(p.problems, unknownCommand(args[0]))...)
 	}
 	line, words, err := p.readFlags(args)
 	switch {
@@ -41,6 +37,9 @@ func (p *parser) parseArgs(args []string, out io.Writer) (map[string]typed, erro
 		return nil, ErrVersion
 	}
 	p.checkStrayWords(words)
+	if len(words) > 0 && isProgramName(words[0]) {
+		words = words[1:]
+	}
 	if len(words) > 0 {
 		p.warn("these arguments are ignored, because they are neither flags nor values: %q", words)
 	}
@@ -90,6 +89,12 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 		line[name] = typed{value, place{name: dashed}}
 	}
 	return line, words, nil
+}
+
+// isProgramName reports whether an argument repeats the program's name, as a container's command
+// does when the program is the image's entrypoint.
+func isProgramName(arg string) bool {
+	return path.Base(arg) == program || path.Base(arg) == "nsqlookupd"
 }
 
 func isVerbose(arg string) bool { return arg == "-verbose" || arg == "--verbose" }
