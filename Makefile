@@ -36,8 +36,11 @@ up: image ## run three replicas in containers
 	@echo 'Their ports are open on all interfaces, without authentication. "make up-secure" adds it.'
 	@echo 'Console: http://127.0.0.1:4161/'
 
+# Only `make up-secure` creates this volume, and Compose warns if it is told to remove one that does not exist.
+CERTIFICATES = $(shell docker volume ls -q --filter label=com.docker.compose.volume=certificates)
+
 down: ## stop the containers and delete their data
-	$(COMPOSE) -f docker-compose.yml -f deploy/secure/docker-compose.yml --profile nsq down -v
+	$(COMPOSE) -f docker-compose.yml $(if $(CERTIFICATES),-f deploy/secure/docker-compose.yml) --profile nsq down -v
 
 # Some packages mostly wait, so two run per processor. The race detector gets one processor per package, because it
 # crashes if two threads run timers of the same synctest bubble (https://go.dev/issue/78156).
