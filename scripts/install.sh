@@ -20,7 +20,7 @@ bin/lookupctl completion bash >"$to/share/bash-completion/completions/lookupctl"
 bin/lookupctl completion zsh >"$to/share/zsh/site-functions/_lookupctl"
 bin/lookupctl completion fish >"$to/share/fish/vendor_completions.d/lookupctl.fish"
 
-for unit in raftlookupd.service raftlookupd-backup.service raftlookupd-backup.timer; do
+for unit in raftlookupd.service raftlookupd-{backup,enroll}.{service,timer}; do
 	sed "s|/usr/local/bin/|$prefix/bin/|" "deploy/systemd/$unit" >"$to/lib/systemd/system/$unit"
 done
 install -m 644 deploy/systemd/raftlookupd.sysusers "$to/lib/sysusers.d/raftlookupd.conf"

@@ -99,12 +99,17 @@ func TestBackupServiceCommand(t *testing.T) {
 	checkBackupCommand(t, dir, []string{"LOOKUPCTL_ADDR=" + r.http}, args)
 }
 
-func TestSystemdUnderstandsTheBackupUnits(t *testing.T) {
+func TestSystemdUnderstandsTheTimers(t *testing.T) {
 	t.Parallel()
 	needs(t, "systemd-analyze")
 	dir := t.TempDir()
 	args := []string{"verify"}
-	for _, name := range []string{"raftlookupd-backup.service", "raftlookupd-backup.timer"} {
+	for _, name := range []string{
+		"raftlookupd-backup.service",
+		"raftlookupd-backup.timer",
+		"raftlookupd-enroll.service",
+		"raftlookupd-enroll.timer",
+	} {
 		text, err := os.ReadFile(deploy + "/systemd/" + name)
 		text = bytes.ReplaceAll(text, []byte("/usr/local/bin/lookupctl"), []byte(lookupctl))
 		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, name), text, 0o600)); err != nil {

@@ -29,6 +29,14 @@ contents:
     dst: /usr/lib/systemd/system/raftlookupd-backup.timer
     expand: true
     file_info: {mode: 0644}
+  - src: "${WORK}/packaged/raftlookupd-enroll.service"
+    dst: /usr/lib/systemd/system/raftlookupd-enroll.service
+    expand: true
+    file_info: {mode: 0644}
+  - src: "${WORK}/linux/systemd/raftlookupd-enroll.timer"
+    dst: /usr/lib/systemd/system/raftlookupd-enroll.timer
+    expand: true
+    file_info: {mode: 0644}
   - {src: "${WORK}/linux/systemd/raftlookupd.sysusers", dst: /usr/lib/sysusers.d/raftlookupd.conf, expand: true, file_info: {mode: 0644}}
   # dpkg stops to ask if both the operator and the package have changed a conffile, so the deb ships only a template,
   # which postinstall.sh copies once. rpm keeps the operator's file without asking.

@@ -68,6 +68,14 @@ lookupctl topic delete kept
 lookupctl snapshot restore "${saved[1]}"
 serves /usr/bin/raftlookupd
 
+: Enrollment is off by default, and logs nothing if there is nothing to do
+test "$(systemctl is-enabled raftlookupd-enroll.timer)" = disabled
+systemctl enable --now raftlookupd-enroll.timer
+systemctl start raftlookupd-enroll
+test -s /var/lib/raftlookupd-enroll/replicas
+journalctl --sync
+test -z "$(journalctl -qu raftlookupd-enroll.service)"
+
 : A crash, and a raft.db that is cut under the running program
 restarts() { systemctl show -P NRestarts raftlookupd; }
 restarted() { until test "$(restarts)" -gt "$1"; do sleep 0.2; done; }
@@ -126,6 +134,7 @@ remove
 test "$(systemctl is-active raftlookupd)" = inactive
 test ! -L /etc/systemd/system/multi-user.target.wants/raftlookupd.service
 test ! -L /etc/systemd/system/timers.target.wants/raftlookupd-backup.timer
+test ! -L /etc/systemd/system/timers.target.wants/raftlookupd-enroll.timer
 test ! -e /usr/bin/raftlookupd
 test -s $settings
 test -s $data/raft.db

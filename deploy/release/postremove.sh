@@ -3,6 +3,7 @@
 set -e
 if test "$1" = purge; then
 	rm -f /etc/default/raftlookupd
+	rm -rf /var/lib/raftlookupd-enroll
 	# The data path may be a mount point, which can be emptied but not removed.
 	if test -d /var/lib/raftlookupd; then
 		find /var/lib/raftlookupd -mindepth 1 -delete

@@ -4,7 +4,7 @@ set -e
 case "$1" in
 remove | 0)
 	if test -d /run/systemd/system; then
-		systemctl disable --now raftlookupd-backup.timer raftlookupd || true
+		systemctl disable --now raftlookupd-backup.timer raftlookupd-enroll.timer raftlookupd || true
 	fi
 	;;
 esac

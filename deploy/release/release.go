@@ -111,6 +111,8 @@ func (r Release) stage(work string) error {
 		"raftlookupd.default",
 		"raftlookupd-backup.service",
 		"raftlookupd-backup.timer",
+		"raftlookupd-enroll.service",
+		"raftlookupd-enroll.timer",
 	} {
 		files["linux/systemd/"+file] = "deploy/systemd/" + file
 	}

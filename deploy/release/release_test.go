@@ -79,7 +79,8 @@ func checkArchives(t *testing.T, dir string) {
 		top + ".linux-amd64.tar.gz": append([]string{
 			"lookupctl", "raftlookupd", "secure/systemd.conf", "systemd/raftlookupd.default",
 			"systemd/raftlookupd.service", "systemd/raftlookupd.sysusers",
-			"systemd/raftlookupd-backup.service", "systemd/raftlookupd-backup.timer"}, common...),
+			"systemd/raftlookupd-backup.service", "systemd/raftlookupd-backup.timer",
+			"systemd/raftlookupd-enroll.service", "systemd/raftlookupd-enroll.timer"}, common...),
 		top + ".windows-amd64.zip": append([]string{"lookupctl.exe", "raftlookupd.exe"}, common...),
 	} {
 		files, err := readArchive(filepath.Join(dir, name))
@@ -119,6 +120,8 @@ func TestInstall(t *testing.T) {
 		"lib/systemd/system/raftlookupd.service",
 		"lib/systemd/system/raftlookupd-backup.service",
 		"lib/systemd/system/raftlookupd-backup.timer",
+		"lib/systemd/system/raftlookupd-enroll.service",
+		"lib/systemd/system/raftlookupd-enroll.timer",
 	} {
 		if info, err := os.Stat(filepath.Join(to, "usr", file)); err != nil || info.Size() == 0 {
 			t.Errorf("%s is missing or empty: %v", file, err)

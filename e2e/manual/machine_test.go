@@ -105,7 +105,13 @@ func (m *machine) provision() {
 	deploy := func(name string) string { return harness.ReadFile(m.t, repoRoot+"/deploy/"+name) }
 	m.write("/etc/default/raftlookupd", deploy("systemd/raftlookupd.default"))
 	m.write("/doc/raftlookupd/secure/systemd.conf", deploy("secure/systemd.conf"))
-	for _, unit := range []string{"raftlookupd.service", "raftlookupd-backup.service", "raftlookupd-backup.timer"} {
+	for _, unit := range []string{
+		"raftlookupd.service",
+		"raftlookupd-backup.service",
+		"raftlookupd-backup.timer",
+		"raftlookupd-enroll.service",
+		"raftlookupd-enroll.timer",
+	} {
 		m.write("/etc/systemd/system/"+unit, deploy("systemd/"+unit))
 	}
 
