@@ -1,6 +1,10 @@
 # The image contains only the static programs, which `make image` builds first.
 FROM scratch
 COPY bin/linux/raftlookupd bin/linux/lookupctl /
+# These are the paths of nsqlookupd in the image nsqio/nsq, for a command that replaces the entrypoint.
+COPY deploy/image/nsqlookupd /
+COPY deploy/image/nsqlookupd /bin/
+COPY deploy/image/nsqlookupd /usr/local/bin/
 # A new volume inherits the owner of /data, so it must belong to the user below.
 COPY --chown=65532:65532 deploy/empty /data
 USER 65532:65532
