@@ -1,6 +1,10 @@
 package manual
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+)
 
 // startNsqlookupds runs nsqlookupd on the machines, and an nsqd that registers with all of them.
 func (s *site) startNsqlookupds(names ...string) {
@@ -28,14 +32,79 @@ func TestMigratingInPlace(t *testing.T) {
 	s.awaitOrders(replicas, "nsqd1")
 	s.admin.prints("lookupctl --addr lookup1 channels ahead", "archive")
 
+	// A channel that was deleted on the nsqd stays in the registry, but must not return to the nsqd.
+	s.admin.run("curl -fsS -X POST 'nsqd1:4151/channel/create?topic=orders&channel=retired'")
+	s.admin.eventually("lookupctl --addr lookup2 channels orders | grep retired")
+	s.admin.run("curl -fsS -X POST 'nsqd1:4151/channel/delete?topic=orders&channel=retired'")
+
 	rollback := steps(t, "docs/migrating.md#rollback", 2)
 	s.admin.run(rollback[0])
-	s.admin.eventually(rollback[1])
 	s.awaitOrders(replicas, "nsqd1")
+	s.admin.run(rollback[1])
+	s.admin.prints("curl -fsS 'nsqd1:4151/stats?format=json&channel=retired' | jq '.topics | length'", "0")
 	for _, name := range replicas {
 		s.on(name).fails(1, "systemctl is-active raftlookupd")
 		s.on(name).prints("lookupctl channels ahead", "archive")
 	}
+}
+
+// setting changes a variable of the machines' raftlookupd, without restarting it.
+func (s *site) setting(name, value string, machines ...string) {
+	s.t.Helper()
+	for _, m := range machines {
+		s.on(m).run("sed -i '/^" + name + "=/s/=.*/=" + value + "/' /etc/default/raftlookupd")
+	}
+}
+
+// TestMigratingWithoutALostMachine starts from the first replica, which waits for lookup3 in vain.
+func TestMigratingWithoutALostMachine(t *testing.T) {
+	harness.Long(t)
+	s := newSite(t)
+	s.startNsqlookupds(replicas...)
+	s.admin.run("lookupctl --addr lookup2 channel create ahead archive")
+	check := s.publish("nsqd1")
+	s.on("lookup3").run("systemctl stop nsqlookupd")
+	s.configure(replicas...)
+	s.on("lookup1").run("systemctl stop nsqlookupd; systemctl start raftlookupd")
+	s.admin.prints("lookupctl --addr lookup1 -o json status | jq .ready", "false")
+
+	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2", "lookup1", "lookup2")
+	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "2", "lookup1", "lookup2")
+	s.on("lookup1").run("systemctl restart raftlookupd")
+	s.admin.run(replace(t, step(t, "docs/migrating.md#replace-them-in-place"), "lookup2 lookup3", "lookup2"))
+	s.awaitVoters("lookup1", "lookup2")
+
+	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2,lookup3", "lookup1", "lookup2")
+	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "3", "lookup1", "lookup2")
+	s.start("lookup3")
+	s.awaitVoters(replicas...)
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.prints("lookupctl --addr lookup3 channels ahead", "archive")
+	check()
+}
+
+func TestMigratingFromOneNsqlookupd(t *testing.T) {
+	s := newSite(t)
+	s.startNsqlookupds("lookup1")
+	s.admin.run(`lookupctl --addr lookup1 channel create ahead archive
+		lookupctl --addr lookup1 channel create ahead audit`)
+	check := s.publish("nsqd1")
+
+	s.configure(replicas...)
+	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "2", "lookup2", "lookup3")
+	s.start("lookup2", "lookup3")
+	s.admin.prints(`lookupctl --addr lookup2 -o json members | jq '.leader != ""'`, "true")
+	s.admin.run(step(t, "docs/migrating.md#from-one-nsqlookupd-to-three-replicas"))
+
+	// The declared channels get every message, even at the moment of the swap.
+	s.admin.run("seq 100 | curl -fsS --data-binary @- nsqd1:4151/mpub?topic=ahead")
+	s.awaitVoters(replicas...)
+	s.awaitOrders(replicas, "nsqd1")
+	s.awaitLookupds(replicas...)
+	for _, channel := range []string{"archive", "audit"} {
+		s.consume("ahead", channel, "lookup1")(100)
+	}
+	check()
 }
 
 func TestMigratingToOtherMachines(t *testing.T) {
