@@ -32,6 +32,7 @@ func subjects() []subject {
 		{"headline", (*bench).headline},
 		{"burst", (*bench).burst},
 		{"register", (*bench).register},
+		{"startup", (*bench).startup},
 		{"lookup", (*bench).lookup},
 		{"ephemeral", (*bench).ephemeral},
 		{"idle", (*bench).idle},
@@ -138,7 +139,7 @@ func (b *bench) run(ctx context.Context, stdout io.Writer) (err error) {
 	if b.fileLimit, err = raiseFileLimit(); err != nil {
 		return err
 	}
-	b.logf("building both programs")
+	b.logf("building the programs")
 	if b.programs, err = build(ctx, b.dir); err != nil {
 		return err
 	}

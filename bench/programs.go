@@ -13,13 +13,17 @@ const rootModule = "github.com/raftlookupd/raftlookupd"
 
 // programs holds the paths of the built binaries.
 type programs struct {
-	nsqlookupd, raftlookupd string
-	goVersion               string
+	nsqlookupd, raftlookupd, nsqd string
+	goVersion                     string
 }
 
-// build builds both programs with the same Go version and the flags of `make build`.
+// build builds the programs with the same Go version and the flags of `make build`.
 func build(ctx context.Context, dir string) (programs, error) {
-	p := programs{nsqlookupd: filepath.Join(dir, nsqlookupd), raftlookupd: filepath.Join(dir, raftlookupd)}
+	p := programs{
+		nsqlookupd:  filepath.Join(dir, nsqlookupd),
+		raftlookupd: filepath.Join(dir, raftlookupd),
+		nsqd:        filepath.Join(dir, "nsqd"),
+	}
 	root, err := goCommand(ctx, ".", "list", "-m", "-f", "{{.Dir}}", rootModule)
 	if err != nil {
 		return p, fmt.Errorf("run this inside the repository: %w", err)
@@ -30,6 +34,7 @@ func build(ctx context.Context, dir string) (programs, error) {
 	for _, b := range []struct{ dir, output, pkg string }{
 		// The e2e module pins the version of NSQ.
 		{filepath.Join(root, "e2e"), p.nsqlookupd, "github.com/nsqio/nsq/apps/nsqlookupd"},
+		{filepath.Join(root, "e2e"), p.nsqd, "github.com/nsqio/nsq/apps/nsqd"},
 		{root, p.raftlookupd, "./cmd/raftlookupd"},
 	} {
 		if _, err := goCommand(ctx, b.dir, "build", "-trimpath", "-buildvcs=false", "-o", b.output, b.pkg); err != nil {

@@ -10,6 +10,8 @@ type sizes struct {
 	ownTopics      int
 	sharedTopics   int
 	ephemeralNames []int
+	// storedTopics holds the numbers of topics with which a real nsqd starts.
+	storedTopics []int
 	// clients is the number of HTTP clients that send requests back to back, for one turn at a time.
 	clients int
 	turn    time.Duration
@@ -29,6 +31,7 @@ func full() sizes {
 		ownTopics:        100,
 		sharedTopics:     30,
 		ephemeralNames:   []int{1000, 10_000, 100_000},
+		storedTopics:     []int{300, 1000},
 		clients:          32,
 		turn:             400 * time.Millisecond,
 		settle:           3 * time.Second,
@@ -47,6 +50,7 @@ func quick() sizes {
 		ownTopics:        20,
 		sharedTopics:     5,
 		ephemeralNames:   []int{100, 1000},
+		storedTopics:     []int{30},
 		clients:          8,
 		turn:             30 * time.Millisecond,
 		settle:           100 * time.Millisecond,
