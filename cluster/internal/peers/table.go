@@ -113,7 +113,9 @@ type TableConfig struct {
 	Paused func(since time.Time) bool
 	// Space tracks whether the disk that Save writes to is full.
 	Space *storage.Space
-	Log   *slog.Logger
+	// ReadOnly keeps Save from writing to the data path.
+	ReadOnly bool
+	Log      *slog.Logger
 }
 
 // NewTable returns an empty table that lives only in memory.
@@ -244,6 +246,9 @@ func (r Record) LastKnown() api.Addresses {
 
 // IsLost reports whether the leader has declared the replica lost.
 func (r Record) IsLost() bool { return !r.calls.lost.IsZero() }
+
+// IsFailing reports whether a call to the replica has failed since it last responded.
+func (r Record) IsFailing() bool { return !r.calls.failingSince.IsZero() }
 
 // Name returns the name of a replica, or "" if it is unknown.
 func (t *Table) Name(id string) string { return t.Get(id).Name }

@@ -86,8 +86,9 @@ func (p *Port) accept(raw net.Conn) {
 		return
 	}
 	// A probe is not authenticated, so it succeeds even between replicas that reject each other. If it
-	// counted as a connection, it would hide for how long their calls have been failing.
-	if req.kind != kindProbe {
+	// counted as a connection, it would hide for how long their calls have been failing. A dialer
+	// without a name is waiting for its disk, and must go on counting as down.
+	if req.kind != kindProbe && req.hello.Name != "" {
 		p.noteConnection(req.from.ID)
 	}
 	p.dispatch(c, req)

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
@@ -105,6 +106,28 @@ func TestForeignClientIsIdentifiedAndLoggedOnce(t *testing.T) {
 		p.output.AwaitLine(t, "rejected a connection", "an HTTP request")
 		if got := strings.Count(p.output.String(), "cluster port: rejected"); got != 1 {
 			t.Errorf("got %d lines, want 1: %s", got, &p.output)
+		}
+	})
+}
+
+// nameless is a replica that waits for its disk.
+type nameless struct{ Local }
+
+func (nameless) Hello() peers.Hello { return peers.Hello{} }
+
+// A replica that waits for its disk can call the others, but they must go on treating it as down.
+func TestDialerWithoutANameIsNoSignOfLife(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		to := n.start(replica{id: "a", cluster: "c"})
+		to.Peers.Failed("b", time.Now(), peers.Failure{Err: net.ErrClosed})
+		from := n.start(replica{id: "b", cluster: "c", configure: func(cfg *Config) {
+			cfg.Listener, cfg.Local = nil, nameless{cfg.Local}
+		}})
+		if err := echoes(from.mustDial(t, KindCall, to)); err != nil {
+			t.Fatal(err)
+		}
+		if !to.Peers.Get("b").IsFailing() {
+			t.Error("the dialer counts as responding")
 		}
 	})
 }

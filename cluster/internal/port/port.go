@@ -67,7 +67,7 @@ type Local interface {
 type Config struct {
 	// Host is the machine that the Port dials from.
 	Host host.Host
-	// Listener accepts the connections of other replicas. The Port closes it.
+	// Listener accepts the connections of other replicas. The Port closes it. If it is nil, the Port only dials.
 	Listener net.Listener
 	Local    Local
 	// Peers supplies the addresses of other replicas, and records what each handshake reveals.
@@ -147,16 +147,18 @@ type Port struct {
 func New(cfg Config) *Port {
 	running, cancel := context.WithCancel(context.Background())
 	p := &Port{
-		Config:   cfg,
-		listener: newListener(cfg),
-		serving:  make(chan struct{}),
-		running:  running,
-		cancel:   cancel,
+		Config:  cfg,
+		serving: make(chan struct{}),
+		running: running,
+		cancel:  cancel,
 	}
 	p.journals = flow.Limiter{Max: maxJournals, Known: p.isKnownServer}
 	p.calls = flow.Limiter{Max: maxCalls, Known: p.isKnownServer}
 	p.Keys.Subscribe(p.DropUnauthenticated)
-	p.wg.Go(p.acceptLoop)
+	if cfg.Listener != nil {
+		p.listener = newListener(cfg)
+		p.wg.Go(p.acceptLoop)
+	}
 	return p
 }
 
@@ -212,7 +214,9 @@ func (p *Port) IsClosed() bool { return p.running.Err() != nil }
 // Close closes the listener and every connection, including those in a TLS handshake, and makes
 // later dials fail. Close does not wait for other replicas, and may be called more than once.
 func (p *Port) Close() {
-	_ = p.listener.Close()
+	if p.listener != nil {
+		_ = p.listener.Close()
+	}
 	p.cancel()
 	p.open.Close()
 }
