@@ -88,6 +88,8 @@ type Limits struct {
 	// RegisterWindow is how many changes of one session may be acknowledged before they are
 	// applied. With 0, each change waits for its commit.
 	RegisterWindow int
+	// WidenFirstWindow gives an nsqd a larger window until it has registered its topics, in overlay mode.
+	WidenFirstWindow bool
 
 	Topics           int
 	ChannelsPerTopic int

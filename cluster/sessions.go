@@ -13,11 +13,12 @@ import (
 func (n *Node) sessionConfig() local.SessionConfig {
 	cfg, limiter := &n.settings, n.limiter
 	settings := local.SessionConfig{
-		RegisterWindow:  cfg.Limits.RegisterWindow,
-		CommitTimeout:   cfg.CommitTimeout,
-		ReplicaGrace:    cfg.ReplicaGrace,
-		InactiveTimeout: cfg.InactiveTimeout,
-		Mode:            cfg.Mode,
+		RegisterWindow:   cfg.Limits.RegisterWindow,
+		WidenFirstWindow: cfg.Limits.WidenFirstWindow,
+		CommitTimeout:    cfg.CommitTimeout,
+		ReplicaGrace:     cfg.ReplicaGrace,
+		InactiveTimeout:  cfg.InactiveTimeout,
+		Mode:             cfg.Mode,
 	}
 	if cfg.max() != (limits.Max{}) { // Without limits, keep the check off the REGISTER path.
 		settings.Admit = limiter.Admit

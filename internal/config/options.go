@@ -411,7 +411,8 @@ func timingOptions() []option {
 		{
 			name: "register-window",
 			usage: "number of REGISTER commands per nsqd that may be acknowledged before they are committed " +
-				"(at most 8,192 across all nsqds); 0 waits for every commit",
+				"(at most 8,192 across all nsqds); 0 waits for every commit; if it is not set, an nsqd's first " +
+				"registration gets 4,096 in overlay mode",
 			field:  countField(func(c *Config) *int { return &c.RegisterWindow }),
 			preset: "256",
 		},

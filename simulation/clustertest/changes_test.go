@@ -253,3 +253,34 @@ func TestLimitsHoldForPipelinedRegistrations(t *testing.T) {
 		}
 	})
 }
+
+// A starting nsqd creates topics without their channels until it has registered everything.
+func TestFirstRegistrationDoesNotWaitForTheDisk(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		flags []string
+		waits bool
+	}{
+		"by default":          {flags: []string{overlayFlag}},
+		"with a given window": {flags: []string{overlayFlag, "-register-window=256"}, waits: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				r := w.startOne(c.flags...)
+				s := w.connect(r, 1)
+				w.awaitApplied(r)
+				r.Disk.Hang()
+				var slowest time.Duration
+				for i := range 600 {
+					began := time.Now()
+					w.send(s, fmt.Sprint("REGISTER topic-", i))
+					slowest = max(slowest, time.Since(began))
+				}
+				if waited := slowest > 25*time.Millisecond; waited != c.waits {
+					w.Errorf("the slowest command took %s", slowest)
+				}
+				r.Disk.Repair()
+			})
+		})
+	}
+}

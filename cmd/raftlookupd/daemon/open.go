@@ -62,6 +62,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Mode:            d.cfg.Reads.WithoutQuorum,
 		Limits: cluster.Limits{
 			RegisterWindow:   d.cfg.RegisterWindow,
+			WidenFirstWindow: !d.cfg.Given("register-window"),
 			Topics:           d.cfg.Security.MaxTopics,
 			ChannelsPerTopic: d.cfg.Security.MaxChannelsPerTopic,
 			Registrations:    d.cfg.Security.MaxRegistrationsPerNsqd,
