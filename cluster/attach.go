@@ -207,6 +207,9 @@ func (w *diskWait) serveStored() {
 	case stored != nil:
 		w.storedCluster.Store(&me.Cluster)
 		w.journal.Identify(me.ID, me.Name, 0)
+		if err := w.connectStoredPeers(stored); err != nil {
+			w.log.Warn("cannot call the other replicas; /channels may list deleted channels", "error", err)
+		}
 		w.local.ServeStored(stored)
 	}
 }

@@ -53,6 +53,10 @@ type Node struct {
 	// storedCluster is the ID of the cluster in a data path that can only be read, or nil.
 	storedCluster atomic.Pointer[string]
 	startFindings findings.Tracker
+	// storedPeers calls the replicas in such a data path, or is nil.
+	storedPeers atomic.Pointer[peerCaller]
+	// channelReads is a semaphore with maxChannelReads slots.
+	channelReads chan struct{}
 
 	// lastUnready is the last time that Ready returned false after this replica had caught up, or nil.
 	lastUnready atomic.Pointer[time.Time]
@@ -62,8 +66,8 @@ type Node struct {
 	closeErr error
 }
 
-// NewNode returns a running Node, without touching the disk. Of cfg.Network it uses only Clients and Gossip.Join.
-// The caller must call Close.
+// NewNode returns a running Node, without touching the disk. Of cfg.Network it uses only TLS, Clients and
+// Gossip.Join. The caller must call Close.
 func NewNode(cfg Config) *Node {
 	cfg.Metrics = cmp.Or[prometheus.Registerer](cfg.Metrics, prometheus.NewRegistry())
 	n := &Node{
@@ -76,6 +80,7 @@ func NewNode(cfg Config) *Node {
 		measures: measure.New(),
 		tasks:    newLifecycle(),
 	}
+	n.channelReads = make(chan struct{}, maxChannelReads)
 	n.serving, n.startServing = context.WithCancel(context.Background())
 	n.limiter = limits.New(limits.Config{
 		Max:        cfg.max(),

@@ -47,6 +47,7 @@ func (r *Replica) rpcHandler() http.Handler {
 	members.HandleFunc("GET "+leadership.AccessPath, r.access.Serve)
 	members.HandleFunc("POST "+rpc.ProbePath, rpc.ServeProbe)
 	members.HandleFunc("POST "+limits.GrantsPath, r.limiter.ServeGrants)
+	members.HandleFunc("GET "+channelsPath, r.serveChannels)
 	r.reads.RegisterHandlers(members)
 
 	leader := func() string { return r.terms.Term().Leader }

@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/channelcheck"
@@ -70,6 +72,9 @@ type Config struct {
 	Consistency consistency.Level
 	// Overlay is set if the replica runs with -without-quorum=overlay.
 	Overlay bool
+	// PeerChannels, if not nil, returns the state from which /channels responds while the replica cannot commit.
+	// If the result is nil, the replica responds from its own state.
+	PeerChannels func(ctx context.Context, topic string) *fsm.State
 	// Watch configures the streams of /watch.
 	Watch WatchConfig
 

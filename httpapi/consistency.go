@@ -89,17 +89,24 @@ func (v stateWithAge) result() metrics.ReadResult {
 	return metrics.ReadOK
 }
 
-// stateToServe returns the state to serve a read from. /channels first attempts a linearizable read, unless
-// the client chose a level.
+// stateToServe returns the state to serve a read from. /channels first attempts a linearizable
+// read, through a peer if this replica cannot commit, unless the client chose a level.
 func (s *Server) stateToServe(ctx context.Context, o *readOptions) (stateWithAge, error) {
 	if !o.channels || o.given || o.level == consistency.Linearizable {
 		return s.stateAtLevel(ctx, o.level, o)
 	}
+	try, cancel := context.WithTimeout(ctx, channelsWait)
+	defer cancel()
+	// A long poll stays with this replica's state, because no index describes a peer's list.
+	if s.cfg.PeerChannels != nil && o.seenCursor.index == 0 {
+		asked := time.Now()
+		if state := s.cfg.PeerChannels(try, o.Topic); state != nil {
+			return stateWithAge{state: state, asOf: asked, level: consistency.Linearizable}, nil
+		}
+	}
 	if s.cfg.Overlay && o.level == consistency.Local {
 		return s.channelsWithOverlay(ctx, o)
 	}
-	try, cancel := context.WithTimeout(ctx, channelsWait)
-	defer cancel()
 	if v, err := s.stateAtLevel(try, consistency.Linearizable, o); err == nil {
 		return v, nil
 	}

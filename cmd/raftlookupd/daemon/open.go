@@ -54,7 +54,11 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		Host:      d.host,
 		Version:   version.Binary,
 
-		Network:         cluster.Network{Clients: d.clientPorts(), Gossip: cluster.GossipConfig{Join: d.cfg.Join}},
+		Network: cluster.Network{
+			TLS:     d.peers,
+			Clients: d.clientPorts(),
+			Gossip:  cluster.GossipConfig{Join: d.cfg.Join},
+		},
 		BootstrapExpect: d.cfg.BootstrapExpect,
 		Reader:          d.cfg.Reader,
 		Left:            d.left,

@@ -70,6 +70,7 @@ func (d *Daemon) buildServers(hostname string) {
 			Raftlookupd: version.Binary,
 			PID:         os.Getpid(),
 		},
+		PeerChannels:    d.node.PeerChannels,
 		OnPlainRequest:  d.plainRequestRecorder(),
 		OnUnauthorized:  d.recordUnauthorized,
 		OnSnapshotSaved: func() { d.lastBackup.record(time.Now()) },

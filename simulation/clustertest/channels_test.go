@@ -1,0 +1,133 @@
+package clustertest
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
+)
+
+// checkChannels checks what a replica tells an nsqd that creates the topic "jobs".
+func (w *world) checkChannels(r replica, want ...string) simulation.Response {
+	response, err := r.Get("/channels?topic=jobs")
+	w.Must(err)
+	var got struct{ Channels []string }
+	w.Must(errors.Join(response.Err(), json.Unmarshal(response.Body, &got)))
+	if !slices.Equal(got.Channels, want) {
+		w.Errorf("%s lists the channels %q, want %q", r, got.Channels, want)
+	}
+	return response
+}
+
+func (w *world) awaitFailingCommits(r replica) {
+	w.awaitStatus(r, "commits are failing", func(s api.Status) bool { return s.Commit.State == api.CommitFailing })
+}
+
+// A new nsqd would create a deleted channel, and register it again for good.
+func TestBadDiskDoesNotListDeletedChannels(t *testing.T) {
+	withEachDiskFault(t, func(w *world, f diskFault) {
+		c := w.startCluster(3, append(w.requireTLS(), overlayFlag)...)
+		leader, sick := c.AwaitLeader(), follower(c)
+		w.create(leader, "jobs/old", "jobs/work")
+		w.agree(c)
+		f.inject(sick)
+		w.create(leader, "jobs/new")
+		w.awaitUnready(sick, f)
+		w.delete(leader, "jobs/old")
+		w.connect(sick, 1, "REGISTER jobs own", "REGISTER other foreign")
+		header := w.checkChannels(sick, "new", "own", "work").Header
+		if header.Get("X-Raftlookup-Unconfirmed") != "" || header.Get("ETag") != "" {
+			w.Errorf("the header is %v", header)
+		}
+
+		w.restartOnBadDisk(f, sick)
+		w.checkChannels(sick, "new", "work")
+		w.restart(leader) // The stored peer table does not know this start.
+		w.awaitReady(c.Without(sick)...)
+		time.Sleep(5 * time.Second)
+		w.delete(leader, "jobs/new", "jobs/work")
+		w.checkChannels(sick)
+
+		sick.Disk.Repair()
+		w.Await("the cluster is healthy", c.Healthy)
+	})
+}
+
+// An nsqlookupd keeps a channel that an operator or a stopped nsqd has created, until it is deleted.
+func TestPeersChannelsIncludeTheOverlays(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		leader, sick := c.AwaitLeader(), follower(c)
+		sick.Disk.Fail(syscall.EROFS)
+		w.create(leader, "jobs/work")
+		w.awaitFailingCommits(sick)
+		w.checkError(sick.Post(changePath("create", "jobs/created")))
+		w.checkError(sick.Post(changePath("create", "jobs/undone")))
+		w.checkError(sick.Post(changePath("delete", "jobs/undone")))
+		disconnect(w.connect(sick, 1, "REGISTER jobs left", "REGISTER jobs tail#ephemeral"))
+		w.connect(sick, 2, "REGISTER jobs marked")
+		w.checkError(sick.Post(changePath("delete", "jobs/marked")))
+		w.checkChannels(sick, "created", "left", "work")
+
+		time.Sleep(time.Second)
+		w.create(leader, "jobs/created", "jobs/left")
+		w.delete(leader, "jobs/created", "jobs/left")
+		w.checkChannels(sick, "work")
+	})
+}
+
+// Any replica that can commit will do, in either mode.
+func TestChannelsComeFromAFollower(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"serve", "overlay"} {
+		t.Run(mode, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.startCluster(3, "-without-quorum="+mode)
+				reader := w.startJoining("reader", "-reader", "-without-quorum="+mode)
+				w.awaitReady(reader)
+				leader := c.AwaitLeader()
+				w.create(reader, "jobs/old", "jobs/work")
+				w.Net.SetLink(leader.Machine, reader.Machine, simnet.Link{Down: true})
+				w.delete(leader, "jobs/old")
+				time.Sleep(time.Second)
+				w.checkChannels(reader, "work")
+			})
+		})
+	}
+}
+
+// Without a peer that can commit, a replica lists what it knows, and does not keep publishers waiting.
+func TestChannelsWithoutAHealthyPeer(t *testing.T) {
+	t.Parallel()
+	readOnly := diskFaults[len(diskFaults)-1]
+	for name, fault := range map[string]func(w *world, c cluster){
+		"cut off":       func(w *world, c cluster) { w.Partition(c[0]) },
+		"all disks bad": func(_ *world, c cluster) { readOnly.inject(c...) },
+		"cut off while waiting for its disk": func(w *world, c cluster) {
+			w.restartOnBadDisk(readOnly, c[0])
+			w.Partition(c[0])
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.startCluster(3, overlayFlag)
+				w.create(c[0], "jobs/work")
+				w.agree(c)
+				fault(w, c)
+				time.Sleep(10 * time.Second)
+				began := time.Now()
+				header := w.checkChannels(c[0], "work").Header
+				took := time.Since(began)
+				if took > 50*time.Millisecond || header.Get("X-Raftlookup-Unconfirmed") == "" {
+					w.Errorf("the response took %s, and has the header %v", took, header)
+				}
+			})
+		})
+	}
+}
