@@ -50,21 +50,3 @@ func (s *State) Vacancies(yield func(Vacancy) bool) {
 		}
 	}
 }
-
-// UnheldChannels calls yield, in name order, for every channel whose topic is registered by some
-// nsqd while the channel itself is registered by none. Ephemeral channels are skipped. A channel in
-// this state was either deleted on the nsqds, or created in the registry after the nsqds had
-// created the topic. Any nsqd that creates the topic from now on also creates the channel. Even an
-// orphaned or inactive session counts as having registered a name. UnheldChannels scans all topics.
-func (s *State) UnheldChannels(yield func(Name) bool) {
-	for name, t := range s.topics.Scan {
-		if t.holders.empty() {
-			continue
-		}
-		for c := range t.channels.all {
-			if c.holders.empty() && !IsEphemeral(c.name) && !yield(Name{name, c.name}) {
-				return
-			}
-		}
-	}
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/httpapi/console"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 )
 
@@ -91,6 +92,7 @@ func table() []entry {
 		onGet(Read, "/cluster/history", withQuery((*Server).history)),
 		onGet(Read, "/cluster/fingerprint", withQuery((*Server).fingerprint)),
 		onGet(Read, "/cluster/nsqds", (*Server).nsqds),
+		onGet(Read, api.MissingChannelsPath, withQuery((*Server).missingChannels)),
 		{Route: Route{http.MethodGet, overviewPath, Read}, respond: (*Server).overview, quiet: true},
 
 		onPost(Admin, "/cluster/join", withQuery((*Server).join)),

@@ -84,7 +84,8 @@ func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.
 	if state, err = s.cfg.Replica.ReadFresh(ctx, consistency.Linearizable, ""); err != nil {
 		return done, err
 	}
-	done.Nsqds, done.Missing = nsqdsAfterUndelete(state, name, removal.Names)
+	done.Nsqds = nsqdsAfterUndelete(state, name, removal.Names)
+	done.Missing = s.missingAfterUndelete(state, r.RemoteAddr, name.Topic, done.Channels)
 	return done, nil
 }
 
@@ -103,27 +104,45 @@ func noDeletion(name fsm.Name, upTo uint64) error {
 		"use 'lookupctl channel create'", what)
 }
 
-// nsqdsAfterUndelete returns the values of Undeleted.Nsqds and Undeleted.Missing.
-func nsqdsAfterUndelete(state *fsm.State, name fsm.Name, removed []fsm.RemovedName) ([]string, []api.MissingChannel) {
-	nsqds, missing := make(map[string]bool), []api.MissingChannel{}
-	var topic fsm.TopicDetail
-	// The requested name goes first, because the removed names omit it if it is ephemeral.
+// nsqdsAfterUndelete returns the value of Undeleted.Nsqds.
+func nsqdsAfterUndelete(state *fsm.State, name fsm.Name, removed []fsm.RemovedName) []string {
+	nsqds := make(map[string]bool)
+	// The requested name is added, because the removed names omit it if it is ephemeral.
 	for _, n := range append([]fsm.RemovedName{{Name: name}}, removed...) {
-		if topic.Topic != n.Topic {
-			topic, _ = state.TopicDetail(n.Topic)
+		if n.Channel != name.Channel {
+			continue // An nsqd that has one of a topic's channels also has the topic.
 		}
-		var lacking []string
-		for i := range topic.Producers {
-			switch p := &topic.Producers[i]; {
-			case n.Channel == "" || slices.Contains(p.Channels, n.Channel):
+		topic, _ := state.TopicDetail(n.Topic)
+		for _, p := range topic.Producers {
+			if n.Channel == "" || slices.Contains(p.Channels, n.Channel) {
 				nsqds[p.Producer().String()] = true
-			case n.Held && p.Listed:
-				lacking = append(lacking, net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort)))
 			}
 		}
-		if len(lacking) > 0 {
-			missing = append(missing, api.MissingChannel{RegistryName: api.RegistryName(n.Name), Nodes: lacking})
+	}
+	return append([]string{}, slices.Sorted(maps.Keys(nsqds))...)
+}
+
+// missingAfterUndelete returns the value of Undeleted.Missing for the client with the given remote
+// address.
+func (s *Server) missingAfterUndelete(
+	state *fsm.State, remote, topic string, channels []api.RegistryName,
+) []api.MissingChannel {
+	lacking := make(map[api.RegistryName][]string)
+	for gap := range state.Gaps(topic) {
+		if !gap.Listed {
+			continue
+		}
+		n := s.Networks.Translate(remote, gap.Nsqd)
+		for _, channel := range gap.Missing {
+			name := api.RegistryName{Topic: gap.Topic, Channel: channel}
+			lacking[name] = append(lacking[name], net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)))
 		}
 	}
-	return append([]string{}, slices.Sorted(maps.Keys(nsqds))...), missing
+	missing := []api.MissingChannel{}
+	for _, name := range channels {
+		if nodes := lacking[name]; nodes != nil {
+			missing = append(missing, api.MissingChannel{RegistryName: name, Nodes: nodes})
+		}
+	}
+	return missing
 }

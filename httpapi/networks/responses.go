@@ -60,6 +60,12 @@ func (v perspective) nodeList(state *fsm.State) fsm.NodeList {
 	return list
 }
 
+// Translate returns an nsqd with the address at which the client with the given remote address
+// reaches it.
+func (f *File) Translate(remote string, nsqd fsm.ProducerInfo) fsm.ProducerInfo {
+	return arrange(f.translating(remote), []fsm.ProducerInfo{nsqd}, itself)[0]
+}
+
 // Publishers returns the response to /publishers for a client. It modifies the slice that is passed
 // in.
 func (f *File) Publishers(c Client, publishers []fsm.Publisher) Response {

@@ -754,6 +754,45 @@ paths:
           content: *error
         default: {$ref: '#/components/responses/Error'}
 
+  /cluster/missing-channels:
+    get:
+      operationId: listMissingChannels
+      tags: [state]
+      x-permission: read
+      summary: The channels that each nsqd lacks
+      description: >-
+        A channel is [missing](../topics.md#channels-that-an-nsqd-lacks) on an nsqd that has its topic, if the
+        channel is registered and not ephemeral, and the nsqd has not registered it. The read is linearizable. A
+        client that is limited to some topics sees only those topics, and an empty `just_left`.
+      parameters:
+      - name: topic
+        in: query
+        description: list only this topic
+        schema: {type: string}
+      responses:
+        '200':
+          description: The nsqds that lack a channel.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/MissingChannels'}
+              example:
+                nsqds:
+                - broadcast_address: web1
+                  tcp_port: 4150
+                  http_port: 4151
+                  topics:
+                  - topic: orders
+                    missing: [audit]
+                    has_channel: true
+                just_left: []
+        '400':
+          description: INVALID_REQUEST, INVALID_ARG_TOPIC
+          content: *error
+        '503':
+          description: NOT_READY, NO_LEADER, NOT_CONFIRMED
+          content: *error
+        default: {$ref: '#/components/responses/Error'}
+
   /cluster/overview:
     get:
       operationId: getOverview
@@ -3299,6 +3338,42 @@ components:
             those nsqds, as lookupctl does
           type: array
           items: {$ref: '#/components/schemas/MissingChannel'}
+
+    MissingChannels:
+      type: object
+      required: [nsqds, just_left]
+      properties:
+        nsqds: {type: array, items: {$ref: '#/components/schemas/LackingNsqd'}}
+        just_left:
+          description: >-
+            the nsqds that disconnected in the last 30 s and are not back, as `broadcast_address:tcp_port`; what
+            they lack is unknown
+          type: array
+          items: {type: string}
+
+    LackingNsqd:
+      type: object
+      required: [broadcast_address, tcp_port, http_port, topics]
+      properties:
+        broadcast_address: {type: string}
+        tcp_port: {type: integer}
+        http_port: {type: integer}
+        topics: {type: array, items: {$ref: '#/components/schemas/LackingTopic'}}
+
+    LackingTopic:
+      type: object
+      required: [topic, missing, has_channel]
+      properties:
+        topic: {type: string}
+        missing:
+          description: the channels that the nsqd lacks
+          type: array
+          items: {type: string}
+        has_channel:
+          description: >-
+            whether the nsqd has any channel of the topic; if not, the first channel to be created takes all
+            waiting messages
+          type: boolean
 
     MissingChannel:
       type: object
