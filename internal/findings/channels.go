@@ -2,7 +2,9 @@ package findings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -15,6 +17,91 @@ type UnheldChannel struct {
 	Deleted bool
 	// New is true if the channel was created or restored within GoneFor.
 	New bool
+}
+
+// PartialChannel is a channel that some nsqds of its topic hold, and others lack.
+type PartialChannel struct {
+	Topic, Channel string
+	// Nsqds names the first few nsqds that lack the channel, and Lacking counts all of them.
+	Nsqds   []string
+	Lacking int
+	// Since is when this replica first saw that the channel was missing.
+	Since time.Time
+}
+
+// Add records another nsqd that lacks the channel.
+func (p *PartialChannel) Add(nsqd string) {
+	if p.Lacking++; p.Lacking <= maxNames {
+		p.Nsqds = append(p.Nsqds, nsqd)
+	}
+}
+
+// MissingFor is how long a channel may be missing on some nsqds before that is reported. A consumer
+// creates its channel on a new nsqd at its next poll, which takes a minute by default.
+const MissingFor = 2 * time.Minute
+
+// checkPartialChannels adds a note about channels that only some nsqds of their topic have, which can
+// be deliberate.
+func (c *checker) checkPartialChannels() {
+	channels := slices.DeleteFunc(slices.Clone(c.Registry.Partial), func(p PartialChannel) bool {
+		return c.Now.Sub(p.Since) < MissingFor
+	})
+	if len(channels) == 0 {
+		return
+	}
+	// The newest go first, so that deliberate ones cannot crowd out a new mistake.
+	slices.SortStableFunc(channels, func(a, b PartialChannel) int { return b.Since.Compare(a.Since) })
+	var places []string
+	var repair creations
+	for i, p := range channels {
+		repair.add(p.Topic, p.Channel)
+		if i < maxTopics {
+			places = append(places, p.Topic+"/"+p.Channel+" on "+joinFirst(p.Nsqds, p.Lacking, ", "))
+		}
+	}
+	c.add(api.Finding{
+		Kind:   ChannelMissing,
+		Topics: repair.topics,
+		What: fmt.Sprintf("%s %s missing on some nsqds: %s",
+			Count(len(channels), "channel"), isOrAre(len(channels)), joinFirst(places, len(channels), "; ")),
+		Why: "a channel receives none of the messages that are published to an nsqd that lacks it",
+		Do:  "unless that is deliberate, run " + repair.commands(),
+	})
+}
+
+// joinFirst joins the first items of a list whose length is total, and counts the rest.
+func joinFirst(first []string, total int, separator string) string {
+	if total > len(first) {
+		return fmt.Sprintf("%s and %d more", strings.Join(first, separator), total-len(first))
+	}
+	return strings.Join(first, separator)
+}
+
+// maxCreated is the maximum number of channels in a suggested command.
+const maxCreated = 20
+
+// creations collects the channels of the first maxTopics topics, in order to suggest one command for
+// each topic. With one command for each channel, the first would get a head start.
+type creations struct {
+	topics   []string
+	channels [][]string // parallel to topics
+}
+
+func (c *creations) add(topic, channel string) {
+	if i := slices.Index(c.topics, topic); i < 0 && len(c.topics) < maxTopics {
+		c.topics, c.channels = append(c.topics, topic), append(c.channels, []string{channel})
+	} else if i >= 0 && len(c.channels[i]) < maxCreated {
+		c.channels[i] = append(c.channels[i], channel)
+	}
+}
+
+func (c *creations) commands() string {
+	var commands []string
+	for i, topic := range c.topics {
+		args := append([]string{topic}, c.channels[i]...)
+		commands = append(commands, "`lookupctl channel create "+quoteArgs(args...)+"`")
+	}
+	return strings.Join(commands, "; ")
 }
 
 // checkUnheldChannels reports channels that exist in the registry but not on any nsqd. They matter
@@ -42,31 +129,27 @@ func (c *checker) checkUnheldChannels() {
 // unheldFinding returns a note about channels that no nsqd holds. statePhrase is the phrase that
 // follows "N channels" in the headline.
 func unheldFinding(channels []UnheldChannel, statePhrase string) api.Finding {
-	var topics, names, creations, deletions []string
-	for i, c := range channels[:min(len(channels), maxTopics)] {
-		topics = append(topics, c.Topic)
-		names = append(names, c.Topic+"/"+c.Channel)
-		if i < maxCommands {
-			creations = append(creations, "`lookupctl channel create "+quoteArgs(c.Topic, c.Channel)+"`")
+	var names, deletions []string
+	var repair creations
+	for i, c := range channels {
+		repair.add(c.Topic, c.Channel)
+		if i < maxTopics {
+			names = append(names, c.Topic+"/"+c.Channel)
 		}
 		if i < maxCommands && !c.New {
 			deletions = append(deletions, "`lookupctl channel delete "+quoteArgs(c.Topic, c.Channel)+"`")
 		}
 	}
 	do := "if consumers need " + plural(len(channels), "the channel, create it", "the channels, create them") +
-		" on the nsqds: repeat the undelete, apply or restore --topic, which gives waiting messages to all the " +
-		"channels that it creates, or run " + strings.Join(creations, "; ")
+		" on the nsqds: " + repair.commands()
 	if len(deletions) > 0 {
 		do += "; if not, clean up the registry: " + strings.Join(deletions, "; ")
 	}
-	list := strings.Join(names, ", ")
-	if more := len(channels) - len(names); more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
+	list := joinFirst(names, len(channels), ", ")
 	return api.Finding{
 		Severity: api.Note,
 		Kind:     ChannelUnheld,
-		Topics:   distinct(topics),
+		Topics:   repair.topics,
 		What:     fmt.Sprintf("%s %s: %s", Count(len(channels), "channel"), statePhrase, list),
 		Why: "such a channel receives no messages now; the next nsqd that creates the topic will create it, " +
 			"and without consumers it fills that nsqd's disk",

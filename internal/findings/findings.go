@@ -95,6 +95,7 @@ func runChecks(f Facts) []api.Finding {
 	c.checkIdleTopics()
 	c.checkDeletedTopics()
 	c.checkUnheldChannels()
+	c.checkPartialChannels()
 	c.checkNsqdAddresses()
 	c.checkMissedChannels()
 	c.checkEnrollment()

@@ -31,6 +31,7 @@ type Registry struct {
 	// Idle lists, in sorted order, the topics that have channels but no nsqd.
 	Idle      []string
 	Unheld    []UnheldChannel
+	Partial   []PartialChannel
 	Bare      []BareTopic
 	Addresses []WrongNsqd
 	// Unused names the replicas that have had no nsqd for a while, although nsqds are connected to

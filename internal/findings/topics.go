@@ -88,8 +88,9 @@ func (c *checker) checkDeletedTopics() {
 			at = append(at[:min(len(at), maxCommands)], "others")
 		}
 		c.add(api.Finding{
-			Kind:   TopicDeleted,
-			Topics: []string{topic},
+			Severity: api.Warning,
+			Kind:     TopicDeleted,
+			Topics:   []string{topic},
 			What: fmt.Sprintf("a topic was deleted from the registry but still exists on nsqds: %s on %s",
 				topic, joinNames(at)),
 			Why: "consumers cannot find the topic's messages until the topic is restored or those nsqds restart",
@@ -101,15 +102,26 @@ func (c *checker) checkDeletedTopics() {
 	}
 	for _, b := range c.Registry.Bare {
 		if nsqds[b.Topic] == nil && c.Now.Sub(b.At) >= DeletionSettles {
-			c.add(api.Finding{
-				Kind:   TopicDeleted,
-				Topics: []string{b.Topic},
-				What:   "a topic exists on nsqds, but has lost all its channels to a deletion: " + b.Topic,
-				Why:    "its messages pile up on the nsqds, and the first channel to be created takes them all",
-				Do: "unless you meant to delete the channels, undo the deletion: " +
-					"`" + Undelete(b.Topic, b.Channel, "--index", strconv.FormatUint(b.Index, 10)) + "`",
-			})
+			c.add(bareFinding(b))
 		}
+	}
+}
+
+// bareFinding is a warning only if messages are known to be piling up. They are if the whole topic was
+// deleted, because it is publishers that bring a topic back without a channel.
+func bareFinding(b BareTopic) api.Finding {
+	severity, why := api.Note, "any messages that are published to it pile up on the nsqds"
+	if b.Channel == "" {
+		severity, why = api.Warning, "its messages pile up on the nsqds"
+	}
+	return api.Finding{
+		Severity: severity,
+		Kind:     TopicDeleted,
+		Topics:   []string{b.Topic},
+		What:     "a topic exists on nsqds, but has lost all its channels to a deletion: " + b.Topic,
+		Why:      why + ", and the first channel to be created takes them all",
+		Do: "unless you meant to delete the channels, undo the deletion: " +
+			"`" + Undelete(b.Topic, b.Channel, "--index", strconv.FormatUint(b.Index, 10)) + "`",
 	}
 }
 

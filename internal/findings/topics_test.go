@@ -15,6 +15,7 @@ func TestFindingsStaySmall(t *testing.T) {
 		f.Registry.Idle = append(f.Registry.Idle, fmt.Sprint("idle", i))
 		gone.Topics = append(gone.Topics, fmt.Sprint("gone", i))
 		f.Registry.Unheld = append(f.Registry.Unheld, UnheldChannel{Topic: fmt.Sprint("t", i), Channel: "c"})
+		f.Registry.Partial = append(f.Registry.Partial, PartialChannel{Topic: "t", Channel: fmt.Sprint("c", i)})
 		f.Registry.Addresses = append(f.Registry.Addresses, WrongNsqd{Name: fmt.Sprint("0.0.0.0:", i)})
 	}
 	f.Registry.Gone = []GoneNsqd{gone}
@@ -82,4 +83,15 @@ func TestUndeleteCommand(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+func TestRetiringTheLastChannelRaisesNoAlarm(t *testing.T) {
+	f := threeVoters()
+	f.Registry.Bare = []BareTopic{
+		{Topic: "busy", Index: 8, At: now.Add(-time.Minute)},
+		{Topic: "idle", Channel: "old", Index: 7, At: now.Add(-time.Minute)},
+	}
+	wantFindings(t, f,
+		"warning deleted_topic|`lookupctl topic undelete busy --index 8`",
+		"note deleted_topic|`lookupctl channel undelete idle old --index 7`")
 }

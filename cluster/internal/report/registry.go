@@ -53,6 +53,7 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	found.Sole = soleNsqds(state, nsqds)
 	found.Drains = unclearDrains(state, nsqds)
 	found.Unheld = unheldChannels(state, now)
+	found.Partial = partialChannels(state, found.Unheld)
 	found.Bare = bareTopics(state, now)
 	return found
 }
@@ -79,6 +80,41 @@ func unheldChannels(state *fsm.State, now time.Time) []findings.UnheldChannel {
 		})
 	}
 	return unheld
+}
+
+// partialChannels returns the channels that are missing on some nsqds, except those in unheld, which
+// are missing on all.
+func partialChannels(state *fsm.State, unheld []findings.UnheldChannel) (partial []findings.PartialChannel) {
+	const skipped = -1
+	positions := make(map[fsm.Name]int)
+	for _, c := range unheld {
+		positions[fsm.Name{Topic: c.Topic, Channel: c.Channel}] = skipped
+	}
+	for gap := range state.Gaps(fsm.AllTopics) {
+		nsqd := gap.Nsqd.Producer().String()
+		for _, channel := range gap.Missing {
+			name := fsm.Name{Topic: gap.Topic, Channel: channel}
+			if _, seen := positions[name]; !seen {
+				positions[name] = len(partial)
+				partial = append(partial, findings.PartialChannel{Topic: gap.Topic, Channel: channel})
+			}
+			if i := positions[name]; i != skipped {
+				partial[i].Add(nsqd)
+			}
+		}
+	}
+	return partial
+}
+
+// datePartial sets the Since field of each current channel, from the previous scan if that had it too.
+func datePartial(current, previous []findings.PartialChannel, now time.Time) {
+	since := make(map[fsm.Name]time.Time)
+	for _, p := range previous {
+		since[fsm.Name{Topic: p.Topic, Channel: p.Channel}] = p.Since
+	}
+	for i, p := range current {
+		current[i].Since = sinceWhen(since[fsm.Name{Topic: p.Topic, Channel: p.Channel}], now, true)
+	}
 }
 
 // conflictsOf converts the registry's address conflicts for the status.

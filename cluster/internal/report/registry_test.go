@@ -251,3 +251,30 @@ func TestUnusedForAWhile(t *testing.T) {
 		}
 	}
 }
+
+// A channel counts as missing since the first scan that found it so, until one finds it everywhere.
+func TestPartialChannelsKeepTheirAge(t *testing.T) {
+	tp := newTape(t, "a")
+	first, second := tp.connect("a", 1, "t"), tp.connect("a", 2, "t")
+	tp.send("a", fsm.CreateChannel("t", "unheld"))
+	w := &Watcher{}
+	scanAfter := func(c fsm.Change) []findings.PartialChannel {
+		tp.send("a", c)
+		w.computedAt = w.computedAt.Add(-longestPause)
+		return w.registryOf(tp.State()).Partial
+	}
+	if got := scanAfter(fsm.Register(first, "t", "d")); len(got) != 1 || got[0].Since.IsZero() {
+		t.Fatalf("got %+v", got)
+	}
+	w.registry.Partial[0].Since = begun
+	want := []findings.PartialChannel{{Topic: "t", Channel: "d", Nsqds: []string{"n2:4150"}, Lacking: 1, Since: begun}}
+	if got := scanAfter(fsm.CreateTopic("other")); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if got := scanAfter(fsm.Register(second, "t", "d")); len(got) > 0 {
+		t.Errorf("after the repair: %+v", got)
+	}
+	if got := scanAfter(fsm.Unregister(second, "t", "d")); len(got) != 1 || got[0].Since.Equal(begun) {
+		t.Errorf("after it went missing again: %+v", got)
+	}
+}

@@ -146,7 +146,9 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 	now := time.Now()
 	if age := now.Sub(w.computedAt); w.computedAt.IsZero() ||
 		w.index != state.Index() && age >= min(max(time.Second, 50*w.computeTime), longestPause) || age >= time.Hour {
+		previous := w.registry
 		w.registry = registryOf(state, now)
+		datePartial(w.registry.Partial, previous.Partial, now)
 		w.index = state.Index()
 		w.computedAt = now
 		w.computeTime = time.Since(now)
