@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"unicode"
 
 	"github.com/mattn/go-isatty"
@@ -39,9 +40,20 @@ var errOutput = errors.New("write output")
 
 func (p *program) print(b []byte) error {
 	if _, err := p.stdout.Write(b); err != nil {
+		p.interruptIfClosed(err)
 		return fmt.Errorf("%w: %w", errOutput, err)
 	}
 	return nil
+}
+
+// errClosedPipe is the cause of a command's cancellation once nobody reads its output.
+var errClosedPipe = errors.New("closed pipe")
+
+// interruptIfClosed interrupts the command if a write to stdout or stderr has met a closed pipe.
+func (p *program) interruptIfClosed(err error) {
+	if errors.Is(err, syscall.EPIPE) {
+		p.interrupt(errClosedPipe)
+	}
 }
 
 // progress starts a goroutine that calls progressLine every progressEvery, and prints the result on
@@ -168,7 +180,13 @@ func (p *program) warn(warnings ...string) {
 
 // note prints a progress message on stderr.
 func (p *program) note(format string, args ...any) {
-	_, _ = fmt.Fprintln(p.stderr, sanitize(fmt.Sprintf(format, args...)))
+	p.writeStderr(sanitize(fmt.Sprintf(format, args...)))
+}
+
+// writeStderr prints sanitized text and a line break.
+func (p *program) writeStderr(text string) {
+	_, err := fmt.Fprintln(p.stderr, text)
+	p.interruptIfClosed(err)
 }
 
 // goodOrBad returns green for a good value and red for a bad one.

@@ -21,12 +21,15 @@ const (
 	exitFailed  = 1
 	exitUsage   = 2
 	exitDiffers = 3
+	// exitClosedPipe is what a shell reports for a program that SIGPIPE has ended.
+	exitClosedPipe = 141
 )
 
 // Run executes the command line in args, which excludes the program name. Run returns the exit
-// code: 0 for success, 1 for a failure, 2 for a usage error, and 3 if apply --dry-run found
-// differences. env has the format of os.Environ. An error is printed as one line on stderr. Run
-// returns when the command finishes, or soon after ctx is canceled.
+// code: 0 for success, 1 for a failure, 2 for a usage error, 3 if apply --dry-run found differences,
+// and 141 if the output was closed before anything was changed. env has the format of os.Environ.
+// An error is printed as one line on stderr. Run returns when the command finishes, or soon after
+// ctx is canceled or the output is closed.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return RunOn(ctx, host.Host{}, args, env, stdin, stdout, stderr)
 }
@@ -61,6 +64,8 @@ type program struct {
 	creds credentials
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
+	// interrupt cancels the command.
+	interrupt context.CancelCauseFunc
 
 	// unknownCommand is set if --help was given for an unknown command.
 	unknownCommand error
@@ -136,6 +141,8 @@ func (p *program) getenv(key string) string {
 }
 
 func (p *program) run(ctx context.Context, args []string) int {
+	ctx, p.interrupt = context.WithCancelCause(ctx)
+	defer p.interrupt(nil)
 	root := p.root()
 	root.SetArgs(normalizeFlags(root, args))
 	cmd, err := root.ExecuteContextC(ctx)
@@ -144,6 +151,8 @@ func (p *program) run(ctx context.Context, args []string) int {
 		p.client.close()
 	}
 	switch {
+	case errors.Is(context.Cause(ctx), errClosedPipe) && !p.hasPosted():
+		return exitClosedPipe
 	case err == nil:
 		return exitDone
 	case !p.began || errors.As(err, new(usageError)):
@@ -169,8 +178,11 @@ func (p *program) fail(text string) {
 	_, _ = fmt.Fprintln(p.stderr, "lookupctl: "+sanitize(text))
 }
 
+// hasPosted reports whether the command has sent a write to a replica.
+func (p *program) hasPosted() bool { return p.client != nil && p.client.posted.Load() }
+
 func (p *program) interruption() string {
-	if p.client != nil && p.client.posted.Load() {
+	if p.hasPosted() {
 		return "interrupted; " + adviceOnUnknownOutcome("")
 	}
 	return "interrupted"
