@@ -2,6 +2,7 @@ package nsqdapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -30,7 +31,7 @@ func (c Client) Topic(ctx context.Context, nsqd, name string) (Topic, bool, erro
 		Topics []Topic `json:"topics"`
 	}
 	query := url.Values{"format": {"json"}, "topic": {name}, "include_clients": {"false"}, "include_mem": {"false"}}
-	err := c.do(ctx, http.MethodGet, nsqd, "/stats", query, nil, &stats)
+	err := c.do(ctx, http.MethodGet, nsqd, statsPath, query, nil, &stats)
 	for _, t := range stats.Topics { // Old versions of nsqd ignore the topic parameter.
 		if t.Name == name {
 			return t, true, err
@@ -39,20 +40,18 @@ func (c Client) Topic(ctx context.Context, nsqd, name string) (Topic, bool, erro
 	return Topic{}, false, err
 }
 
-// AddChannels creates channels in a topic. nsqd hands a topic's backlog to the channels that exist as
-// soon as there is one, so the topic is paused meanwhile if messages may be waiting. A topic that was
-// paused stays paused. Otherwise it is unpaused even after a failure, and unpauseErr is set if that fails.
-func (c Client) AddChannels(ctx context.Context, nsqd string, t Topic, channels []string) (err, unpauseErr error) {
-	if !t.Paused && (len(t.Channels) == 0 || t.Depth > 0) {
-		post := func(ctx context.Context, path string) error {
-			return c.do(ctx, http.MethodPost, nsqd, path, url.Values{"topic": {t.Name}}, nil, nil)
-		}
-		// A request that fails may still have paused the topic.
-		defer func() { unpauseErr = post(context.WithoutCancel(ctx), "/topic/unpause") }()
-		err = post(ctx, "/topic/pause")
+// SetPaused pauses or unpauses a topic. A paused topic accepts messages, but gives none to its
+// channels. The nsqd stores the pause on disk.
+func (c Client) SetPaused(ctx context.Context, nsqd, topic string, paused bool) error {
+	path := "/topic/unpause"
+	if paused {
+		path = "/topic/pause"
 	}
-	for i := 0; i < len(channels) && err == nil; i++ {
-		err = c.CreateChannel(ctx, nsqd, t.Name, channels[i])
-	}
-	return err, nil
+	return c.do(ctx, http.MethodPost, nsqd, path, url.Values{"topic": {topic}}, nil, nil)
+}
+
+// IsTopicGone reports whether a request failed because the nsqd does not have the topic.
+func IsTopicGone(err error) bool {
+	rejected, ok := errors.AsType[*Error](err)
+	return ok && rejected.Message == "TOPIC_NOT_FOUND"
 }

@@ -17,8 +17,14 @@ import (
 // lookupdsPath is the route that reads and sets an nsqd's lookupd addresses.
 const lookupdsPath = "/config/nsqlookupd_tcp_addresses"
 
-// maxResponse limits the size of a response, in bytes.
-const maxResponse = 1 << 20
+// These are the limits on the size of a response, in bytes. Old versions of nsqd list all topics and
+// clients in /stats, whatever the parameters.
+const (
+	maxResponse      = 1 << 20
+	maxStatsResponse = 256 << 20
+)
+
+const statsPath = "/stats"
 
 // Client sends requests to nsqds. Create its HTTP field with NewHTTP.
 type Client struct{ HTTP *http.Client }
@@ -91,7 +97,11 @@ func (c Client) do(ctx context.Context, method, nsqd, path string, query url.Val
 		return fmt.Errorf("nsqd %s: %w", nsqd, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	response, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	limit := int64(maxResponse)
+	if path == statsPath {
+		limit = maxStatsResponse
+	}
+	response, err := io.ReadAll(io.LimitReader(resp.Body, limit))
 	if err != nil {
 		return fmt.Errorf("nsqd %s: %w", nsqd, err)
 	}

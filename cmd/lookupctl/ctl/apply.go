@@ -26,7 +26,7 @@ topic, in the format that 'lookupctl export' prints:
 
     [topics]
     orders = ["audit", "billing"]
-    "orders.eu" = []` + nsqdChannelsHelp + `
+    "orders.eu" = []` + nsqdChannelsHelp + failsOnNsqdsHelp + `
 
 Topics and channels that are not in the file are listed but kept. --prune
 deletes them, unless they exist on an nsqd, which would register them again. In
@@ -37,9 +37,8 @@ or channel, and its messages, from the nsqds.
 would have work to do, and with 0 otherwise.
 
 apply ignores ephemeral topics and channels. It also works with nsqlookupd; run
-it against each one, because they do not replicate. If the replicas have an auth
-file, apply needs the debug permission to see which channels each nsqd has,
-unless you pass --skip-nsqds without --prune.`,
+it against each one, because they do not replicate. Replicas before 1.0.0
+require the debug permission, unless you pass --skip-nsqds without --prune.`,
 		Example: `  lookupctl apply -f topics.toml --dry-run   # preview the changes
   lookupctl apply -f topics.toml --prune
   lookupctl --addr nsqlookupd1:4161 apply -f topics.toml`,
@@ -107,7 +106,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		if err := p.applyChanges(ctx, changes); err != nil {
 			return err
 		}
-		missed = p.putDeclared(ctx, declared, changes)
+		_, missed = p.putChannels(ctx, requestFor(changes))
 	}
 	if err := p.show(Applied{dry, changes}, func(pg *page) {
 		if !dry {
@@ -137,11 +136,17 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	if err != nil {
 		return nil, fmt.Errorf("read the registry: %w", err)
 	}
-	holders := func(string, string) []string { return nil }
-	if o.Prune || !o.SkipNsqds {
-		if holders, err = p.client.holders(ctx); err != nil {
-			return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
+	holders := topology.Holders(func(string, string) []string { return nil })
+	if o.Prune {
+		// Only /debug lists all that a silent nsqd has, which must not be deleted either.
+		if holders, err = p.client.holdersFromDebug(ctx); isUnavailableRoute(err) {
+			holders, err = p.client.holders(ctx, present)
 		}
+	} else if !o.SkipNsqds {
+		holders, err = p.client.holders(ctx, present)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
 	}
 	return topology.Plan(declared, present, holders, o), nil
 }
@@ -162,22 +167,17 @@ func (p *program) applyChanges(ctx context.Context, changes []topology.Change) e
 	return nil
 }
 
-// putDeclared creates the declared channels on the nsqds.
-func (p *program) putDeclared(ctx context.Context, declared topology.Topics, changes []topology.Change) error {
-	var wanted []api.RegistryName
-	for topic, channels := range declared {
-		for _, channel := range channels {
-			wanted = append(wanted, api.RegistryName{Topic: topic, Channel: channel})
-		}
-	}
-	var missing []api.MissingChannel
+// requestFor returns the channels that a plan wants on the nsqds.
+func requestFor(changes []topology.Change) channelRequest {
+	r := channelRequest{knowsAll: true}
 	for _, c := range changes {
 		if c.Action == topology.Create {
 			name := api.RegistryName{Topic: c.Topic, Channel: c.Channel}
-			missing = append(missing, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
+			r.channels = append(r.channels, name)
+			r.known = append(r.known, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
 		}
 	}
-	return p.putChannels(ctx, wanted, missing)
+	return r
 }
 
 // applyOneByOne sends one request per change.

@@ -105,8 +105,8 @@ func TestApplyInOneRequest(t *testing.T) {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
 	}
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	// The extra GETs are for /debug and /nodes, which show what each nsqd has, and for the status before the write.
-	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 5 || len(posts) != 1 {
+	// Four GETs ask what each nsqd has and lacks, whether the replica can commit, and which nsqds are offline.
+	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 6 || len(posts) != 1 {
 		t.Errorf("asked %q, posted %q", gets, posts)
 	}
 }
@@ -126,8 +126,7 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	r := &run{names: []string{nsqd.host(), "n1"}}
 	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
 		"+ channel a of topic same, also on 127.0.0.1:4150\n1 created, 0 deleted\n",
-		"topic same on 127.0.0.1:4150: created a, with 0 waiting messages, but none that the topic's other channels "+
-			"have already taken\n")
+		"topic same on 127.0.0.1:4150: created a; it receives messages from now on\n")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -19,54 +21,59 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 		acceptYes(cmd)
 	}
 	cmd.RunE = p.online(func(ctx context.Context, args []string) error {
-		c := Changed{Done: cmd.Name() + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
-		var err error
-		switch path {
-		case "/topic/delete":
-			if c.Topic == "*" {
-				return usagef("topic delete does not accept *, which would delete every topic")
-			}
-			err = p.requireTopic(ctx, c.Topic)
-		case "/topic/tombstone":
-			if c.Node, err = p.resolveNode(ctx, c.Topic, args[1]); c.Node == "" {
-				c.Node = args[1]
-			}
-		case "/channel/create":
-			c.Channel = args[1]
-		case "/channel/delete":
-			c.Channel = args[1]
-			err = p.requireChannel(ctx, c.Topic, c.Channel)
-		}
-		if errors.As(err, new(absentError)) && path != "/channel/delete" {
-			p.note("lookupctl: warning: %v", err)
-			return p.show(c, func(*page) {})
-		}
-		if err != nil {
-			return err
-		}
-		var warning []string
-		if cmd.Name() == "delete" {
-			warning = p.stillOnNsqds(ctx, c.Topic, c.Channel)
-		}
-		if err := p.client.do(ctx, http.MethodPost, path,
-			params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
-			return err
-		}
-		for _, line := range warning {
-			p.note("%s", line)
-		}
-		return p.show(c, func(pg *page) {
-			switch {
-			case c.Channel != "":
-				pg.line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
-			case c.Node != "":
-				pg.line("%s %s for topic %s", c.Done, p.names.nameOf(c.Node), c.Topic)
-			default:
-				pg.line("%s topic %s", c.Done, c.Topic)
-			}
-		})
+		return p.change(ctx, path, cmd.Name(), args)
 	})
 	return cmd
+}
+
+// change POSTs the arguments of the command named verb to path, and prints the result.
+func (p *program) change(ctx context.Context, path, verb string, args []string) error {
+	c := Changed{Done: verb + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
+	var err error
+	switch path {
+	case "/topic/delete":
+		if c.Topic == "*" {
+			return usagef("topic delete does not accept *, which would delete every topic")
+		}
+		err = p.requireTopic(ctx, c.Topic)
+	case "/topic/tombstone":
+		if c.Node, err = p.resolveNode(ctx, c.Topic, args[1]); c.Node == "" {
+			c.Node = args[1]
+		}
+	case "/channel/create":
+		c.Channel = args[1]
+	case "/channel/delete":
+		c.Channel = args[1]
+		err = p.requireChannel(ctx, c.Topic, c.Channel)
+	}
+	if errors.As(err, new(absentError)) && path != "/channel/delete" {
+		p.note("lookupctl: warning: %v", err)
+		return p.show(c, func(*page) {})
+	}
+	if err != nil {
+		return err
+	}
+	var warning []string
+	if verb == "delete" {
+		warning = p.stillOnNsqds(ctx, c.Topic, c.Channel)
+	}
+	if err := p.client.do(ctx, http.MethodPost, path,
+		params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
+		return err
+	}
+	for _, line := range warning {
+		p.note("%s", line)
+	}
+	return p.show(c, func(pg *page) {
+		switch {
+		case c.Channel != "":
+			pg.line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
+		case c.Node != "":
+			pg.line("%s %s for topic %s", c.Done, p.names.nameOf(c.Node), c.Topic)
+		default:
+			pg.line("%s topic %s", c.Done, c.Topic)
+		}
+	})
 }
 
 // acceptYes adds the flag with which scripts skip the questions of release 0.5.0.
@@ -151,9 +158,11 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []str
 	kind, name, exists, effect := "topic", topic, "still exists", "consumers no longer find its messages"
 	if channel != "" && len(nsqds) > 0 {
 		kind, name, effect = "channel", channel, "other nsqds no longer create it with the topic"
-		// Only /debug tells which nsqds have a channel, and the caller may lack permission to read
-		// /debug.
-		if holders, err := p.client.holders(ctx); err == nil {
+		holders, err := p.client.holders(ctx, topology.Topics{topic: {channel}})
+		if fsm.IsEphemeral(channel) {
+			holders, err = p.client.holdersFromDebug(ctx)
+		}
+		if err == nil {
 			nsqds = holders(topic, channel)
 		} else {
 			exists = "may still exist"

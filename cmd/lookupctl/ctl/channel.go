@@ -1,10 +1,20 @@
 package ctl
 
 import (
+	"context"
+	"slices"
+
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
+
+// sharedBacklogHelp describes channelRequest.sharesBacklog.
+const sharedBacklogHelp = `
+
+If messages are waiting in a topic that has no channel on an nsqd, all its
+registered channels are created there, so that none of them misses the messages.`
 
 func (p *program) channelCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -32,22 +42,36 @@ If an nsqd still has the channel, delete prints a warning and exits with 0.
 its topic if necessary, and registers the connected nsqds that still have it.
 
 If the channel was deleted on the nsqds too, as nsqadmin does, its messages are
-gone.` + nsqdChannelsHelp,
+gone.` + sharedBacklogHelp + nsqdChannelsHelp + failsOnNsqdsHelp,
 		Example: "  lookupctl channel undelete greetings archive",
 	}))
 	return cmd
 }
 
 func (p *program) channelCreate() *cobra.Command {
-	cmd := p.changeCommand("/channel/create", &cobra.Command{
-		Use:   "create TOPIC CHANNEL",
-		Short: "Create a channel, and its topic if needed",
-		Long: `create creates a channel, and also its topic if necessary. It succeeds if the
-channel already exists, and only warns if an nsqd is unreachable.` + nsqdChannelsHelp,
-		Example: "  lookupctl channel create greetings archive",
-	})
-	cmd.PostRunE = func(cmd *cobra.Command, args []string) error {
-		return p.putChannels(cmd.Context(), []api.RegistryName{{Topic: args[0], Channel: args[1]}}, nil)
+	cmd := &cobra.Command{
+		Use:   "create TOPIC CHANNEL…",
+		Short: "Create channels, and their topic if needed",
+		Long: `create creates channels, and also their topic if necessary. It succeeds if a
+channel already exists.` + sharedBacklogHelp + nsqdChannelsHelp + warnsOfNsqdsHelp,
+		Example: `  lookupctl channel create greetings archive
+  lookupctl channel create orders audit billing`,
+		RunE: p.online(func(ctx context.Context, args []string) error {
+			topic, channels := args[0], args[1:]
+			// Send only an invalid name, so that a command that is rejected changes nothing.
+			if i := slices.IndexFunc(channels, func(name string) bool { return !fsm.ValidName(name) }); i >= 0 {
+				channels = channels[i : i+1]
+			}
+			r := channelRequest{sharesBacklog: true}
+			for _, channel := range channels {
+				if err := p.change(ctx, "/channel/create", "create", []string{topic, channel}); err != nil {
+					return err
+				}
+				r.channels = append(r.channels, api.RegistryName{Topic: topic, Channel: channel})
+			}
+			_, err := p.putChannels(ctx, r)
+			return err
+		}),
 	}
 	p.addSkipNsqds(cmd)
 	return cmd

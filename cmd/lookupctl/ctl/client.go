@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
@@ -253,16 +254,17 @@ const anyField = "*"
 // mandatoryField maps a path to a field that its response always contains. For paths that are not listed,
 // the mandatory field is "message".
 var mandatoryField = map[string]string{
-	debugPath:              anyField,
-	keyringPath:            "keys",
-	"/topics":              "topics",
-	"/channels":            "channels",
-	"/lookup":              "producers",
-	"/nodes":               "producers",
-	statusPath:             "id",
-	historyPath:            "records",
-	nsqdsPath:              "nsqds",
-	"/cluster/fingerprint": "fingerprint",
+	debugPath:               anyField,
+	keyringPath:             "keys",
+	"/topics":               "topics",
+	"/channels":             "channels",
+	"/lookup":               "producers",
+	"/nodes":                "producers",
+	statusPath:              "id",
+	historyPath:             "records",
+	nsqdsPath:               "nsqds",
+	api.MissingChannelsPath: "nsqds",
+	"/cluster/fingerprint":  "fingerprint",
 }
 
 // decode unmarshals a response. decode returns an error if the response lacks the path's mandatory

@@ -153,24 +153,3 @@ func (c *client) drained(ctx context.Context) []api.Drained {
 	}
 	return response.Drained
 }
-
-// holders returns a function that lists the nsqds on which a topic or channel exists.
-func (c *client) holders(ctx context.Context) (func(topic, channel string) []string, error) {
-	var rows map[string][]Producer // keyed by category:topic:channel
-	if err := c.get(ctx, debugPath, nil, &rows); err != nil {
-		return nil, err
-	}
-	return func(topic, channel string) []string {
-		category := "topic"
-		if channel != "" {
-			category = "channel"
-		}
-		var nsqds []string
-		for _, row := range rows[category+":"+topic+":"+channel] {
-			c.names.learn(row)
-			nsqds = append(nsqds, row.httpAddress())
-		}
-		slices.Sort(nsqds)
-		return slices.Compact(nsqds)
-	}, nil
-}

@@ -3,18 +3,17 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
-	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
 // An nsqd fetches a topic's channels only when it creates the topic, so a channel that is added to the
@@ -24,139 +23,186 @@ import (
 const nsqdChannelsHelp = `
 
 Each nsqd that has the topic and lacks a channel gets it through its HTTP API.
-If messages are waiting in the topic, it is paused meanwhile, so that every new
-channel receives them. If an nsqd fails, run the command again. --skip-nsqds
-changes only the registry.`
+A topic that has no channel and gets several is paused meanwhile, so that all of
+them receive its waiting messages. If the topic may still be paused afterwards,
+the command prints how to finish, and exits with 1. An offline nsqd causes a
+warning: run the command again when it is back. --skip-nsqds changes only the
+registry.`
+
+// These sentences state the exit code of a command that cannot reach an nsqd.
+const (
+	warnsOfNsqdsHelp = "\n\nIf an nsqd fails, the command prints a warning and exits with 0."
+	failsOnNsqdsHelp = "\n\nIf an nsqd that lacks a channel fails, the command exits with 1."
+)
 
 // lostMessages tells the operator what no undelete or restore can do.
-const lostMessages = "cannot be brought back: messages that were queued when an nsqd deleted the topic or " +
-	"channel, and a backlog that a reconnecting consumer's channel has already taken"
+const lostMessages = "messages that were queued when an nsqd deleted the topic or channel cannot be brought back"
 
 func (p *program) addSkipNsqds(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&p.flags.skipNsqds, "skip-nsqds", false, "create channels only in the registry")
 }
 
-// putChannels creates the wanted channels on each nsqd that has their topic and lacks them. A failure
-// is a warning, unless it concerns an nsqd in missing, which lists what the registry knows to be missing.
-func (p *program) putChannels(ctx context.Context, wanted []api.RegistryName, missing []api.MissingChannel) error {
-	if p.flags.skipNsqds {
-		return nil
+// channelRequest describes the channels that a command wants on the nsqds.
+type channelRequest struct {
+	channels []api.RegistryName
+	// known lists what the command has already found missing. If one of these nsqds fails, so does
+	// the command.
+	known []api.MissingChannel
+	// knowsAll is set if nothing else is missing.
+	knowsAll bool
+	// sharesBacklog gives a topic's waiting messages to its other registered channels too. A lost
+	// backlog cannot be brought back, whereas a surplus channel can be deleted.
+	sharesBacklog bool
+}
+
+// wanted returns the requested channels, except the ephemeral ones, which an nsqd keeps only for a
+// connected consumer.
+func (r channelRequest) wanted() topology.Topics {
+	topics := topology.Topics{}
+	for _, n := range r.channels {
+		if n.Channel != "" && !fsm.IsEphemeral(n.Channel) {
+			topics[n.Topic] = append(topics[n.Topic], n.Channel)
+		}
 	}
-	work, required := p.channelsByNsqd(ctx, wanted), make(map[string]bool)
-	for _, m := range missing {
+	return topics
+}
+
+// putChannels creates the requested channels on each nsqd that has their topic and lacks them. It
+// calls no other nsqd, and reports whether it created any channel.
+func (p *program) putChannels(ctx context.Context, r channelRequest) (created bool, err error) {
+	wanted := r.wanted()
+	if p.flags.skipNsqds || len(wanted) == 0 {
+		return false, nil
+	}
+	work, required := make(map[string][]topicGap), make(map[string]bool)
+	for _, g := range p.gapsFor(ctx, r, wanted) {
+		work[g.nsqd] = append(work[g.nsqd], g)
+	}
+	for _, m := range r.known {
 		for _, nsqd := range m.Nodes {
-			work.add(nsqd, m.Topic, m.Channel)
 			required[nsqd] = true
 		}
 	}
 	client := p.nsqdAPI()
 	defer client.HTTP.CloseIdleConnections()
-	var mu sync.Mutex // guards missed
-	var missed error
+	var mu sync.Mutex // guards the results
+	var paused, missed error
 	_ = forEach(ctx, p, "creating channels on nsqds", slices.Sorted(maps.Keys(work)),
 		func(ctx context.Context, nsqd string) error {
-			if err := p.putOnNsqd(ctx, client, nsqd, work[nsqd]); err != nil && ctx.Err() == nil {
-				p.warn(fmt.Sprintf("%v; a missing channel will not receive that nsqd's messages%s, "+
-					"then run the command again", err, adviceOnNsqd(err)))
+			for _, g := range work[nsqd] {
+				repair := &repair{program: p, nsqds: client, topicGap: g}
+				err := repair.run(ctx, wanted[g.Topic], r.sharesBacklog)
 				mu.Lock()
-				defer mu.Unlock()
-				if required[nsqd] {
+				created = created || repair.created > 0
+				if errors.Is(err, errLeftPaused) {
+					paused = err
+				} else if err != nil && required[nsqd] {
 					missed = fmt.Errorf("the registry is changed, but nsqd %s still lacks channels",
 						p.names.nameOf(nsqd))
+				}
+				mu.Unlock()
+				if err != nil {
+					break // An unreachable nsqd must not cost a timeout for each of its topics.
 				}
 			}
 			return nil // The other nsqds must still get their channels.
 		})
-	return cmp.Or(ctx.Err(), missed)
-}
-
-// nsqdChannels maps an nsqd's HTTP address to the channels that it should have.
-type nsqdChannels map[string]topology.Topics
-
-func (c nsqdChannels) add(nsqd, topic string, channels ...string) {
-	if c[nsqd] == nil {
-		c[nsqd] = topology.Topics{}
+	if ctx.Err() != nil {
+		p.warn("nsqds may still lack " + abbreviate(channelPaths(wanted), maxSuggestions) + "; run the command again")
 	}
-	c[nsqd][topic] = append(c[nsqd][topic], channels...)
+	return created, cmp.Or(ctx.Err(), paused, missed)
 }
 
-// channelsByNsqd assigns each channel to the nsqds that have its topic. It omits ephemeral channels,
-// which an nsqd keeps only for a connected consumer.
-func (p *program) channelsByNsqd(ctx context.Context, wanted []api.RegistryName) nsqdChannels {
-	work, topics := nsqdChannels{}, topology.Topics{}
-	for _, n := range wanted {
-		if n.Channel != "" && !strings.HasSuffix(n.Channel, "#ephemeral") {
-			topics[n.Topic] = append(topics[n.Topic], n.Channel)
+// channelPaths returns each channel as topic/channel.
+func channelPaths(topics topology.Topics) (paths []string) {
+	for topic, channels := range topics {
+		for _, channel := range channels {
+			paths = append(paths, topic+"/"+channel)
 		}
 	}
-	if len(topics) == 0 {
-		return work
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// gapsFor returns the gaps that a request may concern, and warns of the nsqds that it cannot know.
+func (p *program) gapsFor(ctx context.Context, r channelRequest, wanted topology.Topics) []topicGap {
+	var only string
+	if len(wanted) == 1 {
+		only = slices.Collect(maps.Keys(wanted))[0]
 	}
-	nodes, err := p.client.nodes(ctx, linearizable)
+	gaps, offline, err := p.client.gaps(ctx, only)
+	if err != nil {
+		gaps, err = p.guessGaps(ctx, r, wanted)
+	}
 	if err != nil {
 		p.warn(fmt.Sprintf("the nsqds may lack the channels, because they could not be listed: %v", err))
 	}
+	reported, _ := p.client.offline(ctx) // nsqlookupd does not know, and a limited token is not told.
+	for _, n := range reported {
+		// The finding outlasts the nsqd's return by a few seconds.
+		if !slices.ContainsFunc(gaps, func(g topicGap) bool { return p.names.nameOf(g.nsqd) == n.Producer }) {
+			offline = append(offline, n.Producer)
+		}
+	}
+	if slices.Sort(offline); len(offline) > 0 {
+		p.warn(fmt.Sprintf("offline nsqds do not get %s: %s; run the command again when they are back",
+			abbreviate(channelPaths(wanted), maxSuggestions), abbreviate(slices.Compact(offline), maxNsqdsListed)))
+	}
+	return gaps
+}
+
+// guessGaps stands in for a server that cannot list the gaps. Unless the request knows better, every
+// nsqd of a topic may lack all its channels.
+func (p *program) guessGaps(ctx context.Context, r channelRequest, wanted topology.Topics) ([]topicGap, error) {
+	var gaps []topicGap
+	add := func(topic, nsqd string) {
+		gaps = append(gaps, topicGap{LackingTopic: api.LackingTopic{Topic: topic}, nsqd: nsqd, guessed: true})
+	}
+	for _, m := range r.known {
+		for _, nsqd := range m.Nodes {
+			add(m.Topic, nsqd)
+		}
+	}
+	var nodes []Node
+	var err error
+	if !r.knowsAll {
+		nodes, err = p.client.nodes(ctx, linearizable)
+	}
 	for _, n := range nodes {
 		for _, t := range n.Topics {
-			if channels := topics[t.Name]; channels != nil {
-				work.add(n.httpAddress(), t.Name, channels...)
+			if wanted[t.Name] != nil {
+				add(t.Name, n.httpAddress())
 			}
 		}
 	}
-	return work
-}
-
-// putOnNsqd creates channels on one nsqd, topic by topic. It stops at the first failure, so that an
-// unreachable nsqd costs one timeout.
-func (p *program) putOnNsqd(ctx context.Context, client nsqdapi.Client, nsqd string, topics topology.Topics) error {
-	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		state, exists, err := client.Topic(ctx, nsqd, topic)
-		if err != nil {
-			return err
-		}
-		where := "topic " + topic + " on " + p.names.nameOf(nsqd)
-		unpause := "curl -X POST " + findings.Quote("http://"+nsqd+"/topic/unpause?"+params("topic", topic).Encode())
-		if state.Paused {
-			p.note("%s was already paused, and stays paused; to unpause it: %s", where, unpause)
-		}
-		lacking := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(topics[topic]))), state.HasChannel)
-		if !exists || len(lacking) == 0 {
-			continue
-		}
-		// Stopping halfway would give the whole backlog to the channels that exist by then.
-		stop := context.AfterFunc(ctx, func() {
-			p.note("finishing %s; if you interrupt again, it may stay paused until you run: %s", where, unpause)
-		})
-		err, stillPaused := client.AddChannels(context.WithoutCancel(ctx), nsqd, state, lacking)
-		stop()
-		if stillPaused != nil {
-			p.warn(fmt.Sprintf("%s may still be paused, and would deliver nothing; to unpause it: %s", where, unpause))
-		}
-		if err := cmp.Or(err, stillPaused); err != nil {
-			return fmt.Errorf("topic %s: %w", topic, err)
-		}
-		gets := findings.Count(state.Depth, "waiting message")
-		if len(state.Channels) > 0 {
-			gets += ", but none that the topic's other channels have already taken"
-		}
-		p.note("%s: created %s, with %s", where, abbreviate(lacking, maxSuggestions), gets)
+	registered := topology.Topics{}
+	if r.sharesBacklog && err == nil {
+		registered, err = p.channelsOf(ctx, p.client, linearizable, "from this cluster",
+			func(topic string) bool { return wanted[topic] != nil })
 	}
-	return nil
+	for i, g := range gaps {
+		channels := slices.DeleteFunc(slices.Concat(wanted[g.Topic], registered[g.Topic]), fsm.IsEphemeral)
+		slices.Sort(channels)
+		gaps[i].Missing = slices.Compact(channels)
+	}
+	compare := func(a, b topicGap) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.nsqd, b.nsqd)) }
+	slices.SortFunc(gaps, compare)
+	return slices.CompactFunc(gaps, func(a, b topicGap) bool { return compare(a, b) == 0 }), err
 }
 
 // reportLacking names the channels that nsqds lack. It is for commands that copy a whole registry,
 // and must not create them: a channel that has no consumer any more would fill the disk.
 func (p *program) reportLacking(ctx context.Context, isCopied func(topic string) bool) {
 	topics, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", isCopied)
+	present := topology.Topics(topics).Lasting()
 	var holders topology.Holders
 	if err == nil {
-		holders, err = p.client.holders(ctx)
+		holders, err = p.client.holders(ctx, present)
 	}
 	if err != nil {
 		p.warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))
 		return
 	}
-	present := topology.Topics(topics).Lasting()
 	lacking := topology.Plan(present, present, holders, topology.Options{})
 	for _, c := range lacking {
 		p.warn(fmt.Sprintf("channel %s of topic %s is missing on %s, and receives no messages there",

@@ -2,9 +2,14 @@ package ctl
 
 import (
 	"context"
+	"io"
 	"net/http"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // nsqdWith returns an nsqd whose /stats has the given topic.
@@ -18,8 +23,9 @@ func nsqdWith(t *testing.T, topic string) *fake {
 	})
 }
 
-// replicaOf returns a replica at which the nsqd has topic t, and lacks its channels a and b.
-func replicaOf(t *testing.T, nsqd string) *fake {
+// oldReplicaOf returns a replica of release 0.6.0 at which the nsqd has topic t, and lacks its
+// channels a and b.
+func oldReplicaOf(t *testing.T, nsqd string) *fake {
 	t.Helper()
 	host, port, _ := strings.Cut(nsqd, ":")
 	row := `{"broadcast_address":"` + host + `","tcp_port":4150,"http_port":` + port + `,"topics":["t"]}`
@@ -32,9 +38,27 @@ func replicaOf(t *testing.T, nsqd string) *fake {
 		"POST /topics/apply":   ok(`{"message":"APPLIED"}`),
 		"POST /topic/undelete": ok(
 			`{` + channels + `,"missing":[{"topic":"t","channel":"a","nodes":["` + nsqd + `"]}]}`),
+		"POST /channel/undelete": ok(
+			`{"message":"DONE","missing":[{"topic":"t","channel":"a","nodes":["` + nsqd + `"]}]}`),
 		"POST /cluster/restore":        ok(restoredJSON),
 		"POST /cluster/restore/topics": ok(`{` + channels + `}`),
 	})
+}
+
+const (
+	lacksAll     = `{"topic":"t","missing":["a","b"]}`
+	missingRoute = "GET " + api.MissingChannelsPath
+)
+
+// replicaOf is like oldReplicaOf, but the replica reports the given gap, if any, and denies /debug.
+func replicaOf(t *testing.T, nsqd, gap string) *fake {
+	t.Helper()
+	a := oldReplicaOf(t, nsqd)
+	host, port, _ := strings.Cut(nsqd, ":")
+	a.set(missingRoute,
+		ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150,"http_port":`+port+`,"topics":[`+gap+`]}]}`))
+	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+	return a
 }
 
 // steps returns the nsqd's changes in short, as in "pause a unpause".
@@ -45,52 +69,131 @@ func steps(nsqd *fake) string {
 
 const backlogged = `{"topic_name":"t","depth":5}`
 
+// channelCommands returns the commands that create channels a and b of topic t on nsqds, each with
+// its exit code if an nsqd fails.
+func channelCommands(t *testing.T) map[string]int {
+	t.Helper()
+	file := writeFile(t, `topics.t = ["a", "b"]`)
+	return map[string]int{
+		"topic undelete t":                              1,
+		"channel undelete t a":                          1,
+		"apply -f " + file:                              1,
+		"apply --prune -f " + file:                      1,
+		"snapshot restore --topic t " + snapshotFile(t): 0,
+		"channel create t a b":                          0,
+		"channel create t b":                            0, // It shares the backlog with a.
+	}
+}
+
 func TestCommandsShareTheStepOnNsqds(t *testing.T) {
-	for _, c := range []struct {
-		command, want string
-		unreachable   int // the exit code if the nsqd is unreachable
-	}{
-		{"topic undelete t", "pause a b unpause", 1},
-		{"apply -f " + writeFile(t, `topics.t = ["a", "b"]`), "pause a b unpause", 1},
-		{"snapshot restore --topic t " + snapshotFile(t), "pause a b unpause", 0},
-		{"channel create t b", "pause b unpause", 0},
-	} {
-		nsqd := nsqdWith(t, backlogged)
-		a, args := replicaOf(t, nsqd.host()), strings.Fields(c.command)
-		if r := lookupctl(t, a, append(args, "--skip-nsqds")...); r.code != 0 || len(nsqd.calls) > 0 {
-			t.Errorf("%s --skip-nsqds: exit code %d, and the nsqd got %q", c.command, r.code, nsqd.calls)
-		}
-		if r := lookupctl(t, a, args...); r.code != 0 || steps(nsqd) != c.want {
-			t.Errorf("%s: exit code %d after %q, want %q\n%s", c.command, r.code, steps(nsqd), c.want, &r.stderr)
-		}
-		nsqd.Close()
-		if r := lookupctl(t, a, args...); r.code != c.unreachable ||
-			!strings.Contains(r.stderr.String(), "will not receive that nsqd's messages") {
-			t.Errorf("%s without the nsqd: exit code %d\n%s", c.command, r.code, &r.stderr)
+	for command, unreachable := range channelCommands(t) {
+		for _, isOld := range []bool{false, true} {
+			nsqd := nsqdWith(t, backlogged)
+			a, args := replicaOf(t, nsqd.host(), lacksAll), strings.Fields(command)
+			if isOld {
+				a = oldReplicaOf(t, nsqd.host())
+			}
+			if r := lookupctl(t, a, append(args, "--skip-nsqds")...); r.code != 0 || len(nsqd.calls) > 0 {
+				t.Errorf("%s --skip-nsqds: exit code %d, and the nsqd got %q", command, r.code, nsqd.calls)
+			}
+			if r := lookupctl(t, a, args...); r.code != 0 || steps(nsqd) != "pause a b unpause" {
+				t.Errorf("%s, old %t: exit code %d after %q\n%s", command, isOld, r.code, steps(nsqd), &r.stderr)
+			}
+			nsqd.Close()
+			if r := lookupctl(t, a, args...); r.code != unreachable ||
+				!strings.Contains(r.stderr.String(), "will not receive that nsqd's messages") {
+				t.Errorf("%s without the nsqd: exit code %d\n%s", command, r.code, &r.stderr)
+			}
 		}
 	}
 }
 
-func TestPausingOnNsqds(t *testing.T) {
-	const unpause = "/topic/unpause?topic=t"
-	for name, c := range map[string]struct{ topic, failing, want, says string }{
-		"empty":   {`{"topic_name":"t"}`, "", "pause a b unpause", ""},
-		"paused":  {`{"topic_name":"t","paused":true}`, "", "a b", "stays paused"},
-		"flowing": {`{"topic_name":"t","channels":[{"channel_name":"a"}]}`, "", "b", "already taken"},
-		"behind": {`{"topic_name":"t","depth":5,"channels":[{"channel_name":"a"}]}`, "", "pause b unpause",
-			"5 wait"},
-		"complete":  {`{"topic_name":"t","channels":[{"channel_name":"a"},{"channel_name":"b"}]}`, "", "", ""},
-		"gone":      {`{"topic_name":"other"}`, "", "", ""},
-		"no pause":  {backlogged, "/topic/pause", "pause unpause", "run the command again"},
-		"no create": {backlogged, "/channel/create", "pause a unpause", "run the command again"},
-		"stuck":     {backlogged, "/topic/unpause", "pause a b unpause", unpause},
+func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
+	nsqd := nsqdWith(t, backlogged)
+	a := replicaOf(t, nsqd.host(), "")
+	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}],"nsqds":["n"]}`))
+	for command := range channelCommands(t) {
+		if r := lookupctl(t, a, strings.Fields(command)...); r.code != 0 || len(nsqd.calls) > 0 || r.stderr.String() != "" {
+			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
+		}
+	}
+	if out := lookupctl(t, a, "topic", "undelete", "t").stdout.String(); strings.Contains(out, lostMessages) {
+		t.Errorf("the deletion never reached the nsqd:\n%s", out)
+	}
+
+	old := oldReplicaOf(t, nsqd.host())
+	row := `[{"broadcast_address":"127.0.0.1","http_port":` + strings.TrimPrefix(nsqd.host(), "127.0.0.1:") + `}]`
+	old.set("GET /debug", ok(`{"topic:t:":`+row+`,"channel:t:a":`+row+`,"channel:t:b":`+row+`}`))
+	lookupctl(t, old, "apply", "-f", writeFile(t, `topics.t = ["a", "b"]`)).want(t, 0, "0 created, 0 deleted\n", "")
+	if len(nsqd.calls) > 0 {
+		t.Errorf("with an old replica, the nsqd got %q", nsqd.calls)
+	}
+}
+
+func TestRepairDoesAsLittleAsItCan(t *testing.T) {
+	const delivering = `{"topic_name":"t","depth":5,"channels":[{"channel_name":"z"}]}`
+	large := strings.Repeat(`{"topic_name":"other"},`, 100_000) + backlogged
+	for name, c := range map[string]struct {
+		gap, topic, create string
+		stats              int
+		want, says         string
+	}{
+		"has a channel": {`{"topic":"t","missing":["a","b"],"has_channel":true}`, delivering, "a b",
+			0, "a b", "created a, b; each receives messages from now on"},
+		"lacks its only channel":  {`{"topic":"t","missing":["a"]}`, backlogged, "a", 0, "a", "any waiting messages"},
+		"has no backlog to share": {lacksAll, `{"topic_name":"t"}`, "b", 1, "b", "it receives messages from now on"},
+		"shares its backlog":      {lacksAll, backlogged, "b", 1, "pause a b unpause", "all its registered channels"},
+		"is empty":                {lacksAll, `{"topic_name":"t"}`, "a b", 1, "pause a b unpause", ""},
+		"has large stats":         {lacksAll, large, "a b", 1, "pause a b unpause", "5 waiting messages"},
+		"has just got a channel":  {lacksAll, delivering, "a b", 1, "a b", "from now on"},
+		"is paused":               {lacksAll, `{"topic_name":"t","paused":true}`, "a b", 1, "a b", "stays paused"},
+		"is gone":                 {lacksAll, `{"topic_name":"other"}`, "a b", 1, "", ""},
 	} {
 		nsqd := nsqdWith(t, c.topic)
-		nsqd.set("POST "+c.failing, reply(http.StatusInternalServerError, `{"message":"INTERNAL_ERROR"}`))
-		r := lookupctl(t, replicaOf(t, nsqd.host()), "topic", "undelete", "t")
-		if steps(nsqd) != c.want || (r.code != 0) != (c.failing != "") || !strings.Contains(r.stderr.String(), c.says) {
-			t.Errorf("%s: exit code %d after %q, want %q\n%s", name, r.code, steps(nsqd), c.want, &r.stderr)
+		r := lookupctl(t, replicaOf(t, nsqd.host(), c.gap), strings.Fields("channel create t "+c.create)...)
+		if r.code != 0 || steps(nsqd) != c.want || len(nsqd.asked("GET")) != c.stats ||
+			!strings.Contains(r.stderr.String(), c.says) {
+			t.Errorf("%s: exit code %d after %q, want %q\n%s", name, r.code, nsqd.calls, c.want, &r.stderr)
 		}
+	}
+}
+
+func TestRepairWithFailingRequests(t *testing.T) {
+	const (
+		createA = "POST /channel/create?channel=a&topic=t"
+		createB = "POST /channel/create?channel=b&topic=t"
+		unpause = "/topic/unpause?topic=t"
+	)
+	fail := reply(http.StatusInternalServerError, `{"message":"INTERNAL_ERROR"}`)
+	hasA := ok(`{"topics":[{"topic_name":"t","channels":[{"channel_name":"a"}]}]}`)
+	for name, c := range map[string]struct {
+		faults     routes
+		code       int
+		want, says string
+	}{
+		"one is lost": {routes{createB: inOrder(hangUp, ok(""))}, 0, "pause a b b unpause", "created a, b"},
+		"no pause":    {routes{"POST /topic/pause": fail}, 0, "pause pause pause unpause", "run the command again"},
+		"late pause": {routes{"POST /topic/pause": inOrder(hang, ok(""))},
+			0, "pause pause a b unpause", "may yet be paused"},
+		"no channel": {routes{createA: fail}, 0, "pause a a a unpause", "lacks a, b"},
+		"one channel": {routes{createB: fail},
+			1, "pause a b b b", "/channel/create?channel=b&topic=t' &&\n  curl"},
+		"no response": {routes{createA: hangUp, "GET /stats": inOrder(ok(`{"topics":[`+backlogged+`]}`), hasA)},
+			1, "pause a a a", unpause},
+		"no unpause": {routes{"POST /topic/unpause": fail}, 1, "pause a b unpause unpause unpause", unpause},
+		"deleted": {routes{createB: reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`)},
+			0, "pause a b unpause", ""},
+	} {
+		inBubble(t, func(t *testing.T) {
+			nsqd := nsqdWith(t, backlogged)
+			for route, handler := range c.faults {
+				nsqd.set(route, handler)
+			}
+			r := lookupctl(t, replicaOf(t, nsqd.host(), lacksAll), "channel", "create", "t", "a", "b")
+			if r.code != c.code || steps(nsqd) != c.want || !strings.Contains(r.stderr.String(), c.says) {
+				t.Errorf("%s: exit code %d after %q, want %q\n%s", name, r.code, steps(nsqd), c.want, &r.stderr)
+			}
+		})
 	}
 }
 
@@ -99,15 +202,54 @@ func TestInterruptLeavesNoTopicPaused(t *testing.T) {
 	defer interrupt()
 	nsqd := nsqdWith(t, backlogged)
 	nsqd.set("POST /channel/create", func(http.ResponseWriter, *http.Request) { interrupt() })
-	r := (&run{ctx: ctx}).do(t, "--addr", replicaOf(t, nsqd.host()).URL, "topic", "undelete", "t")
+	r := (&run{ctx: ctx}).do(t, "--addr", replicaOf(t, nsqd.host(), lacksAll).URL, "topic", "undelete", "t")
 	if r.code != 1 || steps(nsqd) != "pause a b unpause" {
 		t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
 	}
 }
 
+type closedPipe struct{}
+
+func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
+
+func TestClosedPipeEndsTheCommand(t *testing.T) {
+	nsqd := nsqdWith(t, backlogged)
+	a := replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`)
+	a.set("GET /topics", ok(`{"topics":["t","u"],"channels":{"t":["a","b"],"u":["a"]}}`))
+	args := []string{"--addr", a.URL, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']")}
+	if code := Run(t.Context(), args, nil, nil, io.Discard, closedPipe{}); code != 1 ||
+		steps(nsqd) != "pause a b unpause" {
+		t.Errorf("exit code %d after %q", code, steps(nsqd))
+	}
+
+	// A command that has changed nothing ends quietly, like any filter.
+	var stderr strings.Builder
+	if code := Run(t.Context(), args, nil, nil, closedPipe{}, &stderr); code != 141 || stderr.Len() > 0 {
+		t.Errorf("exit code %d: %s", code, &stderr)
+	}
+}
+
+func TestOfflineNsqdsAreNamed(t *testing.T) {
+	a := oldReplicaOf(t, "n1:4151")
+	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["n2:4150","n3:4150"]}`))
+	a.set("GET "+statusPath, ok(`{"id":"1","summary":{"title":"x"},"findings":[{"kind":"nsqd_gone",`+
+		`"offline":[{"producer":"n2:4150"},{"producer":"n4:4150"}]}]}`))
+	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
+		"lookupctl: warning: offline nsqds do not get t/a: n2:4150, n3:4150, n4:4150; "+
+			"run the command again when they are back\n")
+}
+
+func TestInvalidChannelIsTheOnlyOneSent(t *testing.T) {
+	a := serve(t, routes{"POST /channel/create": reply(http.StatusBadRequest, `{"message":"INVALID_ARG_CHANNEL"}`)})
+	r := lookupctl(t, a, "channel", "create", "t", "a", "b!")
+	if posts := a.asked("POST"); r.code != 1 || !slices.Equal(posts, []string{"/channel/create?channel=b%21&topic=t"}) {
+		t.Errorf("exit code %d after %q", r.code, posts)
+	}
+}
+
 func TestCopyingARegistryOnlyNamesMissingChannels(t *testing.T) {
 	nsqd := nsqdWith(t, backlogged)
-	a := replicaOf(t, nsqd.host())
+	a := replicaOf(t, nsqd.host(), lacksAll)
 	for _, args := range [][]string{{"snapshot", "restore", snapshotFile(t)}, {"import", "--from", a.URL}} {
 		r := lookupctl(t, a, args...)
 		if out := r.stderr.String(); r.code != 0 || len(nsqd.calls) > 0 || !strings.Contains(out, "apply -f -") ||

@@ -36,7 +36,8 @@ With --topic, restore creates only the chosen topics and their channels, and
 deletes nothing. --dry-run names what a restore would create and delete.
 
 A whole restore only names the channels that nsqds lack, because old channels
-would fill up unread. The next paragraph applies with --topic.` + nsqdChannelsHelp + `
+would fill up unread. The next two paragraphs apply with --topic.` + nsqdChannelsHelp +
+			warnsOfNsqdsHelp + `
 
 A restore ignores -max-topics and -max-channels-per-topic, but warns if the
 result exceeds them. The file is verified before it is sent, and again by the
@@ -110,9 +111,12 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		p.reportLacking(ctx, func(string) bool { return true })
 		return nil
 	}
-	p.note(lostMessages)
 	// Replicas before 0.6.0 report only what they have created.
-	return p.putChannels(ctx, append(done.Channels, done.Created...), nil)
+	created, err := p.putChannels(ctx, channelRequest{channels: append(done.Channels, done.Created...)})
+	if created {
+		p.note(lostMessages)
+	}
+	return err
 }
 
 func showRestore(pg *page, file Saved, done api.RestoreReport) {

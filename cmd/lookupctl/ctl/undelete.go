@@ -36,7 +36,12 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 			p.warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
-		return p.putChannels(ctx, append(done.Channels, name), done.Missing)
+		_, err := p.putChannels(ctx, channelRequest{
+			channels:      append(done.Channels, name),
+			known:         done.Missing,
+			sharesBacklog: name.Channel != "",
+		})
+		return err
 	})
 	cmd.ValidArgsFunction = cobra.NoFileCompletions // The name is not in the registry.
 	cmd.Flags().Uint64Var(&index, "index", 0,
@@ -58,5 +63,8 @@ func showUndeleted(pg *page, name api.RegistryName, done api.Undeleted) {
 	for _, m := range done.Missing {
 		pg.line("%s is missing on %s", m.RegistryName, abbreviate(m.Nodes, maxNsqdsListed))
 	}
-	pg.paragraph(lostMessages)
+	// These are the signs that the deletion reached the nsqds.
+	if len(done.Missing) > 0 || (len(done.Nsqds) == 0 && len(done.Channels) > 0) {
+		pg.paragraph(lostMessages)
+	}
 }

@@ -26,7 +26,7 @@ func TestUsageErrors(t *testing.T) {
 		{"topic create a b", `topic create takes only TOPIC, got extra argument "b"`, "topic create"},
 		{"topic tombstone a", "topic tombstone requires NODE", "topic tombstone"},
 		{"topic delete *", "topic delete does not accept *, which would delete every topic", "topic delete"},
-		{"channel create", "channel create requires TOPIC CHANNEL", "channel create"},
+		{"channel create", "channel create requires TOPIC CHANNEL…", "channel create"},
 		{"status r1", `status takes no arguments, got "r1"`, "status"},
 		{"join", "join requires ADDRESS", "join"},
 		{"join a --addr b,c", "join acts on one replica, but 2 addresses were given; choose one with --addr", "join"},

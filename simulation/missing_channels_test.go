@@ -1,0 +1,55 @@
+package simulation_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/simulation"
+)
+
+// An nsqd reboots while a channel is created. The replica says so at once, and doctor names the
+// channel a few minutes after the nsqd is back, until the command that it advises has run.
+func TestChannelThatARebootingNsqdMissed(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3, "-without-quorum=overlay")
+		start := func(n *simulation.Nsqd) *simulation.Nsqd {
+			n.Create("orders", "billing")
+			time.Sleep(time.Second)
+			return n
+		}
+		start(w.StartNsqd(w.AddMachine("steady"), c.TCPAddresses()...))
+		rebooting := start(w.StartNsqd(w.AddMachine("rebooting"), c.TCPAddresses()...))
+		rebooting.Stop()
+		time.Sleep(100 * time.Millisecond)
+		_, err := c[0].Lookupctl("channel", "create", "orders", "audit")
+		w.Must(err)
+		missing, err := c[0].Get(api.MissingChannelsPath)
+		if err != nil || !strings.Contains(string(missing.Body), `"just_left":["`+rebooting.Name()+`"]`) {
+			w.Errorf("missing channels: %s, %v", missing.Body, err)
+		}
+
+		wantNamed := func(want bool) {
+			for _, r := range c {
+				out, err := r.Lookupctl("doctor")
+				if err != nil || want != strings.Contains(out, "orders/audit on "+rebooting.Name()) ||
+					want != strings.Contains(out, "channel create orders audit") {
+					w.Errorf("doctor at %s, want the finding %t: %v\n%s", r.Name(), want, err, out)
+				}
+			}
+		}
+		start(w.StartNsqd(rebooting.Machine, c.TCPAddresses()...))
+		time.Sleep(findings.MissingFor / 2)
+		wantNamed(false)
+		time.Sleep(findings.MissingFor/2 + 5*time.Second)
+		wantNamed(true)
+
+		_, err = c[0].Lookupctl("channel", "create", "orders", "audit")
+		w.Must(err)
+		time.Sleep(2 * time.Second)
+		wantNamed(false)
+	})
+}
