@@ -17,22 +17,23 @@ import (
 // Each line holds a cluster ID and an address. The ID keeps a replica that has lost its data and
 // formed a cluster of its own from taking the other replicas for removed ones. The file is only
 // appended to, so runs may share it, and an address whose line was torn is written again.
-func formerAddresses(path, clusterID string, replicas []enroll.Replica) (former []string, err error) {
+func formerAddresses(path, clusterID string, replicas []enroll.Replica) ([]string, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
+	var recorded, current []string
 	text, err := io.ReadAll(f)
 	for line := range strings.Lines(string(text)) {
 		if fields := strings.Fields(line); len(fields) == 2 && fields[0] == clusterID {
-			former = append(former, fields[1])
+			recorded = append(recorded, fields[1])
 		}
 	}
 	for _, r := range replicas {
-		if err == nil && !slices.Contains(former, r.TCP) {
+		if err == nil && !slices.Contains(recorded, r.TCP) {
 			_, err = f.WriteString(clusterID + " " + r.TCP + "\n")
 		}
-		former = slices.DeleteFunc(former, func(address string) bool { return address == r.TCP })
+		current = append(current, r.TCP)
 	}
-	return former, errors.Join(err, f.Close())
+	return enroll.Without(recorded, current), errors.Join(err, f.Close())
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -171,6 +172,23 @@ func TestRepeatedEnrollWithABadStateFile(t *testing.T) {
 	s.enroll().want(t, 0, "", "")
 	s.setMembers("c1", "r3")
 	s.enroll().want(t, 0, "nsqd n1:4150: added [], removed [r1 r2]\n", "")
+}
+
+// A dead member and its replacement may have the same address.
+func TestEnrollStateFileDoesNotGrow(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state")
+	var sizes []int
+	for range 2 {
+		former, err := formerAddresses(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}})
+		if len(former) > 0 || err != nil {
+			t.Fatal(former, err)
+		}
+		text, _ := os.ReadFile(path)
+		sizes = append(sizes, len(text))
+	}
+	if sizes[0] != sizes[1] {
+		t.Errorf("the file grew from %d to %d bytes", sizes[0], sizes[1])
+	}
 }
 
 // A run that has waited for the nsqd must not undo what a later run has done in the meantime.
