@@ -62,18 +62,20 @@ func TestLoopbackOnlyReplicaStaysPrivate(t *testing.T) {
 	})
 }
 
-func TestClusterPortsFollowTheWiderClientPort(t *testing.T) {
+func TestClusterPortsFollowTheHTTPPort(t *testing.T) {
 	const inner, outer = "10.9.0.1", "198.51.100.1"
 	for _, c := range []struct {
 		tcp, http    string
 		inner, outer bool
 	}{
 		{inner, inner, true, false},
-		{inner, "127.0.0.1", true, false},
+		{inner, "127.0.0.1", false, false},
+		{"", "127.0.0.1", false, false},
 		{"localhost", inner, true, false},
-		{outer, inner, false, true},
+		{outer, inner, true, false},
+		{inner, outer, false, true},
 		{"127.0.0.1", "0.0.0.0", true, true},
-		{"", inner, true, true},
+		{"", inner, true, false},
 	} {
 		t.Run(c.tcp+" and "+c.http, func(t *testing.T) {
 			simulate(t, func(w *world) {
@@ -82,8 +84,9 @@ func TestClusterPortsFollowTheWiderClientPort(t *testing.T) {
 				w.startPrivate(r)
 				w.checkClusterPorts(inner, c.inner)
 				w.checkClusterPorts(outer, c.outer)
-				peer := w.AddReplica("r2", "-join="+map[bool]string{true: inner, false: outer}[c.inner])
-				w.start(peer)
+				if c.inner || c.outer {
+					w.start(w.AddReplica("r2", "-join="+map[bool]string{true: inner, false: outer}[c.inner]))
+				}
 			})
 		})
 	}
@@ -116,18 +119,49 @@ func TestReplicaOfAClusterWarnsOfWiderPorts(t *testing.T) {
 
 // The first replica of a cluster needs no cluster settings, so only its data path knows of the others.
 func TestStoredPeersKeepTheClusterPortsOpen(t *testing.T) {
-	simulate(t, func(w *world) {
-		r := w.startOne()
-		peer := w.startJoining("r2")
-		w.awaitVoter(peer, r)
-		time.Sleep(2 * announceTime)
-		w.stop(r)
-		r.Flags = loopbackOnly
-		w.startPrivate(r)
-		w.checkClusterPorts(r.Machine.Addr(), true)
-		w.awaitLine(r, openPortsWarning)
-		w.create(peer, "orders")
-	})
+	for _, wait := range []time.Duration{0, 2 * announceTime} {
+		t.Run(fmt.Sprint("killed after ", wait), func(t *testing.T) {
+			simulate(t, func(w *world) {
+				r := w.startOne()
+				peer := w.startJoining("r2")
+				w.awaitVoter(peer, r)
+				time.Sleep(wait)
+				r.Kill()
+				r.Flags = []string{"-http-address=127.0.0.1:4161"}
+				w.startPrivate(r)
+				w.checkClusterPorts(r.Machine.Addr(), true)
+				w.awaitLine(r, openPortsWarning)
+				w.create(peer, "orders")
+			})
+		})
+	}
+}
+
+func TestReplicaWithAuthenticationWarnsOfUnprotectedPorts(t *testing.T) {
+	keyFile := filepath.Join(t.TempDir(), "gossip.key")
+	if err := os.WriteFile(keyFile, []byte("Ql0aIMVe2dVCqkGBfDyf2A==\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		flags    []string
+		warnings int
+	}{
+		"standalone":       {nil, 1},
+		"in a cluster":     {[]string{"-join=r2"}, 1},
+		"gossip key":       {[]string{"-gossip-key-file=" + keyFile}, 0},
+		"HTTP on loopback": {[]string{"-http-address=127.0.0.1:4161"}, 0},
+		"as advised":       {[]string{"-cluster-address=127.0.0.1:4162", "-gossip-address=127.0.0.1:4163"}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				r := w.AddReplica("r1", append(c.flags, w.requireToken("secret"))...)
+				w.startPrivate(r)
+				if n := countLines(r, "level=WARN", "cluster ports"); n != c.warnings {
+					w.Errorf("%d warnings, want %d", n, c.warnings)
+				}
+			})
+		})
+	}
 }
 
 // postFrom sends a request to a replica's loopback address from its own machine.

@@ -131,7 +131,7 @@ func (g *Gossip) hasFound(contacts []Contact) bool {
 }
 
 // PrivatePortsHint is the advice for a join address that refuses connections.
-const PrivatePortsHint = "if a standalone replica runs there, it listens only where its client ports do, until " +
+const PrivatePortsHint = "if a standalone replica runs there, it listens only where its HTTP port does, until " +
 	"you set its -cluster-address and -gossip-address"
 
 // diagnose logs at the given level why no replica responds, and keeps the reason for JoinProblem.

@@ -38,33 +38,48 @@ func exposureOf(address string) exposure {
 	return privateNetwork
 }
 
-// chooseClusterAddresses decides where the cluster and gossip ports listen, once the client ports are
-// open. Whoever reaches them can join and change the registry, so a replica that has no use for them
-// opens them no more widely than its client ports. It may read the data path.
+// chooseClusterAddresses decides where the cluster and gossip ports listen, once the HTTP port is open.
+// Whoever reaches them can join and then delete topics, as through the HTTP port, so a replica that has no
+// use for them opens them no more widely than that port. It may read the data path.
 func (d *Daemon) chooseClusterAddresses() {
 	d.clusterAddress, d.gossipAddress = d.cfg.ClusterAddress, d.cfg.GossipAddress
-	clients := d.httpPort.Addr().String()
-	if tcp := d.tcpPort.Addr().String(); exposureOf(tcp) > exposureOf(clients) {
-		clients = tcp
-	}
-	if exposureOf(clients) >= max(exposureOf(d.clusterAddress), exposureOf(d.gossipAddress)) {
+	http := d.httpPort.Addr().String()
+	if exposureOf(http) >= d.clusterExposure() || d.isForCluster() {
 		return
 	}
-	if !d.isForCluster() {
-		host := hostaddr.HostOf(clients)
-		if ip, err := netip.ParseAddr(host); err != nil || ip.IsLinkLocalUnicast() {
-			host = loopback // Gossip cannot use an address with a zone.
-		}
-		d.clusterAddress, d.gossipAddress = withHost(d.clusterAddress, host), withHost(d.gossipAddress, host)
-		d.log.Info("like clients, other replicas can connect only at " + host +
-			"; to change that, set -cluster-address and -gossip-address")
-	} else if !d.warnedOfOpenPorts && d.cfg.ClusterTLS.Mode != api.TLSRequire && d.cfg.ClusterTLS.GossipKeys == "" {
-		d.warnedOfOpenPorts = true
-		d.log.Warn("the cluster ports are open more widely than the client ports, and any replica that reaches "+
-			"them can join and change the registry", "cluster_address", d.clusterAddress,
-			"gossip_address", d.gossipAddress, "do", "set -cluster-address and -gossip-address to a private "+
-				"address, or protect them with -cluster-tls=require or -gossip-key-file")
+	host := hostaddr.HostOf(http)
+	if ip, err := netip.ParseAddr(host); err != nil || ip.IsLinkLocalUnicast() {
+		host = loopback // Gossip cannot use an address with a zone.
 	}
+	d.clusterAddress, d.gossipAddress = withHost(d.clusterAddress, host), withHost(d.gossipAddress, host)
+	d.log.Info("like HTTP clients, other replicas can connect only at " + host +
+		"; to change that, set -cluster-address and -gossip-address")
+}
+
+func (d *Daemon) clusterExposure() exposure {
+	return max(exposureOf(d.clusterAddress), exposureOf(d.gossipAddress))
+}
+
+// warnAboutOpenPorts logs one warning if the cluster ports offer a way around the restrictions of the HTTP port.
+func (d *Daemon) warnAboutOpenPorts() {
+	protected := d.cfg.ClusterTLS.Mode == api.TLSRequire || d.cfg.ClusterTLS.GossipKeys != ""
+	if d.warnedOfOpenPorts || protected || d.whyUnreachable != "" || d.clusterExposure() == thisMachine {
+		return
+	}
+	var problem string
+	switch {
+	case d.clusterExposure() > exposureOf(d.httpPort.Addr().String()):
+		problem = "the cluster ports are open more widely than the HTTP port"
+	case d.auth != nil || d.cfg.Security.RequiresClientCertificate():
+		problem = "the HTTP port has authentication but the cluster ports have none"
+	default:
+		return
+	}
+	d.warnedOfOpenPorts = true
+	d.log.Warn(problem+", and any replica that reaches them can join and change the registry",
+		"cluster_address", d.clusterAddress, "gossip_address", d.gossipAddress,
+		"do", "protect them with -cluster-tls=require or -gossip-key-file, or set -cluster-address and "+
+			"-gossip-address to an address that only replicas can reach (127.0.0.1 for a standalone replica)")
 }
 
 // isForCluster reports whether the settings or the data path speak of peers or of the cluster ports.

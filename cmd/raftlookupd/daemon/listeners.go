@@ -62,6 +62,7 @@ func (d *Daemon) openNetwork() (_ cluster.Network, err error) {
 	if d.clusterPort, err = d.fallBackToLoopback(d.host.Listen("tcp", d.clusterAddress)); err != nil {
 		return cluster.Network{}, fmt.Errorf("listen for replicas on -cluster-address %s: %w", d.clusterAddress, err)
 	}
+	d.warnAboutOpenPorts()
 	return d.network(), nil
 }
 

@@ -10,8 +10,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
 )
 
-// identityFile is the file in which a replica records its cluster and its peers.
-const identityFile = "replica.json"
+const (
+	// identityFile is the file in which a replica records its cluster and, within seconds, its peers.
+	identityFile = "replica.json"
+	// peersFile lists a peer from the first contact on.
+	peersFile = "peers.json"
+)
 
 // Stored reports whether a replica has used the directory, and returns the addresses (host:port) of the
 // other replicas that it knows or has known. A directory that cannot be read counts as used. Stored
@@ -22,13 +26,28 @@ func Stored(path string) (used bool, peers []string) {
 		Given, Peers []string
 		Former       []struct{ Addresses []string }
 	}
-	text, err := textfile.Read(filepath.Join(path, identityFile), textfile.Limit)
-	if err != nil || json.Unmarshal([]byte(text), &identity) != nil {
+	if err := readJSON(filepath.Join(path, identityFile), &identity); err != nil {
 		return !errors.Is(err, os.ErrNotExist), nil
 	}
 	peers = slices.Concat(identity.Given, identity.Peers)
 	for _, former := range identity.Former {
 		peers = append(peers, former.Addresses...)
 	}
+	var table struct{ Peers []struct{ Gossip string } }
+	if len(identity.Peers) == 0 && readJSON(filepath.Join(path, peersFile), &table) == nil {
+		for _, peer := range table.Peers {
+			if peer.Gossip != "" {
+				peers = append(peers, peer.Gossip)
+			}
+		}
+	}
 	return identity.Cluster != "" || len(peers) > 0, peers
+}
+
+func readJSON(path string, value any) error {
+	text, err := textfile.Read(path, textfile.Limit)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal([]byte(text), value)
 }
