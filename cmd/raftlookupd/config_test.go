@@ -98,6 +98,11 @@ func TestShowConfigNamesIgnoredLines(t *testing.T) {
 		{"\ufeffRAFTLOOKUPD_ALLOW_NSQD=10.0.0.0/8", "byte order mark", true},
 		{"RAFTLOOKUPD_TLS_REQUIRED: true", "NAME=value", true},
 		{"export RAFTLOOKUPD_TLS_REQUIRED=false", `"export"`, false},
+		{"\ufeff#RAFTLOOKUPD_AUTH_FILE=/etc/auth.toml", "", false},
+		{"\ufeff ; RAFTLOOKUPD_TLS_REQUIRED=true", "", false},
+		{"\u00a0# RAFTLOOKUPD_TLS_REQUIRED=true", "", false},
+		{"export A=1 # RAFTLOOKUPD_TLS_REQUIRED=true", `"export"`, false},
+		{"export OLD_RAFTLOOKUPD_TLS_REQUIRED=true", `"export"`, false},
 		{"export RAFTLOOKUPD_NAME=a", `"export"`, false},
 		{"export RAFTLOOKUPD_MAX_TOPICS=5\nRAFTLOOKUPD_MAX_TOPICS=6", `"export"`, false},
 	} {

@@ -74,8 +74,9 @@ func (p *parser) checkPrefix(key, value string) {
 	}
 }
 
-// attemptedVariable matches the name and the value in a malformed assignment to one of our variables.
-var attemptedVariable = regexp.MustCompile(envPrefix + `(\w+)[\s\x{a0}:=]*(.*)`)
+// attemptedVariable matches the name and the value in a malformed assignment to one of our variables,
+// unless that is inside a comment or a longer name.
+var attemptedVariable = regexp.MustCompile(`^[^#]*?\b` + envPrefix + `(\w+)[\s\x{a0}:=]*(.*)`)
 
 // WhyIgnored describes a line of an environment file that systemd ignores.
 func WhyIgnored(line systemd.Variable) string {

@@ -3,6 +3,7 @@ package systemd
 import (
 	"regexp"
 	"strings"
+	"unicode"
 )
 
 const blanks = " \t\r"
@@ -28,11 +29,15 @@ func (s *Service) readEnvironmentFile(path string) {
 		rest = following
 		if name = strings.Trim(name, blanks); assigns && isVariableName(name) {
 			s.Env[name] = Variable{Value: value, File: path, Line: number}
-		} else {
+		} else if visible := strings.TrimLeftFunc(line, isInvisible); visible != "" && !isComment(visible) {
 			s.Ignored = append(s.Ignored, Variable{Value: strings.Trim(line, blanks), File: path, Line: number})
 		}
 	}
 }
+
+// isInvisible reports whether r is a space or a format character, such as a byte order mark. A comment after
+// one is not a comment to systemd, but its author wants it ignored all the same.
+func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
 // cutValue returns the value at the start of text, and the lines after it. Quotes are special only
 // at the start of the value, or directly after other quoted text.
