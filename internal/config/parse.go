@@ -38,6 +38,7 @@ func newParser() *parser {
 		given:   given{},
 		origins: map[string]place{},
 		paths:   map[string]string{},
+		lstat:   os.Lstat,
 	}
 }
 
@@ -99,6 +100,8 @@ type parser struct {
 	origins map[string]place
 	// paths holds the files and directories that were set, by option name.
 	paths map[string]string
+	// lstat is os.Lstat, except in tests.
+	lstat func(path string) (os.FileInfo, error)
 
 	// takesArgument is set for a command that expects a word after its flags.
 	takesArgument bool

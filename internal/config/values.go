@@ -23,14 +23,25 @@ var trailingComment = regexp.MustCompile(`[ \t]+#.*`)
 // cleanValue strips the quotes and surrounding whitespace that were not meant to be part of a
 // value. It rejects unexpanded shell syntax, and a secret that was passed in place of its file's
 // path.
+//
+// An existing path is used as it is. Only a path that looks like a mistake is looked up, because the
+// ports are not open yet, and the file system may hang.
 func (p *parser) cleanValue(o option, text string, at place) (string, error) {
+	earlier := p.warnings
+	clean, err := p.cleanText(o, text, at)
+	if o.isPath() && (err != nil || clean != text) {
+		if _, err := p.lstat(text); err == nil {
+			p.warnings = earlier
+			return text, nil
+		}
+	}
+	return clean, err
+}
+
+// cleanText is cleanValue without the exception for existing paths.
+func (p *parser) cleanText(o option, text string, at place) (string, error) {
 	if o.name == "log-prefix" && at.name != o.env() {
 		return text, nil // Any text is a valid prefix.
-	}
-	if o.isPath() {
-		if _, err := os.Lstat(text); err == nil {
-			return text, nil // An existing path is used as it is.
-		}
 	}
 	if _, list := o.field.(listField); list && trailingComment.MatchString(text) {
 		text = trailingComment.ReplaceAllString(text, "")
@@ -41,15 +52,15 @@ func (p *parser) cleanValue(o option, text string, at place) (string, error) {
 		text, inner = inner[1:n-1], strings.TrimSpace(inner[1:n-1])
 		p.warn("%s: ignoring the quotes around the value: remove them", at)
 	}
+	if o.name == "log-prefix" {
+		return text, nil // Only the quotes of an environment file are not part of a prefix.
+	}
 	// Only an opening quote counts in a path, because the name of a file may end with an apostrophe.
 	if strings.TrimLeft(inner, typographicQuotes) != inner ||
 		(!o.isPath() && strings.TrimRight(inner, typographicQuotes) != inner) {
 		inner = strings.TrimSpace(strings.Trim(inner, anyQuotes))
 		text = inner
 		p.warn("%s: ignoring the typographic quotes around the value: remove them", at)
-	}
-	if o.name == "log-prefix" {
-		return text, nil
 	}
 	if o.isPath() && isSecret(o, inner) {
 		return "",
