@@ -20,7 +20,7 @@ import (
 func (ss *Sessions) Delete(d fsm.Deletion) (wasHeld bool) {
 	wasHeld = len(ss.forget(d, time.Now())) > 0
 	ss.markDeleted(func(s *inspected, n name) bool {
-		wasHeld = wasHeld || (s.held != nil && s.held.added.contains(n) && !s.deleted[n])
+		wasHeld = wasHeld || (s.held != nil && s.held.added.contains(n))
 		return true
 	}, d)
 	return wasHeld
@@ -167,13 +167,19 @@ func (ss *Sessions) markDeleted(affected func(*inspected, name) bool, d fsm.Dele
 	}
 }
 
-// markDeleted marks one name. The caller must hold s.mu.
+// markDeleted marks one name, which is then no longer held back. The caller must hold s.mu.
 func (s *Session) markDeleted(n name) {
 	if s.deleted == nil {
 		s.deleted = make(map[name]bool)
 	}
 	s.deleted[n] = true
+	if s.held != nil {
+		s.held.added.remove(n.topic, n.channel)
+	}
 }
+
+// wants reports whether the session has a name without a mark. The caller must hold s.mu.
+func (s *Session) wants(n name) bool { return s.names.contains(n) && !s.deleted[n] }
 
 // undelete clears the marks of a name that the nsqd has registered again. The caller must hold s.mu.
 func (s *Session) undelete(topic, channel string) {

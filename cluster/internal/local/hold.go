@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -24,8 +25,11 @@ type held struct {
 	unknown bool
 	// sent holds the names that the registry may have for the session.
 	sent nameSet
-	// added holds the names whose REGISTER is held back.
+	// added holds the names whose REGISTER is held back. None of them is marked as deleted.
 	added nameSet
+	// resynced holds the names that a resync has registered again. Unlike those in added, they are older than
+	// every deletion that follows in the log.
+	resynced nameSet
 }
 
 // Holding reports whether the sessions are holding their additions back.
@@ -59,9 +63,9 @@ func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
 		n := w.name
 		if s := w.session; s != nil {
 			s.mu.Lock()
-			if h := s.hold(); s.names.contains(n) {
+			if h := s.hold(); s.wants(n) {
 				h.added.add(n.topic, n.channel)
-			} else if s.names.contains(name{n.topic, ""}) { // The REGISTER of a channel has added the topic too.
+			} else if s.wants(name{n.topic, ""}) { // The REGISTER of a channel has added the topic too.
 				h.added.add(n.topic, "")
 			}
 			s.mu.Unlock()
@@ -165,10 +169,11 @@ func (s *Session) release() error {
 	case h.unknown:
 		return s.queueWhole()
 	}
-	if err := s.queueAll(s.registrations(&h.added)); err != nil || !s.settled {
+	err := cmp.Or(s.queueAll(s.registrations(&h.resynced)), s.queueAll(s.registrations(&h.added)))
+	if err != nil || !s.settled {
 		return err
 	}
-	_, err := s.queue(new(fsm.Settle(0)), false)
+	_, err = s.queue(new(fsm.Settle(0)), false)
 	return err
 }
 
@@ -202,22 +207,27 @@ func (s *Session) hold() *held {
 }
 
 // holdBack reports whether a change must stay out of the journal, and records it for release.
-// isHolding is true in the phase alone. The caller must hold s.mu, and must not have applied
-// the change to s.names yet.
-func (s *Session) holdBack(c *fsm.Change, isHolding bool) bool {
+// isHolding is true in the phase alone, and fromClient if the nsqd has sent the change. The caller must
+// hold s.mu, and must not have applied the change to s.names yet.
+func (s *Session) holdBack(c *fsm.Change, isHolding, fromClient bool) bool {
 	if s.held == nil && !isHolding {
 		return false
 	}
 	h, n := s.hold(), name{c.Topic, c.Channel}
 	switch c.Kind {
 	case fsm.KindRegister:
-		h.added.add(n.topic, n.channel)
-		s.sessions.keep(n)
+		if fromClient {
+			h.added.add(n.topic, n.channel)
+			s.sessions.keep(n)
+		} else {
+			h.resynced.add(n.topic, n.channel)
+		}
 		return true
 	case fsm.KindUnregister:
 		sent := h.sent.contains(n)
 		h.sent.remove(n.topic, n.channel)
 		h.added.remove(n.topic, n.channel)
+		h.resynced.remove(n.topic, n.channel)
 		if unregistered := s.sessions.cfg.Unregistered; unregistered != nil {
 			unregistered(n.topic, n.channel)
 		}

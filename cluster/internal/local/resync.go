@@ -32,9 +32,7 @@ func (s *State) resyncSnapshot(state *fsm.State) {
 		canTell := slices.ContainsFunc(nsqd.Sessions, func(other fsm.SessionRow) bool {
 			return !other.Orphan && other.SessionKey != session.key()
 		})
-		// A name that is held back gets its mark from the snapshot's history, which does not show undeletes.
-		lacks := session.hasLost(state, n) || (session.held != nil && !session.isRegistered(state, n))
-		return lacks && n.existsIn(state) && (!canTell || state.Holds(n.topic, producer))
+		return session.hasLost(state, n) && n.existsIn(state) && (!canTell || state.Holds(n.topic, producer))
 	})
 }
 

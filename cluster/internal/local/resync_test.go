@@ -137,3 +137,30 @@ func TestSnapshotTellsACreationFromAnUndelete(t *testing.T) {
 		r.expectRegistered(s, name{topic: "orders"}, false)
 	})
 }
+
+// The replica catches up with an undelete and with a second deletion. The names that the undelete has made it
+// register again are no newer than that undelete.
+func TestDeletionAfterAnUndeleteLasts(t *testing.T) {
+	for _, heldBack := range []bool{false, true} {
+		run(t, func(r *replica) {
+			s := r.connect(1)
+			r.atPeer(fsm.CreateChannel("orders", "billing"))
+			if heldBack {
+				r.isolate()
+			}
+			r.register(s, "orders", "billing")
+			time.Sleep(period)
+			r.isolate()
+			r.atPeer(fsm.DeleteTopic("orders"))
+			r.undeleteChannel("orders", "billing")
+			r.atPeer(fsm.DeleteTopic("orders"))
+			if !heldBack { // Another nsqd's later REGISTER does not make them newer.
+				time.Sleep(time.Second)
+				r.connect(2, "orders")
+			}
+			r.setConnected(true)
+			r.expectRegistered(s, name{topic: "orders"}, false)
+			r.expectChannels("orders")
+		})
+	}
+}

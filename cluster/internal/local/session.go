@@ -107,7 +107,7 @@ func (s *Session) append(c *fsm.Change) (uint64, error) {
 // is held back, it returns the number of the probe. fromClient is true if the client requested the
 // change. The caller must hold s.mu.
 func (s *Session) appendLocked(c *fsm.Change, fromClient bool) (number uint64, err error) {
-	if number = s.sessions.probe(); !s.holdBack(c, number != 0) {
+	if number = s.sessions.probe(); !s.holdBack(c, number != 0, fromClient) {
 		if number, err = s.queue(c, fromClient); err != nil {
 			return 0, err
 		}
