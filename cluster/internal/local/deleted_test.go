@@ -59,13 +59,18 @@ func TestPruneIsNoDeletion(t *testing.T) {
 	}
 }
 
-// fillHTTPShare queues changes without effect until the journal refuses those of HTTP clients.
-func (r *replica) fillHTTPShare() {
-	for _, size := range []int{10000, 100, 1} {
-		for err := error(nil); err == nil; {
-			_, err = r.cfg.Journal.AppendForClient(fsm.Tombstone("x", strings.Repeat("x", size)), nil)
+// fillHTTPShare queues changes without effect until the journal refuses those of HTTP clients. It returns
+// their numbers.
+func (r *replica) fillHTTPShare() (numbers []uint64) {
+	for size := 1 << 15; size > 0; {
+		filler := fsm.Tombstone("", strings.Repeat("x", size-1))
+		if number, err := r.cfg.Journal.AppendForClient(filler, nil); err == nil {
+			numbers = append(numbers, number)
+		} else {
+			size /= 8
 		}
 	}
+	return numbers
 }
 
 // A deletion that is refused was neither queued nor applied locally, so it must change nothing.

@@ -40,7 +40,9 @@ type replica struct {
 	// stalled makes the batches fail although the replica is connected.
 	stalled bool
 	// lagging keeps the replica from applying the entries that commit.
-	lagging   bool
+	lagging bool
+	// diskFull makes HTTP writes fail at once.
+	diskFull  bool
 	freshAsOf time.Time
 	log       [][]byte
 	// appendedAt holds when each entry of the log was written, by position.
@@ -126,7 +128,14 @@ func (r *replica) Leader() (known bool, since time.Time) {
 	return r.connected, r.changedAt
 }
 
-func (*replica) DiskError() error { return nil }
+func (r *replica) DiskError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.diskFull {
+		return api.ErrDiskFull
+	}
+	return nil
+}
 
 func (*replica) Recall() {}
 
