@@ -173,3 +173,38 @@ func TestNewViewDoesNotRepeatAppliedNames(t *testing.T) {
 		r.expectChannels("orders")
 	})
 }
+
+// A peer that has restarted is alive, even if it has committed exactly as many changes as before.
+func TestRestartConfirmsAPeer(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(9) // A replica without any nsqd would fail lookups instead.
+		r.connectToPeer(2, "orders")
+		r.isolate()
+		time.Sleep(grace)
+		r.setConnected(true)
+		r.expect(r.cfg.LossDelay/4, "orders")
+		r.peer = NewFeed("peer", "r2", 2)
+		r.connectToPeer(2, "orders")
+		time.Sleep(r.cfg.LossDelay / 4)
+		r.expect(0, "orders", 2)
+	})
+}
+
+// The registry confirms an nsqd that a blind view has dropped. Lookups fail until they can list it again.
+func TestBlindViewNeverServesAnEmptyList(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(2, "orders", "hidden")
+		r.atPeer(fsm.Tombstone("hidden", nodeOf(2))) // It ends in the view, so the registry does not agree at once.
+		r.isolate()
+		time.Sleep(2*grace + period/4)
+		r.setConnected(true)
+		for range 20 {
+			r.atPeer(fsm.CreateTopic("other"))
+			if r.Serves() {
+				r.expect(0, "orders", 2)
+			}
+			time.Sleep(period / 2)
+		}
+		r.expect(0, "orders", 2)
+	})
+}

@@ -340,3 +340,17 @@ func TestViewKeepsAPendingOrphan(t *testing.T) {
 		r.expect(time.Second, "orders")
 	})
 }
+
+// An nsqd that came and went just before the sessions began to hold never appears in the registry.
+func TestEndedSessionIsNotReplayed(t *testing.T) {
+	run(t, func(r *replica) {
+		r.setConnected(false)
+		r.connect(1, "orders").Detach()
+		time.Sleep(2 * grace)
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		if counts := r.cfg.Registry.Head().Counts(); counts.Producers != 0 || counts.Topics != 1 {
+			t.Errorf("the registry has %+v, want only the topic", counts)
+		}
+	})
+}

@@ -300,3 +300,54 @@ func TestPendingTombstoneLosesNoName(t *testing.T) {
 		r.expectChannels("orders", "billing")
 	})
 }
+
+// Once a tombstone has failed, its nsqd's REGISTERs are held back like any others, so a later deletion lasts.
+func TestFailedTombstoneLeavesNothingQueued(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		time.Sleep(period)
+		r.setConnected(false)
+		r.register(s, "orders", "billing")
+		if err := r.Write(r.t.Context(), fsm.Tombstone("orders", nodeOf(1))); !errors.Is(err, api.ErrLocalOnly) {
+			t.Errorf("the tombstone: %v", err)
+		}
+		r.atPeer(fsm.CreateTopic("orders"))
+		r.atPeer(fsm.DeleteTopic("orders"))
+		r.setConnected(true)
+		r.expectRegistered(s, name{topic: "orders"}, false)
+	})
+}
+
+// A write commits after the registry was copied for the first view, but before reads have switched to it.
+func TestViewHasAWriteFromDuringItsBuild(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(1, "hidden")
+		r.atPeer(fsm.Tombstone("hidden", nodeOf(1)))
+		r.stepping.Lock()
+		defer r.stepping.Unlock()
+		r.cfg.TombstoneSince = func(*fsm.State, fsm.Event) time.Time { // The build calls this once.
+			if err := r.Write(r.t.Context(), fsm.CreateChannel("orders", "billing")); err != nil {
+				t.Error(err)
+			}
+			return time.Now()
+		}
+		r.goAlone()
+		r.cfg.TombstoneSince = func(*fsm.State, fsm.Event) time.Time { return time.Now() }
+		r.expectChannels("orders", "billing")
+	})
+}
+
+// After a restart, the view has entries from the disk that the registry lacks. They are no later changes either.
+func TestDeletionOutranksTheStoredLog(t *testing.T) {
+	run(t, func(before *replica) {
+		before.atPeer(fsm.CreateChannel("orders", "old"))
+		before.setConnected(false)
+		r := start(before.t, 2, slices.Clone(before.log))
+		time.Sleep(After + 2*period)
+		r.writeLocally(fsm.DeleteTopic("orders"))
+		r.set(&r.stalled, true)
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		r.expectChannels("orders")
+	})
+}
