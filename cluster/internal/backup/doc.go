@@ -2,5 +2,6 @@
 //
 // Write produces the format of the snapfile package. A Restorer compares a file with the registry and
 // commits the difference as ordinary changes, so sessions and change numbers survive a restore. It
-// validates the whole file before it changes anything, and an interrupted restore can be repeated.
+// validates the whole file before it changes anything, and an interrupted restore withdraws what it
+// has queued, and can be repeated.
 package backup

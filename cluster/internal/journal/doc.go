@@ -13,8 +13,9 @@
 // registration produces few entries. If the outcome of a batch is unknown, the Sender resends the batch,
 // and the registry skips the numbers that it has already applied.
 //
-// The journal is only a queue. The local package decides what goes into it, and when a command is
-// acknowledged.
+// The journal is only a queue. The local package decides when the commands of nsqds go into it, and
+// when they are acknowledged. A queued change is sent however long an outage lasts, so a caller whose
+// change could do harm by then must withdraw it, or give it a deadline (withdraw.go).
 //
 // The package does not depend on Raft, other replicas or the NSQ protocol. It starts no
 // long-running goroutines; the caller runs Sender.Send and Sender.Collect.

@@ -67,7 +67,7 @@ type progress struct {
 	// stuckFor is how long the replica has been unable to commit, and freshFor is how long its registry
 	// has been fresh.
 	stuckFor, freshFor time.Duration
-	// freshHead is the registry at the beginning of freshFor.
+	// freshHead is the registry's head when the replica last caught up.
 	freshHead *fsm.Head
 	// applied is the journal's position at the last step.
 	applied uint64

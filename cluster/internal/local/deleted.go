@@ -9,9 +9,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// An nsqlookupd forgets a name that an operator deletes, even if an nsqd still has it, until the nsqd
-// registers the name again. A session keeps such a name for resync, but marks it as deleted, so that
-// neither a reopened session nor a Feed brings it back.
+// An nsqlookupd forgets a name that an operator deletes, even if an nsqd still has it. A session keeps
+// such a name for an undelete, but marks it. A marked name is left out wherever the session is repeated:
+// in a new view, in a release and when it is reopened.
+//
+// Only a client's deletion sets a mark. A Prune never does, because it is meant to spare what nsqds have.
+//
+//	through this replica   marks the name in every session, before the deletion is queued (Delete)
+//	in the log             marks it in the sessions that registered it earlier (logdeletions.go)
+//
+// A mark lasts until one of these happens:
+//
+//	the nsqd registers or unregisters the name   undelete, noteUnregistered
+//	an undelete or a restore brings it back      resync.go
+//	the deletion is discarded with the view      UndeleteRegistered
 
 // Delete records that a client of this replica has just deleted a topic or channel. It reports whether that has
 // removed a name whose REGISTER is held back.

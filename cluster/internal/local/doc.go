@@ -1,6 +1,7 @@
 // Package local holds what a replica knows first-hand: the sessions of its nsqds, the HTTP writes that are in
-// progress, and whether it can commit. It needs no disk and no Raft, which reach it through Replication,
-// State.Observe and State.ObserveSnapshot.
+// progress, and whether it can commit. It keeps working while Raft or the disk does not, and calls neither
+// directly. Replication reports their condition, State.Observe and State.ObserveSnapshot deliver what is
+// committed, and Config.Stored and State.ServeStored supply what the disk held at the start.
 //
 // Registrations are soft state: from its own connections, a replica knows everything that an nsqlookupd in its
 // place would know. In overlay mode, Raft and the disk add to that knowledge, and never stand in its way. A State
@@ -27,12 +28,13 @@
 //	alone         It goes to the feed, and is held back (hold.go). Entering this phase withdraws the REGISTERs
 //	              that were queued, and holds them too. Names that are not ephemeral are also kept apart from
 //	              their session, so that they outlive it (durable.go).
-//	rejoining     It goes to the feed and to the journal.
+//	rejoining     It goes to the feed and to the journal. Names that are not ephemeral are repeated in each
+//	              new view, until the registry has them (durable.go).
 //
 // # A deletion
 //
-// A deletion through this replica (write.go) first marks the name as deleted in each session that has it. Neither
-// a new view nor a release brings a marked name back (deleted.go).
+// A deletion through this replica (write.go) is either refused without any effect, or first marks the name in
+// each session that has it. Neither a new view nor a release brings a marked name back (deleted.go).
 //
 //	replicating   It is queued behind any REGISTER of the name. If it takes 3 s, the phase becomes alone.
 //	alone         It is queued, unless commits are failing. The view shows it when it commits, or after 3 s, or
@@ -44,7 +46,7 @@
 //
 // A deletion through another replica marks the names that the registry had for a session. It also removes a durable
 // name that is held back, if it is the later of the two. The log decides that if this replica had the entry
-// when it went alone. Otherwise the clocks do.
+// when it went alone. Otherwise the clocks do (logdeletions.go). What a restore prunes is not marked.
 //
 // An undelete or a restore clears the marks and registers the names again, unless a deletion through this replica
 // is later (resync.go).

@@ -34,11 +34,11 @@ type EndFacts struct {
 	Overlay bool
 }
 
-// EndOf decides how to end a session whose nsqd has closed the connection. If this replica is
-// healthy, EndOf returns CloseSession, which unlists the nsqd immediately. Otherwise it returns
-// Detach, which keeps the nsqd listed for the grace period. An unhealthy replica cannot assume that
-// the nsqd has stopped: a load balancer may have moved the connection, or the cluster may have
-// orphaned the session.
+// EndOf decides how to end a session whose nsqd has closed the connection. CloseSession unlists the
+// nsqd immediately. Detach keeps it listed for the grace period, and is for a replica that may have
+// caused the disconnect: one that is leaving or was paused. In serve mode, that includes a replica
+// that has lost touch with its cluster or is unready, because a load balancer may have moved the
+// connection, or the cluster may have orphaned the session.
 func EndOf(f EndFacts) fsm.Kind {
 	hasLeader := f.Leads || (f.Leader && f.Contact <= f.Recent)
 	troubled := !hasLeader || f.Isolated || f.Lost || f.Unready

@@ -12,8 +12,8 @@ type timeSample struct {
 	takenAt time.Time
 }
 
-// SampleTime dates the changes that have been queued since the last call. Calling it periodically tells Hold
-// roughly when a name was registered, without a clock read for each change.
+// SampleTime records the current time for the changes that have been queued since the last call. Calling it
+// periodically tells Hold roughly when a name was registered, without a clock read for each change.
 func (ss *Sessions) SampleTime() {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()

@@ -48,7 +48,7 @@ type Session struct {
 
 	// held is nil unless the session holds its additions back.
 	held *held
-	// deleted holds the names that an operator has deleted here, although the nsqd still has them.
+	// deleted holds the marks: the names that an operator has deleted, although the nsqd still has them.
 	deleted map[name]bool
 	// unregistered holds the recent UNREGISTERs that other sessions of the nsqd may not reflect yet.
 	unregistered []name
@@ -346,9 +346,8 @@ func (s *Session) addSilence(step, timeout time.Duration) {
 	}
 }
 
-// Close ends the session after the nsqd has closed its connection. If this replica is healthy, the
-// nsqd is unlisted immediately. If this replica is unhealthy, the session is detached instead.
-// Close does not block.
+// Close ends the session after the nsqd has closed its connection. The nsqd is unlisted immediately,
+// unless EndOf decides to detach the session. Close does not block.
 func (s *Session) Close() {
 	f := s.sessions.endFacts()
 	f.Overlay = s.sessions.cfg.overlays()

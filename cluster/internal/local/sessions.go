@@ -28,12 +28,12 @@ type Sessions struct {
 	durable      durableSet
 	// queuedNames holds the names that were registered while rejoining, until a view's base has them.
 	queuedNames []queuedName
-	// samples dates the queued changes, in their order; see SampleTime.
+	// samples records roughly when each change was queued; see SampleTime.
 	samples []timeSample
 
 	// stage is the only record of the phase.
 	stage atomic.Pointer[stage]
-	// known holds the deletions that are older than all names that are held back. It is nil before the first view.
+	// known is the part of the log that is older than all names that are held back. It is nil before the first view.
 	known atomic.Pointer[knownLog]
 	// overdrawn is set if a session has exceeded its share of the journal since the last Release.
 	overdrawn atomic.Bool
@@ -75,9 +75,8 @@ type SessionConfig struct {
 func (c *SessionConfig) overlays() bool { return c.Mode == api.WithoutQuorumOverlay }
 
 // NewSessions returns an empty set of sessions that append their changes to the given journal.
-// In serve mode, sessions reject registrations while the disk is full. The disk may be
-// nil. endFacts describes this replica when an nsqd closes its
-// connection; see EndOf.
+// In serve mode, sessions reject registrations while the disk is full. The disk may be nil. endFacts
+// describes this replica when an nsqd closes its connection; see EndOf.
 func NewSessions(cfg SessionConfig, j *journal.Journal, disk Disk, endFacts func() EndFacts) *Sessions {
 	ss := &Sessions{cfg: cfg, journal: j, disk: disk, endFacts: endFacts, byNumber: make(map[uint64]*Session)}
 	ss.stage.Store(&stage{})

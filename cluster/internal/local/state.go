@@ -98,7 +98,7 @@ type State struct {
 
 // origin identifies a committed state, and a time at which that state was up to date.
 type origin struct {
-	// index is 0 if the state has not been chosen yet.
+	// index is 0 while the first view is being built.
 	index uint64
 	asOf  time.Time
 }
