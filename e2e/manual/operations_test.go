@@ -117,9 +117,9 @@ func TestBackupAndRestore(t *testing.T) {
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
 	s.on("lookup1").run("lookupctl snapshot inspect /var/lib/raftlookupd-backup/*.snap")
 
-	// Only lookup1 has snapshots, which must not keep the loop from reporting the others.
-	copyOff := "{\n" + step(t, "docs/backups.md#copying-snapshots-to-another-machine") + "} 2>&1 | grep ^cannot"
-	s.admin.prints(copyOff, "cannot copy the snapshots of lookup2 cannot copy the snapshots of lookup3")
+	copyOff := step(t, "docs/backups.md#copying-snapshots-to-another-machine")
+	s.admin.fails(2, replace(t, copyOff, "lookup1", "lookup2")) // It has no snapshots.
+	s.admin.run(copyOff)
 	s.admin.run("lookupctl snapshot inspect backups/lookup1/*.snap")
 	s.admin.prints("stat -c %a backups/lookup1/*.snap", "600")
 
