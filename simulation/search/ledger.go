@@ -139,14 +139,31 @@ func (l *ledger) applying(replica, cluster string, entry *raft.Log) {
 func (l *ledger) appliedAt(cluster string, index uint64) (at time.Time, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	commits := l.commits[cluster]
-	i, known := slices.BinarySearchFunc(commits, index, func(c commit, index uint64) int {
-		return cmp.Compare(c.index, index)
-	})
+	i, known := l.findCommit(cluster, index)
 	if !known {
 		return time.Time{}, false
 	}
-	return commits[i].at, true
+	return l.commits[cluster][i].at, true
+}
+
+// entriesAfter returns the entries that take a registry from one index to a later one, or nil if the cluster has
+// not applied both.
+func (l *ledger) entriesAfter(cluster string, from, to uint64) (entries []raft.Log) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first, hasFirst := l.findCommit(cluster, from)
+	last, hasLast := l.findCommit(cluster, to)
+	for i := first + 1; hasFirst && hasLast && i <= last; i++ {
+		entries = append(entries, l.entries[position{cluster, l.commits[cluster][i].index}])
+	}
+	return entries
+}
+
+// findCommit returns the position of an entry in l.commits. The caller must hold l.mu.
+func (l *ledger) findCommit(cluster string, index uint64) (int, bool) {
+	return slices.BinarySearchFunc(l.commits[cluster], index, func(c commit, index uint64) int {
+		return cmp.Compare(c.index, index)
+	})
 }
 
 // lastAppliedBefore returns the newest entry for the registry that any replica had applied before the given time.

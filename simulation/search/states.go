@@ -2,7 +2,9 @@ package search
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -13,29 +15,64 @@ const stateInterval = 3 * time.Second
 
 // stateSample is a state that a registry has published, and what it held at that time.
 type stateSample struct {
+	cluster string
 	state   *fsm.State
-	details map[*nsqd]fsm.ProducerDetail
+	reads   map[string]any
 	takenAt time.Time
 }
 
-// sampleState checks the node's previous sample once the registry has moved on, and takes the next.
+// sampleState takes the node's next sample once the registry has moved on, and checks the previous one.
 func (n *node) sampleState() {
 	state := n.inspection.Registry
 	if !n.isOpen || state == n.sampled.state || time.Since(n.sampled.takenAt) < stateInterval {
 		return
 	}
+	next := stateSample{cluster: n.inspection.Cluster, state: state, reads: readIndexes(state), takenAt: time.Now()}
 	if n.sampled.state != nil {
-		n.checkSnapshot(n.sampled)
+		n.checkSnapshot(n.sampled, next)
 	}
-	n.sampled = stateSample{state: state, details: make(map[*nsqd]fsm.ProducerDetail), takenAt: time.Now()}
-	for _, d := range n.group.nsqds {
-		n.sampled.details[d] = d.detail(state)
+	n.sampled = next
+}
+
+// readIndexes reads a state through each of its indexes, counters and caches. The keys describe the reads.
+func readIndexes(s *fsm.State) map[string]any {
+	reads := map[string]any{
+		"the fingerprint":      s.Fingerprint(),
+		"the format":           s.Format(),
+		"the counts":           s.Counts(),
+		"the footprint":        s.Footprint(),
+		"HasEphemeral":         s.HasEphemeral(),
+		"the replicas":         s.Replicas(),
+		"the drained nsqds":    append([]fsm.Drained(nil), s.Drained()...),
+		"the orphans":          s.Orphans(),
+		"the tombstones":       slices.Collect(s.Tombstones),
+		"the unheld channels":  slices.Collect(s.UnheldChannels),
+		"the registrations":    slices.Collect(s.Held),
+		"/topics":              string(s.Topics()),
+		"/nodes":               string(s.Nodes()),
+		"the index of /topics": s.Modified(fsm.WatchKey{Topics: true}),
+		"the index of /nodes":  s.Modified(fsm.WatchKey{Nodes: true}),
 	}
+	// Snapshots do not store when a vacancy began.
+	for v := range s.Vacancies {
+		reads["the vacancy of "+entry{Topic: v.Topic, Channel: v.Channel}.String()] = true
+	}
+	for session := range s.Sessions {
+		reads["the sessions of "+session.Producer.Address], _ = s.Producer(session.Producer)
+	}
+	s.Contents(func(topic string, _ bool, _ []string) bool {
+		body, modified, _ := s.LookupModified(topic)
+		reads["/lookup of "+topic] = string(body)
+		reads["/channels of "+topic] = string(s.Channels(topic))
+		reads["the index of "+topic] = modified
+		return true
+	})
+	return reads
 }
 
 // checkSnapshot checks what fingerprints cannot show, because the registry updates them as it goes: that later
 // entries have left a state alone, and that its indexes equal those that a restore builds afresh.
-func (n *node) checkSnapshot(sample stateSample) {
+func (n *node) checkSnapshot(sample, next stateSample) {
 	g, state := n.group, sample.state
 	var snapshot bytes.Buffer
 	_, err := state.WriteTo(&snapshot)
@@ -45,13 +82,46 @@ func (n *node) checkSnapshot(sample stateSample) {
 	if !g.verify(checkSnapshots, err == nil, "the snapshot of %s at index %d: %v", n, state.Index(), err) {
 		return
 	}
-	restored := registry.State()
-	g.verify(checkSnapshots, restored.Fingerprint() == state.Fingerprint() && restored.Counts() == state.Counts(),
-		"at index %d, %s had %s and %+v, but its snapshot has %s and %+v",
-		state.Index(), n, state.Fingerprint(), state.Counts(), restored.Fingerprint(), restored.Counts())
-	for d, want := range sample.details {
-		got := d.detail(restored)
-		g.verify(checkSnapshots, reflect.DeepEqual(got, want),
-			"at index %d, %s had %+v, but its snapshot has %+v", state.Index(), n, want, got)
+	n.compareIndexes(sample, registry.State())
+
+	// Some indexes serve only to apply entries, so the restored registry must apply some.
+	entries := g.ledger.entriesAfter(next.cluster, state.Index(), next.state.Index())
+	if sample.cluster == next.cluster && len(entries) > 0 {
+		for _, e := range entries {
+			_, err := registry.Apply(e.Index, e.Data)
+			g.Must(err)
+		}
+		n.compareIndexes(next, registry.State())
 	}
+	n.checkReleases(registry)
+}
+
+// compareIndexes compares a sample with the state at the same log index of a registry that was restored.
+func (n *node) compareIndexes(sample stateSample, restored *fsm.State) {
+	reads := readIndexes(restored)
+	if reflect.DeepEqual(reads, sample.reads) {
+		n.group.verify(checkSnapshots, true, "")
+		return
+	}
+	for _, key := range slices.Concat(slices.Sorted(maps.Keys(sample.reads)), slices.Sorted(maps.Keys(reads))) {
+		n.group.verify(checkSnapshots, reflect.DeepEqual(reads[key], sample.reads[key]),
+			"at index %d, %s had %+v for %s, but a restored registry has %+v",
+			restored.Index(), n, sample.reads[key], key, reads[key])
+	}
+}
+
+// checkReleases ends every session of a restored registry. A registration remains if the index from the sessions
+// to their topics lacks it.
+func (n *node) checkReleases(registry *fsm.Registry) {
+	index := registry.Head().Index()
+	var keys []fsm.SessionKey
+	for s := range registry.State().Sessions {
+		keys = append(keys, s.Key)
+	}
+	registry.DropSessions(keys)
+	counts := registry.Head().Counts()
+	rest := registry.Head().Footprint() - int64(counts.Topics*fsm.TopicBytes+counts.Channels*fsm.ChannelBytes)
+	n.group.verify(checkSnapshots, rest == 0 && counts == fsm.Counts{Topics: counts.Topics, Channels: counts.Channels},
+		"at index %d, a registry that was restored from %s keeps %+v and %d bytes of registrations without a session",
+		index, n, counts, rest)
 }
