@@ -73,6 +73,7 @@ var (
 	checkStepsEnd      = newCheck("steps end")
 	checkHealing       = newCheck("healing")
 	checkJournalsDrain = newCheck("journals drain")
+	checkRest          = newCheck("idle clusters come to rest")
 	checkClients       = newCheck("clients catch up")
 	checkListed        = newCheck("nsqds are listed")
 	checkSessions      = newCheck("sessions match connections")

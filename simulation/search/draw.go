@@ -40,6 +40,7 @@ func Draw(seed uint64) Plan {
 		p.drawMixture(r)
 	}
 	p.Clusters[0].MaxBatch = pick(r, 0, 0, 8, 32)
+	p.Quiet = chance(r, 30)
 	return p
 }
 

@@ -22,7 +22,7 @@ func (g *group) readLinearizably(n *node) {
 	r := g.random("linearizable reads at " + n.Name())
 	for !n.retired {
 		o := history.Operation{Action: history.Lookup, Topic: steadyTopic, Level: "linearizable"}
-		if n.Running() {
+		if n.Running() && !g.isQuiet() {
 			g.perform(g.ctx, n, &o)
 		}
 		g.sleep(time.Duration(r.Int64N(int64(strictPause))))

@@ -56,8 +56,8 @@ type group struct {
 
 	configurations configurationWatch
 
-	// If quiet is true, the writes that probe for progress are suspended.
-	quiet bool
+	// If draining is true, the writes that probe for progress are suspended.
+	draining bool
 	// lastCommit is when a write was last acknowledged.
 	lastCommit time.Time
 	workload   *workload

@@ -21,7 +21,10 @@ type Plan struct {
 	// If Linger is true, the run ends by waiting out -replica-grace and checking that no orphan or
 	// temporary file remains.
 	Linger bool
-	Steps  []Step
+	// If Quiet is true, the clients write only just after each step has begun, and then not until the
+	// clusters have healed and come to rest.
+	Quiet bool
+	Steps []Step
 	// Ignore lists the checks whose failures are only recorded.
 	Ignore []Check
 }
@@ -172,6 +175,9 @@ func (p Plan) String() string {
 		begin = "with the first daemon"
 	}
 	fmt.Fprintf(&text, "Packets take %s and syncs %s. The timeline begins %s.\n", p.Latency, p.SyncTime, begin)
+	if p.Quiet {
+		text.WriteString("The clients go quiet after each step.\n")
+	}
 	var at time.Duration
 	for _, step := range p.Steps {
 		at += step.After

@@ -18,9 +18,14 @@ const (
 // probeProgress checks that writes resume once a majority can communicate, and that a cluster that
 // cannot commit is not reported as healthy.
 func (g *group) probeProgress() {
+	// A lack of commits means nothing while nobody writes.
+	var lastQuiet time.Time
 	for {
 		g.sleep(time.Second)
-		if g.quiet {
+		if g.isQuiet() {
+			lastQuiet = time.Now()
+		}
+		if g.draining || g.isQuiet() {
 			continue
 		}
 		if time.Since(g.lastCommit) < probeAfter {
@@ -29,7 +34,7 @@ func (g *group) probeProgress() {
 		}
 		began := time.Now()
 		var content []*node
-		asked := began.Sub(g.lastCommit) >= reportWithin
+		asked := began.Sub(latest(g.lastCommit, lastQuiet)) >= reportWithin
 		if asked {
 			content = g.reportingHealth(began.Add(-reportWithin))
 		}
@@ -45,7 +50,7 @@ func (g *group) probeProgress() {
 			func(n *node) bool { return n.worksSince(since) },
 			func(a, b *node) bool { return !g.impaired(a, b, since) })
 		// A configuration that has just been committed may have made them a majority only now.
-		if quorum != nil && g.ledger.committed(g.id).appliedAt.Before(since) {
+		if quorum != nil && g.ledger.committed(g.id).appliedAt.Before(since) && lastQuiet.Before(since) {
 			g.verify(checkWritesResume, resumed, "%v are a majority and can talk, but nothing was committed for %s",
 				quorum, time.Since(g.lastCommit))
 		}

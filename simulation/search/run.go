@@ -94,6 +94,8 @@ type run struct {
 	// activeSteps counts the steps in progress, and lastStep is when the newest step began.
 	activeSteps int
 	lastStep    time.Time
+	// wentQuiet is true from a step of a quiet plan until the clusters have come to rest.
+	wentQuiet bool
 	// starts counts the starts of all daemons.
 	starts int
 	// lives is the source of node.life.
@@ -162,6 +164,7 @@ func (r *run) begin(step Step) {
 	case g.installed():
 		r.activeSteps++
 		r.lastStep = time.Now()
+		r.wentQuiet = r.plan.Quiet
 		r.spawn(func() {
 			defer func() { r.activeSteps-- }()
 			a.do(&task{group: g, Step: step, rand: rand.New(rand.NewPCG(step.Seed, 3))})

@@ -40,6 +40,7 @@ func (r *run) settle(linger bool) {
 	r.Logf("all steps have ended")
 	r.must(checkHealing, r.eachGroup((*group).heal))
 	r.must(checkJournalsDrain, r.eachGroup((*group).drain))
+	r.endQuiet()
 	r.must(checkClients, r.eachGroup(func(g *group) error { return g.workload.finish() }))
 	r.must(checkListed, r.await(backlogWithin, func() error { return r.eachGroup((*group).nsqdsIdle) }))
 	r.must(checkListed, r.await(convergeWithin, func() error { return r.eachGroup((*group).nsqdsListed) }))
@@ -92,8 +93,8 @@ func (g *group) heal() error {
 // drain waits until every replica has committed its pending changes. It suspends the probe writes,
 // because a new write would flush the pending changes and hide a stuck journal.
 func (g *group) drain() error {
-	g.quiet = true
-	defer func() { g.quiet = false }()
+	g.draining = true
+	defer func() { g.draining = false }()
 	return g.await(convergeWithin, func() error {
 		g.observe()
 		if waiting := g.nodesWhere(func(n *node) bool { return n.inspection.Pending > 0 }); len(waiting) > 0 {

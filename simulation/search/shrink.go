@@ -34,6 +34,7 @@ func Shrink(plan Plan, fails func(Plan) bool) Plan {
 	}
 	try(func(p *Plan) { p.Clusters = p.Clusters[:1] })
 	try(func(p *Plan) { p.Cold = false })
+	try(func(p *Plan) { p.Quiet = false })
 	try(func(p *Plan) { p.Latency, p.SyncTime = 0, 0 })
 	for i := range plan.Clusters {
 		for _, simplify := range []func(*Cluster){

@@ -73,12 +73,16 @@ func (w *workload) topic(n int) string { return fmt.Sprint(w.prefix, n) }
 
 // rest waits until a client's next action, and reports whether the workload is still running.
 func (w *workload) rest(r *rand.Rand) bool {
-	pause := idlePause
-	if time.Since(w.group.lastStep) < busyTime {
-		pause = busyPause
+	for {
+		pause := idlePause
+		if time.Since(w.group.lastStep) < busyTime || w.group.isQuiet() {
+			pause = busyPause
+		}
+		w.group.sleep(time.Duration(r.Int64N(int64(pause))))
+		if running := !w.paused && w.ctx.Err() == nil; !running || !w.group.isQuiet() {
+			return running
+		}
 	}
-	w.group.sleep(time.Duration(r.Int64N(int64(pause))))
-	return !w.paused && w.ctx.Err() == nil
 }
 
 // churn keeps the nsqds busy.
