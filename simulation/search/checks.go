@@ -100,6 +100,7 @@ var (
 	checkServes         = newCheck("replicas serve")
 	checkFound          = newCheck("live nsqds are found")
 	checkDiscovery      = newCheck("discovery finds live nsqds")
+	checkDisconnects    = newCheck("discovery leaves unlisted nsqds")
 	checkNames          = newCheck("topics and channels are found")
 	checkNewTopics      = newCheck("new topics get their channels")
 	checkWaits          = newCheck("nobody waits longer")

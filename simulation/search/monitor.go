@@ -42,6 +42,7 @@ func (r *run) monitor() {
 			g.watchOrphans()
 			g.sampleReferences()
 			g.checkSubscriber()
+			g.checkSubscriberLeaves()
 			g.sampleCanRestart()
 		}
 		r.sleep(monitorInterval)

@@ -4,16 +4,25 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/discovery"
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// failoverTime is how long the discovery package may take to give up on a replica and find another: twice its
-// default of Config.Silence.
-const failoverTime = 5 * time.Second
+const (
+	// failoverTime is how long the discovery package may take to give up on a replica and find another: twice its
+	// default of Config.Silence.
+	failoverTime = 5 * time.Second
+	// overlayMemory is how long the package may rely on an overlay's response: its default of Config.PollInterval,
+	// plus the jitter.
+	overlayMemory = 16500 * time.Millisecond
+	// subscriberLinger is short, so that the checks notice an nsqd that the stream has dropped by mistake.
+	subscriberLinger = time.Second
+)
 
 // subscriber is a consumer that uses the discovery package. It implements discovery.Consumer, and is safe for
 // concurrent use.
@@ -21,6 +30,9 @@ type subscriber struct {
 	topic string
 	// nodes holds the replicas whose addresses the consumer was given.
 	nodes []*node
+	// modified is the index at which the topic last changed, and unchangedSince is when that index was first seen.
+	modified       uint64
+	unchangedSince time.Time
 
 	mu sync.Mutex
 	// connected holds the broadcast addresses of the nsqds that the consumer was told to connect to.
@@ -67,8 +79,7 @@ func (g *group) startSubscriber() {
 		Topic:            s.topic,
 		AlreadyConnected: errAlreadyConnected,
 		Client:           &http.Client{Transport: transport},
-		// A short linger lets the check notice an nsqd that the stream has dropped by mistake.
-		Linger: time.Second,
+		Linger:           subscriberLinger,
 	}
 	for _, n := range g.nodes {
 		s.nodes = append(s.nodes, n)
@@ -109,6 +120,31 @@ func (g *group) checkSubscriber() {
 			g.verify(checkDiscovery, s.isConnected(d.name()),
 				"the discovery package has not found %s, which all %d running nsqlookupds have listed since %s",
 				e, serving, g.clock(since.Add(-soon)))
+		}
+	}
+}
+
+// checkSubscriberLeaves checks that the subscriber disconnects from each nsqd that a healthy cluster does not list,
+// whether the nsqd has stopped, was tombstoned or has lost the topic.
+func (g *group) checkSubscriberLeaves() {
+	s, leader := g.subscriber, g.leader()
+	if s == nil || leader == nil {
+		return
+	}
+	registry := leader.inspection.Registry
+	if modified := registry.Modified(fsm.WatchKey{Topic: s.topic}); modified != s.modified {
+		s.modified, s.unchangedSince = modified, time.Now()
+	}
+	since := time.Now().Add(-subscriberLinger - atOnce)
+	knowsMember := slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.retired })
+	if !knowsMember || s.unchangedSince.After(since) || !g.isHealthy(since.Add(-overlayMemory)) {
+		return
+	}
+	for _, d := range g.nsqds {
+		if !lists(d.detail(registry), s.topic) {
+			g.verify(checkDisconnects, !s.isConnected(d.name()),
+				"the discovery package has not disconnected from %s, which %s has not listed under %s since %s",
+				d.name(), leader, s.topic, g.clock(s.unchangedSince))
 		}
 	}
 }
