@@ -109,6 +109,7 @@ var (
 	checkNoReturn       = newCheck("stopped nsqds never return")
 	checkTombstones     = newCheck("tombstones hide")
 	checkDeletions      = newCheck("deletions last")
+	checkHalfDeletions  = newCheck("deletions last while nsqds have the name")
 	checkEphemerals     = newCheck("ephemeral names end")
 )
 

@@ -194,6 +194,9 @@ func (g *group) checkTombstoned(s *sighting, e entry) {
 	// A tombstone needs a registration, and ends with it.
 	since, c := o.began.Add(-soon), d.contact(s.node)
 	registered, has := c.registered[e.Topic]
+	if deletion := g.orders[entry{Topic: e.Topic}]; deletion != nil && deletion.lookupdsOnly {
+		has = has && registered.After(deletion.ended)
+	}
 	if has && registered.Before(o.began) && c.lastFailure.Before(since) && s.node.servesSince(since) &&
 		d.offers(s.node, entry{Topic: e.Topic}, since) && !g.mayBeDeleted(entry{Topic: e.Topic}, since) {
 		g.verifyListing(checkTombstones, !s.shows[e], s, "%s lists %s, despite the tombstone from %s",
@@ -206,9 +209,16 @@ func (g *group) checkTombstoned(s *sighting, e entry) {
 // caught up.
 func (g *group) checkStaysDeleted(s *sighting, name entry) {
 	o := g.lastDeletion(name)
-	if o != nil && o.ended.Before(s.began) && g.isKnown(o, s) && !g.lastValid[name].After(o.ended) &&
-		g.lastCreated[name].Before(o.began) {
-		g.verifyListing(checkDeletions, !s.shows[name], s, "%s lists %s, which was deleted from %s to %s",
+	if o == nil {
+		return
+	}
+	c, used := checkDeletions, g.lastValid[name]
+	// An nsqlookupd forgets a name that an nsqd still has, until the nsqd registers it again.
+	if o.lookupdsOnly {
+		c, used = checkHalfDeletions, g.lastListed[name]
+	}
+	if o.ended.Before(s.began) && g.isKnown(o, s) && !used.After(o.ended) && g.lastCreated[name].Before(o.began) {
+		g.verifyListing(c, !s.shows[name], s, "%s lists %s, which was deleted from %s to %s",
 			s.node, name, g.clock(o.began), g.clock(o.ended))
 	}
 }

@@ -92,6 +92,9 @@ func (g *group) pollNode(n *node) {
 		}
 		if request.Path == "/lookup" || request.Path == "/channels" {
 			request.Topic = pick(r, polledTopics...)
+			if len(g.halfDeleted) > 0 && chance(r, 50) {
+				request.Topic = pick(r, g.halfDeleted...).Topic
+			}
 		}
 		s := g.consume(n, request)
 		g.checkMatchesRegistry(s)

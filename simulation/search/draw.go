@@ -41,7 +41,26 @@ func Draw(seed uint64) Plan {
 	}
 	p.Clusters[0].MaxBatch = pick(r, 0, 0, 8, 32)
 	p.Quiet = chance(r, 30)
+	if recommended && chance(r, 50) {
+		p.insertHalfDeletion(r)
+	}
 	return p
+}
+
+// insertHalfDeletion inserts a deletion that reaches only the lookupds. It comes early, so that faults follow it.
+// The other steps keep their times.
+func (p *Plan) insertHalfDeletion(r *rand.Rand) {
+	i := r.IntN(len(p.Steps)/2 + 1)
+	step := Step{
+		After:        time.Duration(r.Int64N(p.Steps[i].After.Milliseconds()+1)) * time.Millisecond,
+		Action:       "delete",
+		Variant:      pick(r, "topic", "channel"),
+		Count:        1,
+		LookupdsOnly: true,
+		Seed:         r.Uint64() >> 32,
+	}
+	p.Steps[i].After -= step.After
+	p.Steps = slices.Insert(p.Steps, i, step)
 }
 
 // drawMixture draws overlapping steps of a few kinds, and sometimes a second cluster.

@@ -76,6 +76,8 @@ type group struct {
 	orders map[entry]*order
 	// lastValid holds the last time at which a reference listed each entry, or a live nsqd had it.
 	lastValid map[entry]time.Time
+	// lastListed is like lastValid, for the references alone.
+	lastListed map[entry]time.Time
 	// lastCreated holds the last time at which a replica may have been told to create each name.
 	lastCreated map[entry]time.Time
 	// lastSent holds when an nsqd last sent a command about each name. Its loop may be seconds behind.
@@ -93,6 +95,7 @@ func newGroup(r *run, name string, setup Cluster) *group {
 		versions:    make(map[version]*sighting),
 		orders:      make(map[entry]*order),
 		lastValid:   make(map[entry]time.Time),
+		lastListed:  make(map[entry]time.Time),
 		lastCreated: make(map[entry]time.Time),
 		lastSent:    make(map[entry]time.Time),
 	}

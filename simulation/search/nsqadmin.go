@@ -24,6 +24,8 @@ type order struct {
 	sentAt map[*node]time.Time
 	// index is a log index at which an acknowledged order has been applied.
 	index uint64
+	// lookupdsOnly is true for a deletion that has left the name on the nsqds.
+	lookupdsOnly bool
 	// undone is true once the operator has undone a deletion.
 	undone bool
 }
@@ -160,7 +162,7 @@ func query(name entry) string {
 // usedName returns a random topic or channel that an nsqd has, together with that nsqd. The nsqd is nil if
 // there is none.
 func (t *task) usedName(channel bool) (*nsqd, entry) {
-	running, quiet := t.runningNsqds(), chance(t.rand, 50)
+	running, quiet := t.runningNsqds(), chance(t.rand, 50) || t.LookupdsOnly
 	for _, i := range t.rand.Perm(len(running)) {
 		names := slices.DeleteFunc(sortedEntries(running[i].names), func(e entry) bool {
 			return e.Topic == steadyTopic || isMistake(e) || (e.Topic == quietTopic) != quiet ||
@@ -173,7 +175,8 @@ func (t *task) usedName(channel bool) (*nsqd, entry) {
 	return nil, entry{}
 }
 
-// deleteName deletes a topic or a channel as nsqadmin does: first at the lookupds, and then at the nsqds.
+// deleteName deletes a topic or a channel as nsqadmin does: first at the lookupds, and then at the nsqds. A
+// script may leave out the nsqds, whose UNREGISTERs would repair a deletion that a replica has lost.
 func (t *task) deleteName() {
 	kind, _, reused := strings.Cut(t.Variant, ", ")
 	d, name := t.usedName(kind == "channel")
@@ -181,18 +184,37 @@ func (t *task) deleteName() {
 	if d == nil || !t.setup.Recommended || !t.sendOrderFor(name, "/"+kind+"/delete?"+query(name)) {
 		return
 	}
-	// The request may have reached another cluster at a reused address, whose nsqds nsqadmin then finds too.
-	for _, g := range t.groups {
-		for _, other := range g.runningNsqds() {
-			other.remove(name)
-		}
+	if t.LookupdsOnly {
+		t.orders[name].lookupdsOnly = true
+		t.halfDeleted = append(t.halfDeleted, name)
+		return
 	}
+	t.deleteAtNsqds(name)
 	if reused {
 		t.sleep(spread(t.rand, 2*time.Second))
 		if d.publish(name.Topic); d.isLive() {
 			d.create(name)
 		}
 	}
+}
+
+// deleteAtNsqds is the second half of a deletion. The first may have reached another cluster at a reused address,
+// whose nsqds nsqadmin then finds too.
+func (r *run) deleteAtNsqds(name entry) {
+	for _, g := range r.groups {
+		for _, d := range g.runningNsqds() {
+			d.remove(name)
+		}
+	}
+}
+
+// finishDeletions completes the deletions that have reached only the lookupds, so that the registry must again
+// list all that the nsqds have.
+func (r *run) finishDeletions() {
+	for _, name := range r.halfDeleted {
+		r.deleteAtNsqds(name)
+	}
+	r.halfDeleted = nil
 }
 
 // createChannel creates a channel at the lookupds, so that nsqds create it together with its topic.

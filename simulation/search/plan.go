@@ -134,6 +134,9 @@ type Step struct {
 	// If Alone is true, the next step waits until this one has ended. This is useful because most
 	// progress checks apply only when no other fault interferes.
 	Alone bool
+	// If LookupdsOnly is true, a deletion hits quietTopic, and reaches the nsqds only once the
+	// clusters have healed.
+	LookupdsOnly bool
 	// Seed drives the step's remaining choices.
 	Seed uint64
 }
@@ -157,6 +160,9 @@ func (s Step) String() string {
 	}
 	if s.Lasts > 0 {
 		text += fmt.Sprint(", for ", s.Lasts)
+	}
+	if s.LookupdsOnly {
+		text += ", at the lookupds only"
 	}
 	if s.Alone {
 		text += ", alone"

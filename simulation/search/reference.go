@@ -143,6 +143,7 @@ func (g *group) sampleReferences() {
 			// No consumer finds an nsqd at a paused lookupd.
 			if !r.paused || e.Nsqd == "" {
 				g.lastValid[e] = now
+				g.lastListed[e] = now
 			}
 			if !r.paused && e.Topic == "" {
 				g.noteRegistered(n, g.nsqdNamed(e.Nsqd))

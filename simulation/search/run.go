@@ -96,6 +96,8 @@ type run struct {
 	lastStep    time.Time
 	// wentQuiet is true from a step of a quiet plan until the clusters have come to rest.
 	wentQuiet bool
+	// halfDeleted holds the names that have been deleted at the lookupds, but not yet at the nsqds.
+	halfDeleted []entry
 	// starts counts the starts of all daemons.
 	starts int
 	// lives is the source of node.life.

@@ -111,6 +111,37 @@ func TestComparisonFindsAWorseDeployment(t *testing.T) {
 	}
 }
 
+// TestQuietPlan runs a plan in which no traffic repairs a partition or a deletion.
+func TestQuietPlan(t *testing.T) {
+	t.Parallel()
+	plan := Plan{
+		Clusters: []Cluster{{
+			Recommended: true,
+			Voters:      3,
+			Join:        JoinNames,
+			Security:    Plain,
+			Nsqds:       []NsqdMode{AllAddresses, AllAddresses},
+			Watch:       true,
+		}},
+		Quiet: true,
+		Steps: []Step{
+			{After: time.Second, Action: "stop an nsqd", Variant: "for good"},
+			{After: 20 * time.Second, Action: "delete", Variant: "topic", LookupdsOnly: true},
+			{After: time.Second, Action: "partition", Variant: "both ways", Target: 1, Lasts: 10 * time.Second},
+		},
+	}
+	var log strings.Builder
+	outcome := Run(t, plan, &log)
+	if outcome.Check != "" {
+		t.Fatalf("%s\n%s: %s", &log, outcome.Check, outcome.Failure)
+	}
+	for _, c := range []Check{checkRest, checkHalfDeletions, checkDisconnects, checkSnapshots} {
+		if outcome.Applied[c] == 0 {
+			t.Errorf("%q never applied", c)
+		}
+	}
+}
+
 func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 	plan := Plan{Clusters: []Cluster{{Voters: 5, Readers: 1, Join: JoinIPs, Security: RequireTLS}}}
 	for i := range 11 {

@@ -42,6 +42,7 @@ func (r *run) settle(linger bool) {
 	r.must(checkJournalsDrain, r.eachGroup((*group).drain))
 	r.endQuiet()
 	r.must(checkClients, r.eachGroup(func(g *group) error { return g.workload.finish() }))
+	r.finishDeletions()
 	r.must(checkListed, r.await(backlogWithin, func() error { return r.eachGroup((*group).nsqdsIdle) }))
 	r.must(checkListed, r.await(convergeWithin, func() error { return r.eachGroup((*group).nsqdsListed) }))
 	r.must(checkSessions, r.await(convergeWithin, func() error { return r.eachGroup((*group).sessionsMatch) }))

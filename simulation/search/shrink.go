@@ -31,6 +31,7 @@ func Shrink(plan Plan, fails func(Plan) bool) Plan {
 	}
 	for i := range plan.Steps {
 		try(func(p *Plan) { p.Steps[i].Count = 1 })
+		try(func(p *Plan) { p.Steps[i].LookupdsOnly = false })
 	}
 	try(func(p *Plan) { p.Clusters = p.Clusters[:1] })
 	try(func(p *Plan) { p.Cold = false })
