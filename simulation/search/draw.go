@@ -41,26 +41,26 @@ func Draw(seed uint64) Plan {
 	}
 	p.Clusters[0].MaxBatch = pick(r, 0, 0, 8, 32)
 	p.Quiet = chance(r, 30)
-	if recommended && chance(r, 50) {
-		p.insertHalfDeletion(r)
+	if recommended && chance(r, 40) {
+		p.Steps = append(p.Steps, drawHalfDeletion(r)...)
 	}
 	return p
 }
 
-// insertHalfDeletion inserts a deletion that reaches only the lookupds. It comes early, so that faults follow it.
-// The other steps keep their times.
-func (p *Plan) insertHalfDeletion(r *rand.Rand) {
-	i := r.IntN(len(p.Steps)/2 + 1)
-	step := Step{
-		After:        time.Duration(r.Int64N(p.Steps[i].After.Milliseconds()+1)) * time.Millisecond,
+// drawHalfDeletion returns a deletion that reaches only the lookupds, and an outage that it must survive. They end
+// the plan, because any nsqd that starts later registers the name again.
+func drawHalfDeletion(r *rand.Rand) []Step {
+	deletion := Step{
+		After:        time.Duration(r.IntN(10000)) * time.Millisecond,
 		Action:       "delete",
 		Variant:      pick(r, "topic", "channel"),
 		Count:        1,
 		LookupdsOnly: true,
 		Seed:         r.Uint64() >> 32,
 	}
-	p.Steps[i].After -= step.After
-	p.Steps = slices.Insert(p.Steps, i, step)
+	outage := drawStep(r, pickAction(r, func(a action) int { return a.outage }), 3*time.Second, time.Second)
+	outage.Lasts = time.Duration(5+r.IntN(10)) * time.Second
+	return []Step{deletion, outage}
 }
 
 // drawMixture draws overlapping steps of a few kinds, and sometimes a second cluster.
