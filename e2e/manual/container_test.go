@@ -136,7 +136,10 @@ func TestMigratingAComposeFile(t *testing.T) {
 	publish("orders", 1)
 
 	useImage(d.image)
-	d.run(step(t, "docs/migrating.md#in-a-compose-file"))
+	blocks := steps(t, "docs/migrating.md#in-a-compose-file", 2)
+	d.run(blocks[0])
+	d.eventually("docker inspect -f '{{.State.Health.Status}}' $(docker compose ps -q nsqlookupd) | grep -x healthy")
+	d.run(blocks[1])
 	publish("orders", 101)
 	d.eventually("docker compose exec -T nsqlookupd /lookupctl lookup orders | grep nsqd:4150")
 	publish("ahead", 1)
