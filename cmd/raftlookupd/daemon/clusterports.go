@@ -62,21 +62,16 @@ func (d *Daemon) clusterExposure() exposure {
 
 // warnAboutOpenPorts logs one warning if the cluster ports offer a way around the restrictions of the HTTP port.
 func (d *Daemon) warnAboutOpenPorts() {
-	protected := d.cfg.ClusterTLS.Mode == api.TLSRequire || d.cfg.ClusterTLS.GossipKeys != ""
-	if d.warnedOfOpenPorts || protected || d.whyUnreachable != "" || d.clusterExposure() == thisMachine {
-		return
-	}
-	var problem string
-	switch {
-	case d.clusterExposure() > exposureOf(d.httpPort.Addr().String()):
-		problem = "the cluster ports are open more widely than the HTTP port"
-	case d.auth != nil || d.cfg.Security.RequiresClientCertificate():
-		problem = "the HTTP port has authentication but the cluster ports have none"
-	default:
+	protected := d.cfg.ClusterTLS.Mode == api.TLSRequire || d.cfg.ClusterTLS.GossipKeys != "" ||
+		d.whyUnreachable != "" || d.clusterExposure() == thisMachine
+	httpIsStricter := d.auth != nil || d.cfg.Security.RequiresClientCertificate() ||
+		exposureOf(d.httpPort.Addr().String()) < d.clusterExposure()
+	if d.warnedOfOpenPorts || protected || !httpIsStricter {
 		return
 	}
 	d.warnedOfOpenPorts = true
-	d.log.Warn(problem+", and any replica that reaches them can join and change the registry",
+	d.log.Warn("the cluster ports are open more widely than the HTTP port: any replica that reaches them can join "+
+		"and change the registry without authentication",
 		"cluster_address", d.clusterAddress, "gossip_address", d.gossipAddress,
 		"do", "protect them with -cluster-tls=require or -gossip-key-file, or set -cluster-address and "+
 			"-gossip-address to an address that only replicas can reach (127.0.0.1 for a standalone replica)")
