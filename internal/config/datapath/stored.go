@@ -10,12 +10,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
 )
 
-const (
-	// identityFile is the file in which a replica records its cluster and, within seconds, its peers.
-	identityFile = "replica.json"
-	// peersFile lists a peer from the first contact on.
-	peersFile = "peers.json"
-)
+// identityFile is the file in which a replica records its cluster and, within seconds, its peers.
+const identityFile = "replica.json"
+
+// peersFile lists a peer from the first contact on.
+const peersFile = "peers.json"
 
 // Stored reports whether a replica has used the directory, and returns the addresses (host:port) of the
 // other replicas that it knows or has known. A directory that cannot be read counts as used. Stored
@@ -26,7 +25,8 @@ func Stored(path string) (used bool, peers []string) {
 		Given, Peers []string
 		Former       []struct{ Addresses []string }
 	}
-	if err := readJSON(filepath.Join(path, identityFile), &identity); err != nil {
+	text, err := textfile.Read(filepath.Join(path, identityFile), textfile.Limit)
+	if err != nil || json.Unmarshal([]byte(text), &identity) != nil {
 		return !errors.Is(err, os.ErrNotExist), nil
 	}
 	peers = slices.Concat(identity.Given, identity.Peers)
@@ -34,7 +34,8 @@ func Stored(path string) (used bool, peers []string) {
 		peers = append(peers, former.Addresses...)
 	}
 	var table struct{ Peers []struct{ Gossip string } }
-	if len(identity.Peers) == 0 && readJSON(filepath.Join(path, peersFile), &table) == nil {
+	text, _ = textfile.Read(filepath.Join(path, peersFile), textfile.Limit) // The file is optional.
+	if len(identity.Peers) == 0 && json.Unmarshal([]byte(text), &table) == nil {
 		for _, peer := range table.Peers {
 			if peer.Gossip != "" {
 				peers = append(peers, peer.Gossip)
@@ -42,12 +43,4 @@ func Stored(path string) (used bool, peers []string) {
 		}
 	}
 	return identity.Cluster != "" || len(peers) > 0, peers
-}
-
-func readJSON(path string, value any) error {
-	text, err := textfile.Read(path, textfile.Limit)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal([]byte(text), value)
 }
