@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -69,14 +70,23 @@ func TestCorruptEntryStopsALeaderWithoutTheOverlay(t *testing.T) {
 
 // The memory of a sole voter holds the only intact copy of the registry.
 func TestCorruptEntryDoesNotStopASoleVoter(t *testing.T) {
-	simulate(t, func(w *world) {
-		r := w.startOne("-without-quorum=serve")
-		w.corruptEntry(r)
-		w.startJoining("r2")
-		w.awaitLine(r, "corrupt log entry")
-		time.Sleep(10 * time.Second)
-		w.create(r, "afterwards")
-	})
+	for _, mode := range []string{"serve", "overlay"} {
+		t.Run(mode, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				r := w.startOne("-without-quorum=" + mode)
+				w.corruptEntry(r)
+				w.startJoining("r2")
+				w.awaitLine(r, "corrupt log entry")
+				time.Sleep(10 * time.Second)
+				file := filepath.Join(w.TempDir(), "registry.snap")
+				_, err := r.Lookupctl("snapshot", "save", file)
+				w.Must(err)
+				if out, err := r.Lookupctl("snapshot", "inspect", file); err != nil || !strings.Contains(out, "1031") {
+					w.Errorf("the backup lacks topics: %s (error %v)", out, err)
+				}
+			})
+		})
+	}
 }
 
 func TestLeaderReplacesACorruptSnapshot(t *testing.T) {
