@@ -183,7 +183,8 @@ paths:
       summary: Channels of a topic
       description: >-
         The list is empty for an unknown topic. Without `consistency`, the read is linearizable if a majority
-        confirms it within 500 ms.
+        confirms it within 500 ms. A replica that cannot commit takes the list from one that can, unless the
+        request has `index`.
       parameters:
       - $ref: '#/components/parameters/topicOrAll'
       - $ref: '#/components/parameters/consistency'
