@@ -28,7 +28,7 @@ func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 		_, err := c[0].Lookupctl("channel", "create", "orders", "audit")
 		w.Must(err)
 		missing, err := c[0].Get(api.MissingChannelsPath)
-		if err != nil || !strings.Contains(string(missing.Body), `"just_left":["`+rebooting.Name()+`"]`) {
+		if err != nil || !strings.Contains(string(missing.Body), `"just_left":["`+rebooting.Name()+`:4150"]`) {
 			w.Errorf("missing channels: %s, %v", missing.Body, err)
 		}
 
