@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // An nsqd has expired in the view. A session that it opened and lost out of this replica's sight does not
@@ -93,7 +94,8 @@ func TestBlindReplicaServesOnceItHasCaughtUp(t *testing.T) {
 			time.Sleep(time.Second)
 			for began := time.Now(); time.Since(began) < grace; time.Sleep(period) {
 				if ports, _ := r.lookup("orders"); r.Blind() || !slices.Contains(ports, 1) {
-					r.t.Fatalf("%s after an outage of %s: blind %v, nsqds %v", time.Since(began), outage, r.Blind(), ports)
+					r.t.Fatalf("%s after an outage of %s: blind %v, nsqds %v",
+						time.Since(began), outage, r.Blind(), ports)
 				}
 			}
 		})
@@ -206,5 +208,20 @@ func TestBlindViewNeverServesAnEmptyList(t *testing.T) {
 			time.Sleep(period / 2)
 		}
 		r.expect(0, "orders", 2)
+	})
+}
+
+// An nsqd that has stopped without leaving an orphan needs no unlisting, which would show in the history.
+func TestOnlyOrphansAreUnlisted(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		time.Sleep(period)
+		r.isolate()
+		s.Close()
+		r.setConnected(true)
+		time.Sleep(5 * time.Second)
+		if got := r.cfg.Registry.State().History(history.Filter{Kind: history.NsqdConnected}); len(got) != 1 {
+			t.Errorf("the nsqd has connected %d times, want once", len(got))
+		}
 	})
 }

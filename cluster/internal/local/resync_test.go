@@ -164,3 +164,29 @@ func TestDeletionAfterAnUndeleteLasts(t *testing.T) {
 		})
 	}
 }
+
+// The session that has lost the topic cannot tell a creation from an undelete, and the nsqd has no other.
+func TestSnapshotCoversTheUndeleteOfAnOnlySession(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		time.Sleep(period)
+		r.isolate()
+		r.atPeer(fsm.DeleteTopic("orders"))
+		r.undeleteChannel("orders", "billing")
+		r.installSnapshot()
+		r.setConnected(true)
+		r.expectRegistered(s, name{topic: "orders"}, true)
+	})
+}
+
+// A deletion that is the very next change of the journal is later than a resync that is applied now.
+func TestResyncKeepsTheMarkOfTheNextDeletion(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(time.Second)
+		r.begin(fsm.DeleteTopic("orders"))
+		r.atPeer(fsm.Resync("orders"))
+		r.isolate()
+		r.expect(0, "orders")
+	})
+}

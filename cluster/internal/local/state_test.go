@@ -3,6 +3,7 @@ package local
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -351,6 +352,91 @@ func TestEndedSessionIsNotReplayed(t *testing.T) {
 		time.Sleep(time.Second)
 		if counts := r.cfg.Registry.Head().Counts(); counts.Producers != 0 || counts.Topics != 1 {
 			t.Errorf("the registry has %+v, want only the topic", counts)
+		}
+	})
+}
+
+// An nsqd whose connection broke comes back and stops. That unlists it at once, with its earlier session.
+func TestStopEndsTheOrphansOfTheView(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		r.connect(1, "orders").Detach()
+		r.connect(1).Close()
+		r.expect(time.Second, "orders")
+	})
+}
+
+// An nsqd that has not sent a PING may still be registering, so its release must not supersede its orphans.
+func TestReleaseSettlesOnlyAfterAPing(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Detach()
+		s := r.connect(1)
+		time.Sleep(period)
+		r.isolate()
+		r.register(s, "other", "")
+		r.setConnected(true)
+		r.expect(5*time.Second, "orders", 1)
+	})
+}
+
+// The switch to the view withdraws a registration that a read is waiting for. The read lists it all the same.
+func TestReadFollowsTheSwitchToTheView(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		r.connect(1, "orders")
+		time.AfterFunc(additionWait/2, func() { r.writeLocally(fsm.CreateTopic("other")) })
+		r.expect(0, "orders", 1)
+		r.expectPhase(alone)
+	})
+}
+
+// The log on disk becomes readable only when Raft attaches. The view has it from then on, even without a leader.
+func TestAttachingAddsTheStoredLog(t *testing.T) {
+	run(t, func(before *replica) {
+		before.atPeer(fsm.CreateChannel("orders", "billing"))
+		before.setConnected(false)
+		r := start(before.t, 2, slices.Clone(before.log))
+		stored := r.stored
+		r.stored = 0
+		r.ServeStored(nil)
+		r.stored = stored
+		r.ObserveAttach()
+		r.expectChannels("orders", "billing")
+	})
+}
+
+// A session remembers an UNREGISTER for new views only until it has settled and everything is applied.
+func TestAppliedUnregisterIsForgotten(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		s.Ping()
+		r.unregister(s, "orders")
+		time.Sleep(time.Second)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if len(s.unregistered) > 0 {
+			t.Errorf("the session remembers %v", s.unregistered)
+		}
+	})
+}
+
+// The loop over a session's changes ends early if the journal refuses one. An iterator that went on would panic.
+func TestPresentStopsWhenAsked(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders", "other")
+		s.Ping()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.active = false
+		for want := 1; want <= 4; want++ {
+			calls := 0
+			s.present(func(fsm.Change) bool {
+				calls++
+				return calls < want
+			})
+			if calls != want {
+				t.Errorf("%d changes, want %d", calls, want)
+			}
 		}
 	})
 }

@@ -351,3 +351,18 @@ func TestDeletionOutranksTheStoredLog(t *testing.T) {
 		r.expectChannels("orders")
 	})
 }
+
+// A drain that cannot wait for the replica to catch up fails without queueing anything.
+func TestDrainDoesNotOvertakeTheProbe(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		r.connect(9)
+		time.Sleep(After + 3*period)
+		r.connect(1, "orders")
+		err := r.Write(r.t.Context(), fsm.Drain(nodeOf(1), ""))
+		opens := slices.ContainsFunc(queued(r.cfg.Journal), func(c fsm.Change) bool { return c.Info == infoOf(1) })
+		if opens || !errors.Is(err, api.ErrNotCommitted) {
+			t.Errorf("the drain returned %v, and has queued the session: %v", err, opens)
+		}
+	})
+}
