@@ -38,7 +38,8 @@ would have work to do, and with 0 otherwise.
 
 apply ignores ephemeral topics and channels. It also works with nsqlookupd; run
 it against each one, because they do not replicate. Replicas before 1.0.0
-require the debug permission, unless you pass --skip-nsqds without --prune.`,
+require the debug permission, unless you pass --skip-nsqds without --prune.
+--prune also requires it while a connected nsqd has stopped sending PINGs.`,
 		Example: `  lookupctl apply -f topics.toml --dry-run   # preview the changes
   lookupctl apply -f topics.toml --prune
   lookupctl --addr nsqlookupd1:4161 apply -f topics.toml`,
@@ -139,7 +140,7 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	holders := topology.Holders(func(string, string) []string { return nil })
 	if o.Prune {
 		// Only /debug lists all that a silent nsqd has, which must not be deleted either.
-		if holders, err = p.client.holdersFromDebug(ctx); isUnavailableRoute(err) {
+		if holders, err = p.client.holdersFromDebug(ctx); isUnavailableRoute(err) && p.client.listsAllNsqds(ctx) {
 			holders, err = p.client.holders(ctx, present)
 		}
 	} else if !o.SkipNsqds {

@@ -82,6 +82,14 @@ func (c *client) holders(ctx context.Context, registered topology.Topics) (topol
 	}, nil
 }
 
+// listsAllNsqds reports whether /nodes is known to list every registered nsqd. It omits those that
+// have stopped sending PINGs.
+func (c *client) listsAllNsqds(ctx context.Context) bool {
+	listed, listErr := c.nodes(ctx, linearizable)
+	registered, err := c.nsqds(ctx)
+	return listErr == nil && err == nil && len(registered) <= len(listed)
+}
+
 // holdersFromDebug is like holders, but works with any server, and includes ephemeral channels and
 // the nsqds that have stopped sending PINGs. It needs the debug permission.
 func (c *client) holdersFromDebug(ctx context.Context) (topology.Holders, error) {

@@ -58,6 +58,7 @@ func replicaOf(t *testing.T, nsqd, gap string) *fake {
 	a.set(missingRoute,
 		ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150,"http_port":`+port+`,"topics":[`+gap+`]}]}`))
 	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+	a.set("GET "+nsqdsPath, ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150}]}`))
 	return a
 }
 
@@ -127,6 +128,15 @@ func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
 	lookupctl(t, old, "apply", "-f", writeFile(t, `topics.t = ["a", "b"]`)).want(t, 0, "0 created, 0 deleted\n", "")
 	if len(nsqd.calls) > 0 {
 		t.Errorf("with an old replica, the nsqd got %q", nsqd.calls)
+	}
+}
+
+func TestPruneWithoutDebugSparesASilentNsqd(t *testing.T) {
+	a := replicaOf(t, "n1:4151", "")
+	a.set("GET /nodes", ok(`{"producers":[]}`))
+	r := lookupctl(t, a, "apply", "--prune", "-f", writeFile(t, "[topics]"))
+	if posts := a.asked("POST"); r.code != 1 || len(posts) > 0 || !strings.Contains(r.stderr.String(), "FORBIDDEN") {
+		t.Errorf("exit code %d after %q\n%s", r.code, posts, &r.stderr)
 	}
 }
 
