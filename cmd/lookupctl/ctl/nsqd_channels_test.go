@@ -207,6 +207,19 @@ func TestRepairWithFailingRequests(t *testing.T) {
 	}
 }
 
+func TestPausedTopicDoesNotHideTheSkippedOnes(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		nsqd := nsqdWith(t, backlogged)
+		nsqd.set("POST /topic/unpause", reply(http.StatusInternalServerError, `{"message":"INTERNAL_ERROR"}`))
+		a := replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`)
+		r := lookupctl(t, a, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']"))
+		if r.code != 1 || strings.Contains(steps(nsqd), "topic=u") ||
+			!strings.HasSuffix(r.stderr.String(), "run this command again\n") {
+			t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
+		}
+	})
+}
+
 func TestInterruptLeavesNoTopicPaused(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()

@@ -16,8 +16,10 @@ import (
 // nsqdAttempts is how often a repair sends a request to an nsqd. All its requests are idempotent.
 const nsqdAttempts = 3
 
-// errLeftPaused reports that a repair has printed how to finish a topic that may be paused.
-var errLeftPaused = errors.New("may be paused, and then delivers nothing until you run the commands above")
+// errLeftPaused reports that a repair has printed how to finish a topic that may be paused. The
+// nsqd's remaining topics were skipped.
+var errLeftPaused = errors.New("may be paused, and then delivers nothing until you run the commands above; " +
+	"afterwards, run this command again")
 
 // repair creates channels in one topic on one nsqd. An nsqd hands a topic's backlog to the channels
 // that exist as soon as there is one, so a topic that has none and gets several is paused meanwhile.
