@@ -65,6 +65,7 @@ channel already exists.` + sharedBacklogHelp + nsqdChannelsHelp + warnsOfNsqdsHe
 			r := channelRequest{sharesBacklog: true}
 			for _, channel := range channels {
 				if err := p.change(ctx, "/channel/create", "create", []string{topic, channel}); err != nil {
+					p.warnUnfinished(r.wanted())
 					return err
 				}
 				r.channels = append(r.channels, api.RegistryName{Topic: topic, Channel: channel})

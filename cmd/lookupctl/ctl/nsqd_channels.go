@@ -108,9 +108,16 @@ func (p *program) putChannels(ctx context.Context, r channelRequest) (created bo
 			return nil // The other nsqds must still get their channels.
 		})
 	if ctx.Err() != nil {
-		p.warn("nsqds may still lack " + abbreviate(channelPaths(wanted), maxSuggestions) + "; run the command again")
+		p.warnUnfinished(wanted)
 	}
 	return created, cmp.Or(ctx.Err(), paused, missed)
+}
+
+// warnUnfinished names the channels that a command has registered before it stopped early.
+func (p *program) warnUnfinished(wanted topology.Topics) {
+	if len(wanted) > 0 && !p.flags.skipNsqds {
+		p.warn("nsqds may still lack " + abbreviate(channelPaths(wanted), maxSuggestions) + "; run the command again")
+	}
 }
 
 // channelPaths returns each channel as topic/channel.

@@ -270,6 +270,16 @@ func TestInvalidChannelIsTheOnlyOneSent(t *testing.T) {
 	}
 }
 
+func TestRejectedChannelNamesThoseThatWereOnlyRegistered(t *testing.T) {
+	nsqd := nsqdWith(t, backlogged)
+	a := replicaOf(t, nsqd.host(), lacksAll)
+	a.set("POST /channel/create", inOrder(ok(""), reply(http.StatusBadRequest, `{"message":"TOO_MANY_CHANNELS"}`)))
+	r := lookupctl(t, a, "channel", "create", "t", "a", "b")
+	if r.code != 1 || len(nsqd.calls) > 0 || !strings.Contains(r.stderr.String(), "nsqds may still lack t/a;") {
+		t.Errorf("exit code %d, and the nsqd got %q\n%s", r.code, nsqd.calls, &r.stderr)
+	}
+}
+
 func TestCopyingARegistryOnlyNamesMissingChannels(t *testing.T) {
 	nsqd := nsqdWith(t, backlogged)
 	a := replicaOf(t, nsqd.host(), lacksAll)
