@@ -35,7 +35,18 @@ func plantedReads() []planted {
 				read, saw("c", "linearizable", 0, 5, 6, "none")},
 		}
 	}
+	vanished := func(overlay bool) history.Run {
+		shown, gone := saw("a", "local", -1, 1, 2, ""), saw("c", "local", -1, 3, 4, "none")
+		poll := saw("b", "local", -1, 3, 9, "none")
+		shown.Response.Overlay = overlay
+		poll.AfterIndex = shown.Response.Index
+		gone.Response.Index, poll.Response.Index = 2, 2
+		return history.Run{Operations: []history.Operation{
+			op("a", history.CreateTopic, "", 0, 1, 503), op("a", history.DeleteTopic, "", 2, 3, 503), shown, gone, poll,
+		}}
+	}
 	return []planted{
+		{"long poll that misses the deletion of a committed topic", "i4", vanished(true), vanished(false)},
 		{"change that is shown before its commit, without an overlay", "i1", early(true), early(false)},
 		{"linearizable read that is answered by a local one", "i1", asked("linearizable", 0, "linearizable", 0),
 			asked("linearizable", 0, "local", 0)},

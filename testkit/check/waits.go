@@ -25,7 +25,11 @@ func readsByPlace(run *history.Run) map[topicAt][]history.Operation {
 	return reads
 }
 
-func showsTopic(o history.Operation) bool { return o.Action == history.Lookup && o.Response.Exists }
+// showsTopic reports whether a read proves that its topic existed at its index. An overlay does not, because its
+// index covers only what is committed.
+func showsTopic(o history.Operation) bool {
+	return o.Action == history.Lookup && o.Response.Exists && !o.Response.Overlay
+}
 
 // firstNews returns the first other read that has seen a change which must end a long poll.
 func firstNews(poll history.Operation, reads map[topicAt][]history.Operation) (first history.Operation, found bool) {
