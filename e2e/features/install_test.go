@@ -21,7 +21,8 @@ func TestGoInstall(t *testing.T) {
 	const module = "github.com/raftlookupd/raftlookupd"
 	dir := t.TempDir()
 	bare, config := filepath.Join(dir, "bare.git"), filepath.Join(dir, "gitconfig")
-	command(t, nil, "git", "clone", "-q", "--bare", "--no-hardlinks", "../..", bare)
+	// Without tags, the version names the commit even if that commit is a release.
+	command(t, nil, "git", "clone", "-q", "--bare", "--no-tags", "--no-hardlinks", "../..", bare)
 	head := strings.TrimSpace(command(t, nil, "git", "--git-dir", bare, "rev-parse", "HEAD"))
 	if err := os.WriteFile(config,
 		[]byte("[url \"file://"+bare+"\"]\n\tinsteadOf = https://"+module+"\n[safe]\n\tdirectory = *\n"),
