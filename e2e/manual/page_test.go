@@ -86,7 +86,9 @@ func TestEveryProcedureIsRun(t *testing.T) {
 		"docs/deploying.md#container",                  // It needs Docker and a published image.
 		// These need a Kubernetes cluster.
 		"docs/kubernetes.md#install",
+		"docs/kubernetes.md#placement",
 		"docs/kubernetes.md#restarting",
+		"docs/kubernetes.md#repairing-a-failed-install",
 		"docs/kubernetes.md#scaling",
 		"docs/kubernetes.md#replacing-a-lost-volume",
 	}
