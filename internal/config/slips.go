@@ -93,6 +93,9 @@ func WhyIgnored(line systemd.Variable) string {
 func (p *parser) noteIgnoredLine(line systemd.Variable) {
 	problem := WhyIgnored(line)
 	p.warn("%s", problem)
+	if strings.HasPrefix(strings.TrimLeftFunc(line.Value, isDecoration), "//") { // It is meant as a comment.
+		return
+	}
 	if parts := attemptedVariable.FindStringSubmatch(line.Value); parts != nil && parts[1] == "CONFIG" {
 		p.noteUnreadSettings(valuesIn(strings.Trim(parts[2], anyQuotes)), "%s", problem)
 	} else if parts != nil {
