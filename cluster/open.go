@@ -174,6 +174,13 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Limit:     storage.WriteLimit,
 		Space:     stores.Space,
 		SoleVoter: func() bool { return len(configuration.Voters()) == 1 },
+		Discard: func(index uint64) bool {
+			isApplied := index <= registry.Head().Index()
+			if isApplied && stores.Discard(index) {
+				log.Error("replacing a corrupt log entry with a snapshot: check the disk", "index", index)
+			}
+			return isApplied
+		},
 	}
 	terms := servers.NewLeadership(data.ID, abdicating{lateRaft: late, id: data.ID, disk: disk})
 	transport := raftnet.New(raftnet.Config{

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
@@ -68,21 +67,24 @@ func TestCorruptEntryStopsALeaderWithoutTheOverlay(t *testing.T) {
 	})
 }
 
-// The memory of a sole voter holds the only intact copy of the registry.
-func TestCorruptEntryDoesNotStopASoleVoter(t *testing.T) {
+// Nobody can take over from a sole voter, and its memory holds the only intact copy of the registry.
+func TestSoleVoterReplacesACorruptEntry(t *testing.T) {
 	for _, mode := range []string{"serve", "overlay"} {
 		t.Run(mode, func(t *testing.T) {
 			simulate(t, func(w *world) {
 				r := w.startOne("-without-quorum=" + mode)
 				w.corruptEntry(r)
-				w.startJoining("r2")
+				joiner := w.startJoining("r2")
 				w.awaitLine(r, "corrupt log entry")
 				time.Sleep(10 * time.Second)
-				file := filepath.Join(w.TempDir(), "registry.snap")
-				_, err := r.Lookupctl("snapshot", "save", file)
+				w.create(r, "later")
+				w.awaitVoter(joiner, r)
+				w.restart(r)
+				w.agree(w.Replicas())
+				topics, err := joiner.Get("/topics")
 				w.Must(err)
-				if out, err := r.Lookupctl("snapshot", "inspect", file); err != nil || !strings.Contains(out, "1031") {
-					w.Errorf("the backup lacks topics: %s (error %v)", out, err)
+				if !containsAll(string(topics.Body), needle, "later") {
+					w.Errorf("the joiner lacks topics: %.200s", topics.Body)
 				}
 			})
 		})

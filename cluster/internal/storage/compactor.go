@@ -47,6 +47,13 @@ func (c *Compactor) Run(ctx context.Context) error {
 	}
 }
 
+// Discard asks Compactor to take a snapshot, and to delete the log up to an entry that has been applied.
+// It returns false if the last call was for the same entry, and does not block.
+func (s *Stores) Discard(index uint64) (isNew bool) {
+	defer await.Wake(s.Snapshots.unreadable)
+	return s.discarded.Swap(index) != index
+}
+
 // lazySnapshot is a raft.Future that does not request the snapshot until Error is called.
 // Requesting a snapshot blocks until Raft has finished the previous one. Because the request is
 // made inside Error, the timeout of await.Future covers that wait too.
@@ -67,8 +74,7 @@ func (c *Compactor) Compact(ctx context.Context, requested bool) error {
 			return err
 		}
 	}
-	if _, upTo := log.Excess(snapshots.Newest().Index); upTo > 0 {
-		return DeleteTo(c.Stores.RaftLog, upTo)
-	}
-	return nil
+	covered := snapshots.Newest().Index
+	_, upTo := log.Excess(covered)
+	return DeleteTo(c.Stores.RaftLog, max(upTo, min(covered, c.Stores.discarded.Load())))
 }

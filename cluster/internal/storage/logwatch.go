@@ -51,6 +51,9 @@ type DiskWatch struct {
 	Space *Space
 	// SoleVoter reports whether this replica is the only voter. The callback may be nil.
 	SoleVoter func() bool
+	// Discard asks for the log to be compacted past a corrupt entry. It returns false if the entry has
+	// not been applied, so that no snapshot can replace it. It must be set if SoleVoter is, and must not block.
+	Discard func(index uint64) bool
 
 	// writeStartedAt is the time when the current append or truncation started, or nil if none is
 	// in progress.
@@ -189,10 +192,13 @@ type WatchedLog struct {
 }
 
 // GetLog implements raft.LogStore. A failed read counts like a failed write, because it strands the
-// follower that needs the entry. A sole voter keeps running, since nobody could take over, and its
-// memory may hold the only intact copy of the registry.
+// follower that needs the entry. A sole voter keeps running, since nobody could take over. It treats a
+// corrupt entry as compacted, so that Raft sends a snapshot instead.
 func (w *WatchedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := w.LogStore.GetLog(index, entry)
+	if errors.Is(err, ErrCorruptEntry) && w.isSoleVoter() && w.Discard(index) {
+		return raft.ErrLogNotFound
+	}
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || w.Space.Tolerates(err) {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // compacted past the older one, the library then panics or loses acknowledged entries.
 type SnapshotStore struct {
 	raft.SnapshotStore
-	// unreadable is signaled when Open fails, so that Compactor replaces the snapshot.
+	// unreadable is signaled when Open fails and by Stores.Discard, so that Compactor takes a new snapshot.
 	unreadable chan struct{}
 
 	host host.Host

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -32,6 +33,8 @@ type Stores struct {
 
 	logPath string
 	restart *restartCheck
+	// discarded is the last argument of Discard, or 0.
+	discarded atomic.Uint64
 }
 
 // OpenStores verifies the log and the newest snapshot of a data path, and opens them. OpenStores
