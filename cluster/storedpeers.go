@@ -36,7 +36,7 @@ func (n *Node) connectStoredPeers(stored *fsm.State) error {
 		return err
 	}
 	// An unreadable table is empty, and every call then fails.
-	table, _ := peers.LoadTable(data, data.Cluster(), peers.TableConfig{RaftTimeout: cfg.RaftTimeout, ReadOnly: true})
+	table, _ := peers.LoadTable(data, data.Cluster(), peers.TableConfig{RaftTimeout: cfg.RaftTimeout})
 	self := unstarted{ID: data.ID, Cluster: data.Cluster()}
 	dialer := port.New(port.Config{Host: cfg.Host, Local: self, Peers: table, Keys: keyStore, TLS: cfg.TLS, Log: quiet})
 	to := &peerCaller{client: rpc.NewClient(dialer, table), table: table}

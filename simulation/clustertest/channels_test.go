@@ -3,6 +3,9 @@ package clustertest
 import (
 	"encoding/json"
 	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"syscall"
 	"testing"
@@ -130,4 +133,29 @@ func TestChannelsWithoutAHealthyPeer(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A key file from before 0.4.0 lacks a checksum. Adding one on a hung disk would hold back the stored registry.
+func TestWaitingReplicaDoesNotRewriteItsKeys(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		sick := follower(c)
+		w.create(sick, "jobs/work")
+		w.agree(c)
+		w.stop(sick)
+		file := filepath.Join(sick.DataPath(), "keys.json")
+		content, err := os.ReadFile(file)
+		w.Must(err)
+		old := regexp.MustCompile(`,\s*"checksum": "\w+"`).ReplaceAll(content, nil)
+		w.Must(os.WriteFile(file, old, 0o600))
+		sick.Disk.Hang()
+		w.Must(sick.Start())
+		time.Sleep(5 * time.Second)
+		w.checkChannels(sick, "work")
+		if now, err := os.ReadFile(file); err != nil || !slices.Equal(now, old) {
+			w.Errorf("the key file has been rewritten (error %v)", err)
+		}
+		sick.Disk.Repair()
+		w.Await("the cluster is healthy", c.Healthy)
+	})
 }

@@ -35,7 +35,7 @@ func Open(data *storage.DataPath) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !hasChecksum {
+	if !hasChecksum && !data.Unchanged {
 		// The file has no checksum and may not change for years, so rewrite it now to add a
 		// checksum. If that fails, the next start tries again.
 		_ = s.save(k)

@@ -102,7 +102,7 @@ func (t *Table) Save() error {
 }
 
 func (t *Table) save() error {
-	if t.data == nil || t.ReadOnly {
+	if t.data == nil || t.data.Unchanged {
 		return nil
 	}
 	if t.Space.Hangs() { // Handshakes save the table, and must not queue up behind the disk.

@@ -113,9 +113,7 @@ type TableConfig struct {
 	Paused func(since time.Time) bool
 	// Space tracks whether the disk that Save writes to is full.
 	Space *storage.Space
-	// ReadOnly keeps Save from writing to the data path.
-	ReadOnly bool
-	Log      *slog.Logger
+	Log   *slog.Logger
 }
 
 // NewTable returns an empty table that lives only in memory.

@@ -48,6 +48,8 @@ type DataPath struct {
 
 	// Host is the machine that the directory is on. Every sync goes through the Host.
 	Host host.Host
+	// Unchanged is set by OpenUnchanged. The users of such a data path must skip their optional writes.
+	Unchanged bool
 
 	// mu guards current.
 	mu sync.Mutex
@@ -100,7 +102,7 @@ func OpenDataPathOn(h host.Host, dir, name string, nameGiven bool) (_ *DataPath,
 // anything. OpenUnchanged therefore works on a read-only file system. Errors wrap ErrData, and also
 // fs.ErrNotExist if dir holds no replica.
 func OpenUnchanged(dir string) (*DataPath, error) {
-	d := &DataPath{Dir: dir, fsync: platform.Sync}
+	d := &DataPath{Dir: dir, Unchanged: true, fsync: platform.Sync}
 	lock, err := os.OpenFile(d.Path(LockFile), os.O_RDWR, 0) // NFS locks only files that are open for writing.
 	if err != nil {
 		lock, err = os.Open(d.Path(LockFile))
