@@ -38,7 +38,7 @@ type Network struct {
 	configured advertised
 	// own holds the advertised IP addresses that FindAddress found on this machine.
 	own []netip.Addr
-	// guessed is true if FindAddress has chosen an address, until another replica has responded there.
+	// guessed is true if FindAddress has chosen an address, until the route and a response confirm it.
 	guessed bool
 	// unrouted is true if no route to another replica backed that choice.
 	unrouted bool

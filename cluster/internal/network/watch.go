@@ -64,8 +64,9 @@ type Watcher struct {
 // because memberlist cannot change its address. If a restart would not help, Run reports the
 // lost address. It runs until ctx is canceled.
 //
-// Once an address has worked, a restart needs it to be gone from the machine. A change in DNS is not enough,
-// so that a wrong record cannot restart all replicas of a running cluster at once.
+// Once a replica has responded at the address that the route gives, a restart needs that address to be gone from
+// the machine. A change in DNS is not enough, so that a wrong record cannot restart all replicas of a running
+// cluster at once.
 func (w *Watcher) Run(ctx context.Context) error {
 	defer w.Conditions.Clear(findings.Address, "")
 	wasLost := false
