@@ -44,6 +44,11 @@ func (g *group) atRest() error {
 			return fmt.Errorf("%s is at index %d of %d, with %d pending changes",
 				n, index, last.index, n.inspection.Pending)
 		}
+		// A replica keeps its view while the registry has an orphan or a tombstone that the view has dropped.
+		// cluster/DESIGN.md states this cost.
+		if counts := n.inspection.Registry.Counts(); counts.Orphans+counts.Tombstones > 0 {
+			continue
+		}
 		s := g.consume(n, nsqlookupd.Listing{Path: "/topics"})
 		if overlay := s.response.Header.Get("X-Raftlookup-Overlay"); !s.served() || overlay != "" {
 			return fmt.Errorf("/topics at %s got status %d, overlay %q and error %v", n, s.response.Code, overlay, s.err)
