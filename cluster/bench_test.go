@@ -208,7 +208,7 @@ func BenchmarkRestoreBackup(b *testing.B) {
 	})
 }
 
-// report reports the median, the 99th percentile and the maximum of the durations.
+// reportOf reports the median, the 99th percentile and the maximum of the durations.
 func reportOf(b *testing.B, took []time.Duration) {
 	b.Helper()
 	slices.Sort(took)

@@ -60,7 +60,7 @@ func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 	return v, nil
 }
 
-// parseReadResult reads a body of up to maxResponse bytes.
+// readResponse reads a body of up to maxResponse bytes.
 func readResponse(resp *http.Response) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
 	if err != nil {

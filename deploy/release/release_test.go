@@ -33,7 +33,7 @@ func checkout(t *testing.T) string {
 	return to
 }
 
-// make builds a release from a directory, and returns the output directory.
+// makeRelease builds a release from a directory, and returns the output directory.
 func makeRelease(t *testing.T, from, version string, targets ...Target) string {
 	t.Helper()
 	from, err := filepath.Abs(from)

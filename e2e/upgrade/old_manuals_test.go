@@ -106,7 +106,7 @@ func examplesIn(manual string, pattern *regexp.Regexp) (lines []string) {
 
 // matchesExample compares a result with that of a release.
 func (c result) matchesExample(want result, tag string) error {
-	// After 30 s, 0.3.0 warns about a topic without an nsqd. docs/compatibility.md lists the change.
+	// After 30 s, 0.3.0 warns about a topic without an nsqd. The changelog lists the change.
 	if tag == releases.Third && strings.Contains(want.stdout, "topic_without_nsqd") {
 		return nil
 	}

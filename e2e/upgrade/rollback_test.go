@@ -11,7 +11,7 @@ import (
 )
 
 // TestRollbackToFirstRelease copies topics and channels from a cluster with a newer log format to
-// one of the first release, as docs/upgrading.md describes. It uses import, because the first
+// one of the first release, as the changelog describes. It uses import, because the first
 // release cannot read newer backups.
 func TestRollbackToFirstRelease(t *testing.T) {
 	t.Parallel()

@@ -73,7 +73,7 @@ type Restorer struct {
 func NewRestorer(cfg Config) *Restorer { return &Restorer{Config: cfg} }
 
 // Restore validates a backup, commits the changes that restore it, and blocks until the replica has
-// applied them. cluster.Replica.RestoreBackup describes the options and the errors.
+// applied them. cluster.Node.RestoreBackup describes the options and the errors.
 func (r *Restorer) Restore(
 	ctx context.Context, replica Replica, by fsm.Requester, body io.Reader, o api.RestoreOptions,
 ) (api.RestoreReport, error) {

@@ -21,7 +21,7 @@ const (
 	// the request.
 	maxGrantNames = 256
 	maxGrantBytes = 64 << 10
-	// grantTimeout bounds one RPC to GrantsPath. The sum of this timeout and the cluster package's
+	// grantTimeout bounds one RPC to GrantsPath. The sum of this timeout and the local package's
 	// changeWait stays below nsqadmin's 5 s timeout.
 	grantTimeout = 1500 * time.Millisecond
 	// registerGrantTimeout is how long a REGISTER waits for the leader's response. The wait counts

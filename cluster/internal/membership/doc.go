@@ -15,5 +15,5 @@
 // is durable before it takes effect.
 //
 // The caller runs Form, Remember and Report. The leader's side of adding and removing replicas is in the
-// duties package.
+// roster package.
 package membership

@@ -100,9 +100,8 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 	return v, nil
 }
 
-// fingerprintOf fetches the fingerprint of one member. If that member served the status s,
-// fingerprintOf connects to the address that s came from, unless that address may belong to a load
-// balancer.
+// fingerprintOf fetches the fingerprint of one member. For the member that served s, it reuses the
+// address that s came from, unless that may be a load balancer.
 func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {

@@ -188,8 +188,8 @@ func (l *Listener) prepare(raw net.Conn) net.Conn {
 	return secure
 }
 
-// identify waits for the PROXY header and passes the client's address to the Gate. It returns false
-// if the Gate rejects the client. The argument is nil for a connection that does not come from a
+// identify waits for the PROXY header and passes the client's address to the gate. It returns false
+// if the gate rejects the client. The argument is nil for a connection that does not come from a
 // proxy.
 func identify(proxied *proxyproto.Conn) bool {
 	counted := countedBelow(proxied)
