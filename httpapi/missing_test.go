@@ -12,7 +12,8 @@ import (
 
 func getMissing(t *testing.T, s *Server, query string, prepare func(*http.Request)) string {
 	t.Helper()
-	r, w := httptest.NewRequestWithContext(t.Context(), "GET", api.MissingChannelsPath+query, nil), httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(t.Context(), "GET", api.MissingChannelsPath+query, nil)
+	w := httptest.NewRecorder()
 	prepare(r)
 	s.handler.ServeHTTP(w, r)
 	return strings.TrimSpace(w.Body.String())

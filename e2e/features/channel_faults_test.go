@@ -158,7 +158,7 @@ func (s *channelScene) intercept(t *testing.T, forward http.Handler, w http.Resp
 	s.struck = s.struck || strikes
 	switch {
 	case s.fault == "slow":
-		time.Sleep(20 * time.Millisecond)
+		harness.Sleep(r.Context(), 20*time.Millisecond)
 		if err := s.nsqds[1].Publish(topic, "m"); err != nil {
 			t.Error(err)
 		}
@@ -288,7 +288,8 @@ func (s *channelScene) play(t *testing.T, fault string) {
 		s.awaitListed(t, topics, s.nsqds[0].TCP)
 		if s.server == harness.LastRelease { // It reports an offline nsqd only after a few seconds.
 			harness.Eventually(t, harness.Timeout, func() error {
-				if out, _ := s.lookupctl(t, "", "writer", "nodes", "--offline"); !strings.Contains(out, s.nsqds[1].TCP) {
+				out, _ := s.lookupctl(t, "", "writer", "nodes", "--offline")
+				if !strings.Contains(out, s.nsqds[1].TCP) {
 					return errors.New(out)
 				}
 				return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -159,7 +158,7 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []str
 	if channel != "" && len(nsqds) > 0 {
 		kind, name, effect = "channel", channel, "other nsqds no longer create it with the topic"
 		holders, err := p.client.holders(ctx, topology.Topics{topic: {channel}})
-		if fsm.IsEphemeral(channel) {
+		if topology.IsEphemeral(channel) {
 			holders, err = p.client.holdersFromDebug(ctx)
 		}
 		if err == nil {

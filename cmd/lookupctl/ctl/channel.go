@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -59,7 +59,8 @@ channel already exists.` + sharedBacklogHelp + nsqdChannelsHelp + warnsOfNsqdsHe
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			topic, channels := args[0], args[1:]
 			// Send only an invalid name, so that a command that is rejected changes nothing.
-			if i := slices.IndexFunc(channels, func(name string) bool { return !fsm.ValidName(name) }); i >= 0 {
+			isInvalid := func(name string) bool { return !topology.IsValidName(name) }
+			if i := slices.IndexFunc(channels, isInvalid); i >= 0 {
 				channels = channels[i : i+1]
 			}
 			r := channelRequest{sharesBacklog: true}

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -60,7 +59,7 @@ type channelRequest struct {
 func (r channelRequest) wanted() topology.Topics {
 	topics := topology.Topics{}
 	for _, n := range r.channels {
-		if n.Channel != "" && !fsm.IsEphemeral(n.Channel) {
+		if n.Channel != "" && !topology.IsEphemeral(n.Channel) {
 			topics[n.Topic] = append(topics[n.Topic], n.Channel)
 		}
 	}
@@ -188,7 +187,7 @@ func (p *program) guessGaps(ctx context.Context, r channelRequest, wanted topolo
 			func(topic string) bool { return wanted[topic] != nil })
 	}
 	for i, g := range gaps {
-		channels := slices.DeleteFunc(slices.Concat(wanted[g.Topic], registered[g.Topic]), fsm.IsEphemeral)
+		channels := slices.DeleteFunc(slices.Concat(wanted[g.Topic], registered[g.Topic]), topology.IsEphemeral)
 		slices.Sort(channels)
 		gaps[i].Missing = slices.Compact(channels)
 	}

@@ -114,7 +114,8 @@ func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
 	a := replicaOf(t, nsqd.host(), "")
 	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}],"nsqds":["n"]}`))
 	for command := range channelCommands(t) {
-		if r := lookupctl(t, a, strings.Fields(command)...); r.code != 0 || len(nsqd.calls) > 0 || r.stderr.String() != "" {
+		r := lookupctl(t, a, strings.Fields(command)...)
+		if r.code != 0 || len(nsqd.calls) > 0 || r.stderr.String() != "" {
 			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
 		}
 	}

@@ -131,20 +131,22 @@ func (r *repair) mayHaveCreatedSome(ctx context.Context) bool {
 // leavePaused prints the commands that finish the repair, and returns errLeftPaused. Repeating the
 // lookupctl command would not be enough, because lookupctl never ends a pause that it did not begin.
 func (r *repair) leavePaused(cause error) error {
-	var text strings.Builder
-	text.WriteString(sanitize(fmt.Sprintf("lookupctl: warning: %s may still be paused: %v%s, "+
-		"then finish with these commands, since lookupctl will not unpause it:", r.where(), cause, adviceOnNsqd(cause))))
+	warning := fmt.Sprintf("lookupctl: warning: %s may still be paused: %v%s, then finish with these commands, "+
+		"since lookupctl will not unpause it:", r.where(), cause, adviceOnNsqd(cause))
+	var commands []string
 	for _, channel := range r.channels[r.created:] {
-		text.WriteString("\n  " + sanitize(r.curl("/channel/create", channel)) + " &&")
+		commands = append(commands, sanitize(r.curl("/channel/create", channel)))
 	}
+	commands = append(commands, sanitize(r.curl("/topic/unpause", "")))
 	// A single write keeps the lines of concurrent repairs apart.
-	r.writeStderr(text.String() + "\n  " + sanitize(r.curl("/topic/unpause", "")))
+	r.writeStderr(sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
 	return fmt.Errorf("%s %w", r.where(), errLeftPaused)
 }
 
 func (r *repair) create(ctx context.Context) error {
 	for _, channel := range r.channels {
-		if err := r.retry(ctx, func() error { return r.nsqds.CreateChannel(ctx, r.nsqd, r.Topic, channel) }); err != nil {
+		err := r.retry(ctx, func() error { return r.nsqds.CreateChannel(ctx, r.nsqd, r.Topic, channel) })
+		if err != nil {
 			return err
 		}
 		r.created++

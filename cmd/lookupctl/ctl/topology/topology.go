@@ -18,9 +18,15 @@ import (
 // Topics maps each topic to its channels.
 type Topics map[string][]string
 
-func isEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
+// IsEphemeral reports whether a topic or channel exists only while it is in use.
+func IsEphemeral(name string) bool { return strings.HasSuffix(name, "#ephemeral") }
 
 var validName = regexp.MustCompile(`^[.a-zA-Z0-9_-]{1,64}$`).MatchString
+
+// IsValidName reports whether NSQ accepts the name of a topic or channel.
+func IsValidName(name string) bool {
+	return len(name) <= 64 && validName(strings.TrimSuffix(name, "#ephemeral"))
+}
 
 // Parse parses a TOML document with a [topics] table. The error lists every mistake in the
 // document.
@@ -73,7 +79,7 @@ func Parse(text string) (Topics, error) {
 }
 
 func checkName(add func(string, ...any), kind, name string) {
-	if isEphemeral(name) {
+	if IsEphemeral(name) {
 		add("%s %s is ephemeral and cannot be declared", kind, name)
 	} else if !validName(name) {
 		add("%s %q: names must be 1 to 64 characters from . _ - a-z A-Z 0-9", kind, name)
@@ -85,8 +91,8 @@ func checkName(add func(string, ...any), kind, name string) {
 func (t Topics) Lasting() Topics {
 	lasting := Topics{}
 	for name, channels := range t {
-		if !isEphemeral(name) {
-			lasting[name] = slices.DeleteFunc(append([]string{}, channels...), isEphemeral)
+		if !IsEphemeral(name) {
+			lasting[name] = slices.DeleteFunc(append([]string{}, channels...), IsEphemeral)
 			slices.Sort(lasting[name])
 		}
 	}
