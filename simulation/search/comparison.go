@@ -225,6 +225,11 @@ func (g *group) checkStaysDeleted(s *sighting, name entry) {
 
 // checkEphemeralRemoved checks a sighting of an ephemeral name that its last nsqd has unregistered.
 func (g *group) checkEphemeralRemoved(s *sighting, name entry) {
+	// A name that a stopped nsqd has left behind lasts for the grace period. The references lack it if their loop
+	// was at another command.
+	if s.began.Sub(g.lastAbandoned[name]) <= g.setup.grace()*11/10+soon {
+		return
+	}
 	valid := latest(g.lastValid[name], g.lastSent[name])
 	// After a fault, an orphan must expire before the grace period of its names begins.
 	since := valid.Add(-g.setup.grace() * 11 / 10)

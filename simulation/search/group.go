@@ -80,6 +80,8 @@ type group struct {
 	lastListed map[entry]time.Time
 	// lastCreated holds the last time at which a replica may have been told to create each name.
 	lastCreated map[entry]time.Time
+	// lastAbandoned holds when an nsqd last stopped without having unregistered each name.
+	lastAbandoned map[entry]time.Time
 	// lastSent holds when an nsqd last sent a command about each name. Its loop may be seconds behind.
 	lastSent map[entry]time.Time
 	// comparedSince is when a restore or a recovery last replaced the registry, which nsqlookupd has no
@@ -89,15 +91,16 @@ type group struct {
 
 func newGroup(r *run, name string, setup Cluster) *group {
 	return &group{
-		run:         r,
-		name:        name,
-		setup:       setup,
-		versions:    make(map[version]*sighting),
-		orders:      make(map[entry]*order),
-		lastValid:   make(map[entry]time.Time),
-		lastListed:  make(map[entry]time.Time),
-		lastCreated: make(map[entry]time.Time),
-		lastSent:    make(map[entry]time.Time),
+		run:           r,
+		name:          name,
+		setup:         setup,
+		versions:      make(map[version]*sighting),
+		orders:        make(map[entry]*order),
+		lastValid:     make(map[entry]time.Time),
+		lastListed:    make(map[entry]time.Time),
+		lastCreated:   make(map[entry]time.Time),
+		lastAbandoned: make(map[entry]time.Time),
+		lastSent:      make(map[entry]time.Time),
 	}
 }
 

@@ -125,6 +125,11 @@ func (d *nsqd) start() {
 // stop ends the process.
 func (d *nsqd) stop() {
 	d.noteValid()
+	for name := range d.lastCreated {
+		if d.has(name) || d.process.Queued(unregisterCommand(name)) {
+			d.group.lastAbandoned[name] = time.Now()
+		}
+	}
 	loops := d.loops()
 	d.process, d.twin = nil, nil
 	d.attachedAt = time.Time{}
