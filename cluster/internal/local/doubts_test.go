@@ -225,3 +225,63 @@ func TestOnlyOrphansAreUnlisted(t *testing.T) {
 		}
 	})
 }
+
+// Of the changes that are queued while rejoining, only a REGISTER creates a name in the next view.
+func TestQueuedUnregisterCreatesNoName(t *testing.T) {
+	run(t, func(r *replica) {
+		r.stayRejoining()
+		r.connect(1).Unregister("orders", "billing")
+		r.command(fsm.RaiseFormat(fsm.MaxFormat))
+		time.Sleep(minViewAge + period)
+		r.expectChannels("orders")
+	})
+}
+
+// The doubts about an nsqd end with its last orphan.
+func TestDoubtsAreForgotten(t *testing.T) {
+	run(t, func(r *replica) {
+		doubted := func() int {
+			time.Sleep(2 * orphanPeriod)
+			r.State.mu.Lock()
+			defer r.State.mu.Unlock()
+			return len(r.doubts.nsqds)
+		}
+		r.connectToPeer(1, "orders")
+		r.command(fsm.LoseReplica("peer", 1))
+		during := doubted()
+		r.command(fsm.ExpireReplica("peer", 1))
+		if after := doubted(); during != 1 || after != 0 {
+			t.Errorf("%d nsqds are in doubt, and %d after the orphan has expired; want 1 and 0", during, after)
+		}
+	})
+}
+
+// A queued name is held back when the replica goes alone again, and a later deletion in the log then removes it.
+func TestWithdrawnNameIsNotRepeated(t *testing.T) {
+	run(t, func(r *replica) {
+		r.stayRejoining()
+		r.register(r.connect(1), "orders", "billing")
+		time.Sleep(After + time.Second)
+		r.expectPhase(alone)
+		r.atPeer(fsm.CreateTopic("orders"))
+		r.atPeer(fsm.DeleteTopic("orders"))
+		time.Sleep(time.Second)
+		r.expectChannels("orders")
+	})
+}
+
+// The replica knows when its own nsqd's connection broke, so it ends that grace period for the cluster too.
+func TestOwnOrphanIsUnlistedOnTime(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		time.Sleep(period)
+		r.isolate()
+		s.Detach()
+		time.Sleep(grace / 2)
+		r.setConnected(true)
+		time.Sleep(grace/2 + 10*time.Second)
+		if counts := r.cfg.Registry.Head().Counts(); counts.Orphans != 0 {
+			t.Errorf("the registry has %+v, want no orphan", counts)
+		}
+	})
+}

@@ -440,3 +440,56 @@ func TestPresentStopsWhenAsked(t *testing.T) {
 		}
 	})
 }
+
+// The limits must learn of an UNREGISTER that never reaches the journal.
+func TestHeldUnregisterIsReported(t *testing.T) {
+	run(t, func(r *replica) {
+		var got name
+		r.cfg.Sessions.cfg.Unregistered = func(topic, channel string) { got = name{topic, channel} }
+		r.isolate()
+		r.unregister(r.connect(1, "orders"), "orders")
+		if got != (name{topic: "orders"}) {
+			t.Errorf("the reported name is %v", got)
+		}
+	})
+}
+
+// No client waits for the end of a session, but a read does.
+func TestReadWaitsForAClose(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		time.Sleep(time.Second)
+		r.set(&r.stalled, true)
+		s.Close()
+		time.AfterFunc(removalWait/2, func() { r.set(&r.stalled, false) })
+		r.expect(0, "orders")
+	})
+}
+
+// A replica whose disk keeps Raft from starting serves what it could read, without waiting to be stuck.
+func TestStoredRegistryIsServedAtOnce(t *testing.T) {
+	run(t, func(before *replica) {
+		before.atPeer(fsm.CreateChannel("orders", "billing"))
+		r := start(before.t, 2, nil)
+		r.ServeStored(before.cfg.Registry.State())
+		r.expectChannels("orders", "billing")
+	})
+}
+
+// However often the registry changes, it is copied only once in minViewAge.
+func TestViewIsNotRebuiltAtEveryStep(t *testing.T) {
+	run(t, func(r *replica) {
+		r.stayRejoining()
+		const steps = 10
+		indexes := make(map[uint64]bool)
+		for range steps {
+			r.command(fsm.RaiseFormat(fsm.MaxFormat))
+			time.Sleep(period)
+			synctest.Wait()
+			indexes[r.origin.Load().index] = true
+		}
+		if most := 1 + int(steps*period/minViewAge); len(indexes) < 2 || len(indexes) > most {
+			t.Errorf("%d views, want 2 to %d", len(indexes), most)
+		}
+	})
+}

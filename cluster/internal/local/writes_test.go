@@ -366,3 +366,15 @@ func TestDrainDoesNotOvertakeTheProbe(t *testing.T) {
 		}
 	})
 }
+
+// When commits have been slow, a write waits for longer than changeWait.
+func TestWriteWaitsForSlowCommits(t *testing.T) {
+	run(t, func(r *replica) {
+		r.cfg.Journal.NoteCommit(2 * time.Second)
+		r.set(&r.stalled, true)
+		time.AfterFunc((changeWait+sendWait)/2, func() { r.set(&r.stalled, false) })
+		if err := r.Write(r.t.Context(), fsm.CreateTopic("orders")); err != nil {
+			t.Error(err)
+		}
+	})
+}
