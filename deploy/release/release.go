@@ -105,16 +105,12 @@ func (r Release) stage(work string) error {
 		"common/man/lookupctl.1":   "docs/man/lookupctl.1",
 		"common/LICENSE":           "LICENSE",
 	}
-	for _, file := range []string{
-		"raftlookupd.service",
-		"raftlookupd.sysusers",
-		"raftlookupd.default",
-		"raftlookupd-backup.service",
-		"raftlookupd-backup.timer",
-		"raftlookupd-enroll.service",
-		"raftlookupd-enroll.timer",
-	} {
-		files["linux/systemd/"+file] = "deploy/systemd/" + file
+	units, err := os.ReadDir(filepath.Join(r.Root, "deploy/systemd"))
+	if err != nil {
+		return err
+	}
+	for _, unit := range units {
+		files["linux/systemd/"+unit.Name()] = "deploy/systemd/" + unit.Name()
 	}
 	for to, from := range files {
 		text, err := os.ReadFile(filepath.Join(r.Root, from))
