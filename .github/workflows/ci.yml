@@ -25,6 +25,7 @@ jobs:
         - e2e
         - e2e E2ESUITES=./upgrade E2E_LONG=1
         - lifecycle-check
+        - recipes-check
         - torture-quick
         - api-check
         - deploy-check
