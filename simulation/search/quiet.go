@@ -51,7 +51,8 @@ func (g *group) atRest() error {
 		}
 		s := g.consume(n, nsqlookupd.Listing{Path: "/topics"})
 		if overlay := s.response.Header.Get("X-Raftlookup-Overlay"); !s.served() || overlay != "" {
-			return fmt.Errorf("/topics at %s got status %d, overlay %q and error %v", n, s.response.Code, overlay, s.err)
+			return fmt.Errorf("/topics at %s got status %d, overlay %q and error %v",
+				n, s.response.Code, overlay, s.err)
 		}
 	}
 	return nil
