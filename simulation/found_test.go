@@ -348,3 +348,27 @@ func TestNamesRegisteredDuringFormationExpire(t *testing.T) {
 		}
 	})
 }
+
+// A stalled leader looks for a successor among the voters that the others still count, although its own log
+// has removed one of them.
+func TestStalledLeaderYieldsDespiteAnUncommittedRemoval(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		leader := c.AwaitLeader()
+		followers := c.Without(leader)
+		time.Sleep(5 * time.Second)
+		for _, r := range followers {
+			w.Net.SetLink(leader.Machine, r.Machine, simnet.Link{MTU: 1280})
+		}
+		w.Go(func(context.Context) { _ = followers[0].Post("/cluster/leave") })
+		// These entries are too large for the links, and hold up the removal.
+		for i := range 40 {
+			w.Go(func(context.Context) { _ = leader.Post(fmt.Sprintf("/topic/create?topic=%060d", i)) })
+		}
+		time.Sleep(12 * time.Second)
+		if err := followers[1].Post("/topic/create?topic=orders"); err != nil {
+			w.Errorf("writes have not resumed: %v", err)
+		}
+	})
+}

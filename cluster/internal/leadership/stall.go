@@ -68,9 +68,16 @@ func (c *Coordinator) watchCommits(ctx context.Context) {
 	defer c.Conditions.Clear(findings.ReplicationStalled, "")
 	var clock stallClock
 	var current stall
+	// Raft reveals only its latest configuration. That is committed once the log that contained it is.
+	latest, latestIndex := c.Servers.Voters(), uint64(0)
+	agreed := latest
 	scale := c.Peers.ScaleTimeout
 	await.Tick(ctx, stallCheck, func(step time.Duration) {
 		committed := c.Raft.CommitIndex()
+		if committed >= latestIndex {
+			agreed, latest = latest, c.Servers.Voters()
+			latestIndex = c.Raft.LastIndex()
+		}
 		lasted := clock.advance(committed, c.Raft.LastIndex(), step)
 		c.stalled.Store(lasted > 0)
 		if lasted == 0 {
@@ -86,7 +93,12 @@ func (c *Coordinator) watchCommits(ctx context.Context) {
 		if current.rounds == 1 {
 			return
 		}
-		choice, diskFull := c.findSuccessor(ctx, rate, lasted)
+		voters := c.Servers.Voters()
+		choice, diskFull := c.findSuccessor(ctx, voters, rate, lasted)
+		// If a membership change is among the stalled entries, the others still count the previous voters.
+		if choice == "" && !diskFull && !maps.Equal(voters, agreed) {
+			choice, diskFull = c.findSuccessor(ctx, agreed, rate, lasted)
+		}
 		if c.Raft.CommitIndex() != committed {
 			return
 		}
@@ -126,11 +138,13 @@ func (c *Coordinator) measureRate(s *stall) int {
 // To qualify, a voter must be much faster than this leader: within reachTimeout, it must send a
 // probe as large as all the data that this leader delivers in one second. Leadership therefore does
 // not move when all links are equally slow or broken, or when all replicas are overloaded.
-func (c *Coordinator) findSuccessor(ctx context.Context, rate int, lasted time.Duration) (id string, diskFull bool) {
+func (c *Coordinator) findSuccessor(
+	ctx context.Context, voters map[string]bool, rate int, lasted time.Duration,
+) (id string, diskFull bool) {
 	if rate > rpc.MaxProbe {
 		return "", false
 	}
-	p := c.pollStalled(ctx, max(rate, rpc.MinProbe), lasted)
+	p := c.pollStalled(ctx, voters, max(rate, rpc.MinProbe), lasted)
 	for _, r := range p.reports {
 		diskFull = diskFull || r.DiskFault
 	}
@@ -143,9 +157,12 @@ func (c *Coordinator) findSuccessor(ctx context.Context, rate int, lasted time.D
 }
 
 // pollStalled asks the other voters which of them they can reach with a probe of the given size.
-func (c *Coordinator) pollStalled(ctx context.Context, probeSize int, lasted time.Duration) poll {
-	others := c.Servers.OtherVoters()
+func (c *Coordinator) pollStalled(
+	ctx context.Context, voters map[string]bool, probeSize int, lasted time.Duration,
+) poll {
+	others := slices.DeleteFunc(slices.Collect(maps.Keys(voters)), func(id string) bool { return id == c.ID })
 	p := c.newPoll(c.ID, c.Terms.Term().Number, c.AskReach(ctx, others, others, probeSize))
+	p.voters = slices.Collect(maps.Keys(voters))
 	p.stalledFor = lasted
 	return p
 }
@@ -159,7 +176,7 @@ func (c *Coordinator) successorOnRequest(ctx context.Context, targetID string) (
 	if !c.stalled.Load() || !slices.ContainsFunc(others, failing) {
 		return "", false
 	}
-	for _, id := range c.pollStalled(ctx, rpc.MinProbe, never).rank(stalled) {
+	for _, id := range c.pollStalled(ctx, c.Servers.Voters(), rpc.MinProbe, never).rank(stalled) {
 		if targetID == "" || targetID == id {
 			return id, true
 		}
