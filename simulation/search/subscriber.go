@@ -29,7 +29,8 @@ const (
 type subscriber struct {
 	topic string
 	// nodes holds the replicas whose addresses the consumer was given.
-	nodes []*node
+	nodes     []*node
+	transport *http.Transport
 	// modified is the index at which the topic last changed, and unchangedSince is when that index was first seen.
 	modified       uint64
 	unchangedSince time.Time
@@ -37,6 +38,9 @@ type subscriber struct {
 	mu sync.Mutex
 	// connected holds the broadcast addresses of the nsqds that the consumer was told to connect to.
 	connected map[string]bool
+	// lastOverlay is when the consumer last got a response with uncommitted changes. A healthy replica sends one
+	// too, if a registration is pending.
+	lastOverlay time.Time
 }
 
 var errAlreadyConnected = errors.New("already connected")
@@ -53,6 +57,23 @@ func (s *subscriber) ConnectToNSQD(address string) error {
 func (s *subscriber) DisconnectFromNSQD(address string) error {
 	s.setConnected(address, false)
 	return nil
+}
+
+// RoundTrip implements http.RoundTripper.
+func (s *subscriber) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := s.transport.RoundTrip(request)
+	if err == nil && response.Header.Get("X-Raftlookup-Overlay") != "" {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.lastOverlay = time.Now()
+	}
+	return response, err
+}
+
+func (s *subscriber) sawOverlay(since time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastOverlay.After(since)
 }
 
 func (s *subscriber) setConnected(address string, connected bool) (before bool) {
@@ -74,11 +95,11 @@ func (s *subscriber) isConnected(nsqd string) bool {
 func (g *group) startSubscriber() {
 	s := &subscriber{topic: pick(g.Rand, steadyTopic, topicNames[0]), connected: make(map[string]bool)}
 	process := g.consumer.NewProcess()
-	transport := &http.Transport{DialContext: process.DialContext}
+	s.transport = &http.Transport{DialContext: process.DialContext}
 	config := discovery.Config{
 		Topic:            s.topic,
 		AlreadyConnected: errAlreadyConnected,
-		Client:           &http.Client{Transport: transport},
+		Client:           &http.Client{Transport: s},
 		Linger:           subscriberLinger,
 	}
 	for _, n := range g.nodes {
@@ -90,7 +111,7 @@ func (g *group) startSubscriber() {
 	g.subscriber = s
 	g.Go(func(ctx context.Context) {
 		defer process.Kill()
-		defer transport.CloseIdleConnections()
+		defer s.transport.CloseIdleConnections()
 		_ = finder.Run(ctx, s)
 	})
 }
@@ -137,7 +158,8 @@ func (g *group) checkSubscriberLeaves() {
 	}
 	since := time.Now().Add(-subscriberLinger - atOnce)
 	knowsMember := slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.retired })
-	if !knowsMember || s.unchangedSince.After(since) || !g.isHealthy(since.Add(-overlayMemory)) {
+	polled := since.Add(-overlayMemory)
+	if !knowsMember || s.unchangedSince.After(since) || !g.isHealthy(polled) || s.sawOverlay(polled) {
 		return
 	}
 	for _, d := range g.nsqds {
