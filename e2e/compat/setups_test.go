@@ -72,7 +72,6 @@ func acceptedSetups() []setup {
 		{
 			name:     "the program's name twice",
 			args:     append([]string{"/nsqlookupd"}, flags()...),
-			warns:    `["/nsqlookupd"]`,
 			oursOnly: true,
 		},
 		{
