@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 )
 
 // channelCommand is a command that creates channels on nsqds. TOPIC, FILE and BACKUP are placeholders.
@@ -55,7 +56,7 @@ var (
 // that the first one printed must give every message to every channel.
 func TestChannelCommandsUnderFaults(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"current", harness.LastRelease, "nsqlookupd"} {
+	for _, server := range []string{"current", harness.LastRelease, releases.Sixth, "nsqlookupd"} {
 		t.Run(server, func(t *testing.T) {
 			t.Parallel()
 			s := newChannelScene(t, server)
@@ -286,7 +287,7 @@ func (s *channelScene) play(t *testing.T, fault string) {
 	if fault == "offline" {
 		s.nsqds[1].Stop(t, syscall.SIGTERM)
 		s.awaitListed(t, topics, s.nsqds[0].TCP)
-		if s.server == harness.LastRelease { // It reports an offline nsqd only after a few seconds.
+		if s.server == releases.Sixth { // It reports an offline nsqd only after a few seconds.
 			harness.Eventually(t, harness.Timeout, func() error {
 				out, _ := s.lookupctl(t, "", "writer", "nodes", "--offline")
 				if !strings.Contains(out, s.nsqds[1].TCP) {

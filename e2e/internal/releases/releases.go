@@ -23,8 +23,10 @@ const (
 	Fourth = "v0.4.0"
 	// Fifth is the last release that does not say whether a snapshot is up to date.
 	Fifth = "v0.5.0"
+	// Sixth is the last release without /cluster/missing-channels.
+	Sixth = "v0.6.0"
 	// Last is the newest release.
-	Last = "v0.6.0"
+	Last = "v1.0.0"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -33,7 +35,7 @@ const (
 )
 
 // All returns the tags of all releases, oldest first.
-func All() []string { return []string{First, Second, Third, Fourth, Fifth, Last} }
+func All() []string { return []string{First, Second, Third, Fourth, Fifth, Sixth, Last} }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
 var ErrNoHistory = errors.New(
