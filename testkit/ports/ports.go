@@ -1,33 +1,35 @@
-// Package ports hands out loopback ports without reusing them. The kernel reuses ports immediately,
-// which would let replicas of different tests find each other.
+// Package ports hands out loopback ports that a test can release and still rely on, to listen there
+// again or to find nobody there. A port that the kernel chose for ":0" is not safe for that, because
+// the kernel may give it to any process as soon as it is closed.
+//
+// The ports come from [subprocess.FreeAddresses], so test binaries that run at the same time get
+// different ones. Every function panics if no port is left.
 //
 // This package is not a stable API and may change in any release. Only package discovery is stable.
 package ports
 
 import (
-	"fmt"
 	"net"
-	"os"
-	"sync/atomic"
+	"net/netip"
+
+	"github.com/raftlookupd/raftlookupd/testkit/subprocess"
 )
 
-// The counter named given holds the number of ports that have been tried so far.
-var given atomic.Uint32
-
-// take returns the first of n consecutive ports. The ports lie below Linux's ephemeral range, at an
-// offset that depends on the process ID.
-func take(n uint32) uint32 {
-	return 10000 + (uint32(os.Getpid())*1009+given.Add(n)-n)%20000
+func take(n int) []string {
+	addresses, err := subprocess.FreeAddresses(n)
+	if err != nil {
+		panic(err)
+	}
+	return addresses
 }
 
-func listen(port uint32) (net.Listener, error) {
-	return net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-}
+// Free returns a loopback address where nothing listens on TCP or UDP, and that no other test gets.
+func Free() string { return take(1)[0] }
 
-// Listen listens on a loopback TCP port that no test in this process has used.
+// Listen listens on a loopback TCP port that no other test gets, even after the listener is closed.
 func Listen() net.Listener {
 	for {
-		if l, err := listen(take(1)); err == nil {
+		if l, err := net.Listen("tcp", Free()); err == nil {
 			return l
 		}
 	}
@@ -38,15 +40,12 @@ func Listen() net.Listener {
 // other.
 func Pair() (cluster net.Listener, gossip string) {
 	for {
-		port := take(2)
-		cluster, err := listen(port)
-		if err != nil {
+		pair := take(2)
+		if netip.MustParseAddrPort(pair[0]).Port()+1 != netip.MustParseAddrPort(pair[1]).Port() {
 			continue
 		}
-		if next, err := listen(port + 1); err == nil {
-			_ = next.Close()
-			return cluster, next.Addr().String()
+		if l, err := net.Listen("tcp", pair[0]); err == nil {
+			return l, pair[1]
 		}
-		_ = cluster.Close()
 	}
 }
