@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/testkit/ports"
 )
 
 // unusedMethods supplies the methods of httpapi.Replica that the console never calls. It puts them
@@ -43,10 +43,7 @@ func newReplica(t *testing.T) *replica {
 // serve starts the HTTP API. rules may be nil.
 func (r *replica) serve(t *testing.T, rules *auth.File) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := ports.Listen()
 	r.url = "http://" + l.Addr().String()
 	r.server = httpapi.New(httpapi.Config{Replica: r, Auth: rules})
 	go r.server.Serve(l)

@@ -2,20 +2,17 @@ package port
 
 import (
 	"context"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
+	"github.com/raftlookupd/raftlookupd/testkit/ports"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // This test uses real sockets, to check that the operating system's error for a closed port is recognized.
 func TestDialTCP(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := ports.Listen()
 	p := startOn(t, host.Host{}, l, replica{id: "a"})
 	c, err := p.dialTCP(t.Context(), p.address)
 	if err != nil {

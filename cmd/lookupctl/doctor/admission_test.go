@@ -25,9 +25,9 @@ type replica struct {
 	key             []byte // the gossip key, if any
 }
 
-// ports opens the listeners of a fake peer. Its cluster port is just below its gossip port, so that
-// the doctor, which guesses that port, does not probe an unrelated program.
-func ports(t *testing.T) (cluster, streams net.Listener, packets net.PacketConn) {
+// peerPorts opens the listeners of a fake peer. Its cluster port is just below its gossip port, so
+// that the doctor, which guesses that port, does not probe an unrelated program.
+func peerPorts(t *testing.T) (cluster, streams net.Listener, packets net.PacketConn) {
 	t.Helper()
 	for {
 		cluster, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +49,7 @@ func ports(t *testing.T) (cluster, streams net.Listener, packets net.PacketConn)
 // listen starts a fake peer with the given gossip key, and with TLS unless peers is nil.
 func listen(t *testing.T, key []byte, peers *certs.Peers) replica {
 	t.Helper()
-	cluster, streams, packets := ports(t)
+	cluster, streams, packets := peerPorts(t)
 	r := replica{gossip: streams.Addr().String(), cluster: cluster.Addr().String(), key: key}
 	if peers != nil {
 		cluster = tls.NewListener(cluster, peers.Server())

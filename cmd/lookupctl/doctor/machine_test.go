@@ -17,17 +17,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
+	"github.com/raftlookupd/raftlookupd/testkit/ports"
 )
-
-// free returns a loopback address where no server listens.
-func free(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
-}
 
 func TestMachine(t *testing.T) {
 	const unusable = "problem a configured file is unusable: "
@@ -40,6 +31,7 @@ func TestMachine(t *testing.T) {
 	if err := os.WriteFile(file, []byte("no PEM"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	own := ports.Free()
 	for name, c := range map[string]struct {
 		args []string
 		want string // the beginning of a finding
@@ -60,17 +52,17 @@ func TestMachine(t *testing.T) {
 			unusable + os.DevNull + " has no key"},
 		"an ignored word": {[]string{"run"},
 			`warning a setting looks wrong: these arguments are ignored`},
-		"even number": {[]string{"-join", free(t), "-bootstrap-expect", "4"},
+		"even number": {[]string{"-join", ports.Free(), "-bootstrap-expect", "4"},
 			"warning the cluster has an even number"},
-		"nobody at -join": {[]string{"-join", free(t)}, "warning a -join address does not respond: 127.0.0.1:"},
+		"nobody at -join": {[]string{"-join", ports.Free()}, "warning a -join address does not respond: 127.0.0.1:"},
 		"announces loopback": {[]string{"-join", "192.0.2.1:1", "-broadcast-address", "localhost"},
 			"problem the broadcast address is unreachable: localhost"},
 		"nothing wrong":        {nil, ""},
 		"a data path to come":  {[]string{"-data-path", filepath.Join(t.TempDir(), "a", "b")}, ""},
-		"it finds only itself": {[]string{"-gossip-address", "127.0.0.1:59999", "-join", "127.0.0.1:59999"}, ""},
+		"it finds only itself": {[]string{"-gossip-address", own, "-join", own}, ""},
 	} {
-		args := append([]string{"-data-path", t.TempDir(), "-tcp-address", free(t), "-http-address",
-			free(t), "-cluster-address", free(t), "-gossip-address", free(t)}, c.args...)
+		args := append([]string{"-data-path", t.TempDir(), "-tcp-address", ports.Free(), "-http-address",
+			ports.Free(), "-cluster-address", ports.Free(), "-gossip-address", ports.Free()}, c.args...)
 		ctx, cancel := context.WithCancel(t.Context())
 		var got []string
 		for _, check := range Machine(host.Host{}, config.Source{Args: args}) {
@@ -138,7 +130,7 @@ func TestBroadcastAddress(t *testing.T) {
 // The peer in -join responds over TCP, but drops UDP packets and has a wrong clock.
 func TestSeed(t *testing.T) {
 	t.Parallel()
-	cluster, gossip, _ := ports(t)
+	cluster, gossip, _ := peerPorts(t)
 	go respondToStreams(cluster, "")
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Date", time.Now().Add(time.Hour).UTC().Format(http.TimeFormat))
@@ -217,7 +209,7 @@ func TestAsk(t *testing.T) {
 	if a.Err != nil || a.Ahead > -59*time.Minute || !a.Until.Equal(s.Certificate().NotAfter) {
 		t.Errorf("%+v", a)
 	}
-	if a := Ask(t.Context(), s.Client(), "https://"+free(t)); a.Err == nil {
+	if a := Ask(t.Context(), s.Client(), "https://"+ports.Free()); a.Err == nil {
 		t.Errorf("nobody there: %+v", a)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/testkit/ports"
 )
 
 // What an nsqd registers over TCP is immediately visible over HTTP.
@@ -197,7 +198,7 @@ func TestFailedStartReleasesThePorts(t *testing.T) {
 	noPort.ClusterAddress = first.Addresses().Cluster
 	for name, failing := range map[string]config.Config{"data path": noData, "port": noPort} {
 		t.Run(name, func(t *testing.T) {
-			addresses := freeAddresses(t, 2)
+			addresses := []string{ports.Free(), ports.Free()}
 			failing.TCPAddress = addresses[0]
 			failing.HTTPAddress = addresses[1]
 			if err := run(t, failing); err == nil {
@@ -212,18 +213,4 @@ func TestFailedStartReleasesThePorts(t *testing.T) {
 			}
 		})
 	}
-}
-
-// freeAddresses returns n addresses that were free a moment ago.
-func freeAddresses(t testing.TB, n int) (all []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }()
-		all = append(all, l.Addr().String())
-	}
-	return all
 }
