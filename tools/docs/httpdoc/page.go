@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+
+	"github.com/raftlookupd/raftlookupd/tools/docs/internal/markdown"
 )
 
 //go:embed page.tmpl
@@ -47,6 +49,7 @@ type route struct {
 func (d *Description) Page() (string, error) {
 	t, err := template.New("http.md").Funcs(template.FuncMap{
 		"anchor": anchor,
+		"cell":   markdown.Cell,
 		"codes":  func(names []string) string { return "`" + strings.Join(names, "`, `") + "`" },
 		"join":   strings.Join,
 		"wrap":   wrap,

@@ -22,6 +22,8 @@
 // Other tests apply to every document. They check that flags, variables, commands, links and anchors
 // exist, that each page is within two links of README.md, and that no page duplicates another. Help
 // texts must refer to a page by URL or installed path, because their readers may not have a clone.
+// Every page is also parsed as GitHub Flavored Markdown, to find rows with too many or too few cells,
+// and text that would be taken for HTML or other markup.
 //
 // The package is not linked into any program.
 package reference

@@ -18,6 +18,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 	"github.com/raftlookupd/raftlookupd/tools/docs/httpdoc"
+	"github.com/raftlookupd/raftlookupd/tools/docs/internal/markdown"
 )
 
 var (
@@ -71,8 +72,8 @@ var section = regexp.MustCompile(`(?m)^\.SH .*`)
 
 // manual converts Markdown to a man page with uppercase section titles. It escapes dashes, because
 // some terminals render md2man's plain dashes as typographic hyphens, which breaks copied commands.
-func manual(markdown []byte) string {
-	page := section.ReplaceAllFunc(md2man.Render(markdown), bytes.ToUpper)
+func manual(source []byte) string {
+	page := section.ReplaceAllFunc(md2man.Render(source), bytes.ToUpper)
 	return strings.NewReplacer(`\-`, `\-`, "-", `\-`).Replace(string(page))
 }
 
@@ -95,7 +96,9 @@ func functions(root string) template.FuncMap {
 		"help": func(file string) (string, error) {
 			return helpText(filepath.Join(root, "cmd/raftlookupd", file))
 		},
-		"trim": strings.Trim,
+		"trim":   strings.Trim,
+		"escape": markdown.Escape,
+		"cell":   markdown.Cell,
 	}
 }
 
@@ -135,7 +138,8 @@ func rejectionRow(flags ...string) (string, error) {
 	if err == nil {
 		return "", fmt.Errorf("raftlookupd accepts %s, but the template lists it as invalid", flags)
 	}
-	return fmt.Sprintf("| `%s` | %s |", strings.Join(flags, " "), strings.ReplaceAll(err.Error(), "\n", "; ")), nil
+	message := markdown.Escape(strings.ReplaceAll(err.Error(), "\n", "; "))
+	return fmt.Sprintf("| `%s` | %s |", markdown.Cell(strings.Join(flags, " ")), markdown.Cell(message)), nil
 }
 
 // helpText returns the value of the …Help constant in a file of cmd/raftlookupd.
