@@ -49,15 +49,15 @@ func RegisterNode(to prometheus.Registerer, n Node) {
 				_, name := n.Journal.Identity()
 				showFindings(name, n.Findings(), show)
 			}, "kind", "replica"),
-		count("topics", "Topics.", func(c fsm.Counts) int { return c.Topics }),
+		count("topics", "Topics in the registry.", func(c fsm.Counts) int { return c.Topics }),
 		count("channels", "Channels of all topics.", func(c fsm.Counts) int { return c.Channels }),
-		count("producers", "nsqds; one with several connections counts once.", func(c fsm.Counts) int {
+		count("producers", "Registered nsqds. One with several connections counts once.", func(c fsm.Counts) int {
 			return c.Producers
 		}),
 		count("sessions", "Connections of nsqds to any replica, without orphans.", func(c fsm.Counts) int {
 			return c.Sessions
 		}),
-		count("orphans", "Interrupted connections, whose nsqds stay listed for a while.", func(c fsm.Counts) int {
+		count("orphans", "Lost connections whose nsqds stay listed for the grace period.", func(c fsm.Counts) int {
 			return c.Orphans
 		}),
 		count("tombstones", "Producers that are hidden from a topic.", func(c fsm.Counts) int { return c.Tombstones }),

@@ -6,10 +6,13 @@
 //	raftlookupd.tmpl + internal/config    ->  docs/reference/flags.md,     docs/man/raftlookupd.8
 //	lookupctl.tmpl   + cmd/lookupctl/ctl  ->  docs/reference/lookupctl.md, docs/man/lookupctl.1
 //	httpapi/openapi/openapi.yaml          ->  docs/reference/http.md, by package httpdoc
+//	metrics.tmpl     + GET /metrics       ->  docs/reference/metrics.md
 //
 // The templates produce Markdown, which go-md2man converts to man pages. cobra/doc is not used,
 // because it writes one file per command and repeats the global flags in each. The man pages have no
 // date, so they change only when their content does.
+//
+// A test generates the reference of metrics, because it scrapes the leader of a simulated cluster.
 //
 // docs/reference/json.md is written by hand, and a test checks its commands and fields against the
 // code. For the types that lookupctl shares with the HTTP API, json.md links to http.md.

@@ -23,19 +23,27 @@ func write(t *testing.T) map[string]string {
 }
 
 func TestPagesAreUpToDate(t *testing.T) {
+	// This page comes first, because surface.txt is derived from it.
+	checkUpToDate(t, metricsPath, metricsPage(t))
 	for path, want := range write(t) {
-		path = filepath.Join(root, filepath.FromSlash(path))
-		if *update {
-			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
+		checkUpToDate(t, path, want)
+	}
+}
+
+// checkUpToDate compares a committed page with the generated one, after writing it if -update is set.
+func checkUpToDate(t *testing.T, path, want string) {
+	t.Helper()
+	path = filepath.Join(root, filepath.FromSlash(path))
+	if *update {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
 		}
-		got, err := os.ReadFile(path)
-		if err != nil {
-			t.Errorf("%v: run make docs", err)
-		} else if string(got) != want {
-			t.Errorf("%s is out of date; run make docs (%s)", path, firstDifference(string(got), want))
-		}
+	}
+	got, err := os.ReadFile(path)
+	if err != nil {
+		t.Errorf("%v: run make docs", err)
+	} else if string(got) != want {
+		t.Errorf("%s is out of date; run make docs (%s)", path, firstDifference(string(got), want))
 	}
 }
 

@@ -29,6 +29,8 @@ import (
 // line. The list only grows.
 const surfacePath = "docs/reference/surface.txt"
 
+const metricsPath = "docs/reference/metrics.md"
+
 const surfaceHead = `# The public interface that programs, scripts and files can rely on, one item per line.
 # "make docs" adds new items. A test fails if the code stops providing one, or if a released line is removed.
 `
@@ -42,7 +44,7 @@ var printedTypes = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channe
 	ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
 	ctl.Entries{}, ctl.Version{}, doctor.Report{}, doctor.Restart{}, conformance.Verdict{}}
 
-// surface lists the current public interface. pages holds the generated pages. The handwritten
+// surface lists the current public interface. pages holds the result of Pages. The other
 // pages are read from the root directory, and other tests keep them in sync with the code.
 func surface(root string, pages map[string]string) ([]string, error) {
 	lines := append(settings(), commands(lookupctl())...)
@@ -51,8 +53,8 @@ func surface(root string, pages map[string]string) ([]string, error) {
 		lines = append(lines, listed(pages[p.path], p.program)...)
 	}
 	for path, read := range map[string]func(page string) []string{
-		"docs/reference/json.md":    documents,
-		"docs/reference/metrics.md": metrics,
+		"docs/reference/json.md": documents,
+		metricsPath:              metrics,
 	} {
 		page, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {
