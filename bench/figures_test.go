@@ -96,6 +96,28 @@ func TestFiguresRoundTrip(t *testing.T) {
 	}
 }
 
+func TestChartShowsTheFeaturedRowsAndEveryLoss(t *testing.T) {
+	figures, err := readFigures(published)
+	if err != nil {
+		t.Fatal(err)
+	}
+	chart := plotRatios(figures.rows)
+	want := slices.Clone(featured)
+	for _, r := range figures.rows {
+		if r.better() > 0 && r.better() < 0.95 {
+			want = append(want, r.name)
+		}
+	}
+	for _, name := range want {
+		if !strings.Contains(chart, ">"+name+"<") {
+			t.Errorf("the chart lacks %q", name)
+		}
+	}
+	if other := "Own topics, concurrently: memory"; strings.Contains(chart, other) {
+		t.Errorf("the chart has %q, which is neither featured nor a loss", other)
+	}
+}
+
 func TestNothingIsDrawnWithoutFigures(t *testing.T) {
 	for name, draw := range plots() {
 		if draw(nil) != "" {
