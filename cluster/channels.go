@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -34,6 +35,7 @@ type committedChannels struct {
 
 // peerCaller calls the other replicas of the cluster.
 type peerCaller struct {
+	port   *port.Port
 	client *rpc.Client
 	table  *peers.Table
 	ids    []string
@@ -63,7 +65,7 @@ func (n *Node) PeerChannels(ctx context.Context, topic string) *fsm.State {
 func (n *Node) askForChannels(ctx context.Context, topic string) *committedChannels {
 	to := n.storedPeers.Load()
 	if r := n.replica.Load(); r != nil {
-		to = &peerCaller{r.client, r.peers, r.servers.OtherServers()}
+		to = &peerCaller{r.port, r.client, r.peers, r.servers.OtherServers()}
 	} else if to == nil {
 		return nil
 	}

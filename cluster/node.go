@@ -55,6 +55,8 @@ type Node struct {
 	startFindings findings.Tracker
 	// storedPeers calls the replicas in such a data path, or is nil.
 	storedPeers atomic.Pointer[peerCaller]
+	// unappliedCertificates is true from a reload of the certificates until the replica's port has applied them.
+	unappliedCertificates atomic.Bool
 	// channelReads is a semaphore with maxChannelReads slots.
 	channelReads chan struct{}
 

@@ -104,22 +104,26 @@ func (n *Node) WaitingFor() string {
 // changed. New certificates apply to new connections. Connections are closed if they are plaintext, or
 // if their CA has been removed. If a file cannot be read, its previous content stays in use.
 func (n *Node) Reload() (changed bool, err error) {
-	r := n.replica.Load()
-	if r == nil {
-		return false, nil // A later call notices the changes.
+	if r := n.replica.Load(); r != nil { // Otherwise gossip is not running, and its start reads the keys.
+		if changed, err = r.keys.ReadFile(r.cfg.GossipKeyFile, r.log); changed {
+			r.gossip.Rekey()
+		}
 	}
-	newKeys, err := r.keys.ReadFile(r.cfg.GossipKeyFile, r.log)
-	if newKeys {
-		r.gossip.Rekey()
+	if n.settings.TLS == nil {
+		return changed, err
 	}
-	if r.cfg.TLS == nil {
-		return newKeys, err
-	}
-	newCertificates, tlsErr := r.cfg.TLS.Reload()
+	newCertificates, tlsErr := n.settings.TLS.Reload()
 	if newCertificates {
+		n.unappliedCertificates.Store(true)
+		if stored := n.storedPeers.Load(); stored != nil {
+			stored.port.ApplyCertificates()
+		}
+	}
+	// A replica that is being opened may have connections already, which a later call then checks.
+	if r := n.replica.Load(); r != nil && n.unappliedCertificates.Swap(false) {
 		r.port.ApplyCertificates()
 	}
-	return newKeys || newCertificates, errors.Join(err, tlsErr)
+	return changed || newCertificates, errors.Join(err, tlsErr)
 }
 
 // maxResyncTopics is the most topics that are resynced one by one. Each takes a commit, and makes

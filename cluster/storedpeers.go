@@ -39,7 +39,7 @@ func (n *Node) connectStoredPeers(stored *fsm.State) error {
 	table, _ := peers.LoadTable(data, data.Cluster(), peers.TableConfig{RaftTimeout: cfg.RaftTimeout})
 	self := unstarted{ID: data.ID, Cluster: data.Cluster()}
 	dialer := port.New(port.Config{Host: cfg.Host, Local: self, Peers: table, Keys: keyStore, TLS: cfg.TLS, Log: quiet})
-	to := &peerCaller{client: rpc.NewClient(dialer, table), table: table}
+	to := &peerCaller{port: dialer, client: rpc.NewClient(dialer, table), table: table}
 	for _, r := range stored.Replicas() {
 		if r.ID != self.ID {
 			to.ids = append(to.ids, r.ID)

@@ -163,3 +163,26 @@ func TestNewReplicaWithoutTheRightCertificate(t *testing.T) {
 		w.awaitVoter(r, first)
 	})
 }
+
+// A replica that waits for its disk needs its certificate to ask the others for channels.
+func TestCAIsReplacedWhileAReplicaWaitsForItsDisk(t *testing.T) {
+	simulate(t, func(w *world) {
+		old, next := certstest.New(w.T, "old"), certstest.New(w.T, "new")
+		files := old.Replica(w.T)
+		c := w.startCluster(3, append(tlsFlags(api.TLSRequire, files), overlayFlag)...)
+		leader, sick := c.AwaitLeader(), follower(c)
+		w.create(leader, "jobs/old", "jobs/work")
+		w.agree(c)
+		w.restartOnBadDisk(diskFaults[len(diskFaults)-1], sick)
+		w.reissue(files, next, next.Cert)
+		for _, r := range c {
+			r.Reload()
+		}
+		time.Sleep(10 * time.Second)
+		w.delete(leader, "jobs/old")
+		w.checkChannels(sick, "work")
+
+		sick.Disk.Repair()
+		w.awaitAllWell(c)
+	})
+}
