@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
-	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -29,7 +29,7 @@ const (
 // committedChannels is what the registry of an up-to-date replica holds about a topic.
 type committedChannels struct {
 	Channels []string `json:"channels"`
-	// DeletedAt holds when each channel was last deleted. The empty name stands for the whole topic.
+	// DeletedAt is the result of local.DeletionTimes.
 	DeletedAt map[string]time.Time `json:"deleted_at"`
 }
 
@@ -104,13 +104,6 @@ func (r *Replica) serveChannels(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	topic, state := req.URL.Query().Get("topic"), r.registry.Read()
-	list := committedChannels{Channels: state.ChannelNames(topic), DeletedAt: make(map[string]time.Time)}
-	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
-		for _, deletion := range state.History(history.Filter{Topic: topic, Kind: kind}) {
-			if !fsm.IsEphemeral(deletion.Channel) { // These come and go too often for the size of a response.
-				list.DeletedAt[deletion.Channel] = deletion.Time
-			}
-		}
-	}
+	list := committedChannels{Channels: state.ChannelNames(topic), DeletedAt: local.DeletionTimes(state, topic)}
 	_ = json.NewEncoder(w).Encode(list)
 }

@@ -85,6 +85,46 @@ func TestPeersChannelsIncludeTheOverlays(t *testing.T) {
 	})
 }
 
+// A deletion through another replica applies to what the nsqds of this one had registered by then.
+func TestDeletedChannelOfAConnectedNsqdIsNotListed(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		leader, sick := c.AwaitLeader(), follower(c)
+		w.connectToAll(c, 1, "REGISTER jobs old", "REGISTER jobs again", "REGISTER jobs work")
+		w.agree(c)
+		sick.Disk.Fail(syscall.EROFS)
+		w.create(leader, "other/x")
+		w.awaitFailingCommits(sick)
+		time.Sleep(2 * time.Second)
+		w.connect(sick, 2, "REGISTER jobs held", "REGISTER jobs own")
+		time.Sleep(time.Second)
+		w.create(leader, "jobs/held")
+		w.delete(leader, "jobs/old", "jobs/again", "jobs/held")
+		w.checkChannels(sick, "own", "work")
+		time.Sleep(time.Second)
+		w.connect(sick, 3, "REGISTER jobs again")
+		w.checkChannels(sick, "again", "own", "work")
+
+		sick.Disk.Repair()
+		w.Await("the cluster is healthy", c.Healthy)
+		w.checkChannels(leader, "again", "own", "work")
+	})
+}
+
+func TestDeletedTopicOfAConnectedNsqdHasNoChannels(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		leader, sick := c.AwaitLeader(), follower(c)
+		w.connectToAll(c, 1, "REGISTER jobs old")
+		w.agree(c)
+		sick.Disk.Fail(syscall.EROFS)
+		w.create(leader, "other/x")
+		w.awaitFailingCommits(sick)
+		w.delete(leader, "jobs")
+		w.checkChannels(sick)
+	})
+}
+
 // Any replica that can commit will do, in either mode.
 func TestChannelsComeFromAFollower(t *testing.T) {
 	t.Parallel()

@@ -6,31 +6,60 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
+// DeletionTimes returns when a client last deleted each channel of a topic, with the empty name for the whole topic.
+// It leaves out ephemeral channels, which come and go too often for the size of a response.
+func DeletionTimes(state *fsm.State, topic string) map[string]time.Time {
+	deletedAt := make(map[string]time.Time)
+	for _, kind := range []history.Kind{history.TopicDeleted, history.ChannelDeleted} {
+		for _, deletion := range state.History(history.Filter{Topic: topic, Kind: kind}) {
+			if !deletion.Pruned && !fsm.IsEphemeral(deletion.Channel) {
+				deletedAt[deletion.Channel] = deletion.Time
+			}
+		}
+	}
+	return deletedAt
+}
+
 // OwnChannels returns the channels of a topic that this replica knows first-hand, in no particular order. They are
-// those of its nsqds, and those that only the view has. deletedAt holds when the cluster last deleted each channel,
-// with the empty name for the whole topic. The result is empty in serve mode, which lists only what is committed.
+// those of its nsqds, and those that only the view has. deletedAt holds the DeletionTimes of an up-to-date replica,
+// and the result lacks what those deletions will remove when this replica catches up. The result is empty in serve
+// mode, which lists only what is committed.
 func (s *State) OwnChannels(topic string, deletedAt map[string]time.Time) []string {
 	if !s.Overlays() {
 		return nil
 	}
 	own := s.uncommittedChannels(topic)
-	for channel, at := range deletedAt { // The clocks decide, as they will when this replica catches up.
-		own.remove(fsm.Deletion{Topic: topic, Channel: channel}, at.Add(-clockTolerance))
+	var withdrawn []name
+	for channel, at := range deletedAt { // For a name that is not committed, the clocks decide.
+		d := fsm.Deletion{Topic: topic, Channel: channel}
+		withdrawn = append(withdrawn, own.remove(d, at.Add(-clockTolerance))...)
 	}
 	channels := slices.Collect(maps.Keys(own.registeredAt[topic]))
-	whole := fsm.Deletion{Topic: topic}
+	// older holds the channels whose REGISTER precedes any deletion that this replica has yet to apply.
+	var older []string
+	whole, empty := fsm.Deletion{Topic: topic}, fsm.New().State()
 	for _, session := range s.cfg.Sessions.affectedBy(whole) {
-		session.mu.Lock()
-		for n := range session.names.coveredBy(whole) {
-			if !session.closed && !session.deleted[n] {
+		locked := &inspected{Session: session}
+		locked.mu.Lock()
+		for n := range locked.names.coveredBy(whole) {
+			switch {
+			case locked.closed || locked.deleted[n]:
+			case len(deletedAt) > 0 && n == n.durablePart() &&
+				(locked.hasLost(empty, n) || slices.Contains(withdrawn, n)):
+				older = append(older, n.channel)
+			default:
 				channels = append(channels, n.channel)
 			}
 		}
-		session.mu.Unlock()
+		locked.mu.Unlock()
 	}
-	return channels
+	applied := DeletionTimes(s.cfg.Registry.State(), topic)
+	return append(channels, slices.DeleteFunc(older, func(channel string) bool {
+		return deletedAt[channel].After(applied[channel]) || deletedAt[""].After(applied[""])
+	})...)
 }
 
 // uncommittedChannels returns the names of a topic that nsqds and HTTP writes have added to the view only.
