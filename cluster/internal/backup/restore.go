@@ -41,7 +41,7 @@ type Replica interface {
 	Resync(ctx context.Context, topics ...string) error
 	// ReadFresh returns the registry's state at the given consistency level.
 	ReadFresh(ctx context.Context, level consistency.Level, topic string) (*fsm.State, error)
-	// Recall discards the batches that are still on their way to the leader. It may block.
+	// Recall discards the batches that are still on their way to the leader. It does not block.
 	Recall()
 }
 
@@ -100,7 +100,7 @@ func (r *Restorer) Restore(
 	err = p.run(ctx, changesFor(o, r.Registry.State(), wanted))
 	if err != nil { // If the rest committed later, it would undo what has been written since.
 		r.Journal.Withdraw(p.queued...)
-		go replica.Recall()
+		replica.Recall()
 	}
 	if err == nil {
 		err = replica.Resync(ctx, chosenTopics(o, wanted)...)

@@ -20,7 +20,7 @@ type Replication interface {
 	FreshAsOf() time.Time
 	// Leader reports whether a leader is known, and when that or the leader last changed.
 	Leader() (known bool, since time.Time)
-	// Recall discards the batches that are still on their way to the leader. It alone may block.
+	// Recall discards the batches that are still on their way to the leader.
 	Recall()
 	Disk
 }

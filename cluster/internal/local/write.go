@@ -163,7 +163,7 @@ func (s *State) awaitOrWithdraw(ctx context.Context, w *write, q queuedWrite) er
 	s.cfg.Journal.WithdrawAt(q.number, time.Now().Add(sendWait))
 	withdraw := func() {
 		s.cfg.Journal.Withdraw(q.number)
-		go s.cfg.Replication.Recall() // The kernel would deliver the original when the network heals.
+		s.cfg.Replication.Recall() // The kernel would deliver the original when the network heals.
 	}
 	defer time.AfterFunc(sendWait, withdraw).Stop()
 	// A client that has only half-closed its connection cancels ctx too, so ignore ctx at first.

@@ -77,13 +77,15 @@ func closeAfter(term *servers.Term, f *rpc.Forwarder) {
 }
 
 // Recall discards the batches that are still on their way to the leader, so that they are sent again without the
-// changes that have been withdrawn. It may block while the leader is dialed.
+// changes that have been withdrawn. It works in the background, because it has to wait for a dial in progress.
 func (r *Router) Recall() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.forwarder != nil {
-		r.forwarder.Recall()
-	}
+	r.Background.Go(func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.forwarder != nil {
+			r.forwarder.Recall()
+		}
+	})
 }
 
 // isOpen reports whether there is a connection to the leader of a term. The caller holds the lock.
