@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/duties"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/network"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -84,8 +87,36 @@ func (r *Replica) addressWatcher() *network.Watcher {
 		Seeds:      func() []string { return seeds(r.cfg, r.data) },
 		Resolve:    r.peers.Resolver.LookUpOwn,
 		Responds:   r.gossip.Responds,
+		Replicates: r.replicates,
+		Probe:      r.probePeers,
 		Restart:    r.membership.RequestRestart,
 		Conditions: r.cfg.Conditions,
 		Log:        r.log,
 	}
+}
+
+// replicates implements network.Watcher.Replicates.
+func (r *Replica) replicates() bool {
+	term := r.terms.Term()
+	if !term.Own {
+		return term.HasLeader()
+	}
+	return slices.ContainsFunc(r.transport.LastContacts(term.Number, r.servers.OtherServers()),
+		func(at time.Time) bool { return time.Since(at) < r.cfg.RaftTimeout })
+}
+
+// probePeers implements network.Watcher.Probe.
+func (r *Replica) probePeers(ctx context.Context, gossipAddresses []string) []string {
+	if found := r.gossip.Responding(ctx, gossipAddresses, r.keys.Gossip()); len(found) > 0 {
+		return found
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.peers.ScaleTimeout(port.HandshakeTimeout))
+	defer cancel()
+	probe := func(id string) []string {
+		hellos := await.Gather(r.peers.Addresses(id), func(address string) (peers.Hello, error) {
+			return r.port.Probe(ctx, id, address)
+		})
+		return slices.Collect(maps.Keys(hellos))
+	}
+	return slices.Concat(await.Map(r.servers.OtherServers(), probe)...)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // addTwoNetworkCluster installs three replicas that join the name "lookups", which does not exist yet.
@@ -83,5 +84,81 @@ func TestAddressThatWorksIsKept(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		w.checkStarts(c, 1)
+	})
+}
+
+func TestRaftConfirmsAGuessWithoutUDP(t *testing.T) {
+	simulate(t, func(w *world) {
+		c, public, _ := w.addTwoNetworkCluster()
+		w.Net.SetNormal(simnet.Link{NoUDP: true})
+		w.Net.SetName("lookups", public...)
+		w.start(c...)
+		time.Sleep(10 * time.Second)
+		for i, r := range c { // Another interface takes over the route.
+			r.Machine.SetAddrs(fmt.Sprint("10.88.0.", i+1), public[i])
+		}
+		time.Sleep(30 * time.Second)
+		w.checkStarts(c, 1)
+	})
+}
+
+// A route to an address where no replica runs is no reason to restart.
+func TestGuessIsKeptUntilAReplicaResponds(t *testing.T) {
+	simulate(t, func(w *world) {
+		c, _, private := w.addTwoNetworkCluster()
+		w.launch(c...)
+		time.Sleep(5 * time.Second)
+		w.Net.SetName("lookups", "fd77::99")
+		time.Sleep(30 * time.Second)
+		w.checkStarts(c, 1)
+		w.awaitStatus(c[0], "the guess is reported", func(s api.Status) bool {
+			return slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Kind == findings.Address })
+		})
+		w.Net.SetName("lookups", private...)
+		w.awaitAdvertised(c, private)
+		w.awaitAllWell(c)
+	})
+}
+
+// When the interface of a VPN disappears, the default route covers the addresses of the other replicas.
+func TestOutageOfAVPNRestartsNoReplica(t *testing.T) {
+	simulate(t, func(w *world) {
+		vpn := func(i int) string { return fmt.Sprint("10.88.0.", i+1) }
+		lan := func(i int) string { return fmt.Sprint("198.51.100.", i+1) }
+		var c cluster
+		for i := range 3 {
+			m := w.Net.Add(fmt.Sprint("r", i+1), vpn(i), lan(i))
+			w.Net.SetName(m.Name(), lan(i))
+			c = append(c, w.Install(m, "-join=10.88.0.1,10.88.0.2,10.88.0.3", "-bootstrap-expect=3", overlayFlag))
+		}
+		w.form(c)
+		for range 2 {
+			for i, r := range c {
+				r.Machine.SetAddrs(lan(i))
+			}
+			time.Sleep(20 * time.Second)
+			w.checkStarts(c, 1)
+			for i, r := range c {
+				w.awaitProblem(r, "no longer has: "+vpn(i), "VPN")
+			}
+			for i, r := range c {
+				r.Machine.SetAddrs(vpn(i), lan(i))
+			}
+			w.awaitAllWell(c)
+		}
+		w.checkStarts(c, 1)
+	})
+}
+
+// A response on the cluster port is enough.
+func TestAddressChangesWhileGossipIsBlocked(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		time.Sleep(announceTime)
+		w.Net.SetNormal(simnet.Link{BlockedPorts: []uint16{gossipPort}})
+		r := follower(c)
+		r.Move()
+		w.awaitLine(r, "restarting to advertise the new one")
+		w.Await("it commits again", func() error { return r.Post("/topic/create?topic=moved") })
 	})
 }

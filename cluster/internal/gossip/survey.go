@@ -214,6 +214,19 @@ func (g *Gossip) Peek(ctx context.Context, address string, ring keys.Ring) []Con
 	return g.peekEach(ctx, address, ring, func(Contact) {})
 }
 
+// Responding returns the IP address and port of each other replica that responds at the gossip addresses, unless
+// it belongs to another cluster. It blocks like Peek.
+func (g *Gossip) Responding(ctx context.Context, addresses []string, ring keys.Ring) (found []string) {
+	own := g.callbacks.Describe().Cluster
+	peek := func(address string) []Contact { return g.Peek(ctx, address, ring) }
+	for _, c := range slices.Concat(await.Map(addresses, peek)...) {
+		if c.State == Responded && (own == "" || c.Cluster == "" || c.Cluster == own) {
+			found = append(found, c.ip.String())
+		}
+	}
+	return found
+}
+
 // peekEach works like Peek, but also calls onContact for each IP address as soon as the result for
 // that address is known. Those calls are concurrent.
 func (g *Gossip) peekEach(ctx context.Context, address string, ring keys.Ring, onContact func(Contact)) []Contact {

@@ -23,7 +23,7 @@ type LookUp func(ctx context.Context, name string) []netip.Addr
 // which the seeds are reachable.
 func (n *Network) FindAddress(ctx context.Context, h host.Host, seedAddrs []string, resolve LookUp) {
 	n.configured = n.advertised()
-	n.guessed, n.unrouted = false, false
+	n.guessed, n.unrouted, n.source = false, false, netip.Addr{}
 	// A stale DNS record would make a former address look like the outer address of a NAT.
 	lookUp := func(ctx context.Context, name string) []netip.Addr {
 		return slices.DeleteFunc(slices.Clone(resolve(ctx, name)), func(ip netip.Addr) bool {
@@ -54,7 +54,11 @@ func (n *Network) fillIn(ctx context.Context, h host.Host, seeds []string, lookU
 	facts := hostaddr.GatherFacts(ctx, h, seeds, n.Gossip.Bind, lookUp)
 	n.guessed = !facts.OneHost
 	n.unrouted = len(facts.ToOthers) < len(seeds) && !slices.ContainsFunc(facts.ToOthers, hostaddr.Reachable)
-	found := facts.Choose().String()
+	chosen := facts.Choose()
+	if slices.Contains(facts.ToOthers, chosen) {
+		n.source = chosen
+	}
+	found := chosen.String()
 	if !usable {
 		n.Gossip.Advertise = withPort(found, port)
 	}

@@ -42,6 +42,8 @@ type Network struct {
 	guessed bool
 	// unrouted is true if no route to another replica backed that choice.
 	unrouted bool
+	// source is the chosen address if it was taken from the route to another replica, and otherwise the zero address.
+	source netip.Addr
 }
 
 // advertised holds the values of Network.Gossip.Advertise and Network.ClusterAdvertise.

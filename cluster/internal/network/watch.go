@@ -54,6 +54,11 @@ type Watcher struct {
 	Resolve LookUp
 	// Responds pings a replica through gossip. The response goes to this replica's advertised address.
 	Responds func(id string) bool
+	// Replicates reports whether Raft is exchanging messages with another replica. It must not block.
+	Replicates func() bool
+	// Probe returns the addresses at which other replicas respond now. It tries the given gossip addresses, and
+	// failing those, the cluster ports of the members.
+	Probe func(ctx context.Context, gossipAddresses []string) []string
 	// Restart asks for the replica to be reopened.
 	Restart    func()
 	Conditions *findings.Conditions
@@ -61,11 +66,11 @@ type Watcher struct {
 }
 
 // Run requests a restart when the machine has exchanged an advertised IP address for another,
-// because memberlist cannot change its address. If a restart would not help, Run reports the
-// lost address. It runs until ctx is canceled.
+// because memberlist cannot change its address. A restart disconnects all nsqds, so it waits until another
+// replica responds over the new route. Until then, Run reports the lost address. It runs until ctx is canceled.
 //
-// Once a replica has responded at the address that the route gives, a restart needs that address to be gone from
-// the machine. A change in DNS is not enough, so that a wrong record cannot restart all replicas of a running
+// Once gossip or Raft has worked with the address that the route gives, a restart needs that address to be gone
+// from the machine. A change in DNS is not enough, so that a wrong record cannot restart all replicas of a running
 // cluster at once.
 func (w *Watcher) Run(ctx context.Context) error {
 	defer w.Conditions.Clear(findings.Address, "")
@@ -85,12 +90,13 @@ func (w *Watcher) Run(ctx context.Context) error {
 		case lost < 0 || len(others) == 0:
 			w.Conditions.Clear(findings.Address, "")
 		case !wasLost: // The interface may be in the middle of its reconfiguration.
-		case w.canMove(ctx, w.chooseAgain(ctx), others):
-			w.Log.Warn("this machine's IP address has changed: restarting to advertise the new one",
-				"old", w.own[lost])
-			w.Restart()
 		default:
 			w.Conditions.Set(lostAddress(w.own[lost]))
+			if w.canMove(ctx, w.chooseAgain(ctx), others) {
+				w.Log.Warn("this machine's IP address has changed: restarting to advertise the new one",
+					"old", w.own[lost])
+				w.Restart()
+			}
 		}
 		wasLost = lost >= 0
 	})
@@ -100,24 +106,21 @@ func (w *Watcher) Run(ctx context.Context) error {
 // reviewGuess requests a restart if that would advertise a better address, because a DNS record or a private
 // network has appeared since the start. It may block on DNS and on pings.
 func (w *Watcher) reviewGuess(ctx context.Context, others []string) {
-	next := w.chooseAgain(ctx)
-	responds := slices.ContainsFunc(w.Members.All(), func(m gossip.Member) bool {
+	works := w.Replicates() || slices.ContainsFunc(w.Members.All(), func(m gossip.Member) bool {
 		return ctx.Err() == nil && m.Alive && m.ID != w.ID && w.Responds(m.ID)
 	})
-	if next.unrouted && !responds {
+	switch next := w.chooseAgain(ctx); {
+	case !next.unrouted && next.advertised() == w.advertised():
+		w.guessed = !works
+	case !next.unrouted && w.canMove(ctx, next, others):
+		w.Log.Warn("the route to the other replicas has appeared or changed: restarting to advertise an address "+
+			"that they can reach", "old", w.advertised().ips(), "new", next.own)
+		w.Restart()
+	case !works:
 		w.Conditions.Set(guessedAddress(w.advertised(), w.Seeds()))
 		return
 	}
 	w.Conditions.Clear(findings.Address, "")
-	switch {
-	case next.unrouted:
-	case next.advertised() == w.advertised():
-		w.guessed = !responds
-	case w.canMove(ctx, next, others):
-		w.Log.Warn("the route to the other replicas has appeared or changed: restarting to advertise an address "+
-			"that they can reach", "old", w.advertised().ips(), "new", next.own)
-		w.Restart()
-	}
 }
 
 func (w *Watcher) isForeign(ip netip.Addr) bool { return hostaddr.IsForeign(w.Host, ip) }
@@ -148,8 +151,8 @@ func (w *Watcher) chooseAgain(ctx context.Context) Network {
 	return n
 }
 
-// canMove reports whether n advertises only addresses that the machine has, and whether there is a route to
-// the other replicas. It may block on DNS.
+// canMove reports whether n advertises only addresses that the machine has, and whether another replica
+// responds over their route. It may block on DNS and on the probe.
 func (w *Watcher) canMove(ctx context.Context, n Network, others []string) bool {
 	if w.Space.Full() != nil { // The replica could not be opened again.
 		return false
@@ -158,22 +161,24 @@ func (w *Watcher) canMove(ctx context.Context, n Network, others []string) bool 
 	if !hostaddr.IsLiteral(hostaddr.HostOf(next.gossip)) || len(n.own) == 0 || len(n.own) < len(next.ips()) {
 		return false
 	}
-	// While the network is down, the machine may be left with the address of a container bridge.
+	// A route alone proves nothing. While a VPN is down, the default route covers its addresses.
+	responding := w.Probe(ctx, others)
 	ctx, cancel := context.WithTimeout(ctx, addressInterval)
 	defer cancel()
-	routes := await.Gather(others, func(address string) (bool, error) {
-		return hostaddr.Reachable(hostaddr.SourceFor(ctx, w.Host, "udp", address)), nil
+	return slices.ContainsFunc(responding, func(address string) bool {
+		source := hostaddr.SourceFor(ctx, w.Host, "udp", address)
+		return hostaddr.Reachable(source) && (source == n.source || !n.source.IsValid())
 	})
-	return slices.ContainsFunc(others, func(address string) bool { return routes[address] })
 }
 
 func lostAddress(ip netip.Addr) findings.Condition {
 	return findings.Condition{
 		Kind: findings.Address,
 		What: fmt.Sprintf("%s advertises an address that its machine no longer has: %s", findings.Replica, ip),
-		Why:  "the other replicas cannot connect to " + findings.Replica + " there",
-		Do: "give the machine that address back, or replace it in the flags and DNS records of " + findings.Replica +
-			" and restart it: `sudo systemctl restart raftlookupd`",
+		Why: "the other replicas cannot connect to " + findings.Replica + " there; it keeps running, and restarts " +
+			"with a new address only if no flag sets the old one and another replica responds over the new route",
+		Do: "bring back the network or VPN of that address; if the address has changed for good, replace it in the " +
+			"flags and DNS records of " + findings.Replica + " and restart it: `sudo systemctl restart raftlookupd`",
 		RootCause: true,
 	}
 }
@@ -185,7 +190,7 @@ func guessedAddress(a advertised, seeds []string) findings.Condition {
 		What: fmt.Sprintf("%s advertises a guessed address: %s for Raft, and %s for gossip",
 			findings.Replica, a.cluster, a.gossip),
 		Why: findings.Replica + " takes its address from the route to the other replicas, but cannot resolve or " +
-			"has no route to " + strings.Join(seeds, ", "),
+			"reach " + strings.Join(seeds, ", "),
 		Do: "repair DNS or the network, and " + findings.Replica + " chooses again on its own; or restart it with " +
 			"an address that the others can reach: `-cluster-advertise-address IP -gossip-advertise-address IP`",
 	}
