@@ -45,6 +45,7 @@ const (
 	// Components raise these kinds as a Condition.
 	ReplicationStalled = "replication_stalled"
 	DiskFailed         = "disk_failed"
+	CorruptEntry       = "corrupt_entry"
 	CopyFailed         = "copy_failed"
 	RestartBlocked     = "restart_blocked"
 	RepeatedErrors     = "repeated_errors"

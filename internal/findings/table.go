@@ -33,6 +33,7 @@ var kinds = []kind{
 	{KeyMismatch, api.Problem, everyone, CheckMembers, unfit, logsErrors},
 	{DiskFull, api.Problem, everyone, CheckMembers, unfit, logsErrors},
 	{DiskFailed, api.Problem, everyone, CheckMembers, unfit, logsErrors},
+	{CorruptEntry, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{SlowDisk, varies, everyone, CheckMembers, unfit, logsErrorsIfProblem},
 	{Diverged, api.Problem, everyone, CheckRegistry, noEffect, logsErrors},
 	{Behind, api.Warning, everyone, CheckMembers, noEffect, quiet},

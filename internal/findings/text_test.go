@@ -32,7 +32,7 @@ func (f *Facts) rename(form string) {
 
 func TestHeadlinesFitOnOneLine(t *testing.T) {
 	// The packages that raise these kinds own their text; TestLongNamesMoveToTheDetails covers the names.
-	seen := []string{DiskFailed, ReplicationStalled, CopyFailed, RestartBlocked, MemoryLimit}
+	seen := []string{DiskFailed, CorruptEntry, ReplicationStalled, CopyFailed, RestartBlocked, MemoryLimit}
 	faults := []func(*Facts){
 		func(f *Facts) {
 			f.report(0, func(r *Report) {

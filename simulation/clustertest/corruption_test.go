@@ -7,13 +7,33 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // needle is the name of the topic whose stored bytes the tests damage.
 const needle = "needle-in-the-log"
 
 // corrupt changes one byte of each copy of the needle in a file that a replica may have open.
-func (w *world) corrupt(path string) {
+func (w *world) corrupt(path string) { w.damage(path, changeNeedle) }
+
+func changeNeedle(content []byte) []byte {
+	return bytes.ReplaceAll(content, []byte(needle), []byte("N"+needle[1:]))
+}
+
+// breakEncoding gives the data of each entry with the needle a type that MessagePack does not define.
+func breakEncoding(content []byte) []byte {
+	const field = "\xa4Data"
+	parts := bytes.Split(content, []byte(needle)) // The parts share the memory of content.
+	for _, before := range parts[:len(parts)-1] {
+		if at := bytes.LastIndex(before, []byte(field)); at >= 0 {
+			before[at+len(field)] = 0xc1
+		}
+	}
+	return content
+}
+
+func (w *world) damage(path string, change func(content []byte) []byte) {
 	content, err := os.ReadFile(path)
 	w.Must(err)
 	if !bytes.Contains(content, []byte(needle)) {
@@ -22,48 +42,76 @@ func (w *world) corrupt(path string) {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	w.Must(err)
 	defer f.Close()
-	_, err = f.Write(bytes.ReplaceAll(content, []byte(needle), []byte("N"+needle[1:])))
+	_, err = f.Write(change(content))
 	w.Must(err)
 }
 
-// corruptEntry commits an entry, pushes it out of the leader's cache, and damages it in the leader's log.
-func (w *world) corruptEntry(leader replica) {
+// corruptEntry commits two entries, pushes them out of the leader's cache, and damages them in the leader's log.
+func (w *world) corruptEntry(leader replica) { w.damageEntries(leader, changeNeedle) }
+
+func (w *world) damageEntries(leader replica, change func([]byte) []byte) {
 	w.create(leader, needle)
+	w.create(leader, needle+"-too")
 	for i := range 1030 {
 		w.create(leader, fmt.Sprint("t", i))
 	}
 	w.Settle()
-	w.corrupt(filepath.Join(leader.DataPath(), "raft.db"))
+	w.damage(filepath.Join(leader.DataPath(), "raft.db"), change)
 }
 
-// catchUpFromCorruptLeader makes a follower depend on an entry that is corrupt in the leader's log alone.
-func (w *world) catchUpFromCorruptLeader(flags ...string) (leader, behind replica) {
-	c := w.startCluster(3, flags...)
-	leader, behind = c.AwaitLeader(), follower(c)
-	w.stop(behind)
-	w.corruptEntry(leader)
-	w.start(behind)
-	w.agree(c.Without(leader))
-	return leader, behind
-}
-
-func TestCorruptEntryIsAFaultOfTheLeadersDisk(t *testing.T) {
-	simulate(t, func(w *world) {
-		leader, behind := w.catchUpFromCorruptLeader(overlayFlag)
-		w.awaitProblem(behind, "the disk on "+leader.Name()+" has failed: corrupt log entry", "empty data path")
-		time.Sleep(10 * time.Second)
-		if countLines(leader, "the disk works again") > 0 {
-			w.Errorf("the fault has ended although the entry is still corrupt")
-		}
-		w.reset(leader)
-		w.awaitAllWell(w.Replicas())
+// awaitDiskWarning waits until the only finding of a replica is the warning about another's corrupt entry.
+func (w *world) awaitDiskWarning(r, damaged replica) {
+	w.awaitStatusWithin(time.Minute, r, "the damaged disk is named", func(s api.Status) bool {
+		return len(s.Findings) == 1 && s.Findings[0].Severity == api.Warning && s.Voting.MayFail == 1 &&
+			containsAll(s.Findings[0].What, "the disk on "+damaged.Name(), "corrupt log entry")
 	})
 }
 
-func TestCorruptEntryStopsALeaderWithoutTheOverlay(t *testing.T) {
+// In each case a replica needs the entry, and the cluster has no quorum without the leader.
+func TestLeaderReplacesACorruptEntry(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		mode   string
+		voters int
+		damage func([]byte) []byte
+	}{
+		"a dead voter is replaced":  {"overlay", 3, changeNeedle},
+		"two voters grow to three":  {"serve", 2, changeNeedle},
+		"the entry does not decode": {"overlay", 2, breakEncoding},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				mode := "-without-quorum=" + test.mode
+				c := w.startCluster(test.voters, mode)
+				leader := c.AwaitLeader()
+				if test.voters == 3 {
+					follower(c).Kill()
+				}
+				w.damageEntries(leader, test.damage)
+				joiner := w.AddReplica("new", "-join="+leader.Name(), mode)
+				w.start(joiner)
+				w.awaitVoter(joiner, leader)
+				w.create(leader, "later")
+				w.awaitDiskWarning(joiner, leader)
+
+				w.restart(leader) // A start fails if any corrupt entry is left.
+				w.agree(w.Replicas())
+				w.awaitAllWell(cluster(w.Replicas()).Running())
+			})
+		})
+	}
+}
+
+func TestFollowerCatchesUpFromALeaderWithACorruptEntry(t *testing.T) {
 	simulate(t, func(w *world) {
-		leader, _ := w.catchUpFromCorruptLeader("-without-quorum=serve")
-		w.awaitExit(leader, "cannot read entry", "corrupt log entry")
+		c := w.startCluster(3, overlayFlag)
+		leader, behind := c.AwaitLeader(), follower(c)
+		w.stop(behind)
+		w.corruptEntry(leader)
+		w.start(behind)
+		w.agree(c)
+		time.Sleep(time.Minute)
+		w.awaitDiskWarning(behind, leader)
 	})
 }
 

@@ -58,3 +58,16 @@ func DiskCondition(fault error) findings.Condition {
 	}
 	return c
 }
+
+// CorruptEntryCondition describes a disk that has returned a corrupt log entry, which a snapshot has replaced. Nothing
+// shows that such a disk has been repaired, so the condition lasts until the process exits.
+func CorruptEntryCondition() findings.Condition {
+	const name = findings.Replica
+	return findings.Condition{
+		Kind: findings.CorruptEntry,
+		What: "the disk on " + name + " has returned a corrupt log entry",
+		Why:  name + " replaces the entry with a snapshot and keeps working, but its disk may damage more data",
+		Do: "take a backup: `lookupctl snapshot save FILE`; then read the kernel's messages on " + name +
+			": `sudo dmesg -T`; check or replace the disk; this warning ends when " + name + " restarts",
+	}
+}

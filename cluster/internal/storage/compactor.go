@@ -47,7 +47,7 @@ func (c *Compactor) Run(ctx context.Context) error {
 	}
 }
 
-// Discard asks Compactor to take a snapshot, and to delete the log up to an entry that has been applied.
+// Discard asks Compactor to take a snapshot, and to delete the log past a corrupt entry that has been applied.
 // It returns false if the last call was for the same entry, and does not block.
 func (s *Stores) Discard(index uint64) (isNew bool) {
 	defer await.Wake(s.Snapshots.unreadable)
@@ -76,5 +76,13 @@ func (c *Compactor) Compact(ctx context.Context, requested bool) error {
 	}
 	covered := snapshots.Newest().Index
 	_, upTo := log.Excess(covered)
-	return DeleteTo(c.Stores.RaftLog, max(upTo, min(covered, c.Stores.discarded.Load())))
+	first, err := log.FirstIndex()
+	if err != nil {
+		return err
+	}
+	// Damage seldom hits one entry alone, and any corrupt entry that remains would prevent the next start.
+	if corrupt := c.Stores.discarded.Load(); max(first, 1) <= corrupt && corrupt <= covered {
+		upTo = max(upTo, corrupt, covered-1)
+	}
+	return DeleteTo(c.Stores.RaftLog, upTo)
 }

@@ -52,7 +52,7 @@ type DiskWatch struct {
 	// SoleVoter reports whether this replica is the only voter. The callback may be nil.
 	SoleVoter func() bool
 	// Discard asks for the log to be compacted past a corrupt entry. It returns false if the entry has
-	// not been applied, so that no snapshot can replace it. It must be set if SoleVoter is, and must not block.
+	// not been applied, so that no snapshot can replace it. It may be nil, and must not block.
 	Discard func(index uint64) bool
 
 	// writeStartedAt is the time when the current append or truncation started, or nil if none is
@@ -191,12 +191,12 @@ type WatchedLog struct {
 	*DiskWatch
 }
 
-// GetLog implements raft.LogStore. A failed read counts like a failed write, because it strands the
-// follower that needs the entry. A sole voter keeps running, since nobody could take over. It treats a
-// corrupt entry as compacted, so that Raft sends a snapshot instead.
+// GetLog implements raft.LogStore. A corrupt entry that has been applied counts as compacted, so that Raft
+// sends a snapshot instead. Any other failed read counts like a failed write, because it strands the
+// follower that needs the entry. A sole voter keeps running even then, since nobody could take over.
 func (w *WatchedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := w.LogStore.GetLog(index, entry)
-	if errors.Is(err, ErrCorruptEntry) && w.isSoleVoter() && w.Discard(index) {
+	if errors.Is(err, ErrCorruptEntry) && w.Discard != nil && w.Discard(index) {
 		return raft.ErrLogNotFound
 	}
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || w.Space.Tolerates(err) {

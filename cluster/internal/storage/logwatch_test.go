@@ -214,3 +214,28 @@ func TestWriteTime(t *testing.T) {
 		<-done
 	})
 }
+
+// corruptLog fails every read as corrupt.
+type corruptLog struct{ raft.LogStore }
+
+func (corruptLog) GetLog(uint64, *raft.Log) error { return ErrCorruptEntry }
+
+// No snapshot can replace an entry that has not been applied.
+func TestCorruptEntryIsAFailedReadUnlessApplied(t *testing.T) {
+	const applied = 5
+	w, fatal := watched(&brokenLog{})
+	w.LogStore, w.Discard = corruptLog{}, func(index uint64) bool { return index <= applied }
+	for range FailureLimit {
+		if err := w.GetLog(applied, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) || len(*fatal) > 0 {
+			t.Fatalf("an applied entry: error %v, fatal errors %q", err, *fatal)
+		}
+	}
+	for range FailureLimit {
+		if err := w.GetLog(applied+1, new(raft.Log)); !errors.Is(err, ErrCorruptEntry) {
+			t.Fatalf("a later entry: error %v", err)
+		}
+	}
+	if len(*fatal) != 1 || !strings.Contains((*fatal)[0], "cannot read entry 6") {
+		t.Errorf("the fatal errors are %q", *fatal)
+	}
+}

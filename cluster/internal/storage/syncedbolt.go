@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
@@ -192,7 +193,14 @@ func (b *syncedBolt) GetLog(index uint64, entry *raft.Log) error {
 		*entry = ends.oldest
 		return nil
 	}
-	return b.read(func() error { return b.store.GetLog(index, entry) })
+	return b.read(func() error {
+		err := b.store.GetLog(index, entry)
+		if err == nil || errors.Is(err, raft.ErrLogNotFound) ||
+			errors.Is(err, bolterrors.ErrDatabaseNotOpen) || errors.Is(err, bolterrors.ErrInvalidMapping) {
+			return err
+		}
+		return fmt.Errorf("%w: %w", ErrCorruptEntry, err) // Only the decoder is left, and its errors have no type.
+	})
 }
 
 // StoreLog implements raft.LogStore.
