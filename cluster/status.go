@@ -139,6 +139,7 @@ func (r *Replica) stats() peers.Stats {
 	s.Report.PendingMS = s.Report.Commit.PendingMS
 	// A replica that is still starting has a finding of its own, and one that is rejoining needs none.
 	s.Report.Overlay = r.local.Alone() && r.journal.Applied.Load() > 0
+	s.Report.GossipKeys = r.keys.Gossip().Fingerprints()
 	s.Report.LookupsFail = r.lookupsFail()
 	if r.cfg.TLS != nil {
 		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore

@@ -129,6 +129,7 @@ func (c *checker) checkCluster() {
 	c.checkDown()
 	c.checkMissed()
 	c.checkPartitions()
+	c.checkGossipKeys()
 	c.checkReadiness()
 	c.checkLeader()
 	c.checkUncommitted()

@@ -97,6 +97,14 @@ func (f *Facts) reject(i int, why string, others ...int) {
 	})
 }
 
+// loseGossip gives each member its gossip keys, and makes gossip lose the third.
+func (f *Facts) loseGossip(keys ...[]string) {
+	for i := range keys {
+		f.report(i, func(r *Report) { r.GossipKeys = keys[i] })
+	}
+	f.Status.Members[2].Health = api.HealthNotInGossip
+}
+
 // validUntil sets the expiry of every member's cluster certificate.
 func (f *Facts) validUntil(end time.Time) {
 	for i := range f.Status.Members {
@@ -397,6 +405,15 @@ var causes = map[string]struct {
 		f.rejectBoth(KeyMismatch, 0, 1)
 	}, []string{"problem|other_keys|r1, r2|r1 and r2 have different cluster keys|on r2 ", "warning|number_of_voters"},
 		"different cluster keys"},
+	"no gossip key": {func(f *Facts) {
+		f.loseGossip([]string{"aa"}, []string{"aa"}, []string{})
+	}, []string{"problem|other_keys|r3|it uses no key, but r1 uses the key aa|-gossip-key-file"}, "r3 has a different"},
+	"a firewall while the gossip key changes": {func(f *Facts) {
+		f.loseGossip([]string{"bb", "aa"}, []string{"bb", "aa"}, []string{"aa", "bb"})
+	}, []string{"problem|cut_link|r3|firewall"}, ""},
+	"a firewall at a release that reports no gossip keys": {func(f *Facts) {
+		f.loseGossip([]string{"aa"}, []string{"aa"}, nil)
+	}, []string{"problem|cut_link|r3|firewall"}, ""},
 	"keys replaced now": {change: func(f *Facts) {
 		f.Status.Members[1].Key, f.Status.Members[0].Key, f.Status.Members[2].Key = "aa", "aa", "bb"
 	}},

@@ -41,6 +41,9 @@ type Report struct {
 	// The reason is a kind of finding, or one of the constants Silent, Expired and SeenExpired.
 	ConnectFailures map[string]string `json:"refused,omitempty"`
 	Deleted         []Deleted         `json:"deleted,omitempty"`
+	// GossipKeys holds the fingerprints of the replica's gossip keys, starting with the one that encrypts. It is
+	// empty if gossip is not encrypted, and nil before release 1.0.1.
+	GossipKeys []string `json:"gossip_keys,omitzero"`
 
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
 
@@ -251,4 +252,43 @@ func TestRemovedReplicaWithOldKeys(t *testing.T) {
 		w.Must(gone.Start())
 		w.awaitWaitingFor(gone, "use different keys")
 	})
+}
+
+// Raft works without the gossip key, so the symptom is that of a blocked gossip port.
+func TestMissedChangeOfTheGossipKeyFile(t *testing.T) {
+	t.Parallel()
+	old, oldFingerprint := newGossipKey()
+	next, nextFingerprint := newGossipKey()
+	for name, steps := range map[string][]string{
+		"the others still accept the old key": {old + next, next + old},
+		"the others have removed the old key": {old + next, next + old, next},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c, files := w.AddCluster("r", 3), []string{w.keyFile(old), w.keyFile(old), w.keyFile(old)}
+				for i, r := range c {
+					r.Flags = append(r.Flags, "-gossip-key-file="+files[i])
+				}
+				w.form(c)
+				for _, content := range steps {
+					for i, r := range c[:2] {
+						w.write(files[i], content)
+						w.reload(r)
+					}
+				}
+				time.Sleep(time.Minute)
+				for _, r := range c {
+					found := w.status(r).Findings
+					if len(found) != 1 || found[0].Kind != findings.KeyMismatch ||
+						!slices.Equal(found[0].Where, []string{"r3"}) ||
+						!containsAll(found[0].What+found[0].Do, oldFingerprint, nextFingerprint, "-gossip-key-file") {
+						w.Errorf("%s reports %+v", r, found)
+					}
+				}
+				w.write(files[2], next)
+				w.reload(c[2])
+				w.awaitAllWell(c)
+			})
+		})
+	}
 }

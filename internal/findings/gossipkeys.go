@@ -1,0 +1,66 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// checkGossipKeys reports replicas that gossip has lost because their gossip keys differ. It blames the replica
+// that differs from the most others, or all such replicas if there is a tie.
+func (c *checker) checkGossipKeys() {
+	lost := slices.DeleteFunc(c.withOtherGossipKeys(c.Status.ID), func(m api.Member) bool {
+		return m.Health != api.HealthNotInGossip || c.explained[m.ID]
+	})
+	if len(lost) == 0 {
+		return
+	}
+	most := 0
+	for _, m := range c.members {
+		most = max(most, len(c.withOtherGossipKeys(m.ID)))
+	}
+	for _, m := range c.members {
+		others := c.withOtherGossipKeys(m.ID)
+		if len(others) < most {
+			continue
+		}
+		peer := others[0]
+		c.add(api.Finding{
+			Kind:  KeyMismatch,
+			Where: []string{m.Name},
+			What: fmt.Sprintf("%s has a different gossip key than its peers: it uses %s, but %s uses %s",
+				Replica, c.gossipKeyOf(m), peer.Name, c.gossipKeyOf(peer)),
+			Why: "the other replicas will be slow to notice if " + m.Name + " fails or changes its address",
+			Do: fmt.Sprintf("give %[1]s the same -gossip-key-file as %[2]s, and run this on %[1]s: "+
+				"`sudo systemctl reload raftlookupd`; adding or removing that flag takes a restart", m.Name, peer.Name),
+		})
+	}
+	for _, m := range lost {
+		c.explained[m.ID] = true
+	}
+}
+
+// withOtherGossipKeys returns the members whose reported keys keep them from gossiping with a replica.
+func (c *checker) withOtherGossipKeys(id string) []api.Member {
+	own := c.Reports[id].GossipKeys
+	return slices.DeleteFunc(slices.Clone(c.members), func(m api.Member) bool {
+		theirs := c.Reports[m.ID].GossipKeys
+		return own == nil || theirs == nil || (canDecrypt(own, theirs) && canDecrypt(theirs, own))
+	})
+}
+
+// canDecrypt reports whether a replica with the first keys accepts the gossip of one with the second.
+func canDecrypt(receiver, sender []string) bool {
+	if len(sender) == 0 {
+		return len(receiver) == 0
+	}
+	return slices.Contains(receiver, sender[0])
+}
+
+func (c *checker) gossipKeyOf(m api.Member) string {
+	if keys := c.Reports[m.ID].GossipKeys; len(keys) > 0 {
+		return "the key " + keys[0]
+	}
+	return "no key"
+}
