@@ -26,7 +26,7 @@ func TestDispatchOfLostAndFoundEvents(t *testing.T) {
 			if denies := n.journal.IsLost(); denies != (lost && id == "me") || known.IsLost() != lost {
 				t.Errorf("%s lost %v: denies it %v, %+v", id, lost, denies, known)
 			}
-			if found := c.Seen.Returned.Take(); found[id] == lost {
+			if found := c.Seen.Returned.Take(); (found[id] == 3) == lost {
 				t.Errorf("%s lost %v: found %v", id, lost, found)
 			}
 		}

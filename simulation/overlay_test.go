@@ -76,3 +76,44 @@ func TestMaxStaleHoldsWhileTheOverlayEnds(t *testing.T) {
 		})
 	}
 }
+
+// With the overlay, the restart of a lost replica does not prolong the grace period of its sessions, even if the nsqd
+// has a younger orphan, which must stay.
+func TestRestartDoesNotProlongTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	const grace = 20 * time.Second
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3, "-without-quorum=overlay", "-replica-grace=20s", "-isolation-timeout=10s")
+		leader := c.AwaitLeader()
+		crashed := c.Without(leader)[0]
+		machine := w.AddMachine("nsqd")
+		register := func(r *simulation.Replica, topic string) *simulation.Session {
+			s, err := simulation.Identify(w.Context(), machine.Host(), r.TCPAddress())
+			w.Must(err)
+			w.Must(s.Command("REGISTER " + topic))
+			return s
+		}
+		lists := func(topic string) bool {
+			producers, err := leader.Lookup(topic)
+			w.Must(err)
+			return len(producers) > 0
+		}
+		remaining := register(leader, "events")
+		defer register(crashed, "orders").Close()
+		w.Await("the replicas agree", c.Agree)
+
+		crashed.Kill()
+		time.Sleep(grace / 2)
+		w.Must(crashed.Start())
+		remaining.Reset()
+		time.Sleep(grace/2 - time.Second)
+		if !lists("orders") {
+			w.Errorf("the nsqd was unlisted before the grace period ended")
+		}
+		time.Sleep(5 * time.Second)
+		if lists("orders") || !lists("events") {
+			w.Errorf("after the grace period, the nsqd is listed under orders: %v, and under events: %v",
+				lists("orders"), lists("events"))
+		}
+	})
+}

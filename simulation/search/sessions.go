@@ -24,7 +24,11 @@ const (
 // checkExpiry checks that an entry removes no orphan before its grace period is over, unless it comes from a
 // journal, which knows that the nsqd has reconnected or stopped. It may be called from any goroutine in the bubble.
 func (g *group) checkExpiry(cluster string, before *fsm.State, entry *raft.Log) {
-	if _, err := fsm.CheckBatch(entry.Data); err == nil || before.Counts().Orphans == 0 {
+	if before.Counts().Orphans == 0 {
+		return
+	}
+	if batch, err := fsm.CheckBatch(entry.Data); err == nil {
+		g.noteRestart(position{cluster, entry.Index}, before, batch)
 		return
 	}
 	var snapshot bytes.Buffer
@@ -38,10 +42,29 @@ func (g *group) checkExpiry(cluster string, before *fsm.State, entry *raft.Log) 
 	remaining := registry.State().Orphans()
 	for _, orphans := range before.Orphans() {
 		since, known := g.ledger.appliedAt(cluster, orphans.Since)
+		if lost, restarted := g.lostAt.Load(position{cluster, orphans.Since}); restarted {
+			since = lost.(time.Time)
+		}
 		if known && !slices.Contains(remaining, orphans) {
 			g.assert(checkGraceKept, time.Since(since) >= g.setup.grace(),
-				"entry %d removes the sessions that entry %d orphaned at %s; the grace period is %s",
+				"entry %d removes the orphans of entry %d, which date from %s; the grace period is %s",
 				entry.Index, orphans.Since, g.clock(since), g.setup.grace())
+		}
+	}
+}
+
+// noteRestart records if a batch restarts a lost replica. Its sessions become the orphans of that entry, but with
+// the overlay their grace period goes on.
+func (g *group) noteRestart(at position, before *fsm.State, batch fsm.Header) {
+	replica, _ := before.Replica(batch.Replica)
+	if !g.overlays || !replica.Lost || batch.Incarnation <= replica.Incarnation {
+		return
+	}
+	// The groups are sorted, and the loss made the last one.
+	for _, orphans := range before.Orphans() {
+		lost, known := g.ledger.appliedAt(at.cluster, orphans.Since)
+		if known && orphans.Replica == replica.ID && orphans.Incarnation == replica.Incarnation {
+			g.lostAt.Store(at, lost)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func (d *Dispatcher) dispatch(e fsm.Event) {
 		d.Peers.SetLost(e.Replica, true)
 	case fsm.ReplicaFound:
 		d.Peers.SetLost(e.Replica, false)
-		d.Seen.Returned.Note(e.Replica)
+		d.Seen.Returned.Note(e.Replica, e.Incarnation)
 	case fsm.Diverged:
 		d.Divergences.Add(1)
 		d.Diverges.Store(true)

@@ -1,6 +1,7 @@
 package duties
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -28,9 +29,10 @@ type orphanTick struct {
 	// In log format 0, orphans age only while isLeader is true, because that format does not record
 	// when a session was orphaned.
 	isLeader bool
-	// returned holds the IDs of the replicas that were declared lost and have come back. If such a
-	// replica's sessions were orphaned under log format 0, their grace period starts over.
-	returned map[string]bool
+	// returned maps the ID of each replica that was declared lost and has come back to the first
+	// incarnation that did so. If such a replica's sessions were orphaned under log format 0, their
+	// grace period starts over.
+	returned map[string]uint64
 }
 
 // advance returns the ages of the current groups after one tick. A group that this replica sees for
@@ -41,7 +43,7 @@ func (a orphanAges) advance(tick orphanTick) orphanAges {
 		age, known := a[g]
 		grows, begins := tick.hasLeader, tick.isolated
 		if g.Since == 0 {
-			grows, begins = tick.isLeader, tick.isolated || !tick.isLeader || tick.returned[g.Replica]
+			grows, begins = tick.isLeader, tick.isolated || !tick.isLeader || tick.returned[g.Replica] != 0
 		}
 		switch {
 		case !known || begins:
@@ -52,6 +54,27 @@ func (a orphanAges) advance(tick orphanTick) orphanAges {
 		next[g] = age
 	}
 	return next
+}
+
+// carryOver keeps the age of the orphans of each lost replica that has restarted between two heads of the
+// registry. The restart has moved them to a new group, which would start at age 0.
+func (a orphanAges) carryOver(before, now *fsm.Head, tick orphanTick) {
+	for _, g := range tick.groups {
+		was, _ := before.Replica(g.Replica)
+		is, _ := now.Replica(g.Replica)
+		restarted := was.Incarnation == g.Incarnation && is.Incarnation != g.Incarnation
+		if _, known := a[g]; known || !was.Lost || !restarted || tick.returned[g.Replica] == g.Incarnation {
+			continue
+		}
+		// The loss made the incarnation's newest group. Any others were detached before it.
+		var lost fsm.OrphanGroup
+		for old := range a {
+			if old.Replica == g.Replica && old.Incarnation == g.Incarnation && old.Since > lost.Since {
+				lost = old
+			}
+		}
+		a[g] = a[lost]
+	}
 }
 
 // due returns an expiry command for each group whose age has reached the grace period. The commands
@@ -74,21 +97,21 @@ func (a orphanAges) due(grace time.Duration, entryFormat uint64, groups []fsm.Or
 // use.
 type returnedReplicas struct {
 	mu  sync.Mutex
-	ids map[string]bool
+	ids map[string]uint64
 }
 
-// Note records that the replica with the given ID came back.
-func (r *returnedReplicas) Note(id string) {
+// Note records that an incarnation of the replica with the given ID came back.
+func (r *returnedReplicas) Note(id string, incarnation uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ids == nil {
-		r.ids = make(map[string]bool)
+		r.ids = make(map[string]uint64)
 	}
-	r.ids[id] = true
+	r.ids[id] = cmp.Or(r.ids[id], incarnation)
 }
 
-// Take returns the IDs noted since the previous call.
-func (r *returnedReplicas) Take() map[string]bool {
+// Take returns the first incarnation of each replica that was noted since the previous call.
+func (r *returnedReplicas) Take() map[string]uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ids := r.ids
@@ -121,6 +144,7 @@ func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, leaderTerm uint64) 
 // leads. It runs until ctx is canceled.
 func (l *Leader) WatchOrphans(ctx context.Context) error {
 	var watch orphanExpiry
+	previous := l.Registry.Head()
 	await.Tick(ctx, await.Period(l.ReplicaGrace), func(step time.Duration) {
 		term, head := l.Leadership.Term(), l.Registry.Head()
 		var groups []fsm.OrphanGroup
@@ -129,12 +153,18 @@ func (l *Leader) WatchOrphans(ctx context.Context) error {
 			head = state.Head
 			groups = state.Orphans()
 		}
-		watch.step(orphanTick{
+		tick := orphanTick{
 			step:     step,
 			groups:   groups,
 			isolated: !l.Overlay && l.Isolation.IsIsolated(),
 			returned: l.Returned.Take(),
-		}, term.HasLeader(), term.Led())
+		}
+		// With the overlay, nsqds connect to every replica, so none had to wait for a restart.
+		if l.Overlay {
+			watch.ages.carryOver(previous, head, tick)
+		}
+		previous = head
+		watch.step(tick, term.HasLeader(), term.Led())
 		if term.Own {
 			l.ProposeCommands(watch.ages.due(l.ReplicaGrace, head.Format(), groups)...)
 		}

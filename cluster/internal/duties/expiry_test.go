@@ -45,7 +45,7 @@ func TestOrphanAges(t *testing.T) {
 			groups:    all,
 			hasLeader: true,
 			isLeader:  true,
-			returned:  map[string]bool{"a": true},
+			returned:  map[string]uint64{"a": 1},
 		}, orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 4 * s}},
 		"a group has gone": {was, orphanTick{
 			step:      s,
@@ -124,10 +124,56 @@ func TestOrphansOfAnIsolatedReplica(t *testing.T) {
 	}
 }
 
+// With the overlay, the orphans of a lost replica keep their age when it restarts. Sessions that were live at the
+// restart, or just before it, get a whole grace period.
+func TestOrphansOfARestartedReplica(t *testing.T) {
+	for name, tc := range map[string]struct {
+		overlay, lost bool
+		// returned is the incarnation that comes back from a loss in the same tick as the restart, or 0.
+		returned uint64
+		expired  bool
+	}{
+		"lost":                    {overlay: true, lost: true, expired: true},
+		"without the overlay":     {lost: true},
+		"never lost":              {overlay: true},
+		"back for a moment":       {overlay: true, lost: true, returned: 1},
+		"lost again at its start": {overlay: true, lost: true, returned: 2, expired: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := leads(t, "y", "z")
+			l.Overlay = tc.overlay
+			if err := l.Proposer.ProposeUnchecked(fsm.EncodeCommands(fsm.RaiseFormat(1)))(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			l.registers(t, "z")
+			if tc.lost {
+				l.ProposeCommands(fsm.LoseReplica("z", 1))
+			}
+			watch := func(ctx context.Context) { _ = l.WatchOrphans(ctx) }
+			leadertest.During(t, watch, func() {
+				time.Sleep(l.ReplicaGrace/2 + time.Millisecond)
+				if tc.returned != 0 {
+					l.Returned.Note("z", tc.returned)
+				}
+				h := fsm.Header{Replica: "z", Incarnation: 2, First: 1}
+				restart := h.AppendEntry(nil, 1, fsm.AppendChange(nil, new(fsm.OpenReplica("z"))))
+				if err := l.Proposer.Propose(restart)(t.Context()); err != nil {
+					t.Error(err)
+				}
+				time.Sleep(l.ReplicaGrace * 3 / 4)
+			})
+			if expired := l.Registry.Head().Counts().Orphans == 0; expired != tc.expired {
+				t.Errorf("%s: expired = %v", name, expired)
+			}
+		})
+	}
+}
+
 func TestReturned(t *testing.T) {
 	var f returnedReplicas
-	f.Note("a")
-	if first, second := f.Take(), f.Take(); !first["a"] || len(second) > 0 {
+	f.Note("a", 1)
+	f.Note("a", 2)
+	if first, second := f.Take(), f.Take(); first["a"] != 1 || len(second) > 0 {
 		t.Errorf("%v, then %v", first, second)
 	}
 }
