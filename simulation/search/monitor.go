@@ -40,6 +40,7 @@ func (r *run) monitor() {
 			g.watchConfigurations()
 			g.watchNsqds()
 			g.watchOrphans()
+			g.watchViews()
 			g.sampleReferences()
 			g.checkSubscriber()
 			g.checkSubscriberLeaves()

@@ -55,6 +55,8 @@ type node struct {
 	sampled   stateSample
 	// orphanAges holds a lower bound of the age of each group of orphans at the running daemon.
 	orphanAges map[fsm.OrphanGroup]time.Duration
+	// viewAllowedAt is the last time at which the daemon had a reason to serve its view.
+	viewAllowedAt time.Time
 	// upSince is when the running daemon was first seen to have its data path open under its
 	// current ID.
 	upSince time.Time

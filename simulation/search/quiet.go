@@ -25,13 +25,18 @@ func (r *run) endQuiet() {
 		return
 	}
 	end := time.Now().Add(quietTime)
-	r.must(checkRest, r.await(quietTime, func() error { return r.eachGroup((*group).atRest) }))
+	r.must(checkRest, r.await(quietTime, func() error {
+		// A reason to keep a view counts only at the end, because the replica must leave the view once it is gone.
+		final := time.Until(end) <= soon
+		return r.eachGroup(func(g *group) error { return g.atRest(final) })
+	}))
 	r.sleep(time.Until(end))
 	r.wentQuiet = false
 }
 
-// atRest returns nil if every replica has applied the whole log, and serves the replicated registry.
-func (g *group) atRest() error {
+// atRest returns nil if every replica has applied the whole log, and serves the replicated registry. If
+// allowViews is true, a replica that still has a reason to keep its view may serve that instead.
+func (g *group) atRest(allowViews bool) error {
 	if err := g.converged(); err != nil {
 		return err
 	}
@@ -44,13 +49,10 @@ func (g *group) atRest() error {
 			return fmt.Errorf("%s is at index %d of %d, with %d pending changes",
 				n, index, last.index, n.inspection.Pending)
 		}
-		// A replica keeps its view while the registry has an orphan or a tombstone that the view has dropped.
-		// cluster/DESIGN.md states this cost.
-		if counts := n.inspection.Registry.Counts(); counts.Orphans+counts.Tombstones > 0 {
-			continue
-		}
 		s := g.consume(n, nsqlookupd.Listing{Path: "/topics"})
-		if overlay := s.response.Header.Get("X-Raftlookup-Overlay"); !s.served() || overlay != "" {
+		overlay := s.response.Header.Get("X-Raftlookup-Overlay")
+		excused := allowViews && n.mayUseView(s.began)
+		if !s.served() || (overlay != "" && !excused) {
 			return fmt.Errorf("/topics at %s got status %d, overlay %q and error %v",
 				n, s.response.Code, overlay, s.err)
 		}
