@@ -80,6 +80,9 @@ func (d *nsqd) noteExchange(process *simulation.Nsqd, e simulation.Exchange) {
 		g.lastValid[entry{Topic: name.Topic, Nsqd: d.name()}] = time.Now()
 	}
 	g.lastSent[name] = time.Now()
+	if g.subscriber != nil {
+		g.subscriber.noteCommand(d, verb, name, e.Began)
+	}
 	if verb != "UNREGISTER" && e.Err == nil {
 		g.lastValid[entry{Nsqd: d.name()}] = time.Now()
 	}

@@ -34,13 +34,23 @@ type subscriber struct {
 	// modified is the index at which the topic last changed, and unchangedSince is when that index was first seen.
 	modified       uint64
 	unchangedSince time.Time
+	// registrations holds when a registration for the topic may have been pending at a healthy replica.
+	registrations []interval
+	// listedUntil holds the last time at which a healthy replica may have listed each nsqd under the topic.
+	listedUntil map[string]time.Time
 
 	mu sync.Mutex
 	// connected holds the broadcast addresses of the nsqds that the consumer was told to connect to.
 	connected map[string]bool
-	// lastOverlay is when the consumer last got a response with uncommitted changes. A healthy replica sends one
-	// too, if a registration is pending.
-	lastOverlay time.Time
+	// overlays holds the requests whose responses were marked as overlays. The mark makes the package rely on a
+	// response, but excuses nothing by itself; see mayRemember.
+	overlays []interval
+}
+
+type interval struct{ began, ended time.Time }
+
+func (a interval) overlaps(b interval) bool {
+	return !a.began.After(b.ended) && !b.began.After(a.ended)
 }
 
 var errAlreadyConnected = errors.New("already connected")
@@ -61,19 +71,37 @@ func (s *subscriber) DisconnectFromNSQD(address string) error {
 
 // RoundTrip implements http.RoundTripper.
 func (s *subscriber) RoundTrip(request *http.Request) (*http.Response, error) {
+	began := time.Now()
 	response, err := s.transport.RoundTrip(request)
 	if err == nil && response.Header.Get("X-Raftlookup-Overlay") != "" {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.lastOverlay = time.Now()
+		s.overlays = append(s.overlays, interval{began, time.Now()})
 	}
 	return response, err
 }
 
-func (s *subscriber) sawOverlay(since time.Time) bool {
+// noteCommand records a command that an nsqd has sent to a replica since the given time.
+func (s *subscriber) noteCommand(d *nsqd, verb string, name entry, sent time.Time) {
+	if verb == "IDENTIFY" || (verb == "REGISTER" && name.Topic == s.topic) {
+		applied := time.Now().Add(atOnce)
+		s.registrations = append(s.registrations, interval{sent, applied})
+		s.listedUntil[d.name()] = applied.Add(monitorInterval)
+	}
+}
+
+// mayRemember reports whether a response since the given time was rightly an overlay, and may have listed the nsqd.
+// That takes a replica that is still on its view, or a pending registration while the nsqd was listed.
+func (s *subscriber) mayRemember(d *nsqd, since time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lastOverlay.After(since)
+	return slices.ContainsFunc(s.overlays, func(poll interval) bool {
+		if poll.ended.Before(since) {
+			return false
+		}
+		return slices.ContainsFunc(s.nodes, func(n *node) bool { return n.mayUseView(poll.began) }) ||
+			(poll.began.Before(s.listedUntil[d.name()]) && slices.ContainsFunc(s.registrations, poll.overlaps))
+	})
 }
 
 func (s *subscriber) setConnected(address string, connected bool) (before bool) {
@@ -93,7 +121,11 @@ func (s *subscriber) isConnected(nsqd string) bool {
 
 // startSubscriber starts a consumer with the addresses of the group's current machines.
 func (g *group) startSubscriber() {
-	s := &subscriber{topic: pick(g.Rand, steadyTopic, topicNames[0]), connected: make(map[string]bool)}
+	s := &subscriber{
+		topic:       pick(g.Rand, steadyTopic, topicNames[0]),
+		listedUntil: make(map[string]time.Time),
+		connected:   make(map[string]bool),
+	}
 	process := g.consumer.NewProcess()
 	s.transport = &http.Transport{DialContext: process.DialContext}
 	config := discovery.Config{
@@ -156,14 +188,19 @@ func (g *group) checkSubscriberLeaves() {
 	if modified := registry.Modified(fsm.WatchKey{Topic: s.topic}); modified != s.modified {
 		s.modified, s.unchangedSince = modified, time.Now()
 	}
+	for _, d := range g.nsqds {
+		if lists(d.detail(registry), s.topic) {
+			s.listedUntil[d.name()] = latest(s.listedUntil[d.name()], time.Now().Add(monitorInterval+atOnce))
+		}
+	}
 	since := time.Now().Add(-subscriberLinger - atOnce)
 	knowsMember := slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.retired })
 	polled := since.Add(-overlayMemory)
-	if !knowsMember || s.unchangedSince.After(since) || !g.isHealthy(polled) || s.sawOverlay(polled) {
+	if !knowsMember || s.unchangedSince.After(since) || !g.isHealthy(polled) {
 		return
 	}
 	for _, d := range g.nsqds {
-		if !lists(d.detail(registry), s.topic) {
+		if !lists(d.detail(registry), s.topic) && !s.mayRemember(d, polled) {
 			g.verify(checkDisconnects, !s.isConnected(d.name()),
 				"the discovery package has not disconnected from %s, which %s has not listed under %s since %s",
 				d.name(), leader, s.topic, g.clock(s.unchangedSince))
