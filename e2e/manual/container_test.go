@@ -108,16 +108,25 @@ func TestImageRunsAsNsqlookupd(t *testing.T) {
 
 func TestMigratingAComposeFile(t *testing.T) {
 	harness.Long(t)
-	d := newDockerHost(t, "compose")
+	t.Parallel()
+	t.Run("plain", func(t *testing.T) { migrateComposeFile(t, "compose", "") })
+	// A second container of this service would resolve the service's name to itself.
+	t.Run("hostname", func(t *testing.T) { migrateComposeFile(t, "hostname", "    hostname: nsqlookupd\n") })
+}
+
+// migrateComposeFile follows the recipe there and back. The service nsqlookupd has the extra lines.
+func migrateComposeFile(t *testing.T, name, extra string) {
+	d := newDockerHost(t, name)
 	// $image-nsq stands in for nsqio/nsq.
 	d.run(fmt.Sprintf("mkdir -p nsq/bin; cp %s/{nsqd,nsqlookupd,nsq_to_file} nsq/bin; "+
 		"docker build -q -t $image-nsq -f - nsq <<'END'\n%sEND",
 		harness.Programs.Dir, harness.ReadFile(t, repoRoot+"/deploy/nsq/Dockerfile")))
+	published := regexp.MustCompile(`ghcr\.io/\S+`)
 	file := blocksAt(t, "docs/migrating.md#in-a-compose-file", "yaml")[0]
-	file = replace(t, file, "image: nsqio/nsq", "image: "+d.image+"-nsq")
+	file = replace(t, file, "image: nsqio/nsq", "image: "+d.image+"-nsq", "  nsqlookupd:\n", "  nsqlookupd:\n"+extra)
 	file = regexp.MustCompile(`"\d+:`).ReplaceAllString(file, `"127.0.0.1::`) // Use free ports on loopback.
 	useImage := func(image string) {
-		text := regexp.MustCompile(`ghcr\.io/\S+`).ReplaceAllString(file, image)
+		text := published.ReplaceAllString(file, image)
 		if image != d.image {
 			text = replace(t, text, "    volumes: [lookupd:/data]\n", "")
 		}
@@ -132,24 +141,41 @@ func TestMigratingAComposeFile(t *testing.T) {
 			first, first+99, nsqd, topic))
 	}
 	d.eventually(`at=$(docker compose port nsqlookupd 4161)
-		curl -fsS -X POST "$at/channel/create?topic=ahead&channel="{archive,audit}`)
+		curl -fsS -X POST "$at/channel/create?topic="{ahead,back}"&channel="{archive,audit}`)
 	publish("orders", 1)
 
+	recipe := published.ReplaceAllString(step(t, "docs/migrating.md#in-a-compose-file"), d.image)
+	// swap runs the recipe until it succeeds and then once more, and publishes to a declared topic.
+	swap := func(topic string) {
+		d.eventually(recipe)
+		const container = "docker compose ps -q nsqlookupd"
+		before := d.run(container)
+		if d.run(recipe); d.run(container) != before {
+			t.Error("the second run has replaced the container")
+		}
+		d.eventually(`curl -fsS -X POST "` + nsqd + `/topic/create?topic=wake$RANDOM"
+			curl -fsS $(docker compose port nsqlookupd 4161)/lookup?topic=orders | grep nsqd`)
+		publish(topic, 1)
+	}
 	useImage(d.image)
-	blocks := steps(t, "docs/migrating.md#in-a-compose-file", 2)
-	d.run(blocks[0])
-	d.eventually("docker inspect -f '{{.State.Health.Status}}' $(docker compose ps -q nsqlookupd) | grep -x healthy")
-	d.run(blocks[1])
+	// The first attempt ends after the old container is gone, so only its export has the channels.
+	if _, err := d.try(replace(t, recipe, "sleep 3", "exit 1")); err == nil {
+		t.Fatal("the recipe was not interrupted")
+	}
+	swap("ahead")
 	publish("orders", 101)
-	d.eventually("docker compose exec -T nsqlookupd /lookupctl lookup orders | grep nsqd:4150")
-	publish("ahead", 1)
+	d.eventually("docker inspect -f '{{.State.Health.Status}}' $(docker compose ps -q nsqlookupd) | grep -x healthy")
 	d.run("docker compose exec -T nsqlookupd /raftlookupd healthcheck /ping")
+
+	useImage(d.image + "-nsq")
+	swap("back")
+	d.run("docker inspect -f '{{.Config.Image}}' $(docker compose ps -q nsqlookupd) | grep -x $image-nsq")
 
 	// The first consumer has finished before the second starts, which only a declared channel survives.
 	for _, c := range []struct {
 		channel, topics string
 		count           int
-	}{{"archive", "-topic ahead -topic orders", 300}, {"audit", "-topic ahead", 100}} {
+	}{{"archive", "-topic ahead -topic back -topic orders", 400}, {"audit", "-topic ahead -topic back", 200}} {
 		d.run(fmt.Sprintf("mkdir %[1]s; docker run -d --name $image-%[1]s --network ${image}_default "+
 			"--user $UID -v $PWD/%[1]s:/out $image-nsq /nsq_to_file %[2]s -channel %[1]s -output-dir /out "+
 			"-sync-interval 200ms -lookupd-http-address nsqlookupd:4161", c.channel, c.topics))

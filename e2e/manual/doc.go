@@ -7,6 +7,10 @@
 // in for ssh, sudo, apt and systemctl, and the service runs from the real unit files as an
 // unprivileged user. Like every test that uses a network lab, these tests need root.
 //
+// After each block, a declared topic gets its first message, which must reach the topic's channel. With
+// E2E_LONG=1, each block runs twice, and so does each recipe as a whole. A repetition must change no
+// setting or credential. A recipe that cannot be repeated must refuse.
+//
 // TestLifecycle chains the procedures on one cluster, whose machines boot a real Debian and install the
 // real packages. It takes a quarter of an hour, and runs only with E2E_LONG=1.
 //

@@ -5,6 +5,9 @@ import "testing"
 // findingKinds prints the kinds of the cluster's problems and warnings.
 const findingKinds = `lookupctl -o json status | jq -r '.findings[] | select(.severity != "note") | .kind'`
 
+// quorumIsLost succeeds once lookup1 has noticed that it has no quorum.
+const quorumIsLost = "! curl -fsS lookup1:4161/readyz?tolerate=0"
+
 func TestLosingAReplica(t *testing.T) {
 	s := newCluster(t, "lookup4")
 	blocks := steps(t, "docs/emergencies.md#losing-a-replica", 2)
@@ -14,8 +17,12 @@ func TestLosingAReplica(t *testing.T) {
 
 	const id = "lookupctl --addr lookup3 -o json status | jq .id"
 	oldID := s.admin.run(id)
+	s.admin.refuses(blocks[0])
+	s.on("lookup3").run("systemctl stop raftlookupd")
 	s.admin.run(blocks[0])
+	s.publishFirst()
 	s.awaitVoters(replicas...)
+	s.admin.refuses(blocks[0])
 	if s.admin.run(id) == oldID {
 		t.Error("lookup3 kept its ID although its data path was emptied")
 	}
@@ -31,6 +38,10 @@ func TestLosingAReplica(t *testing.T) {
 	s.on("lookup4").powerOff()
 	s.admin.eventually(replace(t, blocks[1], "lookup3", "lookup4"))
 	s.awaitVoters("lookup1", "lookup2")
+	// A repetition fails once gossip has forgotten the replica. Before that, it succeeds without an effect.
+	_, _ = s.admin.try(replace(t, blocks[1], "lookup3", "lookup4"))
+	s.awaitVoters("lookup1", "lookup2")
+	s.publishFirst()
 	s.admin.eventually(findingKinds + " | grep number_of_voters")
 	checkMessages()
 }
@@ -43,12 +54,19 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.on("lookup2").powerOff()
 	s.on("lookup3").powerOff()
 	s.admin.prints("lookupctl channels invoices", "archive")
+	s.admin.eventually(quorumIsLost)
 
 	blocks := steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)
-	s.admin.run(blocks[0])
-	s.admin.fails(7, "curl -sS lookup1:4161/lookup?topic=orders")
+	// The survivor serves again while the operator compares the logs.
+	for range runs() {
+		s.admin.run(blocks[0])
+		s.awaitOrders([]string{"lookup1"}, "nsqd1")
+		s.publishFirst()
+	}
 	s.admin.run(blocks[1])
 	s.awaitVoters("lookup1")
+	s.publishFirst()
+	s.admin.refuses(blocks[1])
 	s.admin.fails(1, "lookupctl --addr lookup1 snapshot restore earlier.snap")
 	s.admin.run("lookupctl --addr lookup1 snapshot restore --force earlier.snap")
 
@@ -65,7 +83,8 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.admin.run(replace(t, empty, "lookup3", "lookup2"))
 	s.admin.run(empty)
 	s.awaitVoters(replicas...)
-	s.admin.run(step(t, "docs/emergencies.md#comparing-replicas"))
+	s.admin.refuses(blocks[1]) // Another recovery would split the cluster.
+	s.admin.follow(step(t, "docs/emergencies.md#comparing-replicas"))
 	s.admin.prints("lookupctl --addr lookup3 channels invoices", "archive")
 	s.awaitOrders(replicas, "nsqd1")
 	checkMessages()
@@ -79,9 +98,8 @@ func TestEndingASplitBrain(t *testing.T) {
 	for _, name := range others {
 		s.on(name).powerOff()
 	}
-	for _, block := range steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2) {
-		s.admin.run(block)
-	}
+	s.admin.eventually(quorumIsLost)
+	s.admin.run(steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1])
 	for _, name := range others {
 		s.on(name).powerOn()
 		s.on(name).run(mountVolume)
@@ -91,7 +109,10 @@ func TestEndingASplitBrain(t *testing.T) {
 	s.admin.eventually("lookupctl --addr lookup2 channel create refunds audit")
 	s.admin.eventually(findingKinds + " | grep split_brain")
 
-	s.admin.run(step(t, "docs/emergencies.md#split-brain-after-a-recovery"))
+	s.admin.follow(step(t, "docs/emergencies.md#split-brain-after-a-recovery"))
+	for _, name := range others {
+		s.on(name).run("systemctl stop raftlookupd")
+	}
 	for _, name := range others {
 		s.on(name).run("echo RAFTLOOKUPD_JOIN=lookup1 >>/etc/default/raftlookupd")
 		s.admin.run(replace(t, steps(t, "docs/emergencies.md#losing-a-replica", 2)[0], "lookup3", name))

@@ -147,6 +147,7 @@ func (l *lifecycle) check(name string, fired ...string) {
 func (l *lifecycle) migrate() {
 	l.admin.run("lookupctl --addr lookup3 channel create ahead archive")
 	l.configure(replicas...)
+	l.on("lookup1").followAgain(installSteps(l.t).configure)
 	l.began = time.Now()
 	l.admin.run(step(l.t, "docs/migrating.md#replace-them-in-place"))
 	l.admin.eventually(installSteps(l.t).check)
@@ -169,7 +170,7 @@ func (l *lifecycle) secure() {
 	l.admin.run(blocks[0])
 	l.awaitVoters(replicas...)
 
-	l.admin.run(step(l.t, "docs/backups.md#backups-of-a-secured-cluster"))
+	l.admin.followOnce(step(l.t, "docs/backups.md#backups-of-a-secured-cluster"))
 	logscan.Keep(l.on("lookup1").read("/etc/raftlookupd/backup.token"))
 	for _, file := range []string{"ca.pem", "admin.pem", "admin-key.pem"} {
 		l.app.write("/etc/"+file, l.admin.read("/var/home/certs/"+file))
@@ -208,7 +209,10 @@ func (l *lifecycle) addReplica(name string) {
 func (l *lifecycle) replaceAMachine() {
 	l.addReplica("lookup4")
 	l.awaitLookupds("lookup1", "lookup2", "lookup3", "lookup4")
-	l.admin.run(replace(l.t, step(l.t, "docs/operations.md#removing-a-replica"), "lookup5", "lookup3"))
+	l.enableTimers("lookup3")
+	l.admin.followOnce(replace(l.t, step(l.t, "docs/replacing.md#adding-all-new-replicas-first"),
+		"lookup1 lookup2 lookup3", "lookup3"))
+	l.checkRetired("lookup3")
 	l.lose("lookup3")
 	l.admin.run("export LOOKUPCTL_ADDR=lookup1,lookup2,lookup4; lookupctl enroll --all")
 	l.awaitLookupds(l.members...)
@@ -281,10 +285,10 @@ func (l *lifecycle) loseTwoMachines() {
 
 // recover rebuilds the cluster from lookup1, with two new machines.
 func (l *lifecycle) recover() {
-	for _, block := range steps(l.t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2) {
-		l.admin.run(block)
-	}
+	recovery := steps(l.t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1]
+	l.admin.run(recovery)
 	l.awaitVoters("lookup1")
+	l.admin.refuses(recovery)
 	for _, name := range []string{"lookup2", "lookup3"} {
 		l.on(name).setLink("up")
 		l.on(name).powerOn()

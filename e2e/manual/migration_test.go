@@ -24,10 +24,12 @@ func TestMigratingInPlace(t *testing.T) {
 	s := newSite(t)
 	s.startNsqlookupds(replicas...)
 	s.admin.run("lookupctl --addr lookup3 channel create ahead archive")
+	s.declareTopics(replicas...)
 	s.keepBusy("nsqd1")
 
 	s.configure(replicas...)
-	s.admin.run(step(t, "docs/migrating.md#replace-them-in-place"))
+	s.admin.follow(step(t, "docs/migrating.md#replace-them-in-place"))
+	s.enableTimers(replicas...)
 	s.awaitVoters(replicas...)
 	s.awaitOrders(replicas, "nsqd1")
 	s.admin.prints("lookupctl --addr lookup1 channels ahead", "archive")
@@ -38,14 +40,25 @@ func TestMigratingInPlace(t *testing.T) {
 	s.admin.run("curl -fsS -X POST 'nsqd1:4151/channel/delete?topic=orders&channel=retired'")
 
 	rollback := steps(t, "docs/migrating.md#rollback", 2)
+	s.admin.write("/var/home/topics.toml", "# The operator's own declarations.\n")
 	s.admin.run(rollback[0])
+	s.publishFirst()
+	s.admin.followAgain(withoutPause(t, rollback[0]))
 	s.awaitOrders(replicas, "nsqd1")
-	s.admin.run(rollback[1])
+	s.admin.follow(rollback[1])
+	s.admin.followAgain(withoutPause(t, rollback[0]), rollback[1])
+	s.admin.run("grep -q operator topics.toml")
+	s.checkRetired(replicas...)
 	s.admin.prints("curl -fsS 'nsqd1:4151/stats?format=json&channel=retired' | jq '.topics | length'", "0")
 	for _, name := range replicas {
-		s.on(name).fails(1, "systemctl is-active raftlookupd")
 		s.on(name).prints("lookupctl channels ahead", "archive")
 	}
+}
+
+// withoutPause shortens the rollback's wait for the nsqds, which a busy nsqd does not need.
+func withoutPause(t *testing.T, block string) string {
+	t.Helper()
+	return replace(t, block, "sleep 35", `until lookupctl --addr lookup1 nodes | grep nsqd1; do sleep 0.2; done`)
 }
 
 // setting changes a variable of the machines' raftlookupd, without restarting it.
@@ -62,6 +75,7 @@ func TestMigratingWithoutALostMachine(t *testing.T) {
 	s := newSite(t)
 	s.startNsqlookupds(replicas...)
 	s.admin.run("lookupctl --addr lookup2 channel create ahead archive")
+	s.declareTopics(replicas...)
 	check := s.publish("nsqd1")
 	s.on("lookup3").run("systemctl stop nsqlookupd")
 	s.configure(replicas...)
@@ -71,8 +85,11 @@ func TestMigratingWithoutALostMachine(t *testing.T) {
 	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2", "lookup1", "lookup2")
 	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "2", "lookup1", "lookup2")
 	s.on("lookup1").run("systemctl restart raftlookupd")
-	s.admin.run(replace(t, step(t, "docs/migrating.md#replace-them-in-place"), "lookup2 lookup3", "lookup2"))
+	swap := replace(t, step(t, "docs/migrating.md#replace-them-in-place"), "lookup2 lookup3", "lookup2")
+	s.admin.run(swap)
+	s.publishFirst()
 	s.awaitVoters("lookup1", "lookup2")
+	s.admin.refuses(replace(t, swap, "--wait", "--wait=1s")) // Neither of two voters is safe to stop.
 
 	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2,lookup3", "lookup1", "lookup2")
 	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "3", "lookup1", "lookup2")
@@ -88,13 +105,16 @@ func TestMigratingFromOneNsqlookupd(t *testing.T) {
 	s.startNsqlookupds("lookup1")
 	s.admin.run(`lookupctl --addr lookup1 channel create ahead archive
 		lookupctl --addr lookup1 channel create ahead audit`)
+	s.declareTopics("lookup1")
 	check := s.publish("nsqd1")
 
 	s.configure(replicas...)
 	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "2", "lookup2", "lookup3")
 	s.start("lookup2", "lookup3")
 	s.admin.prints(`lookupctl --addr lookup2 -o json members | jq '.leader != ""'`, "true")
-	s.admin.run(step(t, "docs/migrating.md#from-one-nsqlookupd-to-three-replicas"))
+	s.publishFirst()
+	swap := step(t, "docs/migrating.md#from-one-nsqlookupd-to-three-replicas")
+	s.admin.run(swap)
 
 	// The declared channels get every message, even at the moment of the swap.
 	s.admin.run("seq 100 | curl -fsS --data-binary @- nsqd1:4151/mpub?topic=ahead")
@@ -104,6 +124,15 @@ func TestMigratingFromOneNsqlookupd(t *testing.T) {
 	for _, channel := range []string{"archive", "audit"} {
 		s.consume("ahead", channel, "lookup1")(100)
 	}
+	s.admin.followAgain(swap)
+
+	s.enableTimers(replicas...)
+	back := replace(t, withoutPause(t, steps(t, "docs/migrating.md#rollback", 2)[0]),
+		`ssh $h "$stop && $start"`, `ssh $h "$stop"`)
+	s.admin.followOnce(back)
+	s.checkRetired(replicas...)
+	s.on("lookup2").fails(7, "curl -sS localhost:4161/ping")
+	s.awaitOrders([]string{"lookup1"}, "nsqd1")
 	check()
 }
 
@@ -116,25 +145,30 @@ func TestMigratingToOtherMachines(t *testing.T) {
 	s.admin.prints("lookupctl --addr old1 topics", "orders retired")
 	s.admin.run(`lookupctl --addr old1 channel create orders audit
 		lookupctl --addr old2 channel create ahead archive`)
+	s.declareTopics("old1", "old2")
 
 	s.configure(replicas...)
 	s.startCluster()
 	blocks := steps(t, "docs/migrating.md#move-to-other-machines-or-ports", 4)
-	s.admin.run(blocks[0])
+	s.admin.follow(blocks[0])
 	s.awaitLookupds("lookup1", "lookup2", "lookup3", "old1", "old2")
-	s.admin.prints("lookupctl topics; lookupctl channels orders", "ahead orders retired audit billing")
+	s.admin.prints(otherTopics+"; lookupctl channels orders", "ahead orders retired audit billing")
 
 	const producers = "lookupctl -o json lookup retired | jq '.producers | length'"
 	s.admin.prints(producers, "1")
 	s.admin.run("curl -fsS -X POST 'old1:4161/topic/tombstone?topic=retired&node=nsqd1:4151'")
-	s.admin.run(replace(t, blocks[1], "--for 24h", "--for 2s --every 200ms"))
+	s.admin.follow(replace(t, blocks[1], "--for 24h", "--for 2s --every 200ms"))
 	s.admin.prints(producers, "0")
 
-	s.admin.run(blocks[2])
+	s.admin.follow(blocks[2])
 	s.awaitLookupds(replicas...)
 	s.awaitOrders(replicas, "nsqd1")
 	s.admin.prints("lookupctl --addr old1 -o json nodes | jq '.producers | length'", "0")
 
-	s.admin.run(blocks[3])
+	s.admin.refuses(blocks[0])
+
+	s.admin.run("lookupctl channel create later archive")
+	s.admin.follow(blocks[3])
+	s.awaitAll([]string{"old1", "old2"}, "lookup later", ".channels[]", "archive")
 	s.admin.prints("lookupctl --addr old1 channels ahead", "archive")
 }

@@ -8,6 +8,18 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
+// TestInstallingTwice repeats the installation after the operator has changed a setting.
+func TestInstallingTwice(t *testing.T) {
+	harness.Long(t)
+	s := newCluster(t)
+	install := installSteps(t)
+	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2", "lookup3")
+	s.on("lookup3").followAgain(install.configure, install.start)
+	s.awaitVoters(replicas...)
+	s.admin.followAgain(install.check)
+	s.on("lookup3").follow(step(t, "docs/deploying.md#nsqds-that-follow-the-replicas"))
+}
+
 func TestLocalFailover(t *testing.T) {
 	m := newSite(t).on("lookup1")
 	m.write("/var/home/deploy/cluster.sh", harness.ReadFile(t, repoRoot+"/deploy/cluster.sh"))
@@ -20,14 +32,14 @@ func TestLocalFailover(t *testing.T) {
 	blocks := steps(t, "docs/cluster.md#try-a-failover", 2)
 	m.startService("nsqd", strings.ReplaceAll(replace(t, blocks[0], "/tmp", "."), "\\\n", ""))
 	m.prints("lookupctl -o json nodes | jq '.producers | length'", "1")
-	m.run(blocks[1])
+	m.followOnce(blocks[1])
 	m.prints(`lookupctl -o json status | jq '.voting.able, (.leader | IN("r1", "r2"))'`, "2 true")
 	m.prints("lookupctl -o json lookup greetings | jq '.producers | length'", "1")
 }
 
 func TestRestarts(t *testing.T) {
 	s := newCluster(t)
-	s.admin.run(step(t, "docs/operations.md#checking-the-cluster"))
+	s.admin.follow(step(t, "docs/operations.md#checking-the-cluster"))
 
 	before := map[string]string{}
 	for _, name := range replicas {
@@ -59,20 +71,20 @@ func TestResizing(t *testing.T) {
 
 	s.configure("lookup4")
 	s.start("lookup4")
-	s.on("lookup4").run(step(t, "docs/replacing.md#autoscaling-groups"))
+	s.on("lookup4").follow(step(t, "docs/replacing.md#autoscaling-groups"))
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
-	s.admin.run(add[0])
+	s.admin.follow(add[0])
 	s.awaitLookupds("lookup1", "lookup2", "lookup3", "lookup4")
 
 	s.on("lookup5").run("ln -s /var/cache/current/raftlookupd /usr/local/bin")
 	s.start("lookup5")
 	s.awaitVoters("lookup5")
-	s.admin.run(add[1])
+	s.admin.follow(add[1])
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4", "lookup5")
 	s.awaitOrders([]string{"lookup4", "lookup5"}, "nsqd1")
 
 	remove := step(t, "docs/operations.md#removing-a-replica")
-	s.admin.run(remove)
+	s.admin.followOnce(remove)
 	s.on("lookup5").fails(1, "systemctl is-active raftlookupd")
 	s.admin.run(replace(t, remove, "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
@@ -85,7 +97,9 @@ func TestReplacingAllMachines(t *testing.T) {
 	s.start(added...)
 	s.awaitVoters(slices.Concat(replicas, added)...)
 	s.admin.run("lookupctl enroll --all --keep")
-	s.admin.run(step(t, "docs/replacing.md#adding-all-new-replicas-first"))
+	s.enableTimers(replicas...)
+	s.admin.followOnce(step(t, "docs/replacing.md#adding-all-new-replicas-first"))
+	s.checkRetired(replicas...)
 	s.awaitVoters(added...)
 	s.awaitOrders(added, "nsqd1")
 	s.admin.prints("lookupctl --addr lookup4 -o json status | jq .voting.may_fail", "1")
@@ -95,16 +109,17 @@ func TestDrainingAnNsqd(t *testing.T) {
 	s := newCluster(t)
 	const publishers = "curl -fsS 'lookup1:4161/publishers?topic=orders' | grep -c nsqd1 || true"
 	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 3)
-	s.admin.run(drain[0])
+	s.admin.follow(drain[0])
 	s.admin.prints(publishers, "0")
 	s.awaitOrders(replicas, "nsqd1")
-	s.admin.run(drain[1])
+	s.admin.follow(drain[1])
 	s.admin.prints(publishers, "1")
 
 	const offline = "lookupctl nodes --offline | grep -c nsqd1 || true"
 	s.on("nsqd1").run("systemctl stop nsqd")
 	s.admin.prints(offline, "1")
-	s.admin.run(drain[2])
+	s.declared.nsqd = ""
+	s.admin.follow(drain[2])
 	s.admin.prints(offline, "0")
 }
 
@@ -113,37 +128,38 @@ func TestBackupAndRestore(t *testing.T) {
 	s.useVolumes(replicas...)
 	checkMessages := s.publish("nsqd1")
 	s.admin.run("lookupctl channel create invoices archive")
-	s.admin.run(step(t, "docs/backups.md#taking-a-backup"))
-	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
-	s.on("lookup1").run("lookupctl snapshot inspect /var/lib/raftlookupd-backup/*.snap")
+	s.admin.followOnce(step(t, "docs/backups.md#taking-a-backup"))
+	s.on("lookup1").follow(step(t, "docs/backups.md#scheduled-backups"))
+	s.on("lookup1").run("for f in /var/lib/raftlookupd-backup/*.snap; do lookupctl snapshot inspect $f; done")
 
 	copyOff := step(t, "docs/backups.md#copying-snapshots-to-another-machine")
 	s.admin.fails(2, replace(t, copyOff, "lookup1", "lookup2")) // It has no snapshots.
-	s.admin.run(copyOff)
-	s.admin.run("lookupctl snapshot inspect backups/lookup1/*.snap")
-	s.admin.prints("stat -c %a backups/lookup1/*.snap", "600")
+	s.admin.follow(copyOff)
+	s.admin.run("for f in backups/lookup1/*.snap; do lookupctl snapshot inspect $f; done")
+	s.admin.prints("stat -c %a backups/lookup1/*.snap | uniq", "600")
 
 	// A restore brings back invoices and removes the typo, but keeps the topic that an nsqd holds.
 	s.admin.run("lookupctl topic delete invoices; lookupctl topic create invocies")
 	s.admin.run("curl -fsS -X POST nsqd1:4151/topic/create?topic=refunds")
-	s.admin.prints("lookupctl topics", "invocies orders refunds")
+	s.admin.prints(otherTopics, "invocies orders refunds")
 	restoring := steps(t, "docs/backups.md#restoring", 2)
 	preview, restore := restoring[0], restoring[1]
-	s.admin.run(preview)
-	s.admin.prints("lookupctl topics", "invocies orders refunds")
-	s.admin.run(restore)
-	s.admin.prints("lookupctl topics; lookupctl channels invoices", "invoices orders refunds archive")
+	s.admin.follow(preview)
+	s.admin.prints(otherTopics, "invocies orders refunds")
+	s.admin.follow(restore)
+	s.admin.prints(otherTopics+"; lookupctl channels invoices", "invoices orders refunds archive")
 
 	s.admin.run("lookupctl topic delete invoices; lookupctl topic create receipts")
-	s.admin.run(step(t, "docs/backups.md#restoring-chosen-topics"))
-	s.admin.prints("lookupctl topics; lookupctl channels invoices", "invoices orders receipts refunds archive")
+	s.admin.follow(step(t, "docs/backups.md#restoring-chosen-topics"))
+	s.admin.prints(otherTopics+"; lookupctl channels invoices", "invoices orders receipts refunds archive")
 
 	s.admin.run("lookupctl topic delete orders")
 	history := s.admin.run(step(t, "docs/emergencies.md#who-deleted-it"))
 	if !strings.Contains(history, s.admin.node.IP) || !strings.Contains(history, "nsqd1") {
 		t.Errorf("the history does not name both the workstation and the nsqd:\n%s", history)
 	}
-	s.admin.run(step(t, "docs/backups.md#undoing-a-deletion-without-a-backup"))
+	s.admin.followAgain(step(t, "docs/emergencies.md#who-deleted-it"))
+	s.admin.follow(step(t, "docs/backups.md#undoing-a-deletion-without-a-backup"))
 	s.awaitOrders(replicas, "nsqd1")
 
 	s.admin.run(`for h in lookup1 lookup2 lookup3; do
@@ -151,7 +167,7 @@ func TestBackupAndRestore(t *testing.T) {
 	done`)
 	s.startCluster()
 	s.admin.fails(1, restore)
-	s.admin.run(step(t, "docs/backups.md#restoring-into-a-new-cluster"))
+	s.admin.follow(step(t, "docs/backups.md#restoring-into-a-new-cluster"))
 	s.admin.prints("lookupctl channels invoices", "archive")
 	checkMessages()
 }
@@ -197,6 +213,7 @@ func TestUpgradeAndRollback(t *testing.T) {
 	s.startCluster()
 	s.startNsqd("nsqd1")
 	s.awaitOrders(replicas, "nsqd1")
+	s.declareTopics("lookup1")
 
 	const running = `for h in lookup1 lookup2 lookup3; do
 		ssh $h 'basename $(dirname $(readlink /proc/$(cat /var/run/raftlookupd.pid)/exe))'

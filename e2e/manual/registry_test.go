@@ -15,9 +15,9 @@ func TestDeclaringTopics(t *testing.T) {
 
 	s.admin.write("/var/home/topics.toml", blocksAt(t, "docs/topics.md#declare-them-in-a-file", "toml")[0])
 	blocks := steps(t, "docs/topics.md#declare-them-in-a-file", 2)
-	s.admin.run(blocks[0])
+	s.admin.follow(blocks[0])
 	s.admin.run("lookupctl export | diff - topics.toml")
-	s.admin.run(blocks[1])
+	s.admin.follow(blocks[1])
 
 	// apply keeps an undeclared channel, the drift check reports it, and --prune deletes it.
 	s.admin.run("lookupctl channel create clicks count")
@@ -46,6 +46,7 @@ func TestLongPolling(t *testing.T) {
 	if !strings.Contains(response, `"audit"`) {
 		t.Errorf("the long poll did not return the new channel:\n%s", response)
 	}
+	s.admin.followAgain(poll)
 }
 
 func TestZonesAndNAT(t *testing.T) {

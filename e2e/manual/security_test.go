@@ -24,6 +24,7 @@ const (
 func (s *site) makeCertificates(script string) {
 	s.t.Helper()
 	s.admin.run(script)
+	s.publishFirst()
 	for _, path := range glob(s.t, s.admin.path("/var/home/*/*-key.pem")) {
 		logscan.Keep(harness.ReadFile(s.t, path))
 	}
@@ -55,6 +56,7 @@ func newSecureCluster(t *testing.T, others ...string) *site {
 	s.awaitVoters(replicas...)
 	s.trustCA("nsqd1", "certs/ca.pem")
 	s.awaitOrders(replicas, "nsqd1")
+	s.declareTopics("lookup1")
 	return s
 }
 
@@ -79,6 +81,7 @@ func (p *publisher) restart(caFile string) {
 	// A new nsqd learns its lookupds' HTTP addresses only when it has connected to them.
 	publish := func() error { return p.traffic.declareAndPublish("nsqd2") }
 	await(s.t, publish)
+	s.declared.nsqd = "nsqd2" // nsqd1 is not given the CAs.
 	p.stop = s.repeat(250*time.Millisecond, publish)
 }
 
@@ -95,14 +98,16 @@ func TestSecuringARunningCluster(t *testing.T) {
 	// Go's HTTP client keeps its plain addresses, and survives enforcement by following redirects.
 	publisher.restart("certs/ca.pem")
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
-	s.admin.run("umask 022\n" + replace(t, step(t, "docs/backups.md#backups-of-a-secured-cluster"),
-		"rm backup.txt", `test "$(stat -c %a backup.txt backup.token | uniq)" = 600 || exit; rm backup.txt`))
-	s.admin.run(blocks[1])
+	s.admin.followOnce(step(t, "docs/backups.md#backups-of-a-secured-cluster"))
+	s.admin.run("! grep -rF $(ssh lookup1 cat /etc/raftlookupd/backup.token) .")
+	s.admin.follow(blocks[1])
 	const safety = "lookupctl -o json tls status --since 2s | jq .safe,.safe_with_ca,.cluster_safe"
 	s.admin.prints("curl -fsS -o /dev/null lookup1:4161/topics; "+safety, "false false true")
 	s.admin.prints(safety, "false true true")
 
 	tr.restart(blocks[2])
+	// Starting over must not relax what has been enforced.
+	tr.whileRestarting(func() { s.admin.followAgain(blocks[0]) })
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
 	s.admin.run("lookupctl doctor")
 	s.admin.prints(plainRead, "308")
@@ -128,28 +133,45 @@ func TestRotatingCredentials(t *testing.T) {
 	publisher := &publisher{traffic: tr}
 	publisher.restart("certs/ca.pem")
 
-	s.makeCertificates(step(t, "docs/rotation.md#renewing-certificates"))
-	s.awaitServed("certs")
+	// Each renewal issues other certificates, and the clients must not notice.
+	for range runs() {
+		s.makeCertificates(step(t, "docs/rotation.md#renewing-certificates"))
+		s.awaitServed("certs")
+	}
 
 	ca := steps(t, "docs/rotation.md#replacing-the-ca", 3)
 	s.makeCertificates(ca[0])
+	s.admin.followAgain(ca[0])
 	tr.use(s.newAdminClient("https", "both.pem"))
 	publisher.restart("both.pem")
-	s.admin.run(ca[1])
+	s.admin.followOnce(ca[1])
+	s.admin.refuses(ca[0])
 	s.awaitServed("certs")
 	tr.use(s.newAdminClient("https", "both.pem"))
-	s.admin.run(ca[2])
+	s.admin.follow(ca[2])
+	s.admin.refuses(ca[0])
 	for _, name := range replicas {
 		s.admin.eventually("! lookupctl --addr " + name + " --cert old/admin.pem --key old/admin-key.pem topics")
 	}
 
 	before := strings.Fields(s.admin.run(fingerprints))
-	s.admin.run(step(t, "docs/rotation.md#rotating-cluster-keys"))
+	s.admin.follow(step(t, "docs/rotation.md#rotating-cluster-keys"))
 	after := s.admin.run(fingerprints)
 	if len(before) != 2 || strings.Contains(after, before[0]) || strings.Contains(after, before[1]) {
 		t.Errorf("the keys changed from %q to %q, want two new ones", before, after)
 	}
 	s.admin.eventually("lookupctl verify")
+}
+
+func TestSecuringANewClusterTwice(t *testing.T) {
+	harness.Long(t)
+	s := newSecureCluster(t)
+	s.on("lookup1").run(`echo '# An edit.' | tee -a /etc/raftlookupd/auth.toml \
+		/etc/systemd/system/raftlookupd.service.d/secure.conf`)
+	create := step(t, "docs/tls.md#creating-certificates")
+	s.admin.followAgain(create, step(t, "docs/tls.md#securing-a-new-cluster"))
+	// In another directory, the recipe creates another CA, which no client trusts.
+	s.admin.refuses("cd $(mktemp -dp /var/lib)\n" + create)
 }
 
 func TestKeyRotationWaitsForEveryReplica(t *testing.T) {
@@ -172,9 +194,10 @@ func TestTokens(t *testing.T) {
 		return fmt.Sprintf("env -u LOOKUPCTL_CERT -u LOOKUPCTL_KEY lookupctl --addr %s --token-file %s", replica, file)
 	}
 	create := step(t, "docs/authentication.md#creating-a-token")
-	s.admin.run("umask 022\n" + create)
+	s.admin.followOnce("umask 022\n" + create)
 	s.admin.prints("stat -c %a ci.token", "600")
-	s.admin.run(replace(t, create, "create ci", "create next", "ci.token", "next.token"))
+	s.admin.refuses("cd $(mktemp -dp /var/lib)\n" + create)
+	s.admin.run(replace(t, create, "name=ci", "name=next"))
 	logscan.Keep(s.admin.run("cat ci.token next.token"))
 	for _, name := range replicas {
 		s.admin.eventually(withToken("next.token", name) + " topic create ci-1")
@@ -194,7 +217,10 @@ func TestTokens(t *testing.T) {
 func TestAddingASecureReplica(t *testing.T) {
 	s := newSecureCluster(t, "lookup4")
 	s.configure("lookup4")
-	s.makeCertificates(step(t, "docs/tls.md#adding-a-replica"))
+	add := step(t, "docs/tls.md#adding-a-replica")
+	s.makeCertificates(add)
+	s.on("lookup4").run("echo RAFTLOOKUPD_NAME=lookup4 >>/etc/default/raftlookupd")
+	s.admin.refuses(add)
 	s.start("lookup4")
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
 	s.admin.run(replace(t, step(t, "docs/operations.md#removing-a-replica"), "lookup5", "lookup4"))

@@ -24,6 +24,7 @@ type site struct {
 	machines map[string]*machine
 	hosts    string  // hosts is the content of /etc/hosts.
 	debian   *debian // debian is nil unless a machine runs it.
+	declared declaredTopics
 }
 
 // newSite boots a workstation, the three replica machines, nsqd1 and any others, without starting a
@@ -123,7 +124,30 @@ func newCluster(t *testing.T, others ...string) *site {
 	s.startCluster()
 	s.startNsqd("nsqd1")
 	s.awaitOrders(replicas, "nsqd1")
+	s.declareTopics("lookup1")
 	return s
+}
+
+var timers = []string{"raftlookupd-backup.timer", "raftlookupd-enroll.timer"}
+
+func (s *site) enableTimers(names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.on(name).run("systemctl enable --now " + strings.Join(timers, " "))
+	}
+}
+
+// checkRetired checks that the machines run neither a replica nor its timers.
+func (s *site) checkRetired(names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.on(name).run("! systemctl is-active raftlookupd")
+		for _, timer := range timers {
+			if _, err := s.on(name).try("systemctl is-enabled " + timer); err == nil {
+				s.t.Errorf("%s is still enabled on %s", timer, name)
+			}
+		}
+	}
 }
 
 // mountVolume makes the data path a mount point, as the manual advises. It lasts until the power is cut.

@@ -171,11 +171,16 @@ func (tr *traffic) use(c client) {
 	tr.client = c
 }
 
-// restart runs a script that restarts replicas, and waits until the cluster has recovered.
-func (tr *traffic) restart(script string) {
+// restart follows a block that restarts replicas, and waits until the cluster has recovered.
+func (tr *traffic) restart(block string) {
+	tr.site.t.Helper()
+	tr.whileRestarting(func() { tr.site.admin.follow(block) })
+}
+
+func (tr *traffic) whileRestarting(do func()) {
 	tr.site.t.Helper()
 	tr.restarting.Store(true)
-	tr.site.admin.run(script)
+	do()
 	tr.site.awaitVoters(replicas...)
 	tr.restarting.Store(false)
 }
