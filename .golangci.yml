@@ -125,6 +125,13 @@ linters:
           - github.com/raftlookupd/raftlookupd/httpapi/networks
           - *internal
           - *testkit
+        lookupctl-parts:
+          files: ["${config-path}/cmd/lookupctl/internal/**"]
+          list-mode: lax
+          deny:
+          - {pkg: github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl$, desc: &commands only ctl knows the commands and flags}
+          - {pkg: github.com/spf13, desc: *commands}
+          - {pkg: flag$, desc: *commands}
         discovery:
           files: ["${config-path}/discovery/**", "!$test"]
           list-mode: lax

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
 )
@@ -89,15 +90,15 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
 	n := map[string]int{} // number of changes per action
-	pg := &page{}
+	pg := &output.Page{}
 	for _, c := range changes {
 		n[c.Action]++
 		c.Nsqds = p.names.ofAll(c.Nsqds)
-		pg.line("%s", c)
+		pg.Line("%s", c)
 	}
 	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.
-	if p.flags.output != "json" {
-		if err := p.print(pg.Bytes()); err != nil {
+	if !p.out.JSON {
+		if err := p.out.Print(pg.Bytes()); err != nil {
 			return err
 		}
 	}
@@ -109,9 +110,9 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		}
 		_, missed = p.putChannels(ctx, requestFor(changes))
 	}
-	if err := p.show(Applied{dry, changes}, func(pg *page) {
+	if err := p.out.Show(Applied{dry, changes}, func(pg *output.Page) {
 		if !dry {
-			pg.line("%d created, %d deleted", n[topology.Create], n[topology.Delete])
+			pg.Line("%d created, %d deleted", n[topology.Create], n[topology.Delete])
 		}
 	}); err != nil {
 		return err

@@ -35,7 +35,9 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 	changes = append(deletions, creations...)
 
 	var shown atomic.Int64
-	defer p.progress(func() string { return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes)) })()
+	defer p.out.Progress(func() string {
+		return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes))
+	})()
 	c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
 	for made < len(changes) {
 		var body bytes.Buffer

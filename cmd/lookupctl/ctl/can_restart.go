@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -60,8 +61,9 @@ to NAME stay listed, and reconnect within 30 seconds.`,
 			if err != nil {
 				return err
 			}
-			if p.flags.output == "json" || r.Can {
-				if err := p.show(r, func(pg *page) { pg.line("%s", describeRestartable(r)) }); err != nil || r.Can {
+			if p.out.JSON || r.Can {
+				err := p.out.Show(r, func(pg *output.Page) { pg.Line("%s", describeRestartable(r)) })
+				if err != nil || r.Can {
 					return err
 				}
 			}
@@ -100,7 +102,7 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 		}
 		if reason != shown {
 			shown = reason
-			p.note("waiting: %s", reason)
+			p.out.Note("waiting: %s", reason)
 		}
 		// Reading a large nsqlookupd puts it under load, so pause for at least as long as the check
 		// took.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -46,8 +47,8 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		err = p.requireChannel(ctx, c.Topic, c.Channel)
 	}
 	if errors.As(err, new(absentError)) && path != "/channel/delete" {
-		p.note("lookupctl: warning: %v", err)
-		return p.show(c, func(*page) {})
+		p.out.Note("lookupctl: warning: %v", err)
+		return p.out.Show(c, func(*output.Page) {})
 	}
 	if err != nil {
 		return err
@@ -61,16 +62,16 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		return err
 	}
 	for _, line := range warning {
-		p.note("%s", line)
+		p.out.Note("%s", line)
 	}
-	return p.show(c, func(pg *page) {
+	return p.out.Show(c, func(pg *output.Page) {
 		switch {
 		case c.Channel != "":
-			pg.line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
+			pg.Line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
 		case c.Node != "":
-			pg.line("%s %s for topic %s", c.Done, p.names.nameOf(c.Node), c.Topic)
+			pg.Line("%s %s for topic %s", c.Done, p.names.nameOf(c.Node), c.Topic)
 		default:
-			pg.line("%s topic %s", c.Done, c.Topic)
+			pg.Line("%s topic %s", c.Done, c.Topic)
 		}
 	})
 }
@@ -171,7 +172,7 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []str
 		return nil
 	}
 	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind, params("topic", topic, "channel", channel).Encode())
-	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, abbreviate(p.names.ofAll(nsqds), maxNsqdsListed))
+	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(p.names.ofAll(nsqds), maxNsqdsListed))
 	return []string{
 		fmt.Sprintf("lookupctl: warning: %s, but %s", held, effect),
 		"  to undo: " + p.pastable(findings.Undelete(topic, channel)),

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
 func (p *program) channelsCommand() *cobra.Command {
@@ -22,5 +24,5 @@ func (p *program) channels(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return p.show(Channels{args[0], channels}, func(pg *page) { pg.lines(channels) })
+	return p.out.Show(Channels{args[0], channels}, func(pg *output.Page) { pg.Lines(channels) })
 }

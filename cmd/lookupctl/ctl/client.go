@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
@@ -61,7 +62,7 @@ func (p *program) newClient(addrs []string, creds credentials) *client {
 		posted:  &atomic.Bool{},
 		clock:   p.clock,
 		names:   &p.names,
-		overlay: &overlayState{note: p.note},
+		overlay: &overlayState{note: p.out.Note},
 		http: &http.Client{
 			Transport:     &authorizer{token: creds.token, Transport: transport},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -201,7 +202,7 @@ func (c *client) fetch(
 	case err != nil:
 		return response{err: newTransportError(ctx, base, err)}
 	case int64(len(body)) > c.limit:
-		return response{err: unexpected(base, path, "more than "+humanBytes(c.limit))}
+		return response{err: unexpected(base, path, "more than "+output.HumanBytes(c.limit))}
 	}
 	return response{base: base, path: path, body: body, fromView: isFromView(resp.Header)}
 }

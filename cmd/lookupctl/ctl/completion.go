@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -41,7 +42,7 @@ topics, nsqds and replicas in your shell.`,
 			if err := write(&script); err != nil {
 				return fmt.Errorf("generate completion script: %w", err)
 			}
-			return p.print(script.Bytes())
+			return p.out.Print(script.Bytes())
 		}),
 	}
 }
@@ -87,5 +88,5 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 // safeCompletions filters completion candidates, which shells print verbatim. Names that are too long or
 // contain control characters are dropped.
 func safeCompletions(names []string) []string {
-	return slices.DeleteFunc(names, func(name string) bool { return sanitize(name) != name })
+	return slices.DeleteFunc(names, func(name string) bool { return output.Sanitize(name) != name })
 }

@@ -14,7 +14,7 @@ func forEach[T any](
 	ctx context.Context, p *program, stageLabel string, items []T, do func(context.Context, T) error,
 ) error {
 	var done atomic.Int64
-	defer p.progress(func() string { return fmt.Sprintf("%s: %d of %d", stageLabel, done.Load(), len(items)) })()
+	defer p.out.Progress(func() string { return fmt.Sprintf("%s: %d of %d", stageLabel, done.Load(), len(items)) })()
 	return concurrently(ctx, items, func(ctx context.Context, item T) error {
 		defer done.Add(1)
 		return do(ctx, item)

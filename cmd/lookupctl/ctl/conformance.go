@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -81,8 +82,9 @@ func (p *program) listChecks(o conformance.Options) error {
 	if err != nil {
 		return usagef("%v; list the checks with --list", err)
 	}
-	return p.show(conformance.Verdict{NotRun: len(checks), Checks: checks, Left: []string{}}, func(pg *page) {
-		rows := [][]cell{head("CHECK", "NEEDS", "KIND", "EXPECTED", "SOURCE")}
+	listed := conformance.Verdict{NotRun: len(checks), Checks: checks, Left: []string{}}
+	return p.out.Show(listed, func(pg *output.Page) {
+		rows := [][]output.Cell{output.Head("CHECK", "NEEDS", "KIND", "EXPECTED", "SOURCE")}
 		for _, c := range checks {
 			needs := map[string]string{
 				conformance.NeedsWrite: "--write",
@@ -92,9 +94,9 @@ func (p *program) listChecks(o conformance.Options) error {
 			if c.Difference != "" {
 				kind = "known difference"
 			}
-			rows = append(rows, cells(c.ID, orDash(needs), kind, c.Expected, c.Source))
+			rows = append(rows, output.Cells(c.ID, output.OrDash(needs), kind, c.Expected, c.Source))
 		}
-		pg.table(rows, "SOURCE", "KIND")
+		pg.Table(rows, "SOURCE", "KIND")
 	})
 }
 
@@ -114,7 +116,7 @@ func (p *program) runConformance(ctx context.Context, tcp string, o conformance.
 		tcp = net.JoinHostPort(tcp, defaultTCPPort)
 	}
 	if o.Slow {
-		p.note("waiting for a tombstone to expire, which takes 45 seconds by default")
+		p.out.Note("waiting for a tombstone to expire, which takes 45 seconds by default")
 	}
 	v, err := conformance.Run(ctx, conformance.Target{
 		Host:    p.host,
@@ -124,7 +126,7 @@ func (p *program) runConformance(ctx context.Context, tcp string, o conformance.
 		Timeout: p.flags.timeout,
 	}, o)
 	if len(v.Left) > 0 {
-		p.note("could not delete these test topics; delete them manually: %s", strings.Join(v.Left, ", "))
+		p.out.Note("could not delete these test topics; delete them manually: %s", strings.Join(v.Left, ", "))
 	}
 	if errors.Is(err, conformance.ErrUnknown) {
 		return usagef("%v; list the checks with --list", err)
@@ -132,39 +134,43 @@ func (p *program) runConformance(ctx context.Context, tcp string, o conformance.
 	if err != nil {
 		return fmt.Errorf("%w; specify the lookupd's addresses with --http and --tcp", err)
 	}
-	if err := p.show(v, func(pg *page) { writeVerdict(pg, v) }); err != nil || v.Failed == 0 {
+	if err := p.out.Show(v, func(pg *output.Page) { writeVerdict(pg, v) }); err != nil || v.Failed == 0 {
 		return err
 	}
 	return fmt.Errorf("%s failed; see above for details", findings.Count(v.Failed, "required check"))
 }
 
-func writeVerdict(pg *page, v conformance.Verdict) {
-	looks := map[string]style{conformance.Pass: good, conformance.Fail: bad, conformance.Differs: bold}
-	rows := [][]cell{head("CHECK", "RESULT", "EXPECTED")}
+func writeVerdict(pg *output.Page, v conformance.Verdict) {
+	looks := map[string]output.Style{
+		conformance.Pass:    output.Good,
+		conformance.Fail:    output.Bad,
+		conformance.Differs: output.Bold,
+	}
+	rows := [][]output.Cell{output.Head("CHECK", "RESULT", "EXPECTED")}
 	for _, c := range v.Checks {
 		if c.Outcome == conformance.NotRun {
 			continue
 		}
-		rows = append(rows, []cell{{c.ID, plain}, {c.Outcome, looks[c.Outcome]}, {c.Expected, plain}})
+		rows = append(rows, append(output.Cells(c.ID), looks[c.Outcome].Cell(c.Outcome), output.Plain.Cell(c.Expected)))
 	}
-	pg.table(rows)
+	pg.Table(rows)
 	for _, c := range v.Checks {
 		if c.Outcome != conformance.Fail && c.Outcome != conformance.Differs {
 			continue
 		}
-		pg.line("")
-		pg.fact(c.Outcome, looks[c.Outcome], "%s", c.ID)
+		pg.Line("")
+		pg.Fact(c.Outcome, looks[c.Outcome], "%s", c.ID)
 		for _, f := range [][2]string{{"at", c.At}, {"expected", c.Want}, {"seen", c.Seen},
 			{"known", c.Difference}, {"source", c.Source}} {
 			if f[1] != "" {
-				pg.fact(f[0], plain, "%s", f[1])
+				pg.Fact(f[0], output.Plain, "%s", f[1])
 			}
 		}
 	}
-	pg.line("")
-	pg.paragraph("%s (version %s): %d passed, %d failed, %d known to differ, %d not run.",
-		v.HTTP, orDash(v.Version), v.Passed, v.Failed, v.Differs, v.NotRun)
+	pg.Line("")
+	pg.Paragraph("%s (version %s): %d passed, %d failed, %d known to differ, %d not run.",
+		v.HTTP, output.OrDash(v.Version), v.Passed, v.Failed, v.Differs, v.NotRun)
 	if v.NotRun > 0 {
-		pg.line("To run all checks, add --write --slow. See --help for their side effects.")
+		pg.Line("To run all checks, add --write --slow. See --help for their side effects.")
 	}
 }

@@ -67,7 +67,7 @@ func (p *program) loadCredentials() (a credentials, err error) {
 		}
 		a.tls.Certificates = []tls.Certificate{pair}
 	}
-	p.warn(a.files.Warnings()...)
+	p.out.Warn(a.files.Warnings()...)
 	if f.tokenFile != "" {
 		text, err := textfile.Read(f.tokenFile, textfile.Limit)
 		if err != nil {

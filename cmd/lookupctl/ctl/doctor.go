@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
@@ -106,7 +107,7 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 		},
 	}
 	if c.Nsqds, err = p.client.nsqds(ctx); err != nil {
-		p.note("skipped the nsqd checks: %v", err)
+		p.out.Note("skipped the nsqd checks: %v", err)
 	}
 	c.Reconnecting = p.client.connectionsLostSince(ctx, c.Now.Add(-nsqdReconnectTime))
 	report := c.Examine(ctx, doctorLimit)
@@ -145,26 +146,26 @@ func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool
 }
 
 func (p *program) showReport(r doctor.Report) error {
-	if err := p.show(r, func(pg *page) { p.writeReport(pg, r) }); err != nil || r.Problems == 0 {
+	if err := p.out.Show(r, func(pg *output.Page) { p.writeReport(pg, r) }); err != nil || r.Problems == 0 {
 		return err
 	}
 	return fmt.Errorf("%s found; see above for details", findings.Count(r.Problems, "problem"))
 }
 
-func (p *program) writeReport(pg *page, r doctor.Report) {
+func (p *program) writeReport(pg *output.Page, r doctor.Report) {
 	for _, f := range r.Findings {
 		p.writeFinding(pg, f)
-		pg.line("")
+		pg.Line("")
 	}
 	counts := findings.Count(r.Problems, "problem") + ", " + findings.Count(r.Warnings, "warning")
 	if r.Notes > 0 {
 		counts += ", " + findings.Count(r.Notes, "note")
 	}
-	pg.paragraph("%s. Checked: %s.", counts, strings.Join(r.Steps, ", "))
+	pg.Paragraph("%s. Checked: %s.", counts, strings.Join(r.Steps, ", "))
 	if len(r.Read) > 0 {
-		pg.paragraph("Read: %s.", strings.Join(r.Read, ", "))
+		pg.Paragraph("Read: %s.", strings.Join(r.Read, ", "))
 	}
 	for _, why := range r.NotChecked {
-		pg.paragraph("Not checked: %s.", why)
+		pg.Paragraph("Not checked: %s.", why)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -97,14 +98,14 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 
 func (p *program) showDrain(node string, wait, undo bool) error {
 	name := p.names.nameOf(node)
-	return p.show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *page) {
+	return p.out.Show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *output.Page) {
 		switch {
 		case undo:
-			pg.line("%s is no longer drained", name)
+			pg.Line("%s is no longer drained", name)
 		case wait:
-			pg.line("%s has no messages left and is safe to stop", name)
+			pg.Line("%s has no messages left and is safe to stop", name)
 		default:
-			pg.line("drained %s; 'lookupctl drain %s --wait' returns when it is safe to stop", name, name)
+			pg.Line("drained %s; 'lookupctl drain %s --wait' returns when it is safe to stop", name, name)
 		}
 	})
 }
@@ -166,7 +167,7 @@ func (p *program) awaitEmpty(ctx context.Context, node string) error {
 		}
 		if now != "" && now != said {
 			said = now
-			p.note("%s: %s", name, now)
+			p.out.Note("%s: %s", name, now)
 		}
 		if !await.Sleep(ctx, p.progressEvery) {
 			return ctx.Err()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
@@ -20,7 +21,8 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 	case len(candidates) == 0:
 		return notFound
 	case len(candidates) > 1:
-		return fmt.Errorf("%s matches several stopped nsqds; choose one of: %s", name, abbreviate(candidates, 10))
+		return fmt.Errorf("%s matches several stopped nsqds; choose one of: %s", name,
+			output.Abbreviate(candidates, 10))
 	case wait:
 		return fmt.Errorf("%s is not connected, so --wait cannot tell whether it has messages left; "+
 			"start it again, or retire it without --wait", name)
@@ -39,8 +41,8 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 }
 
 func (p *program) showRetired(node string) error {
-	return p.show(Draining{Node: node, Retired: true}, func(pg *page) {
-		pg.line("retired %s, which is not connected; messages on its disk are not delivered, "+
+	return p.out.Show(Draining{Node: node, Retired: true}, func(pg *output.Page) {
+		pg.Line("retired %s, which is not connected; messages on its disk are not delivered, "+
 			"and it is not drained if it starts again", p.names.nameOf(node))
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -84,7 +85,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 		return errors.New("no replica accepts nsqds; see 'lookupctl members'")
 	}
 	for _, name := range unknown {
-		p.note("the address of %s is unknown; run enroll again when it is back up", name)
+		p.out.Note("the address of %s is unknown; run enroll again when it is back up", name)
 	}
 	nsqds := p.nsqdAPI()
 	defer nsqds.HTTP.CloseIdleConnections()
@@ -101,9 +102,9 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 		SkipUnchanged: unattended,
 	}
 	if unattended {
-		p.progressEvery = math.MaxInt64 // Progress does not belong in a log.
+		p.out.ProgressEvery = math.MaxInt64 // Progress does not belong in a log.
 		if c.Former, err = formerAddresses(stateFile, s.ClusterID, replicas); err != nil {
-			p.warn(fmt.Sprintf("--state-file: %v; removed replicas may stay in the nsqds' lists", err))
+			p.out.Warn(fmt.Sprintf("--state-file: %v; removed replicas may stay in the nsqds' lists", err))
 		}
 		if len(unknown) > 0 {
 			c.Former = nil // Any of them may belong to such a member.
@@ -118,7 +119,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	p.warn(warnings...)
+	p.out.Warn(warnings...)
 	var mu sync.Mutex // guards result and failures
 	err = forEach(ctx, p, "reconfiguring nsqds", nodes, func(ctx context.Context, node string) error {
 		n, err := c.Enroll(ctx, node)
@@ -129,7 +130,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 		}
 		if len(warnings) > 0 && len(enroll.Without(n.Before, n.After)) > 0 {
 			before, _ := json.Marshal(n.Before) // Strings always encode.
-			p.note("  to undo: curl -X PUT -d %s %s", findings.Quote(string(before)),
+			p.out.Note("  to undo: curl -X PUT -d %s %s", findings.Quote(string(before)),
 				findings.Quote("http://"+node+"/config/nsqlookupd_tcp_addresses"))
 		}
 		if (err == nil && !unattended) || !slices.Equal(n.Before, n.After) {
@@ -142,10 +143,10 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	}
 	slices.SortFunc(result.Nsqds, func(a, b enroll.Nsqd) int { return strings.Compare(a.Node, b.Node) })
 	if len(result.Nsqds) > 0 || len(failures) == 0 {
-		err = p.show(result, func(pg *page) { p.writeEnrolled(pg, result, keep, unattended) })
+		err = p.out.Show(result, func(pg *output.Page) { p.writeEnrolled(pg, result, keep, unattended) })
 	}
 	for _, failure := range failures[min(1, len(failures)):] {
-		p.note("%v", failure)
+		p.out.Note("%v", failure)
 	}
 	if err == nil && len(failures) > 0 {
 		err = failures[0]
@@ -153,27 +154,27 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	return err
 }
 
-func (p *program) writeEnrolled(pg *page, e Enrolled, keep, unattended bool) {
+func (p *program) writeEnrolled(pg *output.Page, e Enrolled, keep, unattended bool) {
 	if unattended {
 		for _, n := range e.Nsqds {
 			added, removed := enroll.Without(n.After, n.Before), enroll.Without(n.Before, n.After)
-			pg.line("nsqd %s: added %v, removed %v", p.names.nameOf(n.Node), added, removed)
+			pg.Line("nsqd %s: added %v, removed %v", p.names.nameOf(n.Node), added, removed)
 		}
 		return
 	}
-	rows := [][]cell{head("NODE", "BEFORE", "AFTER")}
+	rows := [][]output.Cell{output.Head("NODE", "BEFORE", "AFTER")}
 	for _, n := range e.Nsqds {
 		before, after := strings.Join(n.Before, ", "), strings.Join(n.After, ", ")
-		rows = append(rows, cells(p.names.nameOf(n.Node), orDash(before), orDash(after)))
+		rows = append(rows, output.Cells(p.names.nameOf(n.Node), output.OrDash(before), output.OrDash(after)))
 	}
-	pg.table(rows)
-	pg.line("")
+	pg.Table(rows)
+	pg.Line("")
 	where := "instead of its current ones"
 	if keep {
 		where = "in addition to its current ones"
 	}
-	pg.paragraph("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
-	pg.line("%s", strings.Join(e.Flags, " "))
+	pg.Paragraph("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
+	pg.Line("%s", strings.Join(e.Flags, " "))
 }
 
 // nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if no

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
 func (p *program) exportCommand() *cobra.Command {
@@ -22,7 +23,7 @@ nsqlookupd.`,
 			if err != nil {
 				return err
 			}
-			return p.show(Topology{topics}, func(pg *page) { pg.WriteString(topics.String()) })
+			return p.out.Show(Topology{topics}, func(pg *output.Page) { pg.WriteString(topics.String()) })
 		}),
 	}
 }

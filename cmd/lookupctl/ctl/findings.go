@@ -1,49 +1,33 @@
 package ctl
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-func (p *program) writeFinding(pg *page, f api.Finding) {
-	look := bold
+func (p *program) writeFinding(pg *output.Page, f api.Finding) {
+	look := output.Bold
 	switch f.Severity {
 	case api.Problem:
-		look = bad
+		look = output.Bad
 	case api.Note:
-		look = plain
+		look = output.Plain
 	}
 	headline, details := f.What, ""
 	// When the output is piped, keep the headline and the details on one line for grep.
-	if pg.width > 0 {
+	if pg.Width > 0 {
 		headline, details = findings.Headline(f.What)
 	}
-	pg.fact(strings.ToUpper(string(f.Severity)), look, "%s", headline)
+	pg.Fact(strings.ToUpper(string(f.Severity)), look, "%s", headline)
 	if details != "" {
-		pg.fact("  Details", plain, "%s", details)
+		pg.Fact("  Details", output.Plain, "%s", details)
 	}
-	pg.addClauses("  Impact", f.Why)
-	pg.addClauses("  Fix", p.withConnectionFlags(f.Do))
-}
-
-// clause matches text up to the next semicolon that is not part of a command in backticks.
-var clause = regexp.MustCompile("(?:`[^`]*`|[^;])+;?")
-
-// addClauses adds a finding's Why field or Do field to the page. On a terminal, each clause starts
-// a new line.
-func (pg *page) addClauses(title, text string) {
-	if pg.width == 0 {
-		pg.fact(title, plain, "%s", text)
-		return
-	}
-	for _, part := range clause.FindAllString(text, -1) {
-		pg.fact(title, plain, "%s", strings.TrimSpace(part))
-		title = ""
-	}
+	pg.Clauses("  Impact", f.Why)
+	pg.Clauses("  Fix", p.withConnectionFlags(f.Do))
 }
 
 // withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in the given

@@ -3,11 +3,12 @@ package ctl
 import (
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func TestFindingsWrapWithoutBreakingCommands(t *testing.T) {
-	pg := &page{width: 40}
+	pg := &output.Page{Width: 40}
 	(&program{}).writeFinding(pg, api.Finding{
 		Severity: api.Problem,
 		What:     "r3 is down: it exited",

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
-	"github.com/raftlookupd/raftlookupd/testkit/output"
+	captured "github.com/raftlookupd/raftlookupd/testkit/output"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -162,8 +162,8 @@ type run struct {
 	stdin    io.Reader
 	settings func(*settings)
 	names    []string // old/new pairs to replace in the output before comparing
-	stdout   output.Text
-	stderr   output.Text
+	stdout   captured.Text
+	stderr   captured.Text
 	code     int
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -31,7 +32,7 @@ With -o json, history prints one object per line.
 
 --kind accepts these values:
 
-    ` + strings.Join(wrap(strings.Join(history.Kinds(), ", "), 76), "\n    "),
+    ` + strings.Join(output.Wrap(strings.Join(history.Kinds(), ", "), 76), "\n    "),
 		Example: `  lookupctl history orders              # who deleted this topic?
   lookupctl history --producer nsqd-3   # when did this nsqd disconnect?
   lookupctl -o json history -f | jq -r 'select(.kind == "topic_deleted") | .topic'`,
@@ -68,8 +69,8 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 	lost := false
 	for {
 		for _, r := range response.Records {
-			if err := p.show(r, func(pg *page) {
-				pg.line("%s  %s", r.Time.Local().Format(time.DateTime), describeRecord(r)+p.howToUndo(r))
+			if err := p.out.Show(r, func(pg *output.Page) {
+				pg.Line("%s  %s", r.Time.Local().Format(time.DateTime), describeRecord(r)+p.howToUndo(r))
 			}); err != nil {
 				return err
 			}
@@ -87,9 +88,9 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && !lost:
-			p.note("%v; retrying", err)
+			p.out.Note("%v; retrying", err)
 		case err == nil && lost:
-			p.note("connected to %s", p.client.serving())
+			p.out.Note("connected to %s", p.client.serving())
 		}
 		if lost = err != nil; lost {
 			response.Records = nil

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -92,18 +93,18 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 			return imported
 		})
 	}
-	return p.show(result, func(pg *page) {
+	return p.out.Show(result, func(pg *output.Page) {
 		created := "CREATED"
 		if dry {
 			created = "TO CREATE"
 		}
-		rows := [][]cell{head("", "FOUND", created, "EXISTING", "SKIPPED")}
+		rows := [][]output.Cell{output.Head("", "FOUND", created, "EXISTING", "SKIPPED")}
 		for _, k := range kinds {
 			c := k.counts
-			rows = append(rows, cells(k.name, strconv.Itoa(c.Found), strconv.Itoa(c.Created),
+			rows = append(rows, output.Cells(k.name, strconv.Itoa(c.Found), strconv.Itoa(c.Created),
 				strconv.Itoa(c.Already), summarizeSkipped(c.Skipped)))
 		}
-		pg.table(rows)
+		pg.Table(rows)
 	})
 }
 
@@ -144,7 +145,7 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 		made, err := p.applyInBatches(ctx, changes)
 		counts.Created += made
 		if isInvalidName(err) {
-			p.note("one of the %s has an invalid name; creating the rest one by one, which is slower", name)
+			p.out.Note("one of the %s has an invalid name; creating the rest one by one, which is slower", name)
 		} else if !isApplyUnsupported(err) {
 			return err
 		}

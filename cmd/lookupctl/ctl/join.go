@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -47,9 +48,9 @@ func (p *program) join(ctx context.Context, args []string) error {
 		accepted: time.Now(),
 	}
 	if j.already {
-		p.note("%s is already a member", before.Name)
+		p.out.Note("%s is already a member", before.Name)
 	} else {
-		p.note("contacted %s", args[0])
+		p.out.Note("contacted %s", args[0])
 	}
 	s, err := p.pollUntil(ctx, "joined", before, j.waitingFor)
 	if err != nil {
@@ -63,14 +64,14 @@ func (p *program) join(ctx context.Context, args []string) error {
 		Leader:    s.Leader,
 		Already:   j.already,
 	}
-	return p.show(document, func(pg *page) {
+	return p.out.Show(document, func(pg *output.Page) {
 		does := map[api.Role]string{
 			api.RoleLeader: "is the leader",
 			api.RoleVoter:  "is a voter",
 			api.RoleReader: "is a reader",
 		}[s.Role]
-		pg.line("%s %s in cluster %s, which has %s",
-			s.Name, does, orDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
+		pg.Line("%s %s in cluster %s, which has %s",
+			s.Name, does, output.OrDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
 	})
 }
 
@@ -136,6 +137,6 @@ func (j *joinRun) waitingFor(s *api.Status) (string, error) {
 func (j *joinRun) noteOnce(line string) {
 	if !j.said[line] {
 		j.said[line] = true
-		j.note("%s", line)
+		j.out.Note("%s", line)
 	}
 }

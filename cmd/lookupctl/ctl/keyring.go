@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -111,7 +112,7 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 		// Short waits are normal at every step of a rotation. Print the list of lagging replicas
 		// only if it is the same in two consecutive polls.
 		if waits == before && waits != said && waits != "" {
-			p.note("waiting for %s", waits)
+			p.out.Note("waiting for %s", waits)
 			said = waits
 		}
 		before = waits
@@ -138,23 +139,23 @@ func waitingFor(k api.Keyring) string {
 }
 
 func (p *program) showKeyring(k api.Keyring) error {
-	return p.show(k, func(pg *page) {
-		rows := [][]cell{head("PURPOSE", "FINGERPRINT", "INSTALLED", "USED")}
+	return p.out.Show(k, func(pg *output.Page) {
+		rows := [][]output.Cell{output.Head("PURPOSE", "FINGERPRINT", "INSTALLED", "USED")}
 		encrypted := false
 		for _, key := range k.Keys {
 			encrypted = encrypted || key.Purpose == api.KeyOfGossip
 			of := func(n int) string { return fmt.Sprintf("%d/%d", n, k.Replicas) }
-			rows = append(rows, cells(string(key.Purpose), key.Fingerprint, of(key.Installed), of(key.UsedBy)))
+			rows = append(rows, output.Cells(string(key.Purpose), key.Fingerprint, of(key.Installed), of(key.UsedBy)))
 		}
-		pg.table(rows)
+		pg.Table(rows)
 		if !encrypted {
-			pg.paragraph("The cluster manages no gossip key. Gossip is unencrypted unless -gossip-key-file is set.")
+			pg.Paragraph("The cluster manages no gossip key. Gossip is unencrypted unless -gossip-key-file is set.")
 		}
 		if k.Replacing {
-			pg.line("A key rotation is in progress.")
+			pg.Line("A key rotation is in progress.")
 		}
 		for _, m := range k.Waiting {
-			pg.line("Waiting for %s: %s", m.Name, m.Reason)
+			pg.Line("Waiting for %s: %s", m.Name, m.Reason)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -41,9 +42,9 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		return err
 	}
 	for _, removed := range response.Removed {
-		p.note("removed dead replica %s", removed)
+		p.out.Note("removed dead replica %s", removed)
 	}
-	p.note("%s is leaving", before.Name)
+	p.out.Note("%s is leaving", before.Name)
 	// Wait until the replica has restarted without a cluster.
 	_, err = p.pollUntil(ctx, "left", before, func(s *api.Status) (string, error) {
 		if s.Role == api.RoleNone || s.ID != before.ID {
@@ -59,16 +60,17 @@ func (p *program) leave(ctx context.Context, force bool) error {
 	left.Remain = slices.DeleteFunc(left.Remain, func(m api.Member) bool {
 		return slices.Contains(left.Removed, api.RemovedReplica{Name: m.Name, ID: m.ID})
 	})
-	return p.show(left, func(pg *page) {
-		pg.line("%s has left cluster %s", left.Name, orDash(before.ClusterID))
+	return p.out.Show(left, func(pg *output.Page) {
+		pg.Line("%s has left cluster %s", left.Name, output.OrDash(before.ClusterID))
 		if !left.SeenOut {
-			pg.line("The remaining replicas are unreachable from this machine. Their last known state was:")
+			pg.Line("The remaining replicas are unreachable from this machine. Their last known state was:")
 		}
-		rows := [][]cell{head("REMAINS", "ROLE", "HEALTH", "HTTP")}
+		rows := [][]output.Cell{output.Head("REMAINS", "ROLE", "HEALTH", "HTTP")}
 		for _, m := range left.Remain {
-			rows = append(rows, cells(m.Name, string(m.Role), orDash(m.Health), orDash(m.Addresses.HTTP)))
+			rows = append(rows, output.Cells(m.Name, string(m.Role), output.OrDash(m.Health),
+				output.OrDash(m.Addresses.HTTP)))
 		}
-		pg.table(rows)
+		pg.Table(rows)
 	})
 }
 

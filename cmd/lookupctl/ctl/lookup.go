@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
 func (p *program) lookupCommand() *cobra.Command {
@@ -35,16 +37,16 @@ func (p *program) lookup(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return p.show(l, func(pg *page) {
-		pg.addPairs([][]cell{
-			{{"Topic", bold}, {l.Topic, plain}},
-			{{"Channels", bold}, {orDash(strings.Join(l.Channels, ", ")), plain}},
+	return p.out.Show(l, func(pg *output.Page) {
+		pg.Pairs([][]output.Cell{
+			{output.Bold.Cell("Topic"), output.Plain.Cell(l.Topic)},
+			{output.Bold.Cell("Channels"), output.Plain.Cell(output.OrDash(strings.Join(l.Channels, ", ")))},
 		})
-		pg.line("")
-		rows := [][]cell{head(producerHead()...)}
+		pg.Line("")
+		rows := [][]output.Cell{output.Head(producerHead()...)}
 		for _, n := range l.Producers {
-			rows = append(rows, cells(producerRow(n)...))
+			rows = append(rows, output.Cells(producerRow(n)...))
 		}
-		pg.table(rows, optionalProducerColumns...)
+		pg.Table(rows, optionalProducerColumns...)
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -63,21 +64,22 @@ func (p *program) members(ctx context.Context, _ []string) error {
 		Members:     s.Members,
 		Findings:    s.Findings,
 	}
-	return p.show(document, func(pg *page) { p.writeMembers(pg, s) })
+	return p.out.Show(document, func(pg *output.Page) { p.writeMembers(pg, s) })
 }
 
-func (p *program) writeMembers(pg *page, s *api.Status) {
-	rows := [][]cell{head("NAME", "ROLE", "HEALTH", "APPLIED", "BEHIND", "VERSION", "TCP", "HTTP", "DOWN FOR")}
+func (p *program) writeMembers(pg *output.Page, s *api.Status) {
+	rows := [][]output.Cell{output.Head("NAME", "ROLE", "HEALTH", "APPLIED", "BEHIND", "VERSION", "TCP", "HTTP",
+		"DOWN FOR")}
 	for _, m := range s.Members {
 		rows = append(rows, memberRow(m, findingsAbout(s, m)))
 	}
-	pg.table(rows, "TCP", "APPLIED", "VERSION", "HTTP")
-	pg.line("")
+	pg.Table(rows, "TCP", "APPLIED", "VERSION", "HTTP")
+	pg.Line("")
 	for _, f := range s.Findings {
 		p.writeFinding(pg, f)
-		pg.line("")
+		pg.Line("")
 	}
-	pg.paragraph("%s. %s", s.Summary.Title, s.Summary.Text)
+	pg.Paragraph("%s. %s", s.Summary.Title, s.Summary.Text)
 }
 
 // findingsAbout returns the problems and warnings that name a member.
@@ -87,15 +89,15 @@ func findingsAbout(s *api.Status, m api.Member) []api.Finding {
 	})
 }
 
-func memberRow(m api.Member, about []api.Finding) []cell {
+func memberRow(m api.Member, about []api.Finding) []output.Cell {
 	applied, behind, gone := "-", "-", "-"
 	if m.AppliedIndex > 0 {
 		applied, behind = strconv.FormatUint(m.AppliedIndex, 10), strconv.FormatUint(m.Lag, 10)
 	}
 	if m.GoneMS > 0 {
-		gone = humanDuration(millis(m.GoneMS))
+		gone = output.HumanDuration(millis(m.GoneMS))
 	}
-	health := orDash(m.Health)
+	health := output.OrDash(m.Health)
 	if m.Leaving && m.Role != api.RoleNone {
 		health += ", leaving"
 	}
@@ -105,11 +107,12 @@ func memberRow(m api.Member, about []api.Finding) []cell {
 	if slices.ContainsFunc(about, func(f api.Finding) bool { return f.Kind == findings.SlowDisk }) {
 		health += ", disk write took " + millis(m.WriteMS).String()
 	}
-	row := cells(m.Name, string(m.Role), health, applied, behind, orDash(m.Version), orDash(m.Addresses.TCP),
-		orDash(m.Addresses.HTTP), gone)
-	row[2].style = goodOrBad(m.Alive && m.Health == api.HealthHealthy && len(about) == 0)
+	row := output.Cells(m.Name, string(m.Role), health, applied, behind, output.OrDash(m.Version),
+		output.OrDash(m.Addresses.TCP),
+		output.OrDash(m.Addresses.HTTP), gone)
+	row[2].Style = output.GoodOrBad(m.Alive && m.Health == api.HealthHealthy && len(about) == 0)
 	if m.Role == api.RoleLeader {
-		row[1].style = bold
+		row[1].Style = output.Bold
 	}
 	return row
 }

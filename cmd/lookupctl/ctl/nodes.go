@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -53,27 +54,27 @@ func (p *program) nodes(ctx context.Context) error {
 		conflicts = s.Registry.Conflicts
 	}
 	drained := append([]api.Drained{}, p.client.drained(ctx)...)
-	return p.show(Nodes{nodes, conflicts, drained}, func(pg *page) {
-		rows := [][]cell{head(append(producerHead(), "TOPICS")...)}
+	return p.out.Show(Nodes{nodes, conflicts, drained}, func(pg *output.Page) {
+		rows := [][]output.Cell{output.Head(append(producerHead(), "TOPICS")...)}
 		for _, n := range nodes {
-			row := cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
+			row := output.Cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
 			key := n.displayName()
 			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
-				row[0] = cell{key + " (drained)", bold}
+				row[0] = output.Bold.Cell(key + " (drained)")
 			}
 			if slices.ContainsFunc(conflicts, func(c api.Conflict) bool { return c.Producer == key }) {
-				row[0] = cell{key + " (conflict)", bad}
+				row[0] = output.Bad.Cell(key + " (conflict)")
 			}
 			rows = append(rows, row)
 		}
-		pg.table(rows, optionalProducerColumns...)
+		pg.Table(rows, optionalProducerColumns...)
 		for _, c := range conflicts {
-			pg.line("")
-			pg.paragraph("Conflict: %s.", conflict(c))
+			pg.Line("")
+			pg.Paragraph("Conflict: %s.", conflict(c))
 		}
 		for i, d := range drained {
 			if i == 0 {
-				pg.line("")
+				pg.Line("")
 			}
 			gone := ""
 			if !slices.ContainsFunc(nodes, func(n Node) bool {
@@ -81,7 +82,7 @@ func (p *program) nodes(ctx context.Context) error {
 			}) {
 				gone = ", not connected"
 			}
-			pg.paragraph("Drained: %s%s (%s).", d.Producer, gone, cmp.Or(d.Reason, "no reason given"))
+			pg.Paragraph("Drained: %s%s (%s).", d.Producer, gone, cmp.Or(d.Reason, "no reason given"))
 		}
 	})
 }
@@ -94,8 +95,8 @@ func producerHead() []string {
 }
 
 func producerRow(p Producer) []string {
-	return []string{p.displayName(), strconv.Itoa(p.HTTPPort), orDash(p.Hostname), orDash(p.Version),
-		orDash(p.TopologyZone), orDash(p.TopologyRegion), orDash(p.RemoteAddress)}
+	return []string{p.displayName(), strconv.Itoa(p.HTTPPort), output.OrDash(p.Hostname), output.OrDash(p.Version),
+		output.OrDash(p.TopologyZone), output.OrDash(p.TopologyRegion), output.OrDash(p.RemoteAddress)}
 }
 
 // summarizeTopics lists the first five topics and counts the rest.
@@ -107,7 +108,7 @@ func summarizeTopics(topics []NodeTopic) string {
 		}
 		names = append(names, t.Name)
 	}
-	return orDash(abbreviate(names, 5))
+	return output.OrDash(output.Abbreviate(names, 5))
 }
 
 // conflict describes several nsqds that advertise the same address, and how to fix that.
@@ -115,7 +116,7 @@ func conflict(c api.Conflict) string {
 	var machines []string
 	for _, claim := range c.Claims {
 		machines = append(machines,
-			fmt.Sprintf("%s (%s, at %s)", orDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
+			fmt.Sprintf("%s (%s, at %s)", output.OrDash(claim.Hostname), claim.RemoteAddress, claim.Replica))
 	}
 	return fmt.Sprintf(
 		"the nsqds on %s advertise the same address %s, so consumers find only one of them; give each its own "+

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -115,7 +116,8 @@ func (p *program) putChannels(ctx context.Context, r channelRequest) (created bo
 // warnUnfinished names the channels that a command has registered before it stopped early.
 func (p *program) warnUnfinished(wanted topology.Topics) {
 	if len(wanted) > 0 && !p.flags.skipNsqds {
-		p.warn("nsqds may still lack " + abbreviate(channelPaths(wanted), maxSuggestions) + "; run the command again")
+		p.out.Warn("nsqds may still lack " + output.Abbreviate(channelPaths(wanted), maxSuggestions) +
+			"; run the command again")
 	}
 }
 
@@ -141,7 +143,7 @@ func (p *program) gapsFor(ctx context.Context, r channelRequest, wanted topology
 		gaps, err = p.guessGaps(ctx, r, wanted)
 	}
 	if err != nil {
-		p.warn(fmt.Sprintf("the nsqds may lack the channels, because they could not be listed: %v", err))
+		p.out.Warn(fmt.Sprintf("the nsqds may lack the channels, because they could not be listed: %v", err))
 	}
 	reported, _ := p.client.offline(ctx) // nsqlookupd does not know, and a limited token is not told.
 	for _, n := range reported {
@@ -151,8 +153,9 @@ func (p *program) gapsFor(ctx context.Context, r channelRequest, wanted topology
 		}
 	}
 	if slices.Sort(offline); len(offline) > 0 {
-		p.warn(fmt.Sprintf("offline nsqds do not get %s: %s; run the command again when they are back",
-			abbreviate(channelPaths(wanted), maxSuggestions), abbreviate(slices.Compact(offline), maxNsqdsListed)))
+		p.out.Warn(fmt.Sprintf("offline nsqds do not get %s: %s; run the command again when they are back",
+			output.Abbreviate(channelPaths(wanted), maxSuggestions),
+			output.Abbreviate(slices.Compact(offline), maxNsqdsListed)))
 	}
 	return gaps
 }
@@ -206,16 +209,16 @@ func (p *program) reportLacking(ctx context.Context, isCopied func(topic string)
 		holders, err = p.client.holders(ctx, present)
 	}
 	if err != nil {
-		p.warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))
+		p.out.Warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))
 		return
 	}
 	lacking := topology.Plan(present, present, holders, topology.Options{})
 	for _, c := range lacking {
-		p.warn(fmt.Sprintf("channel %s of topic %s is missing on %s, and receives no messages there",
-			c.Channel, c.Topic, abbreviate(p.names.ofAll(c.Nsqds), maxNsqdsListed)))
+		p.out.Warn(fmt.Sprintf("channel %s of topic %s is missing on %s, and receives no messages there",
+			c.Channel, c.Topic, output.Abbreviate(p.names.ofAll(c.Nsqds), maxNsqdsListed)))
 	}
 	if len(lacking) > 0 {
-		p.note("  to create them, after deleting any that no consumer reads: %s | %s",
+		p.out.Note("  to create them, after deleting any that no consumer reads: %s | %s",
 			p.pastable("lookupctl export"), p.pastable("lookupctl apply -f -"))
 	}
 }

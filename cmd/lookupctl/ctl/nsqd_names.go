@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
@@ -67,7 +68,7 @@ func cutPort(address string) (string, int) {
 
 // listNodes formats the display names of nodes for an error message.
 func (p *program) listNodes(nodes []string) string {
-	return abbreviate(p.names.ofAll(nodes), maxSuggestions)
+	return output.Abbreviate(p.names.ofAll(nodes), maxSuggestions)
 }
 
 // node returns the value that identifies the producer in the node parameter of the HTTP API.

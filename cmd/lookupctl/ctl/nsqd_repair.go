@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
@@ -45,11 +46,11 @@ func (r *repair) run(ctx context.Context, wanted []string, sharesBacklog bool) e
 	case nsqdapi.IsTopicGone(err):
 		return nil // The nsqd fetches the channels if it creates the topic again.
 	case err == nil && r.created > 0:
-		r.note("%s: created %s; %s", r.where(), abbreviate(r.channels, maxSuggestions), effect)
+		r.out.Note("%s: created %s; %s", r.where(), output.Abbreviate(r.channels, maxSuggestions), effect)
 	case err != nil && !errors.Is(err, errLeftPaused) && ctx.Err() == nil:
-		r.warn(fmt.Sprintf("topic %s lacks %s: %v; a missing channel will not receive that nsqd's messages%s, "+
+		r.out.Warn(fmt.Sprintf("topic %s lacks %s: %v; a missing channel will not receive that nsqd's messages%s, "+
 			"then run the command again",
-			r.Topic, abbreviate(r.channels[r.created:], maxSuggestions), err, adviceOnNsqd(err)))
+			r.Topic, output.Abbreviate(r.channels[r.created:], maxSuggestions), err, adviceOnNsqd(err)))
 	}
 	return err
 }
@@ -79,7 +80,8 @@ func (r *repair) carryOut(ctx context.Context, sharesBacklog bool) (effect strin
 	}
 	switch {
 	case state.Paused:
-		r.note("%s was already paused, and stays paused; to unpause it: %s", r.where(), r.curl("/topic/unpause", ""))
+		r.out.Note("%s was already paused, and stays paused; to unpause it: %s", r.where(),
+			r.curl("/topic/unpause", ""))
 	case isBare && len(r.channels) > 1:
 		return r.receives(what), r.createWhilePaused(ctx)
 	}
@@ -91,7 +93,7 @@ func (r *repair) carryOut(ctx context.Context, sharesBacklog bool) (effect strin
 func (r *repair) createWhilePaused(ctx context.Context) error {
 	unpause := r.curl("/topic/unpause", "")
 	defer context.AfterFunc(ctx, func() {
-		r.note("finishing %s; if you interrupt again, it may stay paused until you run: %s", r.where(), unpause)
+		r.out.Note("finishing %s; if you interrupt again, it may stay paused until you run: %s", r.where(), unpause)
 	})()
 	ctx = context.WithoutCancel(ctx)
 
@@ -112,7 +114,7 @@ func (r *repair) createWhilePaused(ctx context.Context) error {
 		return r.leavePaused(failed)
 	}
 	if unanswered {
-		r.warn(fmt.Sprintf("%s may yet be paused by a request that timed out; if it delivers nothing, run: %s",
+		r.out.Warn(fmt.Sprintf("%s may yet be paused by a request that timed out; if it delivers nothing, run: %s",
 			r.where(), unpause))
 	}
 	return err
@@ -135,11 +137,11 @@ func (r *repair) leavePaused(cause error) error {
 		"since lookupctl will not unpause it:", r.where(), cause, adviceOnNsqd(cause))
 	var commands []string
 	for _, channel := range r.channels[r.created:] {
-		commands = append(commands, sanitize(r.curl("/channel/create", channel)))
+		commands = append(commands, output.Sanitize(r.curl("/channel/create", channel)))
 	}
-	commands = append(commands, sanitize(r.curl("/topic/unpause", "")))
+	commands = append(commands, output.Sanitize(r.curl("/topic/unpause", "")))
 	// A single write keeps the lines of concurrent repairs apart.
-	r.writeStderr(sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
+	r.out.WriteStderr(output.Sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
 	return fmt.Errorf("%s %w", r.where(), errLeftPaused)
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -40,15 +41,16 @@ func (p *program) listOffline(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return p.show(OfflineNsqds{Offline: offline}, func(pg *page) { showOffline(pg, offline) })
+	return p.out.Show(OfflineNsqds{Offline: offline}, func(pg *output.Page) { showOffline(pg, offline) })
 }
 
-func showOffline(pg *page, offline []api.OfflineNsqd) {
-	rows := [][]cell{head("NODE", "OFFLINE SINCE", "LAST NSQD OF")}
+func showOffline(pg *output.Page, offline []api.OfflineNsqd) {
+	rows := [][]output.Cell{output.Head("NODE", "OFFLINE SINCE", "LAST NSQD OF")}
 	for _, n := range offline {
-		rows = append(rows, cells(n.Producer, n.Since.Local().Format(time.DateTime), orDash(abbreviate(n.Topics, 5))))
+		rows = append(rows, output.Cells(n.Producer, n.Since.Local().Format(time.DateTime),
+			output.OrDash(output.Abbreviate(n.Topics, 5))))
 	}
-	pg.table(rows)
+	pg.Table(rows)
 }
 
 // retireOffline retires every offline nsqd.
@@ -64,20 +66,20 @@ func (p *program) retireOffline(ctx context.Context) error {
 	for _, d := range p.client.drained(ctx) {
 		if i := slices.IndexFunc(offline, func(n api.OfflineNsqd) bool { return n.Producer == d.Producer }); i >= 0 {
 			offline = slices.Delete(offline, i, i+1)
-			p.note("%s is back, and stays in service", d.Producer)
+			p.out.Note("%s is back, and stays in service", d.Producer)
 			err = errors.Join(err, p.postDrain(ctx, d.Node, "true"))
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("%w; run the command again to resume", err)
 	}
-	return p.show(OfflineNsqds{Offline: offline, Retired: true}, func(pg *page) {
+	return p.out.Show(OfflineNsqds{Offline: offline, Retired: true}, func(pg *output.Page) {
 		if len(offline) == 0 {
-			pg.line("no nsqd is offline")
+			pg.Line("no nsqd is offline")
 			return
 		}
 		showOffline(pg, offline)
-		pg.line("retired %s; messages on their disks are not delivered", findings.Count(len(offline), "nsqd"))
+		pg.Line("retired %s; messages on their disks are not delivered", findings.Count(len(offline), "nsqd"))
 	})
 }
 

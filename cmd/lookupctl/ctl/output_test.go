@@ -8,27 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-func TestSanitize(t *testing.T) {
-	for text, want := range map[string]string{
-		"plain ünïcode":     "plain ünïcode",
-		"a\nb\tc":           "a b c",
-		"\x1b[31mred\x07":   "?[31mred?",
-		"\u0085\u202e\xff":  "??�",
-		"a\r\nlookupctl: b": "a? lookupctl: b",
-	} {
-		if got := sanitize(text); got != want {
-			t.Errorf("%q: %q, want %q", text, got, want)
-		}
-	}
-	if got := sanitize(strings.Repeat("ü", 1<<20)); len(got) > maxLine+10 || !strings.HasSuffix(got, "…") ||
-		!utf8.ValidString(got) {
-		t.Errorf("%d bytes, ends with %q", len(got), got[len(got)-10:])
-	}
-}
-
 // Colors are used only on a terminal.
 func TestColors(t *testing.T) {
-	if newProgram(nil, nil, &bytes.Buffer{}, nil).color {
+	if newProgram(nil, nil, &bytes.Buffer{}, nil).out.Color {
 		t.Error("color is enabled for a buffer")
 	}
 	file, err := os.Open(os.DevNull)
@@ -36,7 +18,7 @@ func TestColors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = file.Close() }()
-	if newProgram(nil, nil, file, nil).color {
+	if newProgram(nil, nil, file, nil).out.Color {
 		t.Error("color is enabled for " + os.DevNull)
 	}
 	for env, want := range map[string]bool{
@@ -68,6 +50,28 @@ func TestUnwritableOutput(t *testing.T) {
 		code := Run(t.Context(), append([]string{"--addr", a.URL}, args...), nil, nil, brokenPipe{}, &stderr)
 		if code != 1 || stderr.String() != "lookupctl: write output: file already closed\n" {
 			t.Errorf("%q: exit code %d, %q", args, code, stderr.String())
+		}
+	}
+}
+
+// Whatever the width, no line is too long unless it holds a single unbreakable value.
+func TestCommandsFitTheTerminal(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/status": ok(statusJSON),
+		"GET /nodes":          ok(nodesJSON),
+		"GET /lookup":         ok(`{"channels":["x"],` + producersJSON + `}`),
+	})
+	for _, width := range []int{1, 60, 80, 200} {
+		for _, args := range []string{"status", "nodes", "lookup t", "conformance --list"} {
+			r := &run{env: []string{"LOOKUPCTL_ADDR=" + a.URL}, settings: func(s *settings) { s.width = width }}
+			if r.do(t, strings.Fields(args)...); r.code != exitDone {
+				t.Errorf("%s: exit code %d, %s", args, r.code, r.stderr.String())
+			}
+			for line := range strings.SplitSeq(r.stdout.String(), "\n") {
+				if width > 1 && utf8.RuneCountInString(line) > width && !strings.Contains(line, "`") {
+					t.Errorf("%s at width %d printed %q", args, width, line)
+				}
+			}
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
 func (p *program) removeCommand() *cobra.Command {
@@ -43,13 +45,13 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 		return err
 	}
 	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
-		p.note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
+		p.out.Note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
 			p.pastable("lookupctl enroll --all"))
 	}
-	return p.show(Removed{name, t.ID}, func(pg *page) {
+	return p.out.Show(Removed{name, t.ID}, func(pg *output.Page) {
 		if name != "" {
 			name += " "
 		}
-		pg.line("removed %s(id %s)", name, orDash(t.ID))
+		pg.Line("removed %s(id %s)", name, output.OrDash(t.ID))
 	})
 }

@@ -46,8 +46,8 @@ the last line on stderr describes the problem and the next step.`,
 		SilenceUsage:  true,
 	}
 	root.SetIn(p.stdin)
-	root.SetOut(p.stdout)
-	root.SetErr(p.stderr)
+	root.SetOut(p.out.Stdout)
+	root.SetErr(p.out.Stderr)
 	root.SetUsageTemplate(strings.NewReplacer("{{if .Runnable}}", "{{if not .HasSubCommands}}",
 		"[command]", "COMMAND", ".FlagUsages |",
 		".FlagUsagesWrapped "+strconv.Itoa(p.width)+" |").Replace(root.UsageTemplate()))
@@ -134,6 +134,7 @@ func (p *program) checkFlags(cmd *cobra.Command) error {
 	if p.flags.timeout <= 0 {
 		return usagef("--timeout must be a positive duration, such as 10s, not %s", p.flags.timeout)
 	}
+	p.out.JSON = p.flags.output == "json"
 	p.flags.longTimeout = defaultLongTimeout
 	if cmd.Flags().Changed("timeout") {
 		p.flags.longTimeout = p.flags.timeout

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
@@ -49,12 +50,10 @@ func New() *cobra.Command {
 
 // program holds the state of one lookupctl invocation.
 type program struct {
-	host           host.Host
-	env            []string
-	stdin          io.Reader
-	stdout, stderr io.Writer
-	// color is true if stdout is a terminal that supports colors.
-	color bool
+	host  host.Host
+	env   []string
+	stdin io.Reader
+	out   *output.Printer
 
 	flags flags
 	names displayNames
@@ -64,8 +63,6 @@ type program struct {
 	creds credentials
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
-	// interrupt cancels the command.
-	interrupt context.CancelCauseFunc
 
 	// unknownCommand is set if --help was given for an unknown command.
 	unknownCommand error
@@ -109,12 +106,11 @@ const maxResponse = 256 << 20
 
 func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *program {
 	p := &program{
-		env:    env,
-		stdin:  stdin,
-		stdout: stdout,
-		stderr: stderr,
+		env:   env,
+		stdin: stdin,
+		out:   &output.Printer{Stdout: stdout, Stderr: stderr},
 		settings: settings{
-			width:          terminalWidth(stdout),
+			width:          output.TerminalWidth(stdout),
 			clock:          time.Now,
 			limit:          maxResponse,
 			progressEvery:  time.Second,
@@ -123,7 +119,7 @@ func newProgram(env []string, stdin io.Reader, stdout, stderr io.Writer) *progra
 			rejectionGrace: 5 * time.Second,
 		},
 	}
-	p.color = wantsColor(isTerminal(stdout), p.getenv)
+	p.out.Color = wantsColor(output.IsTerminal(stdout), p.getenv)
 	return p
 }
 
@@ -141,8 +137,10 @@ func (p *program) getenv(key string) string {
 }
 
 func (p *program) run(ctx context.Context, args []string) int {
-	ctx, p.interrupt = context.WithCancelCause(ctx)
-	defer p.interrupt(nil)
+	ctx, interrupt := context.WithCancelCause(ctx)
+	defer interrupt(nil)
+	p.out.OnClosed = func() { interrupt(errClosedPipe) }
+	p.out.Width, p.out.ProgressEvery = p.width, p.progressEvery
 	root := p.root()
 	root.SetArgs(normalizeFlags(root, args))
 	cmd, err := root.ExecuteContextC(ctx)
@@ -175,7 +173,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 
 // fail prints the error line. A write error is ignored, because there is nowhere left to report it.
 func (p *program) fail(text string) {
-	_, _ = fmt.Fprintln(p.stderr, "lookupctl: "+sanitize(text))
+	_, _ = fmt.Fprintln(p.out.Stderr, "lookupctl: "+output.Sanitize(text))
 }
 
 // hasPosted reports whether the command has sent a write to a replica.
@@ -199,3 +197,6 @@ func usagef(format string, args ...any) error { return usageError{fmt.Sprintf(fo
 type driftError struct{ text string }
 
 func (e driftError) Error() string { return e.text }
+
+// errClosedPipe is the cause of a command's cancellation once nobody reads its output.
+var errClosedPipe = errors.New("closed pipe")

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/shadow"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -98,8 +99,8 @@ func (s *shadowRun) run(ctx context.Context) error {
 		s.noteFailure(err)
 		if s.Polls == 1 && noted == began || time.Since(noted) >= min(max(s.total/24, time.Minute), time.Hour) {
 			noted = time.Now()
-			s.note("%s of %s: %s, %s",
-				compactDuration(elapsed), compactDuration(s.total), findings.Count(s.Polls, "poll"),
+			s.out.Note("%s of %s: %s, %s",
+				output.CompactDuration(elapsed), output.CompactDuration(s.total), findings.Count(s.Polls, "poll"),
 				findings.Count(len(s.Differences()), "difference"))
 		}
 		_ = await.Sleep(ctx, s.every) // If ctx is canceled, the next poll fails.
@@ -132,10 +133,10 @@ func (s *shadowRun) poll(ctx context.Context) error {
 	}
 	begun, over := s.Add(old, responses[0], s.clock().UTC())
 	for _, d := range begun {
-		s.note("only %s has %s", d.Only, s.describe(d.Fact))
+		s.out.Note("only %s has %s", d.Only, s.describe(d.Fact))
 	}
 	for _, d := range over {
-		s.note("resolved: only %s had %s", d.Only, s.describe(d.Fact))
+		s.out.Note("resolved: only %s had %s", d.Only, s.describe(d.Fact))
 	}
 	return nil
 }
@@ -209,9 +210,9 @@ func (s *shadowRun) describe(fact shadow.Fact) string {
 func (s *shadowRun) noteFailure(err error) {
 	switch {
 	case err != nil && !s.failing:
-		s.note("%v; retrying", err)
+		s.out.Note("%v; retrying", err)
 	case err == nil && s.failing:
-		s.note("all servers are responding again")
+		s.out.Note("all servers are responding again")
 	}
 	s.failing = err != nil
 }
@@ -228,23 +229,24 @@ func (s *shadowRun) report(elapsed time.Duration, isComplete bool) error {
 		Safe:        safe,
 		Differences: differences,
 	}
-	found := fmt.Sprintf("%s in %s", findings.Count(len(differences), "difference"), compactDuration(elapsed))
-	err := s.show(result, func(pg *page) {
+	found := fmt.Sprintf("%s in %s", findings.Count(len(differences), "difference"), output.CompactDuration(elapsed))
+	err := s.out.Show(result, func(pg *output.Page) {
 		if len(differences) > 0 {
-			rows := [][]cell{head("ONLY IN", "ITEM", "SINCE", "UNTIL")}
+			rows := [][]output.Cell{output.Head("ONLY IN", "ITEM", "SINCE", "UNTIL")}
 			for _, d := range differences {
 				until := "-"
 				if !d.Until.IsZero() {
 					until = d.Until.Local().Format(time.DateTime)
 				}
-				rows = append(rows, cells(d.Only, s.describe(d.Fact), d.Since.Local().Format(time.DateTime), until))
+				rows = append(rows, output.Cells(d.Only, s.describe(d.Fact), d.Since.Local().Format(time.DateTime),
+					until))
 			}
-			pg.table(rows)
+			pg.Table(rows)
 		}
 		if safe {
 			found += ", safe to cut over"
 		}
-		pg.line("%s", found)
+		pg.Line("%s", found)
 	})
 	switch {
 	case err != nil || safe || !isComplete:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -31,20 +32,20 @@ func (p *program) inspect(_ context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return p.show(found, func(pg *page) {
+	return p.out.Show(found, func(pg *output.Page) {
 		h := found.Snapshot
-		pg.fact("File", plain, "%s, %s, verified", found.File, humanBytes(found.Bytes))
-		pg.fact("Format", plain, "%d", h.Format)
-		pg.fact("Cluster", plain, "%s", orDash(h.ClusterID))
-		pg.fact("Index", plain, "%d", h.Index)
-		pg.fact("Fingerprint", plain, "%s", h.Fingerprint)
-		pg.fact("Taken", plain, "%s, %s ago, by %s (version %s)",
-			h.TakenAt.Format(time.RFC3339), humanDuration(p.clock().Sub(h.TakenAt)), orDash(h.TakenBy),
-			orDash(h.Version))
+		pg.Fact("File", output.Plain, "%s, %s, verified", found.File, output.HumanBytes(found.Bytes))
+		pg.Fact("Format", output.Plain, "%d", h.Format)
+		pg.Fact("Cluster", output.Plain, "%s", output.OrDash(h.ClusterID))
+		pg.Fact("Index", output.Plain, "%d", h.Index)
+		pg.Fact("Fingerprint", output.Plain, "%s", h.Fingerprint)
+		pg.Fact("Taken", output.Plain, "%s, %s ago, by %s (version %s)",
+			h.TakenAt.Format(time.RFC3339), output.HumanDuration(p.clock().Sub(h.TakenAt)), output.OrDash(h.TakenBy),
+			output.OrDash(h.Version))
 		if h.Unconfirmed {
-			pg.fact("Stale", bad, "%s", p.staleness(h))
+			pg.Fact("Stale", output.Bad, "%s", p.staleness(h))
 		}
-		pg.fact("Contents", plain, "%s, %s, %s from %s",
+		pg.Fact("Contents", output.Plain, "%s, %s, %s from %s",
 			findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"),
 			findings.Count(h.Producers, "producer"), findings.Count(h.Sessions, "session"))
 	})

@@ -7,13 +7,14 @@ import (
 	"os"
 	"sync/atomic"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
 // openSnapshot opens the named file, or standard input if the name is -.
 func (p *program) openSnapshot(path string) (io.ReadCloser, error) {
 	if path == "-" {
-		if stdin, ok := p.stdin.(*os.File); ok && isTerminal(stdin) {
+		if stdin, ok := p.stdin.(*os.File); ok && output.IsTerminal(stdin) {
 			return nil, usagef("a snapshot is binary and cannot be read from a terminal; specify a file or use a pipe")
 		}
 		return io.NopCloser(p.stdin), nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -74,7 +75,7 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		return err
 	}
 	if found.Snapshot.Unconfirmed {
-		p.warn("the snapshot may be stale: " + p.staleness(found.Snapshot))
+		p.out.Warn("the snapshot may be stale: " + p.staleness(found.Snapshot))
 	}
 	route, waiting := restorePath, "sent, waiting for the commit"
 	if dryRun {
@@ -87,11 +88,11 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		query.Set("dry_run", strconv.FormatBool(dryRun))
 	}
 	var sent atomic.Int64
-	stop := p.progress(func() string {
+	stop := p.out.Progress(func() string {
 		if sent.Load() >= found.Bytes {
 			return waiting
 		}
-		return fmt.Sprintf("sent %s of %s", humanBytes(sent.Load()), humanBytes(found.Bytes))
+		return fmt.Sprintf("sent %s of %s", output.HumanBytes(sent.Load()), output.HumanBytes(found.Bytes))
 	})
 	var done api.RestoreReport
 	c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
@@ -101,9 +102,10 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	for _, limit := range done.OverLimits {
-		p.note("lookupctl: warning: %s; new ones are rejected until you raise the limit or delete some", limit)
+		p.out.Note("lookupctl: warning: %s; new ones are rejected until you raise the limit or delete some", limit)
 	}
-	if err := p.show(done, func(pg *page) { showRestore(pg, found, done) }); err != nil || dryRun || p.flags.skipNsqds {
+	err = p.out.Show(done, func(pg *output.Page) { showRestore(pg, found, done) })
+	if err != nil || dryRun || p.flags.skipNsqds {
 		return err
 	}
 	await.Sleep(ctx, p.pollEvery) // The other replicas are still registering their nsqds again.
@@ -114,33 +116,34 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 	// Replicas before 0.6.0 report only what they have created.
 	created, err := p.putChannels(ctx, channelRequest{channels: append(done.Channels, done.Created...)})
 	if created {
-		p.note(lostMessages)
+		p.out.Note(lostMessages)
 	}
 	return err
 }
 
-func showRestore(pg *page, file Saved, done api.RestoreReport) {
+func showRestore(pg *output.Page, file Saved, done api.RestoreReport) {
 	for _, name := range done.Created {
-		pg.line("+ %s", name)
+		pg.Line("+ %s", name)
 	}
 	for _, name := range done.Removed {
-		pg.line("- %s", name)
+		pg.Line("- %s", name)
 	}
-	taken := fmt.Sprintf("taken %s by %s", file.Snapshot.TakenAt.Format(time.RFC3339), orDash(file.Snapshot.TakenBy))
+	taken := fmt.Sprintf("taken %s by %s", file.Snapshot.TakenAt.Format(time.RFC3339),
+		output.OrDash(file.Snapshot.TakenBy))
 	if done.DryRun {
-		pg.line("dry run of %s, %s; nothing was changed", file.File, taken)
+		pg.Line("dry run of %s, %s; nothing was changed", file.File, taken)
 	} else {
-		pg.line("restored %s, %s; the registry is at index %d", file.File, taken, done.Index)
+		pg.Line("restored %s, %s; the registry is at index %d", file.File, taken, done.Index)
 	}
-	row := func(what string, created, removed, kept int) []cell {
-		return cells(what, strconv.Itoa(created), strconv.Itoa(removed), strconv.Itoa(kept))
+	row := func(what string, created, removed, kept int) []output.Cell {
+		return output.Cells(what, strconv.Itoa(created), strconv.Itoa(removed), strconv.Itoa(kept))
 	}
-	pg.table([][]cell{
-		head("", "CREATED", "REMOVED", "KEPT"),
+	pg.Table([][]output.Cell{
+		output.Head("", "CREATED", "REMOVED", "KEPT"),
 		row("topics", done.TopicsCreated, done.TopicsRemoved, done.TopicsKept),
 		row("channels", done.ChannelsCreated, done.ChannelsRemoved, done.ChannelsKept),
 	})
 	if done.TopicsKept+done.ChannelsKept > 0 {
-		pg.line("kept: not in the file, but held by live nsqds")
+		pg.Line("kept: not in the file, but held by live nsqds")
 	}
 }

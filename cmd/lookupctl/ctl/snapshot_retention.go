@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
@@ -122,10 +123,10 @@ func (p *program) makeRoom(dir string, keep int, size, free int64) error {
 	}
 	if doomed == 0 || free+freed < blocksFor(size) {
 		return fmt.Errorf("the volume of %s is full: a snapshot of %s does not fit beside the last good one; "+
-			"free some space, or enlarge the volume", dir, humanBytes(size))
+			"free some space, or enlarge the volume", dir, output.HumanBytes(size))
 	}
 	if remain := total - doomed + 1; remain < keep {
-		p.warn(fmt.Sprintf("the volume of %s is full, so it keeps only %d of %d snapshots", dir, remain, keep))
+		p.out.Warn(fmt.Sprintf("the volume of %s is full, so it keeps only %d of %d snapshots", dir, remain, keep))
 	}
 	return p.deleteBackups(dir, all[:doomed])
 }
@@ -166,7 +167,7 @@ func (p *program) deleteBackups(dir string, backups []fs.FileInfo) error {
 			errs = append(errs, err)
 			continue
 		}
-		p.note("deleted %s", path)
+		p.out.Note("deleted %s", path)
 	}
 	return errors.Join(errs...)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
@@ -59,8 +60,8 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 	var saved Saved
 	switch {
 	case path == "-" || (err == nil && p.isStdout(info)):
-		if saved, err = p.fetch(ctx, path, p.stdout); err == nil {
-			p.note("saved %s at index %d", humanBytes(saved.Bytes), saved.Snapshot.Index)
+		if saved, err = p.fetch(ctx, path, p.out.Stdout); err == nil {
+			p.out.Note("saved %s at index %d", output.HumanBytes(saved.Bytes), saved.Snapshot.Index)
 			p.recordBackup(ctx, saved.Snapshot)
 		}
 		return err
@@ -84,18 +85,19 @@ func (p *program) save(ctx context.Context, path string, force bool) error {
 // before 0.5.0 lack the route.
 func (p *program) recordBackup(ctx context.Context, h snapfile.Header) {
 	if h.Unconfirmed {
-		p.warn("the snapshot is saved, but does not count as a backup: " + p.staleness(h) + "; see 'lookupctl doctor'")
+		p.out.Warn("the snapshot is saved, but does not count as a backup: " + p.staleness(h) +
+			"; see 'lookupctl doctor'")
 		return
 	}
 	err := p.client.do(ctx, http.MethodPost, "/cluster/snapshot/saved", nil, nil)
 	if err != nil && statusOf(err) != http.StatusNotFound {
-		p.warn(fmt.Sprintf("the snapshot is saved, but the cluster may report the backup as overdue: %v", err))
+		p.out.Warn(fmt.Sprintf("the snapshot is saved, but the cluster may report the backup as overdue: %v", err))
 	}
 }
 
 // isStdout reports whether a file is standard output under another name, such as /dev/stdout.
 func (p *program) isStdout(file fs.FileInfo) bool {
-	stdout, ok := p.stdout.(*os.File)
+	stdout, ok := p.out.Stdout.(*os.File)
 	if !ok {
 		return false
 	}
@@ -129,7 +131,7 @@ func (p *program) saveToFile(ctx context.Context, path string, force bool) (Save
 	// After a successful rename, there is nothing left to remove.
 	defer func() { _ = os.Remove(temp.Name()) }()
 	if err := platform.CopyOwnerAndMode(temp, target); err != nil {
-		p.note("lookupctl: warning: cannot preserve the owner or mode of %s: %v", path, err)
+		p.out.Note("lookupctl: warning: cannot preserve the owner or mode of %s: %v", path, err)
 	}
 	saved, err := p.fetch(ctx, path, temp)
 	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
@@ -149,11 +151,11 @@ func (p *program) saveToFile(ctx context.Context, path string, force bool) (Save
 }
 
 func (p *program) showSaved(saved Saved) error {
-	return p.show(saved, func(pg *page) {
+	return p.out.Show(saved, func(pg *output.Page) {
 		h := saved.Snapshot
-		pg.line("saved %s: %s, %s, %s", saved.File, humanBytes(saved.Bytes),
+		pg.Line("saved %s: %s, %s, %s", saved.File, output.HumanBytes(saved.Bytes),
 			findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"))
-		pg.line("index %d, fingerprint %s, cluster %s", h.Index, h.Fingerprint, orDash(h.ClusterID))
+		pg.Line("index %d, fingerprint %s, cluster %s", h.Index, h.Fingerprint, output.OrDash(h.ClusterID))
 	})
 }
 
@@ -177,18 +179,18 @@ func syncDir(dir string) error {
 // fetch downloads a snapshot to w and verifies it as it arrives. path is used only in the result.
 func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, error) {
 	saved := Saved{File: path}
-	if isTerminal(w) {
+	if output.IsTerminal(w) {
 		return saved, usagef(
 			"a snapshot is binary and cannot be written to a terminal; specify a file or redirect the output")
 	}
 	var n atomic.Int64
 	var asked atomic.Value // the address of the latest request
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(address string) { asked.Store(address) }})
-	defer p.progress(func() string {
+	defer p.out.Progress(func() string {
 		if n.Load() == 0 && asked.Load() != nil {
 			return fmt.Sprint("waiting for ", asked.Load())
 		}
-		return "received " + humanBytes(n.Load())
+		return "received " + output.HumanBytes(n.Load())
 	})()
 	confirmed, currentAt, err := p.client.downloadBackup(ctx, &n, func(body io.Reader) (err error) {
 		copied := &progressReader{Reader: io.TeeReader(body, w), n: new(atomic.Int64), onProgress: func() {}}

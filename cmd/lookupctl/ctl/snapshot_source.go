@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
@@ -105,5 +106,5 @@ func (p *program) staleness(h snapfile.Header) string {
 		return unconfirmed + ", and the age of its data is unknown"
 	}
 	return fmt.Sprintf("%s, so it may lack the changes since %s, %s ago",
-		unconfirmed, h.CurrentAt.Format(time.RFC3339), humanDuration(p.clock().Sub(h.CurrentAt)))
+		unconfirmed, h.CurrentAt.Format(time.RFC3339), output.HumanDuration(p.clock().Sub(h.CurrentAt)))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -40,48 +41,48 @@ With -o json, status prints the response to GET /cluster/status unchanged.`,
 }
 
 func (p *program) status(ctx context.Context, _ []string) error {
-	if p.flags.output == "json" {
+	if p.out.JSON {
 		var response json.RawMessage
 		if err := p.client.get(ctx, statusPath, nil, &response); err != nil {
 			return err
 		}
-		return p.print(append(response, '\n'))
+		return p.out.Print(append(response, '\n'))
 	}
 	s, err := p.client.status(ctx)
 	if err != nil {
 		return err
 	}
-	pg := p.newPage()
+	pg := p.out.NewPage()
 	writeStatus(pg, s)
-	pg.line("")
+	pg.Line("")
 	p.writeMembers(pg, s)
-	return p.print(pg.Bytes())
+	return p.out.Print(pg.Bytes())
 }
 
-func writeStatus(pg *page, s *api.Status) {
-	pg.fact("Name", plain, "%s (id %s, version %s)", s.Name, s.ID, orDash(s.Version))
-	pg.fact("Cluster", plain, "%s", orDash(s.ClusterID))
-	pg.fact("Role", plain, "%s", s.Role)
+func writeStatus(pg *output.Page, s *api.Status) {
+	pg.Fact("Name", output.Plain, "%s (id %s, version %s)", s.Name, s.ID, output.OrDash(s.Version))
+	pg.Fact("Cluster", output.Plain, "%s", output.OrDash(s.ClusterID))
+	pg.Fact("Role", output.Plain, "%s", s.Role)
 	if s.Leader == "" {
-		pg.fact("Leader", bad, "none")
+		pg.Fact("Leader", output.Bad, "none")
 	} else {
-		pg.fact("Leader", plain, "%s, in term %d%s", s.Leader, s.Term, caughtUp(s))
+		pg.Fact("Leader", output.Plain, "%s, in term %d%s", s.Leader, s.Term, caughtUp(s))
 	}
 	if s.Ready {
-		pg.fact("Ready", good, "yes")
+		pg.Fact("Ready", output.Good, "yes")
 	} else {
-		pg.fact("Ready", bad, "no: %s", orDash(s.Reason))
+		pg.Fact("Ready", output.Bad, "no: %s", output.OrDash(s.Reason))
 	}
 	if c := s.Commit; isTroubled(c) {
-		pg.fact("Commits", bad, "%s (%s)", c.State, strings.ReplaceAll(string(c.Cause), "_", " "))
+		pg.Fact("Commits", output.Bad, "%s (%s)", c.State, strings.ReplaceAll(string(c.Cause), "_", " "))
 	}
 	if s.Registry.Overlay {
-		pg.fact("Overlay", bad, "lookups on this replica include %s not yet committed by a quorum",
+		pg.Fact("Overlay", output.Bad, "lookups on this replica include %s not yet committed by a quorum",
 			findings.Count(s.Registry.Pending, "change"))
-		pg.fact("", plain, "the counts below include the last known sessions on other replicas")
+		pg.Fact("", output.Plain, "the counts below include the last known sessions on other replicas")
 	}
 	if s.WaitingFor != "" {
-		pg.fact("Waiting for", bad, "%s", s.WaitingFor)
+		pg.Fact("Waiting for", output.Bad, "%s", s.WaitingFor)
 	}
 	r := s.Registry
 	format := ""
@@ -89,20 +90,22 @@ func writeStatus(pg *page, s *api.Status) {
 	if r.LogLevel > 0 {
 		format = fmt.Sprintf(", entry format %d", r.LogLevel)
 	}
-	pg.fact("Log", plain, "committed up to %d, applied up to %d%s", s.CommitIndex, s.AppliedIndex, format)
-	pg.fact("Registry", plain, "%s, %s, %s from %s",
+	pg.Fact("Log", output.Plain, "committed up to %d, applied up to %d%s", s.CommitIndex, s.AppliedIndex, format)
+	pg.Fact("Registry", output.Plain, "%s, %s, %s from %s",
 		findings.Count(r.Topics, "topic"), findings.Count(r.Channels, "channel"),
 		findings.Count(r.Producers, "producer"), findings.Count(r.Sessions, "session"))
-	pg.fact("", plain, "%s, %s, %s pending",
+	pg.Fact("", output.Plain, "%s, %s, %s pending",
 		findings.Count(r.Orphans, "orphan"), findings.Count(r.Tombstones, "tombstone"),
 		findings.Count(r.Pending, "change"))
-	pg.fact("Fingerprint", goodOrBad(s.Divergences == 0), "%s at %d, %s",
-		orDash(r.Fingerprint), r.Index, findings.Count(int(s.Divergences), "divergence"))
+	pg.Fact("Fingerprint", output.GoodOrBad(s.Divergences == 0), "%s at %d, %s",
+		output.OrDash(r.Fingerprint), r.Index, findings.Count(int(s.Divergences), "divergence"))
 	if !s.LastBackup.IsZero() {
-		pg.fact("Last backup", plain, "%s", s.LastBackup.UTC().Format(time.RFC3339))
+		pg.Fact("Last backup", output.Plain, "%s", s.LastBackup.UTC().Format(time.RFC3339))
 	}
-	pg.fact("Addresses", plain, "nsqd %s, HTTP %s", orDash(s.Addresses.TCP), orDash(s.Addresses.HTTP))
-	pg.fact("", plain, "cluster %s, gossip %s", orDash(s.Addresses.Cluster), orDash(s.Addresses.Gossip))
+	pg.Fact("Addresses", output.Plain, "nsqd %s, HTTP %s", output.OrDash(s.Addresses.TCP),
+		output.OrDash(s.Addresses.HTTP))
+	pg.Fact("", output.Plain, "cluster %s, gossip %s", output.OrDash(s.Addresses.Cluster),
+		output.OrDash(s.Addresses.Gossip))
 }
 
 func caughtUp(s *api.Status) string {
@@ -112,5 +115,7 @@ func caughtUp(s *api.Status) string {
 	case s.LastContactMS < 0:
 		return ", not caught up yet"
 	}
-	return ", caught up " + humanDuration(millis(s.LastContactMS)) + " ago"
+	return ", caught up " + output.HumanDuration(millis(s.LastContactMS)) + " ago"
 }
+
+func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

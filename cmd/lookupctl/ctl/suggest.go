@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/lib/spelling"
 )
 
@@ -17,7 +18,7 @@ func suggestNames(name, label string, names []string) string {
 	if closest := closestNames(name, names); len(closest) > 0 {
 		return "did you mean " + strings.Join(closest[:min(len(closest), maxSuggestions)], " or ") + "?"
 	}
-	return label + ": " + cmp.Or(abbreviate(names, maxSuggestions), "none")
+	return label + ": " + cmp.Or(output.Abbreviate(names, maxSuggestions), "none")
 }
 
 // closestNames returns the names with the smallest edit distance to the given name, ignoring case.

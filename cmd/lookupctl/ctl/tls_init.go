@@ -70,7 +70,7 @@ Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.
 				}
 			}
 			if len(bundles) > 0 {
-				p.note("Unpack one bundle in /etc on each machine: %s", strings.Join(bundles, " "))
+				p.out.Note("Unpack one bundle in /etc on each machine: %s", strings.Join(bundles, " "))
 			}
 			return p.showCertificates(dir, append([]string{"ca"}, made...))
 		}),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 )
 
@@ -35,7 +36,7 @@ given files. It skips private keys.`,
 				if err != nil {
 					return err
 				}
-				p.warn(certs.Files{Cert: file}.Warnings()...)
+				p.out.Warn(certs.Files{Cert: file}.Warnings()...)
 				all = append(all, found...)
 			}
 			return p.showCertificateList(all)
@@ -81,25 +82,25 @@ func readCertificates(file string, now time.Time) ([]Certificate, error) {
 }
 
 func (p *program) showCertificateList(all []Certificate) error {
-	return p.show(Certificates{all}, func(pg *page) {
-		rows := [][]cell{head("FILE", "NAME", "USE", "ISSUER", "EXPIRES", "STATE")}
+	return p.out.Show(Certificates{all}, func(pg *output.Page) {
+		rows := [][]output.Cell{output.Head("FILE", "NAME", "USE", "ISSUER", "EXPIRES", "STATE")}
 		for _, c := range all {
-			state, look := "valid", good
+			state, look := "valid", output.Good
 			switch {
 			case !c.Valid && p.clock().Before(c.From):
-				state, look = "not yet valid", bad
+				state, look = "not yet valid", output.Bad
 			case !c.Valid:
-				state, look = "expired", bad
+				state, look = "expired", output.Bad
 			case c.Until.Sub(p.clock()) < expiryWarning:
-				state, look = "expires soon", bad
+				state, look = "expires soon", output.Bad
 			}
 			use := cmp.Or(strings.Join(c.Hosts, " "), "client")
 			if c.CA {
 				use = "signing"
 			}
-			rows = append(rows, []cell{{c.File, plain}, {c.Name, plain}, {use, plain},
-				{c.Issuer, plain}, {c.Until.UTC().Format(time.DateOnly), plain}, {state, look}})
+			row := output.Cells(c.File, c.Name, use, c.Issuer, c.Until.UTC().Format(time.DateOnly))
+			rows = append(rows, append(row, look.Cell(state)))
 		}
-		pg.table(rows, "ISSUER", "NAME")
+		pg.Table(rows, "ISSUER", "NAME")
 	})
 }

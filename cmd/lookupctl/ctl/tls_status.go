@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -59,7 +60,7 @@ checks are not listed either, because they are never redirected.`,
 				return errors.New(why)
 			}
 			status := assessTLS(s.Members, since, p.clock())
-			return p.show(status, func(pg *page) {
+			return p.out.Show(status, func(pg *output.Page) {
 				writeReplicaTLS(pg, status.Replicas)
 				writePlainClients(pg, status.PlainClients)
 				writeTLSVerdict(pg, status, since)
@@ -119,7 +120,7 @@ func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 	case m.ClusterTLS.Mode == api.TLSOff:
 		return "start it with -cluster-tls=prefer"
 	case !m.Alive:
-		return "bring it back up: " + orDash(m.Health)
+		return "bring it back up: " + output.OrDash(m.Health)
 	case m.AppliedIndex == 0:
 		return "retry: it did not respond in time"
 	case m.ClusterTLS.Mode == "":
@@ -175,71 +176,73 @@ func recentPlainClients(members []api.Member, window time.Duration) []api.PlainC
 	return recent
 }
 
-func writeReplicaTLS(pg *page, replicas []ReplicaTLS) {
-	rows := [][]cell{head("NAME", "TLS", "CERTIFICATE", "ISSUER", "EXPIRES", "WITHOUT TLS", "HTTPS")}
+func writeReplicaTLS(pg *output.Page, replicas []ReplicaTLS) {
+	rows := [][]output.Cell{output.Head("NAME", "TLS", "CERTIFICATE", "ISSUER", "EXPIRES", "WITHOUT TLS", "HTTPS")}
 	for _, r := range replicas {
 		until := "-"
 		if !r.Until.IsZero() {
 			until = r.Until.UTC().Format(time.DateOnly)
 		}
 		plainPeers := findings.Count(r.Plain, "replica")
-		row := cells(r.Name, orDash(r.Mode), orDash(r.Cert), orDash(r.Issuer), until, plainPeers, r.HTTPS)
-		row[1].style = goodOrBad(r.Lacks == "")
+		row := output.Cells(r.Name, output.OrDash(r.Mode), output.OrDash(r.Cert), output.OrDash(r.Issuer), until,
+			plainPeers, r.HTTPS)
+		row[1].Style = output.GoodOrBad(r.Lacks == "")
 		rows = append(rows, row)
 	}
-	pg.table(rows, "ISSUER", "CERTIFICATE")
-	pg.line("")
+	pg.Table(rows, "ISSUER", "CERTIFICATE")
+	pg.Line("")
 }
 
-func writePlainClients(pg *page, clients []api.PlainClient) {
+func writePlainClients(pg *output.Page, clients []api.PlainClient) {
 	if len(clients) == 0 {
 		return
 	}
-	rows := [][]cell{head("PLAIN CLIENT", "USER AGENT", "LAST REQUEST", "SEEN", "NEEDS")}
+	rows := [][]output.Cell{output.Head("PLAIN CLIENT", "USER AGENT", "LAST REQUEST", "SEEN", "NEEDS")}
 	for _, c := range clients {
-		seen := humanDuration(millis(c.AgoMS)) + " ago"
+		seen := output.HumanDuration(millis(c.AgoMS)) + " ago"
 		needs := "the CA"
 		if needsHTTPSAddress(c) {
 			needs = "the CA, https://"
 		}
-		rows = append(rows, cells(orDash(c.Address), orDash(c.UserAgent), orDash(c.Path), seen, needs))
+		rows = append(rows, output.Cells(output.OrDash(c.Address), output.OrDash(c.UserAgent), output.OrDash(c.Path),
+			seen, needs))
 	}
-	pg.table(rows)
-	pg.line("")
+	pg.Table(rows)
+	pg.Line("")
 }
 
-func writeTLSVerdict(pg *page, status TLSStatus, window time.Duration) {
+func writeTLSVerdict(pg *output.Page, status TLSStatus, window time.Duration) {
 	offers := func(mode string) bool {
 		return slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.HTTPS == mode })
 	}
 	if offers(httpsOptional) {
-		pg.paragraph("Before you set -tls-required, make sure that nsqds and go-nsq consumers (SSL_CERT_FILE), " +
+		pg.Paragraph("Before you set -tls-required, make sure that nsqds and go-nsq consumers (SSL_CERT_FILE), " +
 			"nsqadmin (-http-client-tls-root-ca-file) and Prometheus (ca_file) trust the CA. They can keep their " +
 			"addresses, because they follow the redirect to HTTPS. nsqds are not listed.")
 	}
 	switch {
 	case status.Safe && (offers(httpsOptional) || offers(httpsRequired)):
-		pg.line("It is safe to require TLS.")
+		pg.Line("It is safe to require TLS.")
 		return
 	case status.Safe:
-		pg.paragraph("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
+		pg.Paragraph("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
 		return
 	case status.SafeWithCA:
-		pg.paragraph("It is safe to require TLS only if the listed clients trust the CA.")
+		pg.Paragraph("It is safe to require TLS only if the listed clients trust the CA.")
 		return
 	case status.ClusterSafe:
-		pg.line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
+		pg.Line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
 	default:
-		pg.line("Not yet safe to require TLS:")
+		pg.Line("Not yet safe to require TLS:")
 	}
 	for _, r := range status.Replicas {
 		if r.Lacks != "" {
-			pg.line("  %s: %s", r.Name, r.Lacks)
+			pg.Line("  %s: %s", r.Name, r.Lacks)
 		}
 	}
 	if slices.ContainsFunc(status.PlainClients, needsHTTPSAddress) {
-		pg.line("  clients that may not follow a redirect used plain HTTP in the last %s (--since): "+
-			"give them the CA and https:// addresses", humanDuration(window))
-		pg.line("  nsqadmin is the exception: it needs only the CA, and exits if an address starts with https://")
+		pg.Line("  clients that may not follow a redirect used plain HTTP in the last %s (--since): "+
+			"give them the CA and https:// addresses", output.HumanDuration(window))
+		pg.Line("  nsqadmin is the exception: it needs only the CA, and exits if an address starts with https://")
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 )
 
@@ -47,7 +48,7 @@ token is shown only once.`,
 			if err := e.Check(); err != nil {
 				return usageError{err.Error()}
 			}
-			p.warn(e.Warnings()...)
+			p.out.Warn(e.Warnings()...)
 			entry := fmt.Sprintf("[[entry]]\nname = %q\ntoken_sha256 = %q\nmay = %s\n",
 				e.Name, e.TokenSHA256, tomlList(e.May))
 			if len(e.Topics) > 0 {
@@ -56,9 +57,9 @@ token is shown only once.`,
 			if lasts > 0 {
 				entry += "not_after = " + p.clock().Add(lasts).UTC().Format(time.RFC3339) + "\n"
 			}
-			return p.show(Token{token, entry}, func(pg *page) {
-				pg.line("%s", token)
-				pg.line("")
+			return p.out.Show(Token{token, entry}, func(pg *output.Page) {
+				pg.Line("%s", token)
+				pg.Line("")
 				pg.WriteString(entry)
 			})
 		}),
@@ -91,25 +92,25 @@ invalid, it reports all of the errors.`,
 			if err != nil {
 				return err
 			}
-			p.warn(file.Warnings()...)
+			p.out.Warn(file.Warnings()...)
 			all := []AuthEntry{}
-			rows := [][]cell{head("NAME", "KIND", "PERMISSIONS", "TOPICS", "EXPIRES")}
+			rows := [][]output.Cell{output.Head("NAME", "KIND", "PERMISSIONS", "TOPICS", "EXPIRES")}
 			for _, e := range *file.Current() {
 				expired := !e.NotAfter.IsZero() && p.clock().After(e.NotAfter.Time)
 				all = append(all,
 					AuthEntry{e.Name, e.Kind(), e.May, append([]string{}, e.Topics...), e.NotAfter.Time, expired})
-				until, look := "-", plain
+				until, look := "-", output.Plain
 				if !e.NotAfter.IsZero() {
 					until = e.NotAfter.UTC().Format(time.DateTime)
 				}
 				if expired {
-					until, look = until+" (expired)", bad
+					until, look = until+" (expired)", output.Bad
 				}
 				topics := cmp.Or(strings.Join(e.Topics, " "), "all")
-				rows = append(rows, []cell{{e.Name, plain}, {e.Kind(), plain},
-					{strings.Join(e.May, " "), plain}, {topics, plain}, {until, look}})
+				row := output.Cells(e.Name, e.Kind(), strings.Join(e.May, " "), topics)
+				rows = append(rows, append(row, look.Cell(until)))
 			}
-			return p.show(Entries{all}, func(pg *page) { pg.table(rows) })
+			return p.out.Show(Entries{all}, func(pg *output.Page) { pg.Table(rows) })
 		}),
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
 func (p *program) topicsCommand() *cobra.Command {
@@ -21,5 +23,5 @@ func (p *program) topics(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return p.show(Topics{topics}, func(pg *page) { pg.lines(topics) })
+	return p.out.Show(Topics{topics}, func(pg *output.Page) { pg.Lines(topics) })
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
 func (p *program) transferCommand() *cobra.Command {
@@ -27,5 +29,7 @@ func (p *program) transfer(ctx context.Context, args []string) error {
 		&t); err != nil {
 		return err
 	}
-	return p.show(Transferred{t.Leader}, func(pg *page) { pg.line("%s is now the leader", orDash(t.Leader)) })
+	return p.out.Show(Transferred{t.Leader}, func(pg *output.Page) {
+		pg.Line("%s is now the leader", output.OrDash(t.Leader))
+	})
 }

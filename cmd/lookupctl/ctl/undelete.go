@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -29,11 +30,11 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 		if err := c.do(ctx, http.MethodPost, path, query, &done); err != nil {
 			return err
 		}
-		if err := p.show(done, func(pg *page) { showUndeleted(pg, name, done) }); err != nil {
+		if err := p.out.Show(done, func(pg *output.Page) { showUndeleted(pg, name, done) }); err != nil {
 			return err
 		}
 		if done.Partial {
-			p.warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
+			p.out.Warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
 		_, err := p.putChannels(ctx, channelRequest{
@@ -50,21 +51,21 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 	return cmd
 }
 
-func showUndeleted(pg *page, name api.RegistryName, done api.Undeleted) {
+func showUndeleted(pg *output.Page, name api.RegistryName, done api.Undeleted) {
 	for _, created := range done.Created {
-		pg.line("+ %s", created)
+		pg.Line("+ %s", created)
 	}
-	pg.line("undeleted %s, which was deleted at %s", name, done.DeletedAt.Local().Format(time.DateTime))
+	pg.Line("undeleted %s, which was deleted at %s", name, done.DeletedAt.Local().Format(time.DateTime))
 	if len(done.Nsqds) > 0 {
-		pg.line("listed on %s", abbreviate(done.Nsqds, maxNsqdsListed))
+		pg.Line("listed on %s", output.Abbreviate(done.Nsqds, maxNsqdsListed))
 	} else if len(done.Missing) == 0 {
-		pg.line("no connected nsqd has it")
+		pg.Line("no connected nsqd has it")
 	}
 	for _, m := range done.Missing {
-		pg.line("%s is missing on %s", m.RegistryName, abbreviate(m.Nodes, maxNsqdsListed))
+		pg.Line("%s is missing on %s", m.RegistryName, output.Abbreviate(m.Nodes, maxNsqdsListed))
 	}
 	// These are the signs that the deletion reached the nsqds.
 	if len(done.Missing) > 0 || (len(done.Nsqds) == 0 && len(done.Channels) > 0) {
-		pg.paragraph(lostMessages)
+		pg.Paragraph(lostMessages)
 	}
 }

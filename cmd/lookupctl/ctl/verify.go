@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -56,7 +57,7 @@ func (p *program) verify(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.show(v, func(pg *page) { writeVerified(pg, v) }); err != nil {
+	if err := p.out.Show(v, func(pg *output.Page) { writeVerified(pg, v) }); err != nil {
 		return err
 	}
 	return v.err()
@@ -159,18 +160,18 @@ func dialingHost(original *http.Client, host string) *http.Client {
 	return &pinned
 }
 
-func writeVerified(pg *page, v Verified) {
-	rows := [][]cell{head("NAME", "INDEX", "FINGERPRINT", "VERDICT")}
+func writeVerified(pg *output.Page, v Verified) {
+	rows := [][]output.Cell{output.Head("NAME", "INDEX", "FINGERPRINT", "VERDICT")}
 	for _, f := range v.Replicas {
 		index := "-"
 		if f.Index > 0 {
 			index = strconv.FormatUint(f.Index, 10)
 		}
-		row := cells(f.Name, index, orDash(f.Fingerprint), f.Verdict)
-		row[3].style = goodOrBad(f.Verdict == verdictSame)
+		row := output.Cells(f.Name, index, output.OrDash(f.Fingerprint), f.Verdict)
+		row[3].Style = output.GoodOrBad(f.Verdict == verdictSame)
 		rows = append(rows, row)
 	}
-	pg.table(rows)
+	pg.Table(rows)
 }
 
 // err returns nil if all replicas agree. If they do not, the error names the replicas that differ

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
@@ -16,7 +17,9 @@ func (p *program) versionCommand() *cobra.Command {
 run 'lookupctl members'.`,
 		Example: "  lookupctl version",
 		RunE: p.offline(func(context.Context, []string) error {
-			return p.show(Version{version.Binary}, func(pg *page) { pg.line("%s", version.String("lookupctl")) })
+			return p.out.Show(Version{version.Binary}, func(pg *output.Page) {
+				pg.Line("%s", version.String("lookupctl"))
+			})
 		}),
 	}
 }

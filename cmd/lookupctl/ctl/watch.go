@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -76,10 +77,10 @@ func (w *watchRun) run(ctx context.Context) error {
 		return err
 	}
 	w.base = w.client.serving()
-	w.note("watching %s at %s until Ctrl-C", findings.Count(len(w.topics), "topic"), w.base)
+	w.out.Note("watching %s at %s until Ctrl-C", findings.Count(len(w.topics), "topic"), w.base)
 	for await.Sleep(ctx, w.interval) {
 		err := w.poll(ctx)
-		if errors.Is(err, errOutput) {
+		if errors.Is(err, output.ErrWrite) {
 			return err
 		}
 		w.noteReplica(ctx, err)
@@ -95,10 +96,10 @@ func (w *watchRun) noteReplica(ctx context.Context, err error) {
 	case ctx.Err() != nil:
 	case err != nil && !w.lost:
 		w.lost = true
-		w.note("%v; retrying", err)
+		w.out.Note("%v; retrying", err)
 	case err == nil && (w.lost || base != w.base):
 		w.lost, w.base = false, base
-		w.note("connected to %s", base)
+		w.out.Note("connected to %s", base)
 	}
 }
 
@@ -160,8 +161,8 @@ func (w *watchRun) printChanges(from, to contents) error {
 	var errs []error
 	add := func(event string, e entry, text string) {
 		now := w.clock().UTC().Truncate(time.Millisecond)
-		errs = append(errs, w.show(Event{now, event, e.topic, e.channel, e.node}, func(pg *page) {
-			pg.line("%s  %s", now.Local().Format(time.TimeOnly), text)
+		errs = append(errs, w.out.Show(Event{now, event, e.topic, e.channel, e.node}, func(pg *output.Page) {
+			pg.Line("%s  %s", now.Local().Format(time.TimeOnly), text)
 		}))
 	}
 	for _, e := range slices.Backward(from.sorted()) {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
-	"github.com/raftlookupd/raftlookupd/testkit/output"
+	captured "github.com/raftlookupd/raftlookupd/testkit/output"
 )
 
 // world is the registry that a fake replica serves.
@@ -97,7 +97,7 @@ func (w *watcher) shows(lines ...string) {
 	w.printed(&w.stdout, want)
 }
 
-func (w *watcher) printed(where *output.Text, want string) {
+func (w *watcher) printed(where *captured.Text, want string) {
 	w.t.Helper()
 	eventually.True(w.t, patience, "the lines", func() error {
 		if got := where.String(); got != want {
@@ -244,7 +244,7 @@ func events(printed string) string {
 func TestWatchExitsWhenOutputFails(t *testing.T) {
 	a := serve(t, routes{})
 	a.show(world{index: 1})
-	var stderr output.Text
+	var stderr captured.Text
 	p := newProgram(nil, nil, brokenPipe{}, &stderr)
 	p.minInterval = time.Millisecond
 	ended := make(chan int)

@@ -1,4 +1,4 @@
-package ctl
+package output
 
 import (
 	"cmp"
@@ -6,14 +6,15 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 )
 
-// orDash returns the text, or "-" if it is empty.
-func orDash[S ~string](text S) string { return cmp.Or(string(text), "-") }
+// OrDash returns the text, or "-" if it is empty.
+func OrDash[S ~string](text S) string { return cmp.Or(string(text), "-") }
 
-// humanDuration formats a duration as 3m12s, or as 41d16h if it is at least a day.
-func humanDuration(d time.Duration) string {
+// HumanDuration formats a duration as 3m12s, or as 41d16h if it is at least a day.
+func HumanDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d >= day:
@@ -24,10 +25,8 @@ func humanDuration(d time.Duration) string {
 	return max(0, d.Truncate(time.Millisecond)).String()
 }
 
-func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
-
-// humanBytes formats a size in powers of 1024.
-func humanBytes(n int64) string {
+// HumanBytes formats a size in powers of 1024.
+func HumanBytes(n int64) string {
 	const unit = 1024
 	if n < unit {
 		return fmt.Sprintf("%d B", n)
@@ -39,8 +38,8 @@ func humanBytes(n int64) string {
 	return fmt.Sprintf("%.1f %ciB", value, units[0])
 }
 
-// compactDuration formats a duration compactly, as in "24 h".
-func compactDuration(d time.Duration) string {
+// CompactDuration formats a duration compactly, as in "24 h".
+func CompactDuration(d time.Duration) string {
 	switch d = d.Truncate(time.Second); {
 	case d >= time.Hour && d%time.Hour == 0:
 		return fmt.Sprintf("%d h", d/time.Hour)
@@ -52,9 +51,9 @@ func compactDuration(d time.Duration) string {
 	return d.String()
 }
 
-// abbreviate joins a list of names. If the list is longer than the given limit, the result shows
+// Abbreviate joins a list of names. If the list is longer than the given limit, the result shows
 // the first names and a count of the remaining names.
-func abbreviate(names []string, most int) string {
+func Abbreviate(names []string, most int) string {
 	text := strings.Join(names[:min(len(names), most)], ", ")
 	if more := len(names) - most; more > 0 {
 		text += fmt.Sprintf(", and %d more", more)
@@ -62,9 +61,9 @@ func abbreviate(names []string, most int) string {
 	return text
 }
 
-// wrap breaks text at spaces into lines of at most width characters. wrap never breaks a word or a
+// Wrap breaks text at spaces into lines of at most width characters. Wrap never breaks a word or a
 // command in backquotes, so that commands can be copied. A line may therefore exceed the width.
-func wrap(text string, width int) []string {
+func Wrap(text string, width int) []string {
 	var lines []string
 	line := ""
 	for _, word := range wordPattern.FindAllString(text, -1) {
@@ -79,3 +78,23 @@ func wrap(text string, width int) []string {
 
 // wordPattern matches a word with the spaces before it. A quoted command counts as one word.
 var wordPattern = regexp.MustCompile(" *(?:`[^`]*`|'lookupctl [^']*'|[^ ])+")
+
+// maxLine is the length in bytes at which Sanitize truncates a string.
+const maxLine = 2000
+
+// Sanitize makes an untrusted string safe to print on a terminal. Sanitize replaces line breaks and
+// control characters, and truncates the string to maxLine.
+func Sanitize(text string) string {
+	if len(text) > maxLine {
+		text = strings.ToValidUTF8(text[:maxLine], "") + "…"
+	}
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == '\n' || r == '\t':
+			return ' '
+		case !unicode.IsPrint(r):
+			return '?'
+		}
+		return r
+	}, text)
+}

@@ -1,4 +1,4 @@
-package ctl
+package output
 
 import (
 	"slices"
@@ -13,46 +13,46 @@ const gap = "  "
 // own row instead of widening the column.
 const maxColumn = 80
 
-// cell is one field of a table.
-type cell struct {
+// Cell is one field of a table.
+type Cell struct {
 	text  string
-	style style
+	Style Style
 }
 
-// head returns the header row of a table.
-func head(names ...string) []cell { return styled(bold, names) }
+// Head returns the header row of a table.
+func Head(names ...string) []Cell { return styled(Bold, names) }
 
-func cells(texts ...string) []cell { return styled(plain, texts) }
+func Cells(texts ...string) []Cell { return styled(Plain, texts) }
 
-func styled(look style, texts []string) []cell {
-	row := make([]cell, len(texts))
+func styled(look Style, texts []string) []Cell {
+	row := make([]Cell, len(texts))
 	for i, text := range texts {
-		row[i] = cell{text, look}
+		row[i] = Cell{text, look}
 	}
 	return row
 }
 
-// table adds rows with aligned columns. The first row is the header.
+// Table adds rows with aligned columns. The first row is the header.
 //
-// On a terminal, table omits empty columns and fits the other columns into the available width.
+// On a terminal, Table omits empty columns and fits the other columns into the available width.
 // Cells are wrapped at spaces. If that is not enough, the optional columns are hidden, in the order
 // given. A table that is still too wide is printed as one block per row. No value is ever truncated
 // to fit.
-func (pg *page) table(rows [][]cell, optional ...string) {
-	if pg.width == 0 {
+func (pg *Page) Table(rows [][]Cell, optional ...string) {
+	if pg.Width == 0 {
 		pg.grid(rows)
 		return
 	}
 	rows = dropColumns(rows, func(i int) bool {
-		return len(rows) > 1 && !slices.ContainsFunc(rows[1:], func(row []cell) bool { return row[i].text != "-" })
+		return len(rows) > 1 && !slices.ContainsFunc(rows[1:], func(row []Cell) bool { return row[i].text != "-" })
 	})
 	narrowed, hidden := rows, []string{}
-	widths, fits := fitColumns(narrowed, pg.width)
+	widths, fits := fitColumns(narrowed, pg.Width)
 	for _, name := range optional {
-		if i := slices.IndexFunc(narrowed[0], func(c cell) bool { return c.text == name }); !fits && i >= 0 {
+		if i := slices.IndexFunc(narrowed[0], func(c Cell) bool { return c.text == name }); !fits && i >= 0 {
 			narrowed = dropColumns(narrowed, func(column int) bool { return column == i })
 			hidden = append(hidden, name)
-			widths, fits = fitColumns(narrowed, pg.width)
+			widths, fits = fitColumns(narrowed, pg.Width)
 		}
 	}
 	if !fits {
@@ -61,12 +61,12 @@ func (pg *page) table(rows [][]cell, optional ...string) {
 	}
 	pg.grid(wrapRows(narrowed, widths))
 	if len(hidden) > 0 {
-		pg.paragraph("(Hidden to fit: %s. Pipe to cat to see all.)", strings.Join(hidden, ", "))
+		pg.Paragraph("(Hidden to fit: %s. Pipe to cat to see all.)", strings.Join(hidden, ", "))
 	}
 }
 
 // grid adds rows without wrapping them, and pads each cell to the width of its column.
-func (pg *page) grid(rows [][]cell) {
+func (pg *Page) grid(rows [][]Cell) {
 	var widths []int
 	for _, row := range rows {
 		for i, c := range row {
@@ -90,34 +90,34 @@ func (pg *page) grid(rows [][]cell) {
 }
 
 // addBlocks adds each row as a list of labeled values, with the labels taken from the header.
-func (pg *page) addBlocks(rows [][]cell) {
+func (pg *Page) addBlocks(rows [][]Cell) {
 	for n, row := range rows[1:] {
 		if n > 0 {
-			pg.line("")
+			pg.Line("")
 		}
-		var pairs [][]cell
+		var pairs [][]Cell
 		for i, c := range row {
-			pairs = append(pairs, []cell{rows[0][i], c})
+			pairs = append(pairs, []Cell{rows[0][i], c})
 		}
-		pg.addPairs(pairs)
+		pg.Pairs(pairs)
 	}
 }
 
-// addPairs adds rows that consist of a label and a value. On a terminal, the values wrap.
-func (pg *page) addPairs(rows [][]cell) {
-	if pg.width > 0 {
+// Pairs adds rows that consist of a label and a value. On a terminal, the values wrap.
+func (pg *Page) Pairs(rows [][]Cell) {
+	if pg.Width > 0 {
 		labelWidth := 0
 		for _, row := range rows {
 			labelWidth = max(labelWidth, textWidth(row[0].text))
 		}
-		rows = wrapRows(rows, []int{labelWidth, pg.width - labelWidth - len(gap)})
+		rows = wrapRows(rows, []int{labelWidth, pg.Width - labelWidth - len(gap)})
 	}
 	pg.grid(rows)
 }
 
 // dropColumns returns a copy of the rows without the columns for which shouldDrop returns true.
-func dropColumns(rows [][]cell, shouldDrop func(column int) bool) [][]cell {
-	kept := make([][]cell, len(rows))
+func dropColumns(rows [][]Cell, shouldDrop func(column int) bool) [][]Cell {
+	kept := make([][]Cell, len(rows))
 	for i := range rows[0] {
 		if !shouldDrop(i) {
 			for n, row := range rows {
@@ -134,13 +134,13 @@ const minWrapWidth = 20
 
 // fitColumns chooses a width for each column by narrowing the widest ones first. It reports whether
 // the table then fits into the given total width.
-func fitColumns(rows [][]cell, total int) (widths []int, fits bool) {
+func fitColumns(rows [][]Cell, total int) (widths []int, fits bool) {
 	widths = make([]int, len(rows[0]))
 	least := make([]int, len(widths))
 	for _, row := range rows {
 		for i, c := range row {
 			widths[i] = max(widths[i], textWidth(c.text))
-			for _, line := range wrap(sanitize(c.text), minWrapWidth) {
+			for _, line := range Wrap(Sanitize(c.text), minWrapWidth) {
 				least[i] = max(least[i], textWidth(line), min(widths[i], minWrapWidth))
 			}
 		}
@@ -165,18 +165,18 @@ func fitColumns(rows [][]cell, total int) (widths []int, fits bool) {
 }
 
 // wrapRows wraps each cell to the width of its column, continuing on additional rows.
-func wrapRows(rows [][]cell, widths []int) [][]cell {
-	var wrapped [][]cell
+func wrapRows(rows [][]Cell, widths []int) [][]Cell {
+	var wrapped [][]Cell
 	for _, row := range rows {
 		first := len(wrapped)
 		for i, c := range row {
-			for n, line := range wrap(sanitize(c.text), min(widths[i], maxColumn)) {
+			for n, line := range Wrap(Sanitize(c.text), min(widths[i], maxColumn)) {
 				if first+n == len(wrapped) {
 					wrapped = append(wrapped, nil)
 				}
 				// Pad the continuation row up to this column only, to avoid trailing spaces.
-				padding := cells(make([]string, i-len(wrapped[first+n]))...)
-				wrapped[first+n] = append(append(wrapped[first+n], padding...), cell{line, c.style})
+				padding := Cells(make([]string, i-len(wrapped[first+n]))...)
+				wrapped[first+n] = append(append(wrapped[first+n], padding...), Cell{line, c.Style})
 			}
 		}
 	}
@@ -184,4 +184,4 @@ func wrapRows(rows [][]cell, widths []int) [][]cell {
 }
 
 // textWidth returns the number of characters that text takes up when it is printed.
-func textWidth(text string) int { return utf8.RuneCountInString(sanitize(text)) }
+func textWidth(text string) int { return utf8.RuneCountInString(Sanitize(text)) }

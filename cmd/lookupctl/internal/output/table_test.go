@@ -1,4 +1,4 @@
-package ctl
+package output
 
 import (
 	"strings"
@@ -6,11 +6,11 @@ import (
 )
 
 func TestTableLinesUp(t *testing.T) {
-	rows := [][]cell{head("A", "LONGER", "C"), {{"ümlaut", good}, {"x\ny", bad}, {"z", plain}}}
-	var with, without page
+	rows := [][]Cell{Head("A", "LONGER", "C"), {{"ümlaut", Good}, {"x\ny", Bad}, {"z", Plain}}}
+	var with, without Page
 	with.color = true
-	without.table(rows)
-	with.table(rows)
+	without.Table(rows)
+	with.Table(rows)
 	if got, want := without.String(), "A       LONGER  C\nümlaut  x y     z\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -24,19 +24,19 @@ func TestTableLinesUp(t *testing.T) {
 // A very long name widens only its own row.
 func TestLongNameInATable(t *testing.T) {
 	long := strings.Repeat("x", 3000)
-	var pg page
-	pg.table([][]cell{head("NODE", "PORT"), cells(long, "1"), cells("short", "2")})
-	want := "NODE   PORT\n" + sanitize(long) + "  1\nshort  2\n"
+	var pg Page
+	pg.Table([][]Cell{Head("NODE", "PORT"), Cells(long, "1"), Cells("short", "2")})
+	want := "NODE   PORT\n" + Sanitize(long) + "  1\nshort  2\n"
 	if got := pg.String(); got != want {
 		t.Errorf("%q", got)
 	}
 }
 
 func TestTableFitsTheTerminal(t *testing.T) {
-	rows := [][]cell{
-		head("NODE", "ZONE", "VERSION", "TOPICS"),
-		cells("n1:4150", "-", "1.3.0", "audit, billing, orders, payments"),
-		cells("n2:4150", "-", "-", "-"),
+	rows := [][]Cell{
+		Head("NODE", "ZONE", "VERSION", "TOPICS"),
+		Cells("n1:4150", "-", "1.3.0", "audit, billing, orders, payments"),
+		Cells("n2:4150", "-", "-", "-"),
 	}
 	for width, want := range map[int]string{
 		0: `
@@ -74,32 +74,10 @@ VERSION  -
 TOPICS   -
 `,
 	} {
-		pg := page{width: width}
-		pg.table(rows, "ZONE", "VERSION")
+		pg := Page{Width: width}
+		pg.Table(rows, "ZONE", "VERSION")
 		if got := "\n" + pg.String(); got != want {
 			t.Errorf("width %d: got%s\nwant%s", width, got, want)
-		}
-	}
-}
-
-// Whatever the width, no line is too long unless it holds a single unbreakable value.
-func TestCommandsFitTheTerminal(t *testing.T) {
-	a := serve(t, routes{
-		"GET /cluster/status": ok(statusJSON),
-		"GET /nodes":          ok(nodesJSON),
-		"GET /lookup":         ok(`{"channels":["x"],` + producersJSON + `}`),
-	})
-	for _, width := range []int{1, 60, 80, 200} {
-		for _, args := range []string{"status", "nodes", "lookup t", "conformance --list"} {
-			r := &run{env: []string{"LOOKUPCTL_ADDR=" + a.URL}, settings: func(s *settings) { s.width = width }}
-			if r.do(t, strings.Fields(args)...); r.code != exitDone {
-				t.Errorf("%s: exit code %d, %s", args, r.code, r.stderr.String())
-			}
-			for line := range strings.SplitSeq(r.stdout.String(), "\n") {
-				if width > 1 && textWidth(line) > width && !strings.Contains(line, "`") {
-					t.Errorf("%s at width %d printed %q", args, width, line)
-				}
-			}
 		}
 	}
 }

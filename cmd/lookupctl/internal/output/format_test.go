@@ -1,8 +1,10 @@
-package ctl
+package output
 
 import (
+	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 )
 
 func TestHumanDuration(t *testing.T) {
@@ -19,7 +21,7 @@ func TestHumanDuration(t *testing.T) {
 		24 * time.Hour:               "1d00h",
 		1000*time.Hour + time.Minute: "41d16h",
 	} {
-		if got := humanDuration(d); got != want {
+		if got := HumanDuration(d); got != want {
 			t.Errorf("%d: %s, want %s", d, got, want)
 		}
 	}
@@ -34,7 +36,7 @@ func TestHumanBytes(t *testing.T) {
 		3 << 29:   "1.5 GiB",
 		1<<63 - 1: "8.0 EiB",
 	} {
-		if got := humanBytes(n); got != want {
+		if got := HumanBytes(n); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)
 		}
 	}
@@ -47,8 +49,26 @@ func TestCompactDuration(t *testing.T) {
 		5 * time.Second:    "5 s",
 		61*time.Second + 1: "1m1s",
 	} {
-		if got := compactDuration(d); got != want {
+		if got := CompactDuration(d); got != want {
 			t.Errorf("%s: %s, want %s", d, got, want)
 		}
+	}
+}
+
+func TestSanitize(t *testing.T) {
+	for text, want := range map[string]string{
+		"plain ünïcode":     "plain ünïcode",
+		"a\nb\tc":           "a b c",
+		"\x1b[31mred\x07":   "?[31mred?",
+		"\u0085\u202e\xff":  "??�",
+		"a\r\nlookupctl: b": "a? lookupctl: b",
+	} {
+		if got := Sanitize(text); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+	if got := Sanitize(strings.Repeat("ü", 1<<20)); len(got) > maxLine+10 || !strings.HasSuffix(got, "…") ||
+		!utf8.ValidString(got) {
+		t.Errorf("%d bytes, ends with %q", len(got), got[len(got)-10:])
 	}
 }
