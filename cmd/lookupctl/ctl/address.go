@@ -8,10 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-)
 
-// defaultPort is the HTTP port of nsqlookupd and raftlookupd.
-const defaultPort = "4161"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+)
 
 // parseReplicaAddrs is like parseAddrs, but a single URL without a port stays without one, because
 // it may be a proxy's. In a list, a web server on a stopped replica's machine would end the failover.
@@ -19,14 +18,14 @@ func parseReplicaAddrs(lists []string, scheme string) ([]string, error) {
 	bases, err := parseAddrs(lists, scheme)
 	u, notURL := url.Parse(strings.Trim(strings.Join(lists, ","), ", "))
 	if len(bases) == 1 && notURL == nil && u.Host != "" && u.Port() == "" && strings.Trim(u.Path, "/") == "" {
-		bases[0] = strings.TrimSuffix(bases[0], ":"+defaultPort)
+		bases[0] = strings.TrimSuffix(bases[0], ":"+client.DefaultPort)
 	}
 	return bases, err
 }
 
 // parseAddrs converts comma-separated lists of addresses to distinct base URLs without a trailing
-// slash. defaultScheme applies to addresses that have no scheme. The port is defaultPort unless the
-// address has a port, or is a URL with a path; see withPortsOf.
+// slash. defaultScheme applies to addresses that have no scheme. The port is 4161 unless the
+// address has a port, or is a URL with a path.
 func parseAddrs(lists []string, defaultScheme string) ([]string, error) {
 	var bases []string
 	for _, list := range lists {
@@ -75,7 +74,7 @@ func parseAddr(addr, preset string) (string, error) {
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return "", usagef("%q: the scheme must be http or https", addr)
 	}
-	port := cmp.Or(u.Port(), defaultPort)
+	port := cmp.Or(u.Port(), client.DefaultPort)
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return "", bad
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
@@ -93,7 +94,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	pg := &output.Page{}
 	for _, c := range changes {
 		n[c.Action]++
-		c.Nsqds = p.names.ofAll(c.Nsqds)
+		c.Nsqds = p.names.OfAll(c.Nsqds)
 		pg.Line("%s", c)
 	}
 	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.
@@ -141,11 +142,12 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	holders := topology.Holders(func(string, string) []string { return nil })
 	if o.Prune {
 		// Only /debug lists all that a silent nsqd has, which must not be deleted either.
-		if holders, err = p.client.holdersFromDebug(ctx); isUnavailableRoute(err) && p.client.listsAllNsqds(ctx) {
-			holders, err = p.client.holders(ctx, present)
+		if holders, err = holdersFromDebug(ctx, p.client); client.IsUnavailableRoute(err) &&
+			listsAllNsqds(ctx, p.client) {
+			holders, err = readHolders(ctx, p.client, present)
 		}
 	} else if !o.SkipNsqds {
-		holders, err = p.client.holders(ctx, present)
+		holders, err = readHolders(ctx, p.client, present)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
@@ -154,7 +156,7 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 }
 
 // applyChanges performs the given creations and deletions. If the server does not support
-// applyPath, as with nsqlookupd, applyChanges sends one request per change.
+// /topics/apply, as with nsqlookupd, applyChanges sends one request per change.
 func (p *program) applyChanges(ctx context.Context, changes []topology.Change) error {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 		return c.Action != topology.Create && c.Action != topology.Delete
@@ -196,9 +198,9 @@ func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) 
 		chosen := slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
 			return c.Action != step.action || (c.Channel != "") != step.channels
 		})
-		err := forEach(ctx, p, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
+		err := client.ForEach(ctx, p.out, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
 			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
-			if step.action == topology.Delete && statusOf(err) == http.StatusNotFound {
+			if step.action == topology.Delete && client.StatusOf(err) == http.StatusNotFound {
 				// Someone else has already deleted the topic or channel.
 				return nil
 			}

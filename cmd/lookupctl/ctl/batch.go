@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 const (
-	applyPath = "/topics/apply"
 	// applyBatchBytes is the request body size at which a new batch is started. Small batches are
 	// cheap to retry, and stay below the 1 MiB that nginx accepts by default.
 	applyBatchBytes = 1_000_000
 )
 
-// applyInBatches sends changes to applyPath in batches, and returns how many are known to be
+// applyInBatches sends changes to /topics/apply in batches, and returns how many are known to be
 // committed. Deletions go first, because they may free up room under the registry's limits.
 func (p *program) applyInBatches(ctx context.Context, changes []topology.Change) (made int, err error) {
 	var deletions, creations []topology.Change
@@ -38,7 +38,7 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 	defer p.out.Progress(func() string {
 		return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes))
 	})()
-	c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
+	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Addrs...)
 	for made < len(changes) {
 		var body bytes.Buffer
 		end, lines := made, json.NewEncoder(&body)
@@ -49,8 +49,8 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 		}
 		// The retry period starts after the first attempt, because a stalled attempt could use up
 		// the whole period.
-		send := func() error { return c.postBody(ctx, applyPath, body.Bytes()) }
-		if err = send(); canRetry(err) {
+		send := func() error { return c.PostBody(ctx, client.ApplyPath, body.Bytes()) }
+		if err = send(); client.CanRetry(err) {
 			err = p.retryUntilLeader(ctx, send)
 		}
 		if err != nil {
@@ -62,18 +62,21 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 	return made, nil
 }
 
-// isApplyUnsupported reports whether err means that the server does not support applyPath.
+// isApplyUnsupported reports whether err means that the server does not support /topics/apply.
 func isApplyUnsupported(err error) bool {
-	return statusOf(err) == http.StatusNotFound || statusOf(err) == http.StatusMethodNotAllowed
+	return client.StatusOf(err) == http.StatusNotFound || client.StatusOf(err) == http.StatusMethodNotAllowed
 }
 
 // isInvalidName reports whether err means that a topic or channel name is invalid.
-func isInvalidName(err error) bool { return hasCode(err, "INVALID_ARG_TOPIC", "INVALID_ARG_CHANNEL") }
+func isInvalidName(err error) bool {
+	return client.HasCode(err, "INVALID_ARG_TOPIC", "INVALID_ARG_CHANNEL")
+}
 
 // post sends one registry write for an entry, with retries.
 func (p *program) post(ctx context.Context, path string, e entry) error {
 	return p.retryUntilLeader(ctx, func() error {
-		return p.client.do(ctx, http.MethodPost, path, params("topic", e.topic, "channel", e.channel, "node", e.node),
+		return p.client.Do(ctx, http.MethodPost, path,
+			client.Params("topic", e.topic, "channel", e.channel, "node", e.node),
 			nil)
 	})
 }
@@ -81,10 +84,10 @@ func (p *program) post(ctx context.Context, path string, e entry) error {
 // retryUntilLeader calls the send function. After a transient failure, such as a missing leader, it
 // retries for up to one request timeout.
 func (p *program) retryUntilLeader(ctx context.Context, send func() error) error {
-	limit := time.Now().Add(p.client.timeout)
+	limit := time.Now().Add(p.client.Timeout)
 	for {
 		err := send()
-		if err == nil || !canRetry(err) || time.Now().After(limit) || !await.Sleep(ctx, p.pollEvery) {
+		if err == nil || !client.CanRetry(err) || time.Now().After(limit) || !await.Sleep(ctx, p.pollEvery) {
 			return err
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
 const applied = `{"message":"APPLIED","changes":2}`
@@ -29,7 +31,7 @@ func TestApplyRetriesAStalledBatch(t *testing.T) {
 			ok(applied)(w, r)
 		})
 		r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
-		if posts := a.asked("POST"); r.code != 0 || !slices.Equal(posts, []string{applyPath, applyPath}) {
+		if posts := a.asked("POST"); r.code != 0 || !slices.Equal(posts, []string{client.ApplyPath, client.ApplyPath}) {
 			t.Errorf("%s: exit code %d, posted %q", name, r.code, posts)
 		}
 	}

@@ -2,9 +2,7 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -93,7 +92,7 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 	for {
 		began := time.Now()
 		r, err := p.checkRestart(ctx, check)
-		if (err == nil && r.Can) || isDenied(err) || ctx.Err() != nil || !time.Now().Before(deadline) {
+		if (err == nil && r.Can) || client.IsDenied(err) || ctx.Err() != nil || !time.Now().Before(deadline) {
 			return r, err
 		}
 		reason := strings.Join(r.Reasons, "; ")
@@ -113,15 +112,8 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 	}
 }
 
-// isDenied reports whether err is an authentication or authorization failure, which waiting cannot
-// fix.
-func isDenied(err error) bool {
-	r, ok := errors.AsType[*responseError](err)
-	return ok && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
-}
-
 func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.Restart, error) {
-	s, err := p.client.status(ctx)
+	s, err := p.client.Status(ctx)
 	if err != nil {
 		return doctor.Restart{}, err
 	}
@@ -152,7 +144,7 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 
 // visibleNsqds returns all nsqds, or an error if this client may not see some of them.
 func (p *program) visibleNsqds(ctx context.Context, s *api.Status) ([]api.Nsqd, error) {
-	nsqds, err := p.client.nsqds(ctx)
+	nsqds, err := p.client.Nsqds(ctx)
 	if hidden := s.Registry.Producers - len(nsqds); err == nil && hidden > 0 {
 		err = fmt.Errorf("%s not visible to this client; retry, or use a token that can read all topics",
 			findings.Count(hidden, "nsqd"))

@@ -2,15 +2,14 @@ package ctl
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
@@ -40,15 +39,15 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	if reasons := findings.WhyUnsafe(s, findings.Outage{Nsqlookupd: true}); len(reasons) > 0 {
 		return reasons, nil
 	}
-	all := p.newClient(nil, credentials{}) // The token is for replicas only.
-	defer all.close()
+	all := p.newClient(nil, client.Credentials{}) // The token is for replicas only.
+	defer all.Close()
 	for _, other := range s.Replaces {
-		if !all.isNsqlookupd(ctx, "http://"+other) {
+		if !all.IsNsqlookupd(ctx, "http://"+other) {
 			reason := "no nsqlookupd responds at " + other + ", and its machine has not joined the cluster yet"
 			return []string{reason}, nil
 		}
 	}
-	old := all.withAddrs(p.client.timeout, "http://"+address)
+	old := all.WithAddrs(p.client.Timeout, "http://"+address)
 	if !single {
 		if reasons, err := p.checkNsqdsOf(ctx, s, old); err != nil || len(reasons) > 0 {
 			return reasons, err
@@ -62,21 +61,10 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 		"lookupctl import --from %s", missing, address)}, nil
 }
 
-// isNsqlookupd reports whether an nsqlookupd, and not a replica, responds at a base URL.
-func (c *client) isNsqlookupd(ctx context.Context, base string) bool {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	r := c.fetch(ctx, http.MethodGet, base, "/info", nil, nil)
-	var info struct {
-		Raftlookupd string `json:"raftlookupd_version"`
-	}
-	return r.err == nil && json.Unmarshal(r.body, &info) == nil && info.Raftlookupd == ""
-}
-
 // checkNsqdsOf returns reasons to wait if the nsqlookupd lists nsqds that are not connected to any
 // replica.
-func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) ([]string, error) {
-	nodes, err := old.nodes(ctx, "")
+func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client.Client) ([]string, error) {
+	nodes, err := old.Nodes(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -90,13 +78,13 @@ func (p *program) checkNsqdsOf(ctx context.Context, s *api.Status, old *client) 
 
 // countMissing describes what the nsqlookupd has and the cluster lacks, such as "3 topics".
 // Channels are compared only if no topic is missing. The result is "" if the cluster lacks nothing.
-func (p *program) countMissing(ctx context.Context, old *client) (string, error) {
+func (p *program) countMissing(ctx context.Context, old *client.Client) (string, error) {
 	var list struct{ Topics []string }
-	if err := old.get(ctx, "/topics", nil, &list); err != nil {
+	if err := old.Get(ctx, "/topics", nil, &list); err != nil {
 		return "", err
 	}
 	everyTopic := func(string) bool { return true }
-	ours, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", everyTopic)
+	ours, err := p.client.ChannelsOf(ctx, client.Linearizable, "from this cluster", everyTopic)
 	if err != nil {
 		return "", err
 	}
@@ -109,7 +97,7 @@ func (p *program) countMissing(ctx context.Context, old *client) (string, error)
 	if _, missing := compareKind("topic", found, here); len(missing) > 0 {
 		return findings.Count(len(missing), "topic"), nil
 	}
-	theirs, err := p.channelsOf(ctx, old, "", "from the nsqlookupd", everyTopic)
+	theirs, err := old.ChannelsOf(ctx, "", "from the nsqlookupd", everyTopic)
 	if err != nil {
 		return "", err
 	}

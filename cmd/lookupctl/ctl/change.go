@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -57,8 +58,8 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 	if verb == "delete" {
 		warning = p.stillOnNsqds(ctx, c.Topic, c.Channel)
 	}
-	if err := p.client.do(ctx, http.MethodPost, path,
-		params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
+	if err := p.client.Do(ctx, http.MethodPost, path,
+		client.Params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
 		return err
 	}
 	for _, line := range warning {
@@ -69,7 +70,7 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		case c.Channel != "":
 			pg.Line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
 		case c.Node != "":
-			pg.Line("%s %s for topic %s", c.Done, p.names.nameOf(c.Node), c.Topic)
+			pg.Line("%s %s for topic %s", c.Done, p.names.NameOf(c.Node), c.Topic)
 		default:
 			pg.Line("%s topic %s", c.Done, c.Topic)
 		}
@@ -97,7 +98,7 @@ func absentf(format string, args ...any) error { return absentError{fmt.Sprintf(
 
 // requireTopic returns an absentError when the topic does not exist.
 func (p *program) requireTopic(ctx context.Context, topic string) error {
-	topics, err := p.client.topics(ctx, linearizable)
+	topics, err := p.client.Topics(ctx, client.Linearizable)
 	if err != nil || slices.Contains(topics, topic) {
 		return nil
 	}
@@ -106,7 +107,7 @@ func (p *program) requireTopic(ctx context.Context, topic string) error {
 
 // requireChannel returns an error when the topic has no such channel.
 func (p *program) requireChannel(ctx context.Context, topic, channel string) error {
-	channels, err := p.client.channels(ctx, topic, linearizable)
+	channels, err := p.client.Channels(ctx, topic, client.Linearizable)
 	switch {
 	case err != nil || slices.Contains(channels, channel):
 		return nil
@@ -119,7 +120,7 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 // resolveNode translates the name that the user gave for an nsqd to its node in the registry
 // (broadcast_address:http_port). The nsqd must have the topic, unless topic is "*".
 func (p *program) resolveNode(ctx context.Context, topic, name string) (string, error) {
-	nodes, err := p.client.nodes(ctx, linearizable)
+	nodes, err := p.client.Nodes(ctx, client.Linearizable)
 	if err != nil {
 		return name, nil
 	}
@@ -147,20 +148,20 @@ const maxNsqdsListed = 5
 // There are none if no nsqd has it, or if the replica cannot tell. Call this method before the deletion,
 // because the deletion also removes the registrations.
 func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []string {
-	nodes, err := p.client.nodes(ctx, linearizable)
+	nodes, err := p.client.Nodes(ctx, client.Linearizable)
 	if err != nil {
 		return nil
 	}
 	var nsqds []string
 	for _, n := range withTopic(nodes, topic) {
-		nsqds = append(nsqds, n.httpAddress())
+		nsqds = append(nsqds, n.HTTPAddress())
 	}
 	kind, name, exists, effect := "topic", topic, "still exists", "consumers no longer find its messages"
 	if channel != "" && len(nsqds) > 0 {
 		kind, name, effect = "channel", channel, "other nsqds no longer create it with the topic"
-		holders, err := p.client.holders(ctx, topology.Topics{topic: {channel}})
+		holders, err := readHolders(ctx, p.client, topology.Topics{topic: {channel}})
 		if topology.IsEphemeral(channel) {
-			holders, err = p.client.holdersFromDebug(ctx)
+			holders, err = holdersFromDebug(ctx, p.client)
 		}
 		if err == nil {
 			nsqds = holders(topic, channel)
@@ -171,8 +172,9 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []str
 	if len(nsqds) == 0 {
 		return nil
 	}
-	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind, params("topic", topic, "channel", channel).Encode())
-	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(p.names.ofAll(nsqds), maxNsqdsListed))
+	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind,
+		client.Params("topic", topic, "channel", channel).Encode())
+	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(p.names.OfAll(nsqds), maxNsqdsListed))
 	return []string{
 		fmt.Sprintf("lookupctl: warning: %s, but %s", held, effect),
 		"  to undo: " + p.pastable(findings.Undelete(topic, channel)),

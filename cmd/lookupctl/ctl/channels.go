@@ -20,7 +20,7 @@ topic does not exist.`,
 }
 
 func (p *program) channels(ctx context.Context, args []string) error {
-	channels, err := p.client.channels(ctx, args[0], "")
+	channels, err := p.client.Channels(ctx, args[0], "")
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
 // asks maps a command line for each online command to the main request that it sends.
@@ -150,7 +152,7 @@ func TestNoResponse(t *testing.T) {
 		if onceOnly(method, path) {
 			return "no response: http://a: connection closed before the response was complete" + doubt
 		}
-		if look := commandToCheck[path]; look != "" && method == "POST" {
+		if look := client.CommandToCheck[path]; look != "" && method == "POST" {
 			return "no response: http://a: connection closed before the response was complete; the change may still " +
 				"be applied; check with 'lookupctl " + look + "' before retrying"
 		}

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestTimeout(t *testing.T) {
@@ -97,14 +96,4 @@ func TestOldEnvelope(t *testing.T) {
 	lookupctl(t, a, "lookup", "t").want(t, 1, "",
 		"lookupctl: http://a returned INVALID_TOPIC: check that this is a raftlookupd HTTP address, and see the "+
 			"server's log\n")
-}
-
-// The dial must time out before the request does, because only a dial error proves that nothing was
-// sent.
-func TestDialTimesOutBeforeTheRequest(t *testing.T) {
-	for _, timeout := range []time.Duration{time.Millisecond, time.Second, time.Hour} {
-		if dial := dialTimeout(timeout); dial <= 0 || dial > timeout/2 || dial > maxDial {
-			t.Errorf("%s: %s", timeout, dial)
-		}
-	}
 }

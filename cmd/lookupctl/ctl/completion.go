@@ -68,14 +68,14 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 					found = append(found, c.ID)
 				}
 			case "TOPIC":
-				found, err = p.client.topics(ctx, "")
+				found, err = p.client.Topics(ctx, "")
 			case "NODE":
 				var nodes []Node
-				nodes, err = p.client.nodes(ctx, "")
-				found = p.names.ofAll(nodeNames(nodes))
+				nodes, err = p.client.Nodes(ctx, "")
+				found = p.names.OfAll(nodeNames(nodes))
 			case "NAME":
 				var s *api.Status
-				if s, err = p.client.status(ctx); err == nil {
+				if s, err = p.client.Status(ctx); err == nil {
 					found = memberNames(s.Members)
 				}
 			}

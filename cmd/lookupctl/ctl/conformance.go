@@ -104,11 +104,11 @@ func (p *program) listChecks(o conformance.Options) error {
 const defaultTCPPort = "4160"
 
 func (p *program) runConformance(ctx context.Context, tcp string, o conformance.Options) error {
-	if len(p.client.addrs) != 1 {
+	if len(p.client.Addrs) != 1 {
 		return usagef("conformance tests one lookupd, but %d addresses were given; choose one with --http",
-			len(p.client.addrs))
+			len(p.client.Addrs))
 	}
-	base, err := url.Parse(p.client.addrs[0])
+	base, err := url.Parse(p.client.Addrs[0])
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (p *program) runConformance(ctx context.Context, tcp string, o conformance.
 		Host:    p.host,
 		TCP:     tcp,
 		HTTP:    base.String(),
-		Client:  p.client.http,
+		Client:  p.client.HTTP,
 		Timeout: p.flags.timeout,
 	}, o)
 	if len(v.Left) > 0 {

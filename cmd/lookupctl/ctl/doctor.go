@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
-	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -80,7 +80,7 @@ func (p *program) checkMachine(ctx context.Context, args []string) error {
 
 func (p *program) checkCluster(ctx context.Context, _ []string) error {
 	local := config.FindSource(p.services(), nil, nil)
-	s, err := p.client.status(ctx)
+	s, err := p.client.Status(ctx)
 	if err != nil {
 		// The local replica's settings may be the reason why nothing responds.
 		report := doctor.Examine(ctx, doctorLimit, nil)
@@ -90,12 +90,12 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 		}
 		return err
 	}
-	given := p.client.askEach(ctx, s)
+	given := askEach(ctx, p.client, s)
 	// A replica without a cluster knows only about itself.
 	i := slices.IndexFunc(given, func(g doctor.Given) bool { return g.Err == nil && g.Status.Role != api.RoleNone })
 	if s.Role == api.RoleNone && i >= 0 {
 		s = given[i].Status
-		p.client.current.Store(int64(i))
+		p.client.Prefer(i)
 	}
 	c := doctor.Cluster{
 		Status:  *s,
@@ -103,27 +103,27 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 		Now:     p.clock(),
 		Resolve: p.host.LookupHost,
 		Probe: func(ctx context.Context, m api.Member) doctor.Response {
-			return doctor.Ask(ctx, p.client.http, schemeOf(p.client.serving())+"://"+m.Addresses.HTTP)
+			return doctor.Ask(ctx, p.client.HTTP, schemeOf(p.client.Serving())+"://"+m.Addresses.HTTP)
 		},
 	}
-	if c.Nsqds, err = p.client.nsqds(ctx); err != nil {
+	if c.Nsqds, err = p.client.Nsqds(ctx); err != nil {
 		p.out.Note("skipped the nsqd checks: %v", err)
 	}
-	c.Reconnecting = p.client.connectionsLostSince(ctx, c.Now.Add(-nsqdReconnectTime))
+	c.Reconnecting = p.client.ConnectionsLostSince(ctx, c.Now.Add(-nsqdReconnectTime))
 	report := c.Examine(ctx, doctorLimit)
 	report.AddService(ctx, local)
 	return p.showReport(report)
 }
 
 // askEach returns the status at each of the client's addresses. known is that of the serving replica.
-func (c *client) askEach(ctx context.Context, known *api.Status) []doctor.Given {
-	return await.Map(c.addrs, func(base string) doctor.Given {
-		if base == c.serving() {
+func askEach(ctx context.Context, c *client.Client, known *api.Status) []doctor.Given {
+	return await.Map(c.Addrs, func(base string) doctor.Given {
+		if base == c.Serving() {
 			return doctor.Given{Address: base, Status: known}
 		}
-		s, err := c.withAddrs(min(c.timeout, maxDial), base).status(ctx)
+		s, err := c.WithAddrs(min(c.Timeout, client.MaxDial), base).Status(ctx)
 		if err != nil {
-			err = errors.New(brief(base, err))
+			err = errors.New(client.Brief(base, err))
 		}
 		return doctor.Given{Address: base, Status: s, Err: err}
 	})
@@ -132,18 +132,6 @@ func (c *client) askEach(ctx context.Context, known *api.Status) []doctor.Given 
 // nsqdReconnectTime is how long an nsqd may take to reconnect to a restarted replica. The nsqd
 // notices the loss at one PING and reconnects at the next, and PINGs are 15 s apart.
 const nsqdReconnectTime = time.Minute
-
-// connectionsLostSince reports whether nsqds may have lost a connection to a replica after the
-// given time. The history records a disconnection only if it was the nsqd's last connection. To
-// catch the other cases, this method assumes that every replica restart disconnected some nsqds.
-func (c *client) connectionsLostSince(ctx context.Context, since time.Time) bool {
-	kinds := []history.Kind{history.NsqdCut, history.ReplicaStarted, history.ReplicaBack}
-	return slices.ContainsFunc(kinds, func(kind history.Kind) bool {
-		var response api.History
-		err := c.get(ctx, historyPath, params("kind", kind.String(), "limit", "1"), &response)
-		return err == nil && len(response.Records) > 0 && response.Records[0].Time.After(since)
-	})
-}
 
 func (p *program) showReport(r doctor.Report) error {
 	if err := p.out.Show(r, func(pg *output.Page) { p.writeReport(pg, r) }); err != nil || r.Problems == 0 {

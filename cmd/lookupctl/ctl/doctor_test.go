@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
 func TestDoctor(t *testing.T) {
@@ -91,11 +93,11 @@ func TestDoctorAllowsForReconnecting(t *testing.T) {
 	})
 	p := newProgram(nil, nil, nil, nil)
 	p.flags.timeout = time.Minute
-	c := p.newClient([]string{a.URL}, credentials{})
-	defer c.http.CloseIdleConnections()
+	c := p.newClient([]string{a.URL}, client.Credentials{})
+	defer c.Close()
 	for minute, want := range map[int]bool{-1: true, 1: false} {
 		since := time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC)
-		if got := c.connectionsLostSince(t.Context(), since); got != want {
+		if got := c.ConnectionsLostSince(t.Context(), since); got != want {
 			t.Errorf("since %s: %v", since, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/shadow"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
@@ -85,55 +86,27 @@ type Fingerprint struct {
 	down bool
 }
 
-// Topics is what `topics` prints.
-type Topics struct {
-	Topics []string `json:"topics"`
-}
-
-// Channels is what `channels` prints.
-type Channels struct {
-	Topic    string   `json:"topic"`
-	Channels []string `json:"channels"`
-}
-
-// Lookup is what `lookup` prints.
-type Lookup struct {
-	Topic     string     `json:"topic"`
-	Channels  []string   `json:"channels"`
-	Producers []Producer `json:"producers"` // sorted by node
-}
-
-// Producer is an nsqd.
-type Producer struct {
-	// broadcast_address:http_port, the form that `topic tombstone` accepts
-	Node             string `json:"node"`
-	RemoteAddress    string `json:"remote_address"`
-	Hostname         string `json:"hostname"`
-	BroadcastAddress string `json:"broadcast_address"`
-	TCPPort          int    `json:"tcp_port"`
-	HTTPPort         int    `json:"http_port"`
-	Version          string `json:"version"`
-	TopologyZone     string `json:"topology_zone"`
-	TopologyRegion   string `json:"topology_region"`
-}
+// These types are decoded from the responses of lookupds, and printed as they are.
+type (
+	// Topics is what `topics` prints.
+	Topics = client.Topics
+	// Channels is what `channels` prints.
+	Channels = client.Channels
+	// Lookup is what `lookup` prints.
+	Lookup = client.Lookup
+	// Producer is an nsqd.
+	Producer = client.Producer
+	// Node is an nsqd with its topics.
+	Node = client.Node
+	// NodeTopic is a topic of an nsqd.
+	NodeTopic = client.NodeTopic
+)
 
 // Nodes is what `nodes` prints.
 type Nodes struct {
 	Producers []Node         `json:"producers"` // sorted by node
 	Conflicts []api.Conflict `json:"conflicts"` // addresses that several nsqds advertise
 	Drained   []api.Drained  `json:"drained"`   // includes disconnected nsqds
-}
-
-// Node is an nsqd with its topics.
-type Node struct {
-	Producer
-	Topics []NodeTopic `json:"topics"` // sorted by name
-}
-
-// NodeTopic is a topic of an nsqd.
-type NodeTopic struct {
-	Name       string `json:"name"`
-	Tombstoned bool   `json:"tombstoned"`
 }
 
 // Changed is what the subcommands of `topic` and `channel` print.

@@ -11,12 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
-
-const drainPath = "/producer/drain"
 
 func (p *program) drainCommand() *cobra.Command {
 	var reason string
@@ -74,12 +73,12 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	if err != nil {
 		return err
 	}
-	query := params("node", node, "reason", reason)
+	query := client.Params("node", node, "reason", reason)
 	if undo {
 		query.Set("undo", "true")
 	}
 	var outcome struct{ Message string }
-	if err := p.client.do(ctx, http.MethodPost, drainPath, query, &outcome); err != nil {
+	if err := p.client.Do(ctx, http.MethodPost, client.DrainPath, query, &outcome); err != nil {
 		return err
 	}
 	if outcome.Message == api.Retired && !wait { // The nsqd has stopped since it was listed.
@@ -87,7 +86,7 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	}
 	// The drain is committed. If the user interrupts the wait below, do not warn that a write may
 	// be pending.
-	p.client.posted.Store(false)
+	p.client.Posted.Store(false)
 	if wait {
 		if err := p.awaitEmpty(ctx, node); err != nil {
 			return err
@@ -97,7 +96,7 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 }
 
 func (p *program) showDrain(node string, wait, undo bool) error {
-	name := p.names.nameOf(node)
+	name := p.names.NameOf(node)
 	return p.out.Show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *output.Page) {
 		switch {
 		case undo:
@@ -113,12 +112,12 @@ func (p *program) showDrain(node string, wait, undo bool) error {
 // resolveDrained translates the name that the user gave for an nsqd to its node in the registry.
 // Drained nsqds match even if they have disconnected.
 func (p *program) resolveDrained(ctx context.Context, name string) (string, error) {
-	nodes, err := p.client.nodes(ctx, linearizable)
+	nodes, err := p.client.Nodes(ctx, client.Linearizable)
 	if err != nil {
 		return name, nil // The drain request will report the problem.
 	}
-	for _, d := range p.client.drained(ctx) {
-		nodes = append(nodes, Node{Producer: drainedProducer(d)})
+	for _, d := range p.client.Drained(ctx) {
+		nodes = append(nodes, Node{Producer: client.DrainedProducer(d)})
 	}
 	node, err := p.onlyNode(nodes, name)
 	switch {
@@ -136,20 +135,20 @@ const stillReceiving = "still receiving messages; check that publishers use /pub
 // messages whenever that summary changes. awaitEmpty gives up if the nsqd does not respond for the
 // duration of --timeout.
 func (p *program) awaitEmpty(ctx context.Context, node string) error {
-	client := p.nsqdAPI().HTTP
-	defer client.CloseIdleConnections()
-	name := p.names.nameOf(node)
+	nsqd := p.nsqdAPI().HTTP
+	defer nsqd.CloseIdleConnections()
+	name := p.names.NameOf(node)
 	var watch drain.Watch
 	said, responded := "", time.Now()
 	for {
-		left, err := drain.Ask(ctx, client, node)
+		left, err := drain.Ask(ctx, nsqd, node)
 		now := ""
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && time.Since(responded) >= p.flags.timeout:
 			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", name, err,
-				cmp.Or(adviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
+				cmp.Or(client.AdviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
 		case err != nil:
 			now = fmt.Sprintf("%v; retrying", err)
 		case watch.Busy(left) && left.Messages() > 0:

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
@@ -16,7 +15,7 @@ import (
 // disconnected without being drained. If the history has no nsqd of that name, retire returns
 // notFound.
 func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
-	candidates := matchDeparted(p.client.departed(ctx), name)
+	candidates := matchDeparted(p.client.Departed(ctx), name)
 	switch {
 	case len(candidates) == 0:
 		return notFound
@@ -28,11 +27,11 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 			"start it again, or retire it without --wait", name)
 	}
 	node := candidates[0]
-	if err := p.client.do(ctx, http.MethodPost, drainPath, params("node", node), nil); err != nil {
+	if err := p.client.Do(ctx, http.MethodPost, client.DrainPath, client.Params("node", node), nil); err != nil {
 		return err
 	}
 	// The nsqd may have reconnected just before the request.
-	for _, d := range p.client.drained(ctx) {
+	for _, d := range p.client.Drained(ctx) {
 		if d.Node == node || d.Producer == node {
 			return p.showDrain(d.Node, false, false)
 		}
@@ -43,24 +42,8 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 func (p *program) showRetired(node string) error {
 	return p.out.Show(Draining{Node: node, Retired: true}, func(pg *output.Page) {
 		pg.Line("retired %s, which is not connected; messages on its disk are not delivered, "+
-			"and it is not drained if it starts again", p.names.nameOf(node))
+			"and it is not drained if it starts again", p.names.NameOf(node))
 	})
-}
-
-// departed returns the nsqds whose sessions have ended, as far as the history remembers them.
-func (c *client) departed(ctx context.Context) []history.Producer {
-	var producers []history.Producer
-	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
-		var response api.History
-		query := params("kind", kind.String(), "limit", strconv.Itoa(history.Kept), "consistency", linearizable)
-		if c.get(ctx, historyPath, query, &response) != nil {
-			return nil
-		}
-		for _, record := range response.Records {
-			producers = append(producers, record.Producer)
-		}
-	}
-	return producers
 }
 
 // matchDeparted returns the nodes that match a name, which is a URL, host:port or host. The history

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -76,7 +77,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	if err != nil && (!unattended || !errors.Is(err, errNoNsqds)) {
 		return err
 	}
-	s, err := p.client.status(ctx)
+	s, err := p.client.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -92,12 +93,12 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	c := enroll.Cluster{
 		Replicas:  replicas,
 		Nsqds:     nsqds,
-		Connected: p.client.nsqds,
+		Connected: p.client.Nsqds,
 		Keep:      keep || unattended,
 		Patience:  min(p.flags.longTimeout, max(p.flags.timeout, nsqdReconnectTime)),
 		PollEvery: p.pollEvery,
 		Identified: func(node string, as api.Nsqd) {
-			p.names.byAddress.Store(node, as.BroadcastAddress+":"+strconv.Itoa(as.TCPPort))
+			p.names.Set(node, as.BroadcastAddress+":"+strconv.Itoa(as.TCPPort))
 		},
 		SkipUnchanged: unattended,
 	}
@@ -121,12 +122,12 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	}
 	p.out.Warn(warnings...)
 	var mu sync.Mutex // guards result and failures
-	err = forEach(ctx, p, "reconfiguring nsqds", nodes, func(ctx context.Context, node string) error {
+	err = client.ForEach(ctx, p.out, "reconfiguring nsqds", nodes, func(ctx context.Context, node string) error {
 		n, err := c.Enroll(ctx, node)
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil {
-			failures = append(failures, fmt.Errorf("%w%s", err, adviceOnTLS(err)))
+			failures = append(failures, fmt.Errorf("%w%s", err, client.AdviceOnTLS(err)))
 		}
 		if len(warnings) > 0 && len(enroll.Without(n.Before, n.After)) > 0 {
 			before, _ := json.Marshal(n.Before) // Strings always encode.
@@ -158,14 +159,14 @@ func (p *program) writeEnrolled(pg *output.Page, e Enrolled, keep, unattended bo
 	if unattended {
 		for _, n := range e.Nsqds {
 			added, removed := enroll.Without(n.After, n.Before), enroll.Without(n.Before, n.After)
-			pg.Line("nsqd %s: added %v, removed %v", p.names.nameOf(n.Node), added, removed)
+			pg.Line("nsqd %s: added %v, removed %v", p.names.NameOf(n.Node), added, removed)
 		}
 		return
 	}
 	rows := [][]output.Cell{output.Head("NODE", "BEFORE", "AFTER")}
 	for _, n := range e.Nsqds {
 		before, after := strings.Join(n.Before, ", "), strings.Join(n.After, ", ")
-		rows = append(rows, output.Cells(p.names.nameOf(n.Node), output.OrDash(before), output.OrDash(after)))
+		rows = append(rows, output.Cells(p.names.NameOf(n.Node), output.OrDash(before), output.OrDash(after)))
 	}
 	pg.Table(rows)
 	pg.Line("")
@@ -180,13 +181,13 @@ func (p *program) writeEnrolled(pg *output.Page, e Enrolled, keep, unattended bo
 // nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if no
 // names are given.
 func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses []string, err error) {
-	nodes, err := p.client.nodes(ctx, linearizable)
+	nodes, err := p.client.Nodes(ctx, client.Linearizable)
 	if err != nil {
 		return nil, err
 	}
 	known := make(map[string]string)
 	for _, n := range nodes {
-		known[n.Node] = n.httpAddress()
+		known[n.Node] = n.HTTPAddress()
 	}
 	if len(names) == 0 {
 		if names = nodeNames(nodes); len(names) == 0 {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
@@ -27,12 +28,12 @@ func (p *program) findDropped(
 ) (dropped droppedLookupds, responded []string, failures []error) {
 	dropped = droppedLookupds{}
 	var mu sync.Mutex // guards the results
-	_ = forEach(ctx, p, "reading the nsqds' addresses", nodes, func(ctx context.Context, node string) error {
+	_ = client.ForEach(ctx, p.out, "reading the nsqds' addresses", nodes, func(ctx context.Context, node string) error {
 		addresses, err := c.Dropped(ctx, node)
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil {
-			failures = append(failures, fmt.Errorf("%w%s", err, adviceOnTLS(err)))
+			failures = append(failures, fmt.Errorf("%w%s", err, client.AdviceOnTLS(err)))
 			return nil
 		}
 		responded = append(responded, node)
@@ -54,7 +55,7 @@ func (p *program) describeDropped(ctx context.Context, dropped droppedLookupds, 
 	}
 	var mu sync.Mutex // guards warnings
 	var warnings []string
-	_ = concurrently(ctx, slices.Collect(maps.Keys(dropped)), func(ctx context.Context, address string) error {
+	_ = client.Concurrently(ctx, slices.Collect(maps.Keys(dropped)), func(ctx context.Context, address string) error {
 		if state := p.describeLookupd(ctx, address, own); state != "" {
 			mu.Lock()
 			defer mu.Unlock()
@@ -79,7 +80,7 @@ func (p *program) describeLookupd(ctx context.Context, address string, own []str
 	case hostaddr.IsLoopback(address) && !slices.ContainsFunc(own, hostaddr.IsLoopback):
 		return "may be running on the nsqds' own machines"
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout(p.client.timeout))
+	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(p.client.Timeout))
 	defer cancel()
 	conn, err := p.host.DialContext(ctx, "tcp", address)
 	switch {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
@@ -30,6 +31,6 @@ nsqlookupd.`,
 
 // currentTopology returns the registry's topics and channels, excluding ephemeral ones.
 func (p *program) currentTopology(ctx context.Context) (topology.Topics, error) {
-	topics, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", func(string) bool { return true })
+	topics, err := p.client.ChannelsOf(ctx, client.Linearizable, "from this cluster", func(string) bool { return true })
 	return topology.Topics(topics).Lasting(), err
 }

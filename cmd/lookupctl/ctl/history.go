@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -43,7 +44,7 @@ With -o json, history prints one object per line.
 			if limit < 1 {
 				return usagef("--limit must be at least 1, not %d", limit)
 			}
-			query := params("topic", strings.Join(args, ""), "producer", producer, "kind", kind,
+			query := client.Params("topic", strings.Join(args, ""), "producer", producer, "kind", kind,
 				"limit", strconv.Itoa(limit))
 			if err := p.history(ctx, query, follow); ctx.Err() == nil {
 				return err
@@ -63,7 +64,7 @@ With -o json, history prints one object per line.
 // until ctx is canceled.
 func (p *program) history(ctx context.Context, query url.Values, follow bool) error {
 	var response api.History
-	if err := p.client.get(ctx, historyPath, query, &response); err != nil {
+	if err := p.client.Get(ctx, client.HistoryPath, query, &response); err != nil {
 		return err
 	}
 	lost := false
@@ -81,16 +82,16 @@ func (p *program) history(ctx context.Context, query url.Values, follow bool) er
 		// Raise the limit to the size of the whole history, so that no record is skipped.
 		query.Set("limit", strconv.Itoa(history.MaxRecords))
 		query.Set("index", strconv.FormatUint(response.Index, 10))
-		query.Set("wait", (p.client.timeout / 2).String())
+		query.Set("wait", (p.client.Timeout / 2).String())
 		next := api.History{}
-		err := p.client.get(ctx, historyPath, query, &next)
+		err := p.client.Get(ctx, client.HistoryPath, query, &next)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && !lost:
 			p.out.Note("%v; retrying", err)
 		case err == nil && lost:
-			p.out.Note("connected to %s", p.client.serving())
+			p.out.Note("connected to %s", p.client.Serving())
 		}
 		if lost = err != nil; lost {
 			response.Records = nil

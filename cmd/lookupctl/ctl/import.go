@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -52,18 +53,18 @@ import creates no channels on nsqds, but names the ones that they lack.`,
 func (p *program) importFrom(ctx context.Context, sources []string, dry bool) error {
 	found := contents{}
 	// Omit the token, so that it is never sent to the nsqlookupds.
-	others := p.newClient(sources, credentials{tls: p.creds.tls})
-	defer others.close()
+	others := p.newClient(sources, client.Credentials{TLS: p.creds.TLS})
+	defer others.Close()
 	for _, base := range sources {
-		if err := p.read(ctx, others.withAddrs(p.client.timeout, base), "", "from "+base, nil, found); err != nil {
+		if err := p.read(ctx, others.WithAddrs(p.client.Timeout, base), "", "from "+base, nil, found); err != nil {
 			return fmt.Errorf("read from %s: %s; nothing was changed; start it, or remove it from --from",
-				base, brief(base, err))
+				base, client.Brief(base, err))
 		}
 	}
 	// Use a linearizable read, because a stale replica could list a deleted topic and the import
 	// would skip it.
 	here := contents{}
-	if err := p.read(ctx, p.client, linearizable, "from this cluster", found, here); err != nil {
+	if err := p.read(ctx, p.client, client.Linearizable, "from this cluster", found, here); err != nil {
 		return fmt.Errorf("read this cluster's registry: %w; nothing was changed", err)
 	}
 	result := Imported{From: sources, DryRun: dry}
@@ -112,16 +113,16 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 // nil, read fetches channels just for the topics in it. serverName names the server in progress
 // messages.
 func (p *program) read(
-	ctx context.Context, c *client, consistency, serverName string, onlyTopics, dest contents,
+	ctx context.Context, c *client.Client, consistency, serverName string, onlyTopics, dest contents,
 ) error {
-	topics, err := p.channelsOf(ctx, c, consistency, serverName, func(topic string) bool {
+	topics, err := c.ChannelsOf(ctx, consistency, serverName, func(topic string) bool {
 		_, wanted := onlyTopics[entry{topic: topic}]
 		return onlyTopics == nil || wanted
 	})
 	if err != nil {
 		return err
 	}
-	nodes, err := c.nodes(ctx, consistency)
+	nodes, err := c.Nodes(ctx, consistency)
 	dest.add(topics, nodes)
 	return err
 }
@@ -152,7 +153,7 @@ func (p *program) create(ctx context.Context, name, path string, missing []entry
 		missing = missing[made:]
 	}
 	var mu sync.Mutex // guards counts
-	return forEach(ctx, p, "creating "+name, missing, func(ctx context.Context, e entry) error {
+	return client.ForEach(ctx, p.out, "creating "+name, missing, func(ctx context.Context, e entry) error {
 		err := p.post(ctx, path, e)
 		mu.Lock()
 		defer mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
@@ -91,7 +92,7 @@ func TestImport(t *testing.T) {
 		if strings.Contains(call, "topic=mine") {
 			t.Error("import fetched the channels of a topic that it does not import")
 		}
-		takesLevel := !slices.Contains([]string{statusPath, debugPath, api.MissingChannelsPath}, call)
+		takesLevel := !slices.Contains([]string{client.StatusPath, client.DebugPath, api.MissingChannelsPath}, call)
 		if takesLevel && !strings.Contains(call, "consistency=linearizable") {
 			t.Errorf("%s is not a linearizable read", call)
 		}

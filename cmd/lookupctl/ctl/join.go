@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -36,7 +37,7 @@ but in that case the replica keeps trying.`,
 func (p *program) join(ctx context.Context, args []string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	before, response, err := p.changeMembership(ctx, "join", params("address", args[0]))
+	before, response, err := p.changeMembership(ctx, "join", client.Params("address", args[0]))
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
-const keyringPath = "/cluster/keyring"
-
 func (p *program) keyringCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keyring",
@@ -83,7 +81,7 @@ func (p *program) keyringChange(use, short, long string) *cobra.Command {
 // keyringRequest returns an action that sends one request and shows the resulting keyring.
 func (p *program) keyringRequest(method, change string) action {
 	return func(ctx context.Context, args []string) error {
-		k, err := p.client.keyring(ctx, method, "action", change, "key", strings.Join(args, ""))
+		k, err := p.client.Keyring(ctx, method, "action", change, "key", strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
@@ -91,18 +89,10 @@ func (p *program) keyringRequest(method, change string) action {
 	}
 }
 
-// keyring reads or changes the keyring. queryPairs holds the query parameters as alternating names
-// and values.
-func (c *client) keyring(ctx context.Context, method string, queryPairs ...string) (api.Keyring, error) {
-	var k api.Keyring
-	err := c.do(ctx, method, keyringPath, params(queryPairs...), &k)
-	return k, err
-}
-
 func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	k, err := p.client.keyring(ctx, http.MethodPost, "action", "rotate")
+	k, err := p.client.Keyring(ctx, http.MethodPost, "action", "rotate")
 	if err != nil {
 		return err
 	}
@@ -122,7 +112,7 @@ func (p *program) rotateKeys(ctx context.Context, _ []string) error {
 				p.flags.longTimeout)
 		}
 		// Ignore errors, because the leader may be changing.
-		if next, err := p.client.keyring(ctx, http.MethodGet); err == nil {
+		if next, err := p.client.Keyring(ctx, http.MethodGet); err == nil {
 			k = next
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -37,7 +38,7 @@ one.`,
 func (p *program) leave(ctx context.Context, force bool) error {
 	ctx, cancel := context.WithTimeout(ctx, p.flags.longTimeout)
 	defer cancel()
-	before, response, err := p.changeMembership(ctx, "leave", params("force", forceParam(force)))
+	before, response, err := p.changeMembership(ctx, "leave", client.Params("force", forceParam(force)))
 	if err != nil {
 		return err
 	}
@@ -89,12 +90,12 @@ func (p *program) remainingMembers(ctx context.Context, before *api.Status) ([]a
 	var bases []string
 	for _, m := range remain {
 		if m.Alive && m.Addresses.HTTP != "" {
-			bases = append(bases, schemeOf(p.client.serving())+"://"+m.Addresses.HTTP)
+			bases = append(bases, schemeOf(p.client.Serving())+"://"+m.Addresses.HTTP)
 		}
 	}
-	others := p.client.withAddrs(min(remainWait, p.flags.timeout), bases...)
+	others := p.client.WithAddrs(min(remainWait, p.flags.timeout), bases...)
 	for range remainTries {
-		s, err := others.status(ctx)
+		s, err := others.Status(ctx)
 		if err != nil {
 			break
 		}

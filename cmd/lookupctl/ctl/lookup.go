@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
@@ -26,11 +27,11 @@ commands accept the name in the NODE column.`,
 }
 
 func (p *program) lookup(ctx context.Context, args []string) error {
-	l, err := p.client.lookup(ctx, args[0])
-	if r, ok := errors.AsType[*responseError](err); ok && r.code == "TOPIC_NOT_FOUND" {
+	l, err := p.client.Lookup(ctx, args[0])
+	if r, ok := errors.AsType[*client.ResponseError](err); ok && r.Code == "TOPIC_NOT_FOUND" {
 		// If the topics cannot be listed, the error keeps its generic advice.
-		if topics, err := p.client.topics(ctx, ""); err == nil && !slices.Contains(topics, args[0]) {
-			r.reason = fmt.Sprintf("topic %s does not exist; %s", args[0], suggestNames(args[0], "topics", topics))
+		if topics, err := p.client.Topics(ctx, ""); err == nil && !slices.Contains(topics, args[0]) {
+			r.Reason = fmt.Sprintf("topic %s does not exist; %s", args[0], suggestNames(args[0], "topics", topics))
 		}
 		return r
 	}

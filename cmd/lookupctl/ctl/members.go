@@ -48,7 +48,7 @@ is the time since it stopped responding.`,
 }
 
 func (p *program) members(ctx context.Context, _ []string) error {
-	s, err := p.client.status(ctx)
+	s, err := p.client.Status(ctx)
 	if err != nil {
 		return err
 	}

@@ -33,15 +33,15 @@ func (p *program) changeMembership(
 	ctx context.Context, verb string, query url.Values,
 ) (before *api.Status, response adminResponse, err error) {
 	// With several addresses, the command would act on whichever replica responds first.
-	if n := len(p.client.addrs); n > 1 {
+	if n := len(p.client.Addrs); n > 1 {
 		return nil, response, usagef("%s acts on one replica, but %d addresses were given; choose one with --addr",
 			verb, n)
 	}
-	if before, err = p.client.status(ctx); err != nil {
+	if before, err = p.client.Status(ctx); err != nil {
 		return nil, response, err
 	}
-	c := p.client.withAddrs(p.flags.longTimeout, p.client.serving())
-	err = c.do(ctx, http.MethodPost, "/cluster/"+verb, query, &response)
+	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Serving())
+	err = c.Do(ctx, http.MethodPost, "/cluster/"+verb, query, &response)
 	return before, response, err
 }
 
@@ -55,9 +55,9 @@ func (p *program) pollUntil(
 	waitingFor func(*api.Status) (string, error),
 ) (*api.Status, error) {
 	timeout, late := p.flags.longTimeout, ""
-	c := p.client.withAddrs(min(pollWait, timeout), p.client.serving())
+	c := p.client.WithAddrs(min(pollWait, timeout), p.client.Serving())
 	for {
-		s, err := c.status(ctx)
+		s, err := c.Status(ctx)
 		if err == nil {
 			late, err = waitingFor(s)
 			if late == "" || err != nil {
@@ -70,7 +70,15 @@ func (p *program) pollUntil(
 		if !await.Sleep(ctx, p.pollEvery) {
 			return nil,
 				fmt.Errorf("%s has not %s after %s: %s; the replica keeps trying; see 'lookupctl --addr %s status'",
-					before.Name, doneVerb, timeout, late, p.client.serving())
+					before.Name, doneVerb, timeout, late, p.client.Serving())
 		}
 	}
+}
+
+// forceParam returns the value for the force query parameter.
+func forceParam(force bool) string {
+	if force {
+		return "true"
+	}
+	return ""
 }

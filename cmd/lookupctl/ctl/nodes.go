@@ -44,21 +44,21 @@ address and port. Only one of them appears in the table and in lookups.
 }
 
 func (p *program) nodes(ctx context.Context) error {
-	nodes, err := p.client.nodes(ctx, "")
+	nodes, err := p.client.Nodes(ctx, "")
 	if err != nil {
 		return err
 	}
 	conflicts := []api.Conflict{}
 	// nsqlookupd has no status route, so an error here is not a failure.
-	if s, err := p.client.status(ctx); err == nil && s.Registry.Conflicts != nil {
+	if s, err := p.client.Status(ctx); err == nil && s.Registry.Conflicts != nil {
 		conflicts = s.Registry.Conflicts
 	}
-	drained := append([]api.Drained{}, p.client.drained(ctx)...)
+	drained := append([]api.Drained{}, p.client.Drained(ctx)...)
 	return p.out.Show(Nodes{nodes, conflicts, drained}, func(pg *output.Page) {
 		rows := [][]output.Cell{output.Head(append(producerHead(), "TOPICS")...)}
 		for _, n := range nodes {
 			row := output.Cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
-			key := n.displayName()
+			key := n.DisplayName()
 			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
 				row[0] = output.Bold.Cell(key + " (drained)")
 			}
@@ -78,7 +78,7 @@ func (p *program) nodes(ctx context.Context) error {
 			}
 			gone := ""
 			if !slices.ContainsFunc(nodes, func(n Node) bool {
-				return n.displayName() == d.Producer
+				return n.DisplayName() == d.Producer
 			}) {
 				gone = ", not connected"
 			}
@@ -95,7 +95,7 @@ func producerHead() []string {
 }
 
 func producerRow(p Producer) []string {
-	return []string{p.displayName(), strconv.Itoa(p.HTTPPort), output.OrDash(p.Hostname), output.OrDash(p.Version),
+	return []string{p.DisplayName(), strconv.Itoa(p.HTTPPort), output.OrDash(p.Hostname), output.OrDash(p.Version),
 		output.OrDash(p.TopologyZone), output.OrDash(p.TopologyRegion), output.OrDash(p.RemoteAddress)}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -83,14 +84,14 @@ func (p *program) putChannels(ctx context.Context, r channelRequest) (created bo
 			required[nsqd] = true
 		}
 	}
-	client := p.nsqdAPI()
-	defer client.HTTP.CloseIdleConnections()
+	nsqdAPI := p.nsqdAPI()
+	defer nsqdAPI.HTTP.CloseIdleConnections()
 	var mu sync.Mutex // guards the results
 	var paused, missed error
-	_ = forEach(ctx, p, "creating channels on nsqds", slices.Sorted(maps.Keys(work)),
+	_ = client.ForEach(ctx, p.out, "creating channels on nsqds", slices.Sorted(maps.Keys(work)),
 		func(ctx context.Context, nsqd string) error {
 			for _, g := range work[nsqd] {
-				repair := &repair{program: p, nsqds: client, topicGap: g}
+				repair := &repair{program: p, nsqds: nsqdAPI, topicGap: g}
 				err := repair.run(ctx, wanted[g.Topic], r.sharesBacklog)
 				mu.Lock()
 				created = created || repair.created > 0
@@ -98,7 +99,7 @@ func (p *program) putChannels(ctx context.Context, r channelRequest) (created bo
 					paused = err
 				} else if err != nil && required[nsqd] {
 					missed = fmt.Errorf("the registry is changed, but nsqd %s still lacks channels",
-						p.names.nameOf(nsqd))
+						p.names.NameOf(nsqd))
 				}
 				mu.Unlock()
 				if err != nil {
@@ -138,17 +139,17 @@ func (p *program) gapsFor(ctx context.Context, r channelRequest, wanted topology
 	if len(wanted) == 1 {
 		only = slices.Collect(maps.Keys(wanted))[0]
 	}
-	gaps, offline, err := p.client.gaps(ctx, only)
+	gaps, offline, err := readGaps(ctx, p.client, only)
 	if err != nil {
 		gaps, err = p.guessGaps(ctx, r, wanted)
 	}
 	if err != nil {
 		p.out.Warn(fmt.Sprintf("the nsqds may lack the channels, because they could not be listed: %v", err))
 	}
-	reported, _ := p.client.offline(ctx) // nsqlookupd does not know, and a limited token is not told.
+	reported, _ := p.client.Offline(ctx) // nsqlookupd does not know, and a limited token is not told.
 	for _, n := range reported {
 		// The finding outlasts the nsqd's return by a few seconds.
-		if !slices.ContainsFunc(gaps, func(g topicGap) bool { return p.names.nameOf(g.nsqd) == n.Producer }) {
+		if !slices.ContainsFunc(gaps, func(g topicGap) bool { return p.names.NameOf(g.nsqd) == n.Producer }) {
 			offline = append(offline, n.Producer)
 		}
 	}
@@ -175,18 +176,18 @@ func (p *program) guessGaps(ctx context.Context, r channelRequest, wanted topolo
 	var nodes []Node
 	var err error
 	if !r.knowsAll {
-		nodes, err = p.client.nodes(ctx, linearizable)
+		nodes, err = p.client.Nodes(ctx, client.Linearizable)
 	}
 	for _, n := range nodes {
 		for _, t := range n.Topics {
 			if wanted[t.Name] != nil {
-				add(t.Name, n.httpAddress())
+				add(t.Name, n.HTTPAddress())
 			}
 		}
 	}
 	registered := topology.Topics{}
 	if r.sharesBacklog && err == nil {
-		registered, err = p.channelsOf(ctx, p.client, linearizable, "from this cluster",
+		registered, err = p.client.ChannelsOf(ctx, client.Linearizable, "from this cluster",
 			func(topic string) bool { return wanted[topic] != nil })
 	}
 	for i, g := range gaps {
@@ -202,11 +203,11 @@ func (p *program) guessGaps(ctx context.Context, r channelRequest, wanted topolo
 // reportLacking names the channels that nsqds lack. It is for commands that copy a whole registry,
 // and must not create them: a channel that has no consumer any more would fill the disk.
 func (p *program) reportLacking(ctx context.Context, isCopied func(topic string) bool) {
-	topics, err := p.channelsOf(ctx, p.client, linearizable, "from this cluster", isCopied)
+	topics, err := p.client.ChannelsOf(ctx, client.Linearizable, "from this cluster", isCopied)
 	present := topology.Topics(topics).Lasting()
 	var holders topology.Holders
 	if err == nil {
-		holders, err = p.client.holders(ctx, present)
+		holders, err = readHolders(ctx, p.client, present)
 	}
 	if err != nil {
 		p.out.Warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))
@@ -215,7 +216,7 @@ func (p *program) reportLacking(ctx context.Context, isCopied func(topic string)
 	lacking := topology.Plan(present, present, holders, topology.Options{})
 	for _, c := range lacking {
 		p.out.Warn(fmt.Sprintf("channel %s of topic %s is missing on %s, and receives no messages there",
-			c.Channel, c.Topic, output.Abbreviate(p.names.ofAll(c.Nsqds), maxNsqdsListed)))
+			c.Channel, c.Topic, output.Abbreviate(p.names.OfAll(c.Nsqds), maxNsqdsListed)))
 	}
 	if len(lacking) > 0 {
 		p.out.Note("  to create them, after deleting any that no consumer reads: %s | %s",

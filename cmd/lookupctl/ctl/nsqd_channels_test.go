@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -58,7 +59,7 @@ func replicaOf(t *testing.T, nsqd, gap string) *fake {
 	a.set(missingRoute,
 		ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150,"http_port":`+port+`,"topics":[`+gap+`]}]}`))
 	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
-	a.set("GET "+nsqdsPath, ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150}]}`))
+	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150}]}`))
 	return a
 }
 
@@ -256,7 +257,7 @@ func TestClosedPipeEndsTheCommand(t *testing.T) {
 func TestOfflineNsqdsAreNamed(t *testing.T) {
 	a := oldReplicaOf(t, "n1:4151")
 	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["n2:4150","n3:4150"]}`))
-	a.set("GET "+statusPath, ok(`{"id":"1","summary":{"title":"x"},"findings":[{"kind":"nsqd_gone",`+
+	a.set("GET "+client.StatusPath, ok(`{"id":"1","summary":{"title":"x"},"findings":[{"kind":"nsqd_gone",`+
 		`"offline":[{"producer":"n2:4150"},{"producer":"n4:4150"}]}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
 		"lookupctl: warning: offline nsqds do not get t/a: n2:4150, n3:4150, n4:4150; "+

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
 // nsqdAPI returns a client for nsqds. The client never sends the token, which is meant for replicas
 // only.
 func (p *program) nsqdAPI() nsqdapi.Client {
-	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.host, p.creds.files, p.client.timeout)}
+	return nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.host, p.creds.Files, p.client.Timeout)}
 }
 
 // adviceOnNsqd returns the next step after a failed request to an nsqd, to be appended to the error
@@ -19,5 +20,5 @@ func adviceOnNsqd(err error) string {
 	if errors.As(err, new(*nsqdapi.Error)) {
 		return "; check the nsqd's log"
 	}
-	return cmp.Or(adviceOnTLS(err), "; make its HTTP port reachable from this machine")
+	return cmp.Or(client.AdviceOnTLS(err), "; make its HTTP port reachable from this machine")
 }

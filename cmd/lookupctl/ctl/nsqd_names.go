@@ -1,17 +1,14 @@
 package ctl
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
@@ -19,70 +16,9 @@ import (
 // and the JSON output. Its display name, broadcast_address:tcp_port, appears in human-readable
 // output, the history, the findings and the console. Every command accepts both names.
 
-// displayNames maps an nsqd's node and HTTP address to its display name. It covers the nsqds that
-// lookupctl has seen in responses, and is safe for concurrent use.
-type displayNames struct{ byAddress sync.Map }
-
-// learn records the display name of an nsqd.
-func (d *displayNames) learn(p Producer) {
-	d.byAddress.Store(p.node(), p.displayName())
-	d.byAddress.Store(p.httpAddress(), p.displayName())
-}
-
-// nameOf returns the display name for a node or an HTTP address. An unknown address is returned
-// unchanged.
-func (d *displayNames) nameOf(address string) string {
-	if name, known := d.byAddress.Load(address); known {
-		return name.(string)
-	}
-	return address
-}
-
-// ofAll returns the display name for each address.
-func (d *displayNames) ofAll(addresses []string) []string {
-	names := make([]string, len(addresses))
-	for i, address := range addresses {
-		names[i] = d.nameOf(address)
-	}
-	return names
-}
-
-// displayName returns the name by which lookupctl shows the producer to people.
-func (p Producer) displayName() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.TCPPort) }
-
-// drainedProducer returns what is known about a drained nsqd, which may have disconnected.
-func drainedProducer(d api.Drained) Producer {
-	p := Producer{Node: d.Node}
-	p.BroadcastAddress, p.HTTPPort = cutPort(d.Node)
-	_, p.TCPPort = cutPort(d.Producer)
-	return p
-}
-
-// cutPort splits a host:port address in which an IPv6 host is written without brackets. A malformed
-// port is returned as 0.
-func cutPort(address string) (string, int) {
-	colon := strings.LastIndexByte(address, ':')
-	port, _ := strconv.Atoi(address[colon+1:])
-	return address[:max(0, colon)], port
-}
-
 // listNodes formats the display names of nodes for an error message.
 func (p *program) listNodes(nodes []string) string {
-	return output.Abbreviate(p.names.ofAll(nodes), maxSuggestions)
-}
-
-// node returns the value that identifies the producer in the node parameter of the HTTP API.
-func (p Producer) node() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.HTTPPort) }
-
-// httpAddress returns the address of the producer's HTTP API. Unlike the node method, httpAddress
-// puts an IPv6 address in brackets.
-func (p Producer) httpAddress() string {
-	return net.JoinHostPort(strings.Trim(p.BroadcastAddress, "[]"), strconv.Itoa(p.HTTPPort))
-}
-
-func (p Producer) compare(q Producer) int {
-	return cmp.Or(strings.Compare(p.Node, q.Node), cmp.Compare(p.TCPPort, q.TCPPort),
-		strings.Compare(p.RemoteAddress, q.RemoteAddress))
+	return output.Abbreviate(p.names.OfAll(nodes), maxSuggestions)
 }
 
 // onlyNode returns the node that matches the given name, or "" if no node matches. An ambiguous
@@ -119,7 +55,7 @@ func matchNodes(nodes []Node, name string) []string {
 	}
 	return nodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
 		// Compare the whole name, because SplitHostPort rejects IPv6 hosts without brackets.
-		if n.displayName() == name {
+		if n.DisplayName() == name {
 			return false
 		}
 		remote, _, _ := net.SplitHostPort(n.RemoteAddress)

@@ -16,7 +16,7 @@ func TestMatchNodes(t *testing.T) {
 			TCPPort:          tcp,
 			HTTPPort:         http,
 		}
-		p.Node = p.node()
+		p.Node = p.NodeName()
 		return Node{Producer: p}
 	}
 	nodes := []Node{node("a.example", "a", "10.0.0.1:999", 4150, 4151), node("::1", "six", "[fe80::1]:9", 4150, 4151),

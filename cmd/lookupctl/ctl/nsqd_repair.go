@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -176,7 +177,7 @@ func (r *repair) retry(ctx context.Context, send func() error) error {
 	}
 }
 
-func (r *repair) where() string { return "topic " + r.Topic + " on " + r.names.nameOf(r.nsqd) }
+func (r *repair) where() string { return "topic " + r.Topic + " on " + r.names.NameOf(r.nsqd) }
 
 func (r *repair) receives(what string) string {
 	if len(r.channels) > 1 {
@@ -187,6 +188,6 @@ func (r *repair) receives(what string) string {
 
 // curl returns the command that posts to a route of the nsqd.
 func (r *repair) curl(path, channel string) string {
-	query := params("topic", r.Topic, "channel", channel).Encode()
+	query := client.Params("topic", r.Topic, "channel", channel).Encode()
 	return "curl -fsS -X POST " + findings.Quote("http://"+r.nsqd+path+"?"+query)
 }

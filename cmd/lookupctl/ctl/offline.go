@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -19,25 +20,8 @@ type OfflineNsqds struct {
 	Retired bool              `json:"retired"` // true after `drain --offline`
 }
 
-// offline returns the nsqds that the cluster reports as offline.
-func (c *client) offline(ctx context.Context) ([]api.OfflineNsqd, error) {
-	s, err := c.status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	i := slices.IndexFunc(s.Findings, func(f api.Finding) bool { return f.Kind == findings.NsqdGone })
-	switch {
-	case i < 0:
-		return []api.OfflineNsqd{}, nil
-	case len(s.Findings[i].Offline) == 0:
-		return nil, fmt.Errorf("%s does not list the offline nsqds; that needs version 0.5.0 or later, "+
-			"and the read permission for all topics", s.Name)
-	}
-	return s.Findings[i].Offline, nil
-}
-
 func (p *program) listOffline(ctx context.Context) error {
-	offline, err := p.client.offline(ctx)
+	offline, err := p.client.Offline(ctx)
 	if err != nil {
 		return err
 	}
@@ -55,15 +39,15 @@ func showOffline(pg *output.Page, offline []api.OfflineNsqd) {
 
 // retireOffline retires every offline nsqd.
 func (p *program) retireOffline(ctx context.Context) error {
-	offline, err := p.client.offline(ctx)
+	offline, err := p.client.Offline(ctx)
 	if err != nil {
 		return err
 	}
-	err = forEach(ctx, p, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {
+	err = client.ForEach(ctx, p.out, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {
 		return p.postDrain(ctx, n.Producer, "")
 	})
 	// The request drains an nsqd that has reconnected since it was listed, so undo that.
-	for _, d := range p.client.drained(ctx) {
+	for _, d := range p.client.Drained(ctx) {
 		if i := slices.IndexFunc(offline, func(n api.OfflineNsqd) bool { return n.Producer == d.Producer }); i >= 0 {
 			offline = slices.Delete(offline, i, i+1)
 			p.out.Note("%s is back, and stays in service", d.Producer)
@@ -83,12 +67,12 @@ func (p *program) retireOffline(ctx context.Context) error {
 	})
 }
 
-// postDrain sends one request to drainPath. An nsqd that the replica no longer knows is not an error.
+// postDrain sends one request to /producer/drain. An nsqd that the replica no longer knows is not an error.
 func (p *program) postDrain(ctx context.Context, node, undo string) error {
 	err := p.retryUntilLeader(ctx, func() error {
-		return p.client.do(ctx, http.MethodPost, drainPath, params("node", node, "undo", undo), nil)
+		return p.client.Do(ctx, http.MethodPost, client.DrainPath, client.Params("node", node, "undo", undo), nil)
 	})
-	if hasCode(err, "NODE_NOT_FOUND") {
+	if client.HasCode(err, "NODE_NOT_FOUND") {
 		return nil
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
@@ -40,11 +41,11 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 		return usagef("remove requires NAME or --id")
 	}
 	var t adminResponse
-	query := params("name", name, "id", id, "force", forceParam(force))
-	if err := p.client.do(ctx, http.MethodPost, "/cluster/remove", query, &t); err != nil {
+	query := client.Params("name", name, "id", id, "force", forceParam(force))
+	if err := p.client.Do(ctx, http.MethodPost, "/cluster/remove", query, &t); err != nil {
 		return err
 	}
-	if nsqds, err := p.client.nsqds(ctx); err == nil && len(nsqds) > 0 {
+	if nsqds, err := p.client.Nsqds(ctx); err == nil && len(nsqds) > 0 {
 		p.out.Note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
 			p.pastable("lookupctl enroll --all"))
 	}

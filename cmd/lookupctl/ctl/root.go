@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
@@ -106,13 +107,25 @@ func (p *program) online(v action) func(*cobra.Command, []string) error {
 		if err != nil {
 			return err
 		}
-		addrs, err := parseReplicaAddrs(p.flags.addrs, creds.scheme())
+		addrs, err := parseReplicaAddrs(p.flags.addrs, creds.Scheme())
 		if err != nil {
 			return err
 		}
 		p.creds = creds
 		p.client = p.newClient(addrs, creds)
 		return v(ctx, args)
+	})
+}
+
+// newClient returns a client for the given base URLs that authenticates with creds.
+func (p *program) newClient(addrs []string, creds client.Credentials) *client.Client {
+	return client.New(addrs, creds, client.Options{
+		Host:    p.host,
+		Timeout: p.flags.timeout,
+		Limit:   p.limit,
+		Clock:   p.clock,
+		Out:     p.out,
+		Names:   &p.names,
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
@@ -56,11 +57,11 @@ type program struct {
 	out   *output.Printer
 
 	flags flags
-	names displayNames
+	names client.Names
 	// client is nil until the action starts, and stays nil for offline commands.
-	client *client
+	client *client.Client
 	// creds holds the credentials that the client presents.
-	creds credentials
+	creds client.Credentials
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
 
@@ -146,7 +147,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	cmd, err := root.ExecuteContextC(ctx)
 	err = cmp.Or(err, p.unknownCommand)
 	if p.client != nil {
-		p.client.close()
+		p.client.Close()
 	}
 	switch {
 	case errors.Is(context.Cause(ctx), errClosedPipe) && !p.hasPosted():
@@ -177,11 +178,11 @@ func (p *program) fail(text string) {
 }
 
 // hasPosted reports whether the command has sent a write to a replica.
-func (p *program) hasPosted() bool { return p.client != nil && p.client.posted.Load() }
+func (p *program) hasPosted() bool { return p.client != nil && p.client.Posted.Load() }
 
 func (p *program) interruption() string {
 	if p.hasPosted() {
-		return "interrupted; " + adviceOnUnknownOutcome("")
+		return "interrupted; " + client.AdviceOnUnknownOutcome("")
 	}
 	return "interrupted"
 }

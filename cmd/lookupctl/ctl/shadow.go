@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/shadow"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -58,9 +59,9 @@ use a longer --every.`,
 				total:   total,
 				every:   every,
 				// Omit the token, so that it is never sent to the nsqlookupds.
-				others: p.newClient(sources, credentials{tls: p.creds.tls}),
+				others: p.newClient(sources, client.Credentials{TLS: p.creds.TLS}),
 			}
-			defer s.others.close()
+			defer s.others.Close()
 			return s.run(ctx)
 		}),
 	}
@@ -75,7 +76,7 @@ type shadowRun struct {
 	*program
 	shadow.Comparison
 	sources      []string
-	others       *client
+	others       *client.Client
 	total, every time.Duration
 
 	failing bool // The last poll failed.
@@ -117,8 +118,8 @@ func (s *shadowRun) poll(ctx context.Context) error {
 	})
 	for i, base := range s.sources {
 		g.Go(func() (err error) {
-			if responses[i+1], err = s.ask(asking, s.others.withAddrs(s.client.timeout, base)); err != nil {
-				return fmt.Errorf("read from %s: %s; start it, or remove it from --from", base, brief(base, err))
+			if responses[i+1], err = s.ask(asking, s.others.WithAddrs(s.client.Timeout, base)); err != nil {
+				return fmt.Errorf("read from %s: %s; start it, or remove it from --from", base, client.Brief(base, err))
 			}
 			return nil
 		})
@@ -142,12 +143,12 @@ func (s *shadowRun) poll(ctx context.Context) error {
 }
 
 // ask collects one side's responses to every request that clients make.
-func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Responses, error) {
-	topics, err := c.topics(ctx, "")
+func (s *shadowRun) ask(ctx context.Context, c *client.Client) (shadow.Responses, error) {
+	topics, err := c.Topics(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := c.nodes(ctx, "")
+	nodes, err := c.Nodes(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -164,14 +165,14 @@ func (s *shadowRun) ask(ctx context.Context, c *client) (shadow.Responses, error
 	}
 	// guards the variable a
 	var mu sync.Mutex
-	return a, concurrently(ctx, topics, func(ctx context.Context, topic string) error {
-		channels, err := c.channels(ctx, topic, "")
+	return a, client.Concurrently(ctx, topics, func(ctx context.Context, topic string) error {
+		channels, err := c.Channels(ctx, topic, "")
 		if err != nil {
 			return err
 		}
-		l, err := c.lookup(ctx, topic)
+		l, err := c.Lookup(ctx, topic)
 		// A 404 means that the topic was deleted after it was listed.
-		if err != nil && statusOf(err) != http.StatusNotFound {
+		if err != nil && client.StatusOf(err) != http.StatusNotFound {
 			return err
 		}
 		mu.Lock()
@@ -202,7 +203,7 @@ func describeProducer(p Producer) string {
 
 // describe returns a human-readable description of a fact.
 func (s *shadowRun) describe(fact shadow.Fact) string {
-	fact.Nsqd = s.names.nameOf(fact.Nsqd)
+	fact.Nsqd = s.names.NameOf(fact.Nsqd)
 	return fact.String()
 }
 

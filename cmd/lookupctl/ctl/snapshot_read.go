@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync/atomic"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
@@ -43,7 +44,7 @@ func loadSnapshot(path string, source io.Reader) (Saved, *io.SectionReader, erro
 // inspectSnapshot verifies and describes the snapshot that source reads from the named file.
 func inspectSnapshot(path string, source io.Reader) (Saved, error) {
 	var n atomic.Int64
-	header, err := verifySnapshot(&progressReader{Reader: source, n: &n, onProgress: func() {}})
+	header, err := verifySnapshot(&client.ProgressReader{Reader: source, N: &n, OnProgress: func() {}})
 	if err != nil {
 		return Saved{}, fmt.Errorf("read snapshot %s: %w", path, err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -81,7 +82,7 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 	if dryRun {
 		route, waiting = previewPath, "sent, waiting for the comparison"
 	}
-	query := params("force", forceParam(o.Foreign))
+	query := client.Params("force", forceParam(o.Foreign))
 	if len(o.Topics) > 0 {
 		route = restoreTopicsPath
 		query["topic"] = o.Topics
@@ -95,8 +96,8 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		return fmt.Sprintf("sent %s of %s", output.HumanBytes(sent.Load()), output.HumanBytes(found.Bytes))
 	})
 	var done api.RestoreReport
-	c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
-	err = c.upload(ctx, route, query, content, &sent, &done)
+	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Addrs...)
+	err = c.Upload(ctx, route, query, content, &sent, &done)
 	stop()
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)

@@ -11,9 +11,11 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
@@ -89,8 +91,8 @@ func (p *program) recordBackup(ctx context.Context, h snapfile.Header) {
 			"; see 'lookupctl doctor'")
 		return
 	}
-	err := p.client.do(ctx, http.MethodPost, "/cluster/snapshot/saved", nil, nil)
-	if err != nil && statusOf(err) != http.StatusNotFound {
+	err := p.client.Do(ctx, http.MethodPost, "/cluster/snapshot/saved", nil, nil)
+	if err != nil && client.StatusOf(err) != http.StatusNotFound {
 		p.out.Warn(fmt.Sprintf("the snapshot is saved, but the cluster may report the backup as overdue: %v", err))
 	}
 }
@@ -192,11 +194,11 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 		}
 		return "received " + output.HumanBytes(n.Load())
 	})()
-	confirmed, currentAt, err := p.client.downloadBackup(ctx, &n, func(body io.Reader) (err error) {
-		copied := &progressReader{Reader: io.TeeReader(body, w), n: new(atomic.Int64), onProgress: func() {}}
+	confirmed, currentAt, err := p.client.DownloadBackup(ctx, &n, func(body io.Reader) (err error) {
+		copied := &client.ProgressReader{Reader: io.TeeReader(body, w), N: new(atomic.Int64), OnProgress: func() {}}
 		saved.Snapshot, err = verifySnapshot(copied)
-		if copied.err != nil {
-			return copied.err // The snapshot itself may be intact.
+		if copied.Err != nil {
+			return copied.Err // The snapshot itself may be intact.
 		}
 		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
 			errors.Is(err, snapfile.ErrTooNew) {
@@ -215,4 +217,14 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 		return saved, fmt.Errorf("save snapshot: %w", err)
 	}
 	return saved, nil
+}
+
+// staleness describes the age of an unconfirmed snapshot.
+func (p *program) staleness(h snapfile.Header) string {
+	const unconfirmed = "no leader confirmed that it is current"
+	if h.CurrentAt.IsZero() {
+		return unconfirmed + ", and the age of its data is unknown"
+	}
+	return fmt.Sprintf("%s, so it may lack the changes since %s, %s ago",
+		unconfirmed, h.CurrentAt.Format(time.RFC3339), output.HumanDuration(p.clock().Sub(h.CurrentAt)))
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
@@ -70,12 +71,12 @@ func TestSaveWithoutTheReadPermission(t *testing.T) {
 			"ready, but unconfirmed": {marked, ok(caughtUp(0)), 0},
 		} {
 			a := serve(t, routes{
-				"GET /channels":       reply(403, `{"message":"FORBIDDEN"}`),
-				"GET /readyz?verbose": c.ready,
-				"GET " + snapshotPath: ok(c.snapshot),
+				"GET /channels":              reply(403, `{"message":"FORBIDDEN"}`),
+				"GET /readyz?verbose":        c.ready,
+				"GET " + client.SnapshotPath: ok(c.snapshot),
 			})
 			r := lookupctl(t, a, "snapshot", "save", "-")
-			downloads := strings.Count(strings.Join(a.asked("GET"), " "), snapshotPath)
+			downloads := strings.Count(strings.Join(a.asked("GET"), " "), client.SnapshotPath)
 			if r.stdout.String() != c.snapshot || downloads != 1 || len(a.asked("POST")) != c.backups {
 				t.Errorf("%s: %d downloads, reported %q: %s", name, downloads, a.asked("POST"), r.stderr.String())
 			}

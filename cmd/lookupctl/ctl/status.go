@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -43,12 +44,12 @@ With -o json, status prints the response to GET /cluster/status unchanged.`,
 func (p *program) status(ctx context.Context, _ []string) error {
 	if p.out.JSON {
 		var response json.RawMessage
-		if err := p.client.get(ctx, statusPath, nil, &response); err != nil {
+		if err := p.client.Get(ctx, client.StatusPath, nil, &response); err != nil {
 			return err
 		}
 		return p.out.Print(append(response, '\n'))
 	}
-	s, err := p.client.status(ctx)
+	s, err := p.client.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func writeStatus(pg *output.Page, s *api.Status) {
 	} else {
 		pg.Fact("Ready", output.Bad, "no: %s", output.OrDash(s.Reason))
 	}
-	if c := s.Commit; isTroubled(c) {
+	if c := s.Commit; client.IsTroubled(c) {
 		pg.Fact("Commits", output.Bad, "%s (%s)", c.State, strings.ReplaceAll(string(c.Cause), "_", " "))
 	}
 	if s.Registry.Overlay {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -52,11 +53,11 @@ checks are not listed either, because they are never redirected.`,
 			if since <= 0 {
 				return usagef("--since must be positive, such as 10m")
 			}
-			s, err := p.client.status(ctx)
+			s, err := p.client.Status(ctx)
 			if err != nil {
 				return err
 			}
-			if why := notInCluster(s); why != "" {
+			if why := client.NotInCluster(s); why != "" {
 				return errors.New(why)
 			}
 			status := assessTLS(s.Members, since, p.clock())

@@ -19,7 +19,7 @@ func (p *program) topicsCommand() *cobra.Command {
 }
 
 func (p *program) topics(ctx context.Context, _ []string) error {
-	topics, err := p.client.topics(ctx, "")
+	topics, err := p.client.Topics(ctx, "")
 	if err != nil {
 		return err
 	}

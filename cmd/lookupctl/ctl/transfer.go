@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
@@ -25,7 +26,7 @@ have to wait for an election. It takes well under a second.`,
 
 func (p *program) transfer(ctx context.Context, args []string) error {
 	var t adminResponse
-	if err := p.client.do(ctx, http.MethodPost, "/cluster/transfer", params("name", strings.Join(args, "")),
+	if err := p.client.Do(ctx, http.MethodPost, "/cluster/transfer", client.Params("name", strings.Join(args, "")),
 		&t); err != nil {
 		return err
 	}

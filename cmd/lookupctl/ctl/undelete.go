@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -21,13 +22,13 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 		if len(args) > 1 {
 			name.Channel = args[1]
 		}
-		query := params("topic", name.Topic, "channel", name.Channel)
+		query := client.Params("topic", name.Topic, "channel", name.Channel)
 		if index > 0 {
 			query.Set("index", strconv.FormatUint(index, 10))
 		}
 		var done api.Undeleted
-		c := p.client.withAddrs(p.flags.longTimeout, p.client.addrs...)
-		if err := c.do(ctx, http.MethodPost, path, query, &done); err != nil {
+		c := p.client.WithAddrs(p.flags.longTimeout, p.client.Addrs...)
+		if err := c.Do(ctx, http.MethodPost, path, query, &done); err != nil {
 			return err
 		}
 		if err := p.out.Show(done, func(pg *output.Page) { showUndeleted(pg, name, done) }); err != nil {

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -65,11 +65,11 @@ func (p *program) verify(ctx context.Context, _ []string) error {
 
 // compare fetches and compares the fingerprints of all replicas at one index.
 func (p *program) compare(ctx context.Context) (v Verified, err error) {
-	s, err := p.client.status(ctx)
+	s, err := p.client.Status(ctx)
 	if err != nil {
 		return v, err
 	}
-	if why := notInCluster(s); why != "" {
+	if why := client.NotInCluster(s); why != "" {
 		return v, errors.New(why)
 	}
 	if s.Registry.Index == 0 {
@@ -111,53 +111,34 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 		f.down = true
 		return f
 	}
-	base := schemeOf(p.client.serving()) + "://" + m.Addresses.HTTP
+	base := schemeOf(p.client.Serving()) + "://" + m.Addresses.HTTP
 	ownHost, _, _ := net.SplitHostPort(m.Addresses.Cluster)
 	shared := s.SharesHTTPAddress(m.ID) && ownHost != ""
 	if m.ID == s.ID && !shared {
-		base = p.client.serving()
+		base = p.client.Serving()
 	}
-	c := p.client.withAddrs(p.client.timeout, base)
+	c := p.client.WithAddrs(p.client.Timeout, base)
 	if shared {
-		c.http = dialingHost(c.http, ownHost)
+		c.PinHost(ownHost)
 	}
 	var got struct {
 		Index       uint64 `json:"index"`
 		Fingerprint string `json:"fingerprint"`
 	}
-	err := c.get(ctx, "/cluster/fingerprint", params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
-	var none *transportError
+	err := c.Get(ctx, "/cluster/fingerprint", client.Params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
+	var none *client.TransportError
 	switch {
 	// The dial failed, although the cluster considers the replica alive.
-	case errors.As(err, &none) && !none.sent:
-		f.Verdict = unreached + brief(base, err)
+	case errors.As(err, &none) && !none.Sent:
+		f.Verdict = unreached + client.Brief(base, err)
 	case err != nil:
-		f.Verdict = "no answer: " + brief(base, err)
+		f.Verdict = "no answer: " + client.Brief(base, err)
 	case got.Index != s.Registry.Index:
 		f.Verdict = fmt.Sprintf("answers for index %d", got.Index)
 	default:
 		f.Index, f.Fingerprint = got.Index, got.Fingerprint
 	}
 	return f
-}
-
-// dialingHost copies an HTTP client that newClient created. The copy connects to the given host,
-// regardless of the host in the URL. Certificates are still verified against the URL.
-func dialingHost(original *http.Client, host string) *http.Client {
-	auth := *original.Transport.(*authorizer)
-	dial := auth.DialContext
-	auth.Transport = auth.Clone()
-	auth.DisableKeepAlives = true
-	auth.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		_, port, err := net.SplitHostPort(address)
-		if err != nil {
-			return nil, err
-		}
-		return dial(ctx, network, net.JoinHostPort(host, port))
-	}
-	pinned := *original
-	pinned.Transport = &auth
-	return &pinned
 }
 
 func writeVerified(pg *output.Page, v Verified) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -76,7 +77,7 @@ func (w *watchRun) run(ctx context.Context) error {
 	if err := w.poll(ctx); err != nil {
 		return err
 	}
-	w.base = w.client.serving()
+	w.base = w.client.Serving()
 	w.out.Note("watching %s at %s until Ctrl-C", findings.Count(len(w.topics), "topic"), w.base)
 	for await.Sleep(ctx, w.interval) {
 		err := w.poll(ctx)
@@ -91,7 +92,7 @@ func (w *watchRun) run(ctx context.Context) error {
 // noteReplica reports the start of an outage, once per outage. After an outage or a failover, it
 // reports which replica took over.
 func (w *watchRun) noteReplica(ctx context.Context, err error) {
-	base := w.client.serving()
+	base := w.client.Serving()
 	switch {
 	case ctx.Err() != nil:
 	case err != nil && !w.lost:
@@ -106,10 +107,10 @@ func (w *watchRun) noteReplica(ctx context.Context, err error) {
 // poll prints what has changed since the previous call.
 func (w *watchRun) poll(ctx context.Context) error {
 	before := w.last
-	err := w.client.tryEach(ctx, http.MethodGet, watchPath, func(base string) error {
+	err := w.client.TryEach(ctx, http.MethodGet, watchPath, func(base string) error {
 		err := w.read(ctx, base)
 		// Release 0.1.0 uses a different format for event IDs.
-		if hasCode(err, "INVALID_LAST_EVENT_ID") {
+		if client.HasCode(err, "INVALID_LAST_EVENT_ID") {
 			w.id, w.topics = "", nil
 			err = w.read(ctx, base)
 		}
@@ -129,7 +130,7 @@ func (w *watchRun) read(ctx context.Context, base string) error {
 		return err
 	}
 	// The /watch events omit tombstoned producers and nsqds without topics, so read /nodes too.
-	nodes, err := w.client.withAddrs(w.client.timeout, base).nodes(ctx, "")
+	nodes, err := w.client.WithAddrs(w.client.Timeout, base).Nodes(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -187,7 +188,7 @@ func (w *watchRun) printChanges(from, to contents) error {
 
 // describe returns a human-readable description of an entry.
 func (w *watchRun) describe(e entry) string {
-	e.node = w.names.nameOf(e.node)
+	e.node = w.names.NameOf(e.node)
 	return e.String()
 }
 
@@ -195,9 +196,9 @@ func (w *watchRun) describe(e entry) string {
 // ID of the last event and the resulting channels of each topic. readTopics closes the stream at
 // the "ready" event, which marks the end of the backlog.
 func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topics map[string][]string, err error) {
-	ctx, cancel := w.client.withTimeout(ctx)
+	ctx, cancel := w.client.WithTimeout(ctx)
 	defer cancel()
-	resp, err := w.client.open(ctx, http.MethodGet, base, watchPath,
+	resp, err := w.client.Open(ctx, http.MethodGet, base, watchPath,
 		url.Values{"topic": w.only, "heartbeat": {watchHeartbeat}}, func(r *http.Request) {
 			r.Header.Set("Last-Event-ID", w.id)
 		})
@@ -208,7 +209,7 @@ func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topi
 	topics = map[string][]string{}
 	maps.Copy(topics, w.topics)
 	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(nil, int(w.client.limit))
+	lines.Buffer(nil, int(w.client.Limit))
 	var event string
 	var data Channels
 	for lines.Scan() {
@@ -221,7 +222,7 @@ func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topi
 		case "data":
 			data = Channels{}
 			if err := json.Unmarshal([]byte(value), &data); err != nil {
-				return "", nil, unexpected(base, watchPath, excerpt([]byte(value)))
+				return "", nil, client.Unexpected(base, watchPath, client.Excerpt([]byte(value)))
 			}
 		case "": // A blank line ends an event.
 			switch event {
@@ -237,5 +238,5 @@ func (w *watchRun) readTopics(ctx context.Context, base string) (id string, topi
 			event = ""
 		}
 	}
-	return "", nil, newTransportError(ctx, base, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
+	return "", nil, client.NewTransportError(ctx, base, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
 }

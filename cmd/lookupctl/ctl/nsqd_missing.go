@@ -2,10 +2,10 @@ package ctl
 
 import (
 	"context"
-	"net/http"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -18,39 +18,32 @@ type topicGap struct {
 	guessed bool
 }
 
-// gaps returns the gaps of a topic, or of all topics if topic is empty, and the nsqds that have
+// readGaps returns the gaps of a topic, or of all topics if topic is empty, and the nsqds that have
 // just disconnected.
-func (c *client) gaps(ctx context.Context, topic string) (gaps []topicGap, justLeft []string, err error) {
+func readGaps(ctx context.Context, c *client.Client, topic string) (gaps []topicGap, justLeft []string, err error) {
 	var response api.MissingChannels
-	err = c.get(ctx, api.MissingChannelsPath, params("topic", topic), &response)
+	err = c.Get(ctx, api.MissingChannelsPath, client.Params("topic", topic), &response)
 	for _, n := range response.Nsqds {
 		var nsqd Producer
 		nsqd.BroadcastAddress, nsqd.TCPPort, nsqd.HTTPPort = n.BroadcastAddress, n.TCPPort, n.HTTPPort
-		c.names.learn(nsqd)
+		c.Names.Learn(nsqd)
 		for _, t := range n.Topics {
-			gaps = append(gaps, topicGap{LackingTopic: t, nsqd: nsqd.httpAddress()})
+			gaps = append(gaps, topicGap{LackingTopic: t, nsqd: nsqd.HTTPAddress()})
 		}
 	}
 	return gaps, response.JustLeft, err
 }
 
-// isUnavailableRoute reports whether a server lacks a route, as nsqlookupd and earlier releases may, or
-// denies it to this client.
-func isUnavailableRoute(err error) bool {
-	status := statusOf(err)
-	return status >= http.StatusBadRequest && status < http.StatusInternalServerError
-}
-
-// holders returns a function that lists the nsqds on which a topic or channel exists. It is exact
+// readHolders returns a function that lists the nsqds on which a topic or channel exists. It is exact
 // for the durable channels in registered.
-func (c *client) holders(ctx context.Context, registered topology.Topics) (topology.Holders, error) {
-	gaps, _, err := c.gaps(ctx, "")
-	if isUnavailableRoute(err) {
-		return c.holdersFromDebug(ctx)
+func readHolders(ctx context.Context, c *client.Client, registered topology.Topics) (topology.Holders, error) {
+	gaps, _, err := readGaps(ctx, c, "")
+	if client.IsUnavailableRoute(err) {
+		return holdersFromDebug(ctx, c)
 	} else if err != nil {
 		return nil, err
 	}
-	nodes, err := c.nodes(ctx, linearizable)
+	nodes, err := c.Nodes(ctx, client.Linearizable)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +57,7 @@ func (c *client) holders(ctx context.Context, registered topology.Topics) (topol
 	}
 	for _, n := range nodes {
 		for _, t := range n.Topics {
-			add(t.Name, n.httpAddress(), nil)
+			add(t.Name, n.HTTPAddress(), nil)
 		}
 	}
 	for _, g := range gaps {
@@ -84,17 +77,17 @@ func (c *client) holders(ctx context.Context, registered topology.Topics) (topol
 
 // listsAllNsqds reports whether /nodes is known to list every registered nsqd. It omits those that
 // have stopped sending PINGs.
-func (c *client) listsAllNsqds(ctx context.Context) bool {
-	listed, listErr := c.nodes(ctx, linearizable)
-	registered, err := c.nsqds(ctx)
+func listsAllNsqds(ctx context.Context, c *client.Client) bool {
+	listed, listErr := c.Nodes(ctx, client.Linearizable)
+	registered, err := c.Nsqds(ctx)
 	return listErr == nil && err == nil && len(registered) <= len(listed)
 }
 
 // holdersFromDebug is like holders, but works with any server, and includes ephemeral channels and
 // the nsqds that have stopped sending PINGs. It needs the debug permission.
-func (c *client) holdersFromDebug(ctx context.Context) (topology.Holders, error) {
+func holdersFromDebug(ctx context.Context, c *client.Client) (topology.Holders, error) {
 	var rows map[string][]Producer // keyed by category:topic:channel
-	if err := c.get(ctx, debugPath, nil, &rows); err != nil {
+	if err := c.Get(ctx, client.DebugPath, nil, &rows); err != nil {
 		return nil, err
 	}
 	return func(topic, channel string) []string {
@@ -104,8 +97,8 @@ func (c *client) holdersFromDebug(ctx context.Context) (topology.Holders, error)
 		}
 		var nsqds []string
 		for _, row := range rows[category+":"+topic+":"+channel] {
-			c.names.learn(row)
-			nsqds = append(nsqds, row.httpAddress())
+			c.Names.Learn(row)
+			nsqds = append(nsqds, row.HTTPAddress())
 		}
 		slices.Sort(nsqds)
 		return slices.Compact(nsqds)

@@ -1,4 +1,4 @@
-package ctl
+package client
 
 import (
 	"cmp"
@@ -18,37 +18,37 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
-// responseError is the error for a response whose status is not 200.
-type responseError struct {
+// ResponseError is the error for a response whose status is not 200.
+type ResponseError struct {
 	base, path string
 	status     int
-	code       string // the response's message, such as NO_LEADER
-	reason     string // the response's explanation for operators, if any
+	Code       string // the response's message, such as NO_LEADER
+	Reason     string // the response's explanation for operators, if any
 	dropped    bool   // the replica discarded the change, so it cannot commit later
 	fromView   bool   // the response comes from the replica's own view
 }
 
-func (r *responseError) Error() string {
-	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), cmp.Or(r.reason, r.advice())+r.pending())
+func (r *ResponseError) Error() string {
+	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), cmp.Or(r.Reason, r.advice())+r.pending())
 }
 
-// statusOf returns the status of the response that caused err, or 0 if there was none.
-func statusOf(err error) int {
-	if r, ok := errors.AsType[*responseError](err); ok {
+// StatusOf returns the status of the response that caused err, or 0 if there was none.
+func StatusOf(err error) int {
+	if r, ok := errors.AsType[*ResponseError](err); ok {
 		return r.status
 	}
 	return 0
 }
 
-// hasCode reports whether err is a response with one of the given error codes.
-func hasCode(err error, codes ...string) bool {
-	r, ok := errors.AsType[*responseError](err)
-	return ok && slices.Contains(codes, r.code)
+// HasCode reports whether err is a response with one of the given error codes.
+func HasCode(err error, codes ...string) bool {
+	r, ok := errors.AsType[*ResponseError](err)
+	return ok && slices.Contains(codes, r.Code)
 }
 
 // summary returns the error code, or the HTTP status if the response had no code.
-func (r *responseError) summary() string {
-	return cmp.Or(r.code, strings.TrimSpace(fmt.Sprintf("%d %s", r.status, http.StatusText(r.status))))
+func (r *ResponseError) summary() string {
+	return cmp.Or(r.Code, strings.TrimSpace(fmt.Sprintf("%d %s", r.status, http.StatusText(r.status))))
 }
 
 // adviceFor maps an error code to the advice that is shown if the response has no reason.
@@ -71,10 +71,10 @@ var adviceFor = map[string]string{
 }
 
 // advice returns the next step for a response that has no reason.
-func (r *responseError) advice() string {
+func (r *ResponseError) advice() string {
 	switch {
-	case adviceFor[r.code] != "":
-		return adviceFor[r.code]
+	case adviceFor[r.Code] != "":
+		return adviceFor[r.Code]
 	case r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed:
 		return fmt.Sprintf("the server does not support %s; it may be nsqlookupd or an older raftlookupd", r.path)
 	case r.status < http.StatusBadRequest:
@@ -83,33 +83,33 @@ func (r *responseError) advice() string {
 	return "check that this is a raftlookupd HTTP address, and see the server's log"
 }
 
-// commandToCheck maps the path of a registry write to the command that shows whether it was
+// CommandToCheck maps the path of a registry write to the command that shows whether it was
 // applied. It only supplies advice; see isRegistryWrite.
-var commandToCheck = map[string]string{
+var CommandToCheck = map[string]string{
 	"/topic/create":     "topics",
 	"/topic/delete":     "topics",
 	"/topic/tombstone":  "nodes",
-	drainPath:           "nodes",
+	DrainPath:           "nodes",
 	"/channel/create":   "channels TOPIC",
 	"/channel/delete":   "channels TOPIC",
 	"/topic/undelete":   "topics",
 	"/channel/undelete": "channels TOPIC",
-	applyPath:           "topics",
+	ApplyPath:           "topics",
 }
 
-// adviceOnUnknownOutcome returns the advice for a write whose outcome is unknown.
-func adviceOnUnknownOutcome(path string) string {
-	return "the change may still be applied; check with 'lookupctl " + cmp.Or(commandToCheck[path], "status") +
+// AdviceOnUnknownOutcome returns the advice for a write whose outcome is unknown.
+func AdviceOnUnknownOutcome(path string) string {
+	return "the change may still be applied; check with 'lookupctl " + cmp.Or(CommandToCheck[path], "status") +
 		"' before retrying"
 }
 
 // pending returns a suffix for the error message if the write may still be applied, and "" if the
 // write certainly failed. Without a leader, a replica queues a registry write for the next leader,
 // but it drops a membership change.
-func (r *responseError) pending() string {
-	queued := r.code == "NOT_COMMITTED" || (r.code == "NO_LEADER" && isRegistryWrite(r.path))
+func (r *ResponseError) pending() string {
+	queued := r.Code == "NOT_COMMITTED" || (r.Code == "NO_LEADER" && isRegistryWrite(r.path))
 	if queued && !r.dropped && !isLocalOnly(r) {
-		return "; " + adviceOnUnknownOutcome(r.path)
+		return "; " + AdviceOnUnknownOutcome(r.path)
 	}
 	return ""
 }
@@ -123,32 +123,32 @@ func newResponseError(base, path string, resp *http.Response) error {
 	}
 	// If the body cannot be decoded, the error falls back to the HTTP status.
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorResponse)).Decode(&fields)
-	return &responseError{
+	return &ResponseError{
 		base:     base,
 		path:     path,
 		status:   resp.StatusCode,
-		code:     cmp.Or(fields.Message, fields.Text),
-		reason:   fields.Reason,
+		Code:     cmp.Or(fields.Message, fields.Text),
+		Reason:   fields.Reason,
 		fromView: isFromView(resp.Header),
 	}
 }
 
-// transportError is the error for a request to which no replica sent a complete response.
-type transportError struct {
+// TransportError is the error for a request to which no replica sent a complete response.
+type TransportError struct {
 	why  []string // one "URL: cause" per replica
-	sent bool     // a replica may have received the request
+	Sent bool     // a replica may have received the request
 	next string   // replaces the default advice, if set
 }
 
-func (n *transportError) Error() string {
+func (n *TransportError) Error() string {
 	return "no response: " + n.list() + "; " +
 		cmp.Or(n.next, "check that raftlookupd is running there, or choose another address with --addr")
 }
 
-func (n *transportError) list() string { return strings.Join(n.why, "; ") }
+func (n *TransportError) list() string { return strings.Join(n.why, "; ") }
 
-// newTransportError wraps a transport error. ctx must be the context of the failed request.
-func newTransportError(ctx context.Context, base string, err error) error {
+// NewTransportError wraps a transport error. ctx must be the context of the failed request.
+func NewTransportError(ctx context.Context, base string, err error) error {
 	var dial *net.OpError
 	sent := !errors.As(err, &dial) || dial.Op != "dial"
 	if inner, ok := errors.AsType[*url.Error](err); ok {
@@ -160,16 +160,16 @@ func newTransportError(ctx context.Context, base string, err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("connection closed before the response was complete")
 	}
-	return &transportError{why: []string{base + ": " + err.Error() + adviceOnTLS(err)}, sent: sent}
+	return &TransportError{why: []string{base + ": " + err.Error() + AdviceOnTLS(err)}, Sent: sent}
 }
 
-// unexpected returns the error for a 200 response whose body cannot have come from a replica.
-func unexpected(base, path, got string) error {
+// Unexpected returns the error for a 200 response whose body cannot have come from a replica.
+func Unexpected(base, path, got string) error {
 	return fmt.Errorf("%s returned %s for %s; check that this is a raftlookupd HTTP address", base, got, path)
 }
 
-// excerpt quotes the start of a response body.
-func excerpt(body []byte) string {
+// Excerpt quotes the start of a response body.
+func Excerpt(body []byte) string {
 	const most = 40
 	if len(body) == 0 {
 		return "an empty body"
@@ -180,10 +180,10 @@ func excerpt(body []byte) string {
 	return fmt.Sprintf("%q", body)
 }
 
-// brief formats an error from the replica at base without the URL and the advice.
-func brief(base string, err error) string {
-	var none *transportError
-	var r *responseError
+// Brief formats an error from the replica at base without the URL and the advice.
+func Brief(base string, err error) string {
+	var none *TransportError
+	var r *ResponseError
 	switch {
 	case errors.As(err, &none):
 		return strings.TrimPrefix(none.list(), base+": ")
@@ -198,25 +198,25 @@ const explainWait = 2 * time.Second
 
 // explain adds a reason to a NO_LEADER or NOT_READY error that lacks a reason. The reason comes
 // from the status of the replica that sent the error. Other errors are left unchanged.
-func (c *client) explain(ctx context.Context, err error) {
-	var r *responseError
-	if !errors.As(err, &r) || r.reason != "" || r.path == statusPath || r.code != "NO_LEADER" && r.code != "NOT_READY" {
+func (c *Client) explain(ctx context.Context, err error) {
+	var r *ResponseError
+	if !errors.As(err, &r) || r.Reason != "" || r.path == StatusPath || r.Code != "NO_LEADER" && r.Code != "NOT_READY" {
 		return
 	}
-	s, err := c.withAddrs(min(explainWait, c.timeout), r.base).status(ctx)
+	s, err := c.WithAddrs(min(explainWait, c.Timeout), r.base).Status(ctx)
 	if err != nil {
 		return
 	}
-	if r.reason = notInCluster(s); r.reason != "" {
+	if r.Reason = NotInCluster(s); r.Reason != "" {
 		r.dropped = s.Registry.Pending == 0
 	} else {
-		r.reason = whyLeaderless(s)
+		r.Reason = whyLeaderless(s)
 	}
 }
 
-// notInCluster describes what a replica is waiting for before it can join a cluster. The result is
+// NotInCluster describes what a replica is waiting for before it can join a cluster. The result is
 // "" if the replica is already a member.
-func notInCluster(s *api.Status) string {
+func NotInCluster(s *api.Status) string {
 	if s.Role != api.RoleNone || s.WaitingFor == "" {
 		return ""
 	}
@@ -231,4 +231,18 @@ func whyLeaderless(s *api.Status) string {
 	}
 	headline, _ := findings.Headline(s.Findings[0].What)
 	return headline + "; 'lookupctl doctor' shows the impact and the fix"
+}
+
+// IsDenied reports whether err is an authentication or authorization failure, which waiting cannot
+// fix.
+func IsDenied(err error) bool {
+	r, ok := errors.AsType[*ResponseError](err)
+	return ok && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
+}
+
+// IsUnavailableRoute reports whether a server lacks a route, as nsqlookupd and earlier releases may, or
+// denies it to this client.
+func IsUnavailableRoute(err error) bool {
+	status := StatusOf(err)
+	return status >= http.StatusBadRequest && status < http.StatusInternalServerError
 }

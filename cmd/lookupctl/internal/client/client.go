@@ -1,4 +1,4 @@
-package ctl
+package client
 
 import (
 	"bytes"
@@ -18,90 +18,103 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
 const (
 	maxErrorResponse = 64 << 10
-	maxDial          = 5 * time.Second
+	MaxDial          = 5 * time.Second
 	// maxConcurrent is the maximum number of concurrent requests that a command sends.
 	maxConcurrent = 16
 )
 
-// client sends requests to a list of replicas and fails over between them, starting with the one
+// Client sends requests to a list of replicas and fails over between them, starting with the one
 // that last responded. It is safe for concurrent use.
-type client struct {
-	http    *http.Client
-	addrs   []string
-	timeout time.Duration // per request
-	limit   int64         // maximum response size in bytes
-	current atomic.Int64  // index in addrs of the replica that last responded
-	posted  *atomic.Bool  // set once a write has been sent
+type Client struct {
+	HTTP    *http.Client
+	Addrs   []string
+	Timeout time.Duration // per request
+	Limit   int64         // maximum response size in bytes
+	current *atomic.Int64 // index in Addrs of the replica that last responded
+	Posted  *atomic.Bool  // set once a write has been sent
 	clock   func() time.Time
-	names   *displayNames // records the name of every nsqd seen in a response
+	out     *output.Printer
+	Names   *Names // records the name of every nsqd seen in a response
 	overlay *overlayState
 }
 
-// newClient returns a client for the given base URLs that authenticates with creds.
-func (p *program) newClient(addrs []string, creds credentials) *client {
-	connectTimeout := dialTimeout(p.flags.timeout)
+// Options holds what all clients of one command have in common.
+type Options struct {
+	Host host.Host
+	// Timeout limits one request.
+	Timeout time.Duration
+	// Limit is the maximum size of a response, in bytes.
+	Limit int64
+	Clock func() time.Time
+	// Out receives warnings and progress.
+	Out   *output.Printer
+	Names *Names
+}
+
+// New returns a client for the given base URLs that authenticates with creds.
+func New(addrs []string, creds Credentials, o Options) *Client {
+	connectTimeout := DialTimeout(o.Timeout)
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			return dial(ctx, p.host, connectTimeout, network, address)
+			return dial(ctx, o.Host, connectTimeout, network, address)
 		},
-		TLSClientConfig:        creds.tls,
+		TLSClientConfig:        creds.TLS,
 		TLSHandshakeTimeout:    connectTimeout,
 		MaxIdleConnsPerHost:    maxConcurrent,
 		MaxResponseHeaderBytes: maxErrorResponse,
 		ExpectContinueTimeout:  time.Second,
 	}
-	return &client{
-		addrs:   addrs,
-		timeout: p.flags.timeout,
-		limit:   p.limit,
-		posted:  &atomic.Bool{},
-		clock:   p.clock,
-		names:   &p.names,
-		overlay: &overlayState{note: p.out.Note},
-		http: &http.Client{
-			Transport:     &authorizer{token: creds.token, Transport: transport},
+	return &Client{
+		Addrs:   addrs,
+		Timeout: o.Timeout,
+		Limit:   o.Limit,
+		current: &atomic.Int64{},
+		Posted:  &atomic.Bool{},
+		clock:   o.Clock,
+		out:     o.Out,
+		Names:   o.Names,
+		overlay: &overlayState{},
+		HTTP: &http.Client{
+			Transport:     &authorizer{token: creds.Token, Transport: transport},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}
 }
 
-// dialTimeout returns the connection timeout for a request timeout. The dial must time out first,
+// DialTimeout returns the connection timeout for a request timeout. The dial must time out first,
 // because only a dial error proves that nothing was sent.
-func dialTimeout(request time.Duration) time.Duration { return min(request/2, maxDial) }
+func DialTimeout(request time.Duration) time.Duration { return min(request/2, MaxDial) }
 
-func (c *client) close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() { c.HTTP.CloseIdleConnections() }
 
-// serving returns the base URL of the replica that last responded.
-func (c *client) serving() string { return c.addrs[c.current.Load()] }
+// Serving returns the base URL of the replica that last responded.
+func (c *Client) Serving() string { return c.Addrs[c.current.Load()] }
 
-// withAddrs returns a client that shares c's connections but only contacts the given base URLs.
-func (c *client) withAddrs(timeout time.Duration, bases ...string) *client {
-	return &client{
-		http:    c.http,
-		addrs:   bases,
-		timeout: timeout,
-		limit:   c.limit,
-		posted:  c.posted,
-		clock:   c.clock,
-		names:   c.names,
-		overlay: c.overlay,
-	}
+// Prefer makes the next request start with the replica at this index in Addrs.
+func (c *Client) Prefer(i int) { c.current.Store(int64(i)) }
+
+// WithAddrs returns a client that shares c's connections but only contacts the given base URLs.
+func (c *Client) WithAddrs(timeout time.Duration, bases ...string) *Client {
+	copied := *c
+	copied.Addrs, copied.Timeout, copied.current = bases, timeout, &atomic.Int64{}
+	return &copied
 }
 
-func (c *client) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %s", c.timeout))
+func (c *Client) WithTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, c.Timeout, fmt.Errorf("timed out after %s", c.Timeout))
 }
 
-// do sends a request, failing over as described at tryEach. The JSON response is decoded into dest,
+// Do sends a request, failing over as described at TryEach. The JSON response is decoded into dest,
 // unless dest is nil.
-func (c *client) do(ctx context.Context, method, path string, query url.Values, dest any) error {
-	return c.tryEach(ctx, method, path, func(base string) error {
-		ctx, cancel := c.withTimeout(ctx)
+func (c *Client) Do(ctx context.Context, method, path string, query url.Values, dest any) error {
+	return c.TryEach(ctx, method, path, func(base string) error {
+		ctx, cancel := c.WithTimeout(ctx)
 		defer cancel()
 		return c.fetch(ctx, method, base, path, query, nil).decodeInto(dest)
 	})
@@ -110,18 +123,18 @@ func (c *client) do(ctx context.Context, method, path string, query url.Values, 
 // isRegistryWrite reports whether a POST to path changes topics, channels or nsqds. A replica that cannot commit
 // queues such a write or applies it only locally, whereas it rejects an operation on the cluster.
 func isRegistryWrite(path string) bool {
-	return path == applyPath || path == drainPath ||
+	return path == ApplyPath || path == DrainPath ||
 		strings.HasPrefix(path, "/topic/") || strings.HasPrefix(path, "/channel/")
 }
 
-// tryEach calls tryReplica with each replica's base URL until one call succeeds. tryEach fails over
+// TryEach calls tryReplica with each replica's base URL until one call succeeds. TryEach fails over
 // if a replica does not respond or is unavailable. A POST under /cluster/ is not idempotent, so
 // such a request fails over only if the replica has certainly not started the operation. A write to
 // the registry skips replicas that cannot commit.
-func (c *client) tryEach(ctx context.Context, method, path string, tryReplica func(base string) error) error {
-	mayContinue := canRetry
+func (c *Client) TryEach(ctx context.Context, method, path string, tryReplica func(base string) error) error {
+	mayContinue := CanRetry
 	if method == http.MethodPost {
-		c.posted.Store(true)
+		c.Posted.Store(true)
 		if strings.HasPrefix(path, "/cluster/") {
 			mayContinue = notStarted
 		}
@@ -129,41 +142,41 @@ func (c *client) tryEach(ctx context.Context, method, path string, tryReplica fu
 	first := c.current.Load()
 	var rejected error
 	var silentBases []string
-	silent := &transportError{}
+	silent := &TransportError{}
 	var order []int64
-	for i := range int64(len(c.addrs)) {
-		order = append(order, (first+i)%int64(len(c.addrs)))
+	for i := range int64(len(c.Addrs)) {
+		order = append(order, (first+i)%int64(len(c.Addrs)))
 	}
 	for i := 0; i < len(order); i++ {
 		at := order[i]
 		var err error
-		if method == http.MethodPost && isRegistryWrite(path) && i < len(c.addrs) {
+		if method == http.MethodPost && isRegistryWrite(path) && i < len(c.Addrs) {
 			var troubled bool
-			if troubled, err = c.checkCanCommit(ctx, c.addrs[at], path); troubled {
+			if troubled, err = c.checkCanCommit(ctx, c.Addrs[at], path); troubled {
 				order = append(order, at) // It is the last resort.
 				continue
 			}
 		}
 		if err == nil {
-			err = tryReplica(c.addrs[at])
+			err = tryReplica(c.Addrs[at])
 		}
 		if err == nil {
 			c.current.Store(at)
 			return nil
 		}
-		if none, ok := errors.AsType[*transportError](err); ok {
+		if none, ok := errors.AsType[*TransportError](err); ok {
 			silent.why = append(silent.why, none.why...)
-			silentBases = append(silentBases, c.addrs[at])
-			silent.sent = silent.sent || none.sent
-		} else if !isLocalOnly(rejected) || !canRetry(err) { // The user must learn of a changed view.
+			silentBases = append(silentBases, c.Addrs[at])
+			silent.Sent = silent.Sent || none.Sent
+		} else if !isLocalOnly(rejected) || !CanRetry(err) { // The user must learn of a changed view.
 			rejected = err
 		}
 		if ctx.Err() != nil || !mayContinue(err) {
 			break
 		}
 	}
-	if silent.sent && method == http.MethodPost {
-		silent.next = adviceOnUnknownOutcome(path)
+	if silent.Sent && method == http.MethodPost {
+		silent.next = AdviceOnUnknownOutcome(path)
 	}
 	if rejected == nil {
 		return silent
@@ -184,25 +197,25 @@ type response struct {
 	fromView bool
 }
 
-// fetch is like open, but reads the whole body.
-func (c *client) fetch(
+// fetch is like Open, but reads the whole body.
+func (c *Client) fetch(
 	ctx context.Context,
 	method, base, path string,
 	query url.Values,
 	prepare func(*http.Request),
 ) response {
-	resp, err := c.open(ctx, method, base, path, query, prepare)
+	resp, err := c.Open(ctx, method, base, path, query, prepare)
 	if err != nil {
-		rejected, ok := errors.AsType[*responseError](err)
+		rejected, ok := errors.AsType[*ResponseError](err)
 		return response{base: base, path: path, err: err, fromView: ok && rejected.fromView}
 	}
 	defer func() { _ = resp.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, c.limit+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, c.Limit+1))
 	switch {
 	case err != nil:
-		return response{err: newTransportError(ctx, base, err)}
-	case int64(len(body)) > c.limit:
-		return response{err: unexpected(base, path, "more than "+output.HumanBytes(c.limit))}
+		return response{err: NewTransportError(ctx, base, err)}
+	case int64(len(body)) > c.Limit:
+		return response{err: Unexpected(base, path, "more than "+output.HumanBytes(c.Limit))}
 	}
 	return response{base: base, path: path, body: body, fromView: isFromView(resp.Header)}
 }
@@ -210,15 +223,15 @@ func (c *client) fetch(
 // decodeInto returns the response's error, or decodes its body into the argument unless that is nil.
 func (r response) decodeInto(into any) error {
 	if r.err == nil && into != nil && decode(r.path, r.body, into) != nil {
-		return unexpected(r.base, r.path, excerpt(r.body))
+		return Unexpected(r.base, r.path, Excerpt(r.body))
 	}
 	return r.err
 }
 
-// open sends one request to one replica. prepareRequest, if not nil, can modify the request before
+// Open sends one request to one replica. prepareRequest, if not nil, can modify the request before
 // it is sent. Any status other than 200 is returned as an error. The caller must close the response
 // body.
-func (c *client) open(
+func (c *Client) Open(
 	ctx context.Context,
 	method, base, path string,
 	query url.Values,
@@ -238,9 +251,9 @@ func (c *client) open(
 	if prepareRequest != nil {
 		prepareRequest(req)
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		return nil, newTransportError(ctx, base, err)
+		return nil, NewTransportError(ctx, base, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer func() { _ = resp.Body.Close() }()
@@ -255,15 +268,15 @@ const anyField = "*"
 // mandatoryField maps a path to a field that its response always contains. For paths that are not listed,
 // the mandatory field is "message".
 var mandatoryField = map[string]string{
-	debugPath:               anyField,
+	DebugPath:               anyField,
 	keyringPath:             "keys",
 	"/topics":               "topics",
 	"/channels":             "channels",
 	"/lookup":               "producers",
 	"/nodes":                "producers",
-	statusPath:              "id",
-	historyPath:             "records",
-	nsqdsPath:               "nsqds",
+	StatusPath:              "id",
+	HistoryPath:             "records",
+	NsqdsPath:               "nsqds",
 	api.MissingChannelsPath: "nsqds",
 	"/cluster/fingerprint":  "fingerprint",
 }
@@ -271,7 +284,7 @@ var mandatoryField = map[string]string{
 // decode unmarshals a response. decode returns an error if the response lacks the path's mandatory
 // field. A missing field indicates that the server is not a lookupd.
 func decode(path string, body []byte, into any) error {
-	if path == drainPath && len(body) == 0 { // Replicas before 0.5.0 send no message.
+	if path == DrainPath && len(body) == 0 { // Replicas before 0.5.0 send no message.
 		return nil
 	}
 	var fields map[string]json.RawMessage
@@ -288,9 +301,9 @@ func decode(path string, body []byte, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// params builds a query from alternating names and values. Parameters with an empty value are
+// Params builds a query from alternating names and values. Parameters with an empty value are
 // omitted.
-func params(pairs ...string) url.Values {
+func Params(pairs ...string) url.Values {
 	query := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {
 		if pair[1] != "" {
@@ -300,41 +313,33 @@ func params(pairs ...string) url.Values {
 	return query
 }
 
-// canRetry reports whether err is transient: the replica did not respond, is unavailable, or timed
+// CanRetry reports whether err is transient: the replica did not respond, is unavailable, or timed
 // out reading the request. An idempotent request can then be sent again to any replica.
-func canRetry(err error) bool {
-	if r, ok := errors.AsType[*responseError](err); ok {
-		// lookupctl never sends a malformed body to applyPath, so INVALID_REQUEST means that the body
+func CanRetry(err error) bool {
+	if r, ok := errors.AsType[*ResponseError](err); ok {
+		// lookupctl never sends a malformed body to ApplyPath, so INVALID_REQUEST means that the body
 		// arrived too slowly.
-		stalled := r.status == http.StatusRequestTimeout || (r.path == applyPath && r.code == "INVALID_REQUEST")
+		stalled := r.status == http.StatusRequestTimeout || (r.path == ApplyPath && r.Code == "INVALID_REQUEST")
 		return stalled || r.status == http.StatusServiceUnavailable
 	}
-	return errors.As(err, new(*transportError))
+	return errors.As(err, new(*TransportError))
 }
 
 // notStarted reports whether err proves that the replica did not start the operation. Only then is
 // it safe to resend a request that is not idempotent.
 func notStarted(err error) bool {
-	none, silent := errors.AsType[*transportError](err)
-	return hasCode(err, "NO_LEADER", "NOT_READY", "CLOSED") || (silent && !none.sent)
+	none, silent := errors.AsType[*TransportError](err)
+	return HasCode(err, "NO_LEADER", "NOT_READY", "CLOSED") || (silent && !none.Sent)
 }
 
-// postBody POSTs a JSON body, failing over as described at tryEach.
-func (c *client) postBody(ctx context.Context, path string, body []byte) error {
-	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
-		ctx, cancel := c.withTimeout(ctx)
+// PostBody POSTs a JSON body, failing over as described at TryEach.
+func (c *Client) PostBody(ctx context.Context, path string, body []byte) error {
+	return c.TryEach(ctx, http.MethodPost, path, func(base string) error {
+		ctx, cancel := c.WithTimeout(ctx)
 		defer cancel()
 		return c.fetch(ctx, http.MethodPost, base, path, nil, func(r *http.Request) {
 			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 			r.Header.Set("Content-Type", "application/json")
 		}).err
 	})
-}
-
-// forceParam returns the value for the force query parameter.
-func forceParam(force bool) string {
-	if force {
-		return "true"
-	}
-	return ""
 }

@@ -1,4 +1,4 @@
-package ctl
+package client
 
 import (
 	"cmp"
@@ -25,52 +25,52 @@ func withIdleTimeout(ctx context.Context, idle time.Duration) (_ context.Context
 	}
 }
 
-// progressReader adds the number of bytes read to the n field, and calls onProgress after each read
+// ProgressReader adds the number of bytes read to N, and calls OnProgress after each read
 // that returns data.
-type progressReader struct {
+type ProgressReader struct {
 	io.Reader
-	n          *atomic.Int64
-	onProgress func()
-	err        error // last read error other than io.EOF
+	N          *atomic.Int64
+	OnProgress func()
+	Err        error // last read error other than io.EOF
 }
 
-func (r *progressReader) Read(b []byte) (int, error) {
+func (r *ProgressReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	if n > 0 {
-		r.n.Add(int64(n))
-		r.onProgress()
+		r.N.Add(int64(n))
+		r.OnProgress()
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		r.err = err
+		r.Err = err
 	}
 	return n, err
 }
 
 // download requests path and passes the response body to readBody. Once a response has started,
 // download does not fail over, because the callback may already have consumed part of the body.
-func (c *client) download(ctx context.Context, path string, n *atomic.Int64, readBody func(io.Reader) error) error {
+func (c *Client) download(ctx context.Context, path string, n *atomic.Int64, readBody func(io.Reader) error) error {
 	var taken error
-	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
-		ctx, moved, stop := withIdleTimeout(ctx, c.timeout)
+	err := c.TryEach(ctx, http.MethodGet, path, func(base string) error {
+		ctx, moved, stop := withIdleTimeout(ctx, c.Timeout)
 		defer stop()
-		resp, err := c.open(ctx, http.MethodGet, base, path, nil, nil)
+		resp, err := c.Open(ctx, http.MethodGet, base, path, nil, nil)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = resp.Body.Close() }()
-		body := &progressReader{Reader: resp.Body, n: n, onProgress: moved}
+		body := &ProgressReader{Reader: resp.Body, N: n, OnProgress: moved}
 		taken = readBody(body)
-		if body.err != nil {
-			taken = newTransportError(ctx, base, body.err)
+		if body.Err != nil {
+			taken = NewTransportError(ctx, base, body.Err)
 		}
 		return nil
 	})
 	return cmp.Or(err, taken)
 }
 
-// upload POSTs a file and decodes the response. The number of bytes uploaded is added to
-// uploadedBytes. The upload fails if the transfer makes no progress for c.timeout.
-func (c *client) upload(
+// Upload POSTs a file and decodes the response. The number of bytes uploaded is added to
+// uploadedBytes. The upload fails if the transfer makes no progress for c.Timeout.
+func (c *Client) Upload(
 	ctx context.Context,
 	path string,
 	query url.Values,
@@ -78,13 +78,13 @@ func (c *client) upload(
 	uploadedBytes *atomic.Int64,
 	into any,
 ) error {
-	return c.tryEach(ctx, http.MethodPost, path, func(base string) error {
-		ctx, moved, stop := withIdleTimeout(ctx, c.timeout)
+	return c.TryEach(ctx, http.MethodPost, path, func(base string) error {
+		ctx, moved, stop := withIdleTimeout(ctx, c.Timeout)
 		defer stop()
 		uploadedBytes.Store(0)
 		return c.fetch(ctx, http.MethodPost, base, path, query, func(r *http.Request) {
 			body := io.NewSectionReader(file, 0, file.Size())
-			r.Body = io.NopCloser(&progressReader{Reader: body, n: uploadedBytes, onProgress: moved})
+			r.Body = io.NopCloser(&ProgressReader{Reader: body, N: uploadedBytes, OnProgress: moved})
 			r.ContentLength = file.Size()
 			r.Header.Set("Content-Type", "application/octet-stream")
 			// Let the replica reject the request before the body is sent.

@@ -1,4 +1,4 @@
-package ctl
+package client
 
 import (
 	"cmp"
@@ -10,11 +10,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
+// DefaultPort is the HTTP port of nsqlookupd and raftlookupd.
+const DefaultPort = "4161"
+
 // portsKey is the context key for the ports to dial instead of the one in the address.
 type portsKey struct{}
 
 // withPortsOf adds the ports to try, in order, if a base URL has no port. Such a URL may mean a
-// replica on defaultPort, or a proxy on the scheme's standard port. A path suggests a proxy.
+// replica on DefaultPort, or a proxy on the scheme's standard port. A path suggests a proxy.
 func withPortsOf(ctx context.Context, base string) context.Context {
 	u, err := url.Parse(base)
 	if err != nil || u.Port() != "" {
@@ -25,9 +28,9 @@ func withPortsOf(ctx context.Context, base string) context.Context {
 		standard = "443"
 	}
 	if u.Path != "" {
-		return context.WithValue(ctx, portsKey{}, []string{standard, defaultPort})
+		return context.WithValue(ctx, portsKey{}, []string{standard, DefaultPort})
 	}
-	return context.WithValue(ctx, portsKey{}, []string{defaultPort, standard})
+	return context.WithValue(ctx, portsKey{}, []string{DefaultPort, standard})
 }
 
 // dial connects to an address, or to the first of the context's ports that accepts the connection.
@@ -52,4 +55,23 @@ func dial(ctx context.Context, h host.Host, timeout time.Duration, network, addr
 		first = cmp.Or(first, err)
 	}
 	return nil, first
+}
+
+// PinHost makes c connect to the given host, regardless of the host in the URL.
+// Certificates are still verified against the URL.
+func (c *Client) PinHost(host string) {
+	auth := *c.HTTP.Transport.(*authorizer)
+	dial := auth.DialContext
+	auth.Transport = auth.Clone()
+	auth.DisableKeepAlives = true
+	auth.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		_, port, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		return dial(ctx, network, net.JoinHostPort(host, port))
+	}
+	pinned := *c.HTTP
+	pinned.Transport = &auth
+	c.HTTP = &pinned
 }

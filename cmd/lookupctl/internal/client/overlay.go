@@ -1,4 +1,4 @@
-package ctl
+package client
 
 import (
 	"cmp"
@@ -29,7 +29,6 @@ type overlayState struct {
 	// checkedAt maps a base URL to the time.Time when checkCanCommit last accepted it.
 	checkedAt sync.Map
 	warnOnce  sync.Once
-	note      func(format string, args ...any)
 }
 
 // isFromView reports whether a response comes from the view of a replica that has lost the leader.
@@ -38,12 +37,12 @@ func isFromView(h http.Header) bool {
 	return h.Get("X-Raftlookup-Overlay") == "true" && (ms < 0 || ms > maxContact.Milliseconds())
 }
 
-// get sends a GET request, failing over as described at tryEach. It accepts a response from a
+// Get sends a GET request, failing over as described at TryEach. It accepts a response from a
 // replica's view only if no other replica has a better one, and then prints a warning.
-func (c *client) get(ctx context.Context, path string, query url.Values, into any) error {
+func (c *Client) Get(ctx context.Context, path string, query url.Values, into any) error {
 	var fallback *response
-	err := c.tryEach(ctx, http.MethodGet, path, func(base string) error {
-		ctx, cancel := c.withTimeout(ctx)
+	err := c.TryEach(ctx, http.MethodGet, path, func(base string) error {
+		ctx, cancel := c.WithTimeout(ctx)
 		defer cancel()
 		r := c.fetch(ctx, http.MethodGet, base, path, query, nil)
 		if !r.fromView {
@@ -52,14 +51,14 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 		if fallback == nil {
 			fallback = &r
 		}
-		return &responseError{base: base, path: path, status: http.StatusServiceUnavailable, code: "STALE"}
+		return &ResponseError{base: base, path: path, status: http.StatusServiceUnavailable, Code: "STALE"}
 	})
-	if err == nil || fallback == nil || !canRetry(err) {
+	if err == nil || fallback == nil || !CanRetry(err) {
 		return err
 	}
-	c.current.Store(int64(slices.Index(c.addrs, fallback.base)))
+	c.Prefer(slices.Index(c.Addrs, fallback.base))
 	c.overlay.warnOnce.Do(func() {
-		c.overlay.note("lookupctl: warning: %s cannot commit changes, so this is its own view, which may differ "+
+		c.out.Note("lookupctl: warning: %s cannot commit changes, so this is its own view, which may differ "+
 			"from the cluster's; see 'lookupctl status'", fallback.base)
 	})
 	return fallback.decodeInto(into)
@@ -68,16 +67,16 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 // checkCanCommit returns an error if the replica would apply a write to its own view only, or does
 // not respond. troubled is true if the write may commit there, but another replica would be better. If the
 // replica rejects the check, the write is left to find out.
-func (c *client) checkCanCommit(ctx context.Context, base, path string) (troubled bool, err error) {
+func (c *Client) checkCanCommit(ctx context.Context, base, path string) (troubled bool, err error) {
 	if at, found := c.overlay.checkedAt.Load(base); found && time.Since(at.(time.Time)) < recheckAfter {
 		return false, nil
 	}
-	s, err := c.withAddrs(c.timeout, base).status(ctx)
-	if silent, ok := errors.AsType[*transportError](err); ok {
-		return false, &transportError{why: silent.why}
+	s, err := c.WithAddrs(c.Timeout, base).Status(ctx)
+	if silent, ok := errors.AsType[*TransportError](err); ok {
+		return false, &TransportError{why: silent.why}
 	}
 	if err != nil || !s.Registry.Overlay || commitOf(s).State != api.CommitFailing {
-		if troubled = err == nil && isTroubled(s.Commit); !troubled {
+		if troubled = err == nil && IsTroubled(s.Commit); !troubled {
 			c.overlay.checkedAt.Store(base, time.Now())
 		}
 		return troubled, nil
@@ -86,12 +85,12 @@ func (c *client) checkCanCommit(ctx context.Context, base, path string) (trouble
 	if s.Leader == "" {
 		code = "NO_LEADER"
 	}
-	return false, &responseError{
+	return false, &ResponseError{
 		base:    base,
 		path:    path,
 		status:  http.StatusServiceUnavailable,
-		code:    code,
-		reason:  "the change was not sent, because the replica cannot commit it: " + whyCannotCommit(s),
+		Code:    code,
+		Reason:  "the change was not sent, because the replica cannot commit it: " + whyCannotCommit(s),
 		dropped: true,
 	}
 }
@@ -104,17 +103,17 @@ func commitOf(s *api.Status) api.Commit {
 	return s.Commit
 }
 
-// isTroubled reports whether commits are failing, or have been delayed for longer than an election takes.
-func isTroubled(c api.Commit) bool {
+// IsTroubled reports whether commits are failing, or have been delayed for longer than an election takes.
+func IsTroubled(c api.Commit) bool {
 	return c.State == api.CommitFailing || c.ForMS > maxContact.Milliseconds()
 }
 
 func whyCannotCommit(s *api.Status) string {
-	return cmp.Or(notInCluster(s), whyLeaderless(s), s.Reason, "its changes are not being committed")
+	return cmp.Or(NotInCluster(s), whyLeaderless(s), s.Reason, "its changes are not being committed")
 }
 
 // isLocalOnly reports whether err means that a replica has applied a write to its own view only.
 func isLocalOnly(err error) bool {
-	r, ok := errors.AsType[*responseError](err)
-	return ok && r.reason == api.ErrLocalOnly.Error()
+	r, ok := errors.AsType[*ResponseError](err)
+	return ok && r.Reason == api.ErrLocalOnly.Error()
 }

@@ -1,0 +1,40 @@
+package client
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+)
+
+// A transfer can take any amount of time as long as it makes progress.
+func TestIdleTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, moved, stop := withIdleTimeout(t.Context(), time.Second)
+		defer stop()
+		var n atomic.Int64
+		body := &ProgressReader{
+			Reader:     iotest.OneByteReader(strings.NewReader(strings.Repeat("x", 100))),
+			N:          &n,
+			OnProgress: moved,
+		}
+		for range 100 {
+			time.Sleep(900 * time.Millisecond)
+			if _, err := body.Read(make([]byte, 10)); err != nil || ctx.Err() != nil {
+				t.Fatal(err, ctx.Err())
+			}
+		}
+		time.Sleep(999 * time.Millisecond)
+		if ctx.Err() != nil || n.Load() != 100 {
+			t.Errorf("%v after %d", ctx.Err(), n.Load())
+		}
+		time.Sleep(time.Millisecond)
+		synctest.Wait()
+		if err := context.Cause(ctx); err == nil || err.Error() != "no progress for 1s" {
+			t.Error(err)
+		}
+	})
+}
