@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
@@ -142,12 +143,12 @@ func (p *program) plan(ctx context.Context, declared topology.Topics, o topology
 	holders := topology.Holders(func(string, string) []string { return nil })
 	if o.Prune {
 		// Only /debug lists all that a silent nsqd has, which must not be deleted either.
-		if holders, err = holdersFromDebug(ctx, p.client); client.IsUnavailableRoute(err) &&
-			listsAllNsqds(ctx, p.client) {
-			holders, err = readHolders(ctx, p.client, present)
+		if holders, err = nsqds.HoldersFromDebug(ctx, p.client); client.IsUnavailableRoute(err) &&
+			nsqds.ListsAllNsqds(ctx, p.client) {
+			holders, err = nsqds.ReadHolders(ctx, p.client, present)
 		}
 	} else if !o.SkipNsqds {
-		holders, err = readHolders(ctx, p.client, present)
+		holders, err = nsqds.ReadHolders(ctx, p.client, present)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
@@ -172,13 +173,13 @@ func (p *program) applyChanges(ctx context.Context, changes []topology.Change) e
 }
 
 // requestFor returns the channels that a plan wants on the nsqds.
-func requestFor(changes []topology.Change) channelRequest {
-	r := channelRequest{knowsAll: true}
+func requestFor(changes []topology.Change) nsqds.ChannelRequest {
+	r := nsqds.ChannelRequest{KnowsAll: true}
 	for _, c := range changes {
 		if c.Action == topology.Create {
 			name := api.RegistryName{Topic: c.Topic, Channel: c.Channel}
-			r.channels = append(r.channels, name)
-			r.known = append(r.known, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
+			r.Channels = append(r.Channels, name)
+			r.Known = append(r.Known, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
 		}
 	}
 	return r

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -126,9 +127,9 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 	}
 	having := nodes
 	if topic != "*" {
-		having = withTopic(nodes, topic)
+		having = nsqds.WithTopic(nodes, topic)
 	}
-	node, err := p.onlyNode(having, name)
+	node, err := p.fleet.OnlyNode(having, name)
 	switch {
 	case node != "" || err != nil:
 		return node, err
@@ -138,7 +139,7 @@ func (p *program) resolveNode(ctx context.Context, topic, name string) (string, 
 		return "", cmp.Or(p.requireTopic(ctx, topic), absentf("no nsqd has topic %s", topic))
 	}
 	return "", absentf("nsqd %s does not have topic %s; nsqds that have it: %s",
-		name, topic, p.listNodes(nodeNames(having)))
+		name, topic, p.fleet.ListNodes(nsqds.NodeNames(having)))
 }
 
 // maxNsqdsListed is how many nsqds a warning lists.
@@ -152,29 +153,29 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []str
 	if err != nil {
 		return nil
 	}
-	var nsqds []string
-	for _, n := range withTopic(nodes, topic) {
-		nsqds = append(nsqds, n.HTTPAddress())
+	var holding []string
+	for _, n := range nsqds.WithTopic(nodes, topic) {
+		holding = append(holding, n.HTTPAddress())
 	}
 	kind, name, exists, effect := "topic", topic, "still exists", "consumers no longer find its messages"
-	if channel != "" && len(nsqds) > 0 {
+	if channel != "" && len(holding) > 0 {
 		kind, name, effect = "channel", channel, "other nsqds no longer create it with the topic"
-		holders, err := readHolders(ctx, p.client, topology.Topics{topic: {channel}})
+		holders, err := nsqds.ReadHolders(ctx, p.client, topology.Topics{topic: {channel}})
 		if topology.IsEphemeral(channel) {
-			holders, err = holdersFromDebug(ctx, p.client)
+			holders, err = nsqds.HoldersFromDebug(ctx, p.client)
 		}
 		if err == nil {
-			nsqds = holders(topic, channel)
+			holding = holders(topic, channel)
 		} else {
 			exists = "may still exist"
 		}
 	}
-	if len(nsqds) == 0 {
+	if len(holding) == 0 {
 		return nil
 	}
-	url := fmt.Sprintf("http://%s/%s/delete?%s", nsqds[0], kind,
+	url := fmt.Sprintf("http://%s/%s/delete?%s", holding[0], kind,
 		client.Params("topic", topic, "channel", channel).Encode())
-	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(p.names.OfAll(nsqds), maxNsqdsListed))
+	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(p.names.OfAll(holding), maxNsqdsListed))
 	return []string{
 		fmt.Sprintf("lookupctl: warning: %s, but %s", held, effect),
 		"  to undo: " + p.pastable(findings.Undelete(topic, channel)),

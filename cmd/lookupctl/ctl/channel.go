@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -63,13 +64,15 @@ channel already exists.` + sharedBacklogHelp + nsqdChannelsHelp + warnsOfNsqdsHe
 			if i := slices.IndexFunc(channels, isInvalid); i >= 0 {
 				channels = channels[i : i+1]
 			}
-			r := channelRequest{sharesBacklog: true}
+			r := nsqds.ChannelRequest{SharesBacklog: true}
 			for _, channel := range channels {
 				if err := p.change(ctx, "/channel/create", "create", []string{topic, channel}); err != nil {
-					p.warnUnfinished(r.wanted())
+					if !p.flags.skipNsqds {
+						p.fleet.WarnUnfinished(r.Wanted())
+					}
 					return err
 				}
-				r.channels = append(r.channels, api.RegistryName{Topic: topic, Channel: channel})
+				r.Channels = append(r.Channels, api.RegistryName{Topic: topic, Channel: channel})
 			}
 			_, err := p.putChannels(ctx, r)
 			return err

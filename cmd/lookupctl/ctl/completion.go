@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -72,7 +73,7 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 			case "NODE":
 				var nodes []Node
 				nodes, err = p.client.Nodes(ctx, "")
-				found = p.names.OfAll(nodeNames(nodes))
+				found = p.names.OfAll(nsqds.NodeNames(nodes))
 			case "NAME":
 				var s *api.Status
 				if s, err = p.client.Status(ctx); err == nil {

@@ -1,20 +1,16 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 func (p *program) drainCommand() *cobra.Command {
@@ -88,7 +84,7 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	// be pending.
 	p.client.Posted.Store(false)
 	if wait {
-		if err := p.awaitEmpty(ctx, node); err != nil {
+		if err := p.fleet.AwaitEmpty(ctx, node); err != nil {
 			return err
 		}
 	}
@@ -119,57 +115,12 @@ func (p *program) resolveDrained(ctx context.Context, name string) (string, erro
 	for _, d := range p.client.Drained(ctx) {
 		nodes = append(nodes, Node{Producer: client.DrainedProducer(d)})
 	}
-	node, err := p.onlyNode(nodes, name)
+	node, err := p.fleet.OnlyNode(nodes, name)
 	switch {
 	case node != "" || err != nil:
 		return node, err
 	case len(nodes) == 0:
 		return "", absentf("no nsqds are registered")
 	}
-	return "", absentf("unknown nsqd %s; nsqds: %s", name, p.listNodes(nodeNames(nodes)))
-}
-
-const stillReceiving = "still receiving messages; check that publishers use /publishers"
-
-// awaitEmpty polls the nsqd until the nsqd is safe to stop, and prints a summary of the remaining
-// messages whenever that summary changes. awaitEmpty gives up if the nsqd does not respond for the
-// duration of --timeout.
-func (p *program) awaitEmpty(ctx context.Context, node string) error {
-	nsqd := p.nsqdAPI().HTTP
-	defer nsqd.CloseIdleConnections()
-	name := p.names.NameOf(node)
-	var watch drain.Watch
-	said, responded := "", time.Now()
-	for {
-		left, err := drain.Ask(ctx, nsqd, node)
-		now := ""
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err != nil && time.Since(responded) >= p.flags.timeout:
-			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", name, err,
-				cmp.Or(client.AdviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
-		case err != nil:
-			now = fmt.Sprintf("%v; retrying", err)
-		case watch.Busy(left) && left.Messages() > 0:
-			now = left.String() + "; " + stillReceiving
-		case watch.Busy(left):
-			now = "empty, but " + stillReceiving
-		case left.Messages() > 0:
-			now = left.String()
-		}
-		if err == nil {
-			responded = time.Now()
-			if watch.Add(left) {
-				return nil
-			}
-		}
-		if now != "" && now != said {
-			said = now
-			p.out.Note("%s: %s", name, now)
-		}
-		if !await.Sleep(ctx, p.progressEvery) {
-			return ctx.Err()
-		}
-	}
+	return "", absentf("unknown nsqd %s; nsqds: %s", name, p.fleet.ListNodes(nsqds.NodeNames(nodes)))
 }

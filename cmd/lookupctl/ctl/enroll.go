@@ -1,13 +1,11 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -67,14 +66,12 @@ use its HTTP address (host:port).`,
 	return cmd
 }
 
-var errNoNsqds = errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
-
 // enroll reconfigures the named nsqds, or all registered nsqds if no names are given.
 func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFile string) error {
 	unattended := stateFile != ""
 	// This read is linearizable, so the members that are read next are current too.
-	nodes, err := p.nsqdAddresses(ctx, names)
-	if err != nil && (!unattended || !errors.Is(err, errNoNsqds)) {
+	nodes, err := p.fleet.NsqdAddresses(ctx, names)
+	if err != nil && (!unattended || !errors.Is(err, nsqds.ErrNoNsqds)) {
 		return err
 	}
 	s, err := p.client.Status(ctx)
@@ -88,11 +85,9 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	for _, name := range unknown {
 		p.out.Note("the address of %s is unknown; run enroll again when it is back up", name)
 	}
-	nsqds := p.nsqdAPI()
-	defer nsqds.HTTP.CloseIdleConnections()
 	c := enroll.Cluster{
 		Replicas:  replicas,
-		Nsqds:     nsqds,
+		Nsqds:     p.fleet.API,
 		Connected: p.client.Nsqds,
 		Keep:      keep || unattended,
 		Patience:  min(p.flags.longTimeout, max(p.flags.timeout, nsqdReconnectTime)),
@@ -104,7 +99,7 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	}
 	if unattended {
 		p.out.ProgressEvery = math.MaxInt64 // Progress does not belong in a log.
-		if c.Former, err = formerAddresses(stateFile, s.ClusterID, replicas); err != nil {
+		if c.Former, err = nsqds.FormerAddresses(stateFile, s.ClusterID, replicas); err != nil {
 			p.out.Warn(fmt.Sprintf("--state-file: %v; removed replicas may stay in the nsqds' lists", err))
 		}
 		if len(unknown) > 0 {
@@ -115,8 +110,8 @@ func (p *program) enroll(ctx context.Context, names []string, keep bool, stateFi
 	for _, r := range replicas {
 		result.Flags = append(result.Flags, "-lookupd-tcp-address="+r.TCP)
 	}
-	dropped, nodes, failures := p.findDropped(ctx, c, nodes)
-	warnings := p.describeDropped(ctx, dropped, replicas)
+	dropped, nodes, failures := p.fleet.FindDropped(ctx, c, nodes)
+	warnings := p.fleet.DescribeDropped(ctx, dropped, replicas)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -176,33 +171,4 @@ func (p *program) writeEnrolled(pg *output.Page, e Enrolled, keep, unattended bo
 	}
 	pg.Paragraph("This change is lost when an nsqd restarts. To make it permanent, use these flags %s:", where)
 	pg.Line("%s", strings.Join(e.Flags, " "))
-}
-
-// nsqdAddresses returns the HTTP addresses of the named nsqds, or of all registered nsqds if no
-// names are given.
-func (p *program) nsqdAddresses(ctx context.Context, names []string) (addresses []string, err error) {
-	nodes, err := p.client.Nodes(ctx, client.Linearizable)
-	if err != nil {
-		return nil, err
-	}
-	known := make(map[string]string)
-	for _, n := range nodes {
-		known[n.Node] = n.HTTPAddress()
-	}
-	if len(names) == 0 {
-		if names = nodeNames(nodes); len(names) == 0 {
-			return nil, errNoNsqds
-		}
-	}
-	for _, name := range names {
-		node, err := p.onlyNode(nodes, name)
-		if err != nil {
-			return nil, err
-		}
-		if _, _, invalid := net.SplitHostPort(name); node == "" && invalid != nil {
-			return nil, fmt.Errorf("nsqd %s is not registered; specify its HTTP address, such as nsqd1:4151", name)
-		}
-		addresses = append(addresses, cmp.Or(known[node], name))
-	}
-	return addresses, nil
 }

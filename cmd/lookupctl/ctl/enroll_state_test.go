@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -179,7 +180,7 @@ func TestEnrollStateFileDoesNotGrow(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	var sizes []int
 	for range 2 {
-		former, err := formerAddresses(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}})
+		former, err := nsqds.FormerAddresses(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}})
 		if len(former) > 0 || err != nil {
 			t.Fatal(former, err)
 		}

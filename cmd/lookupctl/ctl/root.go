@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
 
@@ -113,6 +115,15 @@ func (p *program) online(v action) func(*cobra.Command, []string) error {
 		}
 		p.creds = creds
 		p.client = p.newClient(addrs, creds)
+		p.fleet = &nsqds.Fleet{
+			Lookupd: p.client,
+			// This client never sends the token, which is meant for replicas only.
+			API:       nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.host, creds.Files, p.flags.timeout)},
+			Host:      p.host,
+			Out:       p.out,
+			Names:     &p.names,
+			PollEvery: p.pollEvery,
+		}
 		return v(ctx, args)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
@@ -60,6 +61,8 @@ type program struct {
 	names client.Names
 	// client is nil until the action starts, and stays nil for offline commands.
 	client *client.Client
+	// fleet reaches the nsqds. It is set along with client.
+	fleet *nsqds.Fleet
 	// creds holds the credentials that the client presents.
 	creds client.Credentials
 	// began is set when the action starts. Any error before that is a usage error.
@@ -148,6 +151,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	err = cmp.Or(err, p.unknownCommand)
 	if p.client != nil {
 		p.client.Close()
+		p.fleet.API.HTTP.CloseIdleConnections()
 	}
 	switch {
 	case errors.Is(context.Cause(ctx), errClosedPipe) && !p.hasPosted():

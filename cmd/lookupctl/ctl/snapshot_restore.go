@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -115,7 +116,7 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		return nil
 	}
 	// Replicas before 0.6.0 report only what they have created.
-	created, err := p.putChannels(ctx, channelRequest{channels: append(done.Channels, done.Created...)})
+	created, err := p.putChannels(ctx, nsqds.ChannelRequest{Channels: append(done.Channels, done.Created...)})
 	if created {
 		p.out.Note(lostMessages)
 	}

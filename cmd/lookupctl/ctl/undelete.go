@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -38,10 +39,10 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 			p.out.Warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
-		_, err := p.putChannels(ctx, channelRequest{
-			channels:      append(done.Channels, name),
-			known:         done.Missing,
-			sharesBacklog: name.Channel != "",
+		_, err := p.putChannels(ctx, nsqds.ChannelRequest{
+			Channels:      append(done.Channels, name),
+			Known:         done.Missing,
+			SharesBacklog: name.Channel != "",
 		})
 		return err
 	})

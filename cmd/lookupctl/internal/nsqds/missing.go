@@ -1,4 +1,4 @@
-package ctl
+package nsqds
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func readGaps(ctx context.Context, c *client.Client, topic string) (gaps []topic
 	var response api.MissingChannels
 	err = c.Get(ctx, api.MissingChannelsPath, client.Params("topic", topic), &response)
 	for _, n := range response.Nsqds {
-		var nsqd Producer
+		var nsqd client.Producer
 		nsqd.BroadcastAddress, nsqd.TCPPort, nsqd.HTTPPort = n.BroadcastAddress, n.TCPPort, n.HTTPPort
 		c.Names.Learn(nsqd)
 		for _, t := range n.Topics {
@@ -34,12 +34,12 @@ func readGaps(ctx context.Context, c *client.Client, topic string) (gaps []topic
 	return gaps, response.JustLeft, err
 }
 
-// readHolders returns a function that lists the nsqds on which a topic or channel exists. It is exact
+// ReadHolders returns a function that lists the nsqds on which a topic or channel exists. It is exact
 // for the durable channels in registered.
-func readHolders(ctx context.Context, c *client.Client, registered topology.Topics) (topology.Holders, error) {
+func ReadHolders(ctx context.Context, c *client.Client, registered topology.Topics) (topology.Holders, error) {
 	gaps, _, err := readGaps(ctx, c, "")
 	if client.IsUnavailableRoute(err) {
-		return holdersFromDebug(ctx, c)
+		return HoldersFromDebug(ctx, c)
 	} else if err != nil {
 		return nil, err
 	}
@@ -75,18 +75,18 @@ func readHolders(ctx context.Context, c *client.Client, registered topology.Topi
 	}, nil
 }
 
-// listsAllNsqds reports whether /nodes is known to list every registered nsqd. It omits those that
+// ListsAllNsqds reports whether /nodes is known to list every registered nsqd. It omits those that
 // have stopped sending PINGs.
-func listsAllNsqds(ctx context.Context, c *client.Client) bool {
+func ListsAllNsqds(ctx context.Context, c *client.Client) bool {
 	listed, listErr := c.Nodes(ctx, client.Linearizable)
 	registered, err := c.Nsqds(ctx)
 	return listErr == nil && err == nil && len(registered) <= len(listed)
 }
 
-// holdersFromDebug is like holders, but works with any server, and includes ephemeral channels and
+// HoldersFromDebug is like holders, but works with any server, and includes ephemeral channels and
 // the nsqds that have stopped sending PINGs. It needs the debug permission.
-func holdersFromDebug(ctx context.Context, c *client.Client) (topology.Holders, error) {
-	var rows map[string][]Producer // keyed by category:topic:channel
+func HoldersFromDebug(ctx context.Context, c *client.Client) (topology.Holders, error) {
+	var rows map[string][]client.Producer // keyed by category:topic:channel
 	if err := c.Get(ctx, client.DebugPath, nil, &rows); err != nil {
 		return nil, err
 	}

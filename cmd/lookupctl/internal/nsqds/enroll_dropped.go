@@ -1,4 +1,4 @@
-package ctl
+package nsqds
 
 import (
 	"context"
@@ -19,16 +19,16 @@ import (
 // droppedLookupds maps each address that enroll would remove to the number of nsqds that have it.
 type droppedLookupds map[string]int
 
-// findDropped reads the lookupd addresses of the nsqds. It also returns the nsqds that responded,
+// FindDropped reads the lookupd addresses of the nsqds. It also returns the nsqds that responded,
 // and an error for each of the others.
-func (p *program) findDropped(
+func (f *Fleet) FindDropped(
 	ctx context.Context,
 	c enroll.Cluster,
 	nodes []string,
 ) (dropped droppedLookupds, responded []string, failures []error) {
 	dropped = droppedLookupds{}
 	var mu sync.Mutex // guards the results
-	_ = client.ForEach(ctx, p.out, "reading the nsqds' addresses", nodes, func(ctx context.Context, node string) error {
+	_ = client.ForEach(ctx, f.Out, "reading the nsqds' addresses", nodes, func(ctx context.Context, node string) error {
 		addresses, err := c.Dropped(ctx, node)
 		mu.Lock()
 		defer mu.Unlock()
@@ -45,18 +45,18 @@ func (p *program) findDropped(
 	return dropped, responded, failures
 }
 
-// describeDropped returns a warning for each dropped lookupd that may be in use.
-func (p *program) describeDropped(ctx context.Context, dropped droppedLookupds, replicas []enroll.Replica) []string {
+// DescribeDropped returns a warning for each dropped lookupd that may be in use.
+func (f *Fleet) DescribeDropped(ctx context.Context, dropped droppedLookupds, replicas []enroll.Replica) []string {
 	var own []string
 	if len(dropped) > 0 {
 		for _, r := range replicas {
-			own = append(own, p.resolve(ctx, r.TCP)...)
+			own = append(own, f.resolve(ctx, r.TCP)...)
 		}
 	}
 	var mu sync.Mutex // guards warnings
 	var warnings []string
 	_ = client.Concurrently(ctx, slices.Collect(maps.Keys(dropped)), func(ctx context.Context, address string) error {
-		if state := p.describeLookupd(ctx, address, own); state != "" {
+		if state := f.describeLookupd(ctx, address, own); state != "" {
 			mu.Lock()
 			defer mu.Unlock()
 			warnings = append(warnings, fmt.Sprintf("%s will be removed from %s, but it %s; "+
@@ -71,8 +71,8 @@ func (p *program) describeDropped(ctx context.Context, dropped droppedLookupds, 
 
 // describeLookupd says why removing a lookupd address may do harm. It returns "" if the lookupd is
 // stopped, or if the address is another name for one of the replicas' own addresses.
-func (p *program) describeLookupd(ctx context.Context, address string, own []string) string {
-	resolved := p.resolve(ctx, address)
+func (f *Fleet) describeLookupd(ctx context.Context, address string, own []string) string {
+	resolved := f.resolve(ctx, address)
 	isForeign := func(a string) bool { return !slices.Contains(own, a) }
 	switch {
 	case len(resolved) > 0 && !slices.ContainsFunc(resolved, isForeign):
@@ -80,9 +80,9 @@ func (p *program) describeLookupd(ctx context.Context, address string, own []str
 	case hostaddr.IsLoopback(address) && !slices.ContainsFunc(own, hostaddr.IsLoopback):
 		return "may be running on the nsqds' own machines"
 	}
-	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(p.client.Timeout))
+	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(f.Lookupd.Timeout))
 	defer cancel()
-	conn, err := p.host.DialContext(ctx, "tcp", address)
+	conn, err := f.Host.DialContext(ctx, "tcp", address)
 	switch {
 	case platform.IsRefused(err):
 		return ""
@@ -96,7 +96,7 @@ func (p *program) describeLookupd(ctx context.Context, address string, own []str
 }
 
 // resolve returns the ip:port addresses for a host:port, or nil if the host is unknown.
-func (p *program) resolve(ctx context.Context, address string) []string {
+func (f *Fleet) resolve(ctx context.Context, address string) []string {
 	name, port, _ := net.SplitHostPort(address) // A malformed address has no host.
-	return hostaddr.WithPort(hostaddr.LookUp(ctx, p.host, name), port)
+	return hostaddr.WithPort(hostaddr.LookUp(ctx, f.Host, name), port)
 }

@@ -1,4 +1,4 @@
-package ctl
+package nsqds
 
 import (
 	"context"
@@ -27,8 +27,7 @@ var errLeftPaused = errors.New("may be paused, and then delivers nothing until y
 // that exist as soon as there is one, so a topic that has none and gets several is paused meanwhile.
 // No other topic is ever paused.
 type repair struct {
-	*program
-	nsqds nsqdapi.Client
+	*Fleet
 	topicGap
 	// channels are the channels to create, and created counts those that are done.
 	channels []string
@@ -47,11 +46,11 @@ func (r *repair) run(ctx context.Context, wanted []string, sharesBacklog bool) e
 	case nsqdapi.IsTopicGone(err):
 		return nil // The nsqd fetches the channels if it creates the topic again.
 	case err == nil && r.created > 0:
-		r.out.Note("%s: created %s; %s", r.where(), output.Abbreviate(r.channels, maxSuggestions), effect)
+		r.Out.Note("%s: created %s; %s", r.where(), output.Abbreviate(r.channels, maxNames), effect)
 	case err != nil && !errors.Is(err, errLeftPaused) && ctx.Err() == nil:
-		r.out.Warn(fmt.Sprintf("topic %s lacks %s: %v; a missing channel will not receive that nsqd's messages%s, "+
+		r.Out.Warn(fmt.Sprintf("topic %s lacks %s: %v; a missing channel will not receive that nsqd's messages%s, "+
 			"then run the command again",
-			r.Topic, output.Abbreviate(r.channels[r.created:], maxSuggestions), err, adviceOnNsqd(err)))
+			r.Topic, output.Abbreviate(r.channels[r.created:], maxNames), err, adviceOnNsqd(err)))
 	}
 	return err
 }
@@ -81,7 +80,7 @@ func (r *repair) carryOut(ctx context.Context, sharesBacklog bool) (effect strin
 	}
 	switch {
 	case state.Paused:
-		r.out.Note("%s was already paused, and stays paused; to unpause it: %s", r.where(),
+		r.Out.Note("%s was already paused, and stays paused; to unpause it: %s", r.where(),
 			r.curl("/topic/unpause", ""))
 	case isBare && len(r.channels) > 1:
 		return r.receives(what), r.createWhilePaused(ctx)
@@ -94,13 +93,13 @@ func (r *repair) carryOut(ctx context.Context, sharesBacklog bool) (effect strin
 func (r *repair) createWhilePaused(ctx context.Context) error {
 	unpause := r.curl("/topic/unpause", "")
 	defer context.AfterFunc(ctx, func() {
-		r.out.Note("finishing %s; if you interrupt again, it may stay paused until you run: %s", r.where(), unpause)
+		r.Out.Note("finishing %s; if you interrupt again, it may stay paused until you run: %s", r.where(), unpause)
 	})()
 	ctx = context.WithoutCancel(ctx)
 
 	var unanswered bool
 	err := r.retry(ctx, func() error {
-		err := r.nsqds.SetPaused(ctx, r.nsqd, r.Topic, true)
+		err := r.API.SetPaused(ctx, r.nsqd, r.Topic, true)
 		unanswered = unanswered || errors.Is(err, context.DeadlineExceeded)
 		return err
 	})
@@ -110,12 +109,12 @@ func (r *repair) createWhilePaused(ctx context.Context) error {
 		}
 	}
 	// A request that failed may still have paused the topic.
-	failed := r.retry(ctx, func() error { return r.nsqds.SetPaused(ctx, r.nsqd, r.Topic, false) })
+	failed := r.retry(ctx, func() error { return r.API.SetPaused(ctx, r.nsqd, r.Topic, false) })
 	if failed != nil && !nsqdapi.IsTopicGone(failed) {
 		return r.leavePaused(failed)
 	}
 	if unanswered {
-		r.out.Warn(fmt.Sprintf("%s may yet be paused by a request that timed out; if it delivers nothing, run: %s",
+		r.Out.Warn(fmt.Sprintf("%s may yet be paused by a request that timed out; if it delivers nothing, run: %s",
 			r.where(), unpause))
 	}
 	return err
@@ -142,13 +141,13 @@ func (r *repair) leavePaused(cause error) error {
 	}
 	commands = append(commands, output.Sanitize(r.curl("/topic/unpause", "")))
 	// A single write keeps the lines of concurrent repairs apart.
-	r.out.WriteStderr(output.Sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
+	r.Out.WriteStderr(output.Sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
 	return fmt.Errorf("%s %w", r.where(), errLeftPaused)
 }
 
 func (r *repair) create(ctx context.Context) error {
 	for _, channel := range r.channels {
-		err := r.retry(ctx, func() error { return r.nsqds.CreateChannel(ctx, r.nsqd, r.Topic, channel) })
+		err := r.retry(ctx, func() error { return r.API.CreateChannel(ctx, r.nsqd, r.Topic, channel) })
 		if err != nil {
 			return err
 		}
@@ -159,7 +158,7 @@ func (r *repair) create(ctx context.Context) error {
 
 func (r *repair) state(ctx context.Context) (state nsqdapi.Topic, exists bool, err error) {
 	err = r.retry(ctx, func() (err error) {
-		state, exists, err = r.nsqds.Topic(ctx, r.nsqd, r.Topic)
+		state, exists, err = r.API.Topic(ctx, r.nsqd, r.Topic)
 		return err
 	})
 	return state, exists, err
@@ -171,13 +170,13 @@ func (r *repair) retry(ctx context.Context, send func() error) error {
 		err := send()
 		rejected, ok := errors.AsType[*nsqdapi.Error](err)
 		isFinal := err == nil || (ok && rejected.Status < http.StatusInternalServerError)
-		if isFinal || attempt == nsqdAttempts || !await.Sleep(ctx, r.pollEvery) {
+		if isFinal || attempt == nsqdAttempts || !await.Sleep(ctx, r.PollEvery) {
 			return err
 		}
 	}
 }
 
-func (r *repair) where() string { return "topic " + r.Topic + " on " + r.names.NameOf(r.nsqd) }
+func (r *repair) where() string { return "topic " + r.Topic + " on " + r.Names.NameOf(r.nsqd) }
 
 func (r *repair) receives(what string) string {
 	if len(r.channels) > 1 {

@@ -1,4 +1,4 @@
-package ctl
+package nsqds
 
 import (
 	"fmt"
@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
@@ -16,26 +18,26 @@ import (
 // and the JSON output. Its display name, broadcast_address:tcp_port, appears in human-readable
 // output, the history, the findings and the console. Every command accepts both names.
 
-// listNodes formats the display names of nodes for an error message.
-func (p *program) listNodes(nodes []string) string {
-	return output.Abbreviate(p.names.OfAll(nodes), maxSuggestions)
+// ListNodes formats the display names of nodes for an error message.
+func (f *Fleet) ListNodes(nodes []string) string {
+	return output.Abbreviate(f.Names.OfAll(nodes), maxNames)
 }
 
-// onlyNode returns the node that matches the given name, or "" if no node matches. An ambiguous
+// OnlyNode returns the node that matches the given name, or "" if no node matches. An ambiguous
 // name is an error.
-func (p *program) onlyNode(nodes []Node, name string) (string, error) {
+func (f *Fleet) OnlyNode(nodes []client.Node, name string) (string, error) {
 	switch found := matchNodes(nodes, name); len(found) {
 	case 0:
 		return "", nil
 	case 1:
 		return found[0], nil
 	default:
-		return "", fmt.Errorf("%s matches several nsqds; choose one of: %s", name, p.listNodes(found))
+		return "", fmt.Errorf("%s matches several nsqds; choose one of: %s", name, f.ListNodes(found))
 	}
 }
 
-// nodeNames returns the sorted, distinct names of nodes.
-func nodeNames(nodes []Node) []string {
+// NodeNames returns the sorted, distinct names of nodes.
+func NodeNames(nodes []client.Node) []string {
 	var names []string
 	for _, n := range nodes {
 		names = append(names, n.Node)
@@ -47,13 +49,13 @@ func nodeNames(nodes []Node) []string {
 // matchNodes returns the nodes that match a name, which may be a URL, host:port or host. An exact
 // match wins. If there is no exact match, the host may be an nsqd's broadcast address, hostname or
 // remote IP, and the port may be its HTTP or TCP port.
-func matchNodes(nodes []Node, name string) []string {
+func matchNodes(nodes []client.Node, name string) []string {
 	name, host, port := splitNsqdName(name)
-	all := nodeNames(nodes)
+	all := NodeNames(nodes)
 	if slices.Contains(all, name) {
 		return []string{name}
 	}
-	return nodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
+	return NodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n client.Node) bool {
 		// Compare the whole name, because SplitHostPort rejects IPv6 hosts without brackets.
 		if n.DisplayName() == name {
 			return false
@@ -84,9 +86,31 @@ func sameHost(a, b string) bool {
 	return a != "" && strings.EqualFold(a, b)
 }
 
-// withTopic returns the nodes that have the topic, whether or not they are tombstoned for it.
-func withTopic(nodes []Node, topic string) []Node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
-		return !slices.ContainsFunc(n.Topics, func(t NodeTopic) bool { return t.Name == topic })
+// WithTopic returns the nodes that have the topic, whether or not they are tombstoned for it.
+func WithTopic(nodes []client.Node, topic string) []client.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n client.Node) bool {
+		return !slices.ContainsFunc(n.Topics, func(t client.NodeTopic) bool { return t.Name == topic })
 	})
+}
+
+// MatchDeparted returns the nodes that match a name, which is a URL, host:port or host. The history
+// lists only the TCP port of each nsqd. A name with any other port is therefore matched by host
+// alone, and the replica later checks whether that port is the nsqd's HTTP port.
+func MatchDeparted(departed []history.Producer, name string) []string {
+	name, host, port := splitNsqdName(name)
+	var nodes []string
+	for _, producer := range departed {
+		switch {
+		// Findings print IPv6 addresses without brackets.
+		case producer.String() == name:
+			return []string{name}
+		case !sameHost(host, producer.Address):
+		case port == "":
+			nodes = append(nodes, producer.String())
+		default:
+			nodes = append(nodes, producer.Address+":"+port)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }

@@ -1,0 +1,55 @@
+package nsqds
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+)
+
+const stillReceiving = "still receiving messages; check that publishers use /publishers"
+
+// AwaitEmpty polls the nsqd until the nsqd is safe to stop, and prints a summary of the remaining
+// messages whenever that summary changes. AwaitEmpty gives up if the nsqd does not respond for one
+// request timeout.
+func (f *Fleet) AwaitEmpty(ctx context.Context, node string) error {
+	name := f.Names.NameOf(node)
+	var watch drain.Watch
+	said, responded := "", time.Now()
+	for {
+		left, err := drain.Ask(ctx, f.API.HTTP, node)
+		now := ""
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil && time.Since(responded) >= f.Lookupd.Timeout:
+			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", name, err,
+				cmp.Or(client.AdviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
+		case err != nil:
+			now = fmt.Sprintf("%v; retrying", err)
+		case watch.Busy(left) && left.Messages() > 0:
+			now = left.String() + "; " + stillReceiving
+		case watch.Busy(left):
+			now = "empty, but " + stillReceiving
+		case left.Messages() > 0:
+			now = left.String()
+		}
+		if err == nil {
+			responded = time.Now()
+			if watch.Add(left) {
+				return nil
+			}
+		}
+		if now != "" && now != said {
+			said = now
+			f.Out.Note("%s: %s", name, now)
+		}
+		if !await.Sleep(ctx, f.Out.ProgressEvery) {
+			return ctx.Err()
+		}
+	}
+}
