@@ -2,10 +2,10 @@
 // again or to find nobody there. A port that the kernel chose for ":0" is not safe for that, because
 // the kernel may give it to any process as soon as it is closed.
 //
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
 // The ports come from [subprocess.FreeAddresses], so test binaries that run at the same time get
 // different ones. Every function panics if no port is left.
-//
-// This package is not a stable API and may change in any release. Only package discovery is stable.
 package ports
 
 import (
