@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+)
+
+// heldPeer lists the channel "work" once release is closed.
+type heldPeer struct {
+	release chan struct{}
+	calls   atomic.Int32
+}
+
+func (p *heldPeer) RoundTrip(*http.Request) (*http.Response, error) {
+	p.calls.Add(1)
+	<-p.release
+	body := io.NopCloser(strings.NewReader(`{"channels":["work"]}`))
+	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+}
+
+// A burst of new topics must neither use up the peer's connections nor keep the publishers waiting.
+func TestChannelReadsAreBounded(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		n := NewNode(testConfig(t))
+		defer n.Close()
+		peer, table := &heldPeer{release: make(chan struct{})}, peers.NewTable()
+		n.storedPeers.Store(&peerCaller{
+			client: rpc.NewClientWithTransport(peer, table),
+			table:  table,
+			ids:    []string{"peer"},
+		})
+		time.AfterFunc(time.Minute, func() { close(peer.release) })
+		for range maxChannelReads {
+			go n.askForChannels(t.Context(), "jobs")
+		}
+		synctest.Wait()
+
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), confirmWait/2)
+		defer cancel()
+		list := n.askForChannels(ctx, "jobs")
+		if took := time.Since(began); list != nil || took != confirmWait/2 || peer.calls.Load() != maxChannelReads {
+			t.Errorf("one more read returned %v after %s, and the peer had %d calls", list, took, peer.calls.Load())
+		}
+
+		<-peer.release
+		list = n.askForChannels(t.Context(), "jobs")
+		if list == nil || !slices.Equal(list.Channels, []string{"work"}) {
+			t.Errorf("after the burst, a read returned %v", list)
+		}
+	})
+}
