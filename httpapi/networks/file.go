@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,8 +29,8 @@ type Network struct {
 	// parsedAddresses holds the Addresses map in parsed form.
 	parsedAddresses map[endpoint]endpoint
 
-	// ignored describes the entries that have no effect because they repeat this network, or one of its
-	// addresses, in a different notation.
+	// ignored describes the entries that have no effect, because they match no nsqd or because they
+	// repeat this network, or one of its addresses, in a different notation.
 	ignored []string
 }
 
@@ -146,11 +147,19 @@ func (n *Network) parseAddresses(onInvalid func(from, format string, args ...any
 		case twice:
 			onInvalid(announced, "%s and %s both map to %s", former, announced, n.Addresses[announced])
 		}
+		if _, err := netip.ParseAddr(from.host); err != nil && notAHost.MatchString(from.host) {
+			n.ignored = append(n.ignored, fmt.Sprintf("%q in %s matches no nsqd: "+
+				"name one broadcast address, without wildcards or ranges", announced, n.prefix))
+		}
 		n.parsedAddresses[from] = to
 		leadsTo[from.host] = to.host
 		reached[to] = announced
 	}
 }
+
+// notAHost matches what cannot be a hostname: text with other characters than a name has, an empty
+// label, a last label of digits as in a range of IP addresses or a mistyped one, or a port alone.
+var notAHost = regexp.MustCompile(`[^\pL\pM\pN._-]|(^|\.)(\.|$)|\.\d+$|^\d{1,5}$`)
 
 // sameHost normalizes a host for comparison, ignoring case and a trailing dot.
 func sameHost(host string) string { return strings.ToLower(strings.TrimSuffix(host, ".")) }

@@ -184,3 +184,31 @@ func TestRepeatedEntriesAreWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressesThatMatchNoNsqdAreWarnings(t *testing.T) {
+	for entry, isIgnored := range map[string]bool{
+		`'*' = 'b'`:                  true,
+		`'*:4150' = 'b:1'`:           true,
+		`'*.example.com' = 'b'`:      true,
+		`'nsqd-?' = 'b'`:             true,
+		`'a,c' = 'b'`:                true,
+		`'10.1.0.1-10.1.0.9' = 'b'`:  true,
+		`'10.1.0.256:4150' = 'b:1'`:  true,
+		`'10.1.0' = 'b'`:             true,
+		`'.example.com' = 'b'`:       true,
+		`'4150' = '14150'`:           true,
+		`'.' = 'b'`:                  true,
+		`'Nsqd_1.example.' = 'b'`:    false,
+		`'10-1-0-1.nsq.pod' = 'b'`:   false,
+		`'312906458721' = 'b'`:       false, // A container's hostname can consist of digits.
+		`'bücher' = 'b'`:             false,
+		`'0.0.0.0' = 'b'`:            false,
+		`'[fe80::1%eth0]:1' = 'b:1'`: false,
+	} {
+		f, _ := open(t, "['::/0'.addresses]\n"+entry)
+		got := f.Warnings()
+		if isIgnored != (len(got) == 1) || (isIgnored && !strings.Contains(got[0], "in ::/0 matches no nsqd")) {
+			t.Errorf("%s: warnings %q", entry, got)
+		}
+	}
+}
