@@ -186,6 +186,22 @@ func (s *State) Producer(k ProducerKey) (ProducerRow, bool) {
 	return s.producerRow(p), true
 }
 
+// Connections yields what each session of an nsqd says about it. The caller must not modify the
+// values. If topic names a topic, only the sessions that hold it count, so that the result changes only
+// when the topic's Modified index does.
+func (s *State) Connections(k ProducerKey, topic string) iter.Seq[*ProducerInfo] {
+	return func(yield func(*ProducerInfo) bool) {
+		t, _ := s.topics.Get(topic)
+		if p := s.producer(k); p != nil {
+			for _, o := range p.sessions {
+				if (t == nil || t.holders.has(o.identity)) && !yield(&o.info) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // DrainReason returns the reason why an nsqd was drained, or false if the nsqd is not drained. The nsqd
 // does not have to be connected.
 func (s *State) DrainReason(k ProducerKey) (string, bool) {

@@ -43,7 +43,7 @@ func (s *Server) bodyFor(o *readOptions, state *fsm.State) (body []byte, modifie
 	case o.All:
 		r.Body = renderContents(state, o.visible)
 	case o.publishers != nil:
-		r = s.Networks.Publishers(o.client, publishers(state, *o.publishers, o.visible))
+		r = s.Networks.PublishersIn(o.client, state, publishers(state, *o.publishers, o.visible))
 	case o.Nodes:
 		r = s.Networks.Nodes(o.client.Remote, state)
 		if o.visible != nil {

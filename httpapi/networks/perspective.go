@@ -15,7 +15,8 @@ type Client struct {
 	// its network is used.
 	Zone, Region string
 	// Nearest, if not 0, is the number of nsqds that the client needs. More distant nsqds are
-	// omitted, provided that at least this many nearer nsqds remain.
+	// omitted, provided that at least this many nearer nsqds remain. An nsqd that may be in the
+	// client's zone, because its own is unknown, is never omitted.
 	Nearest int
 }
 
@@ -38,6 +39,11 @@ func (p place) distance(o place) int {
 		return sameRegion
 	}
 	return elsewhere
+}
+
+// mayBeAt reports whether a place without a zone could be in the zone of o.
+func (p place) mayBeAt(o place) bool {
+	return p.zone == "" && (p.region == o.region || p.region == "" || o.region == "")
 }
 
 // perspective describes how a client sees nsqds. The zero value changes nothing.
@@ -100,21 +106,32 @@ func find(all *[]Network, address string) *Network {
 	return nil
 }
 
-// placeOf returns the location that an nsqd announces. If it announces none, as with nsqd 1.3.0,
-// placeOf uses the network that contains its broadcast address, or else the one that contains its
-// remote address.
+// placeOf returns the location that one connection gives an nsqd: the one that the nsqd announces. If
+// it announces none, as with nsqd 1.3.0, placeOf uses the location of its broadcast address, or else
+// that of the connection's remote address.
 func (v perspective) placeOf(n *fsm.ProducerInfo) place {
-	if p := (place{n.TopologyZone, n.TopologyRegion}); p != (place{}) {
-		return p
+	p := place{n.TopologyZone, n.TopologyRegion}
+	for _, address := range []string{n.BroadcastAddress, n.RemoteAddress} {
+		if p != (place{}) {
+			break
+		}
+		if own := find(v.allNetworks, address); own != nil {
+			p = place{own.Zone, own.Region}
+		}
 	}
-	own := find(v.allNetworks, n.BroadcastAddress)
-	if own == nil {
-		own = find(v.allNetworks, n.RemoteAddress)
+	return p
+}
+
+// locate returns the distance of an nsqd, which is in every place that one of its connections gives
+// it. isUnplaced is set if they leave open whether it is in the client's zone.
+func (v perspective) locate(n *fsm.ProducerInfo, state *fsm.State, topic string) (distance int, isUnplaced bool) {
+	p := v.placeOf(n)
+	distance, isUnplaced = v.from.distance(p), p.mayBeAt(v.from)
+	for connection := range state.Connections(n.Producer(), topic) {
+		p = v.placeOf(connection)
+		distance, isUnplaced = min(distance, v.from.distance(p)), isUnplaced && p.mayBeAt(v.from)
 	}
-	if own == nil {
-		return place{}
-	}
-	return place{own.Zone, own.Region}
+	return distance, isUnplaced
 }
 
 // translate rewrites an nsqd's address to the one that clients in this network can reach.
@@ -132,19 +149,23 @@ func (n *Network) translate(d *fsm.ProducerInfo) {
 
 // arrange sorts nsqds by distance, omits the distant ones if the perspective asks for that, and translates
 // their addresses. It modifies the slice in place. infoOf returns the ProducerInfo inside an
-// element.
-func arrange[T any](v perspective, all []T, infoOf func(*T) *fsm.ProducerInfo) []T {
+// element. state and topic select the connections that locate the nsqds; see fsm.State.Connections.
+func arrange[T any](v perspective, state *fsm.State, topic string, all []T, infoOf func(*T) *fsm.ProducerInfo) []T {
 	if v.from != (place{}) {
-		var at [distances][]T
+		var at, unplaced [distances][]T
 		for i := range all {
-			d := v.from.distance(v.placeOf(infoOf(&all[i])))
-			at[d] = append(at[d], all[i])
+			d, isUnplaced := v.locate(infoOf(&all[i]), state, topic)
+			if at[d] = append(at[d], all[i]); isUnplaced {
+				unplaced[d] = append(unplaced[d], all[i])
+			}
 		}
 		all = all[:0]
-		for _, group := range at {
-			if all = append(all, group...); v.nearest > 0 && len(all) >= v.nearest {
-				break
+		for d, group := range at {
+			// If every zone omitted an unplaced nsqd, nobody would read its messages.
+			if v.nearest > 0 && len(all) >= v.nearest {
+				group = unplaced[d]
 			}
+			all = append(all, group...)
 		}
 	}
 	if v.translator != nil {

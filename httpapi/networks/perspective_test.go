@@ -26,6 +26,11 @@ func zoned(places ...string) []fsm.ProducerInfo {
 	return all
 }
 
+// arranged returns how nsqds with one connection each appear from a perspective.
+func arranged(v perspective, nsqds []fsm.ProducerInfo) []fsm.ProducerInfo {
+	return arrange(v, fsm.New().State(), "", nsqds, itself)
+}
+
 func TestNearest(t *testing.T) {
 	nsqds := []string{"c/us", "b/eu", "a/eu", "a/us", "a/", "/"}
 	for _, c := range []struct {
@@ -38,17 +43,34 @@ func TestNearest(t *testing.T) {
 		{Client{Zone: "a", Region: "eu"}, []int{2, 4, 1, 0, 3, 5}}, // Zone a in another region is a different zone.
 		{Client{Region: "eu"}, []int{1, 2, 0, 3, 4, 5}},
 		{Client{Zone: "none", Nearest: 1}, []int{0, 1, 2, 3, 4, 5}},
-		{Client{Zone: "a", Region: "eu", Nearest: 2}, []int{2, 4}},
-		{Client{Zone: "a", Region: "eu", Nearest: 3}, []int{2, 4, 1}},
+		{Client{Zone: "a", Region: "eu", Nearest: 2}, []int{2, 4, 5}},
+		{Client{Zone: "a", Region: "eu", Nearest: 3}, []int{2, 4, 1, 5}},
 		{Client{Zone: "a", Region: "eu", Nearest: 4}, []int{2, 4, 1, 0, 3, 5}},
 		{Client{Zone: "a", Region: "eu", Nearest: 100}, []int{2, 4, 1, 0, 3, 5}},
 	} {
 		var got []int
-		for _, n := range arrange(new(File).perspective(c.client), zoned(nsqds...), itself) {
+		for _, n := range arranged(new(File).perspective(c.client), zoned(nsqds...)) {
 			got = append(got, n.TCPPort)
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%+v: %v, want %v", c.client, got, c.want)
+		}
+	}
+}
+
+// An nsqd with only a region may be in any zone of that region.
+func TestNearestKeepsNsqdsWithOnlyARegion(t *testing.T) {
+	for client, want := range map[Client][]int{
+		{Zone: "a", Region: "eu", Nearest: 1}: {3, 1},
+		{Zone: "a", Nearest: 1}:               {3, 0, 1},
+		{Region: "us", Nearest: 1}:            {0},
+	} {
+		var got []int
+		for _, n := range arranged(new(File).perspective(client), zoned("/us", "/eu", "b/eu", "a/eu")) {
+			got = append(got, n.TCPPort)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%+v: %v, want %v", client, got, want)
 		}
 	}
 }
@@ -64,6 +86,7 @@ func TestPlacesOfNsqds(t *testing.T) {
 		{fsm.ProducerInfo{TopologyZone: "own", BroadcastAddress: "10.1.0.1"}, "own"},
 		{fsm.ProducerInfo{BroadcastAddress: "10.1.0.1", RemoteAddress: "10.2.0.1:5000"}, "a"},
 		{fsm.ProducerInfo{BroadcastAddress: "web1", RemoteAddress: "10.2.0.1:5000"}, "b"},
+		{fsm.ProducerInfo{BroadcastAddress: "192.0.2.1", RemoteAddress: "10.2.0.1:5000"}, "b"},
 		{fsm.ProducerInfo{BroadcastAddress: "web1", RemoteAddress: "[fd00::1]:5000"}, ""},
 	} {
 		if got := f.perspective(Client{Zone: "a"}).placeOf(&c.nsqd).zone; got != c.zone {
@@ -72,7 +95,7 @@ func TestPlacesOfNsqds(t *testing.T) {
 	}
 	nsqds := []fsm.ProducerInfo{{BroadcastAddress: "10.9.0.1"}, {BroadcastAddress: "10.2.0.1"},
 		{BroadcastAddress: "10.1.0.1"}}
-	seen := arrange(f.perspective(Client{Remote: "10.1.7.7:9", Nearest: 2}), nsqds, itself)
+	seen := arranged(f.perspective(Client{Remote: "10.1.7.7:9", Nearest: 2}), nsqds)
 	if want := []fsm.ProducerInfo{{BroadcastAddress: "10.1.0.1"}, {BroadcastAddress: "10.2.0.1"}}; !slices.Equal(seen,
 		want) {
 		t.Errorf("a client in zone a sees %+v", seen)
@@ -92,9 +115,8 @@ func TestSpellings(t *testing.T) {
 		"nsqd-2":  "outside2",
 		"nsqd-3":  "nsqd-3",
 	} {
-		if got := arrange(f.perspective(Client{Remote: "192.0.2.1:1"}),
-			[]fsm.ProducerInfo{{BroadcastAddress: announced, TCPPort: 4150}},
-			itself)[0].BroadcastAddress; got != want {
+		if got := arranged(f.perspective(Client{Remote: "192.0.2.1:1"}),
+			[]fsm.ProducerInfo{{BroadcastAddress: announced, TCPPort: 4150}})[0].BroadcastAddress; got != want {
 			t.Errorf("%s is translated to %s, want %s", announced, got, want)
 		}
 	}
@@ -117,7 +139,7 @@ func TestAddresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		for remote, want := range map[string]string{inside: announced, outside: want} {
-			seen := arrange(f.perspective(Client{Remote: remote}), []fsm.ProducerInfo{n}, itself)[0]
+			seen := arranged(f.perspective(Client{Remote: remote}), []fsm.ProducerInfo{n})[0]
 			if got := fmt.Sprint(seen.BroadcastAddress, " ", seen.TCPPort, " ", seen.HTTPPort); got != want {
 				t.Errorf("%s sees %s as %s, want %s", remote, announced, got, want)
 			}
@@ -135,7 +157,8 @@ func TestAddresses(t *testing.T) {
 }
 
 // Without Nearest, no combination of client and file loses or duplicates an nsqd, and the sort by
-// distance is stable. With Nearest, the result is a sufficiently long prefix of that list.
+// distance is stable. With Nearest, the result is a sufficiently long prefix of that list, followed
+// by the other nsqds that may be in the client's zone.
 func TestNoNsqdIsLost(t *testing.T) {
 	f, _ := open(t, example)
 	name := rapid.SampledFrom([]string{"", "a", "b", "eu", "us"})
@@ -157,7 +180,7 @@ func TestNoNsqdIsLost(t *testing.T) {
 			Region: name.Draw(t, "own region"),
 		}
 		before := slices.Clone(all)
-		seen := arrange(f.perspective(c), slices.Clone(all), itself)
+		seen := arranged(f.perspective(c), slices.Clone(all))
 		v, last, hosts := f.perspective(c), [2]int{}, map[string]bool{}
 		for _, n := range seen {
 			i := slices.IndexFunc(before, func(b fsm.ProducerInfo) bool { return b.Hostname == n.Hostname })
@@ -174,8 +197,17 @@ func TestNoNsqdIsLost(t *testing.T) {
 			t.Fatalf("%+v sees only %+v of %+v", c, seen, before)
 		}
 		c.Nearest = rapid.IntRange(1, 14).Draw(t, "nearest")
-		if near := arrange(f.perspective(c), all, itself); len(near) < min(c.Nearest, len(seen)) ||
-			!slices.Equal(near, seen[:len(near)]) {
+		near := arranged(f.perspective(c), all)
+		prefix := 0
+		for prefix < len(near) && near[prefix] == seen[prefix] {
+			prefix++
+		}
+		// seen has translated addresses, so each nsqd is located by its original.
+		unplaced := slices.DeleteFunc(slices.Clone(seen[prefix:]), func(n fsm.ProducerInfo) bool {
+			i := slices.IndexFunc(before, func(b fsm.ProducerInfo) bool { return b.Hostname == n.Hostname })
+			return !v.placeOf(&before[i]).mayBeAt(v.from)
+		})
+		if prefix < min(c.Nearest, len(seen)) || !slices.Equal(near[prefix:], unplaced) {
 			t.Fatalf("%+v sees %+v, without Nearest %+v", c, near, seen)
 		}
 	})

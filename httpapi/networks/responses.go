@@ -37,7 +37,7 @@ func (f *File) lookup(v perspective, state *fsm.State, topic string) (r Response
 	body, modified, _ := state.LookupModified(topic)
 	return f.cache.get(v, body, func() any {
 		result, _ := state.LookupResult(topic)
-		result.Producers = arrange(v, result.Producers, itself)
+		result.Producers = arrange(v, state, topic, result.Producers, itself)
 		return result
 	}), modified
 }
@@ -56,21 +56,26 @@ func (f *File) NodeList(remote string, state *fsm.State) fsm.NodeList {
 
 func (v perspective) nodeList(state *fsm.State) fsm.NodeList {
 	list := state.NodeList()
-	list.Producers = arrange(v, list.Producers, func(n *fsm.Node) *fsm.ProducerInfo { return &n.ProducerInfo })
+	arrange(v, state, "", list.Producers, func(n *fsm.Node) *fsm.ProducerInfo { return &n.ProducerInfo })
 	return list
 }
 
 // Translate returns an nsqd with the address at which the client with the given remote address
 // reaches it.
 func (f *File) Translate(remote string, nsqd fsm.ProducerInfo) fsm.ProducerInfo {
-	return arrange(f.translating(remote), []fsm.ProducerInfo{nsqd}, itself)[0]
+	return arrange(f.translating(remote), nil, "", []fsm.ProducerInfo{nsqd}, itself)[0]
 }
 
-// Publishers returns the response to /publishers for a client. It modifies the slice that is passed
-// in.
+// Publishers is like PublishersIn, but locates each nsqd by its listed connection alone.
 func (f *File) Publishers(c Client, publishers []fsm.Publisher) Response {
+	return f.PublishersIn(c, fsm.New().State(), publishers)
+}
+
+// PublishersIn returns the response to /publishers for a client. It modifies the slice that is passed
+// in, which must come from state.
+func (f *File) PublishersIn(c Client, state *fsm.State, publishers []fsm.Publisher) Response {
 	v := f.perspective(c)
-	publishers = arrange(v, publishers, func(p *fsm.Publisher) *fsm.ProducerInfo { return &p.ProducerInfo })
+	publishers = arrange(v, state, "", publishers, func(p *fsm.Publisher) *fsm.ProducerInfo { return &p.ProducerInfo })
 	r := encode(map[string]any{"publishers": publishers})
 	if v == (perspective{}) {
 		r.Tag = ""
