@@ -1,6 +1,9 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+	"math"
+)
 
 // missingChannels yields, in name order, the channels that some nsqd of the topic lacks. Ephemeral
 // channels are skipped, because an nsqd keeps one only for a connected consumer. Even an orphaned
@@ -13,6 +16,14 @@ func (t *topic) missingChannels(yield func(*channel) bool) {
 			return
 		}
 	}
+}
+
+// isComplete reports whether every nsqd of the topic has all its channels.
+func (t *topic) isComplete() bool {
+	for range t.missingChannels {
+		return false
+	}
+	return true
 }
 
 // Gap describes a topic on one nsqd that lacks some of the topic's registered channels. Those
@@ -29,43 +40,79 @@ type Gap struct {
 	Listed bool
 }
 
-// Gaps yields the gaps of one topic, or of all topics if name is AllTopics, sorted by topic and nsqd.
-func (s *State) Gaps(name string) iter.Seq[Gap] {
+// Gaps is VisibleGaps for a client that may see all topics.
+func (s *State) Gaps(name string) iter.Seq[Gap] { return s.VisibleGaps(name, nil) }
+
+// VisibleGaps yields the gaps of one topic, or of all topics if name is AllTopics. If visible is not
+// nil, it selects the topics. The gaps of an nsqd are adjacent and sorted by topic, and the nsqds are
+// sorted by their first such topic and then by address.
+//
+// If every nsqd has channels of its own, the gaps together are far larger than the registry. Each is
+// therefore built only when it is yielded.
+func (s *State) VisibleGaps(name string, visible func(topic string) bool) iter.Seq[Gap] {
 	return func(yield func(Gap) bool) {
+		var nsqds []ProducerKey
+		topics := make(map[ProducerKey][]*topic)
+		add := func(name string, t *topic) bool {
+			if t.isComplete() || (visible != nil && !visible(name)) {
+				return true
+			}
+			for k := range t.holders.byProducer() {
+				if t.missingOn(k, 1) != nil {
+					if topics[k] = append(topics[k], t); len(topics[k]) == 1 {
+						nsqds = append(nsqds, k)
+					}
+				}
+			}
+			return true
+		}
 		if name == AllTopics {
-			s.topics.Scan(func(_ string, t *topic) bool { return s.gapsOf(t, yield) })
+			s.topics.Scan(add)
 		} else if t, found := s.topics.Get(name); found {
-			s.gapsOf(t, yield)
+			add(name, t)
+		}
+		for _, k := range nsqds {
+			p := s.producer(k)
+			for _, t := range topics[k] {
+				missing, held := t.missingOn(k, math.MaxInt), t.registrationOf(p)
+				if !yield(Gap{t.name, p.primary().info, missing, len(held.Channels) > 0, held.Listed}) {
+					return
+				}
+			}
 		}
 	}
 }
 
-// gapsOf yields the gaps of a topic, and returns false as soon as yield does.
-func (s *State) gapsOf(t *topic, yield func(Gap) bool) bool {
-	var channels []*channel
-	for c := range t.missingChannels {
-		channels = append(channels, c)
-	}
-	if len(channels) == 0 {
-		return true
-	}
-	for k := range t.holders.byProducer() {
-		var missing []string
-		for _, c := range channels {
-			if !c.holders.hasProducer(k) {
-				missing = append(missing, c.name)
+// missingOn returns the first channels, up to limit, that an nsqd of the topic lacks.
+func (t *topic) missingOn(k ProducerKey, limit int) (missing []string) {
+	for c := range t.channels.all {
+		if !IsEphemeral(c.name) && !c.holders.hasProducer(k) {
+			if missing = append(missing, c.name); len(missing) == limit {
+				break
 			}
 		}
-		if len(missing) == 0 {
-			continue
+	}
+	return missing
+}
+
+// NsqdsWithout yields, in address order, the nsqds that have the topic of a registered channel but
+// lack the channel. The second value reports whether /lookup returns the nsqd for the topic.
+func (s *State) NsqdsWithout(name Name) iter.Seq2[ProducerInfo, bool] {
+	return func(yield func(ProducerInfo, bool) bool) {
+		t, _ := s.topics.Get(name.Topic)
+		if t == nil || !t.channels.has(name.Channel) {
+			return
 		}
-		p := s.producer(k)
-		held := t.registrationOf(p)
-		if !yield(Gap{t.name, p.primary().info, missing, len(held.Channels) > 0, held.Listed}) {
-			return false
+		c := t.channels.get(name.Channel)
+		for k, holders := range t.holders.byProducer() {
+			if c.holders.hasProducer(k) {
+				continue
+			}
+			if p := s.producer(k); !yield(p.primary().info, p.activeIn(holders) && t.tombstone(k) == 0) {
+				return
+			}
 		}
 	}
-	return true
 }
 
 // UnheldChannels calls yield, in name order, for every channel that is missing on all nsqds of its

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"iter"
 	"net/http"
 	"slices"
 	"time"
@@ -25,23 +26,31 @@ func (s *Server) missingChannels(w http.ResponseWriter, r *http.Request, q query
 	}
 	visible := visibleTopics(r)
 	found := api.MissingChannels{Nsqds: []api.LackingNsqd{}, JustLeft: justLeft(state, visible)}
-	rows := make(map[fsm.ProducerKey]int)
-	for gap := range state.Gaps(topic) {
-		if visible != nil && !visible(gap.Topic) {
-			continue
+	return streamList(s, w, found, "nsqds", s.lackingNsqds(r.RemoteAddr, state.VisibleGaps(topic, visible)))
+}
+
+// lackingNsqds yields the rows of MissingChannels.Nsqds for the client with the given remote address.
+// A row names each channel at most once, so it is smaller than the registry.
+func (s *Server) lackingNsqds(remote string, gaps iter.Seq[fsm.Gap]) iter.Seq[api.LackingNsqd] {
+	return func(yield func(api.LackingNsqd) bool) {
+		var row api.LackingNsqd
+		var nsqd fsm.ProducerKey
+		for gap := range gaps {
+			if row.Topics == nil || gap.Nsqd.Producer() != nsqd {
+				if row.Topics != nil && !yield(row) {
+					return
+				}
+				nsqd = gap.Nsqd.Producer()
+				n := s.Networks.Translate(remote, gap.Nsqd)
+				row = api.LackingNsqd{BroadcastAddress: n.BroadcastAddress, TCPPort: n.TCPPort, HTTPPort: n.HTTPPort}
+			}
+			row.Topics = append(row.Topics,
+				api.LackingTopic{Topic: gap.Topic, Missing: gap.Missing, HasChannel: gap.HasChannel})
 		}
-		row, seen := rows[gap.Nsqd.Producer()]
-		if !seen {
-			row = len(found.Nsqds)
-			rows[gap.Nsqd.Producer()] = row
-			n := s.Networks.Translate(r.RemoteAddr, gap.Nsqd)
-			found.Nsqds = append(found.Nsqds,
-				api.LackingNsqd{BroadcastAddress: n.BroadcastAddress, TCPPort: n.TCPPort, HTTPPort: n.HTTPPort})
+		if row.Topics != nil {
+			yield(row)
 		}
-		found.Nsqds[row].Topics = append(found.Nsqds[row].Topics,
-			api.LackingTopic{Topic: gap.Topic, Missing: gap.Missing, HasChannel: gap.HasChannel})
 	}
-	return s.encode(w, found)
 }
 
 // justLeft returns the value of MissingChannels.JustLeft.

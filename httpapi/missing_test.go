@@ -1,8 +1,12 @@
 package httpapi
 
 import (
+	"context"
+	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -50,5 +54,68 @@ func TestMissingChannelsHaveTheClientsAddresses(t *testing.T) {
 	got := getMissing(t, s, "", func(r *http.Request) { r.RemoteAddr = "203.0.113.9:1" })
 	if !strings.Contains(got, `"nsq.example.com","tcp_port":14150,"http_port":14151`) {
 		t.Errorf("got %s", got)
+	}
+}
+
+// ownChannels returns a server whose nsqds all have the given topics, and in each a channel of their own.
+func ownChannels(t *testing.T, nsqds int, topics ...string) (*Server, *fakeReplica) {
+	t.Helper()
+	f := newFakeReplica(t)
+	for i := range nsqds {
+		session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: fmt.Sprintf("n%03d", i), HTTPPort: 1}))
+		for _, topic := range topics {
+			f.apply(t, fsm.Register(session, topic, fmt.Sprintf("c%03d", i)))
+		}
+	}
+	s := New(Config{Replica: f})
+	t.Cleanup(func() { _ = s.Close(context.Background()) })
+	return s, f
+}
+
+func TestMissingChannelsAreGroupedByNsqd(t *testing.T) {
+	s, f := ownChannels(t, 2, "t", "u")
+	f.apply(t, fsm.Register(f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "a"})), "u", ""))
+	lacks := func(topic string, hasChannel bool, channels ...string) api.LackingTopic {
+		return api.LackingTopic{Topic: topic, Missing: channels, HasChannel: hasChannel}
+	}
+	want := encodeKnown(api.MissingChannels{JustLeft: []string{}, Nsqds: []api.LackingNsqd{
+		{BroadcastAddress: "n000", HTTPPort: 1,
+			Topics: []api.LackingTopic{lacks("t", true, "c001"), lacks("u", true, "c001")}},
+		{BroadcastAddress: "n001", HTTPPort: 1,
+			Topics: []api.LackingTopic{lacks("t", true, "c000"), lacks("u", true, "c000")}},
+		{BroadcastAddress: "a", Topics: []api.LackingTopic{lacks("u", false, "c000", "c001")}},
+	}})
+	if got := getMissing(t, s, "", func(*http.Request) {}); got != string(want) {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func (f *fakeReplica) Resync(context.Context, ...string) error { return nil }
+
+// departedClient is a client that leaves before it has read any of the body.
+type departedClient struct{ *httptest.ResponseRecorder }
+
+func (departedClient) Write([]byte) (int, error) { return 0, net.ErrClosed }
+
+// These responses name every channel for nearly every nsqd. Only what the client takes may be built.
+func TestQuadraticResponsesEndWithTheClient(t *testing.T) {
+	const nsqds = 1000
+	s, f := ownChannels(t, nsqds, "t")
+	f.raise(t)
+	f.apply(t, fsm.DeleteTopic("t"))
+	for i := range nsqds {
+		session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: fmt.Sprintf("n%03d", i), HTTPPort: 1}))
+		f.apply(t, fsm.Register(session, "t", fmt.Sprintf("c%03d", i)))
+	}
+	for path, method := range map[string]string{api.MissingChannelsPath: "GET", "/topic/undelete?topic=t": "POST"} {
+		w := departedClient{httptest.NewRecorder()}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		s.handler.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, path, nil))
+		runtime.ReadMemStats(&after)
+		// The whole body has at least 7 bytes for each pair of an nsqd and a channel.
+		if used := after.TotalAlloc - before.TotalAlloc; w.Code != http.StatusOK || used > 7*nsqds*nsqds {
+			t.Errorf("%s: status %d, %d bytes allocated", path, w.Code, used)
+		}
 	}
 }

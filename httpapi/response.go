@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -40,6 +42,8 @@ type response struct {
 	code int
 	form form
 	body []byte
+	// stream, if set, produces the body while it is being sent.
+	stream func()
 	// fresh is set only for reads.
 	fresh freshHeader
 	// text is the plain-text form of a JSON error; see forClient.
@@ -108,6 +112,28 @@ func (s *Server) encode(w http.ResponseWriter, v any) response {
 	return response{code: http.StatusOK, form: formJSON, body: b}
 }
 
+// streamList is like Server.encode for a value with a list that can be far larger than the registry.
+// The named field of v must be an empty list, and the items take its place. They are encoded one at a
+// time, as the client reads them, and no longer than it does.
+func streamList[T any](s *Server, w http.ResponseWriter, v any, field string, items iter.Seq[T]) response {
+	return response{code: http.StatusOK, form: formJSON, stream: func() {
+		opening := `"` + field + `":[`
+		before, after, _ := strings.Cut(string(encodeKnown(v)), opening)
+		out := bufio.NewWriterSize(chunkWriter{s, w}, chunkBytes)
+		_, _ = out.WriteString(before + opening) // The writer keeps its first error, which a later Write returns.
+		separator := ""
+		for item := range items {
+			_, _ = out.WriteString(separator)
+			if _, err := out.Write(encodeKnown(item)); err != nil {
+				return
+			}
+			separator = ","
+		}
+		_, _ = out.WriteString(after)
+		_ = out.Flush()
+	}}
+}
+
 // requestError returns the response for a request that failed with an error from the replica. It
 // logs the error unless the client caused it.
 func (s *Server) requestError(r *http.Request, err error) response {
@@ -157,6 +183,10 @@ func (a response) write(w http.ResponseWriter, conn *clientConn) {
 		h["X-Nsq-Content-Type"] = nsqContentType
 	}
 	w.WriteHeader(a.code)
+	if a.stream != nil {
+		a.stream()
+		return
+	}
 	// A failed write means that the client has disconnected, which net/http handles.
 	_, _ = w.Write(a.body)
 }

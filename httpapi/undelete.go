@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"iter"
 	"maps"
 	"net"
 	"net/http"
@@ -37,21 +38,25 @@ func (s *Server) undelete(w http.ResponseWriter, r *http.Request, q query, name 
 	if !ok {
 		return responseInvalidIndex
 	}
-	done, err := s.undoDeletion(r, name, upTo)
-	return s.adminResponse(w, r, "", err, done)
+	done, state, err := s.undoDeletion(r, name, upTo)
+	if err != nil {
+		return s.adminResponse(w, r, "", err, nil)
+	}
+	return streamList(s, w, done, "missing", s.missingAfterUndelete(state, r.RemoteAddr, done.Channels))
 }
 
 // undoDeletion creates what the last deletion of a name removed, and makes every replica register
-// its nsqds again. It deletes nothing, so repeating it is safe.
-func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.Undeleted, error) {
+// its nsqds again. It deletes nothing, so repeating it is safe. It returns the state after the
+// undelete, from which the caller must fill in Undeleted.Missing.
+func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.Undeleted, *fsm.State, error) {
 	ctx := r.Context()
 	state, err := s.cfg.Replica.ReadFresh(ctx, consistency.Linearizable, "")
 	if err != nil {
-		return api.Undeleted{}, err
+		return api.Undeleted{}, nil, err
 	}
 	removal, found := state.LastRemoval(name, upTo)
 	if !found {
-		return api.Undeleted{}, noDeletion(name, upTo)
+		return api.Undeleted{}, nil, noDeletion(name, upTo)
 	}
 	done := api.Undeleted{
 		Message:      "UNDELETED",
@@ -59,6 +64,7 @@ func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.
 		DeletedAt:    removal.Record.Time,
 		Created:      []api.RegistryName{},
 		Partial:      removal.Partial,
+		Missing:      []api.MissingChannel{},
 	}
 	var changes changeSet
 	for _, n := range removal.Names {
@@ -71,22 +77,21 @@ func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.
 		}
 	}
 	if err := s.applyLines(r, changes.creations.String(), creation); err != nil {
-		return done, err
+		return done, nil, err
 	}
 	if err := s.cfg.Replica.Resync(ctx, name.Topic); err != nil {
-		return done, err
+		return done, nil, err
 	}
 	time.Sleep(resyncWait)
 	// This change does nothing, but it follows the registrations of this replica's nsqds in the journal.
 	if err := s.cfg.Replica.Change(ctx, fsm.Prune("")); err != nil {
-		return done, err
+		return done, nil, err
 	}
 	if state, err = s.cfg.Replica.ReadFresh(ctx, consistency.Linearizable, ""); err != nil {
-		return done, err
+		return done, nil, err
 	}
 	done.Nsqds = nsqdsAfterUndelete(state, name, removal.Names)
-	done.Missing = s.missingAfterUndelete(state, r.RemoteAddr, name.Topic, done.Channels)
-	return done, nil
+	return done, state, nil
 }
 
 func exists(state *fsm.State, name fsm.Name) bool {
@@ -122,27 +127,23 @@ func nsqdsAfterUndelete(state *fsm.State, name fsm.Name, removed []fsm.RemovedNa
 	return append([]string{}, slices.Sorted(maps.Keys(nsqds))...)
 }
 
-// missingAfterUndelete returns the value of Undeleted.Missing for the client with the given remote
+// missingAfterUndelete yields the rows of Undeleted.Missing for the client with the given remote
 // address.
 func (s *Server) missingAfterUndelete(
-	state *fsm.State, remote, topic string, channels []api.RegistryName,
-) []api.MissingChannel {
-	lacking := make(map[api.RegistryName][]string)
-	for gap := range state.Gaps(topic) {
-		if !gap.Listed {
-			continue
-		}
-		n := s.Networks.Translate(remote, gap.Nsqd)
-		for _, channel := range gap.Missing {
-			name := api.RegistryName{Topic: gap.Topic, Channel: channel}
-			lacking[name] = append(lacking[name], net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)))
-		}
-	}
-	missing := []api.MissingChannel{}
-	for _, name := range channels {
-		if nodes := lacking[name]; nodes != nil {
-			missing = append(missing, api.MissingChannel{RegistryName: name, Nodes: nodes})
+	state *fsm.State, remote string, channels []api.RegistryName,
+) iter.Seq[api.MissingChannel] {
+	return func(yield func(api.MissingChannel) bool) {
+		for _, name := range channels {
+			var nodes []string
+			for n, isListed := range state.NsqdsWithout(fsm.Name(name)) {
+				if isListed {
+					n = s.Networks.Translate(remote, n)
+					nodes = append(nodes, net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)))
+				}
+			}
+			if nodes != nil && !yield(api.MissingChannel{RegistryName: name, Nodes: nodes}) {
+				return
+			}
 		}
 	}
-	return missing
 }
