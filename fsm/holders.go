@@ -205,6 +205,14 @@ func (s *holderSet) byProducer() iter.Seq2[ProducerKey, []holder] {
 	}
 }
 
+// producers returns the number of producers in the set.
+func (s *holderSet) producers() (n int) {
+	for range s.byProducer() {
+		n++
+	}
+	return n
+}
+
 // cohortIndex maps holders back to the sessions of one State. Each slice is indexed by slot.
 type cohortIndex map[*cohort][]*session
 

@@ -115,6 +115,19 @@ func (s *State) NsqdsWithout(name Name) iter.Seq2[ProducerInfo, bool] {
 	}
 }
 
+// PartialChannels calls yield, in name order, for every channel that some nsqds of its topic have and
+// others lack, with the number of those others. It scans all topics.
+func (s *State) PartialChannels(yield func(name Name, lacking int) bool) {
+	for name, t := range s.topics.Scan {
+		nsqds := t.holders.producers()
+		for c := range t.missingChannels {
+			if n := c.holders.producers(); n > 0 && n < nsqds && !yield(Name{name, c.name}, nsqds-n) {
+				return
+			}
+		}
+	}
+}
+
 // UnheldChannels calls yield, in name order, for every channel that is missing on all nsqds of its
 // topic. Such a channel was either deleted on the nsqds, or created in the registry after the nsqds
 // had created the topic. Any nsqd that creates the topic from now on also creates the channel.

@@ -285,11 +285,7 @@ func (s *State) FindChannels(q Search) (rows []ChannelRow, found int) {
 		for c := range t.channels.all {
 			if q.matches(c.name) && (q.Visible == nil || q.Visible(name)) {
 				if q.includesRow(found) {
-					row := ChannelRow{Topic: name, Channel: c.name}
-					for range c.holders.byProducer() {
-						row.Producers++
-					}
-					rows = append(rows, row)
+					rows = append(rows, ChannelRow{Topic: name, Channel: c.name, Producers: c.holders.producers()})
 				}
 				found++
 			}

@@ -93,6 +93,11 @@ func (s *State) LastRemoval(name Name, upTo uint64) (Removal, bool) {
 	return Removal{}, false
 }
 
+// RemovedBy returns the names that a deletion removed, as far as the history knows them.
+func RemovedBy(r *history.Record) []RemovedName {
+	return parseRemoved(r.Removed, Name{Topic: AllTopics})
+}
+
 // parseRemoved returns the names in a Record.Removed that equal the wanted name or belong to it.
 func parseRemoved(removed string, wanted Name) (names []RemovedName) {
 	for line := range strings.Lines(removed) {

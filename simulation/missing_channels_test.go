@@ -8,6 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // An nsqd reboots while a channel is created. The replica says so at once, and doctor names the
@@ -51,5 +52,37 @@ func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 		w.Must(err)
 		time.Sleep(2 * time.Second)
 		wantNamed(false)
+	})
+}
+
+// A channel is deleted in nsqadmin while an nsqd reboots, and that nsqd registers it again. Creating
+// it on the other nsqds would make them all queue messages that nobody reads.
+func TestChannelThatARebootingNsqdBroughtBack(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(1)
+		start := func(m *simnet.Machine, channels ...string) *simulation.Nsqd {
+			n := w.StartNsqd(m, c.TCPAddresses()...)
+			for _, channel := range channels {
+				n.Create("orders", channel)
+			}
+			time.Sleep(time.Second)
+			return n
+		}
+		steady := start(w.AddMachine("steady"), "billing", "audit")
+		rebooting := start(w.AddMachine("rebooting"), "billing", "audit")
+		rebooting.Stop()
+		w.Must(c[0].Post("/channel/delete?topic=orders&channel=audit"))
+		steady.Delete("orders", "audit")
+		steady.Create("orders", "email")
+		start(rebooting.Machine, "billing", "audit")
+		time.Sleep(findings.MissingFor + 15*time.Second)
+
+		out, err := c[0].Lookupctl("doctor")
+		if text := strings.Join(strings.Fields(out), " "); err != nil ||
+			!strings.Contains(text, "recent deletion of orders/audit") ||
+			!strings.Contains(text, "channel create orders email") || strings.Contains(text, "create orders audit") {
+			w.Errorf("doctor: %v\n%s", err, out)
+		}
 	})
 }

@@ -12,8 +12,8 @@ import (
 // UnheldChannel is a channel that no nsqd holds, although some nsqd holds its topic.
 type UnheldChannel struct {
 	Topic, Channel string
-	// Deleted is true if the channel was deleted on the nsqds, and false if it was never created
-	// there.
+	// Deleted is true if the channel was deleted on the nsqds, or came back after a recent deletion.
+	// It is false if the channel was never created there.
 	Deleted bool
 	// New is true if the channel was created or restored within GoneFor.
 	New bool
@@ -25,15 +25,16 @@ type PartialChannel struct {
 	// Nsqds names the first few nsqds that lack the channel, and Lacking counts all of them.
 	Nsqds   []string
 	Lacking int
+	// Deleted is true if the channel was deleted within GoneFor, in the registry or on some nsqds.
+	Deleted bool
 	// Since is when this replica first saw that the channel was missing.
 	Since time.Time
 }
 
-// Add records another nsqd that lacks the channel.
-func (p *PartialChannel) Add(nsqd string) {
-	if p.Lacking++; p.Lacking <= maxNames {
-		p.Nsqds = append(p.Nsqds, nsqd)
-	}
+// Add names another nsqd that lacks the channel, and reports whether there is room for more names.
+func (p *PartialChannel) Add(nsqd string) bool {
+	p.Nsqds = append(p.Nsqds, nsqd)
+	return len(p.Nsqds) < maxNames
 }
 
 // MissingFor is how long a channel may be missing on some nsqds before that is reported. A consumer
@@ -52,21 +53,47 @@ func (c *checker) checkPartialChannels() {
 	// The newest go first, so that deliberate ones cannot crowd out a new mistake.
 	slices.SortStableFunc(channels, func(a, b PartialChannel) int { return b.Since.Compare(a.Since) })
 	var places []string
-	var repair creations
+	var all creations
 	for i, p := range channels {
-		repair.add(p.Topic, p.Channel)
+		all.add(p.Topic, p.Channel)
 		if i < maxTopics {
 			places = append(places, p.Topic+"/"+p.Channel+" on "+joinFirst(p.Nsqds, p.Lacking, ", "))
 		}
 	}
 	c.add(api.Finding{
 		Kind:   ChannelMissing,
-		Topics: repair.topics,
+		Topics: all.topics,
 		What: fmt.Sprintf("%s %s missing on some nsqds: %s",
 			Count(len(channels), "channel"), isOrAre(len(channels)), joinFirst(places, len(channels), "; ")),
 		Why: "a channel receives none of the messages that are published to an nsqd that lacks it",
-		Do:  "unless that is deliberate, run " + repair.commands(),
+		Do:  partialAdvice(channels),
 	})
+}
+
+// partialAdvice says how to create the channels everywhere, and how to delete them. No command includes
+// a channel that was recently deleted, because every nsqd would then queue messages that nobody reads.
+// lookupctl cannot delete a channel on the nsqds, so that step needs nsqadmin.
+func partialAdvice(channels []PartialChannel) string {
+	var repair creations
+	var deleted, advice []string
+	for _, p := range channels {
+		if p.Deleted {
+			deleted = append(deleted, p.Topic+"/"+p.Channel)
+		} else {
+			repair.add(p.Topic, p.Channel)
+		}
+	}
+	if n := len(deleted); n > 0 {
+		names := joinFirst(deleted[:min(n, maxTopics)], n, ", ")
+		advice = append(advice, "the history shows a recent deletion of "+names,
+			"to finish a deletion, delete the channel in nsqadmin while all its nsqds are running",
+			"to undo one, create the channel again with lookupctl")
+	}
+	if len(repair.topics) > 0 {
+		advice = append(advice, "if nobody reads a channel any more, delete it in nsqadmin",
+			"if consumers need it on every nsqd, run "+repair.commands())
+	}
+	return strings.Join(advice, "; ")
 }
 
 // joinFirst joins the first items of a list whose length is total, and counts the rest.
@@ -144,6 +171,8 @@ func unheldFinding(channels []UnheldChannel, statePhrase string) api.Finding {
 		" on the nsqds: " + repair.commands()
 	if len(deletions) > 0 {
 		do += "; if not, clean up the registry: " + strings.Join(deletions, "; ")
+	} else {
+		do += "; if not, delete " + plural(len(channels), "it", "them") + " from the registry"
 	}
 	list := joinFirst(names, len(channels), ", ")
 	return api.Finding{

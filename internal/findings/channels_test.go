@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -19,9 +20,11 @@ func TestUnheldChannelsGetOneCommandForEachTopic(t *testing.T) {
 
 func TestPartialChannels(t *testing.T) {
 	partial := func(topic, channel string, nsqds int, age time.Duration) PartialChannel {
-		p := PartialChannel{Topic: topic, Channel: channel, Since: now.Add(-age)}
+		p := PartialChannel{Topic: topic, Channel: channel, Lacking: nsqds, Since: now.Add(-age)}
 		for i := range nsqds {
-			p.Add(fmt.Sprintf("n%d:4150", i))
+			if !p.Add(fmt.Sprintf("n%d:4150", i)) {
+				break
+			}
 		}
 		return p
 	}
@@ -37,4 +40,23 @@ func TestPartialChannels(t *testing.T) {
 	if s.Summary.Severity != "" {
 		t.Errorf("the note raises an alarm: %+v", s.Summary)
 	}
+}
+
+func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
+	f := threeVoters()
+	f.Registry.Partial = []PartialChannel{{Topic: "orders", Channel: "email"}}
+	wantFindings(t, f, "note channel_missing|delete it in nsqadmin|`lookupctl channel create orders email`")
+
+	deleted := PartialChannel{Topic: "orders", Channel: "audit", Deleted: true}
+	f.Registry.Partial = append(f.Registry.Partial, deleted)
+	wantFindings(t, f, "note channel_missing|recent deletion of orders/audit;|`lookupctl channel create orders email`")
+
+	f.Registry.Partial = []PartialChannel{deleted}
+	found := wantFindings(t, f, "note channel_missing|delete the channel in nsqadmin|create the channel").Findings[0]
+	if strings.Contains(found.Do, "`") || len(found.Topics) != 1 {
+		t.Errorf("for a deleted channel alone: %+v", found)
+	}
+
+	f.Registry = Registry{Unheld: []UnheldChannel{{Topic: "orders", Channel: "new", New: true}}}
+	wantFindings(t, f, "note channel_without_nsqd|`lookupctl channel create orders new`|if not, delete it")
 }

@@ -52,15 +52,16 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	found.Gone, found.MoreGone = goneNsqds(state, nsqds, idle, now)
 	found.Sole = soleNsqds(state, nsqds)
 	found.Drains = unclearDrains(state, nsqds)
-	found.Unheld = unheldChannels(state, now)
-	found.Partial = partialChannels(state, found.Unheld)
+	deleted := deletedChannels(state, now)
+	found.Unheld = unheldChannels(state, deleted, now)
+	found.Partial = partialChannels(state, deleted)
 	found.Bare = bareTopics(state, now)
 	return found
 }
 
 // unheldChannels returns the channels that no nsqd has registered, although some nsqd has their
 // topic.
-func unheldChannels(state *fsm.State, now time.Time) []findings.UnheldChannel {
+func unheldChannels(state *fsm.State, deleted map[fsm.Name]uint64, now time.Time) []findings.UnheldChannel {
 	lastChange := make(map[fsm.Name]history.Record)
 	for _, kind := range []history.Kind{history.ChannelCreated, history.Unregistered} {
 		for _, r := range state.History(history.Filter{Kind: kind}) {
@@ -74,36 +75,54 @@ func unheldChannels(state *fsm.State, now time.Time) []findings.UnheldChannel {
 		unheld = append(unheld, findings.UnheldChannel{
 			Topic:   name.Topic,
 			Channel: name.Channel,
-			Deleted: lastChange[name].Kind == history.Unregistered,
-			New: lastChange[name].Kind == history.ChannelCreated &&
+			Deleted: lastChange[name].Kind == history.Unregistered || deleted[name] > 0,
+			New: lastChange[name].Kind == history.ChannelCreated && deleted[name] == 0 &&
 				now.Sub(lastChange[name].Time) < findings.GoneFor,
 		})
 	}
 	return unheld
 }
 
-// partialChannels returns the channels that are missing on some nsqds, except those in unheld, which
-// are missing on all.
-func partialChannels(state *fsm.State, unheld []findings.UnheldChannel) (partial []findings.PartialChannel) {
-	const skipped = -1
-	positions := make(map[fsm.Name]int)
-	for _, c := range unheld {
-		positions[fsm.Name{Topic: c.Topic, Channel: c.Channel}] = skipped
-	}
-	for gap := range state.Gaps(fsm.AllTopics) {
-		nsqd := gap.Nsqd.Producer().String()
-		for _, channel := range gap.Missing {
-			name := fsm.Name{Topic: gap.Topic, Channel: channel}
-			if _, seen := positions[name]; !seen {
-				positions[name] = len(partial)
-				partial = append(partial, findings.PartialChannel{Topic: gap.Topic, Channel: channel})
+// partialChannels returns the channels that are missing on some nsqds of their topic, but not on all.
+func partialChannels(state *fsm.State, deleted map[fsm.Name]uint64) (partial []findings.PartialChannel) {
+	for name, lacking := range state.PartialChannels {
+		p := findings.PartialChannel{Topic: name.Topic, Channel: name.Channel, Lacking: lacking}
+		p.Deleted = deleted[name] > 0
+		for n := range state.NsqdsWithout(name) {
+			if !p.Add(n.Producer().String()) {
+				break
 			}
-			if i := positions[name]; i != skipped {
-				partial[i].Add(nsqd)
+		}
+		partial = append(partial, p)
+	}
+	return partial
+}
+
+// deletedChannels returns the channels that someone has deleted within findings.GoneFor, and that no
+// operator has created since, with the index of the deletion. An nsqd that missed the deletion may have
+// registered them again.
+func deletedChannels(state *fsm.State, now time.Time) map[fsm.Name]uint64 {
+	deleted := make(map[fsm.Name]uint64)
+	kinds := []history.Kind{history.TopicDeleted, history.ChannelDeleted, history.Unregistered, history.ChannelCreated}
+	for _, kind := range kinds {
+		for _, r := range state.History(history.Filter{Kind: kind}) {
+			name := fsm.Name{Topic: r.Topic, Channel: r.Channel}
+			switch {
+			case now.Sub(r.Time) >= findings.GoneFor || r.Expired():
+			case kind == history.TopicDeleted:
+				for _, removed := range fsm.RemovedBy(&r) {
+					deleted[removed.Name] = r.Index
+				}
+			// An nsqd also unregisters the channels of a topic that it gives up.
+			case kind == history.ChannelDeleted ||
+				(kind == history.Unregistered && state.Holds(r.Topic, fsm.ProducerKey(r.Producer))):
+				deleted[name] = max(deleted[name], r.Index)
+			case kind == history.ChannelCreated && r.Producer == (history.Producer{}) && r.Index >= deleted[name]:
+				delete(deleted, name)
 			}
 		}
 	}
-	return partial
+	return deleted
 }
 
 // datePartial sets the Since field of each current channel, from the previous scan if that had it too.
