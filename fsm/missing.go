@@ -83,6 +83,14 @@ func (s *State) VisibleGaps(name string, visible func(topic string) bool) iter.S
 	}
 }
 
+// MissingOn returns the first channels of a topic, up to limit, that an nsqd of that topic lacks.
+func (s *State) MissingOn(k ProducerKey, topic string, limit int) []string {
+	if t, _ := s.topics.Get(topic); t != nil && t.holders.hasProducer(k) {
+		return t.missingOn(k, limit)
+	}
+	return nil
+}
+
 // missingOn returns the first channels, up to limit, that an nsqd of the topic lacks.
 func (t *topic) missingOn(k ProducerKey, limit int) (missing []string) {
 	for c := range t.channels.all {

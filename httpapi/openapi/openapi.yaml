@@ -2874,16 +2874,19 @@ components:
       allOf:
       - $ref: '#/components/schemas/ConsoleRegistrationPage'
       - type: object
-        required: [listed, missing]
+        required: [listed, missing, lacking]
         properties:
           listed: {type: integer}
           missing: {type: integer}
+          lacking:
+            description: the registrations in which the nsqd lacks a channel of the topic
+            type: integer
 
     ConsoleRegistration:
       description: why /lookup does or does not return an nsqd for a topic
       x-omit-from-reference: true
       type: object
-      required: [topic, nsqd, listed, reason, drained, channels]
+      required: [topic, nsqd, listed, reason, drained, channels, lacks]
       properties:
         topic: {type: string}
         nsqd:
@@ -2902,6 +2905,9 @@ components:
           description: whether /publishers omits the nsqd, which does not affect /lookup
           type: boolean
         channels: {$ref: '#/components/schemas/ConsoleNames'}
+        lacks:
+          description: the registered channels that the nsqd does not have, except ephemeral ones
+          allOf: [{$ref: '#/components/schemas/ConsoleNames'}]
 
     ConsoleNsqdList:
       description: the list of nsqds

@@ -13,7 +13,7 @@ export function nsqdDetail(data, route) {
   const title = [link({ view: "nsqds" }, "nsqds"), quiet(" / "), name(nsqd?.name ?? route.nsqd)];
   return [
     heading(title, nsqd && [h("span", null, nsqdState(nsqd, status)), facts(nsqd)]),
-    nsqd ? verdict(nsqd, status) : notice("neutral", "This nsqd is not in the registry.",
+    nsqd ? verdict(nsqd, topics, status) : notice("neutral", "This nsqd is not in the registry.",
       "It has never connected, or it left so long ago that the history no longer shows it. ",
       link({ view: "search", q: route.nsqd.replace(/:\d*$/, "") }, "Search for its host")),
     findings(data, (f) => f.what.split(/[ ,;]/).includes(nsqd?.name) || (nsqd?.offline && f.offline)),
@@ -30,7 +30,7 @@ function facts(n) {
     .map(([label, value]) => h("div", null, h("dt", null, label), h("dd", null, name(value)))));
 }
 
-function verdict(n, status) {
+function verdict(n, { lacking }, status) {
   const since = n.cause && [" at ", at(n.cause.time)];
   const drain = n.drain && [
     n.drain.retired ? " Retired" : " Drained", byWhom(n.drain.cause),
@@ -51,6 +51,9 @@ function verdict(n, status) {
     inactive: ["Not in any lookup.", "It was unlisted", since, " because it stopped sending PINGs. It may be frozen."],
     gone: ["Not in any lookup.", departure(n.cause), "."],
   }[n.state];
+  if (n.state === "online" && lacking > 0) {
+    return notice("warning", title, text, ` It lacks a channel of ${count(lacking, "topic")}.`, drain);
+  }
   return notice(n.state === "online" && n.drain ? "neutral" : stateTone(n), title, text, drain);
 }
 

@@ -49,7 +49,7 @@ export function registrations(id, page, route, status) {
     filterTabs(route, [
       ["All", null, page.listed + page.missing],
       ["In lookups", "listed", page.listed],
-      ["Missing", "missing", page.missing],
+      ["Not in lookups", "missing", page.missing],
     ]),
     filterBox(route, placeholder),
   ];
@@ -61,6 +61,7 @@ export function registrations(id, page, route, status) {
   };
   const details = (r) => [
     isUnconfirmed(r.reason, status) ? whyUnconfirmed : reasons[r.reason][2](r),
+    r.lacks.count > 0 && [" ", tag("warning", "lacks"), " ", chips(r.lacks)],
     r.drained && [" ", tag("neutral", r.reason === "gone" ? "stopped on purpose" : "drained")],
   ];
   const columns = [

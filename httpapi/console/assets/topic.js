@@ -27,7 +27,7 @@ export function topicDetail(data, route) {
 }
 
 // verdict states what a consumer gets from /lookup.
-function verdict({ name: topic, exists, deleted, similar, nsqds: { listed, missing } }) {
+function verdict({ name: topic, exists, deleted, similar, nsqds: { listed, missing, lacking } }) {
   if (!exists) {
     const undo = deleted && undelete(deleted, topic);
     return notice("problem", "Lookups return TOPIC_NOT_FOUND.",
@@ -42,7 +42,11 @@ function verdict({ name: topic, exists, deleted, similar, nsqds: { listed, missi
       ? "Consumers receive nothing until one of the nsqds below is listed again."
       : "The topic exists, but no nsqd has it. An nsqd registers it with its first message.");
   }
-  return notice(missing > 0 ? "neutral" : "ok", `Lookups return ${count(listed, "nsqd")}.`, missing > 0 && [
+  const tone = missing > 0 ? "neutral" : "ok";
+  return notice(lacking > 0 ? "warning" : tone, `Lookups return ${count(listed, "nsqd")}.`, lacking > 0 && [
+    `${count(lacking, "nsqd")} ${lacking === 1 ? "lacks" : "lack"} a channel, `,
+    `which receives none of ${lacking === 1 ? "its" : "their"} messages. `,
+  ], missing > 0 && [
     link({ view: "topic", topic, filter: "missing" }, `${number(missing)} more`),
     ` ${missing === 1 ? "has" : "have"} or had the topic, but ${missing === 1 ? "is" : "are"} not listed.`,
   ]);

@@ -2,6 +2,7 @@ package views
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -33,6 +34,12 @@ type candidate struct {
 }
 
 func (c candidate) listed() bool { return c.held != nil && c.held.Listed }
+
+// lackedChannels returns the first channels, up to limit, that the nsqd of a pair lacks. It reads the
+// committed state, because an overlay does not always know which nsqds have a channel.
+func (b *builder) lackedChannels(p pair, limit int) []string {
+	return b.State.Committed().MissingOn(p.nsqd, p.topic, limit)
+}
 
 // nsqdsOfTopic lists the nsqds of the requested topic, each with the reason why /lookup does or
 // does not return it.
@@ -105,12 +112,20 @@ func (b *builder) evidence(match func(pair) bool) map[pair]evidence {
 
 // withFormer merges the former registrations with the current ones, in this order: current
 // registrations that /lookup omits; former registrations, most recent first; current registrations
-// that /lookup returns. If there are more than shortPage former registrations, they go last
-// instead, so that they do not bury the rest.
+// that /lookup returns, beginning with those that lack a channel. If there are more than shortPage
+// former registrations, they go last instead, so that they do not bury the rest.
 func (b *builder) withFormer(current []candidate, known map[pair]evidence) []candidate {
-	hidden := slices.DeleteFunc(slices.Clone(current), candidate.listed)
-	listed := slices.DeleteFunc(current, func(c candidate) bool { return !c.listed() })
-	var former []candidate
+	var hidden, lacking, complete, former []candidate
+	for _, c := range current {
+		switch {
+		case !c.listed():
+			hidden = append(hidden, c)
+		case b.lackedChannels(c.pair, 1) != nil:
+			lacking = append(lacking, c)
+		default:
+			complete = append(complete, c)
+		}
+	}
 	for p := range known {
 		if !b.State.Holds(p.topic, p.nsqd) {
 			former = append(former, candidate{pair: p})
@@ -124,9 +139,9 @@ func (b *builder) withFormer(current []candidate, known map[pair]evidence) []can
 			cmp.Compare(x.nsqd.Port, y.nsqd.Port))
 	})
 	if len(former) > shortPage {
-		return slices.Concat(hidden, listed, former)
+		return slices.Concat(hidden, lacking, complete, former)
 	}
-	return slices.Concat(hidden, former, listed)
+	return slices.Concat(hidden, former, lacking, complete)
 }
 
 // explainPage returns the requested page of registrations, with a reason for each row. The rows
@@ -139,6 +154,7 @@ func (b *builder) explainPage(allRows, shownRows []candidate, known map[pair]evi
 		} else {
 			r.Missing++
 		}
+		r.Lacking += len(b.lackedChannels(c.pair, 1))
 	}
 	if b.filter != filterNone {
 		shownRows = slices.DeleteFunc(shownRows, func(c candidate) bool {
@@ -158,6 +174,7 @@ func (b *builder) explainPage(allRows, shownRows []candidate, known map[pair]evi
 // deletion of the topic, or nil.
 func (b *builder) explain(c candidate, ev evidence, lastDeletion *Event) Registration {
 	r := Registration{Topic: c.topic, Nsqd: c.nsqd.String(), Listed: c.listed(), Channels: namesOf(nil)}
+	r.Lacks = namesOf(b.lackedChannels(c.pair, math.MaxInt))
 	because := func(reason Reason, cause *Event) Registration {
 		r.Reason = reason
 		r.Cause = cause

@@ -131,6 +131,8 @@ type Registrations struct {
 	// of the search and the filter.
 	Listed  int `json:"listed"`
 	Missing int `json:"missing"`
+	// Lacking likewise counts the registrations in which the nsqd lacks a channel of the topic.
+	Lacking int `json:"lacking"`
 }
 
 // Registration explains why /lookup does or does not return an nsqd for a topic.
@@ -148,6 +150,8 @@ type Registration struct {
 	// Drained is true if /publishers omits the nsqd. Draining does not affect /lookup.
 	Drained  bool  `json:"drained"`
 	Channels Names `json:"channels"`
+	// Lacks holds the registered channels that the nsqd does not have, except ephemeral ones.
+	Lacks Names `json:"lacks"`
 }
 
 // Reason is why /lookup does or does not return an nsqd for a topic.
