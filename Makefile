@@ -82,7 +82,7 @@ docs: ## regenerate the reference, the man pages and the benchmark plots
 install: ## install under PREFIX (/usr/local) and DESTDIR
 	@scripts/install.sh
 
-dist: ## build reproducible release files into dist/ (DISTFLAGS='-targets linux/amd64')
+dist: ## build reproducible release files into dist/; needs GNU tar (DISTFLAGS='-targets linux/amd64')
 	rm -rf dist
 	CHARTS=dist scripts/chart.sh
 	go run -C deploy/release ./cmd/dist $(DISTFLAGS) $(CURDIR)/dist

@@ -1,0 +1,46 @@
+package repocheck
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// runWithMocks runs bash with mock programs that hide the real ones. mocks holds the shell
+// commands of each program.
+func runWithMocks(t *testing.T, mocks map[string]string, args ...string) (string, error) {
+	t.Helper()
+	dir := t.TempDir()
+	for name, commands := range mocks {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+commands+"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := exec.Command("bash", args...)
+	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "TMPDIR=" + dir, "CHARTS=" + dir}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// macOS and FreeBSD have another tar, and install GNU's as gtar.
+func TestChartNeedsGNUTar(t *testing.T) {
+	const (
+		bsd = `[ "$1" = --version ] && echo "bsdtar 3.5.3"`
+		gnu = `echo "tar (GNU tar) 1.35"`
+	)
+	for _, c := range []struct {
+		tar, gtar string
+		works     bool
+	}{
+		{gnu, "exit 127", true},
+		{bsd, gnu, true},
+		{bsd, "exit 127", false},
+	} {
+		out, err := runWithMocks(t, map[string]string{"tar": c.tar, "gtar": c.gtar}, root+"/scripts/chart.sh")
+		if (err == nil) != c.works || strings.Contains(out, "GNU tar is missing") == c.works {
+			t.Errorf("%+v: %v, %s", c, err, out)
+		}
+	}
+}
