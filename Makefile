@@ -15,6 +15,7 @@ build: ## build static binaries into bin/
 	@scripts/build.sh
 
 run: build ## run one replica on the default ports, with its data in ./data
+	@echo 'The replica listens on all interfaces, without authentication.'
 	@echo 'Console: http://127.0.0.1:4161/'
 	exec bin/raftlookupd -data-path=data
 
