@@ -4,10 +4,14 @@ source "$(dirname "$0")/common.bash"
 
 # Only the programs are unpacked, because installing the package would start a Prometheus server.
 install_prometheus() {
-	local dir
+	local dir program
 	dir=$(mktemp -d)
 	apt-get update -qq
-	(cd "$dir" && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
+	# Debian 13 has a package for each program, and Debian 12 has both programs in the first.
+	for program in prometheus promtool; do
+		[[ -e $dir/usr/bin/$program ]] ||
+			(cd "$dir" && apt-get download -qq "$program" && dpkg-deb -x "$program"_*.deb .)
+	done
 	install -t /usr/local/bin "$dir/usr/bin/prometheus" "$dir/usr/bin/promtool"
 	rm -r "$dir"
 }

@@ -44,3 +44,26 @@ func TestChartNeedsGNUTar(t *testing.T) {
 		}
 	}
 }
+
+// In Debian 12, the package prometheus contains promtool. In Debian 13, it is a package of its own.
+func TestPromtoolIsFoundInEitherPackage(t *testing.T) {
+	_, function, _ := strings.Cut(read(t, root+"/scripts/test-tools.sh"), "\ninstall_prometheus() {")
+	function, _, found := strings.Cut(function, "\n}\n")
+	if !found {
+		t.Fatal("test-tools.sh has no function install_prometheus")
+	}
+	for release, packages := range map[string]string{
+		"Debian 12": `prometheus) echo prometheus promtool`,
+		"Debian 13": `prometheus | promtool) echo "$3"`,
+	} {
+		// A mock package is a list of its programs.
+		out, err := runWithMocks(t, map[string]string{
+			"apt-get":  `[ "$1" = update ] || case $3 in ` + packages + ` >"$3_1.deb" ;; *) exit 100 ;; esac`,
+			"dpkg-deb": `mkdir -p "$3/usr/bin" && for name in $(cat "$2"); do touch "$3/usr/bin/$name"; done`,
+			"install":  `shift 2 && ls "$@"`,
+		}, "-euc", "install_prometheus() {"+function+"\n}\ninstall_prometheus")
+		if err != nil || !strings.Contains(out, "/prometheus\n") || !strings.Contains(out, "/promtool\n") {
+			t.Errorf("%s: %v, %s", release, err, out)
+		}
+	}
+}
