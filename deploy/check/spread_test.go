@@ -7,6 +7,7 @@ import (
 
 	"helm.sh/helm/v3/pkg/chartutil"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 )
 
 // placement lists the rules by which the scheduler places a pod.
@@ -80,5 +81,21 @@ func TestPodsSpreadOverNodesWithoutZones(t *testing.T) {
 		if got := placement(m.set.Spec.Template.Spec); err != nil || !slices.Equal(got, want) {
 			t.Errorf("{%s}: %q (%v), want %q", settings, got, err, want)
 		}
+	}
+}
+
+// The scheduler measures the skew among the zones that have nodes now. With fewer of them than
+// minDomains, it counts an empty zone as well.
+func TestThreeZonesNeverShareAZone(t *testing.T) {
+	m, err := manifestsOf(valuesFiles(t)["three-zones"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	constraints := m.set.Spec.Template.Spec.TopologySpreadConstraints
+	if !slices.ContainsFunc(constraints, func(c corev1.TopologySpreadConstraint) bool {
+		return c.TopologyKey == corev1.LabelTopologyZone && c.WhenUnsatisfiable == corev1.DoNotSchedule &&
+			c.MaxSkew == 1 && ptr.Equal(c.MinDomains, m.set.Spec.Replicas)
+	}) {
+		t.Errorf("%v lets two of %d replicas share a zone", constraints, *m.set.Spec.Replicas)
 	}
 }

@@ -5,6 +5,8 @@ nsqlookupd:
   # Never schedule two replicas in the same zone. A node without the zone label gets no replica.
   topologySpreadConstraints:
   - maxSkew: 1
+    # Without this, only the zones that have nodes count. With it, a replica stays Pending until its zone has a node.
+    minDomains: 3
     topologyKey: topology.kubernetes.io/zone
     whenUnsatisfiable: DoNotSchedule
 
