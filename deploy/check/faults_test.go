@@ -67,6 +67,7 @@ var faults = []struct{ file, old, new, want string }{
 	{"kubernetes/statefulset.yaml", "mountPath: /data", "mountPath: /tmp", "where no volume is mounted"},
 	{"kubernetes/statefulset.yaml", "terminationGracePeriodSeconds: 40", "terminationGracePeriodSeconds: 28",
 		"a stop takes up to 28s"},
+	{"kubernetes/statefulset.yaml", "partition: 0", "partition: 1", "may return with its old settings"},
 	{"kubernetes/poddisruptionbudget.yaml", "maxUnavailable: 1", "maxUnavailable: 50%", "lets 2 of 3 replicas go"},
 
 	{"kubernetes/statefulset.yaml", "containerPort: 4162", "containerPort: 4150", "the container has the ports"},

@@ -43,7 +43,7 @@ func (m manifests) check(stops time.Duration) error {
 		return err
 	}
 	return errors.Join(m.checkFormation(program), m.checkPorts(program), m.checkSelectors(),
-		m.checkEnds(stops), m.checkFiles(env), m.checkMonitor(),
+		m.checkEnds(stops), m.checkFiles(env), m.checkMonitor(), m.checkRollout(),
 		checkRestricted(pod), m.checkBackup(),
 		unless(slices.ContainsFunc(c.VolumeMounts, func(v corev1.VolumeMount) bool {
 			return v.MountPath == program.DataPath
@@ -238,6 +238,14 @@ func (m manifests) checkMonitor() (err error) {
 	}
 	return errors.Join(err, unless(len(m.monitor.Spec.Endpoints) == 1 && m.monitor.Spec.Endpoints[0].Port == "http",
 		"the ServiceMonitor does not ask the port http"))
+}
+
+// checkRollout checks that a deleted pod returns with the newest settings. Without a partition, the
+// controller gives the old ones to every ordinal below the count of old pods in its last status.
+func (m manifests) checkRollout() error {
+	update := m.set.Spec.UpdateStrategy.RollingUpdate
+	return unless(update != nil && ptr.Equal(update.Partition, ptr.To[int32](0)),
+		"rollingUpdate.partition is not 0, so a deleted pod may return with its old settings")
 }
 
 // checkEnds checks that the pod's termination grace period is long enough for a shutdown.

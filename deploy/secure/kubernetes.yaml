@@ -214,6 +214,9 @@ spec:
   # pods that it has not reached yet, so start one only while all pods are healthy.
   updateStrategy:
     type: RollingUpdate
+    # Without an explicit partition, a pod that is deleted during a rollout may return with its old settings.
+    rollingUpdate:
+      partition: 0
   selector:
     matchLabels:
       app.kubernetes.io/name: raftlookupd
