@@ -20,11 +20,24 @@ import (
 )
 
 // mockKubectl reads objects from files named KIND.NAME in its directory. It appends the commands that
-// change something to the file changes, and saves the pod or job that it is asked to create.
+// change something to the file changes, and saves the pod or job that it is asked to create. If there
+// is a file hung.POD, that pod never terminates, so a wait for its deletion or its claim's times out.
 const mockKubectl = `#!/bin/bash
 cd "$(dirname "$0")"
 [[ $1 == -n ]] && shift 2
+for pod in hung.*; do
+	if [[ $* == @("wait --for=delete"|"delete pvc")*"${pod#hung.}"* && $* != *--wait=false* ]]; then
+		echo "timed out: $*" >&2
+		exit 1
+	fi
+done
 case $* in
+"scale statefulset raftlookupd --replicas=0")
+	echo "$*" >>changes
+	rm -f pod.raftlookupd-*
+	for pod in hung.*; do
+		[[ ! -e $pod ]] || jq '.metadata.deletionTimestamp = "now"' "$pod" >"pod.${pod#hung.}"
+	done ;;
 get*)
 	if [[ ! -e $2.$3 ]]; then
 		[[ $* == *--ignore-not-found* ]] || { echo "$2 $3 not found" >&2; exit 1; }
@@ -115,7 +128,7 @@ func TestRecoveryStopsNothingUnlessItCanFinish(t *testing.T) {
 	}{
 		"an unreachable node":     {"node.a", nodeWith(corev1.ConditionUnknown), force},
 		"a deleted node":          {"node.a", nil, force},
-		"a terminating pod":       {"pod.raftlookupd-0", corev1.Pod{ObjectMeta: deleted}, "is terminating"},
+		"a terminating survivor":  {"pod.raftlookupd-1", corev1.Pod{ObjectMeta: deleted}, "is terminating"},
 		"the survivor's node":     {"node.b", nodeWith(corev1.ConditionFalse), "the survivor's node b"},
 		"no persistence":          {"pvc.data-raftlookupd-1", nil, "data-raftlookupd-1 not found"},
 		"a deleted claim":         {"pvc.data-raftlookupd-1", deletedClaim, "is being deleted"},
@@ -146,6 +159,53 @@ func TestRecoveryPreviewChangesNothing(t *testing.T) {
 	}
 }
 
+// recoverySteps are the changes that recover raftlookupd-1. The lost claims are marked for deletion
+// before any pod starts, so that none can start with its old data.
+var recoverySteps = []string{
+	"scale statefulset raftlookupd --replicas=0",
+	"run recover",
+	"delete pvc data-raftlookupd-0 --ignore-not-found --wait=false",
+	"delete pvc data-raftlookupd-2 --ignore-not-found --wait=false",
+	"scale statefulset raftlookupd --replicas=3",
+}
+
+// A pod whose volume hangs stays Terminating on a ready node. An operator, or an earlier run of the
+// script, may have deleted it already.
+func TestRecoveryDoesNotWaitForALostPod(t *testing.T) {
+	m, err := manifestsOf(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, deleted := range map[string]*metav1.Time{"running": nil, "terminating": ptr.To(metav1.Now())} {
+		pod := podOn("a")
+		pod.DeletionTimestamp = deleted
+		cluster := withoutQuorum(m)
+		cluster["pod.raftlookupd-0"], cluster["hung.raftlookupd-0"] = pod, pod
+		got := cluster.run(t, "recover.sh", "raftlookupd-1", "-yes")
+		if got.err != nil || !slices.Equal(got.changes, recoverySteps) {
+			t.Errorf("%s: %v after %q, want %q:\n%s", name, got.err, got.changes, recoverySteps, got.output)
+		}
+		if !strings.Contains(got.output, "delete pod raftlookupd-0 --force") ||
+			strings.Contains(got.output, "raftlookupd-2") {
+			t.Errorf("%s: want advice about raftlookupd-0 alone:\n%s", name, got.output)
+		}
+	}
+}
+
+func TestRecoveryDeletesNothingUnlessTheSurvivorStops(t *testing.T) {
+	m, err := manifestsOf(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster := withoutQuorum(m)
+	cluster["hung.raftlookupd-1"] = podOn("b")
+	got := cluster.run(t, "recover.sh", "raftlookupd-1", "-yes")
+	if got.err == nil || !slices.Equal(got.changes, recoverySteps[:1]) ||
+		!strings.Contains(got.output, "stay stopped") {
+		t.Errorf("%v after %q, want an error after the first step:\n%s", got.err, got.changes, got.output)
+	}
+}
+
 // The pod that recovers the volume must be able to run wherever the survivor ran.
 func TestRecoveryPodResemblesTheSurvivor(t *testing.T) {
 	for _, values := range []chartutil.Values{nil, valuesFiles(t)["moved-values"]} {
@@ -154,15 +214,8 @@ func TestRecoveryPodResemblesTheSurvivor(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := withoutQuorum(m).run(t, "recover.sh", "raftlookupd-1", "-yes")
-		want := []string{
-			"scale statefulset raftlookupd --replicas=0",
-			"run recover",
-			"delete pvc data-raftlookupd-0 --ignore-not-found",
-			"delete pvc data-raftlookupd-2 --ignore-not-found",
-			"scale statefulset raftlookupd --replicas=3",
-		}
-		if got.err != nil || !slices.Equal(got.changes, want) {
-			t.Fatalf("%v after %q, want %q:\n%s", got.err, got.changes, want, got.output)
+		if got.err != nil || !slices.Equal(got.changes, recoverySteps) {
+			t.Fatalf("%v after %q, want %q:\n%s", got.err, got.changes, recoverySteps, got.output)
 		}
 		var pod corev1.PodTemplateSpec
 		if err := errors.Join(yaml.UnmarshalStrict(got.created, &pod), checkRestricted(pod)); err != nil {

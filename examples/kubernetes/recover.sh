@@ -30,10 +30,12 @@ replicas=$(k get statefulset raftlookupd -o jsonpath='{.spec.replicas}')
 deleted=$(k get pvc "data-$survivor" -o jsonpath='{.metadata.deletionTimestamp}')
 [[ -z $deleted ]] || refuse "the claim data-$survivor is being deleted, and would vanish with its pod."
 
-# A pod on an unreachable node stays Terminating, and keeps its claim from being deleted.
-lost_claims=()
+deletion_of() { k get pod "$1" --ignore-not-found -o jsonpath='{.metadata.deletionTimestamp}'; }
+
+# Nothing stops a pod on an unreachable node, so its replica may go on running with the old data.
+lost_pods=()
 for pod in raftlookupd-{0,1,2}; do
-	[[ $pod == "$survivor" ]] || lost_claims+=("data-$pod")
+	[[ $pod == "$survivor" ]] || lost_pods+=("$pod")
 	node=$(k get pod "$pod" --ignore-not-found -o jsonpath='{.spec.nodeName}')
 	if [[ $node ]]; then
 		ready=$(k get node "$node" --ignore-not-found -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}')
@@ -43,9 +45,10 @@ for pod in raftlookupd-{0,1,2}; do
 				"for good, run this command, and try again: kubectl -n $namespace delete pod $pod --force"
 		fi
 	fi
-	deleted=$(k get pod "$pod" --ignore-not-found -o jsonpath='{.metadata.deletionTimestamp}')
-	[[ -z $deleted ]] || refuse "$pod is terminating. Try again once it is gone."
 done
+lost_claims=("${lost_pods[@]/#/data-}")
+deleted=$(deletion_of "$survivor")
+[[ -z $deleted ]] || refuse "$survivor is terminating. Try again once it is gone."
 
 # The recovery pod gets the replicas' settings, so that it can run wherever the survivor ran.
 setting() { k get statefulset raftlookupd -o jsonpath="{.spec.template.spec.$1}"; }
@@ -83,10 +86,20 @@ fi
 k scale statefulset raftlookupd --replicas=0
 trap 'echo "The pods stay stopped. Run this script again, or, if nothing was recovered, start them:" \
 	"kubectl -n $namespace scale statefulset raftlookupd --replicas=3" >&2' EXIT
-k wait --for=delete --timeout=2m pod/raftlookupd-{0,1,2}
+# A pod whose volume hangs stays Terminating and keeps its claim, so nothing waits for the lost pods or claims.
+# No new pod can start with a claim that is being deleted.
+k wait --for=delete --timeout=2m "pod/$survivor"
 k "${recovery[@]}" --rm -i --pod-running-timeout=5m
 for claim in "${lost_claims[@]}"; do
-	k delete pvc "$claim" --ignore-not-found
+	k delete pvc "$claim" --ignore-not-found --wait=false
 done
 k scale statefulset raftlookupd --replicas=3
 trap - EXIT
+
+for pod in "${lost_pods[@]}"; do
+	deleted=$(deletion_of "$pod")
+	if [[ $deleted ]]; then
+		echo "$survivor is recovered, but $pod cannot be replaced while it is terminating. If that lasts more than" \
+			"a minute, run: kubectl -n $namespace delete pod $pod --force" >&2
+	fi
+done
