@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the Helm chart in a Kubernetes cluster. Requires kind, kubectl and helm.
+# Tests the Helm chart in a Kubernetes cluster. Requires kind, kubectl, helm and jq.
 source "$(dirname "$0")/common.bash"
 
 make build image image-nsq

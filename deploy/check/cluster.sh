@@ -18,8 +18,17 @@ install() {
 	ready
 }
 
+leader() { lookupctl -o json members | jq -r .leader; }
+
 # voters N waits until N replicas vote and are healthy.
-voters() { timeout 120 bash -c "until test \$(kubectl -n $namespace exec raftlookupd-0 -- /lookupctl members | grep -cE ' (voter|leader) +healthy ') = $1; do sleep 1; done"; }
+voters() {
+	local count='.members | map(select((.role == "voter" or .role == "leader") and .health == "healthy")) | length'
+	local deadline=$((SECONDS + 120))
+	until [[ $(lookupctl -o json members | jq "$count") == "$1" ]]; do
+		((SECONDS < deadline)) || return
+		sleep 1
+	done
+}
 
 # post POD PATH [BODY] sends a POST request to a subresource of the pod in the Kubernetes API.
 post() { kubectl create --raw "/api/v1/namespaces/$namespace/pods/$1$2" -f - <<<"${3:-}"; }
@@ -82,7 +91,7 @@ post nsqd:4151 '/proxy/topic/create?topic=greetings'
 timeout 60 bash -c "until kubectl -n $namespace logs watch | grep -q producer_added; do sleep 1; done"
 
 echo "== delete the leader's pod"
-k delete pod "$(lookupctl status | awk '$2 == "leader" {print $1}')"
+k delete pod "$(leader)"
 ready
 
 echo "== evict two pods: the second one has to wait"

@@ -173,7 +173,8 @@ func TestPodsFormACluster(t *testing.T) {
 	formsACluster(t, zones, "RAFTLOOKUPD_NETWORKS_FILE="+networks)
 }
 
-func formsACluster(t *testing.T, m manifests, files ...string) {
+// startPods starts a replica for each pod. files holds additional environment variables.
+func startPods(t *testing.T, m manifests, files ...string) []*replica {
 	t.Helper()
 	gossip := addresses(t, int(*m.set.Spec.Replicas))
 	var pods []*replica
@@ -182,6 +183,12 @@ func formsACluster(t *testing.T, m manifests, files ...string) {
 		env = append(env, files...)
 		pods = append(pods, start(t, raftlookupd, args, env, slices.Concat(gossip[i:], gossip[:i])...))
 	}
+	return pods
+}
+
+func formsACluster(t *testing.T, m manifests, files ...string) {
+	t.Helper()
+	pods := startPods(t, m, files...)
 	c := m.set.Spec.Template.Spec.Containers[0]
 	for _, p := range pods {
 		for _, probe := range []*corev1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
