@@ -136,7 +136,8 @@ nsqlookupd:
   podDisruptionBudget:
     enabled: true
 
-  # Restricts ports 4162 and 4163 to the replicas.
+  # Restricts ports 4162 and 4163 to the replicas. Istio's ambient mode needs another port: see
+  # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#istio
   networkPolicy:
     enabled: true
 
