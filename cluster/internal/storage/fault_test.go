@@ -20,7 +20,7 @@ func TestFaultOf(t *testing.T) {
 	failed := func(cause error) error { return &fs.PathError{Op: "read", Path: "/data/raft.db", Err: cause} }
 	for err, want := range map[error]error{
 		DataError(d.Dir, "cannot be created: %w", failed(syscall.EEXIST)): ErrDiskFailed,
-		DataError(d.Dir, "cannot write: %w", failed(syscall.ENOSPC)):      ErrDiskFull,
+		DataError(d.Dir, "cannot write: %w", failed(errNoSpace)):          ErrDiskFull,
 		DataError(d.Dir, "cannot open: %v", failed(syscall.EIO)):          ErrDiskFailed,
 		d.Damaged(LogFile, failed(syscall.EBADMSG)):                       ErrDiskFailed,
 		ErrDiskHangs:                                 ErrDiskHangs,
@@ -47,7 +47,7 @@ func TestImpossibleDataPathIsNoFault(t *testing.T) {
 	}
 	dirs := []string{file, filepath.Join(file, "below"), filepath.Join(base, strings.Repeat("long", 100))}
 	for link, target := range map[string]string{"loop": "loop", "dangling": "missing/volume"} {
-		if dir := filepath.Join(base, link); os.Symlink(target, dir) == nil { // Windows may forbid links.
+		if dir := filepath.Join(base, link); TrySymlink(t, target, dir) {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -92,8 +92,10 @@ func TestTolerantSpaceWaitsOutEveryError(t *testing.T) {
 }
 
 func TestShortageIsNoFaultOfTheDisk(t *testing.T) {
-	short := host.Host{SyncHook: func(string) error { return syscall.EMFILE }}
-	if err := FaultOf(Probe(short, t.TempDir())); err != nil {
-		t.Error(err)
+	for _, shortage := range errShortages {
+		short := host.Host{SyncHook: func(string) error { return shortage }}
+		if err := FaultOf(Probe(short, t.TempDir())); err != nil {
+			t.Error(err)
+		}
 	}
 }

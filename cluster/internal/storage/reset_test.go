@@ -1,7 +1,6 @@
 package storage_test
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -18,8 +17,11 @@ func TestResetPreservesLinks(t *testing.T) {
 	linked := []string{storage.LogFile, storage.SnapshotDir}
 	for _, file := range linked {
 		link, target := filepath.Join(dir, file), filepath.Join(elsewhere, file)
-		if err := errors.Join(os.Rename(link, target), os.Symlink(target, link)); err != nil {
+		if err := os.Rename(link, target); err != nil {
 			t.Fatal(err)
+		}
+		if !storage.TrySymlink(t, target, link) {
+			t.Skip("this system makes no symbolic links")
 		}
 	}
 	d, err := storage.OpenDataPath(dir, "", false)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -34,6 +35,9 @@ func TestCheckRestart(t *testing.T) {
 		{filepath.Join(snapshot, "meta.json"), garble, "snapshot is corrupt"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
+			if c.file == storage.LogFile && runtime.GOOS == "windows" {
+				t.Skip("an open file cannot be deleted or renamed")
+			}
 			d, err := storage.OpenDataPath(trees.Copy(t, base), "r1", false)
 			if err != nil {
 				t.Fatal(err)

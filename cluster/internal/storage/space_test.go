@@ -20,7 +20,7 @@ func TestWaitingForSpace(t *testing.T) {
 		t.Error("await reported a shutdown")
 	}
 	for _, ends := range []bool{false, true} {
-		d.Note(syscall.ENOSPC)
+		d.Note(errNoSpace)
 		done := make(chan bool)
 		go func() { done <- d.await() }()
 		<-d.Blocked
@@ -33,7 +33,7 @@ func TestWaitingForSpace(t *testing.T) {
 			t.Errorf("await = %v, want the opposite", again)
 		}
 	}
-	d.Note(syscall.ENOSPC)
+	d.Note(errNoSpace)
 	if d.Full() != nil || d.await() {
 		t.Error("await must return false after Close")
 	}
@@ -58,9 +58,9 @@ func TestIsDiskFull(t *testing.T) {
 func TestFullDiskIsLoggedOnce(t *testing.T) {
 	lines := &output.Text{}
 	space := NewSpace()
-	space.WarnOfWrite(lines.Logger(), "one", syscall.ENOSPC)
-	space.Note(syscall.ENOSPC)
-	space.WarnOfWrite(lines.Logger(), "two", syscall.ENOSPC)
+	space.WarnOfWrite(lines.Logger(), "one", errNoSpace)
+	space.Note(errNoSpace)
+	space.WarnOfWrite(lines.Logger(), "two", errNoSpace)
 	space.WarnOfWrite(lines.Logger(), "three", syscall.EIO)
 	if all := lines.String(); strings.Count(all, "\n") != 2 || strings.Contains(all, "two") {
 		t.Errorf("unexpected log: %s", all)

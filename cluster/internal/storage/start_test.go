@@ -3,6 +3,7 @@ package storage_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -100,9 +101,8 @@ func TestDataPathThatIsNotWritable(t *testing.T) {
 }
 
 func TestDataPathWithoutWritePermission(t *testing.T) {
-	if os.Geteuid() == 0 {
-		t.Log("root may write anywhere: TestDataPathThatIsNotWritable stands in")
-		return
+	if os.Geteuid() == 0 || runtime.GOOS == "windows" {
+		t.Skip("a directory's mode restricts neither root nor Windows: TestDataPathThatIsNotWritable stands in")
 	}
 	dir := t.TempDir()
 	if err := os.Chmod(dir, 0o555); err != nil {
