@@ -6,5 +6,12 @@ import "golang.org/x/sys/windows"
 // EMFILE here too, but Windows never returns them.
 var (
 	errNoSpace   = windows.ERROR_DISK_FULL
-	errShortages = []error{windows.WSAEMFILE}
+	errShortages = []error{
+		windows.ERROR_TOO_MANY_OPEN_FILES,
+		windows.ERROR_NOT_ENOUGH_MEMORY,
+		windows.ERROR_OUTOFMEMORY,
+		windows.ERROR_NO_SYSTEM_RESOURCES,
+		windows.ERROR_COMMITMENT_LIMIT,
+		windows.ERROR_NOT_ENOUGH_QUOTA,
+	}
 )

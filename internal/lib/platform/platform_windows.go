@@ -3,6 +3,7 @@ package platform
 import (
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/windows"
@@ -85,7 +86,20 @@ func IsReset(err error) bool {
 	return errors.Is(err, windows.WSAECONNRESET) || errors.Is(err, windows.WSAECONNABORTED)
 }
 
-// IsShortage reports whether the system has no memory or descriptor for a new socket.
+// IsShortage reports whether the system has no memory or handle for a new socket or file.
 func IsShortage(err error) bool {
-	return errors.Is(err, windows.WSAENOBUFS) || errors.Is(err, windows.WSAEMFILE)
+	return slices.ContainsFunc(shortages, func(shortage error) bool { return errors.Is(err, shortage) })
+}
+
+var shortages = []error{
+	// Sockets
+	windows.WSAENOBUFS,
+	windows.WSAEMFILE,
+	// Files
+	windows.ERROR_TOO_MANY_OPEN_FILES,
+	windows.ERROR_NOT_ENOUGH_MEMORY,
+	windows.ERROR_OUTOFMEMORY,
+	windows.ERROR_NO_SYSTEM_RESOURCES,
+	windows.ERROR_COMMITMENT_LIMIT,
+	windows.ERROR_NOT_ENOUGH_QUOTA,
 }
