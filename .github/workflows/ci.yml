@@ -48,12 +48,17 @@ jobs:
   platforms:
     name: make smoke on ${{ matrix.os }}
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
         os: [macos-latest, windows-latest]
+    # On Windows, this selects Git's bash and not that of WSL.
+    defaults:
+      run: {shell: bash}
     steps:
+    # On Windows, the checkout would end the scripts' lines with carriage returns.
+    - run: git config --global core.autocrlf false
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
