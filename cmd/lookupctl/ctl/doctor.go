@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // doctorLimit is the overall time limit of the doctor command.
@@ -97,16 +99,22 @@ func (p *program) checkCluster(ctx context.Context, _ []string) error {
 		s = given[i].Status
 		p.client.Prefer(i)
 	}
+	scheme := schemeOf(p.client.Serving())
 	c := doctor.Cluster{
-		Status:  *s,
-		Given:   given,
-		Now:     p.clock(),
-		Resolve: p.host.LookupHost,
+		Status:      *s,
+		Given:       given,
+		Now:         p.clock(),
+		Resolve:     p.host.LookupHost,
+		IsForeign:   func(ip netip.Addr) bool { return hostaddr.IsForeign(p.host, ip) },
+		ViaLoopback: hostaddr.IsLoopback(strings.TrimPrefix(p.client.Serving(), scheme+"://")),
 		Probe: func(ctx context.Context, m api.Member) doctor.Response {
-			return doctor.Ask(ctx, p.client.HTTP, schemeOf(p.client.Serving())+"://"+m.Addresses.HTTP)
+			return doctor.Ask(ctx, p.client.HTTP, scheme+"://"+m.Addresses.HTTP)
 		},
 	}
-	if c.Nsqds, err = p.client.Nsqds(ctx); err != nil {
+	if c.Nsqds, err = p.client.Nsqds(ctx); len(c.Nsqds) > 0 {
+		c.Nodes, err = p.client.Nodes(ctx, "")
+	}
+	if err != nil {
 		p.out.Note("skipped the nsqd checks: %v", err)
 	}
 	c.Reconnecting = p.client.ConnectionsLostSince(ctx, c.Now.Add(-nsqdReconnectTime))

@@ -3,9 +3,11 @@ package ctl
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestDoctor(t *testing.T) {
@@ -101,4 +103,44 @@ func TestDoctorAllowsForReconnecting(t *testing.T) {
 			t.Errorf("since %s: %v", since, got)
 		}
 	}
+}
+
+// A networks file translates /nodes for the client that asks, but not /cluster/nsqds.
+func TestDoctorChecksTheNamesThatClientsGet(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for listed, want := range map[string]string{"10.0.0.7": "0 warnings", "outer": "this machine: outer"} {
+			a := serve(t, routes{
+				"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","summary":{"title":"fine"}}`),
+				"GET /cluster/nsqds":  ok(`{"nsqds":[{"broadcast_address":"inner"}]}`),
+				"GET /nodes":          ok(`{"producers":[{"broadcast_address":"` + listed + `"}]}`),
+			})
+			got := lookupctl(t, a, "doctor").stdout.String()
+			if !strings.Contains(got, want) || strings.Contains(got, "inner") ||
+				strings.Contains(got, "-networks-file") != (listed == "outer") {
+				t.Errorf("listed as %s:\n%s", listed, got)
+			}
+		}
+	})
+}
+
+func TestDoctorFindsARemoteNameThatIsLoopback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1)
+		simulatedHosts.Store(t, network.Add("local", "10.0.0.1").Host())
+		defer simulatedHosts.Delete(t)
+		network.SetName("n1", "127.0.1.1")
+		for from, warns := range map[string]bool{"10.0.0.2": true, "10.0.0.1": false, "127.0.0.1": false} {
+			a := serve(t, routes{
+				"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","summary":{"title":"fine"}}`),
+				"GET /cluster/nsqds":  ok(`{"nsqds":[{"broadcast_address":"n1"}]}`),
+				"GET /nodes": ok(`{"producers":[{"broadcast_address":"n1",` +
+					`"remote_address":"` + from + `:5000"}]}`),
+			})
+			got := lookupctl(t, a, "doctor").stdout.String()
+			if strings.Contains(got, "loopback on this machine: n1") != warns ||
+				strings.Contains(got, "0 warn") == warns {
+				t.Errorf("an nsqd at %s:\n%s", from, got)
+			}
+		}
+	})
 }

@@ -3,7 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
@@ -25,6 +26,8 @@ type Cluster struct {
 	// Given holds the response from each address that the operator gave.
 	Given []Given
 	Nsqds []api.Nsqd
+	// Nodes holds the nsqds as clients on this machine get them, after the networks file.
+	Nodes []client.Node
 	// Reconnecting is true if nsqds recently lost their connection to a replica, and may not have
 	// reconnected yet.
 	Reconnecting bool
@@ -33,6 +36,10 @@ type Cluster struct {
 	Probe func(ctx context.Context, m api.Member) Response
 	// Resolve looks up a hostname, like net.Resolver.LookupHost.
 	Resolve func(ctx context.Context, host string) ([]string, error)
+	// IsForeign reports whether an IP address is known not to belong to this machine.
+	IsForeign func(netip.Addr) bool
+	// ViaLoopback is true if Status came from a loopback address.
+	ViaLoopback bool
 }
 
 // Response is what an HTTP response of any status reveals about a replica.
@@ -147,49 +154,62 @@ func checkExpiry(now, from, until time.Time, what string) []Finding {
 	return []Finding{f}
 }
 
-// checkDNS checks that this machine can resolve the hostnames that replicas and nsqds advertise.
-func (c *Cluster) checkDNS(ctx context.Context) []Finding {
-	users := map[string]string{}
-	for _, n := range c.Nsqds {
+// checkDNS checks how this machine resolves the hostnames of replicas, and those that lookups give it for nsqds.
+func (c *Cluster) checkDNS(ctx context.Context) (found []Finding) {
+	users, nsqds := map[string]string{}, map[string][]client.Node{}
+	for _, n := range c.Nodes {
 		users[n.BroadcastAddress] = "an nsqd"
+		nsqds[n.BroadcastAddress] = append(nsqds[n.BroadcastAddress], n)
 	}
 	for _, m := range c.liveMembers() {
-		if host, _, err := net.SplitHostPort(m.Addresses.HTTP); err == nil {
-			users[host] = m.Name
-		}
+		users[hostaddr.HostOf(m.Addresses.HTTP)] = m.Name
 	}
-	return checkResolvable(ctx, c.Resolve, users)
-}
-
-// checkResolvable returns a finding for each hostname that does not resolve. advertisers maps each
-// hostname to the program that advertises it.
-func checkResolvable(
-	ctx context.Context,
-	resolve func(context.Context, string) ([]string, error),
-	advertisers map[string]string,
-) (found []Finding) {
 	var mu sync.Mutex
 	var lookups errgroup.Group
 	lookups.SetLimit(maxConcurrentLookups)
-	for host, user := range advertisers {
+	for host, user := range users {
 		if hostaddr.IsLiteral(host) || hostaddr.Fault(host) != "" {
 			continue
 		}
 		lookups.Go(func() error {
-			if _, err := resolve(ctx, host); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				found = append(found, Finding{
-					Severity: api.Warning,
-					What:     user + "'s hostname does not resolve on this machine: " + host,
-					Why:      "consumers and nsqds cannot connect to " + host + " unless they can resolve the name",
-					Do:       "add " + host + " to DNS, or set -broadcast-address to a name that resolves",
-				})
+			f := Finding{
+				Severity: api.Warning,
+				What:     user + "'s hostname does not resolve on this machine: " + host,
+				Why:      "consumers and nsqds cannot connect to " + host + " unless they can resolve the name",
+				Do:       "correct " + host + " in DNS or /etc/hosts, or set a -broadcast-address that they can reach",
 			}
+			if ips, err := c.Resolve(ctx, host); err == nil {
+				// Many machines resolve their own name to loopback, which does no harm.
+				if !slices.ContainsFunc(ips, hostaddr.IsLoopback) || !slices.ContainsFunc(nsqds[host], c.isRemote) {
+					return nil
+				}
+				f.What = "a remote nsqd's hostname resolves to loopback on this machine: " + host
+				f.Why = "consumers that resolve " + host + " in this way connect to their own machine instead"
+			}
+			if len(nsqds[host]) > 0 {
+				f.Do += "; or map the name to an IP address in the replicas' networks file: `-networks-file FILE`"
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			found = append(found, f)
 			return nil
 		})
 	}
 	_ = lookups.Wait()
 	slices.SortFunc(found, func(a, b Finding) int { return strings.Compare(a.What, b.What) })
 	return found
+}
+
+// isRemote reports whether an nsqd is known to run on another machine than this one.
+func (c *Cluster) isRemote(n client.Node) bool {
+	mayBeHere := func(address string) bool {
+		ip, err := netip.ParseAddr(hostaddr.HostOf(address))
+		return err != nil || !c.IsForeign(ip.Unmap())
+	}
+	if !hostaddr.IsLoopback(n.RemoteAddress) {
+		return !mayBeHere(n.RemoteAddress)
+	}
+	// It shares a machine with one of the replicas. Behind a NAT, that one advertises a foreign address.
+	return len(c.Status.Members) > 0 && !c.ViaLoopback &&
+		!slices.ContainsFunc(c.Status.Members, func(m api.Member) bool { return mayBeHere(m.Addresses.Gossip) })
 }

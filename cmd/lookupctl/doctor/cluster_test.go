@@ -3,11 +3,13 @@ package doctor
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -48,7 +50,7 @@ var clusters = map[string]struct {
 	}, []string{"problem certificates have expired"}},
 	"from outside of the containers": {func(c *Cluster) {
 		c.unreachable("r1", "r2", "r3")
-		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3")}
+		c.Nodes = []client.Node{listed("unknown", "10.0.0.9")}
 	}, nil},
 	"a clock and a certificate": {func(c *Cluster) {
 		c.Probe = func(_ context.Context, m api.Member) Response {
@@ -57,10 +59,35 @@ var clusters = map[string]struct {
 	}, []string{"problem a TLS certificate has expired: r2's certificate for clients",
 		"warning a replica's clock differs from this machine's: r1 is 1h0m0s behind"}},
 	"names": {func(c *Cluster) {
-		c.Nsqds = []api.Nsqd{nsqd("unknown", "r1", "r2", "r3"), nsqd("10.0.0.7", "r1", "r2", "r3")}
+		c.Nodes = []client.Node{listed("unknown", "10.0.0.9"), listed("10.0.0.7", "10.0.0.7")}
 		c.Status.Members[1].Addresses.HTTP = "unknown2:4161"
 	}, []string{"warning an nsqd's hostname does not resolve on this machine: unknown",
 		"warning r2's hostname does not resolve on this machine: unknown2"}},
+	"another machine's name is loopback": {func(c *Cluster) {
+		c.Nodes = []client.Node{listed("loop1", "10.0.0.9"), listed("loop1", here), listed("loop2", "127.0.0.1")}
+	}, []string{"warning a remote nsqd's hostname resolves to loopback on this machine: loop1",
+		"warning a remote nsqd's hostname resolves to loopback on this machine: loop2"}},
+	"this machine's name is loopback": {func(c *Cluster) {
+		c.Nodes = []client.Node{listed("loop1", here), listed("loop2", "127.0.0.1")}
+		c.Status.Members[1].Addresses.Gossip = here + ":4163"
+	}, nil},
+	"beside a replica behind a NAT": {func(c *Cluster) {
+		c.Nodes, c.ViaLoopback = []client.Node{listed("loop", "127.0.0.1")}, true
+	}, nil},
+	"everything on loopback": {func(c *Cluster) {
+		c.Nodes = []client.Node{listed("loop", "127.0.0.1"), listed("loop", "[::1]"), listed("localhost", "127.0.0.2")}
+		for i := range c.Status.Members {
+			c.Status.Members[i].Addresses = api.Addresses{HTTP: "loop:4161", Gossip: "127.0.0.1:4163"}
+		}
+	}, nil},
+}
+
+// here is the IP address of the machine on which doctor runs.
+const here = "10.0.0.100"
+
+// listed returns an nsqd that lookups list under a name, and that connects from an IP address.
+func listed(name, from string) client.Node {
+	return client.Node{Producer: client.Producer{BroadcastAddress: name, RemoteAddress: from + ":5000"}}
 }
 
 func TestCluster(t *testing.T) {
@@ -73,8 +100,12 @@ func TestCluster(t *testing.T) {
 				if strings.HasPrefix(host, "unknown") {
 					return nil, errors.New("no such host")
 				}
+				if strings.HasPrefix(host, "loop") {
+					return []string{"127.0.1.1"}, nil
+				}
 				return []string{"10.0.0.1"}, nil
 			},
+			IsForeign: func(ip netip.Addr) bool { return !ip.IsLoopback() && ip.String() != here },
 		}
 		c.change(cluster)
 		r := cluster.Examine(t.Context(), time.Minute)
