@@ -209,3 +209,35 @@ func TestQueuedWriteIsReportedAsInDoubt(t *testing.T) {
 			"lookupctl: http://a returned NO_LEADER: r1 is not in a cluster: others"+want+"\n")
 	}
 }
+
+// unauthorized is a replica's response to a client without a token. Its reason is written for HTTP clients.
+var unauthorized = reply(http.StatusUnauthorized, `{"message":"UNAUTHORIZED","reason":"send a header"}`)
+
+func TestUnauthorizedSuggestsTheTokenFile(t *testing.T) {
+	const advice = "authenticate with --token-file, or with --cert and --key"
+	each(t, unauthorized, "", func(string, string) string {
+		return "http://a returned UNAUTHORIZED: send a header; with lookupctl, " + advice
+	})
+	lookupctl(t, serve(t, routes{"GET /topics": reply(http.StatusUnauthorized, "<html>")}), "topics").want(t, 1, "",
+		"lookupctl: http://a returned 401 Unauthorized: "+advice+"\n")
+
+	// verify and doctor also ask other replicas than the one that gave them the status.
+	a, b, _ := threeReplicas(t, printed("f"), unauthorized, printed("f"), true)
+	if got := lookupctl(t, a, "verify").stderr.String(); !strings.Contains(got, advice) ||
+		strings.Contains(got, "try again") {
+		t.Errorf("verify: %s", got)
+	}
+	a.set("GET /cluster/status", ok(`{"name":"r1","id":"1","role":"leader","summary":{"title":"fine"}}`))
+	b.set("GET /cluster/status", unauthorized)
+	if got := (&run{}).do(t, "--addr", a.URL+","+b.URL, "doctor").stdout.String(); !strings.Contains(got, advice) {
+		t.Errorf("doctor: %s", got)
+	}
+}
+
+// Replicas since 0.5.0 have no other mark for a change that they applied to their own view only.
+func TestTheReasonOfALocalChangeIsFixed(t *testing.T) {
+	const reason = "the change was not committed, and applies only to this replica until it commits again; " +
+		"repeat the request then"
+	a := serve(t, routes{"POST /topic/create": reply(503, `{"message":"NOT_COMMITTED","reason":"`+reason+`"}`)})
+	lookupctl(t, a, "topic", "create", "t").want(t, 1, "", "lookupctl: http://a returned NOT_COMMITTED: "+reason+"\n")
+}

@@ -130,7 +130,7 @@ func askEach(ctx context.Context, c *client.Client, known *api.Status) []doctor.
 			return doctor.Given{Address: base, Status: known}
 		}
 		s, err := c.WithAddrs(min(c.Timeout, client.MaxDial), base).Status(ctx)
-		if err != nil {
+		if err != nil && !client.IsDenied(err) {
 			err = errors.New(client.Brief(base, err))
 		}
 		return doctor.Given{Address: base, Status: s, Err: err}

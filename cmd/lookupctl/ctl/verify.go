@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // These are the verdicts of verify. Any other verdict explains why a replica could not be compared.
@@ -23,9 +23,6 @@ import (
 const (
 	verdictSame    = "same"
 	verdictDiffers = "differs"
-	// unreached prefixes the verdict for a replica that is reachable from its peers but not from
-	// this machine.
-	unreached = "cannot be reached from here: "
 )
 
 func (p *program) verifyCommand() *cobra.Command {
@@ -46,13 +43,11 @@ to the host in each replica's cluster address instead.`,
 }
 
 func (p *program) verify(ctx context.Context, _ []string) error {
-	v, err := p.compare(ctx)
+	v, failures, err := p.compare(ctx)
 	// A replica that is far ahead may no longer store the fingerprint for the chosen index, so
 	// retry once with a newer index.
-	if slices.ContainsFunc(v.Replicas, func(f Fingerprint) bool {
-		return strings.HasSuffix(f.Verdict, "INDEX_TOO_OLD")
-	}) {
-		v, err = p.compare(ctx)
+	if slices.ContainsFunc(failures, func(err error) bool { return client.HasCode(err, "INDEX_TOO_OLD") }) {
+		v, failures, err = p.compare(ctx)
 	}
 	if err != nil {
 		return err
@@ -60,25 +55,31 @@ func (p *program) verify(ctx context.Context, _ []string) error {
 	if err := p.out.Show(v, func(pg *output.Page) { writeVerified(pg, v) }); err != nil {
 		return err
 	}
-	return v.err()
+	return v.err(failures)
 }
 
-// compare fetches and compares the fingerprints of all replicas at one index.
-func (p *program) compare(ctx context.Context) (v Verified, err error) {
+// compare fetches and compares the fingerprints of all replicas at one index. failures holds the
+// error of each request, in the order of v.Replicas.
+func (p *program) compare(ctx context.Context) (v Verified, failures []error, err error) {
 	s, err := p.client.Status(ctx)
 	if err != nil {
-		return v, err
+		return v, nil, err
 	}
 	if why := client.NotInCluster(s); why != "" {
-		return v, errors.New(why)
+		return v, nil, errors.New(why)
 	}
 	if s.Registry.Index == 0 {
-		return v, fmt.Errorf("%s has not applied any entries since it started, so there is nothing to compare; "+
+		return v, nil, fmt.Errorf("%s has not applied any entries since it started, so there is nothing to compare; "+
 			"wait until it is ready, or choose another replica with --addr", s.Name)
 	}
 	members := slices.DeleteFunc(s.Members, func(m api.Member) bool { return m.Role == api.RoleNone })
 	v = Verified{Index: s.Registry.Index, Agree: len(members) > 0}
-	v.Replicas = await.Map(members, func(m api.Member) Fingerprint { return p.fingerprintOf(ctx, s, m) })
+	v.Replicas, failures = make([]Fingerprint, len(members)), make([]error, len(members))
+	var requests sync.WaitGroup
+	for i, m := range members {
+		requests.Go(func() { v.Replicas[i], failures[i] = p.fingerprintOf(ctx, s, m) })
+	}
+	requests.Wait()
 	// The reference is the leader's fingerprint or, failing that, the first one available.
 	reference := ""
 	for i, f := range v.Replicas {
@@ -98,18 +99,18 @@ func (p *program) compare(ctx context.Context) (v Verified, err error) {
 		}
 		v.Agree = v.Agree && f.Verdict == verdictSame
 	}
-	return v, nil
+	return v, failures, nil
 }
 
 // fingerprintOf fetches the fingerprint of one member. For the member that served s, it reuses the
 // address that s came from, unless that may be a load balancer.
-func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) Fingerprint {
+func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member) (Fingerprint, error) {
 	f := Fingerprint{Name: m.Name, ID: m.ID, HTTP: m.Addresses.HTTP}
 	if m.ID != s.ID && !m.Alive {
 		// Use the same wording as the members command.
 		f.Verdict = string(cmp.Or(m.Health, api.HealthGone))
 		f.down = true
-		return f
+		return f, nil
 	}
 	base := schemeOf(p.client.Serving()) + "://" + m.Addresses.HTTP
 	ownHost, _, _ := net.SplitHostPort(m.Addresses.Cluster)
@@ -126,11 +127,9 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 		Fingerprint string `json:"fingerprint"`
 	}
 	err := c.Get(ctx, "/cluster/fingerprint", client.Params("index", strconv.FormatUint(s.Registry.Index, 10)), &got)
-	var none *client.TransportError
 	switch {
-	// The dial failed, although the cluster considers the replica alive.
-	case errors.As(err, &none) && !none.Sent:
-		f.Verdict = unreached + client.Brief(base, err)
+	case isDialFailure(err): // The cluster considers the replica alive.
+		f.Verdict = "cannot be reached from here: " + client.Brief(base, err)
 	case err != nil:
 		f.Verdict = "no answer: " + client.Brief(base, err)
 	case got.Index != s.Registry.Index:
@@ -138,7 +137,12 @@ func (p *program) fingerprintOf(ctx context.Context, s *api.Status, m api.Member
 	default:
 		f.Index, f.Fingerprint = got.Index, got.Fingerprint
 	}
-	return f
+	return f, err
+}
+
+func isDialFailure(err error) bool {
+	none, ok := errors.AsType[*client.TransportError](err)
+	return ok && !none.Sent
 }
 
 func writeVerified(pg *output.Page, v Verified) {
@@ -157,7 +161,7 @@ func writeVerified(pg *output.Page, v Verified) {
 
 // err returns nil if all replicas agree. If they do not, the error names the replicas that differ
 // or could not be compared.
-func (v *Verified) err() error {
+func (v *Verified) err(failures []error) error {
 	if v.Agree {
 		return nil
 	}
@@ -165,8 +169,8 @@ func (v *Verified) err() error {
 		return errors.New(
 			"there are no members to compare; check that the replica is in a cluster with 'lookupctl status'")
 	}
-	var differing, unreachable, failed, down []string
-	for _, f := range v.Replicas {
+	var differing, unreachable, failed, down, causes []string
+	for i, f := range v.Replicas {
 		described := fmt.Sprintf("%s (%s)", f.Name, f.Verdict)
 		switch {
 		case f.Verdict == verdictSame:
@@ -174,7 +178,9 @@ func (v *Verified) err() error {
 			differing = append(differing, f.Name)
 		case f.down:
 			down = append(down, described)
-		case strings.HasPrefix(f.Verdict, unreached):
+		case client.IsDenied(failures[i]):
+			causes = append(causes, failures[i].Error())
+		case isDialFailure(failures[i]):
 			unreachable = append(unreachable, f.Name)
 		default:
 			failed = append(failed, described)
@@ -184,7 +190,6 @@ func (v *Verified) err() error {
 		return fmt.Errorf("the registry differs at index %d on %s; stop the replica that differs, save its log "+
 			"for a bug report, and restart it with an empty data path", v.Index, strings.Join(differing, ", "))
 	}
-	var causes []string
 	if len(down) > 0 {
 		causes = append(causes, fmt.Sprintf("restart or remove %s", strings.Join(down, ", ")))
 	}

@@ -29,7 +29,11 @@ type ResponseError struct {
 }
 
 func (r *ResponseError) Error() string {
-	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), cmp.Or(r.Reason, r.advice())+r.pending())
+	text := cmp.Or(r.Reason, r.advice())
+	if r.Reason != "" && r.status == http.StatusUnauthorized { // The reason is written for any HTTP client.
+		text += "; with lookupctl, " + r.advice()
+	}
+	return fmt.Sprintf("%s returned %s: %s", r.base, r.summary(), text+r.pending())
 }
 
 // StatusOf returns the status of the response that caused err, or 0 if there was none.
@@ -63,16 +67,17 @@ var adviceFor = map[string]string{
 	"DISK_FULL":           "free disk space on the replica and it will recover, or choose another with --addr",
 	"INVALID_ARG_TOPIC":   "names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral",
 	"INVALID_ARG_CHANNEL": "names must be 1 to 64 characters from . _ - a-z A-Z 0-9, and may end in #ephemeral",
-	"UNAUTHORIZED":        "authenticate with --token-file, or with --cert and --key",
 	"TLS_REQUIRED":        "the replica requires TLS; use an https:// address and pass its CA with --cacert",
 	"TOPIC_NOT_FOUND":     "list the topics with 'lookupctl topics'",
 	"NODE_NOT_FOUND":      "list the nsqds with 'lookupctl nodes'",
 	"CHANNEL_NOT_FOUND":   "list the topic's channels with 'lookupctl channels TOPIC'",
 }
 
-// advice returns the next step for a response that has no reason.
+// advice returns the next step for lookupctl's user.
 func (r *ResponseError) advice() string {
 	switch {
+	case r.status == http.StatusUnauthorized:
+		return "authenticate with --token-file, or with --cert and --key"
 	case adviceFor[r.Code] != "":
 		return adviceFor[r.Code]
 	case r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed:
