@@ -33,25 +33,21 @@ func (p *program) writeFinding(pg *output.Page, f api.Finding) {
 // withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in the given
 // text, so that the command works when pasted. Settings from the environment carry over without flags.
 func (p *program) withConnectionFlags(text string) string {
-	var flags []string
-	for _, f := range []struct{ name, value string }{
-		{"addr", p.flags.typedAddr}, {"cacert", p.flags.credentials.caCert}, {"cert", p.flags.credentials.cert},
-		{"key", p.flags.credentials.key}, {"token-file", p.flags.credentials.tokenFile},
-	} {
-		if f.value != "" {
-			flags = append(flags, "--"+f.name+" "+findings.Quote(f.value))
+	return output.WithFlags(text, func(args []string) (flags []string) {
+		if args[0] == "tls" && !slices.Contains(args, "status") { // The others work on files.
+			return nil
 		}
-	}
-	if len(flags) == 0 {
-		return text
-	}
-	typed := strings.ReplaceAll(text, "`lookupctl ", "`lookupctl "+strings.Join(flags, " ")+" ")
-	if p.flags.typedAddr != "" { // A command for one replica keeps its own address.
-		own := slices.Concat(flags, []string{"--addr"})
-		typed = strings.ReplaceAll(typed, strings.Join(own, " "), strings.Join(own[1:], " "))
-	}
-	// Remove the flags again from `lookupctl tls renew`, which does not contact a replica.
-	return strings.ReplaceAll(typed, strings.Join(flags, " ")+" tls renew", "tls renew")
+		for _, f := range []struct{ name, value string }{
+			{"--addr", p.flags.typedAddr}, {"--cacert", p.flags.credentials.caCert},
+			{"--cert", p.flags.credentials.cert}, {"--key", p.flags.credentials.key},
+			{"--token-file", p.flags.credentials.tokenFile},
+		} {
+			if f.value != "" && f.name != args[0] { // A command for one replica keeps its own address.
+				flags = append(flags, f.name, findings.Quote(f.value))
+			}
+		}
+		return flags
+	})
 }
 
 // pastable adds this invocation's connection flags to one lookupctl command.

@@ -27,3 +27,22 @@ func TestFindingsWrapWithoutBreakingCommands(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestAdviceGetsTheConnectionFlags(t *testing.T) {
+	p := &program{}
+	p.flags.typedAddr, p.flags.credentials.tokenFile = "a", "t"
+	for advice, want := range map[string]string{
+		"`lookupctl nodes`, or lookupctl topics": "`lookupctl --addr a --token-file t nodes`, or lookupctl topics",
+		"`lookupctl --addr b join c`":            "`lookupctl --token-file t --addr b join c`",
+		"`lookupctl tls renew`":                  "`lookupctl tls renew`",
+		"`lookupctl tls inspect FILE`":           "`lookupctl tls inspect FILE`",
+		"`lookupctl tls status`":                 "`lookupctl --addr a --token-file t tls status`",
+	} {
+		if got := p.withConnectionFlags(advice); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	if got := p.pastable("lookupctl export"); got != "lookupctl --addr a --token-file t export" {
+		t.Errorf("got %s", got)
+	}
+}

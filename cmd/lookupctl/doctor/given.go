@@ -2,8 +2,8 @@ package doctor
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -33,9 +33,13 @@ func (c *Cluster) withOutsiders() []Finding {
 		for _, f := range c.whyOutside(g) {
 			isSame := func(known Finding) bool { return known.Kind == f.Kind && slices.Contains(known.Where, s.Name) }
 			if slices.Contains(f.Where, s.Name) && !slices.ContainsFunc(all, isSame) {
-				// Sent to another replica, this command would move the wrong one.
-				join := "`lookupctl --addr " + findings.Quote(g.Address) + " join"
-				f.Do = strings.ReplaceAll(f.Do, "`lookupctl join", join)
+				f.Do = output.WithFlags(f.Do, func(args []string) []string {
+					if args[0] != "join" {
+						return nil
+					}
+					// Sent to another replica, join would move the wrong one.
+					return []string{"--addr", findings.Quote(g.Address)}
+				})
 				all = append(all, f)
 			}
 		}
