@@ -47,7 +47,8 @@ func TestSavePrefersAConfirmedReplica(t *testing.T) {
 }
 
 func TestSaveWithoutTheReadPermission(t *testing.T) {
-	unmarked := snapshotWith(t, snapfile.Header{Index: 1})
+	unmarked := snapshotWith(t, snapfile.Header{Index: 1, Version: "0.5.0"})
+	undated := snapshotWith(t, snapfile.Header{Index: 1, Version: "0.6.0"})
 	current := snapshotWith(t, snapfile.Header{Index: 1, CurrentAt: time.Now()})
 	marked := snapshotWith(t, snapfile.Header{Index: 1, Unconfirmed: true})
 	caughtUp := func(age time.Duration) string {
@@ -67,6 +68,7 @@ func TestSaveWithoutTheReadPermission(t *testing.T) {
 			"a follower of 0.5.0":    {unmarked, ok(caughtUp(80 * time.Millisecond)), 1},
 			"0.5.0, just cut off":    {unmarked, cutOff(), 0},
 			"0.5.0, not ready":       {unmarked, reply(503, "ready: no\n"), 0},
+			"0.6.0, only ready":      {undated, ok(caughtUp(0)), 0},
 			"confirmed":              {current, reply(503, "ready: no\n"), 1},
 			"ready, but unconfirmed": {marked, ok(caughtUp(0)), 0},
 		} {

@@ -31,7 +31,7 @@ func (c *Client) DownloadBackup(
 			caughtUp, stored := replica.awaitCatchUp(ctx), false
 			err := replica.download(ctx, SnapshotPath, n, func(body io.Reader) error {
 				h, body := peekHeader(body)
-				confirmed = !h.Unconfirmed && (caughtUp || !h.CurrentAt.IsZero())
+				confirmed = !h.Unconfirmed && (!h.CurrentAt.IsZero() || (caughtUp && h.Version < marksSince))
 				if stored = confirmed || len(c.Addrs) == 1; stored {
 					return store(body)
 				}
@@ -75,11 +75,15 @@ func peekHeader(body io.Reader) (h snapfile.Header, whole io.Reader) {
 	return h, io.MultiReader(&start, body)
 }
 
+// marksSince is the first release that marks a stale snapshot. Exactly the earlier ones sort before it.
+const marksSince = "0.6.0"
+
 // caughtUpLine matches the age of the registry in /readyz?verbose, as releases before 0.6.0 print it.
 var caughtUpLine = regexp.MustCompile(`(?m)^caught up with the leader: (\S+) ago$`)
 
-// awaitCatchUp reports whether the replica catches up with the leader after the call has begun. Releases
-// before 0.6.0 do not mark a stale snapshot, and this is their only evidence that needs no permission.
+// awaitCatchUp reports whether the replica catches up with the leader after the call has begun. This
+// counts only for releases before 0.6.0, which have no other evidence that needs no permission. It must
+// precede the download, although only the snapshot tells the release to a client that may not read.
 func (c *Client) awaitCatchUp(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxContact)
 	defer cancel()
