@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -30,7 +31,8 @@ func (c *checker) checkGossipKeys() {
 			Kind:  KeyMismatch,
 			Where: []string{m.Name},
 			What: fmt.Sprintf("%s has a different gossip key than its peers: it uses %s, but %s uses %s",
-				Replica, c.gossipKeyOf(m), peer.Name, c.gossipKeyOf(peer)),
+				Replica, NameGossipKey(c.Reports[m.ID].GossipKeys...),
+				peer.Name, NameGossipKey(c.Reports[peer.ID].GossipKeys...)),
 			Why: "the other replicas will be slow to notice if " + m.Name + " fails or changes its address",
 			Do: fmt.Sprintf("give %[1]s the same -gossip-key-file as %[2]s, and run this on %[1]s: "+
 				"`sudo systemctl reload raftlookupd`; adding or removing that flag takes a restart", m.Name, peer.Name),
@@ -52,15 +54,13 @@ func (c *checker) withOtherGossipKeys(id string) []api.Member {
 
 // canDecrypt reports whether a replica with the first keys accepts the gossip of one with the second.
 func canDecrypt(receiver, sender []string) bool {
-	if len(sender) == 0 {
-		return len(receiver) == 0
-	}
-	return slices.Contains(receiver, sender[0])
+	return slices.Contains(receiver, cmp.Or(sender...)) || (len(receiver) == 0 && len(sender) == 0)
 }
 
-func (c *checker) gossipKeyOf(m api.Member) string {
-	if keys := c.Reports[m.ID].GossipKeys; len(keys) > 0 {
-		return "the key " + keys[0]
+// NameGossipKey describes the key that a replica encrypts with, given the fingerprints of its keys.
+func NameGossipKey(fingerprints ...string) string {
+	if primary := cmp.Or(fingerprints...); primary != "" {
+		return "the key " + primary
 	}
 	return "no key"
 }
