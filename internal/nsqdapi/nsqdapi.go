@@ -32,7 +32,9 @@ type Client struct{ HTTP *http.Client }
 // Info is the subset of an nsqd's /info response that identifies it.
 type Info struct {
 	BroadcastAddress string `json:"broadcast_address"`
-	TCPPort          int    `json:"tcp_port"`
+	// TCPPort is the port on which the nsqd listens, which can differ from the one that it announces.
+	TCPPort  int    `json:"tcp_port"`
+	Hostname string `json:"hostname"`
 }
 
 // Error is returned for a response whose status is not 200.
@@ -51,7 +53,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Info returns an nsqd's broadcast address and TCP port.
+// Info returns what an nsqd says about itself.
 func (c Client) Info(ctx context.Context, nsqd string) (Info, error) {
 	var i Info
 	err := c.do(ctx, http.MethodGet, nsqd, "/info", nil, nil, &i)

@@ -31,6 +31,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 // change POSTs the arguments of the command named verb to path, and prints the result.
 func (p *program) change(ctx context.Context, path, verb string, args []string) error {
 	c := Changed{Done: verb + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
+	var target nsqds.Target
 	var err error
 	switch path {
 	case "/topic/delete":
@@ -39,8 +40,10 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		}
 		err = p.requireTopic(ctx, c.Topic)
 	case "/topic/tombstone":
-		if c.Node, err = p.resolveNode(ctx, c.Topic, args[1]); c.Node == "" {
-			c.Node = args[1]
+		c.Node = args[1]
+		var found *nsqds.Target
+		if found, err = p.findToTombstone(ctx, c.Topic, c.Node); err == nil {
+			target, c.Node = *found, found.Node
 		}
 	case "/channel/create":
 		c.Channel = args[1]
@@ -60,7 +63,7 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		warning = p.stillOnNsqds(ctx, c.Topic, c.Channel)
 	}
 	if err := p.client.Do(ctx, http.MethodPost, path,
-		client.Params("topic", c.Topic, "channel", c.Channel, "node", c.Node), nil); err != nil {
+		client.Params("topic", c.Topic, "channel", c.Channel, "node", target.Param), nil); err != nil {
 		return err
 	}
 	for _, line := range warning {
@@ -71,7 +74,7 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		case c.Channel != "":
 			pg.Line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
 		case c.Node != "":
-			pg.Line("%s %s for topic %s", c.Done, p.names.NameOf(c.Node), c.Topic)
+			pg.Line("%s %s for topic %s", c.Done, target.DisplayName(), c.Topic)
 		default:
 			pg.Line("%s topic %s", c.Done, c.Topic)
 		}
@@ -118,28 +121,27 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 	return fmt.Errorf("topic %s has no channel %s; %s", topic, channel, suggestNames(channel, "its channels", channels))
 }
 
-// resolveNode translates the name that the user gave for an nsqd to its node in the registry
-// (broadcast_address:http_port). The nsqd must have the topic, unless topic is "*".
-func (p *program) resolveNode(ctx context.Context, topic, name string) (string, error) {
-	nodes, err := p.client.Nodes(ctx, client.Linearizable)
+// findToTombstone returns the nsqd that the user has named. It must have the topic, unless topic is "*".
+func (p *program) findToTombstone(ctx context.Context, topic, name string) (*nsqds.Target, error) {
+	d, err := p.fleet.ReadDirectory(ctx)
 	if err != nil {
-		return name, nil
+		return nsqds.Unchecked(name, err)
 	}
-	having := nodes
+	having := d.Listed
 	if topic != "*" {
-		having = nsqds.WithTopic(nodes, topic)
+		having = nsqds.WithTopic(d.Listed, topic)
 	}
-	node, err := p.fleet.OnlyNode(having, name)
+	n, err := d.ToTombstone(name, having)
 	switch {
-	case node != "" || err != nil:
-		return node, err
-	case len(nodes) == 0:
-		return "", absentf("no nsqds are registered")
+	case n != nil || err != nil:
+		return n, err
+	case len(d.Listed) == 0:
+		return nil, absentf("no nsqds are registered")
 	case len(having) == 0:
-		return "", cmp.Or(p.requireTopic(ctx, topic), absentf("no nsqd has topic %s", topic))
+		return nil, cmp.Or(p.requireTopic(ctx, topic), absentf("no nsqd has topic %s", topic))
 	}
-	return "", absentf("nsqd %s does not have topic %s; nsqds that have it: %s",
-		name, topic, p.fleet.ListNodes(nsqds.NodeNames(having)))
+	return nil, absentf("nsqd %s does not have topic %s; nsqds that have it: %s",
+		name, topic, output.Abbreviate(nsqds.Names(having), maxSuggestions))
 }
 
 // maxNsqdsListed is how many nsqds a warning lists.
@@ -149,7 +151,7 @@ const maxNsqdsListed = 5
 // There are none if no nsqd has it, or if the replica cannot tell. Call this method before the deletion,
 // because the deletion also removes the registrations.
 func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []string {
-	nodes, err := p.client.Nodes(ctx, client.Linearizable)
+	nodes, err := p.fleet.List(ctx, client.Linearizable)
 	if err != nil {
 		return nil
 	}

@@ -71,9 +71,9 @@ func (p *program) completeArg(names []string) cobra.CompletionFunc {
 			case "TOPIC":
 				found, err = p.client.Topics(ctx, "")
 			case "NODE":
-				var nodes []Node
-				nodes, err = p.client.Nodes(ctx, "")
-				found = p.names.OfAll(nsqds.NodeNames(nodes))
+				var listed []nsqds.Nsqd
+				listed, err = p.fleet.List(ctx, "")
+				found = nsqds.Names(listed)
 			case "NAME":
 				var s *api.Status
 				if s, err = p.client.Status(ctx); err == nil {

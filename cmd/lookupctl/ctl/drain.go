@@ -62,14 +62,14 @@ host with the TCP or HTTP port, or its URL.`,
 }
 
 func (p *program) drain(ctx context.Context, name, reason string, wait, undo bool) error {
-	node, err := p.resolveDrained(ctx, name)
+	n, err := p.findToDrain(ctx, name, undo)
 	if errors.As(err, new(absentError)) && !undo {
 		return p.retire(ctx, name, wait, err)
 	}
 	if err != nil {
 		return err
 	}
-	query := client.Params("node", node, "reason", reason)
+	query := client.Params("node", n.Param, "reason", reason)
 	if undo {
 		query.Set("undo", "true")
 	}
@@ -78,21 +78,20 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 		return err
 	}
 	if outcome.Message == api.Retired && !wait { // The nsqd has stopped since it was listed.
-		return p.showRetired(node)
+		return p.showRetired(n.Node, n.DisplayName())
 	}
 	// The drain is committed. If the user interrupts the wait below, do not warn that a write may
 	// be pending.
 	p.client.Posted.Store(false)
 	if wait {
-		if err := p.fleet.AwaitEmpty(ctx, node); err != nil {
+		if err := p.fleet.AwaitEmpty(ctx, n.Nsqd); err != nil {
 			return err
 		}
 	}
-	return p.showDrain(node, wait, undo)
+	return p.showDrain(n.Node, n.DisplayName(), wait, undo)
 }
 
-func (p *program) showDrain(node string, wait, undo bool) error {
-	name := p.names.NameOf(node)
+func (p *program) showDrain(node, name string, wait, undo bool) error {
 	return p.out.Show(Draining{Node: node, Drained: !undo, Empty: wait}, func(pg *output.Page) {
 		switch {
 		case undo:
@@ -105,22 +104,17 @@ func (p *program) showDrain(node string, wait, undo bool) error {
 	})
 }
 
-// resolveDrained translates the name that the user gave for an nsqd to its node in the registry.
-// Drained nsqds match even if they have disconnected.
-func (p *program) resolveDrained(ctx context.Context, name string) (string, error) {
-	nodes, err := p.client.Nodes(ctx, client.Linearizable)
+// findToDrain returns the nsqd that the user has named. A drained nsqd matches even if it has disconnected.
+func (p *program) findToDrain(ctx context.Context, name string, undo bool) (*nsqds.Target, error) {
+	d, err := p.fleet.ReadDirectory(ctx)
 	if err != nil {
-		return name, nil // The drain request will report the problem.
+		return nsqds.Unchecked(name, err)
 	}
-	for _, d := range p.client.Drained(ctx) {
-		nodes = append(nodes, Node{Producer: client.DrainedProducer(d)})
+	if n, err := d.ToDrain(name, undo); n != nil || err != nil {
+		return n, err
 	}
-	node, err := p.fleet.OnlyNode(nodes, name)
-	switch {
-	case node != "" || err != nil:
-		return node, err
-	case len(nodes) == 0:
-		return "", absentf("no nsqds are registered")
+	if known := nsqds.Names(d.Drainable()); len(known) > 0 {
+		return nil, absentf("unknown nsqd %s; nsqds: %s", name, output.Abbreviate(known, maxSuggestions))
 	}
-	return "", absentf("unknown nsqd %s; nsqds: %s", name, p.fleet.ListNodes(nsqds.NodeNames(nodes)))
+	return nil, absentf("no nsqds are registered")
 }

@@ -32,15 +32,15 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 	// The nsqd may have reconnected just before the request.
 	for _, d := range p.client.Drained(ctx) {
 		if d.Node == node || d.Producer == node {
-			return p.showDrain(d.Node, false, false)
+			return p.showDrain(d.Node, d.Producer, false, false)
 		}
 	}
-	return p.showRetired(node)
+	return p.showRetired(node, node)
 }
 
-func (p *program) showRetired(node string) error {
+func (p *program) showRetired(node, name string) error {
 	return p.out.Show(Draining{Node: node, Retired: true}, func(pg *output.Page) {
 		pg.Line("retired %s, which is not connected; messages on its disk are not delivered, "+
-			"and it is not drained if it starts again", p.names.NameOf(node))
+			"and it is not drained if it starts again", name)
 	})
 }

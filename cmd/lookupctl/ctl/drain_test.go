@@ -118,3 +118,31 @@ func TestDrainIsInterrupted(t *testing.T) {
 		t.Errorf("exit code %d: %s", r.code, r.stderr.String())
 	}
 }
+
+// The empty nsqd at the HTTP address says nothing about the one that was drained.
+func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
+	for _, c := range []struct {
+		info, neighbor string
+		code           int
+	}{
+		{`{"hostname":"y","tcp_port":4150}`, "x", 0},
+		{`{"hostname":"x","tcp_port":7150}`, "x", 1},
+		{`{"hostname":"y","tcp_port":7150}`, "y", 0},
+		{`{"hostname":"y","tcp_port":6150}`, "y", 1},
+	} {
+		inBubble(t, func(t *testing.T) {
+			nsqd := serve(t, routes{"GET /stats": stats("9", "0"), "GET /info": ok(c.info)})
+			row := `{"broadcast_address":"127.0.0.1","http_port":` + strings.TrimPrefix(nsqd.host(), "127.0.0.1:")
+			a := serve(t, routes{
+				"GET /nodes": ok(`{"producers":[` + row + `,"tcp_port":6150,"hostname":"` + c.neighbor + `"},` +
+					row + `,"tcp_port":7150,"hostname":"y"}]}`),
+				"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[{"producer":"127.0.0.1:6150"}]}`),
+				"POST /producer/drain": ok(""),
+			})
+			r := lookupctl(t, a, "drain", "--wait", "127.0.0.1:7150")
+			if r.code != c.code || strings.Contains(r.stderr.String(), "another nsqd") != (c.code == 1) {
+				t.Errorf("%+v: exit code %d\n%s%s", c, r.code, &r.stdout, &r.stderr)
+			}
+		})
+	}
+}

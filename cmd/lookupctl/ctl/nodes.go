@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -53,17 +55,22 @@ func (p *program) nodes(ctx context.Context) error {
 	if s, err := p.client.Status(ctx); err == nil && s.Registry.Conflicts != nil {
 		conflicts = s.Registry.Conflicts
 	}
-	drained := append([]api.Drained{}, p.client.Drained(ctx)...)
+	var registered api.Nsqds
+	_ = p.client.Get(ctx, client.NsqdsPath, nil, &registered)
+	drained := append([]api.Drained{}, registered.Drained...)
 	return p.out.Show(Nodes{nodes, conflicts, drained}, func(pg *output.Page) {
 		rows := [][]output.Cell{output.Head(append(producerHead(), "TOPICS")...)}
+		connected := make(map[string]bool)
 		for _, n := range nodes {
 			row := output.Cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
-			key := n.DisplayName()
+			// Drains and conflicts name an nsqd as it has announced itself.
+			key := nsqds.Announced(n.Producer, registered.Nsqds).DisplayName()
+			connected[key] = true
 			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
-				row[0] = output.Bold.Cell(key + " (drained)")
+				row[0] = output.Bold.Cell(n.DisplayName() + " (drained)")
 			}
 			if slices.ContainsFunc(conflicts, func(c api.Conflict) bool { return c.Producer == key }) {
-				row[0] = output.Bad.Cell(key + " (conflict)")
+				row[0] = output.Bad.Cell(n.DisplayName() + " (conflict)")
 			}
 			rows = append(rows, row)
 		}
@@ -77,9 +84,7 @@ func (p *program) nodes(ctx context.Context) error {
 				pg.Line("")
 			}
 			gone := ""
-			if !slices.ContainsFunc(nodes, func(n Node) bool {
-				return n.DisplayName() == d.Producer
-			}) {
+			if !connected[d.Producer] {
 				gone = ", not connected"
 			}
 			pg.Paragraph("Drained: %s%s (%s).", d.Producer, gone, cmp.Or(d.Reason, "no reason given"))

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -30,5 +31,84 @@ func TestDisplayedNamesAreAccepted(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// sharingAHost returns a replica that lists the nsqds x and y at outer:6150 and outer:7150, both with
+// the node outer:4151. If isTranslated, a networks file is the cause. drained is a JSON list's content.
+func sharingAHost(t *testing.T, isTranslated bool, drained string) *fake {
+	t.Helper()
+	var listed, registered []string
+	for host, port := range map[string]int{"x": 6150, "y": 7150} {
+		address := fmt.Sprintf(`"broadcast_address":"outer","tcp_port":%d,"http_port":4151`, port)
+		connection := fmt.Sprintf(`"hostname":%q,"remote_address":"10.0.0.9:%d"`, host, port)
+		listed = append(listed, fmt.Sprintf(`{%s,%s,"topics":["t",%q]}`, address, connection, "only-"+host))
+		if isTranslated {
+			address = fmt.Sprintf(`"broadcast_address":%q,"tcp_port":4150,"http_port":4151`, "inner-"+host)
+		}
+		registered = append(registered, fmt.Sprintf(`{%s,"sessions":[{%s}]}`, address, connection))
+	}
+	return serve(t, routes{
+		"GET /nodes":            ok(`{"producers":[` + strings.Join(listed, ",") + `]}`),
+		"GET /cluster/nsqds":    ok(`{"nsqds":[` + strings.Join(registered, ",") + `],"drained":[` + drained + `]}`),
+		"POST /producer/drain":  ok(""),
+		"POST /topic/tombstone": ok(""),
+	})
+}
+
+func TestNsqdsThatShareANode(t *testing.T) {
+	const (
+		yIsDrained    = `{"node":"outer:4151","producer":"outer:7150"}`
+		goneIsDrained = `{"node":"outer:4151","producer":"outer:8150"}`
+		shares        = "shares outer:4151 with outer:"
+	)
+	for _, c := range []struct {
+		isTranslated              bool
+		drained, args, node, says string
+	}{
+		{true, "", "drain outer:7150", "inner-y:4151", "drained outer:7150"},
+		{true, "", "drain inner-y:4150", "inner-y:4151", "drained outer:7150"},
+		{true, "", "topic tombstone t outer:7150", "inner-y:4151", "tombstoned outer:7150"},
+		{true, "", "topic tombstone only-y outer", "inner-y:4151", "tombstoned outer:7150"},
+		{true, `{"node":"inner-y:4151","producer":"inner-y:4150"}`, "drain --undo y", "inner-y:4151",
+			"outer:7150 is no"},
+		{true, "", "drain outer:4151", "", "matches several"},
+		{true, "", "enroll outer", "", "matches several"},
+		{false, "", "drain outer:7150", "", shares},
+		{false, "", "topic tombstone t y", "", shares},
+		{false, "", "topic tombstone only-y y", "outer:4151", "tombstoned outer:7150"},
+		{false, yIsDrained, "drain --undo y", "outer:4151", "outer:7150 is no"},
+		{false, yIsDrained, "drain --undo x", "", shares},
+		{false, goneIsDrained, "drain outer:8150", "", shares},
+	} {
+		a := sharingAHost(t, c.isTranslated, c.drained)
+		r := lookupctl(t, a, strings.Fields(c.args)...)
+		_, query, _ := strings.Cut(strings.Join(a.asked("POST"), ""), "?")
+		sent, _ := url.ParseQuery(query)
+		if out := r.stdout.String() + r.stderr.String(); sent.Get("node") != c.node ||
+			(r.code == 0) != (c.node != "") ||
+			!strings.Contains(out, c.says) {
+			t.Errorf("%+v: exit code %d after %q\n%s", c, r.code, query, out)
+		}
+	}
+}
+
+func TestNameIsNotSentUncheckedAfterAFailedRead(t *testing.T) {
+	for _, route := range []string{"GET /nodes", "GET /cluster/nsqds"} {
+		for _, args := range []string{"drain y", "topic tombstone t y"} {
+			a := sharingAHost(t, true, "")
+			a.set(route, reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`))
+			if r := lookupctl(t, a, strings.Fields(args)...); r.code != 1 || len(a.asked("POST")) > 0 {
+				t.Errorf("%s, %s: exit code %d after %q", route, args, r.code, a.asked("POST"))
+			}
+		}
+	}
+}
+
+func TestNodesMarksADrainBehindANetworksFile(t *testing.T) {
+	a := sharingAHost(t, true, `{"node":"inner-y:4151","producer":"inner-y:4150"}`)
+	if out := lookupctl(t, a, "nodes").stdout.String(); !strings.Contains(out, "outer:7150 (drained)") ||
+		strings.Contains(out, "not connected") {
+		t.Error(out)
 	}
 }

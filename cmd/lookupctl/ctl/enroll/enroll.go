@@ -186,10 +186,8 @@ func (c Cluster) lacking(nsqds []api.Nsqd, node string, info nsqdapi.Info) (lack
 	for _, n := range nsqds {
 		// Match by either address, because the advertised ports may differ from the real ones, as
 		// in a container.
-		if node != net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)) && (info != nsqdapi.Info{
-			BroadcastAddress: n.BroadcastAddress,
-			TCPPort:          n.TCPPort,
-		}) {
+		if node != net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)) &&
+			(info.BroadcastAddress != n.BroadcastAddress || info.TCPPort != n.TCPPort) {
 			continue
 		}
 		if c.Identified != nil {

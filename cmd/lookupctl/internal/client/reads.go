@@ -155,9 +155,6 @@ func (c *Client) Nsqds(ctx context.Context) ([]api.Nsqd, error) {
 func (c *Client) Drained(ctx context.Context) []api.Drained {
 	var response api.Nsqds
 	_ = c.Get(ctx, NsqdsPath, nil, &response)
-	for _, d := range response.Drained {
-		c.Names.Learn(DrainedProducer(d))
-	}
 	return response.Drained
 }
 

@@ -3,6 +3,7 @@ package nsqds
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -16,16 +17,21 @@ const stillReceiving = "still receiving messages; check that publishers use /pub
 // AwaitEmpty polls the nsqd until the nsqd is safe to stop, and prints a summary of the remaining
 // messages whenever that summary changes. AwaitEmpty gives up if the nsqd does not respond for one
 // request timeout.
-func (f *Fleet) AwaitEmpty(ctx context.Context, node string) error {
-	name := f.Names.NameOf(node)
+func (f *Fleet) AwaitEmpty(ctx context.Context, n Nsqd) error {
+	name := n.DisplayName()
 	var watch drain.Watch
 	said, responded := "", time.Now()
 	for {
-		left, err := drain.Ask(ctx, f.API.HTTP, node)
+		left, err := drain.Ask(ctx, f.API.HTTP, n.Node)
+		if err == nil {
+			err = f.checkIdentity(ctx, n)
+		}
 		now := ""
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case errors.Is(err, errOtherNsqd):
+			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w", name, err)
 		case err != nil && time.Since(responded) >= f.Lookupd.Timeout:
 			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", name, err,
 				cmp.Or(client.AdviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))

@@ -18,53 +18,47 @@ import (
 // and the JSON output. Its display name, broadcast_address:tcp_port, appears in human-readable
 // output, the history, the findings and the console. Every command accepts both names.
 
-// ListNodes formats the display names of nodes for an error message.
-func (f *Fleet) ListNodes(nodes []string) string {
-	return output.Abbreviate(f.Names.OfAll(nodes), maxNames)
+// Names returns the display name of each nsqd.
+func Names(all []Nsqd) (names []string) {
+	for _, n := range all {
+		names = append(names, n.DisplayName())
+	}
+	return names
 }
 
-// OnlyNode returns the node that matches the given name, or "" if no node matches. An ambiguous
-// name is an error.
-func (f *Fleet) OnlyNode(nodes []client.Node, name string) (string, error) {
-	switch found := matchNodes(nodes, name); len(found) {
+// find returns the nsqd that a name means, or nil if there is none. A name that fits several is an
+// error. The name may be a URL, host:port or host. A display name or a node wins. Otherwise the
+// host may be an nsqd's broadcast address, hostname or remote IP, and the port may be its HTTP or
+// TCP port.
+func find(all []Nsqd, name string) (*Nsqd, error) {
+	address, host, port := splitNsqdName(name)
+	// Compare the whole address, because SplitHostPort rejects IPv6 hosts without brackets.
+	found := slices.DeleteFunc(slices.Clone(all), func(n Nsqd) bool {
+		return n.DisplayName() != address && n.Node != address
+	})
+	if len(found) == 0 {
+		found = slices.DeleteFunc(slices.Clone(all), func(n Nsqd) bool {
+			return !answersTo(n.Producer, host, port) && !answersTo(n.announced, host, port)
+		})
+	}
+	switch len(found) {
 	case 0:
-		return "", nil
+		return nil, nil
 	case 1:
-		return found[0], nil
-	default:
-		return "", fmt.Errorf("%s matches several nsqds; choose one of: %s", name, f.ListNodes(found))
+		return &found[0], nil
 	}
+	var choices []string
+	for _, n := range found {
+		choices = append(choices, fmt.Sprintf("%s (HTTP port %d)", n.DisplayName(), n.HTTPPort))
+	}
+	return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, output.Abbreviate(choices, maxNames))
 }
 
-// NodeNames returns the sorted, distinct names of nodes.
-func NodeNames(nodes []client.Node) []string {
-	var names []string
-	for _, n := range nodes {
-		names = append(names, n.Node)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// matchNodes returns the nodes that match a name, which may be a URL, host:port or host. An exact
-// match wins. If there is no exact match, the host may be an nsqd's broadcast address, hostname or
-// remote IP, and the port may be its HTTP or TCP port.
-func matchNodes(nodes []client.Node, name string) []string {
-	name, host, port := splitNsqdName(name)
-	all := NodeNames(nodes)
-	if slices.Contains(all, name) {
-		return []string{name}
-	}
-	return NodeNames(slices.DeleteFunc(slices.Clone(nodes), func(n client.Node) bool {
-		// Compare the whole name, because SplitHostPort rejects IPv6 hosts without brackets.
-		if n.DisplayName() == name {
-			return false
-		}
-		remote, _, _ := net.SplitHostPort(n.RemoteAddress)
-		knownAs := func(known string) bool { return sameHost(host, known) }
-		return !slices.ContainsFunc([]string{n.BroadcastAddress, n.Hostname, remote}, knownAs) ||
-			!slices.Contains([]string{"", strconv.Itoa(n.HTTPPort), strconv.Itoa(n.TCPPort)}, port)
-	}))
+func answersTo(p client.Producer, host, port string) bool {
+	remote, _, _ := net.SplitHostPort(p.RemoteAddress)
+	knownAs := func(known string) bool { return sameHost(host, known) }
+	return slices.ContainsFunc([]string{p.BroadcastAddress, p.Hostname, remote}, knownAs) &&
+		slices.Contains([]string{"", strconv.Itoa(p.HTTPPort), strconv.Itoa(p.TCPPort)}, port)
 }
 
 // splitNsqdName reduces a URL, host:port or host to the address in it, and splits that. The port may be empty.
@@ -84,13 +78,6 @@ func sameHost(a, b string) bool {
 		return x.Unmap() == y.Unmap()
 	}
 	return a != "" && strings.EqualFold(a, b)
-}
-
-// WithTopic returns the nodes that have the topic, whether or not they are tombstoned for it.
-func WithTopic(nodes []client.Node, topic string) []client.Node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n client.Node) bool {
-		return !slices.ContainsFunc(n.Topics, func(t client.NodeTopic) bool { return t.Name == topic })
-	})
 }
 
 // MatchDeparted returns the nodes that match a name, which is a URL, host:port or host. The history

@@ -1,14 +1,13 @@
 package nsqds
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
-func TestMatchNodes(t *testing.T) {
-	node := func(address, hostname, remote string, tcp, http int) client.Node {
+func TestFind(t *testing.T) {
+	nsqd := func(address, hostname, remote string, tcp, http int) Nsqd {
 		p := client.Producer{
 			BroadcastAddress: address,
 			Hostname:         hostname,
@@ -17,23 +16,36 @@ func TestMatchNodes(t *testing.T) {
 			HTTPPort:         http,
 		}
 		p.Node = p.NodeName()
-		return client.Node{Producer: p}
+		return Nsqd{Producer: p}
 	}
-	nodes := []client.Node{node("a.example", "a", "10.0.0.1:999", 4150, 4151),
-		node("::1", "six", "[fe80::1]:9", 4150, 4151),
-		node("two", "two", "10.0.0.2:1", 4150, 4151), node("two", "two", "10.0.0.2:2", 5150, 4150)}
-	for name, want := range map[string]string{
-		"a.example:4151": "a.example:4151", "a.example:4150": "a.example:4151", "a.example": "a.example:4151",
-		"A.Example": "a.example:4151", "http://a.example:4151/": "a.example:4151", "a": "a.example:4151",
-		"10.0.0.1:4150": "a.example:4151", "10.0.0.1": "a.example:4151",
-		"[::1]:4151": "::1:4151", "[::1]:4150": "::1:4151", "::1:4151": "::1:4151", "::1": "::1:4151",
-		"[0:0:0:0:0:0:0:1]:4151": "::1:4151", "[::1]": "::1:4151",
-		"::1:4150": "::1:4151",
-		"two:4150": "two:4150", "two:5150": "two:4150", "two": "two:4150 two:4151",
-		"a.example:999": "", "b": "", "": "",
+	all := []Nsqd{
+		nsqd("a.example", "a", "10.0.0.1:999", 4150, 4151),
+		nsqd("::1", "six", "[fe80::1]:9", 4150, 4151),
+		nsqd("two", "two", "10.0.0.2:1", 4150, 4151),
+		nsqd("two", "two", "10.0.0.2:2", 5150, 4150),
+		nsqd("outer", "x", "10.0.0.3:1", 6150, 4151),
+		nsqd("outer", "y", "10.0.0.4:1", 7150, 4151),
+	}
+	for want, names := range map[string][]string{
+		"a.example:4150": {"a.example:4151", "a.example:4150", "a.example", "A.Example", "http://a.example:4151/", "a",
+			"10.0.0.1:4150", "10.0.0.1"},
+		"::1:4150":   {"[::1]:4151", "[::1]:4150", "::1:4151", "::1", "[0:0:0:0:0:0:0:1]:4151", "[::1]", "::1:4150"},
+		"two:4150":   {"two:4151"},
+		"two:5150":   {"two:5150"},
+		"outer:7150": {"outer:7150", "y"},
+		"several":    {"two", "two:4150", "outer", "outer:4151"},
+		"none":       {"a.example:999", "b", ""},
 	} {
-		if got := strings.Join(matchNodes(nodes, name), " "); got != want {
-			t.Errorf("%q means %q, want %q", name, got, want)
+		for _, name := range names {
+			got := "none"
+			if n, err := find(all, name); err != nil {
+				got = "several"
+			} else if n != nil {
+				got = n.DisplayName()
+			}
+			if got != want {
+				t.Errorf("%q means %s, want %s", name, got, want)
+			}
 		}
 	}
 }

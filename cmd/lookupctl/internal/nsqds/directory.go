@@ -1,0 +1,124 @@
+package nsqds
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// Directory finds the nsqd for a drain or a tombstone. The registry applies those to every nsqd that
+// has announced a given node, so a Directory refuses an nsqd that cannot be changed alone.
+type Directory struct {
+	// Listed holds the nsqds that /nodes lists.
+	Listed  []Nsqd
+	drained []api.Drained
+}
+
+// Target is an nsqd, and the value of the node parameter that selects no other.
+type Target struct {
+	Nsqd
+	Param string
+}
+
+// ReadDirectory reads the nsqds and their drains.
+func (f *Fleet) ReadDirectory(ctx context.Context) (Directory, error) {
+	listed, err := f.List(ctx, client.Linearizable)
+	if err != nil {
+		return Directory{}, err
+	}
+	var registered api.Nsqds
+	// nsqlookupd lacks this route, but it has neither drains nor a networks file.
+	if err := f.Lookupd.Get(ctx, client.NsqdsPath, nil, &registered); client.CanRetry(err) {
+		return Directory{}, err
+	}
+	for i, n := range listed {
+		listed[i].announced = Announced(n.Producer, registered.Nsqds)
+	}
+	return Directory{listed, registered.Drained}, nil
+}
+
+// Unchecked returns the target for a name if ReadDirectory has failed with err. A client that may write
+// but not read leaves the name to the lookupd. After any other failure, it could change the wrong nsqd.
+func Unchecked(name string, err error) (*Target, error) {
+	if !client.IsUnavailableRoute(err) {
+		return nil, err
+	}
+	return &Target{Nsqd{Producer: client.Producer{Node: name}}, name}, nil
+}
+
+// Announced undoes the translation of a networks file. It recognizes the nsqd among the registered
+// ones by its connection, whose address is never translated.
+func Announced(p client.Producer, registered []api.Nsqd) client.Producer {
+	for _, n := range registered {
+		if slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return isConnectionOf(p, s) }) {
+			p.BroadcastAddress, p.TCPPort, p.HTTPPort = n.BroadcastAddress, n.TCPPort, n.HTTPPort
+			p.Node = p.NodeName()
+			break
+		}
+	}
+	return p
+}
+
+func isConnectionOf(p client.Producer, s api.Session) bool {
+	return p.RemoteAddress != "" && s.RemoteAddress == p.RemoteAddress && s.Hostname == p.Hostname
+}
+
+// Drainable returns the listed nsqds, and the drained ones that have disconnected.
+func (d Directory) Drainable() []Nsqd {
+	all := slices.Clone(d.Listed)
+	for _, drain := range d.drained {
+		p := client.DrainedProducer(drain)
+		if !slices.ContainsFunc(all, func(n Nsqd) bool { return n.announced.DisplayName() == drain.Producer }) {
+			hasTwin := slices.ContainsFunc(all, func(n Nsqd) bool { return n.Node == p.Node })
+			all = append(all, Nsqd{Producer: p, announced: p, hasTwin: hasTwin})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Nsqd) int { return strings.Compare(a.Node, b.Node) })
+	return all
+}
+
+// ToDrain returns the nsqd to drain, or to put back into service, or nil if the name fits none.
+func (d Directory) ToDrain(name string, undo bool) (*Target, error) {
+	changeable := slices.DeleteFunc(slices.Clone(d.Listed), func(n Nsqd) bool {
+		isItsDrain := func(drain api.Drained) bool { return drain.Producer == n.announced.DisplayName() }
+		return slices.ContainsFunc(d.drained, isItsDrain) != undo
+	})
+	return d.target(d.Drainable(), changeable, name)
+}
+
+// ToTombstone returns the nsqd to tombstone among those that have the topic, or nil if the name fits none.
+func (d Directory) ToTombstone(name string, having []Nsqd) (*Target, error) {
+	return d.target(having, having, name)
+}
+
+// target finds a name among the candidates. changeable holds the nsqds on which the request would
+// have an effect.
+func (d Directory) target(candidates, changeable []Nsqd, name string) (*Target, error) {
+	n, err := find(candidates, name)
+	if n == nil {
+		return nil, err
+	}
+	// A replica first looks for the parameter among the nodes that it lists, and then among the announced ones.
+	t := &Target{*n, n.Node}
+	isMisleading := func(other Nsqd) bool { return other.Node == t.Param && other.announced.Node != n.announced.Node }
+	if slices.ContainsFunc(d.Listed, isMisleading) {
+		t.Param = n.announced.Node
+	}
+	others := slices.DeleteFunc(slices.Clone(d.Listed), func(other Nsqd) bool { return !isMisleading(other) })
+	for _, other := range changeable {
+		if other.announced.Node == n.announced.Node && keyOf(other.Producer) != keyOf(n.Producer) {
+			others = append(others, other)
+		}
+	}
+	if len(others) > 0 {
+		return nil, fmt.Errorf("the API names an nsqd by its HTTP address, and %s shares %s with %s; "+
+			"nothing was changed; give each nsqd its own -broadcast-http-port",
+			n.DisplayName(), t.Param, output.Abbreviate(Names(others), maxNames))
+	}
+	return t, nil
+}

@@ -1,0 +1,103 @@
+package nsqds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
+)
+
+// Nsqd is a registered nsqd, as the lookupd lists it to this machine. It travels from the response
+// that listed it to the request that changes it, because none of its addresses identifies it alone:
+// DisplayName says which nsqd is meant, Node names it in NSQ's API, and HTTPAddress is where to connect.
+type Nsqd struct {
+	client.Producer
+	topics []client.NodeTopic
+	// announced is the nsqd before a networks file translated it. Only a Directory sets it.
+	announced client.Producer
+	// hasTwin is set if another nsqd has the same node, and their hostnames do not tell them apart.
+	hasTwin bool
+}
+
+// DisplayName returns the name by which lookupctl shows the nsqd to people. An nsqd that the user has
+// given by an address has no other.
+func (n Nsqd) DisplayName() string {
+	if n.BroadcastAddress == "" {
+		return n.Node
+	}
+	return n.Producer.DisplayName()
+}
+
+// key tells the nsqds of one listing apart.
+type key struct {
+	host              string
+	tcpPort, httpPort int
+}
+
+func keyOf(p client.Producer) key { return key{p.BroadcastAddress, p.TCPPort, p.HTTPPort} }
+
+// List returns the nsqds that /nodes lists, sorted by node.
+func (f *Fleet) List(ctx context.Context, consistency string) ([]Nsqd, error) {
+	nodes, err := f.Lookupd.Nodes(ctx, consistency)
+	return fromNodes(nodes), err
+}
+
+// fromNodes converts nodes, which must be sorted. nsqlookupd lists an nsqd once for each connection.
+func fromNodes(nodes []client.Node) (all []Nsqd) {
+	for _, node := range nodes {
+		n := Nsqd{Producer: node.Producer, topics: node.Topics}
+		if last := len(all) - 1; last >= 0 && keyOf(all[last].Producer) == keyOf(n.Producer) {
+			all[last].topics = slices.Concat(all[last].topics, n.topics)
+			continue
+		}
+		for i := len(all) - 1; i >= 0 && all[i].Node == n.Node; i-- {
+			if !areDifferentHosts(all[i].Hostname, n.Hostname) {
+				all[i].hasTwin, n.hasTwin = true, true
+			}
+		}
+		all = append(all, n)
+	}
+	return all
+}
+
+func areDifferentHosts(a, b string) bool { return a != "" && b != "" && a != b }
+
+// WithTopic returns the nsqds that have the topic, whether or not they are tombstoned for it.
+func WithTopic(all []Nsqd, topic string) []Nsqd {
+	return slices.DeleteFunc(slices.Clone(all), func(n Nsqd) bool {
+		return !slices.ContainsFunc(n.topics, func(t client.NodeTopic) bool { return t.Name == topic })
+	})
+}
+
+// errOtherNsqd reports that the nsqd at an HTTP address may not be the registered one.
+var errOtherNsqd = errors.New("another nsqd")
+
+// checkIdentity asks who is at the HTTP address of n. The address may have passed to another machine, or
+// several nsqds may announce it. An nsqd that does not tell its hostname is taken for the registered one.
+func (f *Fleet) checkIdentity(ctx context.Context, n Nsqd) error {
+	if n.Hostname == "" && !n.hasTwin {
+		return nil
+	}
+	info, err := f.API.Info(ctx, n.HTTPAddress())
+	switch {
+	case err != nil && !isRejection(err):
+		return err
+	case areDifferentHosts(info.Hostname, n.Hostname):
+		return fmt.Errorf("%s leads to %w: its hostname is %s, but %s registered as %s",
+			n.HTTPAddress(), errOtherNsqd, info.Hostname, n.DisplayName(), n.Hostname)
+	case n.hasTwin && info.TCPPort != n.TCPPort:
+		return fmt.Errorf("%s may lead to %w than %s, because several announce that HTTP address",
+			n.HTTPAddress(), errOtherNsqd, n.DisplayName())
+	}
+	return nil
+}
+
+// isRejection reports whether an nsqd has refused a request, so that repeating it is useless.
+func isRejection(err error) bool {
+	rejected, ok := errors.AsType[*nsqdapi.Error](err)
+	return ok && rejected.Status < http.StatusInternalServerError
+}
