@@ -3,16 +3,12 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
 )
 
@@ -87,15 +83,15 @@ func (p *program) readTopology(file string) (topology.Topics, error) {
 }
 
 func (p *program) apply(ctx context.Context, declared topology.Topics, o topology.Options, dry bool) error {
-	changes, err := p.plan(ctx, declared, o)
+	plan, err := p.planApply(ctx, declared, o)
 	if err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
 	n := map[string]int{} // number of changes per action
 	pg := &output.Page{}
-	for _, c := range changes {
+	for _, c := range plan.changes {
 		n[c.Action]++
-		c.Nsqds = p.names.OfAll(c.Nsqds)
+		c.Nsqds = nsqds.Names(plan.nsqdsOf(c))
 		pg.Line("%s", c)
 	}
 	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.
@@ -107,12 +103,15 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	// missed is set if a channel could not be created on an nsqd.
 	var missed error
 	if !dry {
-		if err := p.applyChanges(ctx, changes); err != nil {
+		if err := p.applyChanges(ctx, plan.changes); err != nil {
 			return err
 		}
-		_, missed = p.putChannels(ctx, requestFor(changes))
+		// Plan the steps again, because an nsqd may have created a topic before the commit.
+		var outcomes []nsqds.Outcome
+		outcomes, missed = p.putChannels(ctx, plan.want(), policyAfter(len(plan.lacking)))
+		n[topology.Create] = plan.countCreated(outcomes)
 	}
-	if err := p.out.Show(Applied{dry, changes}, func(pg *output.Page) {
+	if err := p.out.Show(Applied{dry, plan.changes}, func(pg *output.Page) {
 		if !dry {
 			pg.Line("%d created, %d deleted", n[topology.Create], n[topology.Delete])
 		}
@@ -130,86 +129,6 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		return fmt.Errorf(
 			"%d not deleted, because nsqds would register them again; use nsqadmin to delete them and their messages",
 			held)
-	}
-	return nil
-}
-
-// plan returns the changes that make the registry match the declared topics.
-func (p *program) plan(ctx context.Context, declared topology.Topics, o topology.Options) ([]topology.Change, error) {
-	present, err := p.currentTopology(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("read the registry: %w", err)
-	}
-	holders := topology.Holders(func(string, string) []string { return nil })
-	if o.Prune {
-		// Only /debug lists all that a silent nsqd has, which must not be deleted either.
-		if holders, err = nsqds.HoldersFromDebug(ctx, p.client); client.IsUnavailableRoute(err) &&
-			nsqds.ListsAllNsqds(ctx, p.client) {
-			holders, err = nsqds.ReadHolders(ctx, p.client, present)
-		}
-	} else if !o.SkipNsqds {
-		holders, err = nsqds.ReadHolders(ctx, p.client, present)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
-	}
-	return topology.Plan(declared, present, holders, o), nil
-}
-
-// applyChanges performs the given creations and deletions. If the server does not support
-// /topics/apply, as with nsqlookupd, applyChanges sends one request per change.
-func (p *program) applyChanges(ctx context.Context, changes []topology.Change) error {
-	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
-		return c.Action != topology.Create && c.Action != topology.Delete
-	})
-	_, err := p.applyInBatches(ctx, changes)
-	if isApplyUnsupported(err) {
-		err = p.applyOneByOne(ctx, changes)
-	}
-	if err != nil {
-		return fmt.Errorf("%w; run the command again to resume", err)
-	}
-	return nil
-}
-
-// requestFor returns the channels that a plan wants on the nsqds.
-func requestFor(changes []topology.Change) nsqds.ChannelRequest {
-	r := nsqds.ChannelRequest{KnowsAll: true}
-	for _, c := range changes {
-		if c.Action == topology.Create {
-			name := api.RegistryName{Topic: c.Topic, Channel: c.Channel}
-			r.Channels = append(r.Channels, name)
-			r.Known = append(r.Known, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
-		}
-	}
-	return r
-}
-
-// applyOneByOne sends one request per change.
-func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) error {
-	for _, step := range []struct {
-		action, doing, path string
-		channels            bool
-	}{
-		{topology.Create, "creating topics", "/topic/create", false},
-		{topology.Create, "creating channels", "/channel/create", true},
-		{topology.Delete, "deleting channels", "/channel/delete", true},
-		{topology.Delete, "deleting topics", "/topic/delete", false},
-	} {
-		chosen := slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
-			return c.Action != step.action || (c.Channel != "") != step.channels
-		})
-		err := client.ForEach(ctx, p.out, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
-			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
-			if step.action == topology.Delete && client.StatusOf(err) == http.StatusNotFound {
-				// Someone else has already deleted the topic or channel.
-				return nil
-			}
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", step.doing, err)
-		}
 	}
 	return nil
 }

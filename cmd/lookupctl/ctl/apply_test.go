@@ -89,6 +89,7 @@ func TestApplyInOneRequest(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
 	a.set("GET /topics?channels=true&consistency=linearizable",
 		ok(`{"topics":["same","changed","old"],"channels":{"same":["a"],"changed":["used","old"],"old":[]}}`))
+	a.set(missingRoute, ok(`{"nsqds":[]}`))
 	var body string
 	a.set("POST /topics/apply", func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
@@ -105,8 +106,9 @@ func TestApplyInOneRequest(t *testing.T) {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
 	}
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	// Four GETs ask what each nsqd has and lacks, whether the replica can commit, and which nsqds are offline.
-	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 6 || len(posts) != 1 {
+	// Two GETs ask what the nsqds have, two what they lack, one whether the replica can commit, and one
+	// which nsqds are offline.
+	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 8 || len(posts) != 1 {
 		t.Errorf("asked %q, posted %q", gets, posts)
 	}
 }
@@ -126,7 +128,7 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	r := &run{names: []string{nsqd.host(), "n1"}}
 	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
 		"+ channel a of topic same, also on 127.0.0.1:4150\n1 created, 0 deleted\n",
-		"topic same on 127.0.0.1:4150: created a; it receives messages from now on\n")
+		"topic same on 127.0.0.1:4150 now has a\n")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,51 @@ const (
 	// cheap to retry, and stay below the 1 MiB that nginx accepts by default.
 	applyBatchBytes = 1_000_000
 )
+
+// applyChanges performs the given creations and deletions. If the server does not support
+// /topics/apply, as with nsqlookupd, applyChanges sends one request per change.
+func (p *program) applyChanges(ctx context.Context, changes []topology.Change) error {
+	changes = slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
+		return c.Action != topology.Create && c.Action != topology.Delete
+	})
+	_, err := p.applyInBatches(ctx, changes)
+	if isApplyUnsupported(err) {
+		err = p.applyOneByOne(ctx, changes)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; run the command again to resume", err)
+	}
+	return nil
+}
+
+// applyOneByOne sends one request per change.
+func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) error {
+	for _, step := range []struct {
+		action, doing, path string
+		channels            bool
+	}{
+		{topology.Create, "creating topics", "/topic/create", false},
+		{topology.Create, "creating channels", "/channel/create", true},
+		{topology.Delete, "deleting channels", "/channel/delete", true},
+		{topology.Delete, "deleting topics", "/topic/delete", false},
+	} {
+		chosen := slices.DeleteFunc(slices.Clone(changes), func(c topology.Change) bool {
+			return c.Action != step.action || (c.Channel != "") != step.channels
+		})
+		err := client.ForEach(ctx, p.out, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
+			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
+			if step.action == topology.Delete && client.StatusOf(err) == http.StatusNotFound {
+				// Someone else has already deleted the topic or channel.
+				return nil
+			}
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", step.doing, err)
+		}
+	}
+	return nil
+}
 
 // applyInBatches sends changes to /topics/apply in batches, and returns how many are known to be
 // committed. Deletions go first, because they may free up room under the registry's limits.

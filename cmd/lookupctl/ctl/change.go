@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -32,6 +34,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 func (p *program) change(ctx context.Context, path, verb string, args []string) error {
 	c := Changed{Done: verb + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
 	var target nsqds.Target
+	var existed bool
 	var err error
 	switch path {
 	case "/topic/delete":
@@ -45,8 +48,11 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		if found, err = p.findToTombstone(ctx, c.Topic, c.Node); err == nil {
 			target, c.Node = *found, found.Node
 		}
-	case "/channel/create":
-		c.Channel = args[1]
+	case "/topic/create", "/channel/create":
+		c.Channel = strings.Join(args[1:], "")
+		// The response to a creation does not say whether the name is new.
+		found, err := p.client.Lookup(ctx, c.Topic)
+		existed = err == nil && (c.Channel == "" || slices.Contains(found.Channels, c.Channel))
 	case "/channel/delete":
 		c.Channel = args[1]
 		err = p.requireChannel(ctx, c.Topic, c.Channel)
@@ -69,14 +75,15 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 	for _, line := range warning {
 		p.out.Note("%s", line)
 	}
+	name := api.RegistryName{Topic: c.Topic, Channel: c.Channel}
 	return p.out.Show(c, func(pg *output.Page) {
 		switch {
-		case c.Channel != "":
-			pg.Line("%s channel %s of topic %s", c.Done, c.Channel, c.Topic)
+		case existed:
+			pg.Line("%s is already registered", name)
 		case c.Node != "":
 			pg.Line("%s %s for topic %s", c.Done, target.DisplayName(), c.Topic)
 		default:
-			pg.Line("%s topic %s", c.Done, c.Topic)
+			pg.Line("%s %s", c.Done, name)
 		}
 	})
 }
@@ -151,23 +158,16 @@ const maxNsqdsListed = 5
 // There are none if no nsqd has it, or if the replica cannot tell. Call this method before the deletion,
 // because the deletion also removes the registrations.
 func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []string {
-	nodes, err := p.fleet.List(ctx, client.Linearizable)
+	listed, err := p.fleet.List(ctx, client.Linearizable)
 	if err != nil {
 		return nil
 	}
-	var holding []string
-	for _, n := range nsqds.WithTopic(nodes, topic) {
-		holding = append(holding, n.HTTPAddress())
-	}
+	holding := nsqds.WithTopic(listed, topic)
 	kind, name, exists, effect := "topic", topic, "still exists", "consumers no longer find its messages"
 	if channel != "" && len(holding) > 0 {
 		kind, name, effect = "channel", channel, "other nsqds no longer create it with the topic"
-		holders, err := nsqds.ReadHolders(ctx, p.client, topology.Topics{topic: {channel}})
-		if topology.IsEphemeral(channel) {
-			holders, err = nsqds.HoldersFromDebug(ctx, p.client)
-		}
-		if err == nil {
-			holding = holders(topic, channel)
+		if holders, err := p.fleet.Holders(ctx, listed, topology.Topics{topic: {channel}}); err == nil {
+			holding = holders.Of(topic, channel)
 		} else {
 			exists = "may still exist"
 		}
@@ -175,9 +175,9 @@ func (p *program) stillOnNsqds(ctx context.Context, topic, channel string) []str
 	if len(holding) == 0 {
 		return nil
 	}
-	url := fmt.Sprintf("http://%s/%s/delete?%s", holding[0], kind,
+	url := fmt.Sprintf("http://%s/%s/delete?%s", holding[0].HTTPAddress(), kind,
 		client.Params("topic", topic, "channel", channel).Encode())
-	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(p.names.OfAll(holding), maxNsqdsListed))
+	held := fmt.Sprintf("%s %s %s on %s", kind, name, exists, output.Abbreviate(nsqds.Names(holding), maxNsqdsListed))
 	return []string{
 		fmt.Sprintf("lookupctl: warning: %s, but %s", held, effect),
 		"  to undo: " + p.pastable(findings.Undelete(topic, channel)),

@@ -11,12 +11,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// sharedBacklogHelp describes channelRequest.sharesBacklog.
-const sharedBacklogHelp = `
-
-If messages are waiting in a topic that has no channel on an nsqd, all its
-registered channels are created there, so that none of them misses the messages.`
-
 func (p *program) channelCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "channel",
@@ -43,7 +37,7 @@ If an nsqd still has the channel, delete prints a warning and exits with 0.
 its topic if necessary, and registers the connected nsqds that still have it.
 
 If the channel was deleted on the nsqds too, as nsqadmin does, its messages are
-gone.` + sharedBacklogHelp + nsqdChannelsHelp + failsOnNsqdsHelp,
+gone.` + nsqdChannelsHelp + failsOnNsqdsHelp,
 		Example: "  lookupctl channel undelete greetings archive",
 	}))
 	return cmd
@@ -54,7 +48,7 @@ func (p *program) channelCreate() *cobra.Command {
 		Use:   "create TOPIC CHANNEL…",
 		Short: "Create channels, and their topic if needed",
 		Long: `create creates channels, and also their topic if necessary. It succeeds if a
-channel already exists.` + sharedBacklogHelp + nsqdChannelsHelp + warnsOfNsqdsHelp,
+channel already exists.` + nsqdChannelsHelp + warnsOfNsqdsHelp,
 		Example: `  lookupctl channel create greetings archive
   lookupctl channel create orders audit billing`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
@@ -64,17 +58,15 @@ channel already exists.` + sharedBacklogHelp + nsqdChannelsHelp + warnsOfNsqdsHe
 			if i := slices.IndexFunc(channels, isInvalid); i >= 0 {
 				channels = channels[i : i+1]
 			}
-			r := nsqds.ChannelRequest{SharesBacklog: true}
+			var registered []api.RegistryName
 			for _, channel := range channels {
 				if err := p.change(ctx, "/channel/create", "create", []string{topic, channel}); err != nil {
-					if !p.flags.skipNsqds {
-						p.fleet.WarnUnfinished(r.Wanted())
-					}
+					p.warnUnfinished(nsqds.ChannelsOf(registered))
 					return err
 				}
-				r.Channels = append(r.Channels, api.RegistryName{Topic: topic, Channel: channel})
+				registered = append(registered, api.RegistryName{Topic: topic, Channel: channel})
 			}
-			_, err := p.putChannels(ctx, r)
+			_, err := p.putChannels(ctx, nsqds.Want{Channels: nsqds.ChannelsOf(registered)}, onlyWarn)
 			return err
 		}),
 	}

@@ -92,7 +92,8 @@ func TestImport(t *testing.T) {
 		if strings.Contains(call, "topic=mine") {
 			t.Error("import fetched the channels of a topic that it does not import")
 		}
-		takesLevel := !slices.Contains([]string{client.StatusPath, client.DebugPath, api.MissingChannelsPath}, call)
+		path, _, _ := strings.Cut(call, "?")
+		takesLevel := !slices.Contains([]string{client.StatusPath, client.DebugPath, api.MissingChannelsPath}, path)
 		if takesLevel && !strings.Contains(call, "consistency=linearizable") {
 			t.Errorf("%s is not a linearizable read", call)
 		}

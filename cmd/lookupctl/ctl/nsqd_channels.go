@@ -1,29 +1,27 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
-// An nsqd fetches a topic's channels only when it creates the topic, so a channel that is added to the
-// registry later receives nothing. Every command that asks for certain channels ends with putChannels.
+// Every command that asks for certain channels ends with putChannels.
 
 // nsqdChannelsHelp describes putChannels in the help of those commands.
 const nsqdChannelsHelp = `
 
 Each nsqd that has the topic and lacks a channel gets it through its HTTP API.
-A topic that has no channel and gets several is paused meanwhile, so that all of
-them receive its waiting messages. If the topic may still be paused afterwards,
-the command prints how to finish, and exits with 1. An offline nsqd causes a
-warning: run the command again when it is back. --skip-nsqds changes only the
-registry.`
+If messages are waiting in a topic that has no channel there, all its registered
+channels are created, so that none of them misses the messages. A topic that has
+no channel and gets several is paused meanwhile. If it may still be paused
+afterwards, the command prints how to finish, and exits with 1. An offline nsqd
+causes a warning: run the command again when it is back. --skip-nsqds changes
+only the registry.`
 
 // These sentences state the exit code of a command that cannot reach an nsqd.
 const (
@@ -38,34 +36,58 @@ func (p *program) addSkipNsqds(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&p.flags.skipNsqds, "skip-nsqds", false, "create channels only in the registry")
 }
 
-// reportLacking names the channels that nsqds lack. It is for commands that copy a whole registry,
-// and must not create them: a channel that has no consumer any more would fill the disk.
-func (p *program) reportLacking(ctx context.Context, isCopied func(topic string) bool) {
-	topics, err := p.client.ChannelsOf(ctx, client.Linearizable, "from this cluster", isCopied)
-	present := topology.Topics(topics).Lasting()
-	var holders topology.Holders
-	if err == nil {
-		holders, err = nsqds.ReadHolders(ctx, p.client, present)
+// failurePolicy says which unfinished steps make a command exit with 1. A topic that is left paused always does.
+type failurePolicy int
+
+const (
+	onlyWarn failurePolicy = iota
+	// failIfLacking fails if an nsqd that is known to lack a channel does not get it.
+	failIfLacking
+	// failUnlessDone also fails if lookupctl cannot find out what an nsqd lacks. It is for a command
+	// that has already seen that some nsqd lacks a channel.
+	failUnlessDone
+)
+
+// policyAfter returns the policy of apply and undelete, which have found this many gaps.
+func policyAfter(gaps int) failurePolicy {
+	if gaps > 0 {
+		return failUnlessDone
 	}
-	if err != nil {
-		p.out.Warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))
-		return
-	}
-	lacking := topology.Plan(present, present, holders, topology.Options{})
-	for _, c := range lacking {
-		p.out.Warn(fmt.Sprintf("channel %s of topic %s is missing on %s, and receives no messages there",
-			c.Channel, c.Topic, output.Abbreviate(p.names.OfAll(c.Nsqds), maxNsqdsListed)))
-	}
-	if len(lacking) > 0 {
-		p.out.Note("  to create them, after deleting any that no consumer reads: %s | %s",
-			p.pastable("lookupctl export"), p.pastable("lookupctl apply -f -"))
-	}
+	return failIfLacking
 }
 
-// putChannels creates the requested channels on the nsqds, and reports whether it created any.
-func (p *program) putChannels(ctx context.Context, r nsqds.ChannelRequest) (created bool, err error) {
-	if p.flags.skipNsqds {
-		return false, nil
+// putChannels creates the wanted channels on each nsqd that has their topic and lacks them. It calls
+// no other nsqd. The channels must be registered.
+func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failurePolicy) ([]nsqds.Outcome, error) {
+	if p.flags.skipNsqds || len(want.Channels) == 0 {
+		return nil, nil
 	}
-	return p.fleet.PutChannels(ctx, r)
+	plan, err := p.fleet.Plan(ctx, want)
+	if err != nil {
+		p.warnUnfinished(want.Channels)
+		if err = fmt.Errorf("the registry is changed, but the nsqds could not be listed: %w",
+			err); policy == failUnlessDone {
+			return nil, err
+		}
+		p.out.Warn(err.Error())
+		return nil, ctx.Err()
+	}
+	p.warnOffline(ctx, plan, want.Channels)
+	outcomes := p.fleet.CarryOut(ctx, plan, p.reportOutcome)
+	return outcomes, cmp.Or(ctx.Err(), errorOf(outcomes, policy))
+}
+
+// errorOf returns the error that decides the exit code after these outcomes.
+func errorOf(outcomes []nsqds.Outcome, policy failurePolicy) (err error) {
+	for _, o := range outcomes {
+		if o.Result == nsqds.LeftPaused {
+			return fmt.Errorf("%s may be paused, and then delivers nothing until you run the commands above; "+
+				"afterwards, run this command again", o.Step)
+		}
+		isUnfinished := o.Result == nsqds.Failed || o.Result == nsqds.Skipped
+		if isUnfinished && (policy == failUnlessDone || (policy == failIfLacking && !o.IsGuess())) {
+			err = fmt.Errorf("the registry is changed, but nsqd %s did not get its channels", o.Nsqd.DisplayName())
+		}
+	}
+	return err
 }

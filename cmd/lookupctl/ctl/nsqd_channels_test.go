@@ -63,6 +63,12 @@ func replicaOf(t *testing.T, nsqd, gap string) *fake {
 	return a
 }
 
+// withTopicU adds topic u with channel a to the registry of a replica.
+func withTopicU(a *fake) *fake {
+	a.set("GET /topics", ok(`{"topics":["t","u"],"channels":{"t":["a","b"],"u":["a"]}}`))
+	return a
+}
+
 // steps returns the nsqd's changes in short, as in "pause a unpause".
 func steps(nsqd *fake) string {
 	short := strings.NewReplacer("/topic/", "", "/channel/create?channel=", "", "?topic=t", "", "&topic=t", "")
@@ -151,8 +157,8 @@ func TestRepairDoesAsLittleAsItCan(t *testing.T) {
 		want, says         string
 	}{
 		"has a channel": {`{"topic":"t","missing":["a","b"],"has_channel":true}`, delivering, "a b",
-			0, "a b", "created a, b; each receives messages from now on"},
-		"lacks its only channel":  {`{"topic":"t","missing":["a"]}`, backlogged, "a", 0, "a", "any waiting messages"},
+			0, "a b", "now has a, b\n"},
+		"lacks its only channel":  {`{"topic":"t","missing":["a"]}`, backlogged, "a", 0, "a", "now has a\n"},
 		"has no backlog to share": {lacksAll, `{"topic_name":"t"}`, "b", 1, "b", "it receives messages from now on"},
 		"shares its backlog":      {lacksAll, backlogged, "b", 1, "pause a b unpause", "all its registered channels"},
 		"is empty":                {lacksAll, `{"topic_name":"t"}`, "a b", 1, "pause a b unpause", ""},
@@ -213,9 +219,10 @@ func TestPausedTopicDoesNotHideTheSkippedOnes(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		nsqd := nsqdWith(t, backlogged)
 		nsqd.set("POST /topic/unpause", reply(http.StatusInternalServerError, `{"message":"INTERNAL_ERROR"}`))
-		a := replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`)
+		a := withTopicU(replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`))
 		r := lookupctl(t, a, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']"))
 		if r.code != 1 || strings.Contains(steps(nsqd), "topic=u") ||
+			!strings.Contains(r.stderr.String(), "topic u on 127.0.0.1:4150 lacks a, and was skipped") ||
 			!strings.HasSuffix(r.stderr.String(), "run this command again\n") {
 			t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
 		}
@@ -239,8 +246,7 @@ func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
 func TestClosedPipeEndsTheCommand(t *testing.T) {
 	nsqd := nsqdWith(t, backlogged)
-	a := replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`)
-	a.set("GET /topics", ok(`{"topics":["t","u"],"channels":{"t":["a","b"],"u":["a"]}}`))
+	a := withTopicU(replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`))
 	args := []string{"--addr", a.URL, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']")}
 	if code := Run(t.Context(), args, nil, nil, io.Discard, closedPipe{}); code != 1 ||
 		steps(nsqd) != "pause a b unpause" {

@@ -116,8 +116,9 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		return nil
 	}
 	// Replicas before 0.6.0 report only what they have created.
-	created, err := p.putChannels(ctx, nsqds.ChannelRequest{Channels: append(done.Channels, done.Created...)})
-	if created {
+	want := nsqds.Want{Channels: nsqds.ChannelsOf(append(done.Channels, done.Created...))}
+	outcomes, err := p.putChannels(ctx, want, onlyWarn)
+	if slices.ContainsFunc(outcomes, func(o nsqds.Outcome) bool { return len(o.Created) > 0 }) {
 		p.out.Note(lostMessages)
 	}
 	return err

@@ -35,7 +35,7 @@ channels that it had, and lists the connected nsqds that still have it. It needs
 no backup and deletes nothing. The history keeps the last 1024 deletions.
 
 If the topic was deleted on the nsqds too, as nsqadmin does, its messages are
-gone. Only channels that were in use are created again on the nsqds.` + nsqdChannelsHelp +
+gone. The nsqds get back the channels that were in use.` + nsqdChannelsHelp +
 			failsOnNsqdsHelp + `
 
 The TOPIC * undoes a deletion of all topics.`,

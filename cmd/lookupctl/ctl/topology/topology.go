@@ -163,6 +163,7 @@ type Options struct {
 	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. By default,
 	// the plan creates such channels on the nsqd. An nsqd fetches a topic's channels only when it
 	// creates the topic, so it never learns of channels that are added to the registry later.
+	// lookupctl always sets it, because package nsqds plans the changes on nsqds.
 	SkipNsqds bool
 }
 

@@ -25,8 +25,8 @@ import (
 const (
 	maxErrorResponse = 64 << 10
 	MaxDial          = 5 * time.Second
-	// maxConcurrent is the maximum number of concurrent requests that a command sends.
-	maxConcurrent = 16
+	// MaxConcurrent is the maximum number of concurrent requests that a command sends.
+	MaxConcurrent = 16
 )
 
 // Client sends requests to a list of replicas and fails over between them, starting with the one
@@ -66,7 +66,7 @@ func New(addrs []string, creds Credentials, o Options) *Client {
 		},
 		TLSClientConfig:        creds.TLS,
 		TLSHandshakeTimeout:    connectTimeout,
-		MaxIdleConnsPerHost:    maxConcurrent,
+		MaxIdleConnsPerHost:    MaxConcurrent,
 		MaxResponseHeaderBytes: maxErrorResponse,
 		ExpectContinueTimeout:  time.Second,
 	}

@@ -23,11 +23,11 @@ func ForEach[T any](
 	})
 }
 
-// Concurrently calls the given function for each item, with at most maxConcurrent calls running at a time.
+// Concurrently calls the given function for each item, with at most MaxConcurrent calls running at a time.
 // The first error cancels the remaining calls.
 func Concurrently[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxConcurrent)
+	g.SetLimit(MaxConcurrent)
 	for _, item := range items {
 		g.Go(func() error { return do(ctx, item) })
 	}

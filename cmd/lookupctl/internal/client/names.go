@@ -21,14 +21,5 @@ func (d *Names) NameOf(address string) string {
 	return address
 }
 
-// OfAll returns the display name for each address.
-func (d *Names) OfAll(addresses []string) []string {
-	names := make([]string, len(addresses))
-	for i, address := range addresses {
-		names[i] = d.NameOf(address)
-	}
-	return names
-}
-
 // Set records the display name for an address.
 func (d *Names) Set(address, name string) { d.byAddress.Store(address, name) }

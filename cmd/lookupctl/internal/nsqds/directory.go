@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
@@ -78,7 +77,7 @@ func (d Directory) Drainable() []Nsqd {
 			all = append(all, Nsqd{Producer: p, announced: p, hasTwin: hasTwin})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Nsqd) int { return strings.Compare(a.Node, b.Node) })
+	slices.SortFunc(all, compare)
 	return all
 }
 

@@ -1,8 +1,6 @@
 package nsqds
 
 import (
-	"cmp"
-	"errors"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -11,11 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// maxListed is how many nsqds a warning lists, and maxNames how many channels or candidates.
-const (
-	maxListed = 5
-	maxNames  = 10
-)
+// maxNames is how many nsqds an error lists.
+const maxNames = 10
 
 // Fleet reaches the nsqds that are registered with one lookupd or cluster.
 type Fleet struct {
@@ -28,13 +23,4 @@ type Fleet struct {
 	Names *client.Names
 	// PollEvery is the pause between two attempts of a request.
 	PollEvery time.Duration
-}
-
-// adviceOnNsqd returns the next step after a failed request to an nsqd, to be appended to the error
-// message.
-func adviceOnNsqd(err error) string {
-	if errors.As(err, new(*nsqdapi.Error)) {
-		return "; check the nsqd's log"
-	}
-	return cmp.Or(client.AdviceOnTLS(err), "; make its HTTP port reachable from this machine")
 }

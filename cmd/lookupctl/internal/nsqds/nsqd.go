@@ -1,11 +1,13 @@
 package nsqds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
@@ -40,6 +42,10 @@ type key struct {
 
 func keyOf(p client.Producer) key { return key{p.BroadcastAddress, p.TCPPort, p.HTTPPort} }
 
+func compare(a, b Nsqd) int {
+	return cmp.Or(strings.Compare(a.Node, b.Node), cmp.Compare(a.TCPPort, b.TCPPort))
+}
+
 // List returns the nsqds that /nodes lists, sorted by node.
 func (f *Fleet) List(ctx context.Context, consistency string) ([]Nsqd, error) {
 	nodes, err := f.Lookupd.Nodes(ctx, consistency)
@@ -62,6 +68,12 @@ func fromNodes(nodes []client.Node) (all []Nsqd) {
 		all = append(all, n)
 	}
 	return all
+}
+
+// unlisted returns an nsqd that a response other than /nodes has named.
+func unlisted(p client.Producer) Nsqd {
+	p.Node = p.NodeName()
+	return Nsqd{Producer: p}
 }
 
 func areDifferentHosts(a, b string) bool { return a != "" && b != "" && a != b }

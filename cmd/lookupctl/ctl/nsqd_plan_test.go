@@ -1,0 +1,190 @@
+package ctl
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// listAs makes a replica list the nsqd with topic t, a hostname and a connection.
+func listAs(a, nsqd *fake, hostname string) {
+	host, port, _ := strings.Cut(nsqd.host(), ":")
+	a.set("GET /nodes", ok(fmt.Sprintf(`{"producers":[{"broadcast_address":%q,"tcp_port":4150,"http_port":%s,`+
+		`"hostname":%q,"remote_address":"10.0.0.9:1","topics":["t"]}]}`, host, port, hostname)))
+}
+
+// untranslatedDebug lists the nsqd of listAs, named n, under the address that it has announced.
+func untranslatedDebug() http.HandlerFunc {
+	const row = `[{"broadcast_address":"inside","tcp_port":4150,"http_port":4151,"hostname":"n","id":"10.0.0.9:1"}]`
+	return ok(`{"client::":` + row + `,"topic:t:":` + row + "}")
+}
+
+// A networks file translates every listing but /debug.
+func TestChannelCommandsBehindANetworksFile(t *testing.T) {
+	for command, unreachable := range channelCommands(t) {
+		for _, isOld := range []bool{false, true} {
+			nsqd := nsqdWith(t, backlogged)
+			a, args := replicaOf(t, nsqd.host(), lacksAll), strings.Fields(command)
+			if isOld {
+				a = oldReplicaOf(t, nsqd.host())
+			}
+			listAs(a, nsqd, "n")
+			a.set("GET /debug", untranslatedDebug())
+			if r := lookupctl(t, a, args...); r.code != 0 || steps(nsqd) != "pause a b unpause" {
+				t.Errorf("%s, old %t: exit code %d after %q\n%s", command, isOld, r.code, steps(nsqd), &r.stderr)
+			}
+			nsqd.set("POST /topic/pause", reply(http.StatusForbidden, ""))
+			if r := lookupctl(t, a, args...); r.code != unreachable {
+				t.Errorf("%s, old %t: exit code %d after a failure\n%s", command, isOld, r.code, &r.stderr)
+			}
+		}
+	}
+}
+
+func TestChannelsAreNotCreatedOnAStranger(t *testing.T) {
+	for command, code := range channelCommands(t) {
+		nsqd := nsqdWith(t, backlogged)
+		nsqd.set("GET /info", ok(`{"hostname":"staging"}`))
+		a := replicaOf(t, nsqd.host(), lacksAll)
+		listAs(a, nsqd, "production")
+		r := lookupctl(t, a, strings.Fields(command)...)
+		if r.code != code || len(nsqd.calls) != 1 || !strings.Contains(r.stderr.String(), "its hostname is staging") {
+			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
+		}
+	}
+}
+
+func TestEveryCommandSharesABacklog(t *testing.T) {
+	const onlyA = `{"message":"DONE","channels":[{"topic":"t","channel":"a"}]}`
+	file := writeFile(t, `topics.t = ["a"]`)
+	for command, want := range map[string]string{
+		"apply -f " + file: "pause a b unpause",
+		"topic undelete t": "pause a b unpause",
+		"snapshot restore --topic t " + snapshotFile(t): "pause a b unpause",
+		"apply --prune -f " + file:                      "a",
+	} {
+		for _, isOld := range []bool{false, true} {
+			nsqd := nsqdWith(t, backlogged)
+			a := replicaOf(t, nsqd.host(), lacksAll)
+			if isOld {
+				a = oldReplicaOf(t, nsqd.host())
+			}
+			a.set("POST /topic/undelete", ok(onlyA))
+			a.set("POST /cluster/restore/topics", ok(onlyA))
+			if r := lookupctl(t, a, strings.Fields(command)...); r.code != 0 || steps(nsqd) != want {
+				t.Errorf("%s, old %t: exit code %d after %q\n%s", command, isOld, r.code, steps(nsqd), &r.stderr)
+			}
+		}
+	}
+}
+
+func TestSkippedTopicsAreNamed(t *testing.T) {
+	nsqd := nsqdWith(t, backlogged)
+	nsqd.set("POST /channel/create", reply(http.StatusForbidden, ""))
+	a := replicaOf(t, nsqd.host(), `{"topic":"t","missing":["a"]},{"topic":"u","missing":["a"]}`)
+	a.set("POST /cluster/restore/topics",
+		ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"},{"topic":"u","channel":"a"}]}`))
+	r := lookupctl(t, a, "snapshot", "restore", "--topic", "t,u", snapshotFile(t))
+	if out := r.stderr.String(); r.code != 0 || !strings.Contains(out, "topic t on 127.0.0.1:4150 lacks a: ") ||
+		!strings.Contains(out, "topic u on 127.0.0.1:4150 lacks a, and was skipped") {
+		t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), out)
+	}
+}
+
+// A replica before 1.0.0 does not say what an nsqd has to a client that lacks the debug permission.
+func TestGuessedSteps(t *testing.T) {
+	nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"a"}]}`)
+	a := oldReplicaOf(t, nsqd.host())
+	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 0 || steps(nsqd) != "b" {
+		t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
+	}
+	if r := lookupctl(t, a, "apply", "-f", writeFile(t, `topics.t = ["a"]`)); r.code != 1 || steps(nsqd) != "b" {
+		t.Errorf("apply: exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
+	}
+	nsqd.set("GET /stats", reply(http.StatusForbidden, ""))
+	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 1 {
+		t.Errorf("exit code %d, although the replica has named a missing channel", r.code)
+	}
+	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}]}`))
+	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 0 ||
+		!strings.Contains(r.stderr.String(), "may lack a") {
+		t.Errorf("exit code %d, although nothing is known to be missing\n%s", r.code, &r.stderr)
+	}
+}
+
+func TestNsqdsThatCannotBeListedAfterTheChange(t *testing.T) {
+	for command, code := range map[string]int{"topic undelete t": 1, "channel create t a": 0} {
+		a := replicaOf(t, "n1:4151", lacksAll)
+		a.set(missingRoute, reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`))
+		r := lookupctl(t, a, strings.Fields(command)...)
+		if out := r.stderr.String(); r.code != code || !strings.Contains(out, "nsqds may still lack t/a") ||
+			!strings.Contains(out, "NOT_CONFIRMED") {
+			t.Errorf("%s: exit code %d\n%s", command, r.code, out)
+		}
+	}
+}
+
+func TestApplyAsksOnlyForTheGapsOfItsTopics(t *testing.T) {
+	for _, c := range []struct{ declared, otherChannels, requests int }{{1, 0, 1}, {20, 100, 20}, {20, 5, 1}} {
+		declared := topology.Topics{}
+		for i := range c.declared {
+			declared[fmt.Sprint("t", i)] = []string{"a"}
+		}
+		registered := maps.Clone(declared)
+		for i := range c.otherChannels {
+			registered["other"] = append(registered["other"], fmt.Sprint("c", i))
+		}
+		topics, _ := json.Marshal(map[string]any{"topics": slices.Collect(maps.Keys(registered)),
+			"channels": registered})
+		a := serve(t, routes{"GET /topics": ok(string(topics)), missingRoute: ok(`{"nsqds":[]}`)})
+		r := lookupctl(t, a, "apply", "-f", writeFile(t, declared.String()))
+		asked := a.asked("GET")[1:]
+		askedForAll := slices.Contains(asked, api.MissingChannelsPath)
+		if r.code != 0 || len(asked) != c.requests || askedForAll != (c.requests < c.declared) {
+			t.Errorf("%+v: exit code %d after %q\n%s", c, r.code, asked, &r.stderr)
+		}
+	}
+}
+
+func TestApplyNamesTheNsqdsOfANewChannel(t *testing.T) {
+	a := replicaOf(t, "n1:4151", `{"topic":"t","missing":["b"],"has_channel":true}`)
+	lookupctl(t, a, "apply", "--dry-run", "-f", writeFile(t, `topics.t = ["a", "b", "c"]`)).want(t, 3,
+		"+ channel b of topic t, also on n1:4150\n+ channel c of topic t, also on n1:4150\n",
+		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 still on nsqds; nothing was changed\n")
+}
+
+func TestPruneWithoutDebugKeepsWhatAnNsqdHas(t *testing.T) {
+	a := replicaOf(t, "n1:4151", `{"topic":"t","missing":["b"],"has_channel":true}`)
+	r := lookupctl(t, a, "apply", "--dry-run", "--prune", "-f", writeFile(t, `topics.t = []`))
+	want := "! channel a of topic t is not in the file, but exists on n1:4150\n- channel b of topic t\n"
+	if r.stdout.String() != want {
+		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	}
+}
+
+func TestReportClaimsOnlyWhatIsKnown(t *testing.T) {
+	nsqd := nsqdWith(t, `{"topic_name":"t","paused":true,"depth":5}`)
+	a := replicaOf(t, nsqd.host(), lacksAll)
+	a.set("GET /lookup", ok(`{"channels":["a"],"producers":[]}`))
+	r := lookupctl(t, a, "channel", "create", "t", "a", "b")
+	if r.stdout.String() != "channel a of topic t is already registered\ncreated channel b of topic t\n" ||
+		strings.Contains(r.stderr.String(), "receives") {
+		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	}
+	a.set("POST /topic/create", ok(""))
+	lookupctl(t, a, "topic", "create", "t").want(t, 0, "topic t is already registered\n", "")
+
+	nsqd.set("POST /channel/create", reply(http.StatusForbidden, ""))
+	r = lookupctl(t, a, "apply", "-f", writeFile(t, `topics.t = ["a", "b"]`))
+	if !strings.HasSuffix(r.stdout.String(), "\n0 created, 0 deleted\n") {
+		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	}
+}

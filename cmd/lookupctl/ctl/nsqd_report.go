@@ -1,0 +1,133 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// reportOutcome prints what became of one step.
+func (p *program) reportOutcome(o nsqds.Outcome) {
+	created, lacks := output.Abbreviate(o.Created, maxSuggestions), "lacks"
+	if o.IsGuess() {
+		lacks = "may lack"
+	}
+	left := fmt.Sprintf("%s %s %s", o.Step, lacks, output.Abbreviate(o.Left, maxSuggestions))
+	switch {
+	case o.Result == nsqds.Done && o.Pause == nsqds.NotPaused:
+		p.out.Note("%s: created %s; %s", o.Step, created, describeDelivery(o))
+	case o.Result == nsqds.Done:
+		p.out.Note("%s now has %s", o.Step, created)
+	case o.Result == nsqds.LeftPaused:
+		p.reportLeftPaused(o)
+		return
+	case o.Result == nsqds.Skipped, errors.Is(o.Err, context.Canceled):
+		p.out.Warn(left + ", and was skipped; run the command again")
+	case o.Result == nsqds.Failed:
+		p.out.Warn(fmt.Sprintf("%s: %v; a missing channel will not receive that nsqd's messages%s, "+
+			"then run the command again", left, o.Err, o.Advice()))
+	}
+	switch unpause := o.Curl("/topic/unpause", ""); o.Pause {
+	case nsqds.AlreadyPaused:
+		p.out.Note("%s was already paused, and stays paused; to unpause it: %s", o.Step, unpause)
+	case nsqds.PauseMayFollow:
+		p.out.Warn(fmt.Sprintf("%s may yet be paused by a request that timed out; if it delivers nothing, run: %s",
+			o.Step, unpause))
+	}
+}
+
+// describeDelivery says what the new channels of a topic that is not paused receive.
+func describeDelivery(o nsqds.Outcome) string {
+	who, what := "it", "messages from now on"
+	if len(o.Created) > 1 {
+		who = "each"
+	}
+	if o.Waiting > 0 {
+		what = findings.Count(o.Waiting, "waiting message") + " and all new ones"
+	}
+	if len(o.Created) > len(o.Channels) {
+		what += "; the topic had no channel, so all its registered channels were created"
+	}
+	return who + " receives " + what
+}
+
+// reportLeftPaused prints the commands that finish a step. Repeating the lookupctl command would not be
+// enough, because lookupctl never ends a pause that it did not begin.
+func (p *program) reportLeftPaused(o nsqds.Outcome) {
+	warning := fmt.Sprintf("lookupctl: warning: %s may still be paused: %v%s, then finish with these commands, "+
+		"since lookupctl will not unpause it:", o.Step, o.Err, o.Advice())
+	var commands []string
+	for _, channel := range o.Left {
+		commands = append(commands, output.Sanitize(o.Curl("/channel/create", channel)))
+	}
+	commands = append(commands, output.Sanitize(o.Curl("/topic/unpause", "")))
+	// A single write keeps progress messages out of the commands.
+	p.out.WriteStderr(output.Sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
+}
+
+// warnOffline names the nsqds that a plan cannot know anything about.
+func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, wanted topology.Topics) {
+	offline := plan.JustLeft
+	reported, _ := p.client.Offline(ctx) // nsqlookupd does not know, and a limited token is not told.
+	for _, n := range reported {
+		// The finding outlasts the nsqd's return by a few seconds.
+		if !slices.ContainsFunc(plan.Steps, func(s nsqds.Step) bool { return s.Nsqd.DisplayName() == n.Producer }) {
+			offline = append(offline, n.Producer)
+		}
+	}
+	if slices.Sort(offline); len(offline) > 0 {
+		p.out.Warn(fmt.Sprintf("offline nsqds do not get %s: %s; run the command again when they are back",
+			listChannels(wanted), output.Abbreviate(slices.Compact(offline), maxNsqdsListed)))
+	}
+}
+
+// warnUnfinished names the channels that a command has registered before it stopped early.
+func (p *program) warnUnfinished(wanted topology.Topics) {
+	if len(wanted) > 0 && !p.flags.skipNsqds {
+		p.out.Warn("nsqds may still lack " + listChannels(wanted) + "; run the command again")
+	}
+}
+
+// listChannels formats the first few channels as topic/channel.
+func listChannels(topics topology.Topics) string {
+	var paths []string
+	for topic, channels := range topics {
+		for _, channel := range channels {
+			paths = append(paths, topic+"/"+channel)
+		}
+	}
+	slices.Sort(paths)
+	return output.Abbreviate(slices.Compact(paths), maxSuggestions)
+}
+
+// reportLacking names the channels that nsqds lack. It is for commands that copy a whole registry,
+// and must not create them: a channel that has no consumer any more would fill the disk.
+func (p *program) reportLacking(ctx context.Context, isCopied func(topic string) bool) {
+	topics, err := p.client.ChannelsOf(ctx, client.Linearizable, "from this cluster", isCopied)
+	copied := topology.Topics(topics).Lasting()
+	var plan nsqds.Plan
+	if err == nil {
+		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: copied, Exact: true})
+	}
+	if err != nil {
+		p.out.Warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))
+	}
+	var warnings []string
+	for name, lacking := range plan.Lacking() {
+		warnings = append(warnings, fmt.Sprintf("%s is missing on %s, and receives no messages there",
+			name, output.Abbreviate(nsqds.Names(lacking), maxNsqdsListed)))
+	}
+	if slices.Sort(warnings); len(warnings) > 0 {
+		p.out.Warn(warnings...)
+		p.out.Note("  to create them, after deleting any that no consumer reads: %s | %s",
+			p.pastable("lookupctl export"), p.pastable("lookupctl apply -f -"))
+	}
+}

@@ -1,0 +1,139 @@
+package nsqds
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// missingChannelsRoute is the source of gaps for replicas that serve /cluster/missing-channels.
+type missingChannelsRoute struct{ *Fleet }
+
+func (s missingChannelsRoute) gaps(ctx context.Context, w Want) (gaps []gap, justLeft []string, err error) {
+	all, err := s.read(ctx, w)
+	// The route knows nothing of the channels that are not registered yet, which every nsqd lacks.
+	unregistered := topology.Topics{}
+	for topic, wanted := range w.Channels {
+		registered, exists := w.Registered[topic]
+		if channels := enroll.Without(wanted, registered); exists && len(channels) > 0 {
+			unregistered[topic] = channels
+		}
+	}
+	if err != nil || len(all.Nsqds)+len(unregistered) == 0 {
+		return nil, all.JustLeft, err
+	}
+	// Only /nodes has the hostnames. It omits an nsqd that has stopped sending PINGs.
+	listed, err := s.List(ctx, client.Linearizable)
+	byKey := make(map[key]Nsqd)
+	found := make(map[topicOn]gap)
+	for _, n := range listed {
+		byKey[keyOf(n.Producer)] = n
+		for _, t := range n.topics {
+			if channels := unregistered[t.Name]; channels != nil {
+				found[topicOn{t.Name, keyOf(n.Producer)}] = gap{nsqd: n, topic: t.Name, missing: channels}
+			}
+		}
+	}
+	for _, row := range all.Nsqds {
+		p := client.Producer{BroadcastAddress: row.BroadcastAddress, TCPPort: row.TCPPort, HTTPPort: row.HTTPPort}
+		n, isListed := byKey[keyOf(p)]
+		if !isListed {
+			n = unlisted(p)
+		}
+		for _, t := range row.Topics {
+			missing := append(t.Missing, unregistered[t.Topic]...)
+			found[topicOn{t.Topic, keyOf(p)}] = gap{n, t.Topic, missing, stateOf(t.HasChannel)}
+		}
+	}
+	return slices.Collect(maps.Values(found)), all.JustLeft, err
+}
+
+// topicOn is a topic on one nsqd.
+type topicOn struct {
+	topic string
+	nsqd  key
+}
+
+// read merges the route's responses for the wanted topics.
+func (s missingChannelsRoute) read(ctx context.Context, w Want) (all api.MissingChannels, err error) {
+	topics, err := s.topicsToAsk(ctx, w)
+	if err != nil {
+		return all, err
+	}
+	var mu sync.Mutex // guards all
+	err = client.ForEach(ctx, s.Out, "reading the missing channels", topics,
+		func(ctx context.Context, topic string) error {
+			var response api.MissingChannels
+			err := s.Lookupd.Get(ctx, api.MissingChannelsPath, client.Params("topic", topic), &response)
+			mu.Lock()
+			defer mu.Unlock()
+			all.Nsqds, all.JustLeft = append(all.Nsqds, response.Nsqds...), response.JustLeft
+			return err
+		})
+	return all, err
+}
+
+// topicsToAsk returns the topic parameter of each request. The gaps of all topics can be far larger than
+// the registry, so one request for all is sent only if it saves more requests than it adds channels.
+func (s missingChannelsRoute) topicsToAsk(ctx context.Context, w Want) (topics []string, err error) {
+	for topic, channels := range w.Channels {
+		if len(channels) > 0 && (w.Registered == nil || len(w.Registered[topic]) > 0) {
+			topics = append(topics, topic)
+		}
+	}
+	if len(topics) <= client.MaxConcurrent {
+		return topics, nil
+	}
+	registered, err := s.registered(ctx, w, func(string) bool { return true })
+	unwanted := 0
+	for topic, channels := range registered {
+		unwanted += len(enroll.Without(channels, w.Channels[topic]))
+	}
+	if unwanted < len(topics) {
+		topics = []string{""}
+	}
+	return topics, err
+}
+
+// registered returns w.Registered, or else reads the channels of the topics that isNeeded accepts.
+func (f *Fleet) registered(ctx context.Context, w Want, isNeeded func(topic string) bool) (topology.Topics, error) {
+	if w.Registered != nil {
+		return w.Registered, nil
+	}
+	return f.Lookupd.ChannelsOf(ctx, client.Linearizable, "from this cluster", isNeeded)
+}
+
+// olderRoutes is the source of gaps for nsqlookupd, and for replicas before 1.0.0.
+type olderRoutes struct{ *Fleet }
+
+func (s olderRoutes) gaps(ctx context.Context, w Want) (gaps []gap, justLeft []string, err error) {
+	listed, err := s.List(ctx, client.Linearizable)
+	if err != nil {
+		return nil, nil, err
+	}
+	holders, err := s.holdersFromDebug(ctx, listed)
+	isKnown := err == nil
+	if !isKnown && w.Exact {
+		return nil, nil, err
+	} else if !isKnown {
+		holders = holdersOfTopics(listed)
+	}
+	registered, err := s.registered(ctx, w, func(topic string) bool { return w.Channels[topic] != nil })
+	for topic, wanted := range w.Channels {
+		channels := slices.DeleteFunc(slices.Concat(wanted, registered[topic]), topology.IsEphemeral)
+		for _, h := range holders[topic] {
+			g := gap{nsqd: h.nsqd, topic: topic, missing: enroll.Without(channels, h.channels)}
+			if isKnown {
+				g.state = stateOf(len(h.channels) > 0)
+			}
+			gaps = append(gaps, g)
+		}
+	}
+	return gaps, nil, err
+}

@@ -1,0 +1,122 @@
+package nsqds
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+)
+
+// Holders says which nsqds have a topic or channel, and would register it again after a deletion.
+type Holders map[string]map[key]holder
+
+// holder is an nsqd with its channels of one topic.
+type holder struct {
+	nsqd     Nsqd
+	channels []string
+}
+
+func (h Holders) add(n Nsqd, topic string, channels ...string) {
+	if h[topic] == nil {
+		h[topic] = make(map[key]holder)
+	}
+	k := keyOf(n.Producer)
+	h[topic][k] = holder{n, append(h[topic][k].channels, channels...)}
+}
+
+// Of returns the nsqds that have a channel, or the topic if channel is empty.
+func (h Holders) Of(topic, channel string) (having []Nsqd) {
+	for _, holder := range h[topic] {
+		if channel == "" || slices.Contains(holder.channels, channel) {
+			having = append(having, holder.nsqd)
+		}
+	}
+	slices.SortFunc(having, compare)
+	return having
+}
+
+// holdersOfTopics returns the holders of all topics, and of no channel.
+func holdersOfTopics(listed []Nsqd) Holders {
+	h := Holders{}
+	for _, n := range listed {
+		for _, t := range n.topics {
+			h.add(n, t.Name)
+		}
+	}
+	return h
+}
+
+// HoldersToPrune returns the holders of all topics, and of the given registered channels. It prefers
+// /debug, because only that lists all that a silent nsqd has.
+func (f *Fleet) HoldersToPrune(ctx context.Context, channels topology.Topics) (Holders, error) {
+	listed, err := f.List(ctx, client.Linearizable)
+	if err != nil {
+		return nil, err
+	}
+	h, err := f.holdersFromDebug(ctx, listed)
+	if client.IsUnavailableRoute(err) {
+		if registered, failed := f.Lookupd.Nsqds(ctx); failed == nil && len(registered) <= len(listed) {
+			return f.Holders(ctx, listed, channels)
+		}
+	}
+	return h, err
+}
+
+// Holders returns the listed nsqds that hold each topic, and each of the given registered channels.
+func (f *Fleet) Holders(ctx context.Context, listed []Nsqd, channels topology.Topics) (Holders, error) {
+	isEphemeral := func(names []string) bool { return slices.ContainsFunc(names, topology.IsEphemeral) }
+	gaps, _, err := missingChannelsRoute{f}.gaps(ctx, Want{Channels: channels})
+	if client.IsUnavailableRoute(err) || slices.ContainsFunc(slices.Collect(maps.Values(channels)), isEphemeral) {
+		return f.holdersFromDebug(ctx, listed)
+	}
+	h := Holders{}
+	for _, n := range listed {
+		for _, t := range n.topics {
+			h.add(n, t.Name, channels[t.Name]...)
+		}
+	}
+	for _, g := range gaps {
+		h.add(g.nsqd, g.topic)
+		h[g.topic][keyOf(g.nsqd.Producer)] = holder{g.nsqd, enroll.Without(channels[g.topic], g.missing)}
+	}
+	return h, err
+}
+
+// holdersFromDebug returns the holders of every topic and channel. It needs the debug permission.
+func (f *Fleet) holdersFromDebug(ctx context.Context, listed []Nsqd) (Holders, error) {
+	var rows map[string][]struct { // keyed by category:topic:channel
+		client.Producer
+		// ID is the remote address of the nsqd's connection.
+		ID string `json:"id"`
+	}
+	if err := f.Lookupd.Get(ctx, client.DebugPath, nil, &rows); err != nil {
+		return nil, err
+	}
+	// A networks file does not translate /debug, so recognize each listed nsqd by its connection.
+	byConnection, byAnnounced := make(map[string]Nsqd), make(map[key]Nsqd)
+	for _, n := range listed {
+		byConnection[n.RemoteAddress] = n
+	}
+	for _, row := range rows["client::"] {
+		if n, found := byConnection[row.ID]; found && n.Hostname == row.Hostname {
+			byAnnounced[keyOf(row.Producer)] = n
+		}
+	}
+	h := Holders{}
+	for name, holders := range rows {
+		_, name, _ = strings.Cut(name, ":")
+		topic, channel, _ := strings.Cut(name, ":")
+		for _, row := range holders {
+			n, isListed := byAnnounced[keyOf(row.Producer)]
+			if !isListed {
+				n = unlisted(row.Producer)
+			}
+			h.add(n, topic, strings.Fields(channel)...) // The row of a topic has no channel.
+		}
+	}
+	return h, nil
+}

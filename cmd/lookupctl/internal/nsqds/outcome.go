@@ -1,0 +1,76 @@
+package nsqds
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
+)
+
+// Outcome says what became of a step.
+type Outcome struct {
+	Step
+	Result Result
+	// Created holds the channels that the nsqd has now, and Left those that it may still lack.
+	Created, Left []string
+	// Err is the cause of the results Failed, Skipped and LeftPaused.
+	Err   error
+	Pause Pause
+	// Waiting is the number of messages that were seen waiting for the topic's first channels.
+	Waiting int
+}
+
+// Result classifies an Outcome.
+type Result int
+
+const (
+	// Done means that the nsqd has the channels now.
+	Done Result = iota
+	// NothingToDo means that the nsqd already had the channels, or no longer has the topic.
+	NothingToDo
+	// Failed means that channels are missing, and that repeating the command is enough.
+	Failed
+	// Skipped means that the step was not tried, after an interrupt or a failure on the same nsqd.
+	Skipped
+	// LeftPaused means that the topic may deliver nothing until the operator finishes the step.
+	LeftPaused
+)
+
+// Pause is what a step has learned about a pause of its topic.
+type Pause int
+
+const (
+	// PauseUnknown means that the step did not need to ask.
+	PauseUnknown Pause = iota
+	// NotPaused means that the topic delivers.
+	NotPaused
+	// AlreadyPaused means that somebody else has paused the topic, so it stays paused.
+	AlreadyPaused
+	// PauseMayFollow means that a request to pause the topic timed out, and may yet arrive.
+	PauseMayFollow
+)
+
+// IsGuess reports whether the nsqd may have had the step's channels all along.
+func (s Step) IsGuess() bool { return s.state == unknown }
+
+// String names the step's topic and nsqd.
+func (s Step) String() string { return "topic " + s.Topic + " on " + s.Nsqd.DisplayName() }
+
+// Curl returns the command that posts to a route of the step's nsqd. channel may be empty.
+func (s Step) Curl(path, channel string) string {
+	query := client.Params("topic", s.Topic, "channel", channel).Encode()
+	return "curl -fsS -X POST " + findings.Quote("http://"+s.Nsqd.HTTPAddress()+path+"?"+query)
+}
+
+// Advice returns the next step after the outcome's error, to be appended to that error.
+func (o Outcome) Advice() string {
+	switch {
+	case errors.Is(o.Err, errOtherNsqd):
+		return "; check its -broadcast-address and -broadcast-http-port, or restart it if its machine was renamed"
+	case errors.As(o.Err, new(*nsqdapi.Error)):
+		return "; check the nsqd's log"
+	}
+	return cmp.Or(client.AdviceOnTLS(o.Err), "; make its HTTP port reachable from this machine")
+}

@@ -1,0 +1,135 @@
+package nsqds
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// Want describes the channels that a command wants on the nsqds of their topics. An nsqd fetches a
+// topic's channels only when it creates the topic, so one that is registered later receives nothing.
+type Want struct {
+	Channels topology.Topics
+	// Registered holds all topics and channels of the registry, if the command has read them. If it
+	// is nil, the wanted channels must be registered.
+	Registered topology.Topics
+	// Pruned holds channels that must not be created, even to share a backlog.
+	Pruned topology.Topics
+	// Exact makes the plan fail if the lookupd cannot say what the nsqds have. Otherwise the plan has
+	// a step for every nsqd of a topic, which asks that nsqd.
+	Exact bool
+}
+
+// ChannelsOf returns the channels among names, except the ephemeral ones, which an nsqd keeps only
+// for a connected consumer.
+func ChannelsOf(names []api.RegistryName) topology.Topics {
+	topics := topology.Topics{}
+	for _, n := range names {
+		if n.Channel != "" && !topology.IsEphemeral(n.Channel) {
+			topics[n.Topic] = append(topics[n.Topic], n.Channel)
+		}
+	}
+	return topics
+}
+
+// Plan is what it takes to give the nsqds the wanted channels.
+type Plan struct {
+	// Steps is sorted by nsqd and topic.
+	Steps []Step
+	// JustLeft names the nsqds that have just disconnected. What they lack is unknown.
+	JustLeft []string
+}
+
+// Step is a topic on one nsqd, with the channels to create.
+type Step struct {
+	Nsqd  Nsqd
+	Topic string
+	// Channels is sorted, and never empty.
+	Channels []string
+	// others holds the other registered channels that the nsqd lacks. They are created only to
+	// share waiting messages.
+	others []string
+	state  topicState
+}
+
+// topicState is what the lookupd knows about a topic on one nsqd.
+type topicState int
+
+const (
+	// unknown means that only the nsqd can say which channels it has.
+	unknown topicState = iota
+	hasChannel
+	// noChannel means that the topic keeps its messages for the first channel.
+	noChannel
+)
+
+func stateOf(hasAnyChannel bool) topicState {
+	if hasAnyChannel {
+		return hasChannel
+	}
+	return noChannel
+}
+
+// gap is a topic on one nsqd, with the registered or wanted channels that it lacks.
+type gap struct {
+	nsqd    Nsqd
+	topic   string
+	missing []string
+	state   topicState
+}
+
+// gapSource says what the nsqds of the wanted topics lack. It may report other topics too.
+type gapSource interface {
+	gaps(context.Context, Want) (gaps []gap, justLeft []string, err error)
+}
+
+// Plan makes a step for each topic on each nsqd that lacks a wanted channel. It calls no nsqd.
+func (f *Fleet) Plan(ctx context.Context, w Want) (Plan, error) {
+	plan, err := makePlan(ctx, missingChannelsRoute{f}, w)
+	if client.IsUnavailableRoute(err) {
+		return makePlan(ctx, olderRoutes{f}, w)
+	}
+	return plan, err
+}
+
+func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
+	gaps, justLeft, err := source.gaps(ctx, w)
+	if err != nil {
+		return Plan{}, err
+	}
+	plan := Plan{JustLeft: justLeft}
+	for _, g := range gaps {
+		step := Step{Nsqd: g.nsqd, Topic: g.topic, state: g.state}
+		for _, channel := range slices.Compact(slices.Sorted(slices.Values(g.missing))) {
+			if slices.Contains(w.Channels[g.topic], channel) {
+				step.Channels = append(step.Channels, channel)
+			} else if !slices.Contains(w.Pruned[g.topic], channel) {
+				step.others = append(step.others, channel)
+			}
+		}
+		if len(step.Channels) > 0 {
+			plan.Steps = append(plan.Steps, step)
+		}
+	}
+	slices.SortFunc(plan.Steps, func(a, b Step) int {
+		return cmp.Or(compare(a.Nsqd, b.Nsqd), strings.Compare(a.Topic, b.Topic))
+	})
+	return plan, nil
+}
+
+// Lacking returns the nsqds on which the plan creates each channel.
+func (p Plan) Lacking() map[api.RegistryName][]Nsqd {
+	lacking := make(map[api.RegistryName][]Nsqd)
+	for _, step := range p.Steps {
+		for _, channel := range step.Channels {
+			name := api.RegistryName{Topic: step.Topic, Channel: channel}
+			lacking[name] = append(lacking[name], step.Nsqd)
+		}
+	}
+	return lacking
+}
