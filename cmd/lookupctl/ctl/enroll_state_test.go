@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -32,7 +30,7 @@ type enrollSite struct {
 func newEnrollSite(t *testing.T, addresses ...string) *enrollSite {
 	s := &enrollSite{t: t, stateFile: filepath.Join(t.TempDir(), "state"), addresses: addresses}
 	s.nsqd = serve(t, routes{
-		"GET /info":                            ok(`{"broadcast_address":"n1","tcp_port":4150}`),
+		"GET /info":                            ok(`{"broadcast_address":"n1","tcp_port":4150,"hostname":"n1"}`),
 		"GET /config/nsqlookupd_tcp_addresses": s.serveAddresses,
 		"PUT /config/nsqlookupd_tcp_addresses": s.serveAddresses,
 	})
@@ -66,16 +64,22 @@ func (s *enrollSite) register(nodes ...string) {
 	var producers []string
 	for _, node := range nodes {
 		host, port, _ := net.SplitHostPort(node)
-		producers = append(producers, fmt.Sprintf(`{"broadcast_address":%q,"http_port":%s}`, host, port))
+		producers = append(producers, fmt.Sprintf(
+			`{"broadcast_address":%q,"tcp_port":4150,"http_port":%s,"hostname":"n1","remote_address":"n1:1"}`, host,
+			port))
 	}
 	s.replica.set("GET /nodes", ok(`{"producers":[`+strings.Join(producers, ",")+`]}`))
 }
 
-// setMembers sets the cluster's voters. The one named "unknown" is down, and has no address.
+// setMembers sets the cluster's members, of which the first responds. All are voters but the one named
+// "reader". The one named "unknown" is down, and has no address.
 func (s *enrollSite) setMembers(clusterID string, names ...string) {
-	status := api.Status{ClusterID: clusterID}
+	status := api.Status{ClusterID: clusterID, ID: names[0], Name: names[0], Role: api.RoleVoter}
 	for _, name := range names {
-		m := api.Member{Name: name, Role: api.RoleVoter}
+		m := api.Member{ID: name, Name: name, Role: api.RoleVoter}
+		if name == "reader" {
+			m.Role = api.RoleReader
+		}
 		if name != "unknown" {
 			m.Alive, m.Addresses.TCP = true, name
 		}
@@ -102,7 +106,7 @@ func (s *enrollSite) wantAddresses(want string) {
 
 func TestRepeatedEnrollRemovesOnlyFormerReplicas(t *testing.T) {
 	s := newEnrollSite(t, "shared-name", "other-cluster")
-	s.enroll().want(t, 0, "nsqd n1:4150: added [r1 r2 r3], removed []\n", "")
+	s.enroll().want(t, 0, "nsqd 127.0.0.1:4150: added [r1 r2 r3], removed []\n", "")
 	polls := len(s.replica.asked("GET"))
 	s.enroll().want(t, 0, "", "")
 	if puts, gets := s.nsqd.asked("PUT"), s.replica.asked("GET")[polls:]; len(puts) != 1 || len(gets) != 2 {
@@ -110,7 +114,7 @@ func TestRepeatedEnrollRemovesOnlyFormerReplicas(t *testing.T) {
 	}
 
 	s.setMembers("c1", "r2", "r3", "r4")
-	s.enroll().want(t, 0, "nsqd n1:4150: added [r4], removed [r1]\n", "")
+	s.enroll().want(t, 0, "nsqd 127.0.0.1:4150: added [r4], removed [r1]\n", "")
 	s.wantAddresses("shared-name other-cluster r2 r3 r4")
 
 	s.setMembers("c1", "r2", "r3", "unknown")
@@ -133,7 +137,7 @@ func TestRepeatedEnrollWithoutNsqds(t *testing.T) {
 	// The replicas were recorded all the same.
 	s.register(s.nsqd.host())
 	s.setMembers("c1", "r1", "r2")
-	s.enroll().want(t, 0, "nsqd n1:4150: added [], removed [r3]\n", "")
+	s.enroll().want(t, 0, "nsqd 127.0.0.1:4150: added [], removed [r3]\n", "")
 }
 
 func TestRepeatedEnrollWithAnUnreachableNsqd(t *testing.T) {
@@ -150,15 +154,6 @@ func TestRepeatedEnrollWithAnUnreachableNsqd(t *testing.T) {
 	})
 }
 
-func TestRepeatedEnrollWithoutQuorum(t *testing.T) {
-	s := newEnrollSite(t, "r1")
-	s.replica.set("GET /nodes?consistency=linearizable", reply(503, `{"message":"NO_LEADER"}`))
-	if r := s.enroll(); r.code != 1 || strings.Count(r.stderr.String(), "\n") != 1 {
-		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
-	}
-	s.wantAddresses("r1")
-}
-
 func TestRepeatedEnrollWithABadStateFile(t *testing.T) {
 	s := newEnrollSite(t, "r1")
 	os.Mkdir(s.stateFile, 0o700)
@@ -172,24 +167,7 @@ func TestRepeatedEnrollWithABadStateFile(t *testing.T) {
 	s.enroll().want(t, 0, "", "")
 	s.enroll().want(t, 0, "", "")
 	s.setMembers("c1", "r3")
-	s.enroll().want(t, 0, "nsqd n1:4150: added [], removed [r1 r2]\n", "")
-}
-
-// A dead member and its replacement may have the same address.
-func TestEnrollStateFileDoesNotGrow(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "state")
-	var sizes []int
-	for range 2 {
-		former, err := nsqds.FormerAddresses(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}})
-		if len(former) > 0 || err != nil {
-			t.Fatal(former, err)
-		}
-		text, _ := os.ReadFile(path)
-		sizes = append(sizes, len(text))
-	}
-	if sizes[0] != sizes[1] {
-		t.Errorf("the file grew from %d to %d bytes", sizes[0], sizes[1])
-	}
+	s.enroll().want(t, 0, "nsqd 127.0.0.1:4150: added [], removed [r1 r2]\n", "")
 }
 
 // A run that has waited for the nsqd must not undo what a later run has done in the meantime.

@@ -30,8 +30,8 @@ This change is lost when an nsqd restarts. To make it permanent, use these flags
 `
 	for _, arg := range []string{"--all", nsqd.host(), "127.0.0.1"} {
 		r := lookupctl(t, a, "enroll", arg)
-		if got := strings.ReplaceAll(strings.ReplaceAll(r.stdout.String(), "n1:4150", "n1"),
-			"  ", " "); r.code != 0 ||
+		if got := strings.NewReplacer("n1:4150", "n1", "127.0.0.1:4150",
+			"n1").Replace(r.stdout.String()); r.code != 0 ||
 			strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(table), " ") {
 			t.Errorf("%s: exit code %d, %s\n%s", arg, r.code, r.stderr.String(), got)
 		}

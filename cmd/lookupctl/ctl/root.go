@@ -121,7 +121,6 @@ func (p *program) online(v action) func(*cobra.Command, []string) error {
 			API:       nsqdapi.Client{HTTP: nsqdapi.NewHTTP(p.host, creds.Files, p.flags.timeout)},
 			Host:      p.host,
 			Out:       p.out,
-			Names:     &p.names,
 			PollEvery: p.pollEvery,
 		}
 		return v(ctx, args)

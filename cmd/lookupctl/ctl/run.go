@@ -30,9 +30,9 @@ const (
 
 // Run executes the command line in args, which excludes the program name. Run returns the exit
 // code: 0 for success, 1 for a failure, 2 for a usage error, 3 if apply --dry-run found differences,
-// and 141 if the output was closed before anything was changed. env has the format of os.Environ.
-// An error is printed as one line on stderr. Run returns when the command finishes, or soon after
-// ctx is canceled or the output is closed.
+// and 141 if the output was closed before any lookupd or nsqd was changed. env has the format of
+// os.Environ. An error is printed as one line on stderr. Run returns when the command finishes, or
+// soon after ctx is canceled or the output is closed.
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return RunOn(ctx, host.Host{}, args, env, stdin, stdout, stderr)
 }
@@ -65,6 +65,8 @@ type program struct {
 	fleet *nsqds.Fleet
 	// creds holds the credentials that the client presents.
 	creds client.Credentials
+	// changedNsqds is set once enroll has changed an nsqd. Other commands write to a replica first.
+	changedNsqds bool
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
 
@@ -154,7 +156,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 		p.fleet.API.HTTP.CloseIdleConnections()
 	}
 	switch {
-	case errors.Is(context.Cause(ctx), errClosedPipe) && !p.hasPosted():
+	case errors.Is(context.Cause(ctx), errClosedPipe) && !p.hasPosted() && !p.changedNsqds:
 		return exitClosedPipe
 	case err == nil:
 		return exitDone

@@ -2,24 +2,19 @@ package client
 
 import "sync"
 
-// Names maps an nsqd's node and HTTP address to its display name. It covers the nsqds that
-// lookupctl has seen in responses, and is safe for concurrent use.
-type Names struct{ byAddress sync.Map }
+// Names maps the nodes that /nodes has listed to display names, for the commands that compare registries
+// by node. It is safe for concurrent use.
+type Names struct{ byNode sync.Map }
 
 // Learn records the display name of an nsqd.
 func (d *Names) Learn(p Producer) {
-	d.byAddress.Store(p.NodeName(), p.DisplayName())
-	d.byAddress.Store(p.HTTPAddress(), p.DisplayName())
+	d.byNode.Store(p.NodeName(), p.DisplayName())
 }
 
-// NameOf returns the display name for a node or an HTTP address. An unknown address is returned
-// unchanged.
-func (d *Names) NameOf(address string) string {
-	if name, known := d.byAddress.Load(address); known {
+// NameOf returns the display name for a node. An unknown node is returned unchanged.
+func (d *Names) NameOf(node string) string {
+	if name, known := d.byNode.Load(node); known {
 		return name.(string)
 	}
-	return address
+	return node
 }
-
-// Set records the display name for an address.
-func (d *Names) Set(address, name string) { d.byAddress.Store(address, name) }

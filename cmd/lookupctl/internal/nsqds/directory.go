@@ -47,7 +47,7 @@ func Unchecked(name string, err error) (*Target, error) {
 	if !client.IsUnavailableRoute(err) {
 		return nil, err
 	}
-	return &Target{Nsqd{Producer: client.Producer{Node: name}}, name}, nil
+	return &Target{given(name), name}, nil
 }
 
 // Announced undoes the translation of a networks file. It recognizes the nsqd among the registered

@@ -1,4 +1,13 @@
-// Package nsqds does lookupctl's work on nsqds: it finds the one that a name means, creates the
-// channels that they lack, waits for a drained one to empty, and prepares their enrollment. It knows
-// nothing of commands or flags.
+// Package nsqds does lookupctl's work on nsqds. It knows nothing of commands or flags.
+//
+// An Nsqd carries an nsqd's name, its node and the address to dial from the response that listed it to
+// the request that changes it. Before a Fleet changes an nsqd, it asks who is at that address, unless the
+// user has typed it. A name that fits several nsqds is an error.
+//
+//	names.go, directory.go   which nsqd a name means, and how to drain or tombstone only that one
+//	plan.go, gaps.go         the steps that give nsqds the wanted channels, from one source of gaps
+//	repair.go, outcome.go    how a step is carried out, and its typed outcome
+//	holders.go               which nsqds have a topic or channel that is about to be deleted
+//	empty.go                 the wait for a drained nsqd
+//	enroll*.go               which nsqds to point at which replicas, and which addresses to remove
 package nsqds

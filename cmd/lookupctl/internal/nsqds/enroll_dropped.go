@@ -3,7 +3,6 @@ package nsqds
 import (
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"slices"
@@ -13,50 +12,37 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
-// droppedLookupds maps each address that enroll would remove to the number of nsqds that have it.
-type droppedLookupds map[string]int
-
-// FindDropped reads the lookupd addresses of the nsqds. It also returns the nsqds that responded,
-// and an error for each of the others.
-func (f *Fleet) FindDropped(
-	ctx context.Context,
-	c enroll.Cluster,
-	nodes []string,
-) (dropped droppedLookupds, responded []string, failures []error) {
-	dropped = droppedLookupds{}
-	var mu sync.Mutex // guards the results
-	_ = client.ForEach(ctx, f.Out, "reading the nsqds' addresses", nodes, func(ctx context.Context, node string) error {
-		addresses, err := c.Dropped(ctx, node)
+// warnOfDropped warns about each lookupd that enrollment would remove from nsqds, and that may be in use.
+// It returns the nsqds that have responded, and adds a failure to e for each of the others.
+func (f *Fleet) warnOfDropped(ctx context.Context, c enroll.Cluster, targets []Nsqd, e *Enrollment) (responded []Nsqd) {
+	dropped := make(map[string]int) // the number of nsqds that have each address
+	var mu sync.Mutex               // guards the results
+	_ = client.ForEach(ctx, f.Out, "reading the nsqds' addresses", targets, func(ctx context.Context, n Nsqd) error {
+		var addresses []string
+		err := f.checkIdentity(ctx, n)
+		if err == nil {
+			addresses, err = c.Dropped(ctx, n.HTTPAddress())
+		}
 		mu.Lock()
 		defer mu.Unlock()
-		if err != nil {
-			failures = append(failures, fmt.Errorf("%w%s", err, client.AdviceOnTLS(err)))
-			return nil
+		if e.addFailure(n, err); err == nil {
+			responded = append(responded, n)
 		}
-		responded = append(responded, node)
 		for _, address := range addresses {
 			dropped[address]++
 		}
 		return nil
 	})
-	return dropped, responded, failures
-}
-
-// DescribeDropped returns a warning for each dropped lookupd that may be in use.
-func (f *Fleet) DescribeDropped(ctx context.Context, dropped droppedLookupds, replicas []enroll.Replica) []string {
-	var own []string
+	var own, warnings []string
 	if len(dropped) > 0 {
-		for _, r := range replicas {
+		for _, r := range c.Replicas {
 			own = append(own, f.resolve(ctx, r.TCP)...)
 		}
 	}
-	var mu sync.Mutex // guards warnings
-	var warnings []string
 	_ = client.Concurrently(ctx, slices.Collect(maps.Keys(dropped)), func(ctx context.Context, address string) error {
-		if state := f.describeLookupd(ctx, address, own); state != "" {
+		if state := f.describeLookupd(ctx, address, own); state != "" && ctx.Err() == nil {
 			mu.Lock()
 			defer mu.Unlock()
 			warnings = append(warnings, fmt.Sprintf("%s will be removed from %s, but it %s; "+
@@ -66,7 +52,9 @@ func (f *Fleet) DescribeDropped(ctx context.Context, dropped droppedLookupds, re
 		return nil
 	})
 	slices.Sort(warnings)
-	return warnings
+	f.Out.Warn(warnings...)
+	e.DropsLookupds = len(warnings) > 0
+	return responded
 }
 
 // describeLookupd says why removing a lookupd address may do harm. It returns "" if the lookupd is
@@ -80,18 +68,12 @@ func (f *Fleet) describeLookupd(ctx context.Context, address string, own []strin
 	case hostaddr.IsLoopback(address) && !slices.ContainsFunc(own, hostaddr.IsLoopback):
 		return "may be running on the nsqds' own machines"
 	}
-	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(f.Lookupd.Timeout))
-	defer cancel()
-	conn, err := f.Host.DialContext(ctx, "tcp", address)
-	switch {
-	case platform.IsRefused(err):
+	switch f.probe(ctx, address) {
+	case refused:
 		return ""
-	case err != nil:
+	case unreachable:
 		return "may be running (this machine cannot reach it)"
 	}
-	// Without the protocol's magic, nsqlookupd logs the connection as an error.
-	_, _ = io.WriteString(conn, "  V1")
-	_ = conn.Close()
 	return "is running"
 }
 

@@ -2,38 +2,74 @@ package nsqds
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 )
 
-// FormerAddresses records the replicas' addresses in enroll's state file, and returns the recorded
+// maxStateFile is the size limit of a state file. It leaves room for over 10,000 addresses.
+const maxStateFile = 1 << 20
+
+var errNotStateFile = errors.New("is not a state file of enroll")
+
+// updateStateFile records the replicas' addresses in enroll's state file, and returns the recorded
 // addresses that no replica has any more. The cluster forgets the address of a removed replica, and
 // a probe cannot tell that address from another cluster's lookupd that is down or behind a firewall.
 //
 // Each line holds a cluster ID and an address. The ID keeps a replica that has lost its data and
 // formed a cluster of its own from taking the other replicas for removed ones. The file is only
 // appended to, so runs may share it, and an address whose line was torn is written again.
-func FormerAddresses(path, clusterID string, replicas []enroll.Replica) ([]string, error) {
+func updateStateFile(path, clusterID string, replicas []enroll.Replica) (former []string, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	var recorded, current []string
-	text, err := io.ReadAll(f)
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) == 2 && fields[0] == clusterID {
-			recorded = append(recorded, fields[1])
-		}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if info, err := f.Stat(); err == nil && !info.Mode().IsRegular() && path != os.DevNull {
+		return nil, fmt.Errorf("%s %w", path, errNotStateFile)
 	}
+	text, err := io.ReadAll(io.LimitReader(f, maxStateFile+1))
+	if err != nil {
+		return nil, err
+	}
+	recorded, isStateFile := parseStateFile(string(text), clusterID)
+	if !isStateFile || len(text) > maxStateFile {
+		return nil, fmt.Errorf("%s %w", path, errNotStateFile)
+	}
+	var current []string
+	var lines string
 	for _, r := range replicas {
-		if err == nil && !slices.Contains(recorded, r.TCP) {
-			_, err = f.WriteString(clusterID + " " + r.TCP + "\n")
+		if !slices.Contains(recorded, r.TCP) {
+			lines += clusterID + " " + r.TCP + "\n"
 		}
 		current = append(current, r.TCP)
 	}
-	return enroll.Without(recorded, current), errors.Join(err, f.Close())
+	if lines != "" && len(text) > 0 && text[len(text)-1] != '\n' {
+		lines = "\n" + lines
+	}
+	_, err = f.WriteString(lines)
+	return enroll.Without(recorded, current), err
+}
+
+// stateLine matches a line of a state file, with the white space that an editor may add.
+var stateLine = regexp.MustCompile(`^\s*([0-9a-f]+)[ \t](\S+)\s*$`)
+
+// parseStateFile returns the addresses that a text records for a cluster. The text is a state file if
+// it has a line of any cluster, or holds no more than a crash can leave of the first line.
+func parseStateFile(text, clusterID string) (addresses []string, isStateFile bool) {
+	// A power cut can leave zeros in place of an append.
+	text = strings.NewReplacer("\r", "\n", "\x00", "\n", "\ufeff", "").Replace(text)
+	for line := range strings.Lines(text) {
+		if fields := strings.Fields(line); len(fields) == 2 && fields[0] == clusterID {
+			addresses = append(addresses, fields[1])
+		} else if m := stateLine.FindStringSubmatch(line); m != nil && len(m[1]) == len(clusterID) {
+			isStateFile = true
+		}
+	}
+	return addresses, isStateFile || len(addresses) > 0 || strings.HasPrefix(clusterID, strings.TrimSpace(text))
 }

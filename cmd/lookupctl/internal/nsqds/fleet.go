@@ -19,8 +19,7 @@ type Fleet struct {
 	// Host connects to other lookupds, and resolves their names.
 	Host host.Host
 	// Out receives warnings and progress.
-	Out   *output.Printer
-	Names *client.Names
+	Out *output.Printer
 	// PollEvery is the pause between two attempts of a request.
 	PollEvery time.Duration
 }

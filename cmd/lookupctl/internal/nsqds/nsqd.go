@@ -25,13 +25,25 @@ type Nsqd struct {
 	hasTwin bool
 }
 
-// DisplayName returns the name by which lookupctl shows the nsqd to people. An nsqd that the user has
-// given by an address has no other.
+// given returns an nsqd of which only the address that the user has typed is known.
+func given(address string) Nsqd { return Nsqd{Producer: client.Producer{Node: address}} }
+
+func (n Nsqd) isGiven() bool { return n.BroadcastAddress == "" }
+
+// DisplayName returns the name by which lookupctl shows the nsqd to people.
 func (n Nsqd) DisplayName() string {
-	if n.BroadcastAddress == "" {
+	if n.isGiven() {
 		return n.Node
 	}
 	return n.Producer.DisplayName()
+}
+
+// HTTPAddress returns the address of the nsqd's HTTP API.
+func (n Nsqd) HTTPAddress() string {
+	if n.isGiven() {
+		return n.Node
+	}
+	return n.Producer.HTTPAddress()
 }
 
 // key tells the nsqds of one listing apart.

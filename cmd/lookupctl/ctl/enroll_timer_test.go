@@ -1,0 +1,126 @@
+package ctl
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+)
+
+func TestEnrollSkipsAStranger(t *testing.T) {
+	s := newEnrollSite(t, "staging")
+	s.nsqd.set("GET /info", ok(`{"broadcast_address":"n1","tcp_port":4150,"hostname":"other"}`))
+	for _, r := range []*run{
+		s.enroll(),
+		lookupctl(t, s.replica, "enroll", "--all"),
+		lookupctl(t, s.replica, "enroll", "--keep", "127.0.0.1:4150"),
+	} {
+		if out := r.stderr.String(); r.code != 1 || !strings.HasPrefix(out, "lookupctl: skipped 127.0.0.1:4150: ") {
+			t.Errorf("exit code %d, %s", r.code, out)
+		}
+	}
+	s.wantAddresses("staging")
+
+	if r := lookupctl(t, s.replica, "enroll", "--keep", s.nsqd.host()); r.code != 0 {
+		t.Errorf("a typed address: exit code %d, %s", r.code, &r.stderr)
+	}
+	s.wantAddresses("staging r1 r2 r3")
+}
+
+// listenAndSend returns the address of a server that sends a text to every client, and hangs up.
+func listenAndSend(t *testing.T, text string) string {
+	l := listen(t)
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
+			bufio.NewReader(conn).ReadString('\n')
+			io.WriteString(conn, text)
+			conn.Close()
+		}
+	})
+	t.Cleanup(func() {
+		l.Close()
+		serving.Wait()
+	})
+	return l.Addr().String()
+}
+
+func TestTimerKeepsAFormerAddressWhileALookupdAnswers(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		running, restricted := listenAndSend(t, "\x00\x00\x00\x02OK"), listenAndSend(t, "\x00\x00\x00\x03E_X")
+		left, notALookupd := listenAndSend(t, ""), listenAndSend(t, "SSH-2.0\r\n")
+		stopped := strings.TrimPrefix(dead(t), "http://")
+		s := newEnrollSite(t, "r1")
+		s.setMembers("c1", "r1", running, restricted, left, notALookupd, stopped, "10.9.9.9:4160")
+		s.enroll()
+		s.setMembers("c1", "r1")
+		s.enroll()
+		s.wantAddresses("r1 " + running + " " + restricted)
+	})
+}
+
+func TestOnlyAManualEnrollAddsReaders(t *testing.T) {
+	s := newEnrollSite(t, "r1")
+	s.setMembers("c1", "r1", "r2", "reader")
+	s.enroll()
+	s.wantAddresses("r1 r2")
+	lookupctl(t, s.replica, "enroll", "--all")
+	s.enroll().want(t, 0, "", "")
+	s.wantAddresses("r1 r2 reader")
+	s.setMembers("c1", "r1", "r2")
+	s.enroll()
+	s.wantAddresses("r1 r2")
+}
+
+func TestTimerOfAReplicaThatCannotCommit(t *testing.T) {
+	const connectedTo = `{"nsqds":[{"sessions":[{"replica":%q,"hostname":"n1","remote_address":%q}]}]}`
+	for name, c := range map[string]struct{ before, replica, connection, after string }{
+		"stranded":        {"name former", "r1", "n1:1", "name former r2 r3"},
+		"restarted":       {"name", "r2", "n1:2", "name r2 r3"},
+		"knows another":   {"name r3", "r1", "n1:1", "name r3"},
+		"connected to r2": {"name", "r2", "n1:1", "name"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newEnrollSite(t, strings.Fields(c.before)...)
+			os.WriteFile(s.stateFile, []byte("c1 former\n"), 0o600)
+			s.setMembers("c1", "r1", "r2", "r3", "reader")
+			s.replica.set("GET /nodes?consistency=linearizable", reply(503, `{"message":"NOT_CONFIRMED"}`))
+			s.replica.set("GET /cluster/nsqds", ok(fmt.Sprintf(connectedTo, c.replica, c.connection)))
+			if r := lookupctl(t, s.replica, "enroll", "--all"); r.code != 1 || len(s.nsqd.calls) > 0 {
+				t.Errorf("a manual run: exit code %d, and the nsqd got %q", r.code, s.nsqd.calls)
+			}
+			if r := s.enroll(); r.code != 1 || strings.Count(r.stderr.String(), "\n") != 1 ||
+				strings.Contains(r.stdout.String(), "added [r2 r3]") != (c.before != c.after) {
+				t.Errorf("exit code %d, %s%s", r.code, &r.stdout, &r.stderr)
+			}
+			s.wantAddresses(c.after)
+		})
+	}
+}
+
+func TestEnrollRefusesAWrongStateFile(t *testing.T) {
+	s := newEnrollSite(t, "other-cluster")
+	for path, code := range map[string]int{"": 2, writeFile(t, "[topics]\n"): 1} {
+		if s.stateFile = path; s.enroll().code != code {
+			t.Errorf("%q: the exit code is not %d", path, code)
+		}
+	}
+	s.wantAddresses("other-cluster")
+}
+
+func TestEnrollDoesNotEndQuietlyAfterAChange(t *testing.T) {
+	s := newEnrollSite(t, "r1")
+	for _, want := range []int{exitFailed, exitClosedPipe} {
+		args := []string{"--addr", s.replica.URL, "enroll", "--all"}
+		if code := Run(t.Context(), args, nil, nil, closedPipe{}, io.Discard); code != want {
+			t.Errorf("exit code %d, want %d", code, want)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package nsqds
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// enrollStranded is the timer's run on a replica that cannot commit. An nsqd that knows only this replica
+// is invisible to the others, and so to their timers. It gets the other voters' addresses. This
+// replica's list of members may be stale, so nothing is removed, and no other nsqd is changed.
+// cause is the error of the linearizable read, if any.
+func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, cause error) (e Enrollment) {
+	e.addFailure(Nsqd{}, cause)
+	e.Replicas = votersAmong(slices.DeleteFunc(slices.Clone(s.Members),
+		func(m api.Member) bool { return m.ID == s.ID }))
+	if s.Role == api.RoleNone || len(e.Replicas) == 0 {
+		return e
+	}
+	var others []string
+	for _, r := range e.Replicas {
+		if !slices.Contains(others, r.TCP) { // A dead member and its replacement may share an address.
+			others = append(others, r.TCP)
+		}
+	}
+	replica := f.Lookupd.WithAddrs(f.Lookupd.Timeout, f.Lookupd.Serving())
+	nodes, err := replica.Nodes(ctx, "")
+	if cause == nil {
+		e.addFailure(Nsqd{}, err)
+	}
+	// The replica also lists the nsqds that the last known registry has from the others.
+	registered, _ := replica.Nsqds(ctx) // It fails if there is no such registry.
+	own := slices.DeleteFunc(fromNodes(nodes), func(n Nsqd) bool {
+		isElsewhere := func(session api.Session) bool {
+			return session.Replica != s.Name && isConnectionOf(n.Producer, session)
+		}
+		return slices.ContainsFunc(registered, func(r api.Nsqd) bool {
+			return slices.ContainsFunc(r.Sessions, isElsewhere)
+		})
+	})
+	f.enrollEach(ctx, own, true, &e, func(n Nsqd) (Enrolled, error) {
+		before, err := f.API.Lookupds(ctx, n.HTTPAddress())
+		if err != nil || len(enroll.Without(others, before)) < len(others) {
+			return Enrolled{}, err
+		}
+		after := slices.Concat(before, others)
+		if err := f.API.SetLookupds(ctx, n.HTTPAddress(), after); err != nil {
+			return Enrolled{}, err
+		}
+		return Enrolled{enroll.Nsqd{Node: n.HTTPAddress(), Before: before, After: after}, n.DisplayName()}, nil
+	})
+	return e
+}
