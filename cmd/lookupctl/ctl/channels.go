@@ -24,5 +24,5 @@ func (p *program) channels(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return p.out.Show(Channels{args[0], channels}, func(pg *output.Page) { pg.Lines(channels) })
+	return p.out.Show(Channels{Topic: args[0], Channels: channels}, func(pg *output.Page) { pg.Lines(channels) })
 }

@@ -23,5 +23,5 @@ func (p *program) topics(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return p.out.Show(Topics{topics}, func(pg *output.Page) { pg.Lines(topics) })
+	return p.out.Show(Topics{Topics: topics}, func(pg *output.Page) { pg.Lines(topics) })
 }
