@@ -30,6 +30,8 @@ import (
 type channelCommand struct {
 	args   string
 	wanted []string
+	// declared lists the channels in FILE.
+	declared []string
 	// registered lists the channels that are in the registry before the command runs.
 	registered []string
 	// needsReplica is set if nsqlookupd does not support the command.
@@ -42,7 +44,8 @@ var (
 		{args: "channel create TOPIC audit", wanted: threeChannels[:1]},
 		{args: "channel create TOPIC audit", wanted: threeChannels, registered: threeChannels[1:]},
 		{args: "channel create TOPIC audit billing email", wanted: threeChannels},
-		{args: "apply -f FILE", wanted: threeChannels},
+		{args: "apply -f FILE", wanted: threeChannels, declared: threeChannels},
+		{args: "apply -f FILE", wanted: threeChannels, declared: threeChannels[:1], registered: threeChannels[1:]},
 		{args: "topic undelete TOPIC", wanted: threeChannels, needsReplica: true},
 		{args: "channel undelete TOPIC audit", wanted: threeChannels[:1], needsReplica: true},
 		{args: "snapshot restore --topic TOPIC BACKUP", wanted: threeChannels, needsReplica: true},
@@ -56,10 +59,20 @@ var (
 // that the first one printed must give every message to every channel.
 func TestChannelCommandsUnderFaults(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"current", harness.LastRelease, releases.Sixth, "nsqlookupd"} {
-		t.Run(server, func(t *testing.T) {
+	for name, c := range map[string]struct {
+		server       string
+		isTranslated bool
+	}{
+		"current":                         {"current", false},
+		"current with networks":           {"current", true},
+		harness.LastRelease:               {harness.LastRelease, false},
+		releases.Sixth:                    {releases.Sixth, false},
+		releases.Sixth + " with networks": {releases.Sixth, true},
+		"nsqlookupd":                      {"nsqlookupd", false},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newChannelScene(t, server)
+			s := newChannelScene(t, c.server, c.isTranslated)
 			for _, fault := range channelFaults {
 				s.play(t, fault)
 			}
@@ -103,21 +116,10 @@ may = ["read"]
 `
 )
 
-func newChannelScene(t *testing.T, server string) *channelScene {
+// newChannelScene starts a scene. If isTranslated, only a networks file leads to the proxy.
+func newChannelScene(t *testing.T, server string, isTranslated bool) *channelScene {
 	t.Helper()
 	s := &channelScene{server: server, dir: t.TempDir(), extra: make(map[string]int64)}
-	if server == "nsqlookupd" {
-		s.lookupd = harness.StartNsqlookupd(t)
-	} else {
-		auth := fmt.Sprintf(channelAuth, sha256.Sum256([]byte("writer")), sha256.Sum256([]byte("operator")))
-		s.lookupd = harness.NewRaftlookupd(t, "-auth-file", s.write(t, "auth.toml", auth))
-		if server != "current" {
-			s.lookupd.Bin = harness.Release(t, server)
-		}
-		s.lookupd.Start(t)
-	}
-	s.nsqds[0] = harness.StartNsqd(t, s.lookupd)
-
 	second := &harness.Nsqd{TCP: harness.FreeAddress(t), HTTP: harness.FreeAddress(t), Client: harness.NewHTTPClient()}
 	t.Cleanup(second.Client.CloseIdleConnections)
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: second.HTTP})
@@ -129,6 +131,27 @@ func newChannelScene(t *testing.T, server string) *channelScene {
 	}))
 	t.Cleanup(proxy.Close)
 	_, port, _ := net.SplitHostPort(proxy.Listener.Addr().String())
+
+	if server == "nsqlookupd" {
+		s.lookupd = harness.StartNsqlookupd(t)
+	} else {
+		auth := fmt.Sprintf(channelAuth, sha256.Sum256([]byte("writer")), sha256.Sum256([]byte("operator")))
+		flags := []string{"-auth-file", s.write(t, "auth.toml", auth)}
+		if isTranslated {
+			// Nothing listens at the address that the nsqd announces.
+			announced := harness.FreeAddress(t)
+			_, port, _ = net.SplitHostPort(announced)
+			networks := fmt.Sprintf("['127.0.0.0/8'.addresses]\n'%s' = '%s'\n", announced, proxy.Listener.Addr())
+			flags = append(flags, "-networks-file", s.write(t, "networks.toml", networks))
+		}
+		s.lookupd = harness.NewRaftlookupd(t, flags...)
+		if server != "current" {
+			s.lookupd.Bin = harness.Release(t, server)
+		}
+		s.lookupd.Start(t)
+	}
+	s.nsqds[0] = harness.StartNsqd(t, s.lookupd)
+
 	s.nsqds[1] = second
 	s.startSecond = func() {
 		second.Process = harness.StartProcess(t, "nsqd", harness.Program("nsqd"), "-tcp-address", second.TCP,
@@ -205,10 +228,10 @@ func (s *channelScene) lookupctl(t *testing.T, fault, token string, args ...stri
 // run runs a command with the least permissions that the server needs for it.
 func (s *channelScene) run(t *testing.T, fault, topic string, c channelCommand) (string, int) {
 	t.Helper()
-	file := s.write(t, "topics.toml", fmt.Sprintf("topics.%s = ['%s']", topic, strings.Join(c.wanted, "', '")))
+	file := s.write(t, "topics.toml", fmt.Sprintf("topics.%s = ['%s']", topic, strings.Join(c.declared, "', '")))
 	args := strings.NewReplacer("TOPIC", topic, "FILE", file, "BACKUP", filepath.Join(s.dir, "backup")).Replace(c.args)
 	token := "writer"
-	if strings.HasPrefix(args, "snapshot") || (strings.HasPrefix(args, "apply") && s.server != "current") {
+	if strings.HasPrefix(args, "snapshot") || (strings.HasPrefix(args, "apply") && s.server == releases.Sixth) {
 		token = "operator"
 	}
 	return s.lookupctl(t, fault, token, strings.Fields(args)...)
