@@ -86,6 +86,10 @@ func CheckSnapshot(from io.Reader, lastIndex uint64) error {
 // snapshotDirs returns the names of the directories in SnapshotDir, including incomplete snapshots.
 func (d *DataPath) snapshotDirs() ([]string, error) {
 	entries, err := os.ReadDir(d.Path(SnapshotDir))
+	// Windows reports a file in the place of a directory as a missing path.
+	if errors.Is(err, fs.ErrNotExist) && isMisplaced(d.Dir, err) {
+		err = &fs.PathError{Op: "open", Path: d.Path(SnapshotDir), Err: errors.New("not a directory")}
+	}
 	if err != nil {
 		return nil, DataError(d.Dir, "cannot read %s: %w: %s", SnapshotDir, err, CheckDisk)
 	}
