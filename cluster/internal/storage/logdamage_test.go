@@ -156,9 +156,14 @@ func TestGarbageInPlaceOfTheLog(t *testing.T) {
 // detected. The first two pages are an exception: they are meta pages, and losing one loses the
 // last transaction, just as a power failure does.
 func TestLostPages(t *testing.T) {
-	base := storagetest.New(t)
+	base, page := storagetest.New(t), os.Getpagesize()
+	// bbolt keeps a bucket in the root page until it fills a quarter of it, and pages have 16 KiB on macOS.
+	var changes []fsm.Change
+	for n := range page / 256 {
+		changes = append(changes, fsm.CreateTopic(fmt.Sprint("topic", n)))
+	}
+	storagetest.Append(t, base, changes...)
 	want := storagetest.Entries(t, base)
-	page := os.Getpagesize()
 	info, err := os.Stat(filepath.Join(base, storage.LogFile))
 	if err != nil {
 		t.Fatal(err)
