@@ -34,10 +34,10 @@ func TestCheckRestart(t *testing.T) {
 		{filepath.Join(snapshot, "state.bin"), garble, "snapshot is corrupt"},
 		{filepath.Join(snapshot, "meta.json"), garble, "snapshot is corrupt"},
 	} {
+		if c.file == storage.LogFile && runtime.GOOS == "windows" {
+			continue // An open file cannot be deleted or renamed there.
+		}
 		t.Run(c.want, func(t *testing.T) {
-			if c.file == storage.LogFile && runtime.GOOS == "windows" {
-				t.Skip("an open file cannot be deleted or renamed")
-			}
 			d, err := storage.OpenDataPath(trees.Copy(t, base), "r1", false)
 			if err != nil {
 				t.Fatal(err)
