@@ -18,7 +18,7 @@ import (
 func take(n int) []string {
 	addresses, err := subprocess.FreeAddresses(n)
 	if err != nil {
-		panic(err)
+		panic(err) //nolint:forbidigo // Only tests use this package, and none can go on without a port.
 	}
 	return addresses
 }
