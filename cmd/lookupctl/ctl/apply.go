@@ -83,15 +83,15 @@ func (p *program) readTopology(file string) (topology.Topics, error) {
 }
 
 func (p *program) apply(ctx context.Context, declared topology.Topics, o topology.Options, dry bool) error {
-	plan, err := p.planApply(ctx, declared, o)
+	diff, err := p.findDifferences(ctx, declared, o)
 	if err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
 	n := map[string]int{} // number of changes per action
 	pg := &output.Page{}
-	for _, c := range plan.changes {
+	for _, c := range diff.changes {
 		n[c.Action]++
-		c.Nsqds = nsqds.Names(plan.nsqdsOf(c))
+		c.Nsqds = nsqds.Names(diff.nsqdsOf(c))
 		pg.Line("%s", c)
 	}
 	// Print the plan before carrying it out, so that it is visible if a step hangs or fails.
@@ -103,15 +103,15 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 	// missed is set if a channel could not be created on an nsqd.
 	var missed error
 	if !dry {
-		if err := p.applyChanges(ctx, plan.changes); err != nil {
+		if err := p.applyChanges(ctx, diff.changes); err != nil {
 			return err
 		}
 		// Plan the steps again, because an nsqd may have created a topic before the commit.
 		var outcomes []nsqds.Outcome
-		outcomes, missed = p.putChannels(ctx, plan.want(), policyAfter(len(plan.lacking)))
-		n[topology.Create] = plan.countCreated(outcomes)
+		outcomes, missed = p.putChannels(ctx, diff.want(), policyAfter(len(diff.lacking)))
+		n[topology.Create] = diff.countCreated(outcomes)
 	}
-	if err := p.out.Show(Applied{dry, plan.changes}, func(pg *output.Page) {
+	if err := p.out.Show(Applied{dry, diff.changes}, func(pg *output.Page) {
 		if !dry {
 			pg.Line("%d created, %d deleted", n[topology.Create], n[topology.Delete])
 		}

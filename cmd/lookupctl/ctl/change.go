@@ -132,7 +132,7 @@ func (p *program) requireChannel(ctx context.Context, topic, channel string) err
 func (p *program) findToTombstone(ctx context.Context, topic, name string) (*nsqds.Target, error) {
 	d, err := p.fleet.ReadDirectory(ctx)
 	if err != nil {
-		return nsqds.Unchecked(name, err)
+		return nsqds.TargetWithoutDirectory(name, err)
 	}
 	having := d.Listed
 	if topic != "*" {

@@ -108,7 +108,7 @@ func (p *program) showDrain(node, name string, wait, undo bool) error {
 func (p *program) findToDrain(ctx context.Context, name string, undo bool) (*nsqds.Target, error) {
 	d, err := p.fleet.ReadDirectory(ctx)
 	if err != nil {
-		return nsqds.Unchecked(name, err)
+		return nsqds.TargetWithoutDirectory(name, err)
 	}
 	if n, err := d.ToDrain(name, undo); n != nil || err != nil {
 		return n, err

@@ -20,7 +20,7 @@ func (p *program) reportOutcome(o nsqds.Outcome) {
 	if o.IsGuess() {
 		lacks = "may lack"
 	}
-	left := fmt.Sprintf("%s %s %s", o.Step, lacks, output.Abbreviate(o.Left, maxSuggestions))
+	left := fmt.Sprintf("%s %s %s", o.Step, lacks, output.Abbreviate(o.Remaining, maxSuggestions))
 	switch {
 	case o.Result == nsqds.Done && o.Pause == nsqds.NotPaused:
 		p.out.Note("%s: created %s; %s", o.Step, created, describeDelivery(o))
@@ -65,7 +65,7 @@ func (p *program) reportLeftPaused(o nsqds.Outcome) {
 	warning := fmt.Sprintf("lookupctl: warning: %s may still be paused: %v%s, then finish with these commands, "+
 		"since lookupctl will not unpause it:", o.Step, o.Err, o.Advice())
 	var commands []string
-	for _, channel := range o.Left {
+	for _, channel := range o.Remaining {
 		commands = append(commands, output.Sanitize(o.Curl("/channel/create", channel)))
 	}
 	commands = append(commands, output.Sanitize(o.Curl("/topic/unpause", "")))
@@ -115,7 +115,7 @@ func (p *program) reportLacking(ctx context.Context, isCopied func(topic string)
 	copied := topology.Topics(topics).Lasting()
 	var plan nsqds.Plan
 	if err == nil {
-		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: copied, Exact: true})
+		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: copied, FailIfUnknown: true})
 	}
 	if err != nil {
 		p.out.Warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))

@@ -61,7 +61,7 @@ func (p Producer) DisplayName() string { return p.BroadcastAddress + ":" + strco
 // NodeName returns the value that identifies the producer in the node parameter of the HTTP API.
 func (p Producer) NodeName() string { return p.BroadcastAddress + ":" + strconv.Itoa(p.HTTPPort) }
 
-// HTTPAddress returns the address of the producer's HTTP API. Unlike nodeName, httpAddress
+// HTTPAddress returns the address of the producer's HTTP API. Unlike NodeName, HTTPAddress
 // puts an IPv6 address in brackets.
 func (p Producer) HTTPAddress() string {
 	return net.JoinHostPort(strings.Trim(p.BroadcastAddress, "[]"), strconv.Itoa(p.HTTPPort))

@@ -41,13 +41,13 @@ func (f *Fleet) ReadDirectory(ctx context.Context) (Directory, error) {
 	return Directory{listed, registered.Drained}, nil
 }
 
-// Unchecked returns the target for a name if ReadDirectory has failed with err. A client that may write
+// TargetWithoutDirectory returns the target for a name if ReadDirectory has failed with err. A client that may write
 // but not read leaves the name to the lookupd. After any other failure, it could change the wrong nsqd.
-func Unchecked(name string, err error) (*Target, error) {
+func TargetWithoutDirectory(name string, err error) (*Target, error) {
 	if !client.IsUnavailableRoute(err) {
 		return nil, err
 	}
-	return &Target{given(name), name}, nil
+	return &Target{typedAddress(name), name}, nil
 }
 
 // Announced undoes the translation of a networks file. It recognizes the nsqd among the registered

@@ -121,7 +121,7 @@ func (f *Fleet) enrollTargets(ctx context.Context, names []string) (targets []Ns
 			slices.ContainsFunc(listed, func(n Nsqd) bool { return n.HTTPAddress() == address })
 		switch n, err := find(listed, name); {
 		case isHTTPAddress, n == nil && err == nil && port != "":
-			targets = append(targets, given(address))
+			targets = append(targets, typedAddress(address))
 		case n != nil:
 			targets = append(targets, *n)
 		default:
@@ -166,7 +166,7 @@ func (e *Enrollment) addFailure(n Nsqd, err error) {
 
 func (f *Fleet) enrollOne(ctx context.Context, c enroll.Cluster, n Nsqd, former formerReplicas) (Enrolled, error) {
 	e := Enrolled{Name: n.DisplayName()}
-	if n.isGiven() {
+	if n.isTyped() {
 		c.Identified = func(_ string, as api.Nsqd) { e.Name = as.BroadcastAddress + ":" + strconv.Itoa(as.TCPPort) }
 	}
 	if len(former) > 0 {

@@ -119,7 +119,7 @@ func (s olderRoutes) gaps(ctx context.Context, w Want) (gaps []gap, justLeft []s
 	}
 	holders, err := s.holdersFromDebug(ctx, listed)
 	isKnown := err == nil
-	if !isKnown && w.Exact {
+	if !isKnown && w.FailIfUnknown {
 		return nil, nil, err
 	} else if !isKnown {
 		holders = holdersOfTopics(listed)

@@ -25,14 +25,14 @@ type Nsqd struct {
 	hasTwin bool
 }
 
-// given returns an nsqd of which only the address that the user has typed is known.
-func given(address string) Nsqd { return Nsqd{Producer: client.Producer{Node: address}} }
+// typedAddress returns an nsqd of which only the address that the user has typed is known.
+func typedAddress(address string) Nsqd { return Nsqd{Producer: client.Producer{Node: address}} }
 
-func (n Nsqd) isGiven() bool { return n.BroadcastAddress == "" }
+func (n Nsqd) isTyped() bool { return n.BroadcastAddress == "" }
 
 // DisplayName returns the name by which lookupctl shows the nsqd to people.
 func (n Nsqd) DisplayName() string {
-	if n.isGiven() {
+	if n.isTyped() {
 		return n.Node
 	}
 	return n.Producer.DisplayName()
@@ -40,7 +40,7 @@ func (n Nsqd) DisplayName() string {
 
 // HTTPAddress returns the address of the nsqd's HTTP API.
 func (n Nsqd) HTTPAddress() string {
-	if n.isGiven() {
+	if n.isTyped() {
 		return n.Node
 	}
 	return n.Producer.HTTPAddress()

@@ -13,8 +13,8 @@ import (
 type Outcome struct {
 	Step
 	Result Result
-	// Created holds the channels that the nsqd has now, and Left those that it may still lack.
-	Created, Left []string
+	// Created holds the channels that the step has created, and Remaining those that the nsqd may still lack.
+	Created, Remaining []string
 	// Err is the cause of the results Failed, Skipped and LeftPaused.
 	Err   error
 	Pause Pause

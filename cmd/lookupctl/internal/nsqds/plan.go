@@ -20,9 +20,9 @@ type Want struct {
 	Registered topology.Topics
 	// Pruned holds channels that must not be created, even to share a backlog.
 	Pruned topology.Topics
-	// Exact makes the plan fail if the lookupd cannot say what the nsqds have. Otherwise the plan has
+	// FailIfUnknown makes the plan fail if the lookupd cannot say what the nsqds have. Otherwise the plan has
 	// a step for every nsqd of a topic, which asks that nsqd.
-	Exact bool
+	FailIfUnknown bool
 }
 
 // ChannelsOf returns the channels among names, except the ephemeral ones, which an nsqd keeps only
@@ -51,10 +51,10 @@ type Step struct {
 	Topic string
 	// Channels is sorted, and never empty.
 	Channels []string
-	// others holds the other registered channels that the nsqd lacks. They are created only to
+	// forBacklog holds the other registered channels that the nsqd lacks. They are created only to
 	// share waiting messages.
-	others []string
-	state  topicState
+	forBacklog []string
+	state      topicState
 }
 
 // topicState is what the lookupd knows about a topic on one nsqd.
@@ -109,7 +109,7 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 			if slices.Contains(w.Channels[g.topic], channel) {
 				step.Channels = append(step.Channels, channel)
 			} else if !slices.Contains(w.Pruned[g.topic], channel) {
-				step.others = append(step.others, channel)
+				step.forBacklog = append(step.forBacklog, channel)
 			}
 		}
 		if len(step.Channels) > 0 {

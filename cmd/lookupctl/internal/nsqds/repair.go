@@ -28,10 +28,11 @@ func (f *Fleet) CarryOut(ctx context.Context, plan Plan, report func(Outcome)) (
 	var mu sync.Mutex // guards outcomes and report
 	_ = client.ForEach(ctx, f.Out, "creating channels on nsqds", perNsqd,
 		func(ctx context.Context, steps []Step) error {
-			// An unreachable nsqd must not cost a timeout for each of its topics.
+			// An nsqd that has failed must not cost a timeout, or be left with a pause, for each of its topics.
 			var failure error
 			for i, step := range steps {
-				r := repair{f, Outcome{Step: step, Result: Skipped, Left: step.Channels, Err: cmp.Or(failure, ctx.Err())}}
+				r := repair{f, Outcome{Step: step, Result: Skipped, Remaining: step.Channels,
+					Err: cmp.Or(failure, ctx.Err())}}
 				if r.Err == nil {
 					r.run(ctx, i == 0)
 					failure = r.Err
@@ -53,7 +54,8 @@ type repair struct {
 }
 
 func (r *repair) run(ctx context.Context, isFirstOnNsqd bool) {
-	if r.Result = Failed; isFirstOnNsqd {
+	r.Result = Failed
+	if isFirstOnNsqd {
 		r.Err = r.retry(ctx, func() error { return r.checkIdentity(ctx, r.Nsqd) })
 	}
 	if r.Err == nil {
@@ -63,7 +65,7 @@ func (r *repair) run(ctx context.Context, isFirstOnNsqd bool) {
 	case r.Err == nil && len(r.Created) > 0:
 		r.Result = Done
 	case r.Err == nil, nsqdapi.IsTopicGone(r.Err): // The nsqd fetches the channels if it creates the topic again.
-		r.Result, r.Left, r.Err = NothingToDo, nil, nil
+		r.Result, r.Remaining, r.Err = NothingToDo, nil, nil
 	}
 }
 
@@ -71,7 +73,7 @@ func (r *repair) run(ctx context.Context, isFirstOnNsqd bool) {
 // to the channels that exist as soon as there is one, so a topic that has none and gets several is
 // paused meanwhile. No other topic is ever paused.
 func (r *repair) act(ctx context.Context) error {
-	if r.state == hasChannel || (r.state == noChannel && len(r.Channels)+len(r.others) == 1) {
+	if r.state == hasChannel || (r.state == noChannel && len(r.Channels)+len(r.forBacklog) == 1) {
 		return r.create(ctx)
 	}
 	// The registry can lag behind the nsqd, and knows nothing of messages or pauses.
@@ -79,14 +81,15 @@ func (r *repair) act(ctx context.Context) error {
 	if err != nil || !exists {
 		return err
 	}
-	r.Left = slices.DeleteFunc(slices.Clone(r.Left), topic.HasChannel)
+	r.Remaining = slices.DeleteFunc(slices.Clone(r.Remaining), topic.HasChannel)
 	if len(topic.Channels) == 0 && topic.Depth > 0 {
 		// A lost backlog cannot be brought back, whereas a surplus channel can be deleted.
-		r.Left, r.Waiting = slices.Sorted(slices.Values(slices.Concat(r.Left, r.others))), topic.Depth
+		r.Remaining, r.Waiting = slices.Sorted(slices.Values(slices.Concat(r.Remaining, r.forBacklog))), topic.Depth
 	}
-	if r.Pause = NotPaused; topic.Paused {
+	r.Pause = NotPaused
+	if topic.Paused {
 		r.Pause = AlreadyPaused
-	} else if len(topic.Channels) == 0 && len(r.Left) > 1 {
+	} else if len(topic.Channels) == 0 && len(r.Remaining) > 1 {
 		return r.createWhilePaused(ctx)
 	}
 	return r.create(ctx)
@@ -130,16 +133,16 @@ func (r *repair) mayHaveCreatedSome(ctx context.Context) bool {
 		return true
 	}
 	topic, _, err := r.readTopic(ctx)
-	return err != nil || slices.ContainsFunc(r.Left, topic.HasChannel)
+	return err != nil || slices.ContainsFunc(r.Remaining, topic.HasChannel)
 }
 
 func (r *repair) create(ctx context.Context) error {
-	for _, channel := range r.Left {
+	for _, channel := range r.Remaining {
 		err := r.retry(ctx, func() error { return r.API.CreateChannel(ctx, r.Nsqd.HTTPAddress(), r.Topic, channel) })
 		if err != nil {
 			return err
 		}
-		r.Created, r.Left = append(r.Created, channel), r.Left[1:]
+		r.Created, r.Remaining = append(r.Created, channel), r.Remaining[1:]
 	}
 	return nil
 }

@@ -1,0 +1,107 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+// differences holds what the registry and its nsqds lack of a file, and what they have beyond it.
+type differences struct {
+	changes    []topology.Change
+	registered topology.Topics
+	// lacking holds the nsqds that lack each declared channel.
+	lacking map[api.RegistryName][]nsqds.Nsqd
+	// pruned holds the undeclared channels of the declared topics, and holders says who has what. Both
+	// are empty without --prune.
+	pruned  topology.Topics
+	holders nsqds.Holders
+}
+
+// findDifferences returns the changes that make the registry and the nsqds match the declared topics.
+func (p *program) findDifferences(
+	ctx context.Context, declared topology.Topics, o topology.Options,
+) (*differences, error) {
+	registered, err := p.currentTopology(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the registry: %w", err)
+	}
+	d := &differences{registered: registered, pruned: topology.Topics{}}
+	if o.Prune {
+		for topic, channels := range declared {
+			d.pruned[topic] = enroll.Without(registered[topic], channels)
+		}
+		d.holders, err = p.fleet.HoldersToPrune(ctx, d.pruned)
+	}
+	if err == nil && !o.SkipNsqds {
+		var plan nsqds.Plan
+		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: declared, Registered: registered, FailIfUnknown: true})
+		d.lacking = plan.Lacking()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)
+	}
+	holders := func(topic, channel string) []string { return nsqds.Names(d.holders.Of(topic, channel)) }
+	// The nsqds are planned above, so topology only has to compare names.
+	d.changes = topology.Plan(declared, d.onEveryNsqd(), holders, topology.Options{Prune: o.Prune, SkipNsqds: true})
+	// The JSON output names an nsqd by its HTTP address.
+	for i, c := range d.changes {
+		d.changes[i].Nsqds = []string{}
+		for _, n := range d.nsqdsOf(c) {
+			d.changes[i].Nsqds = append(d.changes[i].Nsqds, n.HTTPAddress())
+		}
+	}
+	return d, nil
+}
+
+// onEveryNsqd returns the registry without the declared channels that some nsqd lacks. Those have to be
+// created just like the ones that are not registered.
+func (d *differences) onEveryNsqd() topology.Topics {
+	topics := topology.Topics{}
+	for topic, channels := range d.registered {
+		topics[topic] = slices.DeleteFunc(slices.Clone(channels), func(channel string) bool {
+			return d.lacking[api.RegistryName{Topic: topic, Channel: channel}] != nil
+		})
+	}
+	return topics
+}
+
+// nsqdsOf returns the nsqds that a change names.
+func (d *differences) nsqdsOf(c topology.Change) []nsqds.Nsqd {
+	if c.Action == topology.Held {
+		return d.holders.Of(c.Topic, c.Channel)
+	}
+	return d.lacking[api.RegistryName{Topic: c.Topic, Channel: c.Channel}]
+}
+
+// want returns what the nsqds must get once the registry has the changes.
+func (d *differences) want() nsqds.Want {
+	want := nsqds.Want{Channels: topology.Topics{}, Pruned: d.pruned}
+	for _, c := range d.changes {
+		if c.Action == topology.Create && c.Channel != "" {
+			want.Channels[c.Topic] = append(want.Channels[c.Topic], c.Channel)
+		}
+	}
+	return want
+}
+
+// countCreated returns how many topics and channels were created, in the registry or on an nsqd.
+func (d *differences) countCreated(outcomes []nsqds.Outcome) int {
+	created := make(map[api.RegistryName]bool)
+	for _, c := range d.changes {
+		if c.Action == topology.Create && !slices.Contains(d.registered[c.Topic], c.Channel) {
+			created[api.RegistryName{Topic: c.Topic, Channel: c.Channel}] = true
+		}
+	}
+	for _, o := range outcomes {
+		for _, channel := range o.Created {
+			created[api.RegistryName{Topic: o.Topic, Channel: channel}] = true
+		}
+	}
+	return len(created)
+}
