@@ -80,6 +80,7 @@ func TestNsqdsThatShareANode(t *testing.T) {
 		{false, yIsDrained, "drain --undo y", "outer:4151", "outer:7150 is no"},
 		{false, yIsDrained, "drain --undo x", "", shares},
 		{false, goneIsDrained, "drain outer:8150", "", shares},
+		{false, yIsDrained + "," + goneIsDrained, "drain --undo y", "", shares},
 	} {
 		a := sharingAHost(t, c.isTranslated, c.drained)
 		r := lookupctl(t, a, strings.Fields(c.args)...)
@@ -110,5 +111,16 @@ func TestNodesMarksADrainBehindANetworksFile(t *testing.T) {
 	if out := lookupctl(t, a, "nodes").stdout.String(); !strings.Contains(out, "outer:7150 (drained)") ||
 		strings.Contains(out, "not connected") {
 		t.Error(out)
+	}
+}
+
+func TestSilentNsqdThatSharesANode(t *testing.T) {
+	a := sharingAHost(t, false, "")
+	a.set("GET /nodes",
+		ok(`{"producers":[{"broadcast_address":"outer","tcp_port":7150,"http_port":4151,"topics":["t"]}]}`))
+	for _, args := range []string{"drain outer", "topic tombstone t outer"} {
+		if r := lookupctl(t, a, strings.Fields(args)...); r.code != 1 || len(a.asked("POST")) > 0 {
+			t.Errorf("%s: exit code %d after %q", args, r.code, a.asked("POST"))
+		}
 	}
 }

@@ -188,3 +188,23 @@ func TestReportClaimsOnlyWhatIsKnown(t *testing.T) {
 		t.Errorf("%s%s", &r.stdout, &r.stderr)
 	}
 }
+
+// /nodes omits an nsqd that has stopped sending PINGs, whose address is the likeliest to be reused.
+func TestChannelsOfASilentNsqd(t *testing.T) {
+	for _, c := range []struct{ announced, hostname, want string }{
+		{"127.0.0.1", "production", "pause a b unpause"},
+		{"127.0.0.1", "staging", ""},
+		{"translated", "staging", ""},
+	} {
+		nsqd := nsqdWith(t, backlogged)
+		nsqd.set("GET /info", ok(`{"hostname":"`+c.hostname+`"}`))
+		a := replicaOf(t, nsqd.host(), lacksAll)
+		a.set("GET /nodes", ok(`{"producers":[]}`))
+		a.set("GET /cluster/nsqds", ok(fmt.Sprintf(`{"nsqds":[{"broadcast_address":%q,"tcp_port":4150,"http_port":%s,`+
+			`"sessions":[{"hostname":"production"}]}]}`, c.announced, strings.TrimPrefix(nsqd.host(), "127.0.0.1:"))))
+		r := lookupctl(t, a, "channel", "create", "t", "a", "b")
+		if steps(nsqd) != c.want || strings.Contains(r.stderr.String(), "another nsqd") != (c.want == "") {
+			t.Errorf("%+v: the nsqd got %q\n%s", c, steps(nsqd), &r.stderr)
+		}
+	}
+}

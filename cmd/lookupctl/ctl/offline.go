@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -42,6 +43,12 @@ func (p *program) retireOffline(ctx context.Context) error {
 	offline, err := p.client.Offline(ctx)
 	if err != nil {
 		return err
+	}
+	// The finding outlasts an nsqd's return by a few seconds.
+	connected, _ := p.client.Nsqds(ctx)
+	for _, back := range connected {
+		name := back.BroadcastAddress + ":" + strconv.Itoa(back.TCPPort)
+		offline = slices.DeleteFunc(offline, func(n api.OfflineNsqd) bool { return n.Producer == name })
 	}
 	err = client.ForEach(ctx, p.out, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {
 		return p.postDrain(ctx, n.Producer, "")

@@ -45,3 +45,14 @@ func TestOfflineErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestRetireOfflineSendsNothingForAConnectedNsqd(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/status": offlineStatus(`,"offline":[{"producer":"n1:4150"}]`),
+		"GET /cluster/nsqds":  ok(`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150}]}`),
+	})
+	lookupctl(t, a, "drain", "--offline").want(t, 0, "no nsqd is offline\n", "")
+	if posts := a.asked(http.MethodPost); len(posts) > 0 {
+		t.Errorf("posted %q", posts)
+	}
+}

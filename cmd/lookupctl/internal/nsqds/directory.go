@@ -14,7 +14,9 @@ import (
 // has announced a given node, so a Directory refuses an nsqd that cannot be changed alone.
 type Directory struct {
 	// Listed holds the nsqds that /nodes lists.
-	Listed  []Nsqd
+	Listed []Nsqd
+	// silent holds the registered nsqds that /nodes omits, because they have stopped sending PINGs.
+	silent  []Nsqd
 	drained []api.Drained
 }
 
@@ -35,10 +37,20 @@ func (f *Fleet) ReadDirectory(ctx context.Context) (Directory, error) {
 	if err := f.Lookupd.Get(ctx, client.NsqdsPath, nil, &registered); client.CanRetry(err) {
 		return Directory{}, err
 	}
+	d := Directory{Listed: listed, drained: registered.Drained}
+	isListed := make(map[key]bool)
 	for i, n := range listed {
 		listed[i].announced = Announced(n.Producer, registered.Nsqds)
+		isListed[keyOf(listed[i].announced)] = true
 	}
-	return Directory{listed, registered.Drained}, nil
+	for _, r := range registered.Nsqds {
+		p := client.Producer{BroadcastAddress: r.BroadcastAddress, TCPPort: r.TCPPort, HTTPPort: r.HTTPPort}
+		if !isListed[keyOf(p)] && len(r.Sessions) > 0 {
+			p.Hostname = r.Sessions[0].Hostname
+			d.silent = append(d.silent, unlisted(p))
+		}
+	}
+	return d, nil
 }
 
 // TargetWithoutDirectory returns the target for a name if ReadDirectory has failed with err. A client that may write
@@ -83,16 +95,17 @@ func (d Directory) Drainable() []Nsqd {
 
 // ToDrain returns the nsqd to drain, or to put back into service, or nil if the name fits none.
 func (d Directory) ToDrain(name string, undo bool) (*Target, error) {
-	changeable := slices.DeleteFunc(slices.Clone(d.Listed), func(n Nsqd) bool {
+	candidates := d.Drainable()
+	changeable := slices.DeleteFunc(slices.Concat(candidates, d.silent), func(n Nsqd) bool {
 		isItsDrain := func(drain api.Drained) bool { return drain.Producer == n.announced.DisplayName() }
 		return slices.ContainsFunc(d.drained, isItsDrain) != undo
 	})
-	return d.target(d.Drainable(), changeable, name)
+	return d.target(candidates, changeable, name)
 }
 
 // ToTombstone returns the nsqd to tombstone among those that have the topic, or nil if the name fits none.
 func (d Directory) ToTombstone(name string, having []Nsqd) (*Target, error) {
-	return d.target(having, having, name)
+	return d.target(having, slices.Concat(having, d.silent), name)
 }
 
 // target finds a name among the candidates. changeable holds the nsqds on which the request would
@@ -110,13 +123,13 @@ func (d Directory) target(candidates, changeable []Nsqd, name string) (*Target, 
 	}
 	others := slices.DeleteFunc(slices.Clone(d.Listed), func(other Nsqd) bool { return !isMisleading(other) })
 	for _, other := range changeable {
-		if other.announced.Node == n.announced.Node && keyOf(other.Producer) != keyOf(n.Producer) {
+		if other.announced.Node == n.announced.Node && keyOf(other.announced) != keyOf(n.announced) {
 			others = append(others, other)
 		}
 	}
 	if len(others) > 0 {
 		return nil, fmt.Errorf("the API names an nsqd by its HTTP address, and %s shares %s with %s; "+
-			"nothing was changed; give each nsqd its own -broadcast-http-port",
+			"nothing was changed; give each its own -broadcast-http-port, or change them all through the HTTP API",
 			n.DisplayName(), t.Param, output.Abbreviate(Names(others), maxNames))
 	}
 	return t, nil

@@ -28,11 +28,11 @@ func (s missingChannelsRoute) gaps(ctx context.Context, w Want) (gaps []gap, jus
 	if err != nil || len(all.Nsqds)+len(unregistered) == 0 {
 		return nil, all.JustLeft, err
 	}
-	// Only /nodes has the hostnames. It omits an nsqd that has stopped sending PINGs.
-	listed, err := s.List(ctx, client.Linearizable)
+	// The route omits the hostnames.
+	d, err := s.ReadDirectory(ctx)
 	byKey := make(map[key]Nsqd)
 	found := make(map[topicOn]gap)
-	for _, n := range listed {
+	for _, n := range slices.Concat(d.silent, d.Listed) {
 		byKey[keyOf(n.Producer)] = n
 		for _, t := range n.topics {
 			if channels := unregistered[t.Name]; channels != nil {
@@ -42,9 +42,10 @@ func (s missingChannelsRoute) gaps(ctx context.Context, w Want) (gaps []gap, jus
 	}
 	for _, row := range all.Nsqds {
 		p := client.Producer{BroadcastAddress: row.BroadcastAddress, TCPPort: row.TCPPort, HTTPPort: row.HTTPPort}
-		n, isListed := byKey[keyOf(p)]
-		if !isListed {
+		n, isKnown := byKey[keyOf(p)]
+		if !isKnown { // It has just left, or is silent and has a translated address.
 			n = unlisted(p)
+			n.isUnidentified = true
 		}
 		for _, t := range row.Topics {
 			missing := append(t.Missing, unregistered[t.Topic]...)

@@ -23,6 +23,8 @@ type Nsqd struct {
 	announced client.Producer
 	// hasTwin is set if another nsqd has the same node, and their hostnames do not tell them apart.
 	hasTwin bool
+	// isUnidentified is set if no listing has the nsqd's hostname.
+	isUnidentified bool
 }
 
 // typedAddress returns an nsqd of which only the address that the user has typed is known.
@@ -85,7 +87,7 @@ func fromNodes(nodes []client.Node) (all []Nsqd) {
 // unlisted returns an nsqd that a response other than /nodes has named.
 func unlisted(p client.Producer) Nsqd {
 	p.Node = p.NodeName()
-	return Nsqd{Producer: p}
+	return Nsqd{Producer: p, announced: p}
 }
 
 func areDifferentHosts(a, b string) bool { return a != "" && b != "" && a != b }
@@ -103,6 +105,10 @@ var errOtherNsqd = errors.New("another nsqd")
 // checkIdentity asks who is at the HTTP address of n. The address may have passed to another machine, or
 // several nsqds may announce it. An nsqd that does not tell its hostname is taken for the registered one.
 func (f *Fleet) checkIdentity(ctx context.Context, n Nsqd) error {
+	if n.isUnidentified {
+		return fmt.Errorf("%s may lead to %w, because %s is no longer listed", n.HTTPAddress(), errOtherNsqd,
+			n.DisplayName())
+	}
 	if n.Hostname == "" && !n.hasTwin {
 		return nil
 	}
