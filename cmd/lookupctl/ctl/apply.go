@@ -108,7 +108,7 @@ func (p *program) apply(ctx context.Context, declared topology.Topics, o topolog
 		}
 		// Plan the steps again, because an nsqd may have created a topic before the commit.
 		var outcomes []nsqds.Outcome
-		outcomes, missed = p.putChannels(ctx, diff.want(), policyAfter(len(diff.lacking)))
+		outcomes, missed = p.putChannels(ctx, diff.want(), failIfLacking)
 		n[topology.Create] = diff.countCreated(outcomes)
 	}
 	if err := p.out.Show(Applied{dry, diff.changes}, func(pg *output.Page) {

@@ -40,7 +40,7 @@ func (p *program) findDifferences(
 	}
 	if err == nil && !o.SkipNsqds {
 		var plan nsqds.Plan
-		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: declared, Registered: registered, FailIfUnknown: true})
+		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: declared, Registered: registered, UseDebug: true})
 		d.lacking = plan.Lacking()
 	}
 	if err != nil {
@@ -81,10 +81,13 @@ func (d *differences) nsqdsOf(c topology.Change) []nsqds.Nsqd {
 
 // want returns what the nsqds must get once the registry has the changes.
 func (d *differences) want() nsqds.Want {
-	want := nsqds.Want{Channels: topology.Topics{}, Pruned: d.pruned}
+	want := nsqds.Want{Channels: topology.Topics{}, Pruned: d.pruned, UseDebug: true}
 	for _, c := range d.changes {
 		if c.Action == topology.Create && c.Channel != "" {
 			want.Channels[c.Topic] = append(want.Channels[c.Topic], c.Channel)
+		}
+		if name := (api.RegistryName{Topic: c.Topic, Channel: c.Channel}); d.lacking[name] != nil {
+			want.Seen = append(want.Seen, api.MissingChannel{RegistryName: name, Nodes: c.Nsqds})
 		}
 	}
 	return want

@@ -128,7 +128,7 @@ func TestApplyCreatesChannelsAtNsqds(t *testing.T) {
 	r := &run{names: []string{nsqd.host(), "n1"}}
 	r.do(t, "--addr", a.URL, "apply", "-f", file).want(t, 0,
 		"+ channel a of topic same, also on 127.0.0.1:4150\n1 created, 0 deleted\n",
-		"topic same on 127.0.0.1:4150 now has a\n")
+		"topic same on 127.0.0.1:4150: created a; it receives messages from now on\n")
 	if calls := nsqd.asked("POST"); !slices.Equal(calls, []string{"/channel/create?channel=a&topic=same"}) {
 		t.Errorf("the nsqd got %q", calls)
 	}

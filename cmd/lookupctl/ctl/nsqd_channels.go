@@ -36,25 +36,14 @@ func (p *program) addSkipNsqds(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&p.flags.skipNsqds, "skip-nsqds", false, "create channels only in the registry")
 }
 
-// failurePolicy says which unfinished steps make a command exit with 1. A topic that is left paused always does.
-type failurePolicy int
+// failurePolicy says whether a command exits with 1 if an nsqd that is known to lack a channel does not
+// get it. A topic that is left paused always makes it do so.
+type failurePolicy bool
 
 const (
-	onlyWarn failurePolicy = iota
-	// failIfLacking fails if an nsqd that is known to lack a channel does not get it.
-	failIfLacking
-	// failUnlessDone also fails if lookupctl cannot find out what an nsqd lacks. It is for a command
-	// that has already seen that some nsqd lacks a channel.
-	failUnlessDone
+	onlyWarn      failurePolicy = false
+	failIfLacking failurePolicy = true
 )
-
-// policyAfter returns the policy of apply and undelete, which have found this many gaps.
-func policyAfter(gaps int) failurePolicy {
-	if gaps > 0 {
-		return failUnlessDone
-	}
-	return failIfLacking
-}
 
 // putChannels creates the wanted channels on each nsqd that has their topic and lacks them. It calls
 // no other nsqd. The channels must be registered.
@@ -62,11 +51,15 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 	if p.flags.skipNsqds || len(want.Channels) == 0 {
 		return nil, nil
 	}
-	plan, err := p.fleet.Plan(ctx, want)
+	var plan nsqds.Plan
+	err := p.retryUntilLeader(ctx, func() (err error) {
+		plan, err = p.fleet.Plan(ctx, want)
+		return err
+	})
 	if err != nil {
 		p.warnUnfinished(want.Channels)
-		if err = fmt.Errorf("the registry is changed, but the nsqds could not be listed: %w",
-			err); policy == failUnlessDone {
+		err = fmt.Errorf("the registry is changed, but the nsqds could not be listed: %w", err)
+		if policy == failIfLacking && len(want.Seen) > 0 {
 			return nil, err
 		}
 		p.out.Warn(err.Error())
@@ -74,6 +67,9 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 	}
 	p.warnOffline(ctx, plan, want.Channels)
 	outcomes := p.fleet.CarryOut(ctx, plan, p.reportOutcome)
+	if ctx.Err() != nil {
+		p.warnUnfinished(want.Channels)
+	}
 	return outcomes, cmp.Or(ctx.Err(), errorOf(outcomes, policy))
 }
 
@@ -85,7 +81,7 @@ func errorOf(outcomes []nsqds.Outcome, policy failurePolicy) (err error) {
 				"afterwards, run this command again", o.Step)
 		}
 		isUnfinished := o.Result == nsqds.Failed || o.Result == nsqds.Skipped
-		if isUnfinished && (policy == failUnlessDone || (policy == failIfLacking && !o.IsGuess())) {
+		if isUnfinished && policy == failIfLacking && !o.IsGuess {
 			err = fmt.Errorf("the registry is changed, but nsqd %s did not get its channels", o.Nsqd.DisplayName())
 		}
 	}

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -113,22 +114,11 @@ func TestGuessedSteps(t *testing.T) {
 	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 1 {
 		t.Errorf("exit code %d, although the replica has named a missing channel", r.code)
 	}
-	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}]}`))
+	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}],`+
+		`"missing":[{"topic":"t","channel":"a","nodes":["other:4151"]}]}`))
 	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 0 ||
 		!strings.Contains(r.stderr.String(), "may lack a") {
-		t.Errorf("exit code %d, although nothing is known to be missing\n%s", r.code, &r.stderr)
-	}
-}
-
-func TestNsqdsThatCannotBeListedAfterTheChange(t *testing.T) {
-	for command, code := range map[string]int{"topic undelete t": 1, "channel create t a": 0} {
-		a := replicaOf(t, "n1:4151", lacksAll)
-		a.set(missingRoute, reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`))
-		r := lookupctl(t, a, strings.Fields(command)...)
-		if out := r.stderr.String(); r.code != code || !strings.Contains(out, "nsqds may still lack t/a") ||
-			!strings.Contains(out, "NOT_CONFIRMED") {
-			t.Errorf("%s: exit code %d\n%s", command, r.code, out)
-		}
+		t.Errorf("exit code %d, although this nsqd is not known to lack anything\n%s", r.code, &r.stderr)
 	}
 }
 
@@ -206,5 +196,52 @@ func TestChannelsOfASilentNsqd(t *testing.T) {
 		if steps(nsqd) != c.want || strings.Contains(r.stderr.String(), "another nsqd") != (c.want == "") {
 			t.Errorf("%+v: the nsqd got %q\n%s", c, steps(nsqd), &r.stderr)
 		}
+	}
+}
+
+func TestNsqdsThatCannotBeListedAfterTheChange(t *testing.T) {
+	unconfirmed := reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`)
+	for command, code := range map[string]int{"topic undelete t": 1, "channel create t a b": 0} {
+		inBubble(t, func(t *testing.T) {
+			nsqd := nsqdWith(t, backlogged)
+			a, args := replicaOf(t, nsqd.host(), lacksAll), strings.Fields(command+" --timeout 50ms")
+			served := a.routes[missingRoute]
+			a.set(missingRoute, unconfirmed)
+			r := lookupctl(t, a, args...)
+			if out := r.stderr.String(); r.code != code || !strings.Contains(out, "nsqds may still lack t/a") ||
+				!strings.Contains(out, "NOT_CONFIRMED") {
+				t.Errorf("%s: exit code %d\n%s", command, r.code, out)
+			}
+			a.set(missingRoute, inOrder(unconfirmed, served))
+			if r := lookupctl(t, a, args...); r.code != 0 || steps(nsqd) != "pause a b unpause" {
+				t.Errorf("%s, during an election: exit code %d after %q", command, r.code, steps(nsqd))
+			}
+		})
+	}
+}
+
+// nsqlookupd lists an nsqd twice while it has a stale connection, which may hold a channel that the nsqd has lost.
+func TestStaleConnectionHidesNoMissingChannel(t *testing.T) {
+	nsqd := nsqdWith(t, backlogged)
+	a := oldReplicaOf(t, nsqd.host())
+	row := `{"broadcast_address":"127.0.0.1","topics":["t"],"http_port":` +
+		strings.TrimPrefix(nsqd.host(), "127.0.0.1:") + `}`
+	a.set("GET /nodes", ok(`{"producers":[`+row+`,`+row+`]}`))
+	a.set("GET /debug", ok(`{"topic:t:":[`+row+`,`+row+`],"channel:t:a":[`+row+`]}`))
+	if r := lookupctl(t, a, "channel", "create", "t", "a"); r.code != 0 || steps(nsqd) != "pause a b unpause" {
+		t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
+	}
+}
+
+func TestInterruptCausesOneWarning(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	nsqd := nsqdWith(t, backlogged)
+	nsqd.set("POST /channel/create", func(http.ResponseWriter, *http.Request) { interrupt() })
+	a := withTopicU(replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`))
+	r := (&run{ctx: ctx}).do(t, "--addr", a.URL, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']"))
+	if out := r.stderr.String(); r.code != 1 || strings.Count(out, "warning") != 1 ||
+		!strings.Contains(out, "nsqds may still lack t/a, t/b, u/a") {
+		t.Errorf("exit code %d\n%s", r.code, out)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // reportOutcome prints what became of one step.
 func (p *program) reportOutcome(o nsqds.Outcome) {
 	created, lacks := output.Abbreviate(o.Created, maxSuggestions), "lacks"
-	if o.IsGuess() {
+	if o.IsGuess {
 		lacks = "may lack"
 	}
 	left := fmt.Sprintf("%s %s %s", o.Step, lacks, output.Abbreviate(o.Remaining, maxSuggestions))
@@ -29,7 +29,8 @@ func (p *program) reportOutcome(o nsqds.Outcome) {
 	case o.Result == nsqds.LeftPaused:
 		p.reportLeftPaused(o)
 		return
-	case o.Result == nsqds.Skipped, errors.Is(o.Err, context.Canceled):
+	case errors.Is(o.Err, context.Canceled): // One warning covers all that an interrupt leaves undone.
+	case o.Result == nsqds.Skipped:
 		p.out.Warn(left + ", and was skipped; run the command again")
 	case o.Result == nsqds.Failed:
 		p.out.Warn(fmt.Sprintf("%s: %v; a missing channel will not receive that nsqd's messages%s, "+
@@ -115,7 +116,7 @@ func (p *program) reportLacking(ctx context.Context, isCopied func(topic string)
 	copied := topology.Topics(topics).Lasting()
 	var plan nsqds.Plan
 	if err == nil {
-		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: copied, FailIfUnknown: true})
+		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: copied, UseDebug: true})
 	}
 	if err != nil {
 		p.out.Warn(fmt.Sprintf("could not check whether the nsqds have the channels: %v", err))

@@ -39,8 +39,8 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 			p.out.Warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
-		want := nsqds.Want{Channels: nsqds.ChannelsOf(append(done.Channels, name))}
-		_, err := p.putChannels(ctx, want, policyAfter(len(done.Missing)))
+		want := nsqds.Want{Channels: nsqds.ChannelsOf(append(done.Channels, name)), Seen: done.Missing}
+		_, err := p.putChannels(ctx, want, failIfLacking)
 		return err
 	})
 	cmd.ValidArgsFunction = cobra.NoFileCompletions // The name is not in the registry.

@@ -48,8 +48,11 @@ func (s missingChannelsRoute) gaps(ctx context.Context, w Want) (gaps []gap, jus
 			n.isUnidentified = true
 		}
 		for _, t := range row.Topics {
-			missing := append(t.Missing, unregistered[t.Topic]...)
-			found[topicOn{t.Topic, keyOf(p)}] = gap{n, t.Topic, missing, stateOf(t.HasChannel)}
+			g := gap{nsqd: n, topic: t.Topic, missing: append(t.Missing, unregistered[t.Topic]...), state: noChannel}
+			if t.HasChannel {
+				g.state = hasChannel
+			}
+			found[topicOn{t.Topic, keyOf(p)}] = g
 		}
 	}
 	return slices.Collect(maps.Values(found)), all.JustLeft, err
@@ -118,22 +121,22 @@ func (s olderRoutes) gaps(ctx context.Context, w Want) (gaps []gap, justLeft []s
 	if err != nil {
 		return nil, nil, err
 	}
-	holders, err := s.holdersFromDebug(ctx, listed)
-	isKnown := err == nil
-	if !isKnown && w.FailIfUnknown {
-		return nil, nil, err
-	} else if !isKnown {
-		holders = holdersOfTopics(listed)
+	holders := holdersOf(listed, nil)
+	if w.UseDebug {
+		if holders, err = s.holdersFromDebug(ctx, listed); err != nil {
+			return nil, nil, err
+		}
 	}
 	registered, err := s.registered(ctx, w, func(topic string) bool { return w.Channels[topic] != nil })
 	for topic, wanted := range w.Channels {
 		channels := slices.DeleteFunc(slices.Concat(wanted, registered[topic]), topology.IsEphemeral)
 		for _, h := range holders[topic] {
-			g := gap{nsqd: h.nsqd, topic: topic, missing: enroll.Without(channels, h.channels)}
-			if isKnown {
-				g.state = stateOf(len(h.channels) > 0)
-			}
-			gaps = append(gaps, g)
+			isGuess := !w.UseDebug && !slices.ContainsFunc(w.Seen, func(m api.MissingChannel) bool {
+				return m.Topic == topic && slices.Contains(m.Nodes, h.nsqd.HTTPAddress())
+			})
+			// The state stays unknown, because /debug also shows what a stale connection has registered.
+			missing := enroll.Without(channels, h.channels)
+			gaps = append(gaps, gap{nsqd: h.nsqd, topic: topic, missing: missing, isGuess: isGuess})
 		}
 	}
 	return gaps, nil, err

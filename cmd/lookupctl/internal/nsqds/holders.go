@@ -39,12 +39,12 @@ func (h Holders) Of(topic, channel string) (having []Nsqd) {
 	return having
 }
 
-// holdersOfTopics returns the holders of all topics, and of no channel.
-func holdersOfTopics(listed []Nsqd) Holders {
+// holdersOf returns the holders of all topics, as if each had the given channels.
+func holdersOf(listed []Nsqd, channels topology.Topics) Holders {
 	h := Holders{}
 	for _, n := range listed {
 		for _, t := range n.topics {
-			h.add(n, t.Name)
+			h.add(n, t.Name, channels[t.Name]...)
 		}
 	}
 	return h
@@ -73,12 +73,7 @@ func (f *Fleet) Holders(ctx context.Context, listed []Nsqd, channels topology.To
 	if client.IsUnavailableRoute(err) || slices.ContainsFunc(slices.Collect(maps.Values(channels)), isEphemeral) {
 		return f.holdersFromDebug(ctx, listed)
 	}
-	h := Holders{}
-	for _, n := range listed {
-		for _, t := range n.topics {
-			h.add(n, t.Name, channels[t.Name]...)
-		}
-	}
+	h := holdersOf(listed, channels)
 	for _, g := range gaps {
 		h.add(g.nsqd, g.topic)
 		h[g.topic][keyOf(g.nsqd.Producer)] = holder{g.nsqd, enroll.Without(channels[g.topic], g.missing)}

@@ -52,9 +52,6 @@ const (
 	PauseMayFollow
 )
 
-// IsGuess reports whether the nsqd may have had the step's channels all along.
-func (s Step) IsGuess() bool { return s.state == unknown }
-
 // String names the step's topic and nsqd.
 func (s Step) String() string { return "topic " + s.Topic + " on " + s.Nsqd.DisplayName() }
 

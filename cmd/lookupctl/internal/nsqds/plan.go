@@ -20,9 +20,11 @@ type Want struct {
 	Registered topology.Topics
 	// Pruned holds channels that must not be created, even to share a backlog.
 	Pruned topology.Topics
-	// FailIfUnknown makes the plan fail if the lookupd cannot say what the nsqds have. Otherwise the plan has
-	// a step for every nsqd of a topic, which asks that nsqd.
-	FailIfUnknown bool
+	// Seen lists what the command has already found missing, by HTTP address.
+	Seen []api.MissingChannel
+	// UseDebug lets a lookupd without /cluster/missing-channels answer from /debug, which is large and
+	// needs a permission. Otherwise the plan has a step for every nsqd of a topic, which asks that nsqd.
+	UseDebug bool
 }
 
 // ChannelsOf returns the channels among names, except the ephemeral ones, which an nsqd keeps only
@@ -51,6 +53,8 @@ type Step struct {
 	Topic string
 	// Channels is sorted, and never empty.
 	Channels []string
+	// IsGuess is set if the nsqd may have had the channels all along.
+	IsGuess bool
 	// forBacklog holds the other registered channels that the nsqd lacks. They are created only to
 	// share waiting messages.
 	forBacklog []string
@@ -68,19 +72,13 @@ const (
 	noChannel
 )
 
-func stateOf(hasAnyChannel bool) topicState {
-	if hasAnyChannel {
-		return hasChannel
-	}
-	return noChannel
-}
-
 // gap is a topic on one nsqd, with the registered or wanted channels that it lacks.
 type gap struct {
 	nsqd    Nsqd
 	topic   string
 	missing []string
 	state   topicState
+	isGuess bool
 }
 
 // gapSource says what the nsqds of the wanted topics lack. It may report other topics too.
@@ -103,12 +101,13 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 		return Plan{}, err
 	}
 	plan := Plan{JustLeft: justLeft}
+	wanted, pruned := setOf(w.Channels), setOf(w.Pruned)
 	for _, g := range gaps {
-		step := Step{Nsqd: g.nsqd, Topic: g.topic, state: g.state}
+		step := Step{Nsqd: g.nsqd, Topic: g.topic, IsGuess: g.isGuess, state: g.state}
 		for _, channel := range slices.Compact(slices.Sorted(slices.Values(g.missing))) {
-			if slices.Contains(w.Channels[g.topic], channel) {
+			if name := (api.RegistryName{Topic: g.topic, Channel: channel}); wanted[name] {
 				step.Channels = append(step.Channels, channel)
-			} else if !slices.Contains(w.Pruned[g.topic], channel) {
+			} else if !pruned[name] {
 				step.forBacklog = append(step.forBacklog, channel)
 			}
 		}
@@ -120,6 +119,16 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 		return cmp.Or(compare(a.Nsqd, b.Nsqd), strings.Compare(a.Topic, b.Topic))
 	})
 	return plan, nil
+}
+
+func setOf(topics topology.Topics) map[api.RegistryName]bool {
+	set := make(map[api.RegistryName]bool)
+	for topic, channels := range topics {
+		for _, channel := range channels {
+			set[api.RegistryName{Topic: topic, Channel: channel}] = true
+		}
+	}
+	return set
 }
 
 // Lacking returns the nsqds on which the plan creates each channel.
