@@ -34,7 +34,7 @@ func (p *program) changeCommand(path string, cmd *cobra.Command) *cobra.Command 
 func (p *program) change(ctx context.Context, path, verb string, args []string) error {
 	c := Changed{Done: verb + "d", Topic: args[0]} // "created", "deleted" or "tombstoned"
 	var target nsqds.Target
-	var existed bool
+	var state string // what to say instead of "created"
 	var err error
 	switch path {
 	case "/topic/delete":
@@ -52,7 +52,11 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 		c.Channel = strings.Join(args[1:], "")
 		// The response to a creation does not say whether the name is new.
 		found, err := p.client.Lookup(ctx, c.Topic)
-		existed = err == nil && (c.Channel == "" || slices.Contains(found.Channels, c.Channel))
+		if client.IsDenied(err) {
+			state = "registered"
+		} else if err == nil && (c.Channel == "" || slices.Contains(found.Channels, c.Channel)) {
+			state = "already registered"
+		}
 	case "/channel/delete":
 		c.Channel = args[1]
 		err = p.requireChannel(ctx, c.Topic, c.Channel)
@@ -78,8 +82,8 @@ func (p *program) change(ctx context.Context, path, verb string, args []string) 
 	name := api.RegistryName{Topic: c.Topic, Channel: c.Channel}
 	return p.out.Show(c, func(pg *output.Page) {
 		switch {
-		case existed:
-			pg.Line("%s is already registered", name)
+		case state != "":
+			pg.Line("%s is %s", name, state)
 		case c.Node != "":
 			pg.Line("%s %s for topic %s", c.Done, target.DisplayName(), c.Topic)
 		default:

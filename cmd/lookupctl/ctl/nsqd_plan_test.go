@@ -171,6 +171,8 @@ func TestReportClaimsOnlyWhatIsKnown(t *testing.T) {
 	}
 	a.set("POST /topic/create", ok(""))
 	lookupctl(t, a, "topic", "create", "t").want(t, 0, "topic t is already registered\n", "")
+	a.set("GET /lookup", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+	lookupctl(t, a, "topic", "create", "t").want(t, 0, "topic t is registered\n", "")
 
 	nsqd.set("POST /channel/create", reply(http.StatusForbidden, ""))
 	r = lookupctl(t, a, "apply", "-f", writeFile(t, `topics.t = ["a", "b"]`))
