@@ -46,3 +46,15 @@ func TestDrainOfAnNsqdThatHasJustStopped(t *testing.T) {
 		t.Errorf("exit code %d: %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
 }
+
+func TestStoppedNsqdThatReturnsDuringItsDrain(t *testing.T) {
+	a := serve(t, routes{
+		"GET /nodes":           ok(`{"producers":[]}`),
+		"GET /cluster/nsqds":   inOrder(ok(`{"nsqds":[]}`), ok(drainedJSON)),
+		"GET /cluster/history": ok(`{"records":[{"producer":"n2:4150"}]}`),
+		"POST /producer/drain": ok(""),
+	})
+	if r := lookupctl(t, a, "drain", "n2"); r.code != 0 || !strings.HasPrefix(r.stdout.String(), "drained n2:4150") {
+		t.Errorf("exit code %d: %s%s", r.code, &r.stdout, &r.stderr)
+	}
+}

@@ -2,12 +2,15 @@ package ctl
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func TestEnrollSkipsAStranger(t *testing.T) {
@@ -123,4 +126,54 @@ func TestEnrollDoesNotEndQuietlyAfterAChange(t *testing.T) {
 			t.Errorf("exit code %d, want %d", code, want)
 		}
 	}
+}
+
+// The read can succeed while nothing is committed.
+func TestTimerTrustsAStatusThatSaysCommitsFail(t *testing.T) {
+	for role, want := range map[api.Role]string{api.RoleVoter: "name former r2", api.RoleNone: "name former"} {
+		s := newEnrollSite(t, "name", "former")
+		os.WriteFile(s.stateFile, []byte("c1 former\n"), 0o600)
+		status, _ := json.Marshal(api.Status{
+			ClusterID: "c1",
+			ID:        "1",
+			Role:      role,
+			Commit:    api.Commit{State: api.CommitFailing},
+			Members:   []api.Member{{ID: "2", Role: api.RoleVoter, Addresses: api.Addresses{TCP: "r2"}}},
+		})
+		s.replica.set("GET /cluster/status", ok(string(status)))
+		if r := s.enroll(); r.code != 0 {
+			t.Errorf("%s: exit code %d, %s", role, r.code, &r.stderr)
+		}
+		s.wantAddresses(want)
+	}
+}
+
+func TestEnrollWithoutAReplicaChangesNothing(t *testing.T) {
+	s := newEnrollSite(t, "old")
+	s.setMembers("c1", "unknown")
+	if r := lookupctl(t, s.replica, "enroll", "--all"); r.code != 1 {
+		t.Errorf("exit code %d, %s", r.code, &r.stderr)
+	}
+	s.wantAddresses("old")
+}
+
+func TestEnrollNamesEveryFailure(t *testing.T) {
+	s := newEnrollSite(t, "r1")
+	s.nsqd.set("PUT /config/nsqlookupd_tcp_addresses", reply(500, ""))
+	stopped := strings.TrimPrefix(dead(t), "http://")
+	s.register(stopped, s.nsqd.host())
+	if r := s.enroll(); r.code != 1 || r.stdout.String() != "" || !strings.Contains(r.stderr.String(), stopped) ||
+		!strings.Contains(r.stderr.String(), s.nsqd.host()) {
+		t.Errorf("exit code %d, %s%s", r.code, &r.stdout, &r.stderr)
+	}
+}
+
+func TestEnrollWarnsAboutLookupdsThatItCannotCheck(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newEnrollSite(t, "127.0.0.1:4160", "10.9.9.9:4160")
+		out := lookupctl(t, s.replica, "enroll", "--all").stderr.String()
+		if !strings.Contains(out, "on the nsqds' own machines") || !strings.Contains(out, "cannot reach it") {
+			t.Error(out)
+		}
+	})
 }

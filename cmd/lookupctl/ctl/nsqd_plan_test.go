@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -245,5 +246,29 @@ func TestInterruptCausesOneWarning(t *testing.T) {
 	if out := r.stderr.String(); r.code != 1 || strings.Count(out, "warning") != 1 ||
 		!strings.Contains(out, "nsqds may still lack t/a, t/b, u/a") {
 		t.Errorf("exit code %d\n%s", r.code, out)
+	}
+}
+
+func TestNsqdWithAStepIsNotCalledOffline(t *testing.T) {
+	a := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
+	a.set("GET /cluster/status", offlineStatus(`,"offline":[{"producer":"127.0.0.1:4150"}]`))
+	if out := lookupctl(t, a, "channel", "create", "t", "a").stderr.String(); strings.Contains(out, "offline") {
+		t.Error(out)
+	}
+}
+
+func TestPartialUndeleteOfManyTopics(t *testing.T) {
+	var names []string
+	for i := range client.MaxConcurrent + 1 {
+		names = append(names, fmt.Sprintf(`{"topic":"t%d","channel":"a"}`, i))
+	}
+	list := "[" + strings.Join(names, ",") + "]"
+	a := replicaOf(t, "n1:4151", "")
+	a.set("POST /topic/undelete", ok(`{"message":"DONE","partial":true,"created":`+list+`,"channels":`+list+`}`))
+	r := lookupctl(t, a, "topic", "undelete", "*")
+	if !strings.Contains(r.stdout.String(), "+ channel a of topic t0\n") ||
+		!strings.Contains(r.stderr.String(), "use a backup") ||
+		!slices.Contains(a.asked("GET"), api.MissingChannelsPath) {
+		t.Errorf("asked %q\n%s%s", a.asked("GET"), &r.stdout, &r.stderr)
 	}
 }

@@ -56,3 +56,15 @@ func TestRetireOfflineSendsNothingForAConnectedNsqd(t *testing.T) {
 		t.Errorf("posted %q", posts)
 	}
 }
+
+func TestRetireOfflineAcceptsAForgottenNsqd(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/status":  offlineStatus(`,"offline":[{"producer":"n1:4150"}]`),
+		"POST /producer/drain": reply(http.StatusNotFound, `{"message":"NODE_NOT_FOUND"}`),
+	})
+	for _, command := range []string{"nodes", "drain"} {
+		if r := lookupctl(t, a, command, "--offline"); r.code != 0 || !strings.Contains(r.stdout.String(), "n1:4150") {
+			t.Errorf("%s: exit code %d: %s%s", command, r.code, &r.stdout, &r.stderr)
+		}
+	}
+}

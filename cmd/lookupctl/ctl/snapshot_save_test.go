@@ -6,9 +6,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
 // saves serves a snapshot.
@@ -192,5 +195,22 @@ func TestOnlyAStoredSnapshotIsRecorded(t *testing.T) {
 	a.set(route, reply(500, `{"message":"INTERNAL_ERROR"}`))
 	if r := lookupctl(t, a, "snapshot", "save", "-"); r.code != 0 || !strings.Contains(r.stderr.String(), "warning") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	}
+}
+
+func TestSaveWithoutAQuorumUsesTheNewestReplica(t *testing.T) {
+	replica := func(applied string) *fake {
+		return serve(t, routes{
+			"GET /channels":       reply(http.StatusServiceUnavailable, `{"message":"NO_LEADER"}`),
+			"GET /cluster/status": ok(`{"id":"1","last_contact_ms":90000,"applied_index":` + applied + `}`),
+			"GET /cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
+				http.ServeFile(w, r, snapshotFile(t))
+			},
+		})
+	}
+	older, newest, last := replica("5"), replica("9"), replica("7")
+	r := (&run{}).do(t, "--addr", older.URL+","+newest.URL+","+last.URL, "snapshot", "save", t.TempDir()+"/backup")
+	if !slices.Contains(newest.asked("GET"), client.SnapshotPath) || !strings.Contains(r.stderr.String(), "1m30s ago") {
+		t.Errorf("exit code %d, and the newest replica got %q\n%s", r.code, newest.asked("GET"), &r.stderr)
 	}
 }

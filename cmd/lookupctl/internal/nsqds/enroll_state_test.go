@@ -82,3 +82,11 @@ func TestOtherFileIsRefusedUnchanged(t *testing.T) {
 		}
 	}
 }
+
+func TestDeviceIsNoStateFile(t *testing.T) {
+	for path, want := range map[string]error{os.DevNull: nil, "/dev/zero": errNotStateFile} {
+		if _, err := updateStateFile(path, thisCluster, nil); !errors.Is(err, want) {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}
