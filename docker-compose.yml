@@ -1,7 +1,7 @@
 # A raftlookupd cluster of three replicas. The console is at http://127.0.0.1:4161/.
 #   make up                               builds the image and starts them
 #   make down                             stops them and removes their data
-#   docker-compose --profile nsq up -d    adds an nsqd, and nsqadmin at http://127.0.0.1:4190
+#   docker compose --profile nsq up -d    adds an nsqd, and nsqadmin at http://127.0.0.1:4190
 # NSQ_IMAGE names the image of nsqd and nsqadmin. `make image-nsq` builds raftlookupd-nsq for machines without access to a
 # registry.
 #
