@@ -143,7 +143,7 @@ func (e *orphanExpiry) step(tick orphanTick, hasLeader bool, leaderTerm uint64) 
 // WatchOrphans tracks the ages of orphaned sessions, and expires those sessions while this replica
 // leads. It runs until ctx is canceled.
 func (l *Leader) WatchOrphans(ctx context.Context) error {
-	var watch orphanExpiry
+	watch := orphanExpiry{ages: make(orphanAges)} // carryOver may write to it before the first step.
 	previous := l.Registry.Head()
 	await.Tick(ctx, await.Period(l.ReplicaGrace), func(step time.Duration) {
 		term, head := l.Leadership.Term(), l.Registry.Head()

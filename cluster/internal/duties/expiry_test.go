@@ -131,13 +131,16 @@ func TestOrphansOfARestartedReplica(t *testing.T) {
 		overlay, lost bool
 		// returned is the incarnation that comes back from a loss in the same tick as the restart, or 0.
 		returned uint64
-		expired  bool
+		// early is set if the restart precedes the first tick, as it may while the log is replayed.
+		early   bool
+		expired bool
 	}{
 		"lost":                    {overlay: true, lost: true, expired: true},
 		"without the overlay":     {lost: true},
 		"never lost":              {overlay: true},
 		"back for a moment":       {overlay: true, lost: true, returned: 1},
 		"lost again at its start": {overlay: true, lost: true, returned: 2, expired: true},
+		"before the first tick":   {overlay: true, lost: true, early: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := leads(t, "y", "z")
@@ -151,7 +154,10 @@ func TestOrphansOfARestartedReplica(t *testing.T) {
 			}
 			watch := func(ctx context.Context) { _ = l.WatchOrphans(ctx) }
 			leadertest.During(t, watch, func() {
-				time.Sleep(l.ReplicaGrace/2 + time.Millisecond)
+				time.Sleep(time.Millisecond)
+				if !tc.early {
+					time.Sleep(l.ReplicaGrace / 2)
+				}
 				if tc.returned != 0 {
 					l.Returned.Note("z", tc.returned)
 				}
