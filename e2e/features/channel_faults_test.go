@@ -181,7 +181,7 @@ func (s *channelScene) intercept(t *testing.T, forward http.Handler, w http.Resp
 	strikes := channel != "" && !s.struck
 	s.struck = s.struck || strikes
 	switch {
-	case s.fault == "slow":
+	case s.fault == "slow" && topic != "": // The request for /info names no topic.
 		harness.Sleep(r.Context(), 20*time.Millisecond)
 		if err := s.nsqds[1].Publish(topic, "m"); err != nil {
 			t.Error(err)
