@@ -1728,8 +1728,8 @@ components:
       name: nearest
       in: query
       description: >-
-        omits other regions, and then other zones, as long as at least this many producers remain. 0 lists all.
-        See [when this is safe](../zones.md#when-nearest-is-safe)
+        omits other regions, and then other zones, as long as at least this many producers remain. A producer that may be
+        in the client's zone is never omitted. 0 lists all. See [when this is safe](../zones.md#when-nearest-is-safe)
       schema: {type: integer, minimum: 0}
     consistency:
       name: consistency
