@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	captured "github.com/raftlookupd/raftlookupd/testkit/output"
+	"github.com/raftlookupd/raftlookupd/testkit/ports"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -148,6 +149,9 @@ func hangUp(w http.ResponseWriter, _ *http.Request) {
 // dead returns a URL where no server listens.
 func dead(t *testing.T) string {
 	t.Helper()
+	if hostOf(t).Network == nil { // The kernel could give a port that it has chosen to the next server.
+		return "http://" + ports.Free()
+	}
 	l := listen(t)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
