@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Plants each bug of simulation/search/planted in a copy of HEAD, and reports whether the search finds it, as in
 # SEEDS=300 scripts/simulate-planted.sh. The same seeds must pass without a bug. BUGS selects patches by a glob.
+# A bug that random plans seldom reach has a plan beside its patch.
 source "$(dirname "$0")/common.bash"
 
 copy=$(mktemp -d)
@@ -16,8 +17,10 @@ for patch in "$PWD"/simulation/search/planted/${BUGS:-*}.patch; do
 	fi
 	go build -C "$copy" -o simulate ./simulation/cmd/simulate
 	git -C "$copy" apply --reverse "$patch"
+	plan=${patch%.patch}.json
+	[[ -f $plan ]] || plan=
 	failure=$("$copy/simulate" -seed "${SEED:-1}" -seeds "${SEEDS:-300}" ${WORKERS:+-workers "$WORKERS"} \
-		-shrink 0 -reruns 0 -dir "$copy/failures" | grep -m 1 FAILED || true)
+		${plan:+-plan "$plan"} -shrink 0 -reruns 0 -dir "$copy/failures" | grep -m 1 FAILED || true)
 	planted=$((planted + 1))
 	[[ -z $failure ]] || found=$((found + 1))
 	echo "$name: ${failure:-not found}"
