@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every recipe of the manual twice, with real nsqds and counted messages. This includes the longer
+# Runs the manual's recipes twice, with real nsqds and counted messages. This includes the longer
 # ones that `make e2e` skips. Requires root, Docker and `make test-tools`.
 source "$(dirname "$0")/common.bash"
 
