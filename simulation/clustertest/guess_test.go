@@ -2,12 +2,15 @@ package clustertest
 
 import (
 	"fmt"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -145,6 +148,42 @@ func TestOutageOfAVPNRestartsNoReplica(t *testing.T) {
 				r.Machine.SetAddrs(vpn(i), lan(i))
 			}
 			w.awaitAllWell(c)
+		}
+		w.checkStarts(c, 1)
+	})
+}
+
+// watchedInterfaces calls afterRead whenever a process has read its machine's addresses.
+type watchedInterfaces struct {
+	host.Network
+	afterRead func()
+}
+
+func (n watchedInterfaces) InterfaceAddrs() ([]net.Addr, error) {
+	defer n.afterRead()
+	return n.Network.InterfaceAddrs()
+}
+
+// The VPN returns at each possible point while the replica looks for a new address.
+func TestReturnOfAVPNRestartsNoReplica(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.AddCluster("r", 3)
+		r := c[0]
+		vpn := r.Machine.Addr().String()
+		var readsUntilReturn atomic.Int32
+		r.AlterHost = func(h *host.Host) {
+			h.Network = watchedInterfaces{h.Network, func() {
+				if readsUntilReturn.Add(-1) == 0 {
+					r.Machine.SetAddrs(vpn)
+				}
+			}}
+		}
+		w.form(c)
+		for reads := range int32(6) {
+			r.Machine.SetAddrs()
+			readsUntilReturn.Store(reads + 1)
+			time.Sleep(20 * time.Second)
+			w.Await("it commits again", func() error { return r.Post("/topic/create?topic=back") })
 		}
 		w.checkStarts(c, 1)
 	})

@@ -69,7 +69,7 @@ type Watcher struct {
 // because memberlist cannot change its address. A restart disconnects all nsqds, so it waits until another
 // replica responds over the new route. Until then, Run reports the lost address. It runs until ctx is canceled.
 //
-// Once gossip or Raft has worked with the address that the route gives, a restart needs that address to be gone
+// Once gossip or Raft traffic has confirmed the advertised address, a restart needs that address to be gone
 // from the machine. A change in DNS is not enough, so that a wrong record cannot restart all replicas of a running
 // cluster at once.
 func (w *Watcher) Run(ctx context.Context) error {
@@ -92,7 +92,8 @@ func (w *Watcher) Run(ctx context.Context) error {
 		case !wasLost: // The interface may be in the middle of its reconfiguration.
 		default:
 			w.Conditions.Set(lostAddress(w.own[lost]))
-			if w.canMove(ctx, w.chooseAgain(ctx), others) {
+			// Those calls block, and the probe also succeeds if the address has returned meanwhile.
+			if w.canMove(ctx, w.chooseAgain(ctx), others) && w.isForeign(w.own[lost]) {
 				w.Log.Warn("this machine's IP address has changed: restarting to advertise the new one",
 					"old", w.own[lost])
 				w.Restart()
