@@ -82,7 +82,7 @@ func (c *Compactor) Compact(ctx context.Context, requested bool) error {
 	}
 	// Damage seldom hits one entry alone, and any corrupt entry that remains would prevent the next start.
 	if corrupt := c.Stores.discarded.Load(); max(first, 1) <= corrupt && corrupt <= covered {
-		upTo = max(upTo, corrupt, covered-1)
+		upTo = covered
 	}
 	return DeleteTo(c.Stores.RaftLog, upTo)
 }
