@@ -69,6 +69,11 @@ func TestRecentDeletionsOfPartialChannels(t *testing.T) {
 			tp.send("a", fsm.Unregister(second, "t", ""))
 			tp.send("a", fsm.Register(tp.connect("a", 3, "u"), "t", ""))
 		}, false},
+		"that nsqd has created the topic again": {func(tp *tape, second uint64) {
+			tp.send("a", fsm.Unregister(second, "t", "c"))
+			tp.send("a", fsm.Unregister(second, "t", ""))
+			tp.send("a", fsm.Register(second, "t", ""))
+		}, false},
 	} {
 		tp := newTape(t, "a", "b")
 		tp.connect("a", 1, "t")

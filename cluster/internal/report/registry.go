@@ -102,6 +102,17 @@ func partialChannels(state *fsm.State, deleted map[fsm.Name]uint64) (partial []f
 // operator has created since, with the index of the deletion. An nsqd that missed the deletion may have
 // registered them again.
 func deletedChannels(state *fsm.State, now time.Time) map[fsm.Name]uint64 {
+	// An nsqd also unregisters the channels of a topic that it gives up, which deletes none of them.
+	type holding struct {
+		topic string
+		nsqd  history.Producer
+	}
+	givenUp := make(map[holding]uint64)
+	for _, r := range state.History(history.Filter{Kind: history.Unregistered}) {
+		if r.Channel == "" {
+			givenUp[holding{r.Topic, r.Producer}] = r.Index
+		}
+	}
 	deleted := make(map[fsm.Name]uint64)
 	kinds := []history.Kind{history.TopicDeleted, history.ChannelDeleted, history.Unregistered, history.ChannelCreated}
 	for _, kind := range kinds {
@@ -113,9 +124,8 @@ func deletedChannels(state *fsm.State, now time.Time) map[fsm.Name]uint64 {
 				for _, removed := range fsm.RemovedBy(&r) {
 					deleted[removed.Name] = r.Index
 				}
-			// An nsqd also unregisters the channels of a topic that it gives up.
 			case kind == history.ChannelDeleted ||
-				(kind == history.Unregistered && state.Holds(r.Topic, fsm.ProducerKey(r.Producer))):
+				(kind == history.Unregistered && givenUp[holding{r.Topic, r.Producer}] < r.Index):
 				deleted[name] = max(deleted[name], r.Index)
 			case kind == history.ChannelCreated && r.Producer == (history.Producer{}) && r.Index >= deleted[name]:
 				delete(deleted, name)
