@@ -40,8 +40,24 @@ type Gap struct {
 	Listed bool
 }
 
-// Gaps is VisibleGaps for a client that may see all topics.
-func (s *State) Gaps(name string) iter.Seq[Gap] { return s.VisibleGaps(name, nil) }
+// Gaps yields the gaps of one topic, or of all topics if name is AllTopics, sorted by topic and nsqd.
+func (s *State) Gaps(name string) iter.Seq[Gap] {
+	if name != AllTopics {
+		return s.VisibleGaps(name, nil)
+	}
+	return func(yield func(Gap) bool) {
+		for name, t := range s.topics.Scan {
+			if t.isComplete() {
+				continue
+			}
+			for gap := range s.VisibleGaps(name, nil) {
+				if !yield(gap) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // VisibleGaps yields the gaps of one topic, or of all topics if name is AllTopics. If visible is not
 // nil, it selects the topics. The gaps of an nsqd are adjacent and sorted by topic, and the nsqds are

@@ -37,6 +37,11 @@ func TestGaps(t *testing.T) {
 	a.send(Register(two, "t", "x"), Register(two, "t", "y"), CloseSession(three), CreateChannel("u", "new"))
 	wantGaps(t, l.r.State(), AllTopics,
 		"u on h1 lacks [new], has a channel: true", "u on h2 lacks [new], has a channel: true")
+
+	a.send(CreateChannel("t", "new"))
+	wantGaps(t, l.r.State(), AllTopics,
+		"t on h1 lacks [new], has a channel: true", "t on h2 lacks [new], has a channel: true",
+		"u on h1 lacks [new], has a channel: true", "u on h2 lacks [new], has a channel: true")
 }
 
 // The findings scan all topics every few seconds.
