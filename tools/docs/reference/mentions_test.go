@@ -56,10 +56,11 @@ func TestDocumentsMentionOnlyExistingNames(t *testing.T) {
 type names struct{ flags, variables []string }
 
 func knownNames() names {
-	// These flags belong to raftlookupd's commands, Go, NSQ's programs and docker compose.
+	// These flags belong to raftlookupd's commands, Go, NSQ's programs, Helm and docker compose.
 	n := names{
 		flags: []string{"yes", "help", "h", "race", "parallel", "lookupd-tcp-address", "lookupd-http-address",
-			"http-client-tls-root-ca-file", "http-client-tls-cert", "http-client-tls-key"},
+			"http-client-tls-root-ca-file", "http-client-tls-cert", "http-client-tls-key", "broadcast-http-port",
+			"no-hooks"},
 		variables: []string{"RAFTLOOKUPD_TAG", "RAFTLOOKUPD_"},
 	}
 	for _, o := range config.Options() {
