@@ -119,7 +119,7 @@ func (n *Node) Reload() (changed bool, err error) {
 			stored.port.ApplyCertificates()
 		}
 	}
-	// A replica that is being opened may have connections already, which a later call then checks.
+	// A replica that is still opening gets the new certificates at the next call.
 	if r := n.replica.Load(); r != nil && n.unappliedCertificates.Swap(false) {
 		r.port.ApplyCertificates()
 	}

@@ -114,7 +114,7 @@ func (s *Server) encode(w http.ResponseWriter, v any) response {
 
 // streamList is like Server.encode for a value with a list that can be far larger than the registry.
 // The named field of v must be an empty list, and the items take its place. They are encoded one at a
-// time, as the client reads them, and no longer than it does.
+// time, as the client reads them, and encoding stops when the client disconnects.
 func streamList[T any](s *Server, w http.ResponseWriter, v any, field string, items iter.Seq[T]) response {
 	return response{code: http.StatusOK, form: formJSON, stream: func() {
 		opening := `"` + field + `":[`

@@ -66,7 +66,7 @@ func (a orphanAges) carryOver(before, now *fsm.Head, tick orphanTick) {
 		if _, known := a[g]; known || !was.Lost || !restarted || tick.returned[g.Replica] == g.Incarnation {
 			continue
 		}
-		// The loss made the incarnation's newest group. Any others were detached before it.
+		// The incarnation's newest group was created when the replica was declared lost.
 		var lost fsm.OrphanGroup
 		for old := range a {
 			if old.Replica == g.Replica && old.Incarnation == g.Incarnation && old.Since > lost.Since {
