@@ -99,8 +99,8 @@ func acceptYes(cmd *cobra.Command) {
 
 // nsqlookupd responds with 200 when the topic to delete does not exist, and when the nsqd to
 // tombstone does not have the topic. To catch typos, lookupctl checks the target before it sends
-// such a write. If the check itself fails, lookupctl sends the write anyway, because the write's
-// error is more informative.
+// such a write. If the check of a topic or channel itself fails, lookupctl sends the write anyway,
+// because the write's error is more informative.
 
 // absentError reports that the target of a write does not exist. If nsqlookupd would respond to the
 // write with 200, lookupctl prints this error only as a warning, so that cleanup scripts stay
