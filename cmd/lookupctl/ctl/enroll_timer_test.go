@@ -128,6 +128,31 @@ func TestEnrollDoesNotEndQuietlyAfterAChange(t *testing.T) {
 	}
 }
 
+func TestTimerOfAReplicaThatStartedOnAFailedDisk(t *testing.T) {
+	for _, c := range []struct {
+		cause         api.CommitCause
+		address, want string
+	}{
+		{api.CauseDisk, "r1", "name r2 r4"},
+		{api.CauseDisk, "r9", "name"},
+		{"", "r1", "name"},
+	} {
+		s := newEnrollSite(t)
+		s.enroll()
+		s.setMembers("c1", "r1", "r2", "r4", "reader")
+		s.enroll()
+		s.addresses = []string{"name"}
+		status, _ := json.Marshal(api.Status{
+			Role:      api.RoleNone,
+			Addresses: api.Addresses{TCP: c.address},
+			Commit:    api.Commit{State: api.CommitFailing, Cause: c.cause},
+		})
+		s.replica.set("GET /cluster/status", ok(string(status)))
+		s.enroll()
+		s.wantAddresses(c.want)
+	}
+}
+
 // The read can succeed while nothing is committed.
 func TestTimerTrustsAStatusThatSaysCommitsFail(t *testing.T) {
 	for role, want := range map[api.Role]string{api.RoleVoter: "name former r2", api.RoleNone: "name former"} {

@@ -64,7 +64,7 @@ func (f *Fleet) Enroll(ctx context.Context, o EnrollOptions) (e Enrollment, err 
 		return e, cmp.Or(listErr, err)
 	}
 	if isTimer && (listErr != nil || s.Commit.State == api.CommitFailing) {
-		return f.enrollStranded(ctx, s, listErr), nil
+		return f.enrollStranded(ctx, s, o.StateFile, listErr), nil
 	}
 	replicas, unknown := enroll.Replicas(s.Members)
 	if len(replicas) == 0 {
@@ -85,7 +85,7 @@ func (f *Fleet) Enroll(ctx context.Context, o EnrollOptions) (e Enrollment, err 
 	var former formerReplicas
 	if unattended {
 		c.Replicas = votersAmong(s.Members)
-		if former, err = f.readFormer(ctx, o.StateFile, s.ClusterID, replicas); err != nil {
+		if former, err = f.readFormer(ctx, o.StateFile, s.ClusterID, replicas, c.Replicas); err != nil {
 			return e, err
 		}
 		if len(unknown) > 0 {

@@ -22,9 +22,9 @@ type formerReplicas map[string]func() bool
 // readFormer updates the state file, and returns the former replicas. If the file cannot be read or
 // written, the nsqds must still get the current replicas, so that causes only a warning.
 func (f *Fleet) readFormer(
-	ctx context.Context, path, clusterID string, current []enroll.Replica,
+	ctx context.Context, path, clusterID string, replicas, voters []enroll.Replica,
 ) (formerReplicas, error) {
-	addresses, err := updateStateFile(path, clusterID, current)
+	addresses, err := updateStateFile(path, clusterID, replicas, voters)
 	if errors.Is(err, errNotStateFile) {
 		return nil, fmt.Errorf("--state-file: %w; nothing was changed; name another file", err)
 	} else if err != nil {

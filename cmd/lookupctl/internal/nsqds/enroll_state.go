@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/textfile"
 )
 
 // maxStateFile is the size limit of a state file. It leaves room for over 10,000 addresses.
@@ -24,7 +25,9 @@ var errNotStateFile = errors.New("is not a state file of enroll")
 // Each line holds a cluster ID and an address. The ID keeps a replica that has lost its data and
 // formed a cluster of its own from taking the other replicas for removed ones. The file is only
 // appended to, so runs may share it, and an address whose line was torn is written again.
-func updateStateFile(path, clusterID string, replicas []enroll.Replica) (former []string, err error) {
+//
+// Whenever the voters change, a line with three fields lists them, for recordedVoters. 1.0.0 ignores it.
+func updateStateFile(path, clusterID string, replicas, voters []enroll.Replica) (former []string, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
@@ -41,19 +44,20 @@ func updateStateFile(path, clusterID string, replicas []enroll.Replica) (former 
 	if !isStateFile || len(text) > maxStateFile {
 		return nil, fmt.Errorf("%s %w", path, errNotStateFile)
 	}
-	var current []string
 	var lines string
 	for _, r := range replicas {
 		if !slices.Contains(recorded, r.TCP) {
 			lines += clusterID + " " + r.TCP + "\n"
 		}
-		current = append(current, r.TCP)
+	}
+	if current := addressesOf(voters); !slices.Equal(current, lastVoters(string(text))) {
+		lines += clusterID + " voters " + strings.Join(current, ",") + "\n"
 	}
 	if lines != "" && len(text) > 0 && text[len(text)-1] != '\n' {
 		lines = "\n" + lines
 	}
 	_, err = f.WriteString(lines)
-	return enroll.Without(recorded, current), err
+	return enroll.Without(recorded, addressesOf(replicas)), err
 }
 
 // stateLine matches a line of a state file, with the white space that an editor may add.
@@ -72,4 +76,30 @@ func parseStateFile(text, clusterID string) (addresses []string, isStateFile boo
 		}
 	}
 	return addresses, isStateFile || len(addresses) > 0 || strings.HasPrefix(clusterID, strings.TrimSpace(text))
+}
+
+// recordedVoters returns the voters' addresses as of the last run that could commit, or nil.
+func recordedVoters(path string) []string {
+	text, _ := textfile.Read(path, maxStateFile)
+	return lastVoters(text)
+}
+
+// votersLine matches a complete line that lists the voters.
+var votersLine = regexp.MustCompile(` voters (\S*)[\r\n]`)
+
+func lastVoters(text string) (addresses []string) {
+	for _, m := range votersLine.FindAllStringSubmatch(text, -1) {
+		addresses = strings.FieldsFunc(m[1], func(r rune) bool { return r == ',' })
+	}
+	return addresses
+}
+
+// addressesOf returns the replicas' distinct addresses. A dead member and its replacement may share one.
+func addressesOf(replicas []enroll.Replica) (addresses []string) {
+	for _, r := range replicas {
+		if !slices.Contains(addresses, r.TCP) {
+			addresses = append(addresses, r.TCP)
+		}
+	}
+	return addresses
 }

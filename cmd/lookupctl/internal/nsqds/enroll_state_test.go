@@ -15,7 +15,8 @@ func TestEnrollStateFileDoesNotGrow(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	var sizes []int
 	for range 2 {
-		former, err := updateStateFile(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}})
+		former, err := updateStateFile(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}},
+			[]enroll.Replica{{TCP: "r1"}})
 		if len(former) > 0 || err != nil {
 			t.Fatal(former, err)
 		}
@@ -39,7 +40,7 @@ func update(t *testing.T, text, replica string) (former []string, after string, 
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	former, err = updateStateFile(path, thisCluster, []enroll.Replica{{TCP: replica}})
+	former, err = updateStateFile(path, thisCluster, []enroll.Replica{{TCP: replica}}, []enroll.Replica{{TCP: replica}})
 	content, _ := os.ReadFile(path)
 	return former, string(content), err
 }
@@ -85,7 +86,7 @@ func TestOtherFileIsRefusedUnchanged(t *testing.T) {
 
 func TestDeviceIsNoStateFile(t *testing.T) {
 	for path, want := range map[string]error{os.DevNull: nil, "/dev/zero": errNotStateFile} {
-		if _, err := updateStateFile(path, thisCluster, nil); !errors.Is(err, want) {
+		if _, err := updateStateFile(path, thisCluster, nil, nil); !errors.Is(err, want) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

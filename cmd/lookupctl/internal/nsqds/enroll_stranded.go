@@ -12,18 +12,11 @@ import (
 // is invisible to the others, and so to their timers. It gets the other voters' addresses. This
 // replica's list of members may be stale, so nothing is removed, and no other nsqd is changed.
 // cause is the error of the linearizable read, if any.
-func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, cause error) (e Enrollment) {
+func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, stateFile string, cause error) (e Enrollment) {
 	e.addFailure(Nsqd{}, cause)
-	e.Replicas = votersAmong(slices.DeleteFunc(slices.Clone(s.Members),
-		func(m api.Member) bool { return m.ID == s.ID }))
-	if s.Role == api.RoleNone || len(e.Replicas) == 0 {
+	others := otherVoters(s, stateFile)
+	if len(others) == 0 {
 		return e
-	}
-	var others []string
-	for _, r := range e.Replicas {
-		if !slices.Contains(others, r.TCP) { // A dead member and its replacement may share an address.
-			others = append(others, r.TCP)
-		}
 	}
 	replica := f.Lookupd.WithAddrs(f.Lookupd.Timeout, f.Lookupd.Serving())
 	nodes, err := replica.Nodes(ctx, "")
@@ -52,4 +45,19 @@ func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, cause error) 
 		return Enrolled{enroll.Nsqd{Node: n.HTTPAddress(), Before: before, After: after}, n.DisplayName()}, nil
 	})
 	return e
+}
+
+// otherVoters returns the addresses of the voters other than the replica that has sent the status.
+func otherVoters(s *api.Status, stateFile string) []string {
+	if s.Role != api.RoleNone {
+		others := slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.ID == s.ID })
+		return addressesOf(votersAmong(others))
+	}
+	// A replica that has started on a failed disk knows no members. Any other without a role may be about
+	// to join another cluster than the recorded one.
+	recorded := recordedVoters(stateFile)
+	if s.Commit.Cause != api.CauseDisk || !slices.Contains(recorded, s.Addresses.TCP) {
+		return nil
+	}
+	return enroll.Without(recorded, []string{s.Addresses.TCP})
 }
