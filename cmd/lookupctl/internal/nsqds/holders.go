@@ -69,8 +69,11 @@ func (f *Fleet) HoldersToPrune(ctx context.Context, channels topology.Topics) (H
 // Holders returns the listed nsqds that hold each topic, and each of the given registered channels.
 func (f *Fleet) Holders(ctx context.Context, listed []Nsqd, channels topology.Topics) (Holders, error) {
 	isEphemeral := func(names []string) bool { return slices.ContainsFunc(names, topology.IsEphemeral) }
+	if slices.ContainsFunc(slices.Collect(maps.Values(channels)), isEphemeral) {
+		return f.holdersFromDebug(ctx, listed) // The gaps omit ephemeral channels.
+	}
 	gaps, _, err := missingChannelsRoute{f}.gaps(ctx, Want{Channels: channels})
-	if client.IsUnavailableRoute(err) || slices.ContainsFunc(slices.Collect(maps.Values(channels)), isEphemeral) {
+	if client.IsUnavailableRoute(err) {
 		return f.holdersFromDebug(ctx, listed)
 	}
 	h := holdersOf(listed, channels)
