@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -47,7 +46,7 @@ func (p *program) retireOffline(ctx context.Context) error {
 	// The finding outlasts an nsqd's return by a few seconds.
 	connected, _ := p.client.Nsqds(ctx)
 	for _, back := range connected {
-		name := back.BroadcastAddress + ":" + strconv.Itoa(back.TCPPort)
+		name := client.RegisteredProducer(back).DisplayName()
 		offline = slices.DeleteFunc(offline, func(n api.OfflineNsqd) bool { return n.Producer == name })
 	}
 	err = client.ForEach(ctx, p.out, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {

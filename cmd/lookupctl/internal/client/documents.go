@@ -72,6 +72,13 @@ func (p Producer) compare(q Producer) int {
 		strings.Compare(p.RemoteAddress, q.RemoteAddress))
 }
 
+// RegisteredProducer returns the addresses that an nsqd of /cluster/nsqds has announced.
+func RegisteredProducer(n api.Nsqd) Producer {
+	p := Producer{BroadcastAddress: n.BroadcastAddress, TCPPort: n.TCPPort, HTTPPort: n.HTTPPort}
+	p.Node = p.NodeName()
+	return p
+}
+
 // DrainedProducer returns what is known about a drained nsqd, which may have disconnected.
 func DrainedProducer(d api.Drained) Producer {
 	p := Producer{Node: d.Node}

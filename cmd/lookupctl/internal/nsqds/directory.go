@@ -44,7 +44,7 @@ func (f *Fleet) ReadDirectory(ctx context.Context) (Directory, error) {
 		isListed[keyOf(listed[i].announced)] = true
 	}
 	for _, r := range registered.Nsqds {
-		p := client.Producer{BroadcastAddress: r.BroadcastAddress, TCPPort: r.TCPPort, HTTPPort: r.HTTPPort}
+		p := client.RegisteredProducer(r)
 		if !isListed[keyOf(p)] && len(r.Sessions) > 0 {
 			p.Hostname = r.Sessions[0].Hostname
 			d.silent = append(d.silent, unlisted(p))

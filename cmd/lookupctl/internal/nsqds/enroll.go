@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -167,7 +166,7 @@ func (e *Enrollment) addFailure(n Nsqd, err error) {
 func (f *Fleet) enrollOne(ctx context.Context, c enroll.Cluster, n Nsqd, former formerReplicas) (Enrolled, error) {
 	e := Enrolled{Name: n.DisplayName()}
 	if n.isTyped() {
-		c.Identified = func(_ string, as api.Nsqd) { e.Name = as.BroadcastAddress + ":" + strconv.Itoa(as.TCPPort) }
+		c.Identified = func(_ string, as api.Nsqd) { e.Name = client.RegisteredProducer(as).DisplayName() }
 	}
 	if len(former) > 0 {
 		addresses, err := f.API.Lookupds(ctx, n.HTTPAddress())
