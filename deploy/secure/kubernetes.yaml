@@ -268,7 +268,7 @@ spec:
             app.kubernetes.io/name: raftlookupd
       containers:
       - name: raftlookupd
-        image: ghcr.io/raftlookupd/raftlookupd:1.0.1
+        image: ghcr.io/raftlookupd/raftlookupd:1.0.2
         imagePullPolicy: IfNotPresent
         args:
         - -data-path=/data

@@ -25,8 +25,10 @@ const (
 	Fifth = "v0.5.0"
 	// Sixth is the last release without /cluster/missing-channels.
 	Sixth = "v0.6.0"
+	// Seventh is the last release whose lookupctl does not check the hostname of an nsqd.
+	Seventh = "v1.0.0"
 	// Last is the newest release.
-	Last = "v1.0.0"
+	Last = "v1.0.1"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -35,7 +37,7 @@ const (
 )
 
 // All returns the tags of all releases, oldest first.
-func All() []string { return []string{First, Second, Third, Fourth, Fifth, Sixth, Last} }
+func All() []string { return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Last} }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
 var ErrNoHistory = errors.New(
