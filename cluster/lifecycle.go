@@ -106,7 +106,7 @@ func (r *Replica) startTasks() {
 		r.announcer.Run,
 		r.announceFormat,
 		r.peers.SaveLoop,
-		r.membership.Remember,
+		r.membership.WatchPeers,
 		func(ctx context.Context) error { return r.membership.Report(ctx, r.cfg.Conditions) },
 		r.addressWatcher().Run,
 		sender.Send,

@@ -16,15 +16,15 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
-// rememberInterval is how often Remember checks for changed addresses.
-const rememberInterval = 5 * time.Second
+// watchInterval is how often WatchPeers checks the other replicas.
+const watchInterval = 5 * time.Second
 
-// Remember keeps the gossip addresses of the other servers saved in the data path, until ctx is
-// canceled. A replica that joined through lookupctl instead of -join needs these addresses to find
-// its cluster after a restart. Remember also looks for copies of this replica's data path.
-func (m *Membership) Remember(ctx context.Context) error {
+// WatchPeers periodically saves the addresses of the other servers, looks for copies of this replica's
+// data path, and warns if a peer on another machine cannot reach this replica. It runs until ctx is
+// canceled.
+func (m *Membership) WatchPeers(ctx context.Context) error {
 	warned := false
-	await.Tick(ctx, rememberInterval, func(time.Duration) {
+	await.Tick(ctx, watchInterval, func(time.Duration) {
 		m.RememberPeers()
 		m.findCopies(ctx)
 		warned = warned || m.warnOfLoopback(ctx)
@@ -33,7 +33,8 @@ func (m *Membership) Remember(ctx context.Context) error {
 }
 
 // RememberPeers writes the gossip addresses of the other servers to the data path if the addresses have
-// changed.
+// changed. A replica that joined through lookupctl instead of -join needs them to find its cluster after
+// a restart.
 func (m *Membership) RememberPeers() {
 	addresses := m.gossipAddresses()
 	if len(addresses) == 0 || slices.Equal(addresses, m.Data.Identity().Peers) {

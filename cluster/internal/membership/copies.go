@@ -23,7 +23,7 @@ import (
 
 const (
 	// copyReported is how long a copy is reported after the last handshake with it.
-	copyReported = 3 * rememberInterval
+	copyReported = 3 * watchInterval
 	// copyProbeTimeout bounds each search for copies.
 	copyProbeTimeout = time.Second
 	// maxCopies bounds the number of reported copies, because any program can pose as one.

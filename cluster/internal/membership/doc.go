@@ -14,6 +14,6 @@
 // replica's data and gives it a new ID. storage.Phase defines the phases of a replica, and each transition
 // is durable before it takes effect.
 //
-// The caller runs Form, Remember and Report. The leader's side of adding and removing replicas is in the
-// roster package.
+// The caller runs Form, WatchPeers and Report. The leader's side of adding and removing replicas is in
+// the roster package.
 package membership

@@ -104,7 +104,7 @@ func TestLeave(t *testing.T) {
 
 // A replica saves the addresses of the other servers, so that it finds them after a restart. It
 // stops doing so once it has left.
-func TestRemember(t *testing.T) {
+func TestRememberPeers(t *testing.T) {
 	r := newReplica(t, nil, own, "y", "z")
 	r.sees(gossip.Meta{ID: "z"})
 	r.RememberPeers()

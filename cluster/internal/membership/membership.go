@@ -120,7 +120,7 @@ type Membership struct {
 	formationMu await.Mutex
 }
 
-// New returns a Membership. The caller must run Form, Remember and Report.
+// New returns a Membership. The caller must run Form, WatchPeers and Report.
 func New(cfg Config) *Membership {
 	m := &Membership{
 		Config:  cfg,

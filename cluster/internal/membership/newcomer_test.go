@@ -198,12 +198,12 @@ func TestAddressesAreKept(t *testing.T) {
 			Members: gossip.NewMembers(),
 			Gossip:  &gossip.Gossip{Address: "10.0.0.1:4163"},
 		})
-		go func() { _ = m.Remember(t.Context()) }()
+		go func() { _ = m.WatchPeers(t.Context()) }()
 		var want []string
 		for _, id := range []string{"y", "z"} {
 			m.Members.Put(gossip.Member{Meta: gossip.Meta{ID: id}, Node: id, Gossip: id + ":4163", Alive: true})
 			want = append(want, id+":4163")
-			time.Sleep(rememberInterval)
+			time.Sleep(watchInterval)
 			synctest.Wait()
 			if is := data.Identity(); !slices.Equal(is.Peers, want) {
 				t.Errorf("%v, want %v", is.Peers, want)

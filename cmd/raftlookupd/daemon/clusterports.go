@@ -77,8 +77,8 @@ func (d *Daemon) warnAboutOpenPorts() {
 			"-gossip-address to an address that only replicas can reach (127.0.0.1 for a standalone replica)")
 }
 
-// isForCluster reports whether the settings or the data path speak of peers or of the cluster ports.
-// Peers at loopback addresses do not count, because they need no open port.
+// isForCluster reports whether this replica is meant for a cluster, judging by its flags and its stored
+// peers. Peers at loopback addresses do not count, because they need no open port.
 func (d *Daemon) isForCluster() bool {
 	if !d.standalone() || d.cfg.Given("bootstrap-expect") || d.clusterPortsAreSet() ||
 		d.cfg.Given("cluster-advertise-address") || d.cfg.Given("gossip-advertise-address") ||
