@@ -20,7 +20,7 @@ func (j *Journal) FromClients() int {
 // maxShare returns how many bytes one client may have queued. The caller must hold j.mu.
 func (j *Journal) maxShare() int { return (maxQueuedBytes - j.bytes) / clientShare }
 
-// AppendForClient is Add for a change that an HTTP client requested.
+// AppendForClient queues a change that an HTTP client requested, within the share of all HTTP clients.
 func (j *Journal) AppendForClient(c fsm.Change, owner Completer) (uint64, error) {
 	return j.Add(&c, owner, &j.httpShare)
 }
@@ -32,5 +32,5 @@ func (j *Journal) CheckForClient(c fsm.Change) error {
 	return j.refusal(c.Kind, fsm.AppendChange(nil, &c), &j.httpShare)
 }
 
-// Append is Add for a change that the replica makes on its own behalf.
+// Append queues a change that the replica itself makes, and that no client asked for.
 func (j *Journal) Append(c fsm.Change, owner Completer) (uint64, error) { return j.Add(&c, owner, nil) }

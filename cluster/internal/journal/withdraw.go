@@ -37,7 +37,8 @@ func (j *Journal) WithdrawAt(number uint64, deadline time.Time) {
 	j.deadlines[number] = deadline
 }
 
-// AppendUntil is Append for a change that must not commit long after it was decided; see WithdrawAt.
+// AppendUntil queues a change like Append, and withdraws it at the deadline, so that it cannot commit long
+// after it was decided.
 func (j *Journal) AppendUntil(deadline time.Time, c fsm.Change, owner Completer) (uint64, error) {
 	number, err := j.Append(c, owner)
 	j.WithdrawAt(number, deadline) // The number 0 has no effect.

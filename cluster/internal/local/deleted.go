@@ -22,7 +22,7 @@ import (
 //
 //	the nsqd registers or unregisters the name   undelete, noteUnregistered
 //	an undelete or a restore brings it back      resync.go
-//	the deletion is discarded with the view      UndeleteRegistered
+//	the deletion is discarded with the view      ClearUncommittedMarks
 
 // Delete records that a client of this replica has just deleted a topic or channel. It reports whether that has
 // removed a name whose REGISTER is held back.
@@ -116,9 +116,9 @@ func (s *Session) undelete(topic, channel string) {
 	delete(s.deleted, name{topic, channel})
 }
 
-// UndeleteRegistered clears the marks of the names that the registry still has for their sessions, because the
-// deletion was never committed. A pending deletion keeps its marks.
-func (ss *Sessions) UndeleteRegistered(registry *fsm.Registry, writes pendingWrites) {
+// ClearUncommittedMarks clears the marks of the names that the registry still has for their sessions,
+// because the deletion was never committed. A pending deletion keeps its marks.
+func (ss *Sessions) ClearUncommittedMarks(registry *fsm.Registry, writes pendingWrites) {
 	for _, s := range ss.All() {
 		s.mu.Lock()
 		// Read the state under the lock, so that it includes every committed deletion that has left a mark.

@@ -72,7 +72,7 @@ func (s *State) maintain(p phase, committed bool) (agrees bool) {
 	}
 	s.unlistAbandoned(registry)
 	// A blind view has no first-hand knowledge to defend, and would soon fail lookups that the registry can serve.
-	return s.Blind() || (!s.doubts.revives(view) && !s.view.hasLifted(registry))
+	return s.Blind() || (!s.doubts.revives(view) && !s.view.endedTombstoneRemainsIn(registry))
 }
 
 // scan is doubts.scan after the removals that precede the state. The caller must hold s.mu.

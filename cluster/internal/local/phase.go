@@ -150,7 +150,7 @@ func (s *State) dropView() {
 	s.origin.Store(nil)
 	s.view = nil
 	s.secondHandFor.Store(0)
-	s.cfg.Sessions.UndeleteRegistered(s.cfg.Registry, s.pendingWrites())
+	s.cfg.Sessions.ClearUncommittedMarks(s.cfg.Registry, s.pendingWrites())
 	if lost := s.discardWrites(); lost > 0 {
 		s.cfg.Log.Warn("discarded HTTP writes that were applied only to this replica, without a quorum; "+
 			"repeat them to make them last", "writes", lost)

@@ -32,8 +32,8 @@ type view struct {
 	detachedAt map[fsm.SessionKey]time.Time
 	// tombstones holds the view's tombstones by ID.
 	tombstones map[uint64]tombstone
-	// lifted holds the IDs of the registry's tombstones that have ended in the view.
-	lifted map[uint64]bool
+	// endedTombstones holds the IDs of the registry's tombstones that have ended in the view.
+	endedTombstones map[uint64]bool
 
 	// latest is the last state of the private registry, and served is its overlay on base.
 	latest, served *fsm.State
@@ -59,11 +59,11 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 	id, replicaName := cfg.Journal.Identity()
 	caughtUp := cfg.Journal.Applied.Load() > 0
 	v := &view{
-		base:       cfg.Registry.State(),
-		registry:   fsm.New(),
-		detachedAt: make(map[fsm.SessionKey]time.Time),
-		tombstones: make(map[uint64]tombstone),
-		lifted:     make(map[uint64]bool),
+		base:            cfg.Registry.State(),
+		registry:        fsm.New(),
+		detachedAt:      make(map[fsm.SessionKey]time.Time),
+		tombstones:      make(map[uint64]tombstone),
+		endedTombstones: make(map[uint64]bool),
 	}
 	v.registry.SetBudget(cfg.Registry.Budget())
 	snapshot, writer := io.Pipe()
@@ -116,13 +116,13 @@ func (v *view) apply(entry []byte) []fsm.Event {
 }
 
 // command applies a command that in the replicated registry only the leader may propose.
-func (v *view) command(c fsm.Change) { v.noteLifted(v.apply(fsm.EncodeCommands(c))) }
+func (v *view) command(c fsm.Change) { v.noteEndedTombstones(v.apply(fsm.EncodeCommands(c))) }
 
 // drain applies the feed's new entries, and returns the removals among them.
 func (v *view) drain() []Removal {
 	entries, removals := v.feed.Take()
 	for _, entry := range entries {
-		v.noteLifted(v.apply(entry))
+		v.noteEndedTombstones(v.apply(entry))
 	}
 	return removals
 }
@@ -146,7 +146,7 @@ func (v *view) expireOrphans(grace time.Duration, hidden func(fsm.Session) bool)
 	}
 	v.detachedAt = detachedAt
 	if len(due) > 0 {
-		v.noteLifted(v.registry.DropSessions(due))
+		v.noteEndedTombstones(v.registry.DropSessions(due))
 	}
 }
 
@@ -159,13 +159,13 @@ func (v *view) state() *fsm.State {
 	return v.served
 }
 
-// noteLifted forgets the tombstones that the events have ended.
-func (v *view) noteLifted(events []fsm.Event) {
+// noteEndedTombstones forgets the tombstones that the events have ended.
+func (v *view) noteEndedTombstones(events []fsm.Event) {
 	for _, e := range events {
 		if t, ok := v.tombstones[e.ID]; ok && e.Kind == fsm.TombstoneGone {
 			delete(v.tombstones, e.ID)
 			if t.node == "" {
-				v.lifted[e.ID] = true
+				v.endedTombstones[e.ID] = true
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func (v *view) write(c fsm.Change, madeAt time.Time) {
 	entries, _ := v.operator.Take()
 	events := v.apply(entries[0])
 	if c.Kind != fsm.KindTombstone {
-		v.noteLifted(events)
+		v.noteEndedTombstones(events)
 		return
 	}
 	for _, e := range events {
@@ -192,7 +192,7 @@ func (v *view) write(c fsm.Change, madeAt time.Time) {
 
 // inherit takes over what has happened to tombstones in the previous view. The feed must have been drained.
 func (v *view) inherit(previous *view) {
-	for id := range previous.lifted {
+	for id := range previous.endedTombstones {
 		if t, ok := v.tombstones[id]; ok {
 			v.command(fsm.ClearTombstone(t.Topic, t.Producer, id))
 		}
@@ -213,10 +213,10 @@ func (v *view) expireTombstones(lifetime time.Duration) {
 	}
 }
 
-// hasLifted reports whether the registry has a tombstone that has ended in the view.
-func (v *view) hasLifted(registry *fsm.State) bool {
+// endedTombstoneRemainsIn reports whether the registry has a tombstone that has ended in the view.
+func (v *view) endedTombstoneRemainsIn(registry *fsm.State) bool {
 	for e := range registry.Tombstones {
-		if v.lifted[e.ID] {
+		if v.endedTombstones[e.ID] {
 			return true
 		}
 	}
