@@ -4,93 +4,142 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
-	"slices"
+	"go/types"
 )
 
-// The mistaken table maps each operator to the operators that a programmer might write in its
-// place.
-var mistaken = map[token.Token][]token.Token{
-	token.LSS:  {token.LEQ, token.GTR},
-	token.LEQ:  {token.LSS},
-	token.GTR:  {token.GEQ, token.LSS},
-	token.GEQ:  {token.GTR},
-	token.EQL:  {token.NEQ},
-	token.NEQ:  {token.EQL},
-	token.LAND: {token.LOR},
-	token.LOR:  {token.LAND},
-	token.ADD:  {token.SUB},
-	token.SUB:  {token.ADD},
+// mutation is one mistake, expressed as a call to package planted around a node.
+type mutation struct {
+	what string
+	node ast.Node
+	// before and after enclose the node. before is a format for the bug's ID.
+	before, after string
+	// passOperator turns a binary expression into three arguments: operand, operator, operand.
+	passOperator bool
 }
 
-// plant returns the possible mutations of one node.
-func plant(n ast.Node) []bug {
+// offByOne maps each comparison to the one that differs from it only for equal values.
+var offByOne = map[token.Token]token.Token{
+	token.LSS: token.LEQ,
+	token.LEQ: token.LSS,
+	token.GTR: token.GEQ,
+	token.GEQ: token.GTR,
+}
+
+// mutations returns the possible mutations of a node and its direct children, outermost first.
+func mutations(n ast.Node, info *types.Info) []mutation {
+	if e, ok := n.(ast.Expr); ok && !isVariable(e, info) {
+		return nil
+	}
 	switch n := n.(type) {
 	case *ast.BinaryExpr:
-		var bugs []bug
-		for _, other := range mistaken[n.Op] {
-			is := n.Op
-			bugs = append(bugs, bug{
-				what: fmt.Sprintf("%s instead of %s", other, is),
-				do:   func() { n.Op = other },
-				undo: func() { n.Op = is },
-			})
-		}
-		return bugs
+		return wrongOperators(n)
 	case *ast.UnaryExpr:
 		if n.Op == token.NOT {
-			is := n.X
-			return []bug{{
-				what: "a negation left out",
-				do:   func() { n.X = &ast.UnaryExpr{Op: token.NOT, X: is} },
-				undo: func() { n.X = is },
-			}}
+			return []mutation{negate(n, "a negation left out")}
 		}
 	case *ast.BlockStmt:
 		return omissions(n)
 	case *ast.IfStmt:
-		return neverTrue(n)
+		if isVariable(n.Cond, info) {
+			return []mutation{replace(n.Cond, false, "a condition that is never true")}
+		}
 	}
 	return nil
 }
 
+// isVariable reports whether e is a plain bool or a real number, and not a constant.
+func isVariable(e ast.Expr, info *types.Info) bool {
+	value := info.Types[e]
+	if value.Type == nil || value.Value != nil {
+		return false
+	}
+	basic, ok := value.Type.Underlying().(*types.Basic)
+	isNumber := ok && basic.Info()&(types.IsInteger|types.IsFloat) != 0
+	return isNumber || types.Default(value.Type) == types.Typ[types.Bool]
+}
+
+func wrongOperators(n *ast.BinaryExpr) []mutation {
+	inverted := negate(n, n.Op.String()+" inverted")
+	swap := func(function string, other token.Token) mutation {
+		return mutation{
+			what:         fmt.Sprintf("%s instead of %s", other, n.Op),
+			node:         n,
+			before:       "planted." + function + "(%d, ",
+			after:        ")",
+			passOperator: true,
+		}
+	}
+	switch n.Op {
+	case token.LAND, token.LOR:
+		return droppedOperands(n)
+	case token.EQL, token.NEQ:
+		return []mutation{inverted}
+	case token.LSS, token.GTR:
+		return []mutation{inverted, swap("Compare", offByOne[n.Op])}
+	case token.LEQ, token.GEQ:
+		return []mutation{swap("Compare", offByOne[n.Op])}
+	case token.ADD:
+		return []mutation{swap("Calculate", token.SUB)}
+	case token.SUB:
+		return []mutation{swap("Calculate", token.ADD)}
+	}
+	return nil
+}
+
+// droppedOperands returns the mutations that keep one operand of && or || from deciding. They also
+// stand for confusing the two operators, because a test that notices a dropped operand notices that.
+func droppedOperands(n *ast.BinaryExpr) []mutation {
+	var found []mutation
+	for _, operand := range []ast.Expr{n.X, n.Y} {
+		if chain, ok := ast.Unparen(operand).(*ast.BinaryExpr); ok && chain.Op == n.Op {
+			continue
+		}
+		found = append(found, replace(operand, n.Op == token.LAND, "operand left out"))
+	}
+	return found
+}
+
 // omissions returns the mutations that remove one statement from a block. There is one mutation for
-// each call, increment, field assignment and branch statement.
-func omissions(block *ast.BlockStmt) []bug {
-	var bugs []bug
-	for i, s := range block.List {
+// each call, increment, field assignment, break and continue.
+func omissions(block *ast.BlockStmt) []mutation {
+	var found []mutation
+	for _, s := range block.List {
 		what := ""
 		switch s := s.(type) {
 		case *ast.ExprStmt:
-			what = "a call left out"
+			// A function that ends with panic does not compile without it.
+			if call, ok := s.X.(*ast.CallExpr); !ok || types.ExprString(call.Fun) != "panic" {
+				what = "a call"
+			}
 		case *ast.DeferStmt:
-			what = "a deferred call left out"
+			what = "a deferred call"
 		case *ast.IncDecStmt:
-			what = "an increment left out"
+			what = "an increment"
 		case *ast.BranchStmt:
-			what = s.Tok.String() + " left out"
+			if s.Tok == token.BREAK || s.Tok == token.CONTINUE {
+				what = s.Tok.String()
+			}
 		case *ast.AssignStmt:
 			if _, field := s.Lhs[0].(*ast.SelectorExpr); field && s.Tok == token.ASSIGN {
-				what = "an assignment left out"
+				what = "an assignment"
 			}
 		}
-		if what == "" {
-			continue
+		if what != "" {
+			found = append(found, mutation{
+				what:   what + " left out",
+				node:   s,
+				before: "if !planted.Active(%d) { ",
+				after:  " }",
+			})
 		}
-		before := block.List
-		line := slices.Delete(slices.Clone(before), i, i+1)
-		bugs = append(bugs, bug{
-			what: fmt.Sprintf("%s, statement %d of the block", what, i+1),
-			do:   func() { block.List = line },
-			undo: func() { block.List = before },
-		})
 	}
-	return bugs
+	return found
 }
 
-// neverTrue returns the mutation that makes the condition of n always false.
-func neverTrue(n *ast.IfStmt) []bug {
-	is := n.Cond
-	return []bug{{what: "a condition that is never true",
-		do:   func() { n.Cond = &ast.BinaryExpr{X: &ast.ParenExpr{X: is}, Op: token.LAND, Y: ast.NewIdent("false")} },
-		undo: func() { n.Cond = is }}}
+func negate(e ast.Expr, what string) mutation {
+	return mutation{what: what, node: e, before: "planted.Negate(%d, ", after: ")"}
+}
+
+func replace(e ast.Expr, with bool, what string) mutation {
+	return mutation{what: what, node: e, before: fmt.Sprintf("planted.Replace(%%d, %t, ", with), after: ")"}
 }
