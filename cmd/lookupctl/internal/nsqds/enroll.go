@@ -47,24 +47,30 @@ type Enrolled struct {
 func (e Enrolled) Changed() bool { return !slices.Equal(e.Before, e.After) }
 
 // Enroll points nsqds at the replicas. An error means that it has changed nothing.
-func (f *Fleet) Enroll(ctx context.Context, o EnrollOptions) (e Enrollment, err error) {
-	unattended := o.StateFile != ""
-	isTimer := unattended && len(o.Names) == 0
-	// This read is linearizable, so the members that are read next are current too.
-	targets, listErr := f.enrollTargets(ctx, o.Names)
-	if listErr != nil && (!isTimer || !client.CanRetry(listErr)) {
-		return e, listErr
+func (f *Fleet) Enroll(ctx context.Context, o EnrollOptions) (Enrollment, error) {
+	if o.StateFile != "" && len(o.Names) == 0 {
+		return f.enrollOnTimer(ctx, o)
 	}
-	if len(targets) == 0 && !unattended {
-		return e, errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
+	// This read is linearizable, so the members that are read next are current too.
+	targets, err := f.enrollTargets(ctx, o.Names)
+	if err != nil {
+		return Enrollment{}, err
+	}
+	if len(targets) == 0 {
+		return Enrollment{}, errors.New("no nsqds are registered; specify one by its HTTP address, such as nsqd1:4151")
 	}
 	s, err := f.Lookupd.Status(ctx)
 	if err != nil {
-		return e, cmp.Or(listErr, err)
+		return Enrollment{}, err
 	}
-	if isTimer && (listErr != nil || s.Commit.State == api.CommitFailing) {
-		return f.enrollStranded(ctx, s, o.StateFile, listErr), nil
-	}
+	return f.enrollWithMembers(ctx, s, targets, o)
+}
+
+// enrollWithMembers points the targets at the members in a status, which must be current.
+func (f *Fleet) enrollWithMembers(
+	ctx context.Context, s *api.Status, targets []Nsqd, o EnrollOptions,
+) (e Enrollment, err error) {
+	unattended := o.StateFile != ""
 	replicas, unknown := enroll.Replicas(s.Members)
 	if len(replicas) == 0 {
 		return e, errors.New("no replica accepts nsqds; see 'lookupctl members'")
