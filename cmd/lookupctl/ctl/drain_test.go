@@ -72,8 +72,11 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 	return r.do(t, append([]string{"--addr", a.URL, "drain", nsqd.host(), "--wait"}, more...)...)
 }
 
+func TestDrainWaits(t *testing.T) { inBubble(t, testDrainWaits) }
+
 //nolint:lll // The expected output is quoted verbatim.
-func TestDrainWaits(t *testing.T) {
+func testDrainWaits(t *testing.T) {
+	start := time.Now()
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("10", "6"),
 		stats("10", "2"), reply(http.StatusInternalServerError, ""), stats("10", "0"), stats("11", "0"))})
 	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4150 has no messages left and is safe to stop\n",
@@ -83,6 +86,10 @@ n:4150: 2 left: orders 2
 n:4150: http://n:4151/stats?format=json&include_clients=false&include_mem=false returned 500 Internal Server Error; retrying
 n:4150: empty, but still receiving messages; check that publishers use /publishers
 `)
+	// The last message arrives before the seventh poll, and three quiet seconds must follow.
+	if took := time.Since(start).Round(time.Second); took != 9*time.Second {
+		t.Errorf("safe to stop after %s", took)
+	}
 	for _, call := range nsqd.asked(http.MethodGet) {
 		if !strings.Contains(call, "format=json") {
 			t.Errorf("asked %s", call)

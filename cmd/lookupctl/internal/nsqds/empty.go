@@ -14,6 +14,10 @@ import (
 
 const stillReceiving = "still receiving messages; check that publishers use /publishers"
 
+// statsInterval is the pause between two polls of a drained nsqd. drain.Watch counts polls, so this also
+// sets how long the nsqd must stay empty and quiet.
+const statsInterval = time.Second
+
 // AwaitEmpty polls the nsqd until the nsqd is safe to stop, and prints a summary of the remaining
 // messages whenever that summary changes. AwaitEmpty gives up if the nsqd does not respond for one
 // request timeout.
@@ -54,7 +58,7 @@ func (f *Fleet) AwaitEmpty(ctx context.Context, n Nsqd) error {
 			said = now
 			f.Out.Note("%s: %s", name, now)
 		}
-		if !await.Sleep(ctx, f.Out.ProgressEvery) {
+		if !await.Sleep(ctx, statsInterval) {
 			return ctx.Err()
 		}
 	}
