@@ -77,12 +77,10 @@ func (p *program) drain(ctx context.Context, name, reason string, wait, undo boo
 	if err := p.client.Do(ctx, http.MethodPost, client.DrainPath, query, &outcome); err != nil {
 		return err
 	}
+	p.committed = true
 	if outcome.Message == api.Retired && !wait { // The nsqd has stopped since it was listed.
 		return p.showRetired(n.Node, n.DisplayName())
 	}
-	// The drain is committed. If the user interrupts the wait below, do not warn that a write may
-	// be pending.
-	p.client.Posted.Store(false)
 	if wait {
 		if err := p.fleet.AwaitEmpty(ctx, n.Nsqd); err != nil {
 			return err

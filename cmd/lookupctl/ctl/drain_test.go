@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -46,6 +47,15 @@ func TestDrain(t *testing.T) {
 		if calls := a.asked(http.MethodPost)[before:]; strings.Join(calls, " ") != c.call {
 			t.Errorf("%q posted %q, want %q", c.args, calls, c.call)
 		}
+	}
+}
+
+// Exit code 141 promises that nothing was changed.
+func TestDrainIntoAClosedPipe(t *testing.T) {
+	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "POST /producer/drain": ok("")})
+	args := []string{"--addr", a.URL, "drain", "n1"}
+	if code := Run(t.Context(), args, nil, nil, closedPipe{}, io.Discard); code != 1 {
+		t.Errorf("exit code %d after %q", code, a.asked(http.MethodPost))
 	}
 }
 

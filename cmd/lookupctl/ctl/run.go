@@ -67,6 +67,8 @@ type program struct {
 	creds client.Credentials
 	// changedNsqds is set once enroll has changed an nsqd. Other commands write to a replica first.
 	changedNsqds bool
+	// committed is set once drain's write has succeeded, so that an interrupted wait casts no doubt on it.
+	committed bool
 	// began is set when the action starts. Any error before that is a usage error.
 	began bool
 
@@ -187,7 +189,7 @@ func (p *program) fail(text string) {
 func (p *program) hasPosted() bool { return p.client != nil && p.client.Posted.Load() }
 
 func (p *program) interruption() string {
-	if p.hasPosted() {
+	if p.hasPosted() && !p.committed {
 		return "interrupted; " + client.AdviceOnUnknownOutcome("")
 	}
 	return "interrupted"
