@@ -52,7 +52,9 @@ func (p *program) retireOffline(ctx context.Context) error {
 	err = client.ForEach(ctx, p.out, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {
 		return p.postDrain(ctx, n.Producer, "")
 	})
-	// The request drains an nsqd that has reconnected since it was listed, so undo that.
+	// The request drains an nsqd that has reconnected since it was listed, so undo that. An interrupt or a
+	// closed pipe must not prevent it, because a later run would not know about that nsqd.
+	ctx = context.WithoutCancel(ctx)
 	for _, d := range p.client.Drained(ctx) {
 		if i := slices.IndexFunc(offline, func(n api.OfflineNsqd) bool { return n.Producer == d.Producer }); i >= 0 {
 			offline = slices.Delete(offline, i, i+1)

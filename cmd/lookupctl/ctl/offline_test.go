@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -28,6 +29,12 @@ func TestRetireOfflineSparesAnNsqdThatIsBack(t *testing.T) {
 	}
 	if got := slices.Sorted(slices.Values(a.asked(http.MethodPost))); !slices.Equal(got, want) {
 		t.Errorf("posted %q", got)
+	}
+
+	// The note about n2 meets a closed pipe.
+	Run(t.Context(), []string{"--addr", a.URL, "drain", "--offline"}, nil, nil, io.Discard, closedPipe{})
+	if got := slices.Sorted(slices.Values(a.asked(http.MethodPost)[len(want):])); !slices.Equal(got, want) {
+		t.Errorf("with a closed stderr, posted %q", got)
 	}
 }
 
