@@ -94,6 +94,28 @@ func TestNsqdsThatShareANode(t *testing.T) {
 	}
 }
 
+// Linux lets two nsqds of one machine use the same source port towards different replicas.
+func TestNsqdsThatShareASourcePort(t *testing.T) {
+	const (
+		from = `"hostname":"h","remote_address":"10.0.0.5:40000","id":"10.0.0.5:40000"`
+		x    = `{"broadcast_address":"h","tcp_port":4150,"http_port":4151,` + from + `,"sessions":[{` + from + `}]}`
+		y    = `{"broadcast_address":"h","tcp_port":4250,"http_port":4251,` + from + `,"sessions":[{` + from + `}]}`
+		both = `[` + x + `,` + y + `]`
+	)
+	a := serve(t, routes{
+		"GET /nodes":           ok(`{"producers":` + both + `}`),
+		"GET /cluster/nsqds":   ok(`{"nsqds":` + both + `,"drained":[{"node":"h:4251","producer":"h:4250"}]}`),
+		"POST /producer/drain": ok(""),
+		"GET /topics":          ok(`{"topics":["t"],"channels":{"t":["a"]}}`),
+		"GET /debug":           ok(`{"client::":` + both + `,"topic:t:":` + both + `,"channel:t:a":[` + y + `]}`),
+	})
+	lookupctl(t, a, "drain", "h:4250", "--undo").want(t, 0, "h:4250 is no longer drained\n", "")
+	r := lookupctl(t, a, "apply", "--dry-run", "-f", writeFile(t, `topics.t = ["a"]`))
+	if r.stdout.String() != "+ channel a of topic t, also on h:4150\n" {
+		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	}
+}
+
 func TestNameIsNotSentUncheckedAfterAFailedRead(t *testing.T) {
 	for _, route := range []string{"GET /nodes", "GET /cluster/nsqds"} {
 		for _, args := range []string{"drain y", "topic tombstone t y"} {

@@ -63,14 +63,18 @@ func TargetWithoutDirectory(name string, err error) (*Target, error) {
 }
 
 // Announced undoes the translation of a networks file. It recognizes the nsqd among the registered
-// ones by its connection, whose address is never translated.
+// ones by its connection, whose address is never translated. Two nsqds of one machine can have the same
+// source port towards different replicas. The connection then proves nothing, and p is returned as it is.
 func Announced(p client.Producer, registered []api.Nsqd) client.Producer {
+	var found []key
 	for _, n := range registered {
 		if slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return isConnectionOf(p, s) }) {
-			p.BroadcastAddress, p.TCPPort, p.HTTPPort = n.BroadcastAddress, n.TCPPort, n.HTTPPort
-			p.Node = p.NodeName()
-			break
+			found = append(found, key{n.BroadcastAddress, n.TCPPort, n.HTTPPort})
 		}
+	}
+	if found = slices.Compact(found); len(found) == 1 {
+		p.BroadcastAddress, p.TCPPort, p.HTTPPort = found[0].host, found[0].tcpPort, found[0].httpPort
+		p.Node = p.NodeName()
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // Holders says which nsqds have a topic or channel, and would register it again after a deletion.
@@ -95,14 +96,17 @@ func (f *Fleet) holdersFromDebug(ctx context.Context, listed []Nsqd) (Holders, e
 		return nil, err
 	}
 	// A networks file does not translate /debug, so recognize each listed nsqd by its connection.
-	byConnection, byAnnounced := make(map[string]Nsqd), make(map[key]Nsqd)
-	for _, n := range listed {
-		byConnection[n.RemoteAddress] = n
-	}
+	byConnection, byAnnounced := make(map[string][]api.Nsqd), make(map[key]Nsqd)
 	for _, row := range rows["client::"] {
-		if n, found := byConnection[row.ID]; found && n.Hostname == row.Hostname {
-			byAnnounced[keyOf(row.Producer)] = n
-		}
+		byConnection[row.ID] = append(byConnection[row.ID], api.Nsqd{
+			BroadcastAddress: row.BroadcastAddress,
+			TCPPort:          row.TCPPort,
+			HTTPPort:         row.HTTPPort,
+			Sessions:         []api.Session{{RemoteAddress: row.ID, Hostname: row.Hostname}},
+		})
+	}
+	for _, n := range listed {
+		byAnnounced[keyOf(Announced(n.Producer, byConnection[n.RemoteAddress]))] = n
 	}
 	h := Holders{}
 	for name, holders := range rows {
