@@ -144,8 +144,10 @@ func (p *program) findToTombstone(ctx context.Context, topic, name string) (*nsq
 	}
 	n, err := d.ToTombstone(name, having)
 	switch {
-	case n != nil || err != nil:
-		return n, err
+	case err != nil:
+		return nil, err
+	case n != nil:
+		return n, p.ruleOutStopped(ctx, n.Nsqd, name)
 	case len(d.Listed) == 0:
 		return nil, absentf("no nsqds are registered")
 	case len(having) == 0:

@@ -108,8 +108,11 @@ func (p *program) findToDrain(ctx context.Context, name string, undo bool) (*nsq
 	if err != nil {
 		return nsqds.TargetWithoutDirectory(name, err)
 	}
-	if n, err := d.ToDrain(name, undo); n != nil || err != nil {
-		return n, err
+	switch n, err := d.ToDrain(name, undo); {
+	case err != nil:
+		return nil, err
+	case n != nil:
+		return n, p.ruleOutStopped(ctx, n.Nsqd, name)
 	}
 	if known := nsqds.Names(d.Drainable()); len(known) > 0 {
 		return nil, absentf("unknown nsqd %s; nsqds: %s", name, output.Abbreviate(known, maxSuggestions))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
@@ -36,6 +37,24 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 		}
 	}
 	return p.showRetired(node, node)
+}
+
+// ruleOutStopped returns an error if a name fits n only by its remote IP, and is also the address of an nsqd
+// that has stopped. It is an absentError if the name certainly means the stopped nsqd.
+func (p *program) ruleOutStopped(ctx context.Context, n nsqds.Nsqd, name string) error {
+	if n.IsCalled(name) {
+		return nil
+	}
+	switch stopped := nsqds.MatchDeparted(p.client.Departed(ctx), name); {
+	case len(stopped) == 0:
+		return nil
+	case slices.Contains(stopped, name):
+		p.out.Warn(n.DisplayName() + " connects from the same IP address, and is left as it is")
+		return absentf("nsqd %s is not connected", name)
+	default:
+		return fmt.Errorf("%s matches a running and a stopped nsqd; choose one of: %s, %s", name, n.DisplayName(),
+			output.Abbreviate(stopped, maxSuggestions))
+	}
 }
 
 func (p *program) showRetired(node, name string) error {

@@ -36,6 +36,44 @@ func TestDrainRetiresAStoppedNsqd(t *testing.T) {
 	}
 }
 
+// Each listed nsqd connects from another IP address than it has announced, as through a proxy.
+func TestRemoteIPYieldsToAnAnnouncedAddress(t *testing.T) {
+	const ports = `"tcp_port":4150,"http_port":4151`
+	a := serve(t, routes{
+		"GET /nodes": ok(`{"producers":[
+			{"broadcast_address":"b","hostname":"renamed","remote_address":"10.0.0.5:1","topics":["t"],` + ports + `},
+			{"broadcast_address":"c","remote_address":"10.0.0.6:1","topics":["t"],` + ports + `},
+			{"broadcast_address":"d","remote_address":"10.0.0.7:1","topics":["t"],` + ports + `},
+			{"broadcast_address":"10.0.0.6","remote_address":"10.0.0.8:1",` + ports + `}]}`),
+		"GET /cluster/nsqds":    ok(`{"nsqds":[{"broadcast_address":"10.0.0.7",` + ports + `,"sessions":[{}]}]}`),
+		"GET /cluster/history":  ok(`{"records":[{"producer":"10.0.0.5:4150"},{"producer":"renamed:4150"}]}`),
+		"POST /producer/drain":  ok(""),
+		"POST /topic/tombstone": ok(""),
+	})
+	for args, want := range map[string]struct {
+		code         int
+		node, output string
+	}{
+		"drain 10.0.0.5:4150":             {0, "10.0.0.5%3A4150", "b:4150 connects from the same IP address"},
+		"drain 10.0.0.5:4150 --wait":      {1, "", "is not connected"},
+		"drain 10.0.0.5:4150 --undo":      {1, "", "is not connected"},
+		"drain 10.0.0.5":                  {1, "", "choose one of: b:4150, 10.0.0.5:4150"},
+		"topic tombstone t 10.0.0.5:4150": {0, "", "is not connected"},
+		"topic tombstone t 10.0.0.6:4150": {0, "", "does not have topic t"},
+		"drain 10.0.0.7:4150":             {1, "", "unknown nsqd"}, // It is silent.
+		"drain 10.0.0.8:4150":             {0, "10.0.0.6%3A4151", "drained 10.0.0.6:4150"},
+		"drain renamed:4150":              {0, "b%3A4151", "drained b:4150"},
+	} {
+		before := len(a.asked(http.MethodPost))
+		r := lookupctl(t, a, strings.Fields(args)...)
+		_, node, _ := strings.Cut(strings.Join(a.asked(http.MethodPost)[before:], " "), "node=")
+		output := r.stdout.String() + r.stderr.String()
+		if r.code != want.code || node != want.node || !strings.Contains(output, want.output) {
+			t.Errorf("%s: exit code %d, posted %q: %s", args, r.code, node, output)
+		}
+	}
+}
+
 func TestDrainOfAnNsqdThatHasJustStopped(t *testing.T) {
 	a := serve(t, routes{
 		"GET /nodes":           ok(`{"producers":[{"broadcast_address":"n","tcp_port":4150,"http_port":4151}]}`),

@@ -119,6 +119,10 @@ func (d Directory) target(candidates, changeable []Nsqd, name string) (*Target, 
 	if n == nil {
 		return nil, err
 	}
+	isCalled := func(other Nsqd) bool { return other.IsCalled(name) }
+	if !isCalled(*n) && slices.ContainsFunc(slices.Concat(d.Listed, d.silent), isCalled) {
+		return nil, nil // The name means an nsqd that is not a candidate.
+	}
 	// A replica first looks for the parameter among the nodes that it lists, and then among the announced ones.
 	t := &Target{*n, n.Node}
 	isMisleading := func(other Nsqd) bool { return other.Node == t.Param && other.announced.Node != n.announced.Node }

@@ -54,6 +54,14 @@ func find(all []Nsqd, name string) (*Nsqd, error) {
 	return nil, fmt.Errorf("%s matches several nsqds; choose one of: %s", name, output.Abbreviate(choices, maxNames))
 }
 
+// IsCalled reports whether a name fits the nsqd by its broadcast address or hostname. A name that fits only
+// its remote IP may mean another nsqd, because a proxy or NAT lends its address to all that are behind it.
+func (n Nsqd) IsCalled(name string) bool {
+	n.RemoteAddress, n.announced.RemoteAddress = "", ""
+	found, _ := find([]Nsqd{n}, name)
+	return found != nil
+}
+
 func answersTo(p client.Producer, host, port string) bool {
 	remote, _, _ := net.SplitHostPort(p.RemoteAddress)
 	knownAs := func(known string) bool { return sameHost(host, known) }
