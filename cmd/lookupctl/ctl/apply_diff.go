@@ -2,11 +2,13 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -42,6 +44,9 @@ func (p *program) findDifferences(
 		var plan nsqds.Plan
 		plan, err = p.fleet.Plan(ctx, nsqds.Want{Channels: declared, Registered: registered, UseDebug: true})
 		d.lacking = plan.Lacking()
+	}
+	if errors.Is(err, client.ErrDebugTooLarge) {
+		err = fmt.Errorf("%w; with --skip-nsqds and without --prune, apply needs no /debug", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the nsqds' topics and channels: %w", err)

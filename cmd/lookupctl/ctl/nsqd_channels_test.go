@@ -59,7 +59,8 @@ func replicaOf(t *testing.T, nsqd, gap string) *fake {
 	a.set(missingRoute,
 		ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150,"http_port":`+port+`,"topics":[`+gap+`]}]}`))
 	a.set("GET /debug", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
-	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150}]}`))
+	a.set("GET "+client.NsqdsPath,
+		ok(`{"nsqds":[{"broadcast_address":"`+host+`","tcp_port":4150,"http_port":`+port+`,"sessions":[{}]}]}`))
 	return a
 }
 
@@ -139,12 +140,32 @@ func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
 	}
 }
 
-func TestPruneWithoutDebugSparesASilentNsqd(t *testing.T) {
-	a := replicaOf(t, "n1:4151", "")
-	a.set("GET /nodes", ok(`{"producers":[]}`))
-	r := lookupctl(t, a, "apply", "--prune", "-f", writeFile(t, "[topics]"))
-	if posts := a.asked("POST"); r.code != 1 || len(posts) > 0 || !strings.Contains(r.stderr.String(), "FORBIDDEN") {
-		t.Errorf("exit code %d after %q\n%s", r.code, posts, &r.stderr)
+func TestPruneReadsDebugOnlyIfItMust(t *testing.T) {
+	const restart = "stopped sending PINGs, so restart or stop n1:4150;"
+	large := ok("{" + strings.Repeat(" ", 1000) + "}")
+	silent, old := routes{"GET /nodes": ok(`{"producers":[]}`)}, routes{"GET " + client.NsqdsPath: nil}
+	for _, c := range []struct {
+		lookupd routes
+		debug   http.HandlerFunc
+		says    string
+	}{
+		{nil, large, "1 not deleted"},
+		{silent, ok(`{"topic:t:":[{"broadcast_address":"n1"}]}`), "1 not deleted"},
+		{silent, reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), restart},
+		{silent, large, restart},
+		{old, large, "returned more than 1000 B; with --skip-nsqds and without --prune, apply needs no /debug"},
+	} {
+		a := replicaOf(t, "n1:4151", "")
+		a.set("GET /debug", c.debug)
+		for route, handler := range c.lookupd {
+			a.set(route, handler)
+		}
+		r := &run{stdin: strings.NewReader("[topics]"), settings: func(s *settings) { s.limit = 1000 }}
+		r.do(t, "--addr", a.URL, "apply", "--prune", "-f", "-")
+		if r.code != 1 || len(a.asked("POST")) > 0 || !strings.Contains(r.stderr.String(), c.says) ||
+			slices.Contains(a.asked("GET"), client.DebugPath) != (c.lookupd != nil) {
+			t.Errorf("exit code %d after %q, want %q\n%s", r.code, a.calls, c.says, &r.stderr)
+		}
 	}
 }
 

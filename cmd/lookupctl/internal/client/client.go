@@ -214,10 +214,13 @@ func (c *Client) fetch(
 	switch {
 	case err != nil:
 		return response{err: NewTransportError(ctx, base, err)}
-	case int64(len(body)) > c.Limit:
-		return response{err: Unexpected(base, path, "more than "+output.HumanBytes(c.Limit))}
+	case int64(len(body)) <= c.Limit:
+		return response{base: base, path: path, body: body, fromView: isFromView(resp.Header)}
+	case path == DebugPath:
+		return response{err: fmt.Errorf("%w: %s returned more than %s", ErrDebugTooLarge, base,
+			output.HumanBytes(c.Limit))}
 	}
-	return response{base: base, path: path, body: body, fromView: isFromView(resp.Header)}
+	return response{err: Unexpected(base, path, "more than "+output.HumanBytes(c.Limit))}
 }
 
 // decodeInto returns the response's error, or decodes its body into the argument unless that is nil.

@@ -168,6 +168,10 @@ func NewTransportError(ctx context.Context, base string, err error) error {
 	return &TransportError{why: []string{base + ": " + err.Error() + AdviceOnTLS(err)}, Sent: sent}
 }
 
+// ErrDebugTooLarge reports that /debug exceeds the client's limit. That happens with a healthy lookupd,
+// because /debug has a row for each connection and name.
+var ErrDebugTooLarge = errors.New("the registry is too large to read from /debug")
+
 // Unexpected returns the error for a 200 response whose body cannot have come from a replica.
 func Unexpected(base, path, got string) error {
 	return fmt.Errorf("%s returned %s for %s; check that this is a raftlookupd HTTP address", base, got, path)

@@ -16,8 +16,10 @@ type Directory struct {
 	// Listed holds the nsqds that /nodes lists.
 	Listed []Nsqd
 	// silent holds the registered nsqds that /nodes omits, because they have stopped sending PINGs.
-	silent  []Nsqd
-	drained []api.Drained
+	silent []Nsqd
+	// knowsSilent is set if the lookupd has said which nsqds are registered.
+	knowsSilent bool
+	drained     []api.Drained
 }
 
 // Target is an nsqd, and the value of the node parameter that selects no other.
@@ -34,10 +36,10 @@ func (f *Fleet) ReadDirectory(ctx context.Context) (Directory, error) {
 	}
 	var registered api.Nsqds
 	// nsqlookupd lacks this route, but it has neither drains nor a networks file.
-	if err := f.Lookupd.Get(ctx, client.NsqdsPath, nil, &registered); client.CanRetry(err) {
+	if err = f.Lookupd.Get(ctx, client.NsqdsPath, nil, &registered); client.CanRetry(err) {
 		return Directory{}, err
 	}
-	d := Directory{Listed: listed, drained: registered.Drained}
+	d := Directory{Listed: listed, knowsSilent: err == nil, drained: registered.Drained}
 	isListed := make(map[key]bool)
 	for i, n := range listed {
 		listed[i].announced = Announced(n.Producer, registered.Nsqds)

@@ -2,6 +2,7 @@ package nsqds
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -51,18 +53,20 @@ func holdersOf(listed []Nsqd, channels topology.Topics) Holders {
 	return h
 }
 
-// HoldersToPrune returns the holders of all topics, and of the given registered channels. It prefers
-// /debug, because only that lists all that a silent nsqd has.
+// HoldersToPrune returns the holders of all topics, and of the given registered channels. /debug has a
+// row for each connection and name, so it is read only if /nodes may omit an nsqd.
 func (f *Fleet) HoldersToPrune(ctx context.Context, channels topology.Topics) (Holders, error) {
-	listed, err := f.List(ctx, client.Linearizable)
+	d, err := f.ReadDirectory(ctx)
 	if err != nil {
 		return nil, err
 	}
-	h, err := f.holdersFromDebug(ctx, listed)
-	if client.IsUnavailableRoute(err) {
-		if registered, failed := f.Lookupd.Nsqds(ctx); failed == nil && len(registered) <= len(listed) {
-			return f.Holders(ctx, listed, channels)
-		}
+	if d.knowsSilent && len(d.silent) == 0 {
+		return f.Holders(ctx, d.Listed, channels)
+	}
+	h, err := f.holdersFromDebug(ctx, d.Listed)
+	if err != nil && len(d.silent) > 0 {
+		err = fmt.Errorf("%w; only /debug lists the topics of an nsqd that has stopped sending PINGs, "+
+			"so restart or stop %s", err, output.Abbreviate(Names(d.silent), maxNames))
 	}
 	return h, err
 }
