@@ -123,6 +123,44 @@ func TestGuessedSteps(t *testing.T) {
 	}
 }
 
+func TestUndeleteWithoutTheReadPermission(t *testing.T) {
+	denied := reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`)
+	for name, c := range map[string]struct {
+		lookupd      routes
+		usesResponse bool
+	}{
+		"may only write":            {routes{missingRoute: denied, "GET /nodes": denied}, true},
+		"may only write to 0.6.0":   {routes{"GET /nodes": denied}, true},
+		"may read only other names": {routes{missingRoute: denied, "GET /nodes": ok(`{"producers":[]}`)}, true},
+		"a proxy denies one route":  {routes{missingRoute: denied}, false},
+	} {
+		x, y := nsqdWith(t, backlogged), nsqdWith(t, backlogged)
+		a := oldReplicaOf(t, x.host())
+		for route, handler := range c.lookupd {
+			a.set(route, handler)
+		}
+		wantY := ""
+		if c.usesResponse {
+			wantY = "b"
+			a.set("POST /topic/undelete", ok(fmt.Sprintf(`{"message":"DONE","channels":[%[1]s},%[2]s}],`+
+				`"missing":[%[1]s,"nodes":[%[3]q]},%[2]s,"nodes":[%[3]q,%[4]q]}]}`,
+				`{"topic":"t","channel":"a"`, `{"topic":"t","channel":"b"`, x.host(), y.host())))
+		}
+		r := lookupctl(t, a, "topic", "undelete", "t")
+		if r.code != 0 || steps(x) != "pause a b unpause" || steps(y) != wantY {
+			t.Errorf("%s: exit code %d after %q and %q\n%s", name, r.code, steps(x), steps(y), &r.stderr)
+		}
+		x.set("GET /stats", denied)
+		if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 1 {
+			t.Errorf("%s: exit code %d, although an nsqd has failed", name, r.code)
+		}
+		r = lookupctl(t, a, "channel", "create", "t", "a")
+		if name == "may only write" && (r.code != 0 || !strings.Contains(r.stderr.String(), "could not be listed")) {
+			t.Errorf("channel create: exit code %d\n%s", r.code, &r.stderr)
+		}
+	}
+}
+
 func TestApplyAsksOnlyForTheGapsOfItsTopics(t *testing.T) {
 	for _, c := range []struct{ declared, otherChannels, requests int }{{1, 0, 1}, {20, 100, 20}, {20, 5, 1}} {
 		declared := topology.Topics{}

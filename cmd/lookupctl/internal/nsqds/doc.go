@@ -2,7 +2,7 @@
 //
 // An Nsqd carries an nsqd's name, its node and the address to dial from the response that listed it to
 // the request that changes it. Before a Fleet changes an nsqd, it asks who is at that address, unless the
-// user has typed it. A name that fits several nsqds is an error.
+// address is all that it knows. A name that fits several nsqds is an error.
 //
 //	names.go, directory.go   which nsqd a name means, and how to drain or tombstone only that one
 //	plan.go, gaps.go         the steps that give nsqds the wanted channels, from one source of gaps

@@ -141,3 +141,22 @@ func (s olderRoutes) gaps(ctx context.Context, w Want) (gaps []gap, justLeft []s
 	}
 	return gaps, nil, err
 }
+
+// seenGaps is the source of gaps for a client that may write a topic but not read it. It knows only what
+// the response to the write has named: no hostnames, and no other channels that could share a backlog.
+type seenGaps struct{}
+
+func (seenGaps) gaps(_ context.Context, w Want) (gaps []gap, justLeft []string, err error) {
+	type place struct{ topic, address string }
+	missing := make(map[place][]string)
+	for _, m := range w.Seen {
+		for _, address := range m.Nodes {
+			at := place{m.Topic, address}
+			missing[at] = append(missing[at], m.Channel)
+		}
+	}
+	for at, channels := range missing {
+		gaps = append(gaps, gap{nsqd: typedAddress(at.address), topic: at.topic, missing: channels})
+	}
+	return gaps, nil, nil
+}
