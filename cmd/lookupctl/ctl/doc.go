@@ -5,7 +5,7 @@
 // This package is not a stable API and may change in any release. Only package discovery is stable.
 //
 // The package makes no decisions about the cluster: the replicas decide whether a leave, a removal
-// or a restore is safe. The package keeps no state between runs, and no goroutine outlives Run. The
-// JSON output is a stable interface, defined by the exported types of this package and of the api
-// package.
+// or a restore is safe. The only state that it keeps between runs is the file of `enroll --state-file`,
+// and no goroutine outlives Run. The JSON output is a stable interface, defined by the exported types of
+// this package and of the api package.
 package ctl
