@@ -36,8 +36,10 @@ func TestDrainRetiresAStoppedNsqd(t *testing.T) {
 	}
 }
 
+func TestRemoteIPYieldsToAnAnnouncedAddress(t *testing.T) { inBubble(t, testRemoteIPYields) }
+
 // Each listed nsqd connects from another IP address than it has announced, as through a proxy.
-func TestRemoteIPYieldsToAnAnnouncedAddress(t *testing.T) {
+func testRemoteIPYields(t *testing.T) {
 	const ports = `"tcp_port":4150,"http_port":4151`
 	a := serve(t, routes{
 		"GET /nodes": ok(`{"producers":[
