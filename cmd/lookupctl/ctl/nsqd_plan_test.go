@@ -57,7 +57,8 @@ func TestChannelsAreNotCreatedOnAStranger(t *testing.T) {
 		a := replicaOf(t, nsqd.host(), lacksAll)
 		listAs(a, nsqd, "production")
 		r := lookupctl(t, a, strings.Fields(command)...)
-		if r.code != code || len(nsqd.calls) != 1 || !strings.Contains(r.stderr.String(), "its hostname is staging") {
+		if r.code != code || len(nsqd.asked("POST")) > 0 ||
+			!strings.Contains(r.stderr.String(), "its hostname is staging") {
 			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
 		}
 	}
