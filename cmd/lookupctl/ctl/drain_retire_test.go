@@ -77,6 +77,10 @@ func testRemoteIPYields(t *testing.T) {
 }
 
 func TestDrainOfAnNsqdThatHasJustStopped(t *testing.T) {
+	inBubble(t, testDrainOfAnNsqdThatHasJustStopped)
+}
+
+func testDrainOfAnNsqdThatHasJustStopped(t *testing.T) {
 	a := serve(t, routes{
 		"GET /nodes":           ok(`{"producers":[{"broadcast_address":"n","tcp_port":4150,"http_port":4151}]}`),
 		"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[]}`),
@@ -85,16 +89,21 @@ func TestDrainOfAnNsqdThatHasJustStopped(t *testing.T) {
 	if r := lookupctl(t, a, "drain", "n"); r.code != 0 || !strings.HasPrefix(r.stdout.String(), "retired n:4150") {
 		t.Errorf("exit code %d: %s%s", r.code, r.stdout.String(), r.stderr.String())
 	}
+	if r := lookupctl(t, a, "drain", "n", "--wait"); r.code != 1 {
+		t.Errorf("exit code %d, although it may have messages left: %s", r.code, &r.stdout)
+	}
 }
 
 func TestStoppedNsqdThatReturnsDuringItsDrain(t *testing.T) {
 	a := serve(t, routes{
 		"GET /nodes":           ok(`{"producers":[]}`),
-		"GET /cluster/nsqds":   inOrder(ok(`{"nsqds":[]}`), ok(drainedJSON)),
 		"GET /cluster/history": ok(`{"records":[{"producer":"n2:4150"}]}`),
 		"POST /producer/drain": ok(""),
 	})
-	if r := lookupctl(t, a, "drain", "n2"); r.code != 0 || !strings.HasPrefix(r.stdout.String(), "drained n2:4150") {
-		t.Errorf("exit code %d: %s%s", r.code, &r.stdout, &r.stderr)
+	for _, name := range []string{"n2", "n2:4151"} {
+		a.set("GET /cluster/nsqds", inOrder(ok(`{"nsqds":[]}`), ok(drainedJSON)))
+		if r := lookupctl(t, a, "drain", name); r.code != 0 || !strings.HasPrefix(r.stdout.String(), "drained n2:") {
+			t.Errorf("%s: exit code %d: %s%s", name, r.code, &r.stdout, &r.stderr)
+		}
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
-const drainedJSON = `{"nsqds":[],"drained":[{"node":"n2:4151","producer":"n2:4150","reason":"old disk"},` +
+const drainedJSON = `{"nsqds":[{"broadcast_address":"no-sessions"}],` +
+	`"drained":[{"node":"n2:4151","producer":"n2:4150","reason":"old disk"},` +
 	`{"node":"gone:4151","producer":"gone:4150","reason":""}]}`
 
 func TestDrain(t *testing.T) {
@@ -40,6 +41,8 @@ func TestDrain(t *testing.T) {
 			"lookupctl: http://a returned DRAIN_REFUSED: upgrade every replica first\n"},
 		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: unknown nsqd n3; nsqds: gone:4150, n1:4150, n2:4150\n"},
 		{[]string{"drain", "n1", "--undo", "--wait"}, "", 2, "",
+			"lookupctl: --undo cannot be combined with --wait or --reason; see 'lookupctl drain --help'\n"},
+		{[]string{"drain", "n1", "--undo", "--reason", "x"}, "", 2, "",
 			"lookupctl: --undo cannot be combined with --wait or --reason; see 'lookupctl drain --help'\n"},
 	} {
 		before := len(a.asked(http.MethodPost))
@@ -89,7 +92,7 @@ func testDrainWaits(t *testing.T) {
 	start := time.Now()
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("10", "6"),
 		stats("10", "2"), reply(http.StatusInternalServerError, ""), stats("10", "0"), stats("11", "0"))})
-	drainAndWait(t.Context(), t, nsqd).want(t, 0, "n:4150 has no messages left and is safe to stop\n",
+	drainAndWait(t.Context(), t, nsqd, "--timeout", "2s").want(t, 0, "n:4150 has no messages left and is safe to stop\n",
 		`n:4150: 5 left: orders 5
 n:4150: 6 left: orders 6; still receiving messages; check that publishers use /publishers
 n:4150: 2 left: orders 2
@@ -156,7 +159,7 @@ func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
 				"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[{"producer":"127.0.0.1:6150"}]}`),
 				"POST /producer/drain": ok(""),
 			})
-			r := lookupctl(t, a, "drain", "--wait", "127.0.0.1:7150")
+			r := lookupctl(t, a, "drain", "--wait", "127.0.0.1:7150", "--timeout", "500ms") // The wait is longer.
 			if r.code != c.code || strings.Contains(r.stderr.String(), "another nsqd") != (c.code == 1) {
 				t.Errorf("%+v: exit code %d\n%s%s", c, r.code, &r.stdout, &r.stderr)
 			}

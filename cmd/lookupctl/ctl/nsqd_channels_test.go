@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -187,11 +188,12 @@ func TestRepairDoesAsLittleAsItCan(t *testing.T) {
 		"has just got a channel":  {lacksAll, delivering, "a b", 1, "a b", "from now on"},
 		"is paused":               {lacksAll, `{"topic_name":"t","paused":true}`, "a b", 1, "a b", "stays paused"},
 		"is gone":                 {lacksAll, `{"topic_name":"other"}`, "a b", 1, "", ""},
+		"has just got it":         {lacksAll, `{"topic_name":"t","channels":[{"channel_name":"a"}]}`, "a", 1, "", ""},
 	} {
 		nsqd := nsqdWith(t, c.topic)
 		r := lookupctl(t, replicaOf(t, nsqd.host(), c.gap), strings.Fields("channel create t "+c.create)...)
 		if r.code != 0 || steps(nsqd) != c.want || len(nsqd.asked("GET")) != c.stats ||
-			!strings.Contains(r.stderr.String(), c.says) {
+			!strings.Contains(r.stderr.String(), c.says) || (r.stderr.String() == "") != (c.want == "") {
 			t.Errorf("%s: exit code %d after %q, want %q\n%s", name, r.code, nsqd.calls, c.want, &r.stderr)
 		}
 	}
@@ -204,6 +206,7 @@ func TestRepairWithFailingRequests(t *testing.T) {
 		unpause = "/topic/unpause?topic=t"
 	)
 	fail := reply(http.StatusInternalServerError, `{"message":"INTERNAL_ERROR"}`)
+	gone := reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`)
 	hasA := ok(`{"topics":[{"topic_name":"t","channels":[{"channel_name":"a"}]}]}`)
 	for name, c := range map[string]struct {
 		faults     routes
@@ -220,8 +223,9 @@ func TestRepairWithFailingRequests(t *testing.T) {
 		"no response": {routes{createA: hangUp, "GET /stats": inOrder(ok(`{"topics":[`+backlogged+`]}`), hasA)},
 			1, "pause a a a", unpause},
 		"no unpause": {routes{"POST /topic/unpause": fail}, 1, "pause a b unpause unpause unpause", unpause},
-		"deleted": {routes{createB: reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`)},
-			0, "pause a b unpause", ""},
+		"no stats": {routes{createA: hangUp, "GET /stats": inOrder(ok(`{"topics":[`+backlogged+`]}`), fail)},
+			1, "pause a a a", unpause},
+		"deleted": {routes{createB: gone, "POST /topic/unpause": gone}, 0, "pause a b unpause", ""},
 	} {
 		inBubble(t, func(t *testing.T) {
 			nsqd := nsqdWith(t, backlogged)
@@ -233,6 +237,35 @@ func TestRepairWithFailingRequests(t *testing.T) {
 				t.Errorf("%s: exit code %d after %q, want %q\n%s", name, r.code, steps(nsqd), c.want, &r.stderr)
 			}
 		})
+	}
+}
+
+func TestRepairOutlastsAShortOutage(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		nsqd := nsqdWith(t, backlogged)
+		nsqd.set("POST /channel/create", hangUp)
+		time.AfterFunc(1500*time.Millisecond, func() { nsqd.set("POST /channel/create", ok("")) })
+		r := &run{settings: func(s *settings) { s.pollEvery = time.Second }}
+		r.do(t, "--addr", replicaOf(t, nsqd.host(), lacksAll).URL, "topic", "undelete", "t")
+		if r.code != 0 || steps(nsqd) != "pause a a a b unpause" {
+			t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), &r.stderr)
+		}
+	})
+}
+
+func TestFailedNsqdDoesNotHoldUpAnother(t *testing.T) {
+	for failing := range 2 {
+		both := []*fake{nsqdWith(t, backlogged), nsqdWith(t, backlogged)}
+		both[failing].set("GET /stats", reply(http.StatusForbidden, ""))
+		row := `{"broadcast_address":"127.0.0.1","http_port":`
+		rows := strings.ReplaceAll(both[0].host()+"},"+both[1].host()+"}", "127.0.0.1:", row)
+		a := oldReplicaOf(t, both[0].host())
+		// The nsqds create the topic after apply has printed its plan.
+		a.set("GET /debug", inOrder(ok(`{}`), ok(`{"topic:t:":[`+rows+`]}`)))
+		r := lookupctl(t, a, "apply", "-f", writeFile(t, `topics.t = ["c"]`))
+		if other := both[1-failing]; r.code != 1 || steps(other) != "pause a b c unpause" {
+			t.Errorf("exit code %d after %q\n%s", r.code, steps(other), &r.stderr)
+		}
 	}
 }
 
@@ -289,6 +322,8 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
 		"lookupctl: warning: offline nsqds do not get t/a: n2:4150, n3:4150, n4:4150; "+
 			"run the command again when they are back\n")
+	// No nsqd is meant to get an ephemeral channel.
+	lookupctl(t, a, "channel", "create", "t", "e#ephemeral").want(t, 0, "created channel e#ephemeral of topic t\n", "")
 }
 
 func TestInvalidChannelIsTheOnlyOneSent(t *testing.T) {

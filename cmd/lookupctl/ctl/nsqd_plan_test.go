@@ -57,7 +57,7 @@ func TestChannelsAreNotCreatedOnAStranger(t *testing.T) {
 		a := replicaOf(t, nsqd.host(), lacksAll)
 		listAs(a, nsqd, "production")
 		r := lookupctl(t, a, strings.Fields(command)...)
-		if r.code != code || len(nsqd.asked("POST")) > 0 ||
+		if r.code != code || len(nsqd.asked("POST")) > 0 || strings.Count(fmt.Sprint(nsqd.calls), "/info") != 1 ||
 			!strings.Contains(r.stderr.String(), "its hostname is staging") {
 			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
 		}
@@ -117,7 +117,8 @@ func TestGuessedSteps(t *testing.T) {
 		t.Errorf("exit code %d, although the replica has named a missing channel", r.code)
 	}
 	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}],`+
-		`"missing":[{"topic":"t","channel":"a","nodes":["other:4151"]}]}`))
+		`"missing":[{"topic":"t","channel":"a","nodes":["other:4151"]},`+
+		`{"topic":"u","channel":"a","nodes":["`+nsqd.host()+`"]}]}`))
 	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 0 ||
 		!strings.Contains(r.stderr.String(), "may lack a") {
 		t.Errorf("exit code %d, although this nsqd is not known to lack anything\n%s", r.code, &r.stderr)
@@ -189,6 +190,11 @@ func TestApplyNamesTheNsqdsOfANewChannel(t *testing.T) {
 	lookupctl(t, a, "apply", "--dry-run", "-f", writeFile(t, `topics.t = ["a", "b", "c"]`)).want(t, 3,
 		"+ channel b of topic t, also on n1:4150\n+ channel c of topic t, also on n1:4150\n",
 		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 still on nsqds; nothing was changed\n")
+
+	a.set(missingRoute, reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`))
+	if r := lookupctl(t, a, "apply", "--dry-run", "-f", writeFile(t, `topics.t = ["c"]`)); r.code != 1 {
+		t.Errorf("exit code %d without the gaps\n%s", r.code, &r.stdout)
+	}
 }
 
 func TestPruneWithoutDebugKeepsWhatAnNsqdHas(t *testing.T) {

@@ -41,11 +41,13 @@ func TestRetireOfflineSparesAnNsqdThatIsBack(t *testing.T) {
 func TestOfflineErrors(t *testing.T) {
 	a := serve(t, routes{"GET /cluster/status": offlineStatus("")})
 	for args, want := range map[string]string{
-		"nodes --offline":        "r1 does not list the offline nsqds",
-		"drain --offline":        "r1 does not list the offline nsqds",
-		"drain --offline n1":     "--offline cannot be combined",
-		"drain --offline --undo": "--offline cannot be combined",
-		"drain":                  "drain requires NODE",
+		"nodes --offline":            "r1 does not list the offline nsqds",
+		"drain --offline --wait":     "--offline cannot be combined",
+		"drain --offline --reason x": "--offline cannot be combined",
+		"drain --offline":            "r1 does not list the offline nsqds",
+		"drain --offline n1":         "--offline cannot be combined",
+		"drain --offline --undo":     "--offline cannot be combined",
+		"drain":                      "drain requires NODE",
 	} {
 		if r := lookupctl(t, a, strings.Fields(args)...); r.code == 0 || !strings.Contains(r.stderr.String(), want) {
 			t.Errorf("%s: exit code %d: %s", args, r.code, r.stderr.String())

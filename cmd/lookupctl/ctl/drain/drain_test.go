@@ -15,10 +15,12 @@ func TestAsk(t *testing.T) {
 			{"channel_name":"archive","depth":2,"in_flight_count":3,"deferred_count":4,"client_count":1},
 			{"channel_name":"mail","depth":5,"in_flight_count":0,"deferred_count":0,"client_count":0},
 			{"channel_name":"slow","depth":1,"client_count":2,"paused":true}]},
+		{"topic_name":"quiet","paused":true,"channels":[{"channel_name":"c","depth":1,"client_count":1},
+			{"channel_name":"empty","paused":true}]},
 		{"topic_name":"unread","depth":2,"message_count":2,"channels":[]},
 		{"topic_name":"waits","depth":3,"message_count":3,"paused":true,"channels":[{"channel_name":"c"}]}]`
-	const want = "21 left: orders 16 (channel mail has no consumer, channel slow is paused), unread 2 (the topic " +
-		"has no channel), waits 3 (the topic is paused)"
+	const want = "22 left: orders 16 (channel mail has no consumer, channel slow is paused), quiet 1, " +
+		"unread 2 (the topic has no channel), waits 3 (the topic is paused)"
 	for _, response := range []string{`{"version":"1.3.0",` + topics + `}`,
 		`{"status_code":200,"data":{` + topics + `}}`} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -75,6 +77,11 @@ func TestWatch(t *testing.T) {
 		{Left{Received: 6}, false, false},
 		{Left{Received: 6}, false, false},
 		{Left{Received: 6}, true, false},
+		{Left{Topics: full, Received: 6}, false, false}, // The counts of one response are not read atomically.
+		{Left{Received: 6}, false, false},
+		{Left{Received: 6}, false, false},
+		{Left{Received: 6}, false, false},
+		{Left{Received: 0}, false, false}, // The nsqd has restarted.
 	} {
 		if busy := w.Busy(step.left); busy != step.busy {
 			t.Errorf("look %d: busy %v", i, busy)
