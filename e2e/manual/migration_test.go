@@ -10,14 +10,16 @@ import (
 func (s *site) startNsqlookupds(names ...string) {
 	s.t.Helper()
 	nsqd := "nsqd"
+	var urls []string
 	for _, name := range names {
+		urls = append(urls, "http://"+name+":4161")
 		s.on(name).startService("nsqlookupd", "nsqlookupd")
 		s.admin.eventually("curl -fsS " + name + ":4161/ping")
 		nsqd += " -lookupd-tcp-address " + name + ":4160"
 	}
 	s.on("nsqd1").startService("nsqd", nsqd)
 	s.createOrders("nsqd1")
-	s.awaitOrders(names, "nsqd1")
+	s.awaitOrders(urls, "nsqd1")
 }
 
 func TestMigratingInPlace(t *testing.T) {
@@ -39,14 +41,16 @@ func TestMigratingInPlace(t *testing.T) {
 	s.admin.eventually("lookupctl --addr lookup2 channels orders | grep retired")
 	s.admin.run("curl -fsS -X POST 'nsqd1:4151/channel/delete?topic=orders&channel=retired'")
 
-	rollback := steps(t, "docs/migrating.md#rollback", 2)
+	rollback := steps(t, "docs/migrating.md#rollback", 4)
 	s.admin.write("/var/home/topics.toml", "# The operator's own declarations.\n")
 	s.admin.run(rollback[0])
 	s.publishFirst()
 	s.admin.followAgain(withoutPause(t, rollback[0]))
-	s.awaitOrders(replicas, "nsqd1")
 	s.admin.follow(rollback[1])
-	s.admin.followAgain(withoutPause(t, rollback[0]), rollback[1])
+	s.admin.follow(rollback[2])
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.follow(rollback[3])
+	s.admin.followAgain(withoutPause(t, rollback[0]), rollback[1], rollback[2], rollback[3])
 	s.admin.run("grep -q operator topics.toml")
 	s.checkRetired(replicas...)
 	s.admin.prints("curl -fsS 'nsqd1:4151/stats?format=json&channel=retired' | jq '.topics | length'", "0")
@@ -55,10 +59,59 @@ func TestMigratingInPlace(t *testing.T) {
 	}
 }
 
+// withToken makes a block fail if it would send the operator's token over plain HTTP. The variable is
+// not exported, so lookupctl itself keeps using the operator's certificate.
+const withToken = `LOOKUPCTL_TOKEN_FILE=admin.token
+lookupctl() {
+	if [[ $* = *http://* && $LOOKUPCTL_TOKEN_FILE ]]; then echo "$* reveals the token" >&2; exit 1; fi
+	command lookupctl "$@"
+}
+`
+
+func TestRollingBackASecuredCluster(t *testing.T) {
+	s := newSecureCluster(t)
+	s.keepBusy("nsqd1")
+	s.admin.run("lookupctl channel create ahead archive")
+	for _, name := range replicas {
+		s.on(name).write("/etc/systemd/system/nsqlookupd.service",
+			"[Service]\nStateDirectory=nsqlookupd\nExecStart=nsqlookupd\n")
+	}
+	rollback := steps(t, "docs/migrating.md#rollback", 4)
+	first := withToken + withoutPause(t, rollback[0])
+	s.admin.follow(first)
+
+	// Now lookup1 is the only nsqlookupd, beside two secured replicas.
+	s.admin.run(withToken + step(t, "docs/migrating.md#from-one-nsqlookupd-to-three-replicas"))
+	s.awaitVoters(replicas...)
+
+	for _, block := range []string{first, rollback[1], rollback[2]} {
+		s.admin.follow(block)
+	}
+	s.admin.eventually("curl -fsS lookup2:4161/ping && curl -fsS lookup3:4161/ping")
+	s.admin.follow(withToken + rollback[3])
+	s.checkRetired(replicas...)
+	for _, name := range replicas {
+		s.on(name).prints("lookupctl channels ahead", "archive")
+	}
+}
+
+func TestMigratingToASecuredCluster(t *testing.T) {
+	harness.Long(t)
+	s := newSecureCluster(t, "old1", "old2")
+	s.startNsqlookupds("old1", "old2")
+	blocks := steps(t, "docs/migrating.md#move-to-other-machines-or-ports", 4)
+	s.admin.run(withToken + blocks[0])
+	s.awaitLookupds("lookup1", "lookup2", "lookup3", "old1", "old2")
+
+	s.admin.run("lookupctl channel create later archive")
+	s.admin.run(withToken + blocks[3])
+	s.on("old2").prints("lookupctl channels later", "archive")
+}
+
 // withoutPause shortens the rollback's wait for the nsqds, which a busy nsqd does not need.
 func withoutPause(t *testing.T, block string) string {
 	t.Helper()
-	return replace(t, block, "sleep 35", `until lookupctl --addr lookup1 nodes | grep nsqd1; do sleep 0.2; done`)
+	return replace(t, block, "sleep 35", `until curl -fsS lookup1:4161/nodes | grep nsqd1; do sleep 0.2; done`)
 }
 
 // setting changes a variable of the machines' raftlookupd, without restarting it.
@@ -127,9 +180,9 @@ func TestMigratingFromOneNsqlookupd(t *testing.T) {
 	s.admin.followAgain(swap)
 
 	s.enableTimers(replicas...)
-	back := replace(t, withoutPause(t, steps(t, "docs/migrating.md#rollback", 2)[0]),
-		`ssh $h "$stop && $start"`, `ssh $h "$stop"`)
-	s.admin.followOnce(back)
+	rollback := steps(t, "docs/migrating.md#rollback", 4)
+	s.admin.follow(withoutPause(t, rollback[0]))
+	s.admin.follow(rollback[1])
 	s.checkRetired(replicas...)
 	s.on("lookup2").fails(7, "curl -sS localhost:4161/ping")
 	s.awaitOrders([]string{"lookup1"}, "nsqd1")
