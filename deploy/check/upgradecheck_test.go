@@ -91,7 +91,7 @@ func TestUpgradeCheckSuitsTheRunningPods(t *testing.T) {
 	}
 }
 
-// A rollout starts with the last pod, even if the first one is down.
+// A rollout may start with the last pod, even if the first one is down.
 func TestUpgradeCheckFailsWhileAPodIsDown(t *testing.T) {
 	job, m := upgradeCheck(t, nil, nil)
 	gossip := addresses(t, 3)

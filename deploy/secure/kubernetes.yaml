@@ -211,8 +211,9 @@ spec:
   # Start all pods at once, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
   # Update one replica at a time, once the previous one is ready. Its nsqds stay listed while they reconnect, so
-  # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel. A rollout does not wait for
-  # pods that it has not reached yet, so start one only while all pods are healthy.
+  # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel. A rollout may ignore an unready
+  # pod that it has not reached yet, or replace it out of turn. Start one only while all pods are healthy, and roll
+  # it back at once if it gets stuck.
   updateStrategy:
     type: RollingUpdate
     # Without an explicit partition, a pod that is deleted during a rollout may return with its old settings.
