@@ -38,8 +38,9 @@ make it permanent.
 --state-file is for repeated runs, as from raftlookupd-enroll.timer. enroll then
 adds only the voters, records the replicas' addresses in that file, and removes
 only those of former replicas at which no lookupd answers. It prints only
-changes and errors, and succeeds if no nsqd is registered. If the replica cannot
-commit, enroll only gives the other voters to nsqds that know none of them.
+changes and errors, and succeeds if no nsqd is registered. For each replica in
+--addr that cannot commit, enroll only gives the other voters to those of its
+nsqds that know none of them.
 
 NODE is a name from 'lookupctl nodes'. An nsqd is skipped if the one at its HTTP
 address has another hostname. An HTTP address (host:port) is taken as given; use

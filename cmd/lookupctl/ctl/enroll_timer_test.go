@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,7 +14,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-func TestEnrollSkipsAStranger(t *testing.T) {
+func TestEnrollSkipsAStranger(t *testing.T) { inBubble(t, testEnrollSkipsAStranger) }
+
+func testEnrollSkipsAStranger(t *testing.T) {
 	s := newEnrollSite(t, "staging")
 	s.nsqd.set("GET /info", ok(`{"broadcast_address":"n1","tcp_port":4150,"hostname":"other"}`))
 	for _, r := range []*run{
@@ -201,4 +204,79 @@ func TestEnrollWarnsAboutLookupdsThatItCannotCheck(t *testing.T) {
 			t.Error(out)
 		}
 	})
+}
+
+// The timer is given several addresses. The replica "stuck" cannot commit, and an nsqd knows only that one.
+func TestTimerWithSeveralReplicas(t *testing.T) {
+	const enrolled, helped = "name r1 r2 r3", "name r1 r2"
+	for _, c := range []struct {
+		given, listed, stranded, says string
+		code                          int
+	}{
+		{"good stuck", enrolled, helped, "", 0},
+		{"stuck good", enrolled, helped, "", 0},
+		{"confirming good", enrolled, helped, "", 0},
+		{"down hung good stuck", enrolled, helped, "", 0},
+		{"good down hung stuck", enrolled, helped, "", 0},
+		{"good healthy", enrolled, "name", "", 0},
+		{"good healthy-foreign", enrolled, "name", "", 0},
+		{"good unlisting", enrolled, "name", "", 0},
+		{"good denying stuck", enrolled, helped, "returned 403", 0},
+		{"denying good", "name", "name", "returned 403", 1},
+		{"nsqlookupd good", "name", "name", "returned NOT_FOUND", 1},
+		{"good foreign", enrolled, "name", "another cluster", 0},
+		{"foreign good", enrolled, "name", "another cluster", 0},
+		{"good nameless", enrolled, helped, "", 0},
+		{"down stuck", "name", helped, "NOT_CONFIRMED", 1},
+		{"unlisting foreign", "name", "name", "another cluster", 1},
+		{"confirming-unlisting", "name", "name", "returned 503", 1},
+		{"down hung", "name", "name", "timed out", 1},
+	} {
+		inBubble(t, func(t *testing.T) {
+			s, stranded := newEnrollSite(t, "name"), newEnrollSite(t, "name")
+			const read, readStatus = "GET /nodes?consistency=linearizable", "GET /cluster/status"
+			nodes := stranded.replica.routes["GET /nodes"]
+			others := map[string]string{
+				"good":       s.replica.URL,
+				"hung":       serve(t, routes{read: hang, readStatus: hang}).URL,
+				"denying":    serve(t, routes{read: reply(403, ""), readStatus: reply(403, "")}).URL,
+				"nsqlookupd": serve(t, routes{read: nodes}).URL,
+				"down":       "127.0.0.1:1",
+			}
+			var addrs []string
+			for kind := range strings.FieldsSeq(c.given) {
+				status := api.Status{ClusterID: "c1", ID: "r3", Role: api.RoleVoter}
+				for _, id := range []string{"r1", "r2", "r3"} {
+					status.Members = append(status.Members,
+						api.Member{ID: id, Role: api.RoleVoter, Addresses: api.Addresses{TCP: id}})
+				}
+				replica := serve(t, routes{"GET /nodes": nodes, read: reply(503, `{"message":"NOT_CONFIRMED"}`)})
+				status.Commit.State = api.CommitFailing
+				for trait := range strings.SplitSeq(kind, "-") {
+					switch trait {
+					case "healthy":
+						status.Commit.State = api.CommitOK
+					case "confirming":
+						replica.set(read, nodes)
+					case "unlisting":
+						replica.set("GET /nodes", reply(503, ""))
+					case "foreign":
+						status.ClusterID = "c2"
+					case "nameless":
+						status.ClusterID = ""
+					}
+				}
+				replica.set(readStatus, okJSON(status))
+				addrs = append(addrs, cmp.Or(others[kind], replica.URL))
+			}
+			r := (&run{}).do(t, "--addr", strings.Join(addrs, ","), "enroll", "--all", "--state-file", s.stateFile)
+			out := r.stderr.String()
+			if r.code != c.code || !strings.Contains(out, c.says) || (out == "") != (c.says == "") ||
+				strings.Contains(r.stdout.String(), "added [r1 r2],") != (c.stranded == helped) {
+				t.Errorf("%s: exit code %d\n%s%s", c.given, r.code, &r.stdout, out)
+			}
+			s.wantAddresses(c.listed)
+			stranded.wantAddresses(c.stranded)
+		})
+	}
 }

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"net"
 	"net/http"
@@ -65,8 +66,12 @@ type fake struct {
 
 func serve(t *testing.T, r routes) *fake {
 	t.Helper()
+	return serveAt(t, listen(t), r)
+}
+
+func serveAt(t *testing.T, l net.Listener, r routes) *fake {
 	f := &fake{routes: r}
-	f.Server = &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: f}}
+	f.Server = &httptest.Server{Listener: l, Config: &http.Server{Handler: f}}
 	f.Start()
 	t.Cleanup(f.Close)
 	return f
@@ -117,6 +122,11 @@ func reply(code int, body string) http.HandlerFunc {
 }
 
 func ok(body string) http.HandlerFunc { return reply(http.StatusOK, body) }
+
+func okJSON(v any) http.HandlerFunc {
+	text, _ := json.Marshal(v)
+	return ok(string(text))
+}
 
 // inOrder uses each handler for one request, and the last one for all remaining requests.
 func inOrder(all ...http.HandlerFunc) http.HandlerFunc {

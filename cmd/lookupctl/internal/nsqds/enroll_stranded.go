@@ -11,20 +11,18 @@ import (
 // enrollStranded is the timer's run on a replica that cannot commit. An nsqd that knows only this replica
 // is invisible to the others, and so to their timers. It gets the other voters' addresses. This
 // replica's list of members may be stale, so nothing is removed, and no other nsqd is changed.
-// cause is the error of the linearizable read, if any.
-func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, stateFile string, cause error) (e Enrollment) {
-	e.addFailure(Nsqd{}, cause)
+// f must use only this replica. The results go to e, and an error means that it could not list its nsqds.
+func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, stateFile string, e *Enrollment) error {
 	others := otherVoters(s, stateFile)
 	if len(others) == 0 {
-		return e
+		return nil
 	}
-	replica := f.Lookupd.WithAddrs(f.Lookupd.Timeout, f.Lookupd.Serving())
-	nodes, err := replica.Nodes(ctx, "")
-	if cause == nil {
-		e.addFailure(Nsqd{}, err)
+	nodes, err := f.Lookupd.Nodes(ctx, "")
+	if err != nil {
+		return err
 	}
 	// The replica also lists the nsqds that the last known registry has from the others.
-	registered, _ := replica.Nsqds(ctx) // It fails if there is no such registry.
+	registered, _ := f.Lookupd.Nsqds(ctx) // It fails if there is no such registry.
 	own := slices.DeleteFunc(fromNodes(nodes), func(n Nsqd) bool {
 		isElsewhere := func(session api.Session) bool {
 			return session.Replica != s.Name && isConnectionOf(n.Producer, session)
@@ -33,7 +31,7 @@ func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, stateFile str
 			return slices.ContainsFunc(r.Sessions, isElsewhere)
 		})
 	})
-	f.enrollEach(ctx, own, true, &e, func(n Nsqd) (Enrolled, error) {
+	f.enrollEach(ctx, own, true, e, func(n Nsqd) (Enrolled, error) {
 		before, err := f.API.Lookupds(ctx, n.HTTPAddress())
 		if err != nil || len(enroll.Without(others, before)) < len(others) {
 			return Enrolled{}, err
@@ -44,7 +42,7 @@ func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, stateFile str
 		}
 		return Enrolled{enroll.Nsqd{Node: n.HTTPAddress(), Before: before, After: after}, n.DisplayName()}, nil
 	})
-	return e
+	return nil
 }
 
 // otherVoters returns the addresses of the voters other than the replica that has sent the status.
