@@ -42,9 +42,9 @@ changes and errors, and succeeds if no nsqd is registered. For each replica in
 --addr that cannot commit, enroll only gives the other voters to those of its
 nsqds that know none of them.
 
-NODE is a name from 'lookupctl nodes'. An nsqd is skipped if the one at its HTTP
-address has another hostname. An HTTP address (host:port) is taken as given; use
-it for an nsqd that is not registered yet.`,
+NODE is a name from 'lookupctl nodes'. An nsqd is skipped if its HTTP address
+leads to another nsqd. An HTTP address (host:port) is taken as given; use it for
+an nsqd that is not registered yet.`,
 		Example: `  lookupctl enroll nsqd1:4151
   lookupctl enroll --all --keep        # after adding a replica
   lookupctl enroll --all               # also remove all other lookupds

@@ -54,7 +54,7 @@ func (s *enrollSite) serveSessions(w http.ResponseWriter, _ *http.Request) {
 	defer s.mu.Unlock()
 	n := api.Nsqd{BroadcastAddress: "n1", TCPPort: 4150}
 	for _, address := range s.addresses {
-		n.Sessions = append(n.Sessions, api.Session{Replica: address})
+		n.Sessions = append(n.Sessions, api.Session{Replica: address, Hostname: "n1"})
 	}
 	json.NewEncoder(w).Encode(api.Nsqds{Nsqds: []api.Nsqd{n}})
 }

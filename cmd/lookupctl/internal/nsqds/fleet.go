@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
@@ -22,4 +23,8 @@ type Fleet struct {
 	Out *output.Printer
 	// PollEvery is the pause between two attempts of a request.
 	PollEvery time.Duration
+
+	// sideMu guards side, which is nil until the hostname of an nsqd differs.
+	sideMu await.Mutex
+	side   *clusterSide
 }

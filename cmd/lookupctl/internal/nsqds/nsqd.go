@@ -116,12 +116,11 @@ func (f *Fleet) checkIdentity(ctx context.Context, n Nsqd) error {
 	switch {
 	case err != nil && !isRejection(err):
 		return err
-	case areDifferentHosts(info.Hostname, n.Hostname):
-		return fmt.Errorf("%s leads to %w: its hostname is %s, but %s registered as %s",
-			n.HTTPAddress(), errOtherNsqd, info.Hostname, n.DisplayName(), n.Hostname)
 	case n.hasTwin && info.TCPPort != n.TCPPort:
 		return fmt.Errorf("%s may lead to %w than %s, because several announce that HTTP address",
 			n.HTTPAddress(), errOtherNsqd, n.DisplayName())
+	case areDifferentHosts(info.Hostname, n.Hostname):
+		return f.checkRenamed(ctx, n, info)
 	}
 	return nil
 }

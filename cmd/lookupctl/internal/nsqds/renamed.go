@@ -1,0 +1,182 @@
+package nsqds
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
+)
+
+// checkRenamed decides about an nsqd whose /info has another hostname than n has registered. nsqd
+// reads its hostname once for IDENTIFY, but anew for every /info, so its machine may have been
+// renamed. It is taken for n if it is no other registered nsqd, and registers with this cluster.
+func (f *Fleet) checkRenamed(ctx context.Context, n Nsqd, info nsqdapi.Info) error {
+	mismatch := fmt.Errorf("%s leads to %w: its hostname is %s, but %s registered as %s",
+		n.HTTPAddress(), errOtherNsqd, info.Hostname, n.DisplayName(), n.Hostname)
+	addresses, err := f.API.Lookupds(ctx, n.HTTPAddress())
+	if isRejection(err) {
+		return mismatch
+	} else if err != nil {
+		return err
+	}
+	side := f.clusterSide(ctx)
+	if side.err != nil {
+		return fmt.Errorf("cannot tell which nsqd is at %s: %w", n.HTTPAddress(), side.err)
+	}
+	if slices.ContainsFunc(side.registered, func(other client.Producer) bool { return mayBeOther(n, info, other) }) {
+		return mismatch
+	}
+	machine := f.aliases(ctx, n.HTTPAddress(), thisMachine)
+	for _, address := range addresses {
+		if side.lookupds.contains(f.aliases(ctx, address, machine), portOf(address)) {
+			return nil
+		}
+	}
+	return mismatch
+}
+
+// mayBeOther reports whether the /info from the address of n may come from the other registered nsqd.
+func mayBeOther(n Nsqd, info nsqdapi.Info, other client.Producer) bool {
+	sharesAddress := other.HTTPAddress() == n.HTTPAddress()
+	if other.Hostname != info.Hostname {
+		// Its machine may be the renamed one, so only the TCP port tells the two apart.
+		return sharesAddress && other.TCPPort != n.TCPPort && info.TCPPort != n.TCPPort
+	}
+	// A neighbor that has restarted since the renaming has the new hostname. It may have the same TCP
+	// port on another address of the machine.
+	isElsewhere := info.BroadcastAddress == n.BroadcastAddress && other.BroadcastAddress != n.BroadcastAddress
+	return sharesAddress || (other.TCPPort == info.TCPPort && !isElsewhere)
+}
+
+// clusterSide is what checkRenamed needs to know about the cluster.
+type clusterSide struct {
+	// registered holds the nsqds, once for each hostname that they have registered.
+	registered []client.Producer
+	// lookupds holds the TCP addresses of the members, and of the lookupds that lookupctl was given.
+	lookupds endpoints
+	err      error
+}
+
+// clusterSide reads the cluster's side on the first call. Its reads are not linearizable, because
+// they must also work on a replica that cannot commit.
+func (f *Fleet) clusterSide(ctx context.Context) *clusterSide {
+	f.sideMu.Lock()
+	defer f.sideMu.Unlock()
+	if f.side != nil {
+		return f.side
+	}
+	f.side = &clusterSide{}
+	nodes, listErr := f.Lookupd.Nodes(ctx, "")
+	status, statusErr := f.Lookupd.Status(ctx) // nsqlookupd has none.
+	if client.CanRetry(listErr) || client.CanRetry(statusErr) {
+		f.side.err = cmp.Or(listErr, statusErr)
+		return f.side
+	}
+	for _, node := range nodes {
+		f.side.registered = append(f.side.registered, node.Producer)
+	}
+	// This adds the silent nsqds, and those that announce the same address as a listed one.
+	registered, _ := f.Lookupd.Nsqds(ctx) // It fails if the lookupd has no replicated registry.
+	for _, r := range registered {
+		p := client.RegisteredProducer(r)
+		for _, session := range r.Sessions {
+			p.Hostname = session.Hostname
+			f.side.registered = append(f.side.registered, p)
+		}
+	}
+	f.side.lookupds = f.lookupdEndpoints(ctx, status)
+	return f.side
+}
+
+// lookupdEndpoints returns the addresses that lead to this cluster. status is nil if the lookupd has none.
+func (f *Fleet) lookupdEndpoints(ctx context.Context, status *api.Status) endpoints {
+	tcp, http := endpoints{}, endpoints{}
+	if status != nil {
+		serving := f.aliases(ctx, httpAddressOf(f.Lookupd.Serving()), thisMachine)
+		// A replica that has started on a failed disk is not among its own members.
+		for _, m := range append(status.Members, api.Member{Addresses: status.Addresses}) {
+			for _, address := range []string{m.Addresses.TCP, m.Addresses.Cluster} {
+				if address != "" {
+					hosts := f.aliases(ctx, address, serving)
+					tcp.add(hosts, portOf(m.Addresses.TCP))
+					http.add(hosts, portOf(m.Addresses.HTTP))
+				}
+			}
+		}
+	}
+	for _, base := range f.Lookupd.Addrs {
+		address := httpAddressOf(base)
+		hosts := f.aliases(ctx, address, thisMachine)
+		// The members' ports are known. A loopback address that is no member's is a tunnel or a proxy.
+		if status == nil || (!http.contains(hosts, portOf(address)) && !hostaddr.IsLoopback(address)) {
+			tcp.add(hosts, anyPort)
+		}
+	}
+	return tcp
+}
+
+// thisMachine stands for every IP address of the machine on which lookupctl runs.
+var thisMachine = []string{"localhost"}
+
+// aliases returns the name and the IP addresses of an address's host. A loopback address means the
+// machine that uses it, whose aliases are in user.
+func (f *Fleet) aliases(ctx context.Context, address string, user []string) []string {
+	host := hostaddr.HostOf(address)
+	if host == "" || hostaddr.IsLoopback(host) || hostaddr.IsUnspecified(host) {
+		return user
+	}
+	aliases := []string{strings.ToLower(strings.TrimSuffix(host, "."))}
+	for _, ip := range hostaddr.LookUp(ctx, f.Host, host) {
+		switch {
+		case ip.IsLoopback():
+			aliases = append(aliases, user...)
+		case hostaddr.IsOwn(f.Host, ip):
+			aliases = append(aliases, thisMachine...)
+		default:
+			aliases = append(aliases, ip.String())
+		}
+	}
+	return aliases
+}
+
+// endpoints is a set of hosts with ports.
+type endpoints map[endpoint]bool
+
+type endpoint struct{ host, port string }
+
+// anyPort is the TCP port of a lookupd of which only the HTTP address is known.
+const anyPort = "*"
+
+func (e endpoints) add(hosts []string, port string) {
+	for _, host := range hosts {
+		e[endpoint{host, port}] = true
+	}
+}
+
+func (e endpoints) contains(hosts []string, port string) bool {
+	return slices.ContainsFunc(hosts, func(host string) bool {
+		return e[endpoint{host, port}] || e[endpoint{host, anyPort}]
+	})
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address) // A malformed address has no port.
+	return port
+}
+
+// httpAddressOf returns the host:port in one of the client's base URLs.
+func httpAddressOf(base string) string {
+	u, err := url.Parse(base)
+	if err != nil {
+		return base
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), client.DefaultPort))
+}
