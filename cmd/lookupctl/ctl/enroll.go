@@ -78,8 +78,8 @@ func (p *program) enroll(ctx context.Context, o nsqds.EnrollOptions) error {
 		return err
 	}
 	result := Enrolled{Nsqds: []enroll.Nsqd{}, Flags: []string{}}
-	for _, r := range e.Replicas {
-		result.Flags = append(result.Flags, "-lookupd-tcp-address="+r.TCP)
+	for _, address := range e.Addresses {
+		result.Flags = append(result.Flags, "-lookupd-tcp-address="+address)
 	}
 	for _, n := range e.Nsqds {
 		result.Nsqds = append(result.Nsqds, n.Nsqd)

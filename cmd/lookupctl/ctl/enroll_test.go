@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // The tests of package enroll cover the requests to an nsqd. This test covers the choice of nsqds.
@@ -128,4 +130,25 @@ func TestEnrollWaitsForTheNextPing(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A dead member and its replacement share an address.
+func TestEnrollWithASharedAddress(t *testing.T) {
+	for _, before := range [][]string{{"old"}, {"old", "older"}} {
+		inBubble(t, func(t *testing.T) {
+			s := newEnrollSite(t, before...)
+			var status api.Status
+			for _, name := range []string{"r1", "r2-dead", "r2"} {
+				m := api.Member{Name: name, Role: api.RoleVoter, Alive: name != "r2-dead"}
+				m.Addresses.TCP = name[:2]
+				status.Members = append(status.Members, m)
+			}
+			s.replica.set("GET /cluster/status", okJSON(status))
+			out := lookupctl(t, s.replica, "enroll", "--all").stdout.String()
+			if !strings.HasSuffix(out, "\n-lookupd-tcp-address=r1 -lookupd-tcp-address=r2\n") {
+				t.Error(out)
+			}
+			s.wantAddresses("r1 r2")
+		})
+	}
 }

@@ -137,7 +137,9 @@ func (c Cluster) checkDistinct() error {
 func (c Cluster) addressLists(before []string) (all, last []string) {
 	all = slices.Clone(before)
 	for _, r := range c.Replicas {
-		last = append(last, r.TCP)
+		if !slices.Contains(last, r.TCP) { // A dead member and its replacement may share an address.
+			last = append(last, r.TCP)
+		}
 		if !slices.Contains(all, r.TCP) {
 			all = append(all, r.TCP)
 		}

@@ -29,7 +29,8 @@ type EnrollOptions struct {
 
 // Enrollment is the result of Enroll.
 type Enrollment struct {
-	Replicas []enroll.Replica
+	// Addresses holds the distinct addresses of the replicas.
+	Addresses []string
 	// Nsqds is sorted. After an unattended run, it holds only the nsqds that have changed.
 	Nsqds    []Enrolled
 	Failures []error
@@ -99,7 +100,7 @@ func (f *Fleet) enrollWithMembers(
 	} else if !o.Keep {
 		targets = f.warnOfDropped(ctx, c, targets, &e)
 	}
-	e.Replicas = c.Replicas
+	e.Addresses = addressesOf(c.Replicas)
 	f.enrollEach(ctx, targets, unattended, &e, func(n Nsqd) (Enrolled, error) { return f.enrollOne(ctx, c, n, former) })
 	return e, nil
 }
