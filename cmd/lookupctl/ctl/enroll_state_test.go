@@ -25,10 +25,11 @@ type enrollSite struct {
 
 	mu        sync.Mutex
 	addresses []string // the nsqd's lookupds
+	hostname  string   // the hostname in its sessions
 }
 
 func newEnrollSite(t *testing.T, addresses ...string) *enrollSite {
-	s := &enrollSite{t: t, stateFile: filepath.Join(t.TempDir(), "state"), addresses: addresses}
+	s := &enrollSite{t: t, stateFile: filepath.Join(t.TempDir(), "state"), addresses: addresses, hostname: "n1"}
 	s.nsqd = serve(t, routes{
 		"GET /info":                            ok(`{"broadcast_address":"n1","tcp_port":4150,"hostname":"n1"}`),
 		"GET /config/nsqlookupd_tcp_addresses": s.serveAddresses,
@@ -54,7 +55,7 @@ func (s *enrollSite) serveSessions(w http.ResponseWriter, _ *http.Request) {
 	defer s.mu.Unlock()
 	n := api.Nsqd{BroadcastAddress: "n1", TCPPort: 4150}
 	for _, address := range s.addresses {
-		n.Sessions = append(n.Sessions, api.Session{Replica: address, Hostname: "n1"})
+		n.Sessions = append(n.Sessions, api.Session{Replica: address, Hostname: s.hostname})
 	}
 	json.NewEncoder(w).Encode(api.Nsqds{Nsqds: []api.Nsqd{n}})
 }

@@ -19,6 +19,7 @@ func TestEnrollSkipsAStranger(t *testing.T) { inBubble(t, testEnrollSkipsAStrang
 func testEnrollSkipsAStranger(t *testing.T) {
 	s := newEnrollSite(t, "staging")
 	s.nsqd.set("GET /info", ok(`{"broadcast_address":"n1","tcp_port":4150,"hostname":"other"}`))
+	s.hostname = "other"
 	for _, r := range []*run{
 		s.enroll(),
 		lookupctl(t, s.replica, "enroll", "--all"),

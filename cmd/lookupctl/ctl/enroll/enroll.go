@@ -6,6 +6,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -56,6 +57,8 @@ type Cluster struct {
 	SkipUnchanged bool
 	// Identified is told under which name the nsqd at an HTTP address has registered.
 	Identified func(node string, as api.Nsqd)
+	// Hostname is the hostname that the nsqd has registered, if it is known.
+	Hostname string
 }
 
 // Nsqd holds an nsqd's lookupd addresses before and after enrollment.
@@ -165,7 +168,11 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 	limit := time.Now().Add(c.Patience)
 	for {
 		nsqds, err := c.Connected(ctx)
-		lacking := c.lacking(nsqds, node, info)
+		own := c.registrations(ctx, nsqds, node, info)
+		if c.Identified != nil && len(own) > 0 {
+			c.Identified(node, own[0])
+		}
+		lacking := c.lacking(own)
 		switch {
 		case err == nil && len(lacking) == 0:
 			return nil
@@ -182,25 +189,58 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 	}
 }
 
-// lacking returns the live replicas to which the nsqd is not connected.
-func (c Cluster) lacking(nsqds []api.Nsqd, node string, info nsqdapi.Info) (lacking []string) {
-	connected := map[string]bool{}
+// registrations returns the registered nsqds that may be the one at node. There is at most one, unless
+// nothing tells them apart.
+//
+// Either address may match, because the announced ports may differ from the real ones. Neither is
+// proof: containers on one host all listen on the same TCP port, and may announce the same HTTP port.
+func (c Cluster) registrations(ctx context.Context, nsqds []api.Nsqd, node string, info nsqdapi.Info) (own []api.Nsqd) {
+	hasHTTP := func(n api.Nsqd) bool { return httpAddress(n) == node }
+	hasTCP := func(n api.Nsqd) bool { return n.BroadcastAddress == info.BroadcastAddress && n.TCPPort == info.TCPPort }
 	for _, n := range nsqds {
-		// Match by either address, because the advertised ports may differ from the real ones, as
-		// in a container.
-		if node != net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort)) &&
-			(info.BroadcastAddress != n.BroadcastAddress || info.TCPPort != n.TCPPort) {
-			continue
-		}
-		if c.Identified != nil {
-			c.Identified(node, n)
-		}
-		for _, s := range n.Sessions {
-			connected[s.Replica] = connected[s.Replica] || !s.Orphan
+		if hasHostname(n, cmp.Or(c.Hostname, info.Hostname)) {
+			if hasHTTP(n) || hasTCP(n) {
+				own = append(own, n)
+			}
+		} else if c.Hostname == "" && hasTCP(n) && c.mayBeRenamed(ctx, n, node, info) {
+			own = append(own, n)
 		}
 	}
+	for _, matches := range []func(api.Nsqd) bool{hasHTTP, hasTCP} {
+		if slices.ContainsFunc(own, matches) {
+			own = slices.DeleteFunc(own, func(n api.Nsqd) bool { return !matches(n) })
+		}
+	}
+	return own
+}
+
+func httpAddress(n api.Nsqd) string {
+	return net.JoinHostPort(n.BroadcastAddress, strconv.Itoa(n.HTTPPort))
+}
+
+// hasHostname reports whether n has registered this hostname. An unknown hostname matches any.
+func hasHostname(n api.Nsqd, hostname string) bool {
+	return hostname == "" || slices.ContainsFunc(n.Sessions, func(s api.Session) bool {
+		return s.Hostname == "" || s.Hostname == hostname
+	})
+}
+
+// mayBeRenamed reports whether n may be the nsqd at node although it has registered another hostname,
+// which an nsqd keeps doing after its machine is renamed. Its old name may no longer resolve.
+func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd, node string, info nsqdapi.Info) bool {
+	if _, port, _ := net.SplitHostPort(node); port != strconv.Itoa(n.HTTPPort) {
+		return false
+	}
+	there, err := c.Nsqds.Info(ctx, httpAddress(n))
+	return err != nil || there == info
+}
+
+// lacking returns the live replicas to which the nsqd with these registrations may not be connected.
+func (c Cluster) lacking(own []api.Nsqd) (lacking []string) {
 	for _, r := range c.Replicas {
-		if r.Alive && !connected[r.Name] {
+		isConnected := func(s api.Session) bool { return s.Replica == r.Name && !s.Orphan }
+		lacks := func(n api.Nsqd) bool { return !slices.ContainsFunc(n.Sessions, isConnected) }
+		if r.Alive && (len(own) == 0 || slices.ContainsFunc(own, lacks)) {
 			lacking = append(lacking, r.Name+" at "+r.TCP)
 		}
 	}

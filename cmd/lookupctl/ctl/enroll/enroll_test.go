@@ -138,3 +138,77 @@ func TestReplicas(t *testing.T) {
 		t.Errorf("%v, %v", got, unknown)
 	}
 }
+
+// roundTripper serves requests without a network.
+type roundTripper http.HandlerFunc
+
+func (h roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	h(w, r)
+	return w.Result(), nil
+}
+
+// The nsqd's /info says n1:4150 on the machine "own". It keeps its old lookupd unless it has connected itself.
+func TestOnlyItsOwnConnectionsCount(t *testing.T) {
+	up := func(host string, tcp, http int, hostname string) api.Nsqd {
+		sessions := slices.Repeat([]api.Session{{Replica: "r1", Hostname: hostname}}, 2)
+		sessions[1].Orphan = true
+		return api.Nsqd{BroadcastAddress: host, TCPPort: tcp, HTTPPort: http, Sessions: sessions}
+	}
+	down := func(host string, tcp, http int, hostname string) api.Nsqd {
+		n := up(host, tcp, http, hostname)
+		n.Sessions = n.Sessions[1:]
+		return n
+	}
+	type all = []api.Nsqd
+	for _, c := range []struct {
+		name, node string
+		registered all
+		atN1       string // the hostname of the nsqd at n1:4151, if that is not the node, and responds
+		hostname   string
+		connected  bool
+	}{
+		{"a container", "n1:4251", all{down("n1", 4150, 4151, "a"), up("n1", 4250, 4251, "own")}, "", "", true},
+		{"its neighbor", "n1:4251", all{up("n1", 4150, 4151, "a"), down("n1", 4250, 4251, "own")}, "", "", false},
+		{"same hostname", "n1:4251", all{up("n1", 4150, 4151, "own"), down("n1", 4250, 4251, "own")}, "", "", false},
+		{"the reverse", "n1:4251", all{down("n1", 4150, 4151, "own"), up("n1", 4250, 4251, "own")}, "", "", true},
+		{"not registered", "n1:4251", all{up("n1", 4150, 4151, "a")}, "", "", false},
+		{"by its inner address", "inner:4151", all{up("n1", 4150, 4151, "a")}, "a", "", false},
+		{"a shared HTTP address", "n1:4151", all{up("n1", 4250, 4151, "a")}, "", "", false},
+		{"told apart", "n1:4151", all{up("n1", 4150, 4151, "own"), down("n1", 4250, 4151, "own")}, "", "", true},
+		{"not told apart", "n1:4151", all{up("n1", 4350, 4151, "own"), down("n1", 4250, 4151, "own")}, "", "", false},
+		{"another port", "n1:4151", all{up("n1", 4250, 4251, "own")}, "", "", false},
+		{"another host", "n1:4151", all{up("n2", 4150, 4151, "own")}, "", "", false},
+		{"a translated address", "outer:80", all{up("n1", 4150, 4151, "own")}, "", "", true},
+		{"translated and renamed", "outer:80", all{up("n1", 4150, 4151, "old")}, "", "old", true},
+		{"renamed", "n1:4151", all{up("n1", 4150, 4151, "old")}, "", "", true},
+		{"renamed, by an alias", "alias:4151", all{up("n1", 4150, 4151, "old")}, "own", "", true},
+		{"its old name is gone", "alias:4151", all{up("n1", 4150, 4151, "old")}, "", "", true},
+		{"listed as another", "outer:4151", all{up("n1", 4150, 4151, "a")}, "", "own", false},
+		{"no hostname in sessions", "outer:80", all{up("n1", 4150, 4151, "")}, "", "", true},
+	} {
+		f := &fakeNsqd{addresses: []string{"old"}}
+		hostnames := map[string]string{"n1:4151": c.atN1}
+		hostnames[c.node] = "own"
+		serve := func(w http.ResponseWriter, r *http.Request) {
+			switch hostname := hostnames[r.Host]; {
+			case hostname == "":
+				w.WriteHeader(http.StatusBadGateway)
+			case r.URL.Path == "/info":
+				json.NewEncoder(w).Encode(nsqdapi.Info{BroadcastAddress: "n1", TCPPort: 4150, Hostname: hostname})
+			default:
+				f.ServeHTTP(w, r)
+			}
+		}
+		cluster := Cluster{
+			Replicas:  []Replica{{"r1", "r1", true}},
+			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
+			Connected: func(context.Context) ([]api.Nsqd, error) { return c.registered, nil },
+			Hostname:  c.hostname,
+		}
+		_, err := cluster.Enroll(t.Context(), c.node)
+		if (err == nil) != c.connected || slices.Contains(f.addresses, "old") == c.connected {
+			t.Errorf("%s: the nsqd has %q: %v", c.name, f.addresses, err)
+		}
+	}
+}

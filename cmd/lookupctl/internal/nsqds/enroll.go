@@ -172,6 +172,7 @@ func (e *Enrollment) addFailure(n Nsqd, err error) {
 
 func (f *Fleet) enrollOne(ctx context.Context, c enroll.Cluster, n Nsqd, former formerReplicas) (Enrolled, error) {
 	e := Enrolled{Name: n.DisplayName()}
+	c.Hostname = n.Hostname
 	if n.isTyped() {
 		c.Identified = func(_ string, as api.Nsqd) { e.Name = client.RegisteredProducer(as).DisplayName() }
 	}
