@@ -30,6 +30,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 			`"sessions":[{"hostname":%[4]q}]}`, address, tcp, http, hostname)
 	}
 	const ours = "lookup2:4160"
+	successor := row("new", 4150, 80, "new")
 	unavailable := reply(http.StatusServiceUnavailable, "")
 	for name, c := range map[string]struct {
 		lookupds, want      string
@@ -69,8 +70,8 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		"a restarted neighbor":     {lookupds: ours, listed: row("box", 4250, 4251, "new")},
 		"one on a second address":  {lookupds: ours, listed: row("box2", 4150, 4151, "new")},
 		"one on another machine":   {lookupds: ours, listed: row("far", 4150, 4151, "far"), announces: "inner"},
-		"its successor":            {lookupds: ours, listed: row("new", 4150, 80, "new"), announces: "new", want: another},
-		"a silent successor":       {lookupds: ours, silent: row("new", 4150, 80, "new"), announces: "new", want: another},
+		"its successor":            {lookupds: ours, listed: successor, announces: "new", want: another},
+		"a silent successor":       {lookupds: ours, silent: successor, announces: "new", want: another},
 		"the port's owner":         {lookupds: ours, listed: row("box", 4250, 80, "new"), listens: 4250, want: another},
 		"the address's owner":      {lookupds: ours, listed: row("box", 4250, 4151, "new"), want: another},
 		"a shared address":         {lookupds: ours, listed: row("box", 4250, 4151, "x")},
