@@ -281,3 +281,18 @@ func TestTimerWithSeveralReplicas(t *testing.T) {
 		})
 	}
 }
+
+// Two nsqds of one machine may use the same source port towards different replicas.
+func TestTimerTellsAStrandedNsqdFromItsNeighbor(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, neighbor := newEnrollSite(t, "name"), newEnrollSite(t, "name")
+		s.register(s.nsqd.host(), neighbor.nsqd.host())
+		s.replica.set("GET /nodes?consistency=linearizable", reply(503, ""))
+		s.replica.set("GET /cluster/nsqds", ok(`{"nsqds":[{"broadcast_address":"127.0.0.1","tcp_port":4150,`+
+			`"http_port":`+strings.TrimPrefix(neighbor.nsqd.host(), "127.0.0.1:")+
+			`,"sessions":[{"replica":"r2","hostname":"n1","remote_address":"n1:1"}]}]}`))
+		s.enroll()
+		s.wantAddresses("name r2 r3")
+		neighbor.wantAddresses("name")
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
@@ -23,12 +24,18 @@ func (f *Fleet) enrollStranded(ctx context.Context, s *api.Status, stateFile str
 	}
 	// The replica also lists the nsqds that the last known registry has from the others.
 	registered, _ := f.Lookupd.Nsqds(ctx) // It fails if there is no such registry.
-	own := slices.DeleteFunc(fromNodes(nodes), func(n Nsqd) bool {
+	listed, isListed := fromNodes(nodes), make(map[key]bool)
+	for _, n := range listed {
+		isListed[keyOf(n.Producer)] = true
+	}
+	own := slices.DeleteFunc(listed, func(n Nsqd) bool {
 		isElsewhere := func(session api.Session) bool {
 			return session.Replica != s.Name && isConnectionOf(n.Producer, session)
 		}
 		return slices.ContainsFunc(registered, func(r api.Nsqd) bool {
-			return slices.ContainsFunc(r.Sessions, isElsewhere)
+			// Another nsqd of the machine may use the same source port towards another replica.
+			k := keyOf(client.RegisteredProducer(r))
+			return (k == keyOf(n.Producer) || !isListed[k]) && slices.ContainsFunc(r.Sessions, isElsewhere)
 		})
 	})
 	f.enrollEach(ctx, own, true, e, func(n Nsqd) (Enrolled, error) {
