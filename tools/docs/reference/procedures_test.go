@@ -7,12 +7,13 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // fakePrograms makes a shell record each program in $CALLS instead of running it, and fail call number
-// $FAILING. jq and hostname only compute an argument, so they are not steps.
+// $FAILING. The last four programs only compute an argument, so they are not steps.
 const fakePrograms = `
 PATH=/nonexistent
 record() {
@@ -23,11 +24,19 @@ record() {
 command_not_found_handle() { record "$@"; }
 bin/lookupctl() { record lookupctl "$@"; }
 kill() { record kill "$@"; }
+cd() { record cd "$@"; }
 jq() { echo value; }
+ls() { echo value; }
+mktemp() { echo value; }
 hostname() { echo value; }
 `
 
-var inputFile = regexp.MustCompile(`[^<]<([\w$./]+)`)
+var (
+	inputFile    = regexp.MustCompile(`[^<]<([\w$./]+)`)
+	singleQuoted = regexp.MustCompile(`'[^']*'`)
+	// refusal matches a condition under which a script says why it does not go on.
+	refusal = regexp.MustCompile(`\bif .*(; then\n\s*echo .*>&2\n\s*(false|break)\n)`)
+)
 
 // callsOf runs a script with fake programs, of which call number failing fails, and returns the calls.
 // Like an interactive shell, this one has neither errexit nor pipefail unless the script sets them.
@@ -46,6 +55,9 @@ func callsOf(t *testing.T, script string, failing int, args ...string) []string 
 		}
 	}
 	log := filepath.Join(dir, "calls")
+	if err := os.WriteFile(log, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	cmd := exec.Command("bash", append([]string{"-c", fakePrograms + script, "script"}, args...)...)
 	cmd.Dir, cmd.Env = dir, []string{"CALLS=" + log, fmt.Sprint("FAILING=", failing)}
 	if out, err := cmd.CombinedOutput(); err != nil && failing == 0 {
@@ -61,9 +73,16 @@ func callsOf(t *testing.T, script string, failing int, args ...string) []string 
 // checkStops fails each step of a script in turn, and checks that no other step follows.
 func checkStops(t *testing.T, name, script string, args ...string) {
 	t.Helper()
-	if strings.Contains(script, " | ") && !strings.Contains(script, "pipefail") {
+	if strings.Contains(singleQuoted.ReplaceAllString(script, ""), " | ") && !strings.Contains(script, "pipefail") {
 		t.Errorf("%s: a pipeline runs its last command even if the first one fails:\n%s", name, script)
 		return
+	}
+	if refusal.MatchString(script) {
+		calls := callsOf(t, refusal.ReplaceAllString(script, "if record refusal${1}")+"\ntrue", 0, args...)
+		if slices.Index(calls, "refusal") != len(calls)-1 {
+			t.Errorf("%s: the script goes on after it has refused: %q", name, calls)
+		}
+		script = refusal.ReplaceAllString(script, "if false${1}")
 	}
 	for i, step := range callsOf(t, script, 0, args...) {
 		if calls := callsOf(t, script, i+1, args...); len(calls) > i+1 {
