@@ -147,7 +147,7 @@ func (l *lifecycle) check(name string, fired ...string) {
 func (l *lifecycle) migrate() {
 	l.admin.run("lookupctl --addr lookup3 channel create ahead archive")
 	l.configure(replicas...)
-	l.on("lookup1").followAgain(installSteps(l.t).configure)
+	l.on("lookup1").followAgain(installSteps(l.t).install)
 	l.began = time.Now()
 	l.admin.run(step(l.t, "docs/migrating.md#replace-them-in-place"))
 	l.admin.eventually(installSteps(l.t).check)

@@ -79,6 +79,20 @@ func (m *machine) read(name string) string {
 	return harness.ReadFile(m.t, m.path(name))
 }
 
+// addSettings adds lines to the service's settings as an operator would, who skips those that are
+// already there.
+func (m *machine) addSettings(lines string) {
+	m.t.Helper()
+	const file = "/etc/default/raftlookupd"
+	content := m.read(file)
+	for line := range strings.Lines(lines) {
+		if !strings.Contains("\n"+content, "\n"+line) {
+			content += line
+		}
+	}
+	m.write(file, content)
+}
+
 // addProgram puts an executable on the machine, as a hard link if the file systems allow it.
 func (m *machine) addProgram(source, name string) {
 	m.t.Helper()

@@ -14,7 +14,7 @@ func TestInstallingTwice(t *testing.T) {
 	s := newCluster(t)
 	install := installSteps(t)
 	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2", "lookup3")
-	s.on("lookup3").followAgain(install.configure, install.start)
+	s.on("lookup3").followAgain(install.install, install.start)
 	s.awaitVoters(replicas...)
 	s.admin.followAgain(install.check)
 	s.on("lookup3").follow(step(t, "docs/deploying.md#nsqds-that-follow-the-replicas"))

@@ -69,6 +69,16 @@ func step(t *testing.T, link string) string {
 	return steps(t, link, 1)[0]
 }
 
+// settingsAt returns the lines that a section tells the operator to add to the service's settings.
+func settingsAt(t *testing.T, link string) string {
+	t.Helper()
+	blocks := blocksAt(t, link, "ini")
+	if len(blocks) != 1 {
+		t.Fatalf("%s has %d ini blocks, but the test uses one", link, len(blocks))
+	}
+	return blocks[0]
+}
+
 // replace adapts a block to the site, and fails if the block lacks the text to replace.
 func replace(t *testing.T, block string, oldNew ...string) string {
 	t.Helper()

@@ -68,22 +68,24 @@ func (s *site) on(name string) *machine { return s.machines[name] }
 
 // installation holds the steps of the installation guide.
 type installation struct {
-	configure, start, check, nsqd string
+	install, start, check, nsqd string
 }
 
 func installSteps(t *testing.T) installation {
 	t.Helper()
 	blocks := steps(t, "docs/deploying.md#install", 4)
-	return installation{configure: blocks[0], start: blocks[1], check: blocks[2], nsqd: strings.TrimSpace(blocks[3])}
+	return installation{install: blocks[0], start: blocks[1], check: blocks[2], nsqd: strings.TrimSpace(blocks[3])}
 }
 
 // configure installs and configures raftlookupd on the machines, without starting it.
 func (s *site) configure(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
+		s.on(name).run(installSteps(s.t).install)
+		s.on(name).addSettings(settingsAt(s.t, "docs/deploying.md#install"))
 		// The tests share a few cores and can starve a replica, so use the longer -raft-timeout
 		// that the manual recommends for machines that pause.
-		s.on(name).run(installSteps(s.t).configure + "echo RAFTLOOKUPD_RAFT_TIMEOUT=1s >>/etc/default/raftlookupd")
+		s.on(name).addSettings("RAFTLOOKUPD_RAFT_TIMEOUT=1s\n")
 	}
 }
 
