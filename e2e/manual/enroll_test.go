@@ -116,7 +116,7 @@ func TestNsqdsFollowTheReplicas(t *testing.T) {
 func TestEnrollTimerIsHarmless(t *testing.T) {
 	harness.Long(t)
 	s := newSecureCluster(t, "other", "nsqd2")
-	s.admin.run(step(t, "docs/backups.md#backups-of-a-secured-cluster"))
+	s.secureTimers()
 	for _, name := range replicas {
 		s.on(name).run(`sed -i '/^name = "anonymous"/{n;s/"read"/"debug"/}' /etc/raftlookupd/auth.toml
 			systemctl reload raftlookupd`)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/internal/logscan"
 )
 
 // lifecycle is one cluster that goes through all the procedures, with its clients and its monitoring.
@@ -170,8 +169,7 @@ func (l *lifecycle) secure() {
 	l.admin.run(blocks[0])
 	l.awaitVoters(replicas...)
 
-	l.admin.followOnce(step(l.t, "docs/backups.md#backups-of-a-secured-cluster"))
-	logscan.Keep(l.on("lookup1").read("/etc/raftlookupd/backup.token"))
+	l.secureTimers()
 	for _, file := range []string{"ca.pem", "admin.pem", "admin-key.pem"} {
 		l.app.write("/etc/"+file, l.admin.read("/var/home/certs/"+file))
 	}

@@ -109,7 +109,7 @@ func TestEveryProcedureIsRun(t *testing.T) {
 	for _, page := range glob(t, repoRoot+"/docs/*.md") {
 		for anchor := range codeBlocks(harness.ReadFile(t, page), "sh") {
 			link := "docs/" + filepath.Base(page) + "#" + anchor
-			call := regexp.MustCompile(`\bsteps?\(t, "` + regexp.QuoteMeta(link) + `"`)
+			call := regexp.MustCompile(`\bsteps?\((\w\.)?t, "` + regexp.QuoteMeta(link) + `"`)
 			if !call.MatchString(sources) && !slices.Contains(notRunHere, link) {
 				t.Errorf("no test runs the commands in %s", link)
 			}

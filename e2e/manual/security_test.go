@@ -60,6 +60,36 @@ func newSecureCluster(t *testing.T, others ...string) *site {
 	return s
 }
 
+func installAuthFile(t *testing.T) string {
+	t.Helper()
+	return step(t, "docs/authentication.md#installing-the-auth-file")
+}
+
+// createToken runs a block that fetches the auth file and prints a token. It saves the token in a file
+// on the workstation, and adds the entry to the fetched file.
+func (s *site) createToken(block, file string) {
+	s.t.Helper()
+	s.admin.run(block) // The operator loses the first token, and starts again.
+	token, entry, _ := strings.Cut(s.admin.run(block), "\n")
+	logscan.Keep(token)
+	s.admin.write("/var/home/"+file, token+"\n")
+	s.admin.write("/var/home/auth.toml", s.admin.read("/var/home/auth.toml")+entry)
+}
+
+// secureTimers gives the replicas' timers the CA and a token.
+func (s *site) secureTimers() {
+	s.t.Helper()
+	blocks := steps(s.t, "docs/backups.md#backups-of-a-secured-cluster", 2)
+	s.createToken(blocks[0], "backup.token")
+	s.admin.follow(installAuthFile(s.t))
+	s.admin.follow(blocks[1])
+	s.admin.run("rm backup.token")
+	s.admin.refuses(blocks[1])
+	for _, name := range replicas {
+		s.on(name).addSettings(settingsAt(s.t, "docs/backups.md#backups-of-a-secured-cluster"))
+	}
+}
+
 // publisher declares topics and publishes to them on nsqd2, which may restart while nsqd1 stays up.
 type publisher struct {
 	traffic *traffic
@@ -98,7 +128,7 @@ func TestSecuringARunningCluster(t *testing.T) {
 	// Go's HTTP client keeps its plain addresses, and survives enforcement by following redirects.
 	publisher.restart("certs/ca.pem")
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
-	s.admin.followOnce(step(t, "docs/backups.md#backups-of-a-secured-cluster"))
+	s.secureTimers()
 	s.admin.run("! grep -rF $(ssh lookup1 cat /etc/raftlookupd/backup.token) .")
 	s.admin.follow(blocks[1])
 	const safety = "lookupctl -o json tls status --since 2s | jq .safe,.safe_with_ca,.cluster_safe"
@@ -194,21 +224,22 @@ func TestTokens(t *testing.T) {
 		return fmt.Sprintf("env -u LOOKUPCTL_CERT -u LOOKUPCTL_KEY lookupctl --addr %s --token-file %s", replica, file)
 	}
 	create := step(t, "docs/authentication.md#creating-a-token")
-	s.admin.followOnce("umask 022\n" + create)
-	s.admin.prints("stat -c %a ci.token", "600")
-	s.admin.refuses("cd $(mktemp -dp /var/lib)\n" + create)
-	s.admin.run(replace(t, create, "name=ci", "name=next"))
-	logscan.Keep(s.admin.run("cat ci.token next.token"))
+	s.createToken(create, "ci.token")
+	s.admin.follow(installAuthFile(t))
+	s.createToken(create, "duplicate.token")
+	s.admin.refuses(installAuthFile(t))
+	s.createToken(replace(t, create, "create ci", "create next"), "next.token")
+	s.admin.run(installAuthFile(t))
+	s.on("lookup3").prints("stat -c '%a %G' /etc/raftlookupd/auth.toml", "640 raftlookupd")
 	for _, name := range replicas {
 		s.admin.eventually(withToken("next.token", name) + " topic create ci-1")
 		s.admin.run(withToken("ci.token", name) + " topic create ci-2")
 		s.admin.fails(1, withToken("ci.token", name)+" topic create other")
 	}
 
+	s.admin.run(`sed -i -z 's/\[\[entry\]\]\nname = "ci"\n\([a-z][^\n]*\n\)*//' auth.toml`)
+	s.admin.run(installAuthFile(t))
 	for _, name := range replicas {
-		const authFile = "/etc/raftlookupd/auth.toml"
-		s.on(name).run(`sed -i -z 's/\[\[entry\]\]\nname = "ci"\n\([a-z][^\n]*\n\)*//' ` + authFile)
-		s.on(name).run("systemctl reload raftlookupd")
 		s.admin.eventually("! " + withToken("ci.token", name) + " topics")
 		s.admin.run(withToken("next.token", name) + " topic create ci-3")
 	}
