@@ -164,9 +164,9 @@ func (l *lifecycle) scheduleBackups(names ...string) {
 }
 
 func (l *lifecycle) secure() {
-	blocks := steps(l.t, "docs/tls.md#securing-a-running-cluster", 3)
-	l.makeCertificates(step(l.t, "docs/tls.md#creating-certificates"))
-	l.admin.run(blocks[0])
+	accept, require := tlsSettings(l.t)
+	l.installCertificates()
+	l.rollOut(accept)
 	l.awaitVoters(replicas...)
 
 	l.secureTimers()
@@ -181,11 +181,11 @@ func (l *lifecycle) secure() {
 
 	// nsqadmin, the consumer and Prometheus still use plain HTTP.
 	const nsqadminLists = "curl -fsS app:4171/api/nodes | jq -e '.message == \"\" and (.nodes | length) == 1'\n"
-	l.admin.run(blocks[1])
+	l.admin.run(step(l.t, "docs/tls.md#securing-a-running-cluster"))
 	l.admin.eventually(nsqadminLists +
 		"lookupctl -o json tls status --since 15s | jq -e '.safe_with_ca and (.safe | not)'")
 
-	l.admin.run(blocks[2])
+	l.rollOut(require)
 	l.awaitVoters(replicas...)
 	l.admin.prints(plainRead, "308")
 	l.admin.prints(anonymousWrite, "401")
@@ -196,8 +196,10 @@ func (l *lifecycle) secure() {
 func (l *lifecycle) addReplica(name string) {
 	l.t.Helper()
 	l.configure(name)
-	l.makeCertificates(replace(l.t, step(l.t, "docs/tls.md#adding-a-replica"), "lookup4", name))
-	l.start(name)
+	add := steps(l.t, "docs/tls.md#adding-a-replica", 3)
+	l.admin.run(replace(l.t, add[0], "lookup4", name))
+	l.makeCertificates(replace(l.t, add[1], "lookup4", name))
+	l.on(name).run(add[2])
 	l.members = slices.Sorted(slices.Values(append([]string{name}, l.members...)))
 	l.scheduleBackups(name)
 	l.admin.run(steps(l.t, "docs/operations.md#adding-a-replica", 2)[0])

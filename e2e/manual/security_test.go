@@ -46,12 +46,51 @@ func (s *site) awaitServed(dir string) {
 	}
 }
 
+// installCertificates gives the replicas their first certificates and auth file.
+func (s *site) installCertificates() {
+	s.t.Helper()
+	blocks := steps(s.t, "docs/tls.md#creating-certificates", 2)
+	s.makeCertificates(blocks[0])
+	s.admin.run(blocks[1])
+	authFile := blocksAt(s.t, "docs/tls.md#creating-certificates", "toml")[0]
+	s.admin.write("/var/home/auth.toml", authFile)
+	s.admin.run(installAuthFile(s.t))
+	s.checkBundled("auth.example.toml", authFile)
+}
+
+// checkBundled checks that a file from a replica's archive has the lines that the manual shows.
+func (s *site) checkBundled(file, lines string) {
+	s.t.Helper()
+	s.on("lookup1").prints("grep -v '^#' /etc/raftlookupd/"+file, strings.Join(strings.Fields(lines), " "))
+}
+
+// tlsSettings returns the lines that make a running cluster accept TLS, and those that make it require TLS.
+func tlsSettings(t *testing.T) (accept, require string) {
+	t.Helper()
+	blocks := blocksAt(t, "docs/tls.md#securing-a-running-cluster", "ini")
+	return blocks[0], blocks[1]
+}
+
+// rollOut adds settings on every replica, and does a rolling restart.
+func (s *site) rollOut(settings string) {
+	s.t.Helper()
+	for _, name := range replicas {
+		s.on(name).addSettings(settings)
+	}
+	s.admin.run(step(s.t, "docs/operations.md#rolling-restart-and-upgrade"))
+	s.publishFirst()
+}
+
 func newSecureCluster(t *testing.T, others ...string) *site {
 	t.Helper()
 	s := newSite(t, others...)
 	s.configure(replicas...)
-	s.makeCertificates(step(t, "docs/tls.md#creating-certificates"))
-	s.admin.run(step(t, "docs/tls.md#securing-a-new-cluster"))
+	s.installCertificates()
+	blocks := steps(t, "docs/tls.md#securing-a-new-cluster", 2)
+	for _, name := range replicas {
+		s.on(name).run(blocks[0])
+	}
+	s.admin.run(blocks[1])
 	s.admin.eventually(installSteps(t).check)
 	s.awaitVoters(replicas...)
 	s.trustCA("nsqd1", "certs/ca.pem")
@@ -121,23 +160,23 @@ func TestSecuringARunningCluster(t *testing.T) {
 	publisher := &publisher{traffic: tr}
 	publisher.restart("")
 
-	blocks := steps(t, "docs/tls.md#securing-a-running-cluster", 3)
-	s.makeCertificates(step(t, "docs/tls.md#creating-certificates"))
-	tr.restart(blocks[0])
+	accept, require := tlsSettings(t)
+	s.installCertificates()
+	s.checkBundled("accept-tls.env", accept)
+	s.checkBundled("require-tls.env", require)
+	tr.whileRestarting(func() { s.rollOut(accept) })
 
 	// Go's HTTP client keeps its plain addresses, and survives enforcement by following redirects.
 	publisher.restart("certs/ca.pem")
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
 	s.secureTimers()
 	s.admin.run("! grep -rF $(ssh lookup1 cat /etc/raftlookupd/backup.token) .")
-	s.admin.follow(blocks[1])
+	s.admin.follow(step(t, "docs/tls.md#securing-a-running-cluster"))
 	const safety = "lookupctl -o json tls status --since 2s | jq .safe,.safe_with_ca,.cluster_safe"
 	s.admin.prints("curl -fsS -o /dev/null lookup1:4161/topics; "+safety, "false false true")
 	s.admin.prints(safety, "false true true")
 
-	tr.restart(blocks[2])
-	// Starting over must not relax what has been enforced.
-	tr.whileRestarting(func() { s.admin.followAgain(blocks[0]) })
+	tr.whileRestarting(func() { s.rollOut(require) })
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
 	s.admin.run("lookupctl doctor")
 	s.admin.prints(plainRead, "308")
@@ -169,16 +208,18 @@ func TestRotatingCredentials(t *testing.T) {
 		s.awaitServed("certs")
 	}
 
-	ca := steps(t, "docs/rotation.md#replacing-the-ca", 3)
+	ca := steps(t, "docs/rotation.md#replacing-the-ca", 4)
 	s.makeCertificates(ca[0])
 	s.admin.followAgain(ca[0])
 	tr.use(s.newAdminClient("https", "both.pem"))
 	publisher.restart("both.pem")
-	s.admin.followOnce(ca[1])
+	s.admin.follow(ca[1])
+	s.admin.followOnce(ca[2])
+	s.admin.refuses(ca[1])
 	s.admin.refuses(ca[0])
 	s.awaitServed("certs")
 	tr.use(s.newAdminClient("https", "both.pem"))
-	s.admin.follow(ca[2])
+	s.admin.follow(ca[3])
 	s.admin.refuses(ca[0])
 	for _, name := range replicas {
 		s.admin.eventually("! lookupctl --addr " + name + " --cert old/admin.pem --key old/admin-key.pem topics")
@@ -196,12 +237,12 @@ func TestRotatingCredentials(t *testing.T) {
 func TestSecuringANewClusterTwice(t *testing.T) {
 	harness.Long(t)
 	s := newSecureCluster(t)
-	s.on("lookup1").run(`echo '# An edit.' | tee -a /etc/raftlookupd/auth.toml \
-		/etc/systemd/system/raftlookupd.service.d/secure.conf`)
-	create := step(t, "docs/tls.md#creating-certificates")
-	s.admin.followAgain(create, step(t, "docs/tls.md#securing-a-new-cluster"))
+	s.on("lookup1").run("echo '# An edit.' | tee -a /etc/raftlookupd/auth.toml /etc/default/raftlookupd")
+	create := steps(t, "docs/tls.md#creating-certificates", 2)
+	s.admin.followAgain(create...)
+	s.on("lookup1").followAgain(steps(t, "docs/tls.md#securing-a-new-cluster", 2)[0])
 	// In another directory, the recipe creates another CA, which no client trusts.
-	s.admin.refuses("cd $(mktemp -dp /var/lib)\n" + create)
+	s.admin.refuses("cd $(mktemp -dp /var/lib)\n" + create[0] + create[1])
 }
 
 func TestKeyRotationWaitsForEveryReplica(t *testing.T) {
@@ -248,11 +289,13 @@ func TestTokens(t *testing.T) {
 func TestAddingASecureReplica(t *testing.T) {
 	s := newSecureCluster(t, "lookup4")
 	s.configure("lookup4")
-	add := step(t, "docs/tls.md#adding-a-replica")
-	s.makeCertificates(add)
-	s.on("lookup4").run("echo RAFTLOOKUPD_NAME=lookup4 >>/etc/default/raftlookupd")
-	s.admin.refuses(add)
-	s.start("lookup4")
+	add := steps(t, "docs/tls.md#adding-a-replica", 3)
+	s.admin.follow(add[0])
+	s.makeCertificates(add[1])
+	s.on("lookup4").addSettings("RAFTLOOKUPD_NAME=lookup4\n")
+	s.admin.refuses(add[0])
+	s.admin.followAgain(add[1])
+	s.on("lookup4").follow(add[2])
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
 	s.admin.run(replace(t, step(t, "docs/operations.md#removing-a-replica"), "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
