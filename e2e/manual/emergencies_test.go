@@ -17,12 +17,14 @@ func TestLosingAReplica(t *testing.T) {
 
 	const id = "lookupctl --addr lookup3 -o json status | jq .id"
 	oldID := s.admin.run(id)
-	s.admin.refuses(blocks[0])
-	s.on("lookup3").run("systemctl stop raftlookupd")
-	s.admin.run(blocks[0])
+	lookup3 := s.on("lookup3")
+	lookup3.refuses(blocks[0])
+	lookup3.run("systemctl stop raftlookupd; cd /var/lib/raftlookupd; touch nsqd.dat orders.diskqueue.meta.dat")
+	lookup3.run(replace(t, blocks[0], "systemctl start", "ls >/var/home/left && systemctl start"))
+	lookup3.prints("grep -vx serving left", "nsqd.dat orders.diskqueue.meta.dat")
 	s.publishFirst()
 	s.awaitVoters(replicas...)
-	s.admin.refuses(blocks[0])
+	lookup3.refuses(blocks[0])
 	if s.admin.run(id) == oldID {
 		t.Error("lookup3 kept its ID although its data path was emptied")
 	}
@@ -59,14 +61,14 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	blocks := steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)
 	// The survivor serves again while the operator compares the logs.
 	for range runs() {
-		s.admin.run(blocks[0])
+		s.on("lookup1").run(blocks[0])
 		s.awaitOrders([]string{"lookup1"}, "nsqd1")
 		s.publishFirst()
 	}
-	s.admin.run(blocks[1])
+	s.on("lookup1").run(blocks[1])
 	s.awaitVoters("lookup1")
 	s.publishFirst()
-	s.admin.refuses(blocks[1])
+	s.on("lookup1").refuses(blocks[1])
 	s.admin.fails(1, "lookupctl --addr lookup1 snapshot restore earlier.snap")
 	s.admin.run("lookupctl --addr lookup1 snapshot restore --force earlier.snap")
 
@@ -80,10 +82,10 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.admin.prints("curl -s -o /dev/null -w '%{http_code}' lookup2:4161/readyz", "503")
 	s.awaitVoters("lookup1")
 	empty := steps(t, "docs/emergencies.md#losing-a-replica", 2)[0]
-	s.admin.run(replace(t, empty, "lookup3", "lookup2"))
-	s.admin.run(empty)
+	s.on("lookup2").run(empty)
+	s.on("lookup3").run(empty)
 	s.awaitVoters(replicas...)
-	s.admin.refuses(blocks[1]) // Another recovery would split the cluster.
+	s.on("lookup1").refuses(blocks[1]) // Another recovery would split the cluster.
 	s.admin.follow(step(t, "docs/emergencies.md#comparing-replicas"))
 	s.admin.prints("lookupctl --addr lookup3 channels invoices", "archive")
 	s.awaitOrders(replicas, "nsqd1")
@@ -99,7 +101,7 @@ func TestEndingASplitBrain(t *testing.T) {
 		s.on(name).powerOff()
 	}
 	s.admin.eventually(quorumIsLost)
-	s.admin.run(steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1])
+	s.on("lookup1").run(steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1])
 	for _, name := range others {
 		s.on(name).powerOn()
 		s.on(name).run(mountVolume)
@@ -115,7 +117,7 @@ func TestEndingASplitBrain(t *testing.T) {
 	}
 	for _, name := range others {
 		s.on(name).run("echo RAFTLOOKUPD_JOIN=lookup1 >>/etc/default/raftlookupd")
-		s.admin.run(replace(t, steps(t, "docs/emergencies.md#losing-a-replica", 2)[0], "lookup3", name))
+		s.on(name).run(steps(t, "docs/emergencies.md#losing-a-replica", 2)[0])
 	}
 	s.awaitVoters(replicas...)
 	s.awaitOrders(replicas, "nsqd1")

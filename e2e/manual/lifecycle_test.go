@@ -286,9 +286,9 @@ func (l *lifecycle) loseTwoMachines() {
 // recover rebuilds the cluster from lookup1, with two new machines.
 func (l *lifecycle) recover() {
 	recovery := steps(l.t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1]
-	l.admin.run(recovery)
+	l.on("lookup1").run(recovery)
 	l.awaitVoters("lookup1")
-	l.admin.refuses(recovery)
+	l.on("lookup1").refuses(recovery)
 	for _, name := range []string{"lookup2", "lookup3"} {
 		l.on(name).setLink("up")
 		l.on(name).powerOn()
