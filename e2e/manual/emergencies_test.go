@@ -58,7 +58,7 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.admin.prints("lookupctl channels invoices", "archive")
 	s.admin.eventually(quorumIsLost)
 
-	blocks := steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)
+	blocks := steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 3)
 	// The survivor serves again while the operator compares the logs.
 	for range runs() {
 		s.on("lookup1").run(blocks[0])
@@ -69,6 +69,9 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.awaitVoters("lookup1")
 	s.publishFirst()
 	s.on("lookup1").refuses(blocks[1])
+	s.awaitOrders([]string{"lookup1"}, "nsqd1")
+	s.admin.follow(blocks[2])
+	s.awaitLookupds("lookup1")
 	s.admin.fails(1, "lookupctl --addr lookup1 snapshot restore earlier.snap")
 	s.admin.run("lookupctl --addr lookup1 snapshot restore --force earlier.snap")
 
@@ -85,6 +88,8 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.on("lookup2").run(empty)
 	s.on("lookup3").run(empty)
 	s.awaitVoters(replicas...)
+	s.admin.follow(blocks[2])
+	s.awaitLookupds(replicas...)
 	s.on("lookup1").refuses(blocks[1]) // Another recovery would split the cluster.
 	s.admin.follow(step(t, "docs/emergencies.md#comparing-replicas"))
 	s.admin.prints("lookupctl --addr lookup3 channels invoices", "archive")
@@ -101,7 +106,7 @@ func TestEndingASplitBrain(t *testing.T) {
 		s.on(name).powerOff()
 	}
 	s.admin.eventually(quorumIsLost)
-	s.on("lookup1").run(steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1])
+	s.on("lookup1").run(steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 3)[1])
 	for _, name := range others {
 		s.on(name).powerOn()
 		s.on(name).run(mountVolume)

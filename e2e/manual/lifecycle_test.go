@@ -285,15 +285,19 @@ func (l *lifecycle) loseTwoMachines() {
 
 // recover rebuilds the cluster from lookup1, with two new machines.
 func (l *lifecycle) recover() {
-	recovery := steps(l.t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 2)[1]
+	blocks := steps(l.t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 3)
+	recovery, enroll := blocks[1], blocks[2]
 	l.on("lookup1").run(recovery)
 	l.awaitVoters("lookup1")
 	l.on("lookup1").refuses(recovery)
+	l.awaitOrders(l.members, "nsqd1")
+	l.admin.run(enroll)
+	l.awaitLookupds("lookup1")
 	for _, name := range []string{"lookup2", "lookup3"} {
 		l.on(name).setLink("up")
 		l.on(name).powerOn()
 		l.addReplica(name)
 	}
-	l.admin.run("export LOOKUPCTL_ADDR=lookup1,lookup2,lookup3; lookupctl enroll --all")
+	l.admin.run("export LOOKUPCTL_ADDR=lookup1,lookup2,lookup3\n" + enroll)
 	l.awaitLookupds(replicas...)
 }

@@ -124,7 +124,7 @@ func TestDrainingAnNsqd(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
-	s := newCluster(t)
+	s := newCluster(t, "lookup4")
 	s.useVolumes(replicas...)
 	checkMessages := s.publish("nsqd1")
 	s.admin.run("lookupctl channel create invoices archive")
@@ -165,9 +165,19 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.run(`for h in lookup1 lookup2 lookup3; do
 		ssh $h "systemctl stop raftlookupd && rm -r /var/lib/raftlookupd/*"
 	done`)
-	s.startCluster()
+	// In the new cluster, lookup4 takes the place of lookup3.
+	rebuilt := []string{"lookup1", "lookup2", "lookup4"}
+	s.configure("lookup4")
+	s.setting("RAFTLOOKUPD_JOIN", strings.Join(rebuilt, ","), rebuilt...)
+	s.start(rebuilt...)
+	s.admin.run("export LOOKUPCTL_ADDR=" + strings.Join(rebuilt, ","))
+	s.awaitVoters(rebuilt...)
 	s.admin.fails(1, restore)
-	s.admin.follow(step(t, "docs/backups.md#restoring-into-a-new-cluster"))
+	intoNew := steps(t, "docs/backups.md#restoring-into-a-new-cluster", 2)
+	s.admin.follow(intoNew[0])
+	s.awaitOrders(rebuilt, "nsqd1")
+	s.admin.follow(intoNew[1])
+	s.awaitLookupds(rebuilt...)
 	s.admin.prints("lookupctl channels invoices", "archive")
 	checkMessages()
 }
