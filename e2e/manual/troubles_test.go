@@ -20,7 +20,12 @@ func (m *machine) startConsumer(name, topic string, options ...string) (received
 
 func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 	harness.Long(t)
-	s := newCluster(t, "nsqd2", "app")
+	s := newCluster(t, "nsqd2", "nsqd3", "app")
+	// The broadcast address of nsqd3 differs from its hostname.
+	s.on("nsqd3").run("sed -i 's/nsqd3/nsqd3.example.com &/' /etc/hosts")
+	s.on("nsqd3").startService("nsqd", installSteps(t).nsqd+" -broadcast-address=$(hostname -f)")
+	s.admin.eventually("curl -fsS -d qualified nsqd3:4151/pub?topic=qualified")
+	s.awaitAll(replicas, "lookup qualified", ".producers[] | .hostname, .broadcast_address", "nsqd3 nsqd3.example.com")
 	app := s.on("app")
 	app.run("sed -i /nsqd/d /etc/hosts")
 	app.fails(6, "curl -sS nsqd1:4151/ping")
@@ -32,19 +37,23 @@ func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 
 	pid := s.on("nsqd1").read("/var/run/nsqd.pid")
 	s.admin.run("ln -s /var/cache/current/raftlookupd /usr/local/bin")
-	recipe := step(t, "docs/emergencies.md#consumers-cannot-resolve-an-nsqds-hostname")
-	s.admin.follow(recipe)
-	for _, name := range replicas {
-		s.on(name).run("echo RAFTLOOKUPD_NETWORKS_FILE=/etc/raftlookupd/nsqds.toml >>/etc/default/raftlookupd")
+	const link = "docs/emergencies.md#consumers-cannot-resolve-an-nsqds-hostname"
+	blocks := steps(t, "docs/emergencies.md#consumers-cannot-resolve-an-nsqds-hostname", 2)
+	heading, _, _ := strings.Cut(blocksAt(t, link, "toml")[0], "\n")
+	mapAddresses := func() {
+		s.admin.write("/var/home/nsqds.toml", heading+"\n"+s.admin.run(blocks[0])+"# A correction.\n")
+		s.admin.follow(blocks[1])
 	}
-	s.admin.run(step(t, "docs/operations.md#rolling-restart-and-upgrade"))
+	mapAddresses()
+	s.rollOut(settingsAt(t, link))
 	s.awaitVoters(replicas...)
 	app.prints(received, "one")
+	app.prints(app.startConsumer("qualified", "qualified", often), "qualified")
 	if s.on("nsqd1").read("/var/run/nsqd.pid") != pid {
 		t.Error("the nsqd has restarted")
 	}
-	// The listing that the recipe reads is now translated too.
-	s.admin.followAgain(recipe)
+	// Lookups are now translated, but the recipe still finds the announced addresses.
+	s.admin.followAgain(blocks...)
 
 	// A later nsqd needs only another run. With TLS, it also needs its address in its certificate.
 	nsqd2 := s.on("nsqd2")
@@ -56,8 +65,8 @@ func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 	}
 	startWithTLS("nsqd2")
 	s.admin.eventually("curl -fsS -d two nsqd2:4151/pub?topic=secret")
-	s.awaitAll(replicas, "nodes", ".producers | length", "2")
-	s.admin.follow(recipe)
+	s.awaitAll(replicas, "nodes", ".producers | length", "3")
+	mapAddresses()
 	app.write("/etc/ca.pem", s.admin.read("/var/home/certs/ca.pem"))
 	received = app.startConsumer("tls", "secret", often, "tls_v1,true", "tls_root_ca_file,/etc/ca.pem")
 	app.eventually("grep '" + nsqd2.node.IP + ":4150.*x509' /var/log/tls.log")
