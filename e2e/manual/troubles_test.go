@@ -84,8 +84,11 @@ func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 
 func TestAFirstMessageWaitsForAPoll(t *testing.T) {
 	harness.Long(t)
-	s := newCluster(t, "nsqd2")
+	s := newCluster(t, "nsqd0", "nsqd2")
 	s.startNsqd("nsqd2")
+	// Nothing listens at the HTTP port that the first nsqd of the list announces.
+	s.on("nsqd0").startService("nsqd", installSteps(t).nsqd+" -broadcast-http-port 1")
+	s.awaitAll(replicas, "nodes", ".producers[].node", "nsqd0:1 nsqd1:4151 nsqd2:4151")
 	s.awaitOrders(replicas, "nsqd1", "nsqd2")
 	s.admin.run("lookupctl channel create invoices billing; lookupctl channel create invoices audit")
 	const nsqds = ".producers | length"
