@@ -210,7 +210,7 @@ func (l *lifecycle) replaceAMachine() {
 	l.addReplica("lookup4")
 	l.awaitLookupds("lookup1", "lookup2", "lookup3", "lookup4")
 	l.enableTimers("lookup3")
-	l.admin.followOnce(replace(l.t, step(l.t, "docs/replacing.md#adding-all-new-replicas-first"),
+	l.admin.follow(replace(l.t, step(l.t, "docs/replacing.md#adding-all-new-replicas-first"),
 		"lookup1 lookup2 lookup3", "lookup3"))
 	l.checkRetired("lookup3")
 	l.lose("lookup3")

@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -83,26 +82,12 @@ func TestResizing(t *testing.T) {
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4", "lookup5")
 	s.awaitOrders([]string{"lookup4", "lookup5"}, "nsqd1")
 
-	remove := step(t, "docs/operations.md#removing-a-replica")
-	s.admin.followOnce(remove)
+	remove := steps(t, "docs/operations.md#removing-a-replica", 2)
+	s.admin.followOnce(remove[0])
+	s.admin.follow(remove[1])
 	s.on("lookup5").fails(1, "systemctl is-active raftlookupd")
-	s.admin.run(replace(t, remove, "lookup5", "lookup4"))
+	s.admin.run(replace(t, remove[0]+remove[1], "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
-}
-
-func TestReplacingAllMachines(t *testing.T) {
-	added := []string{"lookup4", "lookup5", "lookup6"}
-	s := newCluster(t, added...)
-	s.configure(added...)
-	s.start(added...)
-	s.awaitVoters(slices.Concat(replicas, added)...)
-	s.admin.run("lookupctl enroll --all --keep")
-	s.enableTimers(replicas...)
-	s.admin.followOnce(step(t, "docs/replacing.md#adding-all-new-replicas-first"))
-	s.checkRetired(replicas...)
-	s.awaitVoters(added...)
-	s.awaitOrders(added, "nsqd1")
-	s.admin.prints("lookupctl --addr lookup4 -o json status | jq .voting.may_fail", "1")
 }
 
 func TestDrainingAnNsqd(t *testing.T) {

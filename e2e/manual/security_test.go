@@ -297,6 +297,7 @@ func TestAddingASecureReplica(t *testing.T) {
 	s.admin.followAgain(add[1])
 	s.on("lookup4").follow(add[2])
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
-	s.admin.run(replace(t, step(t, "docs/operations.md#removing-a-replica"), "lookup5", "lookup4"))
+	remove := steps(t, "docs/operations.md#removing-a-replica", 2)
+	s.admin.run(replace(t, remove[0]+remove[1], "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
 }
