@@ -23,6 +23,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
@@ -60,7 +61,7 @@ func run(args []string, stderr *logging.Buffer) int {
 		return 0
 	}
 	if err != nil {
-		return config.ExitCode(args, os.Environ(), exitCode(stderr, usageError{err}))
+		return settingsExitCode(args, err, exitCode(stderr, usageError{err}))
 	}
 	log, err := logging.New(stderr, cfg.Log.Level, cfg.Log.Format, cfg.Log.Prefix)
 	if err != nil {
@@ -85,9 +86,19 @@ func run(args []string, stderr *logging.Buffer) int {
 	err = d.Run(ctx)
 	code := exitCode(stderr, err)
 	if errors.As(err, new(daemon.FileError)) {
-		return config.ExitCode(args, os.Environ(), code)
+		return settingsExitCode(args, err, code)
 	}
 	return code
+}
+
+// settingsExitCode returns the exit code for an error in the settings or in a file that they name.
+// -settings-exit-code tells the supervisor not to restart the process, so it does not apply if the
+// system has only failed to read a file.
+func settingsExitCode(args []string, err error, usual int) int {
+	if platform.IsShortage(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ESTALE) {
+		return usual
+	}
+	return config.ExitCode(args, os.Environ(), usual)
 }
 
 // subcommand runs the named subcommand. isKnown is false if there is no such subcommand.

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"io"
+	"io/fs"
+	"runtime"
+	"syscall"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/logging"
+)
+
+// The supervisor gives up only if a file is wrong, and not if the system has failed to read it.
+func TestSettingsExitCodeIsForLastingFaults(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs a file that cannot be read")
+	}
+	args := []string{"-settings-exit-code=78"}
+	for cause, want := range map[error]int{syscall.ENFILE: 1, syscall.ESTALE: 1, syscall.EACCES: 78} {
+		if got := settingsExitCode(args, &fs.PathError{Err: cause}, 1); got != want {
+			t.Errorf("%v: exit code %d, want %d", cause, got, want)
+		}
+	}
+	const unreadable = "/proc/self/mem" // Reading its first page fails with EIO.
+	stderr := logging.NewBuffer(io.Discard, logBufferBytes)
+	defer stderr.Close(flushTimeout)
+	for flag, want := range map[string]int{
+		"-config=" + unreadable:               exitUsage,
+		"-auth-file=" + unreadable:            exitFailed,
+		"-config=" + t.TempDir() + "/none":    78,
+		"-auth-file=" + t.TempDir() + "/none": 78,
+	} {
+		if got := run(append(args, flag, "-data-path="+t.TempDir(), "-tcp-address=127.0.0.1:0",
+			"-http-address=127.0.0.1:0"), stderr); got != want {
+			t.Errorf("%s: exit code %d, want %d", flag, got, want)
+		}
+	}
+}
