@@ -142,7 +142,7 @@ func (r *Replica) stats() peers.Stats {
 	s.Report.GossipKeys = r.keys.Gossip().Fingerprints()
 	s.Report.LookupsFail = r.lookupsFail()
 	if r.cfg.TLS != nil {
-		s.Report.ClusterFrom = r.cfg.TLS.Leaf().NotBefore
+		s.Report.ClusterFrom = r.cfg.TLS.Validity(time.Now()).From
 	}
 	s.RaftTimeoutMS = r.cfg.RaftTimeout.Milliseconds()
 	s.RoundTripsMS = r.reporter.RoundTrips()

@@ -2321,9 +2321,12 @@ components:
           description: common name of the CA that signed it
           type: string
         not_after:
-          description: when the certificate expires; year 1 if there is none
+          description: when the certificate or a CA of its chain expires; year 1 if there is no certificate
           type: string
           format: date-time
+        expiring_ca:
+          description: name of the CA that expires at `not_after`; absent if the certificate expires first
+          type: string
         plain:
           description: replicas that it is connected to without TLS
           type: integer

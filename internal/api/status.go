@@ -274,9 +274,11 @@ type Fitness struct {
 type ClusterTLS struct {
 	Mode TLSMode `json:"mode"`
 	// Cert and Issuer are the common names of the replica's certificate and of its issuer.
-	Cert   string    `json:"certificate"`
-	Issuer string    `json:"issuer"`
-	Until  time.Time `json:"not_after"`
+	Cert   string `json:"certificate"`
+	Issuer string `json:"issuer"`
+	// Until is the earliest expiry in the certificate's chain. If that is a CA's, ExpiringCA names it.
+	Until      time.Time `json:"not_after"`
+	ExpiringCA string    `json:"expiring_ca,omitempty"`
 	// Plain counts the peers to which this replica has an unencrypted connection.
 	Plain int `json:"plain"`
 }

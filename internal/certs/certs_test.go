@@ -110,7 +110,9 @@ func files(t *testing.T, pair Pair, ca []byte) Files {
 func TestExplain(t *testing.T) {
 	ca, root := authority(t, "ours")
 	other, otherRoot := authority(t, "another")
-	f := files(t, issue(t, ca, time.Now(), "lookup1"), root)
+	ended, endedRoot := between(t, "ended", 0, 1, nil)
+	orphan := issue(t, ended, time.Now())
+	f := files(t, issue(t, ca, time.Now(), "lookup1"), append(endedRoot.Cert, root...))
 	s, err := NewServer(f, tls.RequireAndVerifyClientCert, tls.VersionTLS13)
 	if err != nil {
 		t.Fatal(err)
@@ -128,6 +130,7 @@ func TestExplain(t *testing.T) {
 		"no certificate":     {clientOf(t, root, nil), "sent no certificate"},
 		"expired":            {clientOf(t, root, &expired), "it has expired: renew it; the certificate is \"CN=leaf\""},
 		"not yet valid":      {clientOf(t, root, &future), "it is not valid yet"},
+		"of an expired CA":   {clientOf(t, root, &orphan), `its CA "ended" has expired`},
 		"of another CA":      {clientOf(t, root, &foreign), "no CA in -tls-root-ca-file has signed it"},
 		"trusts another CA":  {clientOf(t, otherRoot, &good), "does not trust this replica's certificate"},
 		"an old TLS version": {old, "TLS versions older than"},
@@ -270,13 +273,22 @@ func TestExpiry(t *testing.T) {
 		{31, ""}, {30, "expires in 720 hours"}, {29, ""}, {7, "expires in 168 hours"}, {6, ""},
 		{0.5, "expires in 12 hours"}, {0.4, ""}, {-1, "has expired"}, {-2, ""},
 	} {
-		got := e.Check(end, end.Add(-time.Duration(c.days*24*float64(time.Hour))))
-		if c.want == "" && got != "" || !strings.HasPrefix(got, c.want) {
+		got := e.Check(Validity{Until: end}, end.Add(-time.Duration(c.days*24*float64(time.Hour))))
+		if c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("%v days before: %q, want %q", c.days, got, c.want)
 		}
 	}
-	if got := e.Check(end.Add(time.Hour), end.Add(2*time.Hour)); !strings.HasPrefix(got, "has expired") {
-		t.Errorf("another certificate: %q", got)
+	next := Validity{From: end.Add(time.Hour), Until: end.Add(LeafValidity), ExpiringCA: "root"}
+	for _, c := range []struct {
+		now  time.Time
+		want string
+	}{
+		{end, "it is not valid yet"}, {end, ""}, {next.From, ""},
+		{next.Until.Add(time.Hour), `the certificate's CA "root" has expired`},
+	} {
+		if got := e.Check(next, c.now); c.want == "" && got != "" || !strings.Contains(got, c.want) {
+			t.Errorf("another certificate at %v: %q, want %q", c.now, got, c.want)
+		}
 	}
 }
 

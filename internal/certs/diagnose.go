@@ -61,6 +61,9 @@ func (p *Peers) Diagnose(ctx context.Context, h host.Host, address string) TLSPr
 		do := needsPair
 		if _, ours := HasExpired(err); ours {
 			do = "renew it, or check the clocks"
+			if ca := p.Validity(time.Now()).ExpiringCA; ca != "" {
+				do = fmt.Sprintf("renew or replace its CA %q, or check the clocks", ca)
+			}
 		}
 		return TLSProblem{fmt.Sprintf("the replica at %s rejects this replica's certificate (%v), which is %s",
 			address, alert, Describe(p.Leaf())), do}
@@ -84,7 +87,7 @@ func (p *Peers) diagnoseRejection(address string, rejected *tls.CertificateVerif
 			"the certificate of the replica at %s is not signed by a CA in -cluster-tls-ca", address), needsPair}
 	}
 	return TLSProblem{fmt.Sprintf("this replica rejects the certificate of the replica at %s, which is %s",
-		address, Describe(leaf)), ForReplicas.rule(rejected.Err)}
+		address, Describe(leaf)), ForReplicas.rule(rejected.Err, leaf)}
 }
 
 // handshake opens a TLS connection and waits for the server's verdict on the client certificate. In

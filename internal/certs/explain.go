@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -65,7 +66,7 @@ func (w FlagNames) Explain(err error) (cause, reason string) {
 	var bad *tls.CertificateVerificationError
 	if errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0 {
 		return "certificate", fmt.Sprintf("the client's certificate was rejected: %s; the certificate is %s",
-			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0]))
+			w.rule(bad.Err, bad.UnverifiedCertificates[0]), Describe(bad.UnverifiedCertificates[0]))
 	}
 	switch text := err.Error(); {
 	case strings.Contains(text, "didn't provide a certificate"):
@@ -94,7 +95,7 @@ func (w FlagNames) ExplainServer(err error) (reason string, speaksTLS bool) {
 	switch {
 	case errors.As(err, &bad) && len(bad.UnverifiedCertificates) > 0:
 		return fmt.Sprintf("its certificate was rejected: %s; the certificate is %s",
-			w.rule(bad.Err), Describe(bad.UnverifiedCertificates[0])), true
+			w.rule(bad.Err, bad.UnverifiedCertificates[0]), Describe(bad.UnverifiedCertificates[0])), true
 	case alert != nil:
 		return fmt.Sprintf("it rejected the certificate in %s (%v); see its log for the reason", w.Cert, alert), true
 	case errors.As(err, new(tls.RecordHeaderError)), isInterrupted(err):
@@ -133,15 +134,16 @@ func isInterrupted(err error) bool {
 }
 
 // rule describes why a certificate failed verification and how to fix it.
-func (w FlagNames) rule(err error) string {
+func (w FlagNames) rule(err error, leaf *x509.Certificate) string {
 	var invalid x509.CertificateInvalidError
 	var host x509.HostnameError
 	switch {
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil &&
-		time.Now().Before(invalid.Cert.NotBefore):
-		return "it is not valid yet: check the clocks"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return "it has expired: renew it"
+		c := cmp.Or(invalid.Cert, leaf)
+		if time.Now().Before(c.NotBefore) {
+			return notValidYet(nameIfCA(c, leaf), c.NotBefore)
+		}
+		return hasExpired(nameIfCA(c, leaf))
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage && w == ForReplicas:
 		return "it needs both extended key usages, clientAuth and serverAuth"
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
@@ -154,6 +156,23 @@ func (w FlagNames) rule(err error) string {
 				"-cluster-tls-name", host.Host)
 	}
 	return err.Error()
+}
+
+// notValidYet explains that a certificate, or its CA if one is named, is not valid before from.
+func notValidYet(ca string, from time.Time) string {
+	what := "it"
+	if ca != "" {
+		what = fmt.Sprintf("its CA %q", ca)
+	}
+	return fmt.Sprintf("%s is not valid yet, but from %s: check the clocks", what, from.UTC().Format(time.RFC3339))
+}
+
+// hasExpired explains that a certificate, or its CA if one is named, has expired.
+func hasExpired(ca string) string {
+	if ca != "" {
+		return fmt.Sprintf("its CA %q has expired: renew or replace the CA", ca)
+	}
+	return "it has expired: renew it"
 }
 
 // Describe returns the subject, the names, the issuer and the validity of a certificate on one line.

@@ -3,10 +3,8 @@ package certs
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
@@ -108,12 +106,12 @@ func (p *Peers) Reload() (changed bool, err error) {
 	if l == nil {
 		return false, err
 	}
-	if err := p.check(l); err != nil {
+	chains, err := p.verify(l)
+	if err != nil {
 		return false, fmt.Errorf("use certificate %s for replicas: %s; the certificate is %s",
-			p.files.Cert, ForReplicas.rule(err), Describe(l.pair.Leaf))
+			p.files.Cert, ForReplicas.rule(err, l.pair.Leaf), Describe(l.pair.Leaf))
 	}
-	p.sum = l.sum
-	p.current.Store(&tls.Config{
+	return p.replace(l, chains, &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{l.pair},
 		ClientCAs:              l.roots,
@@ -121,7 +119,6 @@ func (p *Peers) Reload() (changed bool, err error) {
 		VerifyConnection:       p.checkRole,
 		SessionTicketsDisabled: true,
 	})
-	return true, nil
 }
 
 // checkRole rejects a client whose certificate is signed by the CA but does not belong to a
@@ -133,23 +130,15 @@ func (p *Peers) checkRole(c tls.ConnectionState) error {
 	return nil
 }
 
-// check returns an error if replicas with the same CAs would reject the certificate. An expired
-// certificate passes this check; the Expiry type reports it instead.
-func (p *Peers) check(l *loaded) error {
+// verify returns the chains of the certificate, or an error if replicas with the same CAs would reject
+// it at any time. A chain that has expired or is not valid yet passes, because the clock may be wrong,
+// and the replica still serves its own nsqds. The Expiry type reports it instead.
+func (p *Peers) verify(l *loaded) (chains Chains, err error) {
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth} {
-		_, err := l.pair.Leaf.Verify(x509.VerifyOptions{
-			DNSName:       p.role,
-			Roots:         l.roots,
-			Intermediates: intermediates(l.pair),
-			KeyUsages:     []x509.ExtKeyUsage{usage},
-		})
-		var invalid x509.CertificateInvalidError
-		if errors.As(err, &invalid) && invalid.Reason == x509.Expired && time.Now().After(l.pair.Leaf.NotAfter) {
-			return nil
-		}
-		if err != nil {
-			return err
+		with := x509.VerifyOptions{DNSName: p.role, KeyUsages: []x509.ExtKeyUsage{usage}}
+		if chains, err = verifyIgnoringTime(l.pair.Leaf, intermediates(l.pair), l.cas, with); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	return chains, nil
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/pemfile"
 )
@@ -43,7 +44,26 @@ type settings struct {
 	// sum is the checksum of the files from which the current settings were built.
 	sum     [sha256.Size]byte
 	current atomic.Pointer[tls.Config]
+	chains  atomic.Pointer[Chains]
 }
+
+// replace makes config the current configuration, unless the certificate in use is valid and the new
+// one is not. A later reload then tries again. A certificate that has itself expired is taken all the
+// same, and reported as expired.
+func (s *settings) replace(l *loaded, chains Chains, config *tls.Config) (changed bool, err error) {
+	now := time.Now()
+	problem := chains.Validity(now).Problem(now)
+	if problem != "" && !now.After(l.pair.Leaf.NotAfter) && s.chains.Load() != nil && s.Validity(now).Covers(now) {
+		return false, fmt.Errorf("use certificate %s: %s", s.files.Cert, problem)
+	}
+	s.sum = l.sum
+	s.chains.Store(&chains)
+	s.current.Store(config)
+	return true, nil
+}
+
+// Validity returns the validity of the certificate that this replica presents.
+func (s *settings) Validity(now time.Time) Validity { return s.chains.Load().Validity(now) }
 
 // forServer returns a configuration that defers each handshake to the current one.
 func (s *settings) forServer(minVersion uint16) *tls.Config {
@@ -86,14 +106,24 @@ func (s *Server) Reload() (changed bool, err error) {
 	if l == nil {
 		return false, err
 	}
-	s.sum = l.sum
-	s.current.Store(&tls.Config{
+	return s.replace(l, l.chainsForClients(), &tls.Config{
 		MinVersion:   s.minVersion,
 		ClientAuth:   s.clientAuth,
 		Certificates: []tls.Certificate{l.pair},
 		ClientCAs:    l.roots,
 	})
-	return true, nil
+}
+
+// chainsForClients returns the chains that clients are likely to verify. Their CAs are unknown, so it
+// tries the CA file and the system's CAs, and otherwise follows the certificate file to its end.
+func (l *loaded) chainsForClients() Chains {
+	if chains, err := verifyIgnoringTime(l.pair.Leaf, intermediates(l.pair), l.cas, anyUsage); err == nil {
+		return chains
+	}
+	if chains, err := l.pair.Leaf.Verify(x509.VerifyOptions{Intermediates: poolOf(intermediates(l.pair))}); err == nil {
+		return chains
+	}
+	return ChainsOf(l.pair.Leaf, intermediates(l.pair))
 }
 
 // CAFile searches the given files for the CA that signed the listener's certificate, and returns
@@ -101,7 +131,7 @@ func (s *Server) Reload() (changed bool, err error) {
 // already trust the certificate.
 func (s *Server) CAFile(files ...string) string {
 	pair := s.current.Load().Certificates[0]
-	with := x509.VerifyOptions{Intermediates: intermediates(pair)}
+	with := x509.VerifyOptions{Intermediates: poolOf(intermediates(pair))}
 	if _, err := pair.Leaf.Verify(with); err == nil {
 		return ""
 	}
@@ -121,12 +151,19 @@ func (s *Server) CAFile(files ...string) string {
 }
 
 // intermediates returns the certificates that follow the leaf.
-func intermediates(pair tls.Certificate) *x509.CertPool {
-	pool := x509.NewCertPool()
+func intermediates(pair tls.Certificate) (all []*x509.Certificate) {
 	for _, der := range pair.Certificate[1:] {
 		if c, err := x509.ParseCertificate(der); err == nil {
-			pool.AddCert(c)
+			all = append(all, c)
 		}
+	}
+	return all
+}
+
+func poolOf(all []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range all {
+		pool.AddCert(c)
 	}
 	return pool
 }
@@ -134,7 +171,8 @@ func intermediates(pair tls.Certificate) *x509.CertPool {
 // loaded holds the parsed contents of Files.
 type loaded struct {
 	pair tls.Certificate
-	// roots is nil if there is no CA file.
+	// cas and roots hold the certificates of the CA file. They are nil if there is none.
+	cas   []*x509.Certificate
 	roots *x509.CertPool
 	// sum is the checksum of the files.
 	sum [sha256.Size]byte
@@ -152,9 +190,10 @@ func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 		return nil, err
 	}
 	if f.CA != "" {
-		if l.roots, err = c.ca.Pool(); err != nil {
-			return nil, err
+		if l.cas, err = pemfile.Certificates(c.ca.Text); err != nil {
+			return nil, fmt.Errorf("use CA file %s: %w", f.CA, err)
 		}
+		l.roots = poolOf(l.cas)
 	}
 	return l, nil
 }

@@ -93,17 +93,19 @@ func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]b
 	expiredCertificates = make(map[string]bool)
 	for _, m := range c.members {
 		var rejected []string
+		precedesOwn := c.Reports[m.ID].ClusterFrom.After(c.clockOf(m.ID))
 		for id, reason := range c.Reports[m.ID].ConnectFailures {
 			switch {
+			case reason == Expired && c.hasExpiredCA(m.ID) && c.hasValidCertificate(id):
+				// The CA has been renewed on the peer, but not on this member.
 			case reason == Expired:
 				rejected = append(rejected, id)
-			case reason == SeenExpired && m.ClusterTLS.Until.After(c.Now):
+			case reason == SeenExpired && m.ClusterTLS.Until.After(c.Now) && !precedesOwn && !c.hasExpiredCA(id):
 				wrongClocks[id] = true
 			}
 		}
 		// Rejecting most certificates does not prove a wrong clock, because they may have expired together.
 		rejectsMost := len(rejected) > 1 && 2*len(rejected) >= len(c.members)
-		precedesOwn := c.Reports[m.ID].ClusterFrom.After(c.clockOf(m.ID))
 		if rejectsMost && (precedesOwn || slices.ContainsFunc(rejected, c.hasValidCertificate)) {
 			wrongClocks[m.ID] = true
 			continue
@@ -120,6 +122,14 @@ func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]b
 func (c *checker) hasValidCertificate(id string) bool {
 	return slices.ContainsFunc(c.members, func(m api.Member) bool {
 		return m.ID == id && m.ClusterTLS.Until.After(c.clockOf(id))
+	})
+}
+
+// hasExpiredCA reports whether a CA of a replica's last known cluster certificate has expired. Such a
+// replica also rejects the valid certificates from that CA as expired.
+func (c *checker) hasExpiredCA(id string) bool {
+	return slices.ContainsFunc(c.members, func(m api.Member) bool {
+		return m.ID == id && m.ClusterTLS.ExpiringCA != "" && !m.ClusterTLS.Until.After(c.Now)
 	})
 }
 

@@ -20,9 +20,12 @@ type Report struct {
 	// Temporary reports that the data path is deleted when the process exits.
 	Temporary bool `json:"temporary"`
 
-	// HTTPUntil is the expiry time of the certificate that the replica presents to clients.
-	HTTPUntil time.Time `json:"http_until,omitzero"`
-	OpenFiles uint64    `json:"open_files,omitempty"`
+	// HTTPUntil is the earliest expiry in the chain of the certificate that the replica presents to
+	// clients. If that is a CA's, HTTPExpiringCA names it.
+	HTTPUntil      time.Time `json:"http_until,omitzero"`
+	HTTPExpiringCA string    `json:"http_expiring_ca,omitempty"`
+
+	OpenFiles uint64 `json:"open_files,omitempty"`
 	// MaxFiles is the limit on open files, or zero if it is unknown.
 	MaxFiles uint64 `json:"max_files,omitempty"`
 	// SilentFor is how long DNS has been unresponsive, in milliseconds.
@@ -53,8 +56,8 @@ type Report struct {
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`
 	Turnover     Turnover               `json:"turnover,omitzero"`
-	// HTTPFrom and ClusterFrom are the times at which the replica's certificates became valid. The
-	// first is presented to clients, and the second to other replicas.
+	// HTTPFrom and ClusterFrom are the certs.Validity.From of the replica's certificates. The first is
+	// presented to clients, and the second to other replicas.
 	HTTPFrom    time.Time `json:"http_from,omitzero"`
 	ClusterFrom time.Time `json:"cluster_from,omitzero"`
 

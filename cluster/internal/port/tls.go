@@ -128,7 +128,8 @@ func (p *Port) DescribeTLS() api.ClusterTLS {
 	leaf := p.TLS.Leaf()
 	d.Cert = leaf.Subject.CommonName
 	d.Issuer = leaf.Issuer.CommonName
-	d.Until = leaf.NotAfter
+	v := p.TLS.Validity(time.Now())
+	d.Until, d.ExpiringCA = v.Until, v.ExpiringCA
 	return d
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
@@ -48,8 +49,8 @@ type Response struct {
 	Err error
 	// Ahead is how far the replica's clock is ahead of this machine's, in whole seconds.
 	Ahead time.Duration
-	// From and Until are the validity period of the replica's certificate. They are zero without TLS.
-	From, Until time.Time
+	// Validity is that of the replica's certificate. It is zero without TLS.
+	certs.Validity
 }
 
 // Examine returns the cluster's own findings, plus the findings of checks that must run on this
@@ -121,7 +122,7 @@ func (c *Cluster) checkResponse(m api.Member, a Response) []Finding {
 		found = checkClock(m.Name, a.Ahead)
 	}
 	if !c.hasFinding(m, findings.Certificate) {
-		found = append(found, checkExpiry(c.Now, a.From, a.Until, m.Name+"'s certificate "+findings.ForClients)...)
+		found = append(found, checkExpiry(c.Now, a.Validity, m.Name+"'s certificate "+findings.ForClients)...)
 	}
 	return found
 }
@@ -133,20 +134,33 @@ func (c *Cluster) hasFinding(m api.Member, kind string) bool {
 	})
 }
 
-// checkExpiry returns a finding if a certificate has expired or is due for renewal. The last
-// argument names the certificate. A zero expiry time means that there is no certificate.
-func checkExpiry(now, from, until time.Time, what string) []Finding {
-	if until.IsZero() || !findings.RenewalDue(now, from, until) {
+// checkExpiry returns a finding if a certificate has expired, is due for renewal or is not valid yet.
+// The last argument names the certificate.
+func checkExpiry(now time.Time, v certs.Validity, what string) []Finding {
+	if now.Before(v.From) {
+		return []Finding{{
+			Severity: api.Problem,
+			What: fmt.Sprintf("a TLS certificate is not valid until %s: %s",
+				v.From.UTC().Format(time.RFC3339), findings.NameCertificate(what, v.PendingCA)),
+			Why: "new TLS connections are rejected",
+			Do:  "check the clocks of this machine and of the one that issued the certificate",
+		}}
+	}
+	if v.Until.IsZero() || !findings.RenewalDue(now, v.From, v.Until) {
 		return nil
 	}
+	do := "renew the certificate, for example with: `lookupctl tls renew`"
+	if v.ExpiringCA != "" {
+		do = findings.RenewCA
+	}
+	what = findings.NameCertificate(what, v.ExpiringCA)
 	f := Finding{
 		Severity: api.Problem,
 		What:     "a TLS certificate has expired: " + what,
 		Why:      "new TLS connections are rejected",
-		Do: "renew the certificate, for example with: `lookupctl tls renew`; " +
-			"the replica loads the new certificate without a restart",
+		Do:       do + "; the replica loads the new certificate without a restart",
 	}
-	if left := until.Sub(now); left > 0 {
+	if left := v.Until.Sub(now); left > 0 {
 		f.Severity = api.Warning
 		f.What = fmt.Sprintf("a TLS certificate expires in %s: %s", findings.Count(int(left.Hours()/24), "day"), what)
 		f.Why = "once the certificate expires, " + f.Why

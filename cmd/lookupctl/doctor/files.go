@@ -35,11 +35,12 @@ func fileErrors(errs []error) (found []Finding) {
 func Files(source config.Source, m config.Config) (errs []error, expiring []Finding) {
 	var files startfiles.Files
 	source.Do(func() { files, errs = startfiles.Load(m) })
+	now := time.Now()
 	if c := files.ClientTLS; c != nil {
-		expiring = checkExpiry(time.Now(), c.Leaf().NotBefore, c.Leaf().NotAfter, m.Security.Cert)
+		expiring = checkExpiry(now, c.Validity(now), m.Security.Cert)
 	}
 	if c := files.ClusterTLS; c != nil {
-		due := checkExpiry(time.Now(), c.Leaf().NotBefore, c.Leaf().NotAfter, m.ClusterTLS.Cert)
+		due := checkExpiry(now, c.Validity(now), m.ClusterTLS.Cert)
 		expiring = append(expiring, due...)
 	}
 	for i, err := range errs {

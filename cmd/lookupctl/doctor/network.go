@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -39,8 +40,11 @@ func Ask(ctx context.Context, client *http.Client, base string) Response {
 		a.Ahead = said.Sub(time.Now().Truncate(time.Second))
 	}
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
-		a.From = resp.TLS.PeerCertificates[0].NotBefore
-		a.Until = resp.TLS.PeerCertificates[0].NotAfter
+		chains := certs.Chains(resp.TLS.VerifiedChains)
+		if len(chains) == 0 {
+			chains = certs.ChainsOf(resp.TLS.PeerCertificates[0], resp.TLS.PeerCertificates[1:])
+		}
+		a.Validity = chains.Validity(time.Now())
 	}
 	return a
 }

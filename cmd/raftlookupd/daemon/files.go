@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
@@ -37,7 +36,7 @@ func (d *Daemon) Reload() { await.Wake(d.reloadRequests) }
 // certificate is a certificate that can be reloaded from its files.
 type certificate interface {
 	Reload() (changed bool, err error)
-	Leaf() *x509.Certificate
+	Validity(now time.Time) certs.Validity
 }
 
 // peerCertificate is the certificate that a replica presents to other replicas.
@@ -71,7 +70,7 @@ func (d *Daemon) publishCAFile() {
 }
 
 // watchCertificate returns a source that reloads a certificate, and warns when the certificate is
-// about to expire.
+// about to expire or is not valid yet.
 func (d *Daemon) watchCertificate(what, file string, c certificate) reload.Source {
 	var expiry certs.Expiry
 	return reload.Source{
@@ -84,8 +83,9 @@ func (d *Daemon) watchCertificate(what, file string, c certificate) reload.Sourc
 			case changed:
 				d.counters.Add(counters.Reloads, "ok")
 			}
-			if warning := expiry.Check(c.Leaf().NotAfter, time.Now()); warning != "" {
-				d.log.Warn("the certificate "+warning, "file", file)
+			now := time.Now()
+			if warning := expiry.Check(c.Validity(now), now); warning != "" {
+				d.log.Warn(warning, "file", file)
 			}
 			return changed, err
 		},

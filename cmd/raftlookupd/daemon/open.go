@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -105,8 +106,8 @@ func (d *Daemon) describe(s *findings.Report) {
 	s.LastBackup = d.lastBackup.get()
 	s.BackupMaxAgeMS = d.cfg.BackupMaxAge.Milliseconds()
 	if d.certs != nil {
-		s.HTTPUntil = d.certs.Leaf().NotAfter
-		s.HTTPFrom = d.certs.Leaf().NotBefore
+		v := d.certs.Validity(time.Now())
+		s.HTTPFrom, s.HTTPUntil, s.HTTPExpiringCA = v.From, v.Until, v.ExpiringCA
 		plain, failed := d.tlsClients.Recent()
 		s.ClientTLS = api.ClientTLS{
 			Enabled:             true,

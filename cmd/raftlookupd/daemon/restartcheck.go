@@ -88,7 +88,8 @@ func (d *Daemon) checkSettings(cfg config.Config) error {
 			return err
 		}
 	}
-	if _, errs := startfiles.Load(cfg); len(errs) > 0 {
+	files, errs := startfiles.Load(cfg)
+	if len(errs) > 0 {
 		// Hide the details of an auth file error. The error may quote a token, which would then be
 		// visible to anyone who can read the status.
 		if file := cfg.Security.AuthFile; file != "" {
@@ -97,6 +98,14 @@ func (d *Daemon) checkSettings(cfg config.Config) error {
 			}
 		}
 		return errs[0]
+	}
+	// A new process would start with a certificate that is not valid, but the other replicas would
+	// reject it. If the certificate in use is not valid either, that has a finding of its own.
+	if now := time.Now(); files.ClusterTLS != nil && (d.peers == nil || d.peers.Validity(now).Covers(now)) {
+		if problem := files.ClusterTLS.Validity(now).Problem(now); problem != "" {
+			return fmt.Errorf("it could not join its cluster with the certificate %s, because %s",
+				cfg.ClusterTLS.Cert, problem)
+		}
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
@@ -182,5 +183,54 @@ func TestTLSBetweenReplicas(t *testing.T) {
 	c.ClusterTLS = config.ClusterTLS{Mode: "prefer", CA: f.CA, Cert: f.Cert, Key: f.Key, Name: "other"}
 	if err := New(c, discard).Run(t.Context()); err == nil || !strings.Contains(err.Error(), "replica.other") {
 		t.Errorf("a certificate of another cluster: %v", err)
+	}
+}
+
+// A replica starts although its CA has expired, and blames the CA everywhere.
+func TestExpiredCA(t *testing.T) {
+	end := time.Now().Add(-time.Hour).Truncate(time.Second)
+	authority, root, err := certs.NewAuthority("old", end.Add(-certs.AuthorityValidity))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := certstest.Authority{Authority: authority, Cert: root.Cert}.Replica(t)
+	c := testConfig(t, "r1")
+	c.ClusterTLS = config.ClusterTLS{Mode: "require", CA: f.CA, Cert: f.Cert, Key: f.Key, Name: certstest.Cluster}
+	c.Security.CA, c.Security.Cert, c.Security.Key, c.Security.Required = f.CA, f.Cert, f.Key, "false"
+	r := start(t, c)
+	_, metrics := r.get("/metrics")
+	for _, usage := range []string{"clients", "replicas"} {
+		want := fmt.Sprintf("not_after_timestamp_seconds{usage=%q} %g\n", usage, float64(end.Unix()))
+		if !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+	var report findings.Report
+	if r.describe(&report); !report.HTTPUntil.Equal(end) || report.HTTPExpiringCA != "old" {
+		t.Errorf("for clients: %v, %q", report.HTTPUntil, report.HTTPExpiringCA)
+	}
+	if _, status := r.get("/cluster/status"); !strings.Contains(status, `has expired: the CA \"old\" of r1's`) {
+		t.Error(status)
+	}
+}
+
+// A restart would give up the certificate that works for one that the other replicas reject.
+func TestCertificateThatIsNotValidYetBlocksARestart(t *testing.T) {
+	ca, c := certstest.New(t, "ca"), testConfig(t, "r1")
+	plain, working, early := New(c, discard), New(c, discard), New(c, discard)
+	f := ca.Replica(t)
+	c.ClusterTLS = config.ClusterTLS{Mode: "require", CA: f.CA, Cert: f.Cert, Key: f.Key, Name: certstest.Cluster}
+	working.cfg, early.cfg = c, c
+	if err := errors.Join(working.loadFiles(), working.checkSettings(c)); err != nil {
+		t.Fatal(err)
+	}
+	certstest.Write(t, f, ca.Issue(t, time.Now().Add(48*time.Hour), certs.RoleOf(certstest.Cluster)), nil)
+	for _, d := range []*Daemon{plain, working} {
+		if err := d.checkSettings(c); err == nil || !strings.Contains(err.Error(), "not valid yet") {
+			t.Errorf("the check returned %v", err)
+		}
+	}
+	if err := errors.Join(early.loadFiles(), early.checkSettings(c)); err != nil {
+		t.Errorf("a replica that has started with it: %v", err)
 	}
 }

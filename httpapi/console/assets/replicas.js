@@ -87,10 +87,10 @@ function lag(m) {
 }
 
 function version(m) {
-  const { mode, not_after: expiry } = m.cluster_tls;
+  const { mode, not_after: expiry, expiring_ca: ca } = m.cluster_tls;
   const hasTLS = mode !== "" && mode !== "off";
   const hint = [
-    hasTLS && Date.parse(expiry) > 0 && `certificate valid until ${day(expiry)}`,
+    hasTLS && Date.parse(expiry) > 0 && `${ca ? `CA "${ca}"` : "certificate"} valid until ${day(expiry)}`,
     m.key && `key ${m.key}`,
     m.divergences > 0 && count(m.divergences, "divergence"),
   ];

@@ -1,0 +1,162 @@
+package certs
+
+import (
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// day returns the time n days after the start of a synctest bubble.
+func day(n int) time.Time { return time.Date(2000, 1, 1+n, 0, 0, 0, 0, time.UTC) }
+
+// between returns a replica certificate that is valid between two days. It is a CA unless it is named "leaf".
+func between(t *testing.T, name string, from, until int, by *Authority) (*Authority, Pair) {
+	t.Helper()
+	pair, err := sign(&x509.Certificate{
+		Subject:               pkix.Name{CommonName: name},
+		DNSNames:              []string{RoleOf("test"), "lookup1"},
+		NotBefore:             day(from),
+		NotAfter:              day(until),
+		IsCA:                  name != "leaf",
+		BasicConstraintsValid: true,
+	}, by)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca, _ := ReadAuthority(pair)
+	return ca, pair
+}
+
+// renewed returns a certificate with the key and the subject of a root, but with another validity.
+func renewed(t *testing.T, ca *Authority, from, until int) []byte {
+	t.Helper()
+	c := *ca.cert
+	c.SerialNumber, c.NotBefore, c.NotAfter = big.NewInt(1), day(from), day(until)
+	der, err := x509.CreateCertificate(rand.Reader, &c, &c, ca.key.Public(), ca.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+}
+
+// A replica starts whatever the time, and reports the certificate of the chain that limits the validity.
+func TestValidityOfTheChain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, root := between(t, "root", -900, 50, nil)
+		_, unrelated := between(t, "root", -900, -1, nil)
+		leaf := func(from, until int) Pair { _, p := between(t, "leaf", from, until, ca); return p }
+		middle, intermediate := between(t, "intermediate", -20, 30, ca)
+		_, chained := between(t, "leaf", -5, 90, middle)
+		chained.Cert = slices.Concat(chained.Cert, intermediate.Cert)
+		long, old := leaf(-5, 90), renewed(t, ca, -900, -1)
+		for name, c := range map[string]struct {
+			pair Pair
+			cas  [][]byte
+			want Validity
+		}{
+			"leaf first":         {leaf(-5, 40), [][]byte{root.Cert}, Validity{day(40), day(-5), "", ""}},
+			"CA first":           {long, [][]byte{root.Cert}, Validity{day(50), day(-900), "root", ""}},
+			"together":           {leaf(-5, 50), [][]byte{root.Cert}, Validity{day(50), day(-900), "root", ""}},
+			"intermediate first": {chained, [][]byte{root.Cert}, Validity{day(30), day(-20), "intermediate", ""}},
+			"CA expired":         {long, [][]byte{old}, Validity{day(-1), day(-900), "root", ""}},
+			"old CA remains":     {long, [][]byte{unrelated.Cert, root.Cert}, Validity{day(50), day(-900), "root", ""}},
+			"renewed CA":         {long, [][]byte{old, renewed(t, ca, -2, 900)}, Validity{day(90), day(-5), "", ""}},
+			"renewed CA first":   {long, [][]byte{renewed(t, ca, -800, 900), old}, Validity{day(90), day(-5), "", ""}},
+			"renewed in advance": {long, [][]byte{renewed(t, ca, 50, 70), root.Cert},
+				Validity{day(70), day(-900), "root", ""}},
+			"renewed with a gap": {long, [][]byte{renewed(t, ca, 51, 900), root.Cert},
+				Validity{day(50), day(-900), "root", ""}},
+			"in the gap":     {long, [][]byte{old, renewed(t, ca, 2, 900)}, Validity{day(90), day(2), "", "root"}},
+			"leaf not begun": {leaf(1, 90), [][]byte{root.Cert}, Validity{day(50), day(1), "root", ""}},
+			"neither begun":  {leaf(1, 90), [][]byte{renewed(t, ca, 2, 900)}, Validity{day(90), day(2), "", "root"}},
+		} {
+			f := files(t, c.pair, slices.Concat(c.cas...))
+			p, err := NewPeers(f, "test")
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+				continue
+			}
+			s, err := NewServer(f, tls.NoClientCert, 0)
+			if err != nil || p.Validity(day(0)) != c.want || s.Validity(day(0)) != c.want {
+				t.Errorf("%s: %v for replicas, %v for clients, %v; want %v",
+					name, p.Validity(day(0)), s.Validity(day(0)), err, c.want)
+			}
+		}
+		// Without a CA file, the chain is what the certificate file holds.
+		for want, pair := range map[time.Time]Pair{day(30): chained, day(90): long} {
+			f := files(t, pair, nil)
+			f.CA = ""
+			if s, err := NewServer(f, tls.NoClientCert, 0); err != nil || s.Validity(day(0)).Until != want {
+				t.Errorf("no CA file: %v, %v; want %v", s.Validity(day(0)), err, want)
+			}
+		}
+		// The time does not hide a fault that no clock can cure.
+		for _, pair := range []Pair{leaf(1, 90), leaf(-5, -1)} {
+			if _, err := NewPeers(files(t, pair, unrelated.Cert), "test"); err == nil {
+				t.Error("a certificate from another CA was accepted")
+			}
+		}
+	})
+}
+
+func TestChainsOfFollowsEveryIssuer(t *testing.T) {
+	ca, _ := between(t, "root", -9, 10, nil)
+	middle, _ := between(t, "intermediate", -9, 20, ca)
+	last, _ := between(t, "last", -9, 30, middle)
+	chains := ChainsOf(last.cert, []*x509.Certificate{last.cert, middle.cert, ca.cert})
+	if v := chains.Validity(day(0)); len(chains) != 1 || v.ExpiringCA != "root" {
+		t.Errorf("%d chains, %v", len(chains), v)
+	}
+}
+
+func TestReloadKeepsTheCertificateThatWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, root := between(t, "root", -900, 900, nil)
+		_, first := between(t, "leaf", -5, 10, ca)
+		f := files(t, first, root.Cert)
+		p, _ := NewPeers(f, "test")
+		s, _ := NewServer(f, tls.NoClientCert, 0)
+		for _, step := range []struct {
+			on, from, until int // There is no new leaf if until is 0.
+			ca              []byte
+			wantUntil       int
+			wantErr         string
+		}{
+			{on: 0, ca: renewed(t, ca, -900, -1), wantUntil: 10, wantErr: `its CA "root" has expired`},
+			{on: 0, ca: renewed(t, ca, 1, 900), wantUntil: 10, wantErr: `its CA "root" is not valid yet`},
+			{on: 0, from: 2, until: 20, ca: root.Cert, wantUntil: 10, wantErr: "it is not valid yet"},
+			{on: 2, wantUntil: 20},
+			{on: 20, from: 22, until: 30, wantUntil: 20, wantErr: "it is not valid yet"},
+			{on: 21, wantUntil: 30},                      // The certificate in use has expired.
+			{on: 21, from: 23, until: 40, wantUntil: 40}, // The certificate in use is not valid yet.
+			{on: 25, from: 1, until: 24, wantUntil: 24},
+		} {
+			time.Sleep(time.Until(day(step.on)))
+			if step.until != 0 {
+				_, next := between(t, "leaf", step.from, step.until, ca)
+				write(t, f.Cert, next.Cert)
+				write(t, f.Key, next.Key)
+			}
+			if step.ca != nil {
+				write(t, f.CA, step.ca)
+			}
+			for with, reload := range map[*settings]func() (bool, error){&p.settings: p.Reload, &s.settings: s.Reload} {
+				changed, err := reload()
+				until := day(step.wantUntil)
+				if changed != (step.wantErr == "") || !changed && !strings.Contains(err.Error(), step.wantErr) ||
+					with.Leaf().NotAfter != until || with.Validity(time.Now()).Until != until {
+					t.Fatalf("day %d, want %q: changed %v, %v, until %v", step.on, step.wantErr, changed, err,
+						with.Leaf().NotAfter)
+				}
+			}
+		}
+	})
+}
