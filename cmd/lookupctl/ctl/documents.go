@@ -209,8 +209,10 @@ type Certificate struct {
 	CA     bool      `json:"ca"`
 	Issuer string    `json:"issuer"` // common name
 	From   time.Time `json:"not_before"`
-	Until  time.Time `json:"not_after"`
-	Valid  bool      `json:"valid"` // true if the current time is in the validity period
+	Until  time.Time `json:"not_after"` // earliest expiry in its chain, as far as the files hold it
+	Valid  bool      `json:"valid"`     // true if it and its chain are valid now
+	// ExpiringCA is the name of the CA that expires at not_after. It is absent if the certificate expires first.
+	ExpiringCA string `json:"expiring_ca,omitempty"`
 }
 
 // TLSStatus is what `tls status` prints.

@@ -3,9 +3,11 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // expiryWarning is how long before its expiry a certificate is flagged as expiring.
@@ -23,12 +26,14 @@ func (p *program) tlsInspect() *cobra.Command {
 		Use:   "inspect FILE…",
 		Short: "Show the names, issuer and expiry of certificates",
 		Long: `inspect shows the names, issuer and expiry date of every certificate in the
-given files. It skips private keys.`,
+given files. It skips private keys. If a CA in these files expires before a
+certificate that it has signed, inspect shows the CA's date and name for it.`,
 		Example: "  lookupctl tls inspect certs/*.pem",
 		RunE: p.offline(func(_ context.Context, files []string) error {
-			var all []Certificate
+			var all []certificateFile
+			var issuers []*x509.Certificate
 			for _, file := range files {
-				found, err := readCertificates(file, p.clock())
+				found, err := readCertificates(file)
 				if err != nil && len(files) > 1 && strings.HasSuffix(file, "-key.pem") {
 					// A glob such as *.pem also matches the private keys.
 					continue
@@ -37,48 +42,85 @@ given files. It skips private keys.`,
 					return err
 				}
 				p.out.Warn(certs.Files{Cert: file}.Warnings()...)
-				all = append(all, found...)
+				all = append(all, found)
+				issuers = append(issuers, found.certificates...)
 			}
-			return p.showCertificateList(all)
+			return p.showCertificateList(describeCertificates(all, issuers, p.clock()))
 		}),
 	}
 }
 
+// showCertificates lists the named certificates in dir, which the CA in dir has signed.
 func (p *program) showCertificates(dir string, names []string) error {
-	var all []Certificate
+	ca, err := readCertificates(filepath.Join(dir, caFile))
+	if err != nil {
+		return err
+	}
+	var files []certificateFile
 	for _, name := range names {
-		found, err := readCertificates(filepath.Join(dir, name+".pem"), p.clock())
+		file, err := readCertificates(filepath.Join(dir, name+".pem"))
 		if err != nil {
 			return err
 		}
-		all = append(all, found...)
+		files = append(files, file)
+	}
+	all := describeCertificates(files, ca.certificates, p.clock())
+	if i := slices.IndexFunc(all, func(c Certificate) bool { return c.ExpiringCA != "" }); i >= 0 {
+		p.out.Warn(fmt.Sprintf("the CA %q is only valid until %s: %s",
+			all[i].ExpiringCA, all[i].Until.UTC().Format(time.DateOnly), findings.RenewCA))
 	}
 	return p.showCertificateList(all)
 }
 
-func readCertificates(file string, now time.Time) ([]Certificate, error) {
-	text, err := os.ReadFile(file)
+type certificateFile struct {
+	path         string
+	certificates []*x509.Certificate
+}
+
+func readCertificates(path string) (certificateFile, error) {
+	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return certificateFile{}, err
 	}
 	parsed, err := certs.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+		return certificateFile{}, fmt.Errorf("%s: %w", path, err)
 	}
-	var all []Certificate
-	for _, c := range parsed {
-		all = append(all, Certificate{
-			File:   file,
-			Name:   c.Subject.CommonName,
-			Hosts:  append([]string{}, certs.Hosts(c)...),
-			CA:     c.IsCA,
-			Issuer: c.Issuer.CommonName,
-			From:   c.NotBefore,
-			Until:  c.NotAfter,
-			Valid:  now.After(c.NotBefore) && now.Before(c.NotAfter),
-		})
+	return certificateFile{path, parsed}, nil
+}
+
+// describeCertificates describes the certificates in the files. It looks for their chains among the issuers.
+func describeCertificates(files []certificateFile, issuers []*x509.Certificate, now time.Time) (all []Certificate) {
+	for _, file := range files {
+		for _, c := range file.certificates {
+			v := certs.ChainsOf(c, issuers).Validity(now)
+			from := c.NotBefore
+			if now.Before(v.From) {
+				from = v.From
+			}
+			all = append(all, Certificate{
+				File:       file.path,
+				Name:       c.Subject.CommonName,
+				Hosts:      append([]string{}, certs.Hosts(c)...),
+				CA:         c.IsCA,
+				Issuer:     c.Issuer.CommonName,
+				From:       from,
+				Until:      v.Until,
+				Valid:      v.Covers(now),
+				ExpiringCA: v.ExpiringCA,
+			})
+		}
 	}
-	return all, nil
+	return all
+}
+
+// formatExpiry returns the date of an expiry, followed by the name of the CA that expires then, if any.
+func formatExpiry(until time.Time, ca string) string {
+	date := until.UTC().Format(time.DateOnly)
+	if ca == "" {
+		return date
+	}
+	return fmt.Sprintf("%s (CA %q)", date, ca)
 }
 
 func (p *program) showCertificateList(all []Certificate) error {
@@ -98,7 +140,7 @@ func (p *program) showCertificateList(all []Certificate) error {
 			if c.CA {
 				use = "signing"
 			}
-			row := output.Cells(c.File, c.Name, use, c.Issuer, c.Until.UTC().Format(time.DateOnly))
+			row := output.Cells(c.File, c.Name, use, c.Issuer, formatExpiry(c.Until, c.ExpiringCA))
 			rows = append(rows, append(row, look.Cell(state)))
 		}
 		pg.Table(rows, "ISSUER", "NAME")

@@ -126,6 +126,8 @@ func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 		return "retry: it did not respond in time"
 	case m.ClusterTLS.Mode == "":
 		return "upgrade it"
+	case now.After(m.ClusterTLS.Until) && m.ClusterTLS.ExpiringCA != "":
+		return fmt.Sprintf("renew or replace its CA %q", m.ClusterTLS.ExpiringCA)
 	case now.After(m.ClusterTLS.Until):
 		return "renew its certificate"
 	case m.ClusterTLS.Plain > withoutTLS:
@@ -182,7 +184,7 @@ func writeReplicaTLS(pg *output.Page, replicas []ReplicaTLS) {
 	for _, r := range replicas {
 		until := "-"
 		if !r.Until.IsZero() {
-			until = r.Until.UTC().Format(time.DateOnly)
+			until = formatExpiry(r.Until, r.ExpiringCA)
 		}
 		plainPeers := findings.Count(r.Plain, "replica")
 		row := output.Cells(r.Name, output.OrDash(r.Mode), output.OrDash(r.Cert), output.OrDash(r.Issuer), until,

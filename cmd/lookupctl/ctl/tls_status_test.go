@@ -30,6 +30,8 @@ func TestTLSStatus(t *testing.T) {
 		"dead": {`"alive":false,"health":"gone"`,
 			"\nNot yet safe to require TLS:\n  r2: bring it back up: gone\n"},
 		"expired": {strings.Replace(with("0"), "2024-03", "2024-01", 1), "\n  r2: renew its certificate\n"},
+		"expired CA": {strings.Replace(with(`0,"expiring_ca":"root"`), "2024-03", "2024-01", 1),
+			"\n  r2: renew or replace its CA \"root\"\n"},
 		"distrusted": {with("1"),
 			"\n  r2: check its log: other replicas reject its certificate, or it rejects theirs\n"},
 		"no member": {`"role":"none"`, "\nIt is safe to require TLS.\n"},

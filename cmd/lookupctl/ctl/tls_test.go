@@ -133,3 +133,21 @@ func TestCertificatesAreReissued(t *testing.T) {
 		t.Errorf("a year later: exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
 }
+
+// A certificate from an old CA lasts only as long as that CA.
+func TestCAExpiresFirst(t *testing.T) {
+	dir := t.TempDir()
+	clock := func() time.Time { return time.Date(2014, 3, 9, 0, 0, 0, 0, time.UTC) }
+	then := &run{settings: func(s *settings) { s.clock = clock }}
+	then.do(t, "tls", "init", "lookup1", "--dir", dir)
+	const want = `2024-03-06 (CA "raftlookupd CA 2014-03-09")`
+	r := new(run).do(t, "tls", "renew", "--dir", dir)
+	if out := r.stdout.String(); !strings.Contains(out, want) || !strings.Contains(out, "expires soon") ||
+		!strings.Contains(r.stderr.String(), "replace the CA") {
+		t.Errorf("renew:\n%s%s", out, r.stderr.String())
+	}
+	r = new(run).do(t, "tls", "inspect", filepath.Join(dir, "lookup1.pem"), filepath.Join(dir, caFile))
+	if strings.Count(r.stdout.String(), want) != 1 {
+		t.Errorf("inspect:\n%s", r.stdout.String())
+	}
+}
