@@ -61,7 +61,7 @@ export function registrations(id, page, route, status) {
   };
   const details = (r) => [
     isUnconfirmed(r.reason, status) ? whyUnconfirmed : reasons[r.reason][2](r),
-    r.lacks.count > 0 && [" ", tag("warning", "lacks"), " ", chips(r.lacks)],
+    r.lacks.count > 0 && [" ", tag("warning", "lacks"), " ", chips(r.lacks, "warning")],
     r.drained && [" ", tag("neutral", r.reason === "gone" ? "stopped on purpose" : "drained")],
   ];
   const columns = [

@@ -33,11 +33,11 @@ export const nsqdLink = (nsqd) => link({ view: "nsqd", nsqd }, name(nsqd));
 export const at = (time) => h("time", { datetime: time, title: `${duration(age(time))} ago` }, moment(time));
 export const ago = (time) => h("time", { datetime: time, title: moment(time) }, `${duration(age(time))} ago`);
 
-// chips shows the first few of a list of names.
-export function chips({ first, count = first.length }) {
+// chips shows the first few of a list of names. They are grey unless a tone is given.
+export function chips({ first, count = first.length }, tone) {
   if (count === 0) return none();
   return h("span", { class: "chips" },
-    first.map((text) => [h("bdi", { class: "chip" }, text), " "]),
+    first.map((text) => [h("bdi", { class: tone ? `chip ${tone}` : "chip" }, text), " "]),
     count > first.length && quiet(`+${number(count - first.length)}`));
 }
 
