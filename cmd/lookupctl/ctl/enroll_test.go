@@ -3,6 +3,7 @@ package ctl
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -151,4 +152,56 @@ func TestEnrollWithASharedAddress(t *testing.T) {
 			s.wantAddresses("r1 r2")
 		})
 	}
+}
+
+// The nsqd listens on TCP port 4150, and PORT is its HTTP port.
+func TestWhichNsqdIsEnrolled(t *testing.T) {
+	row := func(tcp int, http, hostname string) string {
+		return fmt.Sprintf(`{"broadcast_address":"127.0.0.1","tcp_port":%d,"http_port":%s,"hostname":%q}`,
+			tcp, http, hostname)
+	}
+	own, named := row(4150, "PORT", "n1"), ok(`{"broadcast_address":"n1","tcp_port":4150,"hostname":"n1"}`)
+	for name, c := range map[string]struct {
+		listed, args string
+		info         http.HandlerFunc // the response to the first request
+		fails        string
+	}{
+		"a neighbor":       {row(1, "1", "n1") + "," + row(6150, "PORT", "n1"), "127.0.0.1:6150", named, ""},
+		"no hostname":      {own, "--all", ok(`{}`), ""},
+		"/info is refused": {own, "--all", reply(499, ""), ""},
+		"/info fails":      {own, "--all", reply(500, ""), "returned 500"},
+		"a nameless twin":  {own + "," + row(6150, "PORT", ""), "127.0.0.1:6150", named, "several announce"},
+		"the right twin":   {row(4150, "PORT", "") + "," + row(6150, "PORT", ""), "127.0.0.1:4150", named, ""},
+		"a name of two":    {own + "," + row(6150, "PORT", "n1"), "n1:PORT", named, "matches several"},
+		"also a display name": {
+			own + `,{"broadcast_address":"127.0.0.1","tcp_port":PORT,"http_port":1}`, "127.0.0.1:PORT", named,
+			"matches several",
+		},
+		"no listing":              {"malformed", "127.0.0.1:PORT", named, "for /nodes"},
+		"a name and a state file": {own + "," + row(1, "1", "n2"), "--state-file " + os.DevNull + " n1", named, ""},
+	} {
+		inBubble(t, func(t *testing.T) {
+			s := newEnrollSite(t, "r1")
+			withPort := strings.NewReplacer("PORT", strings.TrimPrefix(s.nsqd.host(), "127.0.0.1:")).Replace
+			s.replica.set("GET /nodes", ok(withPort(`{"producers":[`+c.listed+`]}`)))
+			s.nsqd.set("GET /info", inOrder(c.info, named))
+			r := lookupctl(t, s.replica, strings.Fields(withPort("enroll --keep "+c.args))...)
+			if isChanged := len(s.nsqd.asked("PUT")) > 0; isChanged != (c.fails == "") || isChanged != (r.code == 0) ||
+				!strings.Contains(r.stderr.String(), c.fails) {
+				t.Errorf("%s: changed %t, exit code %d, %s", name, isChanged, r.code, &r.stderr)
+			}
+		})
+	}
+}
+
+func TestEnrollShowsAnUnchangedNsqdUnlessItFails(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newEnrollSite(t, "r1", "r2", "r3")
+		s.register(s.nsqd.host(), "127.0.0.1:1")
+		r := lookupctl(t, s.replica, "enroll", "--all", "--keep", "-o", "json")
+		if out := r.stdout.String(); r.code != 1 || strings.Count(out, `"node"`) != 1 ||
+			!strings.Contains(out, s.nsqd.host()) {
+			t.Errorf("exit code %d, %s", r.code, out)
+		}
+	})
 }

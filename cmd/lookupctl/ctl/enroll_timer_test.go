@@ -199,9 +199,9 @@ func TestEnrollNamesEveryFailure(t *testing.T) {
 
 func TestEnrollWarnsAboutLookupdsThatItCannotCheck(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		s := newEnrollSite(t, "127.0.0.1:4160", "10.9.9.9:4160")
+		s := newEnrollSite(t, "127.0.0.1:4160", "10.9.9.9:4160", "hidden:4160")
 		out := lookupctl(t, s.replica, "enroll", "--all").stderr.String()
-		if !strings.Contains(out, "on the nsqds' own machines") || !strings.Contains(out, "cannot reach it") {
+		if !strings.Contains(out, "on the nsqds' own machines") || strings.Count(out, "cannot reach it") != 2 {
 			t.Error(out)
 		}
 	})
@@ -294,5 +294,18 @@ func TestTimerTellsAStrandedNsqdFromItsNeighbor(t *testing.T) {
 		s.enroll()
 		s.wantAddresses("name r2 r3")
 		neighbor.wantAddresses("name")
+	})
+}
+
+func TestTimerDoesNotReplaceAddressesThatItCannotRead(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newEnrollSite(t, "name")
+		s.replica.set("GET /nodes?consistency=linearizable", reply(503, ""))
+		s.replica.set("GET /cluster/nsqds", reply(503, ""))
+		s.nsqd.set("GET /config/nsqlookupd_tcp_addresses", reply(500, ""))
+		if out := s.enroll().stderr.String(); !strings.Contains(out, "returned 500") {
+			t.Error(out)
+		}
+		s.wantAddresses("name")
 	})
 }

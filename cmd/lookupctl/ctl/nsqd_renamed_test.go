@@ -33,53 +33,55 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 	successor := row("new", 4150, 80, "new")
 	unavailable := reply(http.StatusServiceUnavailable, "")
 	for name, c := range map[string]struct {
-		lookupds, want      string
-		given, on           string // lookupctl's address and the nsqd's machine, if not lookup1 and box
-		member              string // replaces lookup1 in the replica's own addresses
-		isNsqlookupd        bool
-		listed, silent      string // another registered nsqd
-		announces           string // the broadcast address in /info, if not the registered one
-		listens             int    // the TCP port in /info, if not 4150
-		ofNsqd, ofTheStatus http.HandlerFunc
+		lookupds, want string
+		given, on      string // lookupctl's address and the nsqd's machine, if not lookup1 and box
+		member         string // replaces lookup1 in the replica's own addresses
+		isNsqlookupd   bool
+		listed, silent string // another registered nsqd
+		announces      string // the broadcast address in /info, if not the registered one
+		listens        int    // the TCP port in /info, if not 4150
+		ofNsqd         http.HandlerFunc
+		failing        string // a route of the cluster
 	}{
-		"a member's name":          {lookupds: "staging:4160 LOOKUP2.:4160"},
-		"a name unknown here":      {lookupds: "Hidden.:4160"},
-		"a member's IP address":    {lookupds: "10.0.0.3:4160"},
-		"its cluster address":      {lookupds: "10.0.0.4:4160"},
-		"a shared name":            {lookupds: "all:4160"},
-		"another lookupd":          {lookupds: "staging:4160", want: another},
-		"an unknown name":          {lookupds: "nowhere:4160 malformed", want: another},
-		"no lookupds":              {want: another},
-		"another port":             {lookupds: "lookup1:5160 lookup2:5160", want: another},
-		"a balancer":               {given: "lb", lookupds: "10.0.0.8:5160"},
-		"a balancer on a member":   {given: "lookup1:80", lookupds: "lookup1:5160"},
-		"nsqlookupd":               {isNsqlookupd: true, lookupds: "lookup1:5160"},
-		"another nsqlookupd":       {isNsqlookupd: true, lookupds: ours, want: another},
-		"loopback on a member":     {on: "lookup1", lookupds: "localhost:4160"},
-		"no host on a member":      {on: "lookup1", lookupds: ":4160"},
-		"a wildcard on a member":   {on: "lookup1", lookupds: "0.0.0.0:4160"},
-		"loopback, another port":   {on: "lookup1", lookupds: "localhost:5160", want: another},
-		"a developer's own":        {on: "127.0.0.1", lookupds: "127.0.0.1:4160", want: another},
-		"the same, with a tunnel":  {given: "localhost", on: "127.0.0.1", lookupds: "localhost:4160", want: another},
-		"a member on loopback":     {member: "localhost", on: "lookup1", lookupds: "localhost:4160"},
-		"the same, a developer":    {member: "localhost", on: "127.0.0.1", lookupds: "localhost:4160", want: another},
-		"all on this machine":      {given: "localhost", member: "local", on: "127.0.0.1", lookupds: "localhost:4160"},
-		"a local nsqlookupd":       {isNsqlookupd: true, given: "localhost", lookupds: "local:4160"},
-		"each its own nsqlookupd":  {isNsqlookupd: true, given: "localhost", lookupds: "localhost:4160", want: another},
-		"a name for loopback":      {isNsqlookupd: true, given: "localhost", lookupds: "loop:4160", want: another},
-		"a restarted neighbor":     {lookupds: ours, listed: row("box", 4250, 4251, "new")},
-		"one on a second address":  {lookupds: ours, listed: row("box2", 4150, 4151, "new")},
-		"one on another machine":   {lookupds: ours, listed: row("far", 4150, 4151, "far"), announces: "inner"},
-		"its successor":            {lookupds: ours, listed: successor, announces: "new", want: another},
-		"a silent successor":       {lookupds: ours, silent: successor, announces: "new", want: another},
-		"the port's owner":         {lookupds: ours, listed: row("box", 4250, 80, "new"), listens: 4250, want: another},
-		"the address's owner":      {lookupds: ours, listed: row("box", 4250, 4151, "new"), want: another},
-		"a shared address":         {lookupds: ours, listed: row("box", 4250, 4151, "x")},
-		"its renamed owner":        {lookupds: ours, listed: row("box", 4250, 4151, "x"), listens: 4250, want: another},
-		"a mapped TCP port":        {lookupds: ours, listed: row("box", 4250, 4251, "x"), listens: 4250},
-		"no list of lookupds":      {ofNsqd: reply(http.StatusNotFound, ""), want: another},
-		"the nsqd fails":           {ofNsqd: unavailable, want: "returned 503"},
-		"the cluster does not say": {lookupds: ours, ofTheStatus: unavailable, want: unknown},
+		"a member's name":         {lookupds: "staging:4160 LOOKUP2.:4160"},
+		"a name unknown here":     {lookupds: "Hidden.:4160"},
+		"a member's IP address":   {lookupds: "10.0.0.3:4160"},
+		"its cluster address":     {lookupds: "10.0.0.4:4160"},
+		"a shared name":           {lookupds: "all:4160"},
+		"another lookupd":         {lookupds: "staging:4160", want: another},
+		"an unknown name":         {lookupds: "nowhere:4160 malformed", want: another},
+		"no lookupds":             {want: another},
+		"another port":            {lookupds: "lookup1:5160 lookup2:5160", want: another},
+		"a balancer":              {given: "lb", lookupds: "10.0.0.8:5160"},
+		"a balancer on a member":  {given: "lookup1:80", lookupds: "lookup1:5160"},
+		"nsqlookupd":              {isNsqlookupd: true, lookupds: "lookup1:5160"},
+		"another nsqlookupd":      {isNsqlookupd: true, lookupds: ours, want: another},
+		"loopback on a member":    {on: "lookup1", lookupds: "localhost:4160"},
+		"no host on a member":     {on: "lookup1", lookupds: ":4160"},
+		"a wildcard on a member":  {on: "lookup1", lookupds: "0.0.0.0:4160"},
+		"loopback, another port":  {on: "lookup1", lookupds: "localhost:5160", want: another},
+		"a developer's own":       {on: "127.0.0.1", lookupds: "127.0.0.1:4160", want: another},
+		"the same, with a tunnel": {given: "localhost", on: "127.0.0.1", lookupds: "localhost:4160", want: another},
+		"a member on loopback":    {member: "localhost", on: "lookup1", lookupds: "localhost:4160"},
+		"the same, a developer":   {member: "localhost", on: "127.0.0.1", lookupds: "localhost:4160", want: another},
+		"all on this machine":     {given: "localhost", member: "local", on: "127.0.0.1", lookupds: "localhost:4160"},
+		"a local nsqlookupd":      {isNsqlookupd: true, given: "localhost", lookupds: "local:4160"},
+		"each its own nsqlookupd": {isNsqlookupd: true, given: "localhost", lookupds: "localhost:4160", want: another},
+		"a name for loopback":     {isNsqlookupd: true, given: "localhost", lookupds: "loop:4160", want: another},
+		"a restarted neighbor":    {lookupds: ours, listed: row("box", 4250, 4251, "new")},
+		"one on a second address": {lookupds: ours, listed: row("box2", 4150, 4151, "new")},
+		"one on another machine":  {lookupds: ours, listed: row("far", 4150, 4151, "far"), announces: "inner"},
+		"its successor":           {lookupds: ours, listed: successor, announces: "new", want: another},
+		"a silent successor":      {lookupds: ours, silent: successor, announces: "new", want: another},
+		"the port's owner":        {lookupds: ours, listed: row("box", 4250, 80, "new"), listens: 4250, want: another},
+		"the address's owner":     {lookupds: ours, listed: row("box", 4250, 4151, "new"), want: another},
+		"a shared address":        {lookupds: ours, listed: row("box", 4250, 4151, "x")},
+		"its renamed owner":       {lookupds: ours, listed: row("box", 4250, 4151, "x"), listens: 4250, want: another},
+		"a mapped TCP port":       {lookupds: ours, listed: row("box", 4250, 4251, "x"), listens: 4250},
+		"no list of lookupds":     {ofNsqd: reply(http.StatusNotFound, ""), want: another},
+		"the nsqd fails":          {ofNsqd: unavailable, want: "returned 503"},
+		"no status":               {lookupds: ours, failing: "GET /cluster/status", want: unknown},
+		"no listing":              {lookupds: ours, failing: "GET /nodes", want: unknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			network := simnet.New(1)
@@ -120,9 +122,8 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 			if c.ofNsqd != nil {
 				nsqd.set("GET /config/nsqlookupd_tcp_addresses", c.ofNsqd)
 			}
-			if c.ofTheStatus != nil {
-				cluster["GET /cluster/status"] = c.ofTheStatus
-			}
+			cluster["GET /nodes?consistency=linearizable"] = cluster["GET /nodes"]
+			cluster[c.failing] = unavailable
 			serveOn(t, machines["lookup1"], "80", cluster)
 			for _, m := range machines {
 				serveOn(t, m, "4161", cluster)

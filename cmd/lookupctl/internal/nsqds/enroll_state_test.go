@@ -91,3 +91,18 @@ func TestDeviceIsNoStateFile(t *testing.T) {
 		}
 	}
 }
+
+func TestStateFileGetsOnlyWhatItLacks(t *testing.T) {
+	const voters = "ID voters a:1\n"
+	for text, added := range map[string]string{
+		"":                "ID a:1\n" + voters,
+		"ID a:1\n":        voters,
+		"ID a:1":          "\n" + voters,
+		voters + "ID a:1": "",
+	} {
+		withID := strings.NewReplacer("ID", thisCluster).Replace
+		if _, after, err := update(t, withID(text), "a:1"); after != withID(text+added) || err != nil {
+			t.Errorf("%q became %q: %v", text, after, err)
+		}
+	}
+}
