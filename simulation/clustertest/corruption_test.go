@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // needle is the name of the topic whose stored bytes the tests damage.
@@ -28,6 +30,16 @@ func breakEncoding(content []byte) []byte {
 	for _, before := range parts[:len(parts)-1] {
 		if at := bytes.LastIndex(before, []byte(field)); at >= 0 {
 			before[at+len(field)] = 0xc1
+		}
+	}
+	return content
+}
+
+// zeroPages overwrites each page that holds the needle with zeros.
+func zeroPages(content []byte) []byte {
+	for page := range slices.Chunk(content, os.Getpagesize()) {
+		if bytes.Contains(page, []byte(needle)) {
+			clear(page)
 		}
 	}
 	return content
@@ -100,6 +112,35 @@ func TestLeaderReplacesACorruptEntry(t *testing.T) {
 			})
 		})
 	}
+}
+
+// bbolt cannot delete such a page, so the leader works only until it has to compact its log.
+func TestLeaderSurvivesAnUnreadablePage(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		leader := c.AwaitLeader()
+		follower(c).Kill()
+		for i := range 50 { // Keep the damage away from the configurations at the start of the log.
+			w.create(leader, fmt.Sprint("before", i))
+		}
+		w.damageEntries(leader, zeroPages)
+		joiner := w.AddReplica("new", "-join="+leader.Name(), overlayFlag)
+		w.start(joiner)
+		w.awaitVoter(joiner, leader)
+		w.create(leader, "later")
+		awaitFinding := func(kind string, text ...string) {
+			w.awaitStatusWithin(time.Minute, joiner, kind+" is reported", func(s api.Status) bool {
+				return slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
+					return f.Kind == kind && f.Where[0] == leader.Name() && containsAll(f.What+f.Do, text...)
+				})
+			})
+		}
+		awaitFinding(findings.CorruptEntry)
+		awaitFinding(findings.RestartBlocked, "unreadable log page")
+		if s := w.status(joiner); s.Leader != leader.Name() {
+			w.Errorf("the leader is %q; findings %+v", s.Leader, s.Findings)
+		}
+	})
 }
 
 func TestFollowerCatchesUpFromALeaderWithACorruptEntry(t *testing.T) {

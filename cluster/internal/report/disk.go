@@ -49,23 +49,29 @@ func DiskCondition(fault error) findings.Condition {
 	default:
 		c.What = "the disk on " + name + " has failed: " + storage.CauseOf(fault).Error()
 	}
-	if errors.Is(fault, storage.ErrCorruptEntry) {
+	switch {
+	case errors.Is(fault, storage.ErrCorruptEntry):
 		c.Do = "take a backup: `lookupctl snapshot save FILE`; " + name + " cannot restart from this log, so " +
 			"check its disk, and start it with an empty data path once the other voters are healthy"
-	} else if errors.Is(fault, storage.ErrDataMissing) {
+	case errors.Is(fault, storage.ErrUnreadablePage):
+		c.Do = "take a backup: `lookupctl snapshot save FILE`; then read the kernel's messages on " + name +
+			": `sudo dmesg -T`; " + name + " can neither resume nor restart unless the disk returns that page " +
+			"again; if the page is lost, check or replace the disk, and start " + name + " with an empty data " +
+			"path once the other voters are healthy"
+	case errors.Is(fault, storage.ErrDataMissing):
 		c.Do = "mount the volume of " + name + " again, and " + name + " resumes on its own; if the data is lost " +
 			"for good, restart " + name + ": `sudo systemctl restart raftlookupd`"
 	}
 	return c
 }
 
-// CorruptEntryCondition describes a disk that has returned a corrupt log entry, which a snapshot has replaced. Nothing
-// shows that such a disk has been repaired, so the condition lasts until the process exits.
+// CorruptEntryCondition describes a disk on which a log entry is corrupt or unreadable, and has been replaced by
+// a snapshot. Nothing shows that such a disk has been repaired, so the condition lasts until the process exits.
 func CorruptEntryCondition() findings.Condition {
 	const name = findings.Replica
 	return findings.Condition{
 		Kind: findings.CorruptEntry,
-		What: "the disk on " + name + " has returned a corrupt log entry",
+		What: "the disk on " + name + " has an unreadable or corrupt log entry",
 		Why:  name + " replaces the entry with a snapshot and keeps working, but its disk may damage more data",
 		Do: "take a backup: `lookupctl snapshot save FILE`; then read the kernel's messages on " + name +
 			": `sudo dmesg -T`; check or replace the disk; this warning ends when " + name + " restarts",

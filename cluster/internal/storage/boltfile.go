@@ -38,6 +38,10 @@ const (
 	maxTreeDepth = 32
 )
 
+// ErrUnreadablePage means that a page of LogFile is damaged, or that the disk does not return it.
+// Unlike a corrupt entry, such a page cannot be deleted, because bbolt reads what it deletes.
+var ErrUnreadablePage = errors.New("unreadable log page")
+
 var native = binary.NativeEndian
 
 // boltMeta is the content of one of the two meta pages. The valid one with the greater transaction
@@ -154,7 +158,7 @@ func walkBoltFile(file io.ReaderAt, size int64, visit func(bucket string, key []
 		})
 	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrUnreadablePage, err)
 	}
 	return buckets, f.checkFreelist()
 }

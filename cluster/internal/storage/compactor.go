@@ -47,10 +47,13 @@ func (c *Compactor) Run(ctx context.Context) error {
 	}
 }
 
-// Discard asks Compactor to take a snapshot, and to delete the log past a corrupt entry that has been applied.
-// It returns false if the last call was for the same entry, and does not block.
+// Discard asks Compactor to cover a damaged entry that has been applied with a snapshot, and to delete
+// the log past it if possible. It returns false if the last call was for the same entry, and does not block.
 func (s *Stores) Discard(index uint64) (isNew bool) {
-	defer await.Wake(s.Snapshots.unreadable)
+	// Raft compacts the log after every snapshot, so a needless one might run into the unreadable page.
+	if s.Snapshots.Newest().Index < index || !s.Bolt.hasUnreadablePage() {
+		defer await.Wake(s.Snapshots.unreadable)
+	}
 	return s.discarded.Swap(index) != index
 }
 
@@ -81,7 +84,8 @@ func (c *Compactor) Compact(ctx context.Context, requested bool) error {
 		return err
 	}
 	// Damage seldom hits one entry alone, and any corrupt entry that remains would prevent the next start.
-	if corrupt := c.Stores.discarded.Load(); max(first, 1) <= corrupt && corrupt <= covered {
+	corrupt := c.Stores.discarded.Load()
+	if max(first, 1) <= corrupt && corrupt <= covered && c.Stores.Bolt.canDelete() {
 		upTo = covered
 	}
 	return DeleteTo(c.Stores.RaftLog, upTo)

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -56,7 +57,13 @@ func asFault(err error) error {
 	if errors.Is(err, ErrCorruptEntry) {
 		return diskFailure{ErrCorruptEntry}
 	}
-	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+	errno, fromSystem := errors.AsType[syscall.Errno](err)
+	switch unreadable := errors.Is(err, ErrUnreadablePage); {
+	case unreadable && fromSystem:
+		return diskFailure{fmt.Errorf("%w: %w", ErrUnreadablePage, errno)}
+	case unreadable:
+		return diskFailure{ErrUnreadablePage}
+	case fromSystem:
 		return diskFailure{errno}
 	}
 	if known, ok := errors.AsType[diskFailure](err); ok {

@@ -51,8 +51,8 @@ type DiskWatch struct {
 	Space *Space
 	// SoleVoter reports whether this replica is the only voter. The callback may be nil.
 	SoleVoter func() bool
-	// Discard asks for the log to be compacted past a corrupt entry. It returns false if the entry has
-	// not been applied, so that no snapshot can replace it. It may be nil, and must not block.
+	// Discard asks for a snapshot to replace a corrupt or unreadable entry. It returns false if the entry
+	// has not been applied, so that no snapshot can replace it. It may be nil, and must not block.
 	Discard func(index uint64) bool
 
 	// writeStartedAt is the time when the current append or truncation started, or nil if none is
@@ -80,7 +80,7 @@ func (w *DiskWatch) watch(operation string, write func() error) error {
 		return err
 	}
 	if n := w.count(err); n >= FailureLimit {
-		w.fail(fmt.Errorf("cannot %s, %d failures within %s (%w): %s", operation, n, failureSpan, err, makeRoom))
+		w.fail(fmt.Errorf("cannot %s, %d failures within %s (%w): %s", operation, n, failureSpan, err, adviceFor(err)))
 	}
 	return err
 }
@@ -154,6 +154,19 @@ func (w *DiskWatch) Fault() error {
 // makeRoom is the advice that is appended to an error about a failed write.
 const makeRoom = "free up space or replace the disk, then restart"
 
+// adviceFor returns the advice for a failed write. Neither space nor a restart repairs a damaged log.
+func adviceFor(err error) string {
+	if isDamage(err) {
+		return "check the disk; if the damage is permanent, " + moveAway
+	}
+	return makeRoom
+}
+
+// isDamage reports whether err concerns a part of the log, so that the rest of the disk may still work.
+func isDamage(err error) bool {
+	return errors.Is(err, ErrCorruptEntry) || errors.Is(err, ErrUnreadablePage)
+}
+
 // count records the error of a read or write, and returns the number of failures within failureSpan.
 // The result is 0 if err is nil.
 func (w *DiskWatch) count(err error) int {
@@ -191,12 +204,12 @@ type WatchedLog struct {
 	*DiskWatch
 }
 
-// GetLog implements raft.LogStore. A corrupt entry that has been applied counts as compacted, so that Raft
+// GetLog implements raft.LogStore. A damaged entry that has been applied counts as compacted, so that Raft
 // sends a snapshot instead. Any other failed read counts like a failed write, because it strands the
 // follower that needs the entry. A sole voter keeps running even then, since nobody could take over.
 func (w *WatchedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := w.LogStore.GetLog(index, entry)
-	if errors.Is(err, ErrCorruptEntry) && w.Discard != nil && w.Discard(index) {
+	if isDamage(err) && w.Discard != nil && w.Discard(index) {
 		return raft.ErrLogNotFound
 	}
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || w.Space.Tolerates(err) {

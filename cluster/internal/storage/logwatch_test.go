@@ -3,8 +3,10 @@ package storage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -215,27 +217,37 @@ func TestWriteTime(t *testing.T) {
 	})
 }
 
-// corruptLog fails every read as corrupt.
-type corruptLog struct{ raft.LogStore }
+// failingReads fails every read.
+type failingReads struct {
+	raft.LogStore
+	err error
+}
 
-func (corruptLog) GetLog(uint64, *raft.Log) error { return ErrCorruptEntry }
+func (l failingReads) GetLog(uint64, *raft.Log) error { return l.err }
 
-// No snapshot can replace an entry that has not been applied.
-func TestCorruptEntryIsAFailedReadUnlessApplied(t *testing.T) {
+// No snapshot can replace an entry that has not been applied, or make up for a fault of the whole disk.
+func TestDamagedEntryIsAFailedReadUnlessApplied(t *testing.T) {
 	const applied = 5
-	w, fatal := watched(&brokenLog{})
-	w.LogStore, w.Discard = corruptLog{}, func(index uint64) bool { return index <= applied }
-	for range FailureLimit {
-		if err := w.GetLog(applied, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) || len(*fatal) > 0 {
-			t.Fatalf("an applied entry: error %v, fatal errors %q", err, *fatal)
+	for _, c := range []struct {
+		index     uint64
+		err, want error
+	}{
+		{applied, ErrCorruptEntry, raft.ErrLogNotFound},
+		{applied, ErrUnreadablePage, raft.ErrLogNotFound},
+		{applied, ErrDiskHangs, ErrDiskHangs},
+		{applied, syscall.EIO, syscall.EIO},
+		{applied + 1, ErrCorruptEntry, ErrCorruptEntry},
+		{applied + 1, ErrUnreadablePage, ErrUnreadablePage},
+	} {
+		w, fatal := watched(&brokenLog{})
+		w.LogStore, w.Discard = failingReads{err: c.err}, func(index uint64) bool { return index <= applied }
+		for range FailureLimit {
+			if err := w.GetLog(c.index, new(raft.Log)); !errors.Is(err, c.want) {
+				t.Fatalf("%v: error %v", c, err)
+			}
 		}
-	}
-	for range FailureLimit {
-		if err := w.GetLog(applied+1, new(raft.Log)); !errors.Is(err, ErrCorruptEntry) {
-			t.Fatalf("a later entry: error %v", err)
+		if strings.Contains(fmt.Sprint(*fatal), fmt.Sprint("cannot read entry ", c.index)) != (c.err == c.want) {
+			t.Errorf("%v: the fatal errors are %q", c, *fatal)
 		}
-	}
-	if len(*fatal) != 1 || !strings.Contains((*fatal)[0], "cannot read entry 6") {
-		t.Errorf("the fatal errors are %q", *fatal)
 	}
 }

@@ -33,8 +33,9 @@ func newRestartCheck(d *DataPath) *restartCheck {
 
 // CheckRestart returns a one-line error if a restart from this data path would fail. CheckRestart
 // reads the small files on every call, but reads a snapshot only if the snapshot has changed. The
-// pages of LogFile are not verified, because they may change while they are being read.
-// CheckRestart is safe for concurrent use, and blocks if the disk hangs.
+// pages of LogFile are not verified, because they may change while they are being read, so only
+// those count that Raft has failed to read. CheckRestart is safe for concurrent use, and blocks if
+// the disk hangs.
 func (s *Stores) CheckRestart() error {
 	c := s.restart
 	if c == nil {
@@ -55,6 +56,9 @@ func (s *Stores) CheckRestart() error {
 	}
 	if err := c.checkLog(); err != nil {
 		return err
+	}
+	if s.Bolt.hasUnreadablePage() {
+		return fmt.Errorf("%s is damaged (%w)", LogFile, ErrUnreadablePage)
 	}
 	newest := s.Snapshots.Newest()
 	if err := c.checkSnapshot(newest); err != nil && newest == s.Snapshots.Newest() {

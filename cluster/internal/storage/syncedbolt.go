@@ -8,6 +8,7 @@ import (
 	"log"
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,9 @@ type syncedBolt struct {
 	file *os.File
 	// ends is replaced by each write that changes it.
 	ends atomic.Pointer[logEnds]
+	// unreadable is the index of the last entry that failed with ErrUnreadablePage, or 0 once that
+	// entry has been read.
+	unreadable atomic.Uint64
 
 	// writing serializes writes, and guards failed. It is locked before mu.
 	writing sync.Mutex
@@ -115,6 +119,7 @@ func (b *syncedBolt) reopen() error {
 	if _, err := walkBoltFile(b.file, held.Size(), func(string, []byte) error { return nil }); err != nil {
 		return err
 	}
+	b.unreadable.Store(0)
 	return b.open()
 }
 
@@ -122,7 +127,7 @@ func (b *syncedBolt) readEnds() (err error) {
 	var ends logEnds
 	if ends.first, err = b.store.FirstIndex(); err == nil && ends.first > 0 {
 		ends.last, err = b.store.LastIndex()
-		err = cmp.Or(err, b.store.GetLog(ends.first, &ends.oldest))
+		err = cmp.Or(err, b.decode(ends.first, &ends.oldest))
 	}
 	if err == nil {
 		b.ends.Store(&ends)
@@ -193,14 +198,45 @@ func (b *syncedBolt) GetLog(index uint64, entry *raft.Log) error {
 		*entry = ends.oldest
 		return nil
 	}
-	return b.read(func() error {
-		err := b.store.GetLog(index, entry)
-		if err == nil || errors.Is(err, raft.ErrLogNotFound) ||
-			errors.Is(err, bolterrors.ErrDatabaseNotOpen) || errors.Is(err, bolterrors.ErrInvalidMapping) {
-			return err
+	err := b.read(func() error { return b.decode(index, entry) })
+	if err == nil {
+		b.unreadable.CompareAndSwap(index, 0)
+	} else if errors.Is(err, ErrUnreadablePage) {
+		b.unreadable.Store(index)
+	}
+	return err
+}
+
+// decode reads an entry from the store. It must be called within transact.
+func (b *syncedBolt) decode(index uint64, entry *raft.Log) error {
+	err := b.store.GetLog(index, entry)
+	if err == nil || errors.Is(err, raft.ErrLogNotFound) ||
+		errors.Is(err, bolterrors.ErrDatabaseNotOpen) || errors.Is(err, bolterrors.ErrInvalidMapping) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrCorruptEntry, err) // Only the decoder is left, and its errors have no type.
+}
+
+// hasUnreadablePage reports whether the log still holds an entry whose page could not be read. It does
+// not read the page again, because a bad sector can take seconds to fail.
+func (b *syncedBolt) hasUnreadablePage() bool {
+	index, ends := b.unreadable.Load(), b.ends.Load()
+	return max(ends.first, 1) <= index && index <= ends.last
+}
+
+// canDelete reports whether bbolt finds every entry, intact or not. Otherwise a deletion may fail, and
+// so may every write after it, because the file cannot be reopened.
+func (b *syncedBolt) canDelete() bool {
+	if b.hasUnreadablePage() {
+		return false
+	}
+	ends := b.ends.Load()
+	for index := ends.first; index <= ends.last; index++ {
+		if err := b.GetLog(index, new(raft.Log)); err != nil && !errors.Is(err, ErrCorruptEntry) {
+			return false
 		}
-		return fmt.Errorf("%w: %w", ErrCorruptEntry, err) // Only the decoder is left, and its errors have no type.
-	})
+	}
+	return true
 }
 
 // StoreLog implements raft.LogStore.
@@ -277,7 +313,7 @@ func (l *abortingLogger) Errorf(_ string, args ...any) {
 }
 
 // catchFaults turns a panic of this goroutine, or a fault on a memory map, into an error in *err. The
-// caller must defer the returned function.
+// caller must defer the returned function. Apart from abortingLogger, only a bad page makes bbolt panic.
 func catchFaults(err *error) func() {
 	before := debug.SetPanicOnFault(true)
 	return func() {
@@ -285,11 +321,13 @@ func catchFaults(err *error) func() {
 		switch cause := recover().(type) {
 		case nil:
 		case interface{ Addr() uintptr }:
-			*err = fmt.Errorf("read the memory map: %w", syscall.EIO)
+			*err = fmt.Errorf("%w: read the memory map: %w", ErrUnreadablePage, syscall.EIO)
+		case runtime.Error:
+			*err = fmt.Errorf("%w: %w", ErrUnreadablePage, cause)
 		case error:
 			*err = cause
 		default:
-			*err = fmt.Errorf("unreadable: %v", cause)
+			*err = fmt.Errorf("%w: %v", ErrUnreadablePage, cause)
 		}
 	}
 }

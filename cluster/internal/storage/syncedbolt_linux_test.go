@@ -17,8 +17,8 @@ func TestFaultOnTheMapIsAnError(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, err := range []error{s.Bolt.GetLog(100, &raft.Log{}), s.Bolt.StoreLogs(fillerEntries(1, 201, 201))} {
-			if !errors.Is(err, syscall.EIO) {
-				t.Errorf("error %v, want EIO", err)
+			if fault := asFault(err); !errors.Is(fault, syscall.EIO) || !errors.Is(fault, ErrUnreadablePage) {
+				t.Errorf("error %v, want EIO on an unreadable page", err)
 			}
 		}
 		// bbolt would crash if it were asked to open this file.

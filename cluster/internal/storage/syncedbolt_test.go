@@ -1,9 +1,11 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -217,4 +219,99 @@ func TestNothingIsLeftOfAFailedWrite(t *testing.T) {
 			wantEnds(t, s.Bolt.store, 1, entries[len(entries)-1].Index)
 		}
 	})
+}
+
+// A change damages a file, given the offset of the key of an entry. The entry follows its key.
+type change func(content []byte, key, pageSize int)
+
+func zeroPage(content []byte, key, pageSize int) { clear(content[key-key%pageSize:][:pageSize]) }
+func zeroKey(content []byte, key, _ int)         { clear(content[key:][:8]) }
+func breakEntry(content []byte, key, _ int)      { content[key+8] = 0xc1 }
+
+// damageEntry changes the open LogFile at a filler entry, until the returned function is called.
+func damageEntry(t *testing.T, s *Stores, index uint64, damage change) (repair func()) {
+	t.Helper()
+	intact, err := os.ReadFile(s.logPath)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write := func(content []byte) {
+		if _, err := s.Bolt.file.WriteAt(content, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	damaged := bytes.Clone(intact)
+	const mapOfSixFields = 0x86
+	key := bytes.Index(intact, append(binary.BigEndian.AppendUint64(nil, index), mapOfSixFields))
+	damage(damaged, key, int(s.Bolt.pageSize))
+	write(damaged)
+	return func() { write(intact) }
+}
+
+// Raft has read the corrupt entry 50. Deleting the log past it must not turn other damage into a fault.
+func TestCompactionAvoidsWhatBoltCannotDelete(t *testing.T) {
+	for name, c := range map[string]struct {
+		index  uint64
+		damage change
+		first  uint64
+	}{
+		"a corrupt entry": {100, breakEntry, 151},
+		"a page of zeros": {100, zeroPage, 1},
+		"the last key":    {200, zeroKey, 1},
+	} {
+		withLog(t, func(s *Stores) {
+			s.RaftLog, s.Snapshots = s.Log, newSnapshotStore(nil, "", Entry{150, 1})
+			damageEntry(t, s, c.index, c.damage)
+			s.Discard(50)
+			if err := (&Compactor{Stores: s}).Compact(t.Context(), false); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+			wantEnds(t, s.Log, c.first, 200)
+		})
+	}
+}
+
+func TestUnreadablePageIsRememberedUntilItIsRead(t *testing.T) {
+	for name, reread := range map[string]func(*Stores) error{
+		"by Raft":      func(s *Stores) error { return s.Bolt.GetLog(100, new(raft.Log)) },
+		"by reopening": func(s *Stores) error { failLastSync(t, s, nil); return s.TrySpace() },
+	} {
+		withLog(t, func(s *Stores) {
+			repair := damageEntry(t, s, 100, zeroPage)
+			for _, err := range []error{s.Bolt.GetLog(100, new(raft.Log)), s.Bolt.GetLog(50, new(raft.Log))} {
+				if blocked := s.CheckRestart(); !errors.Is(blocked, ErrUnreadablePage) {
+					t.Errorf("after %v, the restart check returns %v", err, blocked)
+				}
+			}
+			for covered, want := range map[uint64]int{99: 1, 100: 0} {
+				s.Snapshots = newSnapshotStore(nil, "", Entry{covered, 1})
+				if s.Discard(100); len(s.Snapshots.unreadable) != want {
+					t.Errorf("with a snapshot at %d, want %d requests for another", covered, want)
+				}
+			}
+			repair()
+			if err := reread(s); err != nil || s.Bolt.hasUnreadablePage() {
+				t.Errorf("%s: the page still counts as unreadable (%v)", name, err)
+			}
+		})
+	}
+}
+
+// A regular compaction reaches the damage. The disk takes writes, so waiting for that would be wrong advice.
+func TestCompactionThatMeetsDamageNamesIt(t *testing.T) {
+	for want, damage := range map[error]change{ErrUnreadablePage: zeroPage, ErrCorruptEntry: breakEntry} {
+		withLog(t, func(s *Stores) {
+			damageEntry(t, s, 100, damage)
+			w, fatal := watched(&brokenLog{})
+			w.LogStore = s.Log
+			for range FailureLimit {
+				if err := w.DeleteRange(1, 99); err == nil || !errors.Is(asFault(err), want) {
+					t.Errorf("error %v, want %v", err, want)
+				}
+			}
+			if len(*fatal) != 1 || !strings.Contains((*fatal)[0], moveAway) {
+				t.Errorf("the fatal errors are %q", *fatal)
+			}
+		})
+	}
 }
