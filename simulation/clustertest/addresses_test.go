@@ -203,6 +203,23 @@ func TestAddressChangesWhileTheReplicaRuns(t *testing.T) {
 	}
 }
 
+// A restart would close the client ports, and then wait for the disk.
+func TestAddressChangesWhileTheDiskHangs(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		r := follower(c)
+		r.Disk.Hang()
+		time.Sleep(10 * time.Second)
+		r.Move()
+		time.Sleep(20 * time.Second)
+		_, err := r.Get("/topics")
+		w.Must(err)
+		r.Disk.Repair()
+		time.Sleep(20 * time.Second)
+		w.checkAdvertises(c, r)
+	})
+}
+
 // A standalone replica has no reason to restart until another replica wants to join it.
 func TestAddressOfAStandaloneReplicaChanges(t *testing.T) {
 	simulate(t, func(w *world) {

@@ -79,7 +79,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 		lost := slices.IndexFunc(w.own, w.isForeign)
 		others := w.peerAddresses()
 		switch {
-		case w.OnPeerElsewhere != nil && w.Space.Full() == nil && w.seesPeerElsewhere():
+		case w.OnPeerElsewhere != nil && w.Space.Fault() == nil && w.seesPeerElsewhere():
 			w.Log.Warn("-broadcast-address is a loopback address, but a replica on another machine has appeared: " +
 				"restarting to advertise an address that it can reach")
 			w.OnPeerElsewhere()
@@ -155,7 +155,7 @@ func (w *Watcher) chooseAgain(ctx context.Context) Network {
 // canMove reports whether n advertises only addresses that the machine has, and whether another replica
 // responds over their route. It may block on DNS and on the probe.
 func (w *Watcher) canMove(ctx context.Context, n Network, others []string) bool {
-	if w.Space.Full() != nil { // The replica could not be opened again.
+	if w.Space.Fault() != nil { // The replica could not be closed, or not be opened again.
 		return false
 	}
 	next := n.advertised()
