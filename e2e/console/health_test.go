@@ -59,7 +59,7 @@ var faults = []struct {
 		fault:       func(f *findings.Facts) { f.Status.Members[2].Divergences = 1 },
 		level:       "problem",
 		headline:    "lookup3",
-		destructive: "mv -- *",
+		destructive: "mv $(ls -d",
 	},
 	{
 		fault:       deleteHeldTopic,

@@ -615,4 +615,4 @@ func TestOf(t *testing.T) {
 }
 
 // moveFiles is the part of ResetCommand that must move nothing if mktemp fails.
-const moveFiles = "old=$(mktemp -d .old-XXXXXX) && mv -- * $old"
+const moveFiles = "old=$(mktemp -d .old-XXXXXX) && mv $(ls -d raft.db "

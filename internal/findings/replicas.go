@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -260,10 +261,19 @@ func (c *checker) resetAdvice(m api.Member) string {
 		m.Name, ResetCommand(path))
 }
 
+// DataFiles names the files of a data path. Any advice to move or delete them must name them, because
+// the directory may also hold an nsqd's queues.
+const DataFiles = "raft.db, votes, snapshots, replica.json, lives.json, keys.json, peers.json, backup.json, lock"
+
+// MoveDataFiles is the advice to empty the data path of a replica.
+const MoveDataFiles = "move the files out of its data path (only " + DataFiles + ")"
+
 // ResetCommand returns the command, in backticks, that restarts a replica with an empty data path. The
 // data moves to a hidden subdirectory, because the data path may be a mount point, which cannot be renamed.
+// ls leaves out the files that this replica does not have.
 func ResetCommand(path string) string {
 	script := fmt.Sprintf("systemctl stop raftlookupd && cd %s && old=$(mktemp -d .old-XXXXXX) && "+
-		"mv -- * $old && systemctl start raftlookupd", Quote(path))
+		"mv $(ls -d %s 2>/dev/null) $old && systemctl start raftlookupd",
+		Quote(path), strings.ReplaceAll(DataFiles, ",", ""))
 	return "`sudo sh -c " + Quote(script) + "`"
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // Dispatcher delivers the effects of applied entries to the other components. FSM calls the
@@ -55,7 +56,7 @@ func (d *Dispatcher) dispatch(e fsm.Event) {
 		d.Divergences.Add(1)
 		d.Diverges.Store(true)
 		d.Log.Error("this replica's registry differs from the leader's: it is not ready; stop it, "+
-			"move the files out of its data path and start it again", "index", e.ID, "have", e.Have, "want", e.Want)
+			findings.MoveDataFiles+" and start it again", "index", e.ID, "have", e.Have, "want", e.Want)
 	}
 }
 

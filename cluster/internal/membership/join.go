@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
@@ -157,13 +158,12 @@ func (h holdings) check() error {
 	case h.servers == 0 && h.cluster != "":
 		return api.Errorf(api.ErrRejected,
 			"replica %s was added to cluster %.8s…, and has not received its log yet: "+
-				"run lookupctl leave first, or stop it and move the files out of its data path", h.name, h.cluster)
+				"run lookupctl leave first, or stop it and %s", h.name, h.cluster, findings.MoveDataFiles)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
 		return api.Errorf(api.ErrRejected,
 			"replica %s would lose its own registry of %d topics and %d producers: "+
-				"save it with lookupctl snapshot save, then stop it, move the files out of its data path, "+
-				"and start it again with -join",
-			h.name, h.topics, h.producers)
+				"save it with lookupctl snapshot save, then stop it, %s, and start it again with -join",
+			h.name, h.topics, h.producers, findings.MoveDataFiles)
 	}
 	return nil
 }

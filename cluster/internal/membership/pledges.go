@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // If more replicas are waiting than -bootstrap-expect requires, two of them may each see enough
@@ -51,7 +52,8 @@ func (m *Membership) pledge(id string) error {
 	case slices.Contains(pledged, name):
 		return nil
 	case len(pledged) >= maxPledges:
-		return fmt.Errorf("%d other replicas have tried to form a cluster with it: empty its data path", len(pledged))
+		return fmt.Errorf("%d other replicas have tried to form a cluster with it: stop it and %s",
+			len(pledged), findings.MoveDataFiles)
 	}
 	return m.Data.Update(func(me *storage.Identity) { me.Pledged = append(slices.Clone(me.Pledged), name) })
 }

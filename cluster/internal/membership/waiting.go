@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // WaitingFor explains why this replica has no cluster, or why it has not joined the cluster that it
@@ -59,17 +60,17 @@ func (s situation) waitsFor() string {
 		return "it has joined a cluster, and is receiving its log"
 	case !s.hasLeader && s.otherKeys:
 		return "it has no leader, because the other replicas use different keys; if this replica was down during " +
-			"a key rotation, move the files out of its data path and start it again"
+			"a key rotation, " + findings.MoveDataFiles + " and start it again"
 	case s.removed:
 		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
-			"to join another cluster, run lookupctl leave first, or stop it and move the files out of its data path"
+			"to join another cluster, run lookupctl leave first, or stop it and " + findings.MoveDataFiles
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:
 		return fmt.Sprintf(
 			"it has no leader, and the replicas that it sees belong to another cluster; "+
-				"if its own cluster (%.8s…) is gone, move the files out of its data path and start it again",
-			s.cluster)
+				"if its own cluster (%.8s…) is gone, %s and start it again",
+			s.cluster, findings.MoveDataFiles)
 	}
 	return s.joinsOther
 }

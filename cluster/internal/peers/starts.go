@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // Verdict is the result of comparing a replica's Hello with the Record for its ID. The verdict
@@ -118,7 +119,8 @@ func (j Verdict) Rejects() bool { return j >= OlderStart }
 // adviceNewStart tells the operator what to do with the data path of a rejected replica. When a new
 // replica joins under the same name, the leader removes the old one.
 const adviceNewStart = "start it on its newest data path; if that is lost, " +
-	"move the files out of the data path and start it again, so that it joins as a new replica " +
+	"move the files out of the data path (only " + findings.DataFiles + ") " +
+	"and start it again, so that it joins as a new replica " +
 	"(if its name changes, remove the old one with lookupctl remove); " +
 	"if a majority of the data paths is lost, see raftlookupd recover"
 

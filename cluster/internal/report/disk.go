@@ -49,15 +49,16 @@ func DiskCondition(fault error) findings.Condition {
 	default:
 		c.What = "the disk on " + name + " has failed: " + storage.CauseOf(fault).Error()
 	}
+	const reset = "once the other voters are healthy, stop " + name + ", " + findings.MoveDataFiles +
+		" and start it with an empty data path"
 	switch {
 	case errors.Is(fault, storage.ErrCorruptEntry):
 		c.Do = "take a backup: `lookupctl snapshot save FILE`; " + name + " cannot restart from this log, so " +
-			"check its disk, and start it with an empty data path once the other voters are healthy"
+			"check its disk; " + reset
 	case errors.Is(fault, storage.ErrUnreadablePage):
 		c.Do = "take a backup: `lookupctl snapshot save FILE`; then read the kernel's messages on " + name +
 			": `sudo dmesg -T`; " + name + " can neither resume nor restart unless the disk returns that page " +
-			"again; if the page is lost, check or replace the disk, and start " + name + " with an empty data " +
-			"path once the other voters are healthy"
+			"again; if the page is lost, check or replace the disk, and " + reset
 	case errors.Is(fault, storage.ErrDataMissing):
 		c.Do = "mount the volume of " + name + " again, and " + name + " resumes on its own; if the data is lost " +
 			"for good, restart " + name + ": `sudo systemctl restart raftlookupd`"

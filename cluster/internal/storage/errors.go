@@ -12,12 +12,14 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // moveAway is the advice that is appended to an error about corrupt data. It names the files,
-// because the data path may be a mount point, which cannot be renamed.
-const moveAway = "move the files out of the data path and restart; a cluster member recovers its data from the " +
-	"other replicas, and a standalone replica starts empty until its nsqds register again"
+// because the data path may be a mount point, which cannot be renamed, or be shared with an nsqd.
+const moveAway = "move the files out of the data path (only " + findings.DataFiles + ") and restart; " +
+	"a cluster member recovers its data from the other replicas, and a standalone replica starts empty " +
+	"until its nsqds register again"
 
 // CheckDisk is the advice that is appended to an error about data that is inaccessible but may be
 // intact.

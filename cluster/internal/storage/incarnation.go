@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 const (
@@ -18,7 +20,7 @@ const (
 // ErrIncarnation means that the incarnations are exhausted, which only a corrupt or forged value
 // can cause.
 var ErrIncarnation = errors.New(
-	"this replica has run out of incarnation numbers: remove it from the cluster and empty its data path")
+	"this replica has run out of incarnation numbers: remove it from the cluster and " + findings.MoveDataFiles)
 
 // NextIncarnation returns the current incarnation plus a random step. The step is random because
 // the identity can be older than the log, for example after a backup is restored. If the step were
