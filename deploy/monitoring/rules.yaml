@@ -47,13 +47,18 @@ groups:
       description: Run lookupctl doctor to see the impact and the fix.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdfinding
   - alert: RaftlookupdInsufficientReplicas
+    # A replica with another gossip key still votes, so other_keys does not explain a voter that is down.
     expr: |
       (
         max by (job) (raftlookupd_voters_alive) < max by (job) (raftlookupd_voters)
         or max by (job) (raftlookupd_voters_alive) and max by (job) (raftlookupd_finding{kind="replica_missing"}) > 0
       )
         unless on (job) ALERTS{alertname="RaftlookupdNoLeader"}
-        unless on (job) ALERTS{alertname="RaftlookupdFinding", kind=~"disk_failed|other_keys|restart_loop|split_brain"}
+        unless on (job) ALERTS{alertname="RaftlookupdFinding", kind=~"disk_failed|restart_loop|split_brain"}
+        unless on (job) (
+          ALERTS{alertname="RaftlookupdFinding", kind="other_keys"}
+            unless on (job) raftlookupd_finding{kind=~"replica_down|replica_missing"} > 0
+        )
     for: 5m
     labels: {severity: warning}
     annotations:

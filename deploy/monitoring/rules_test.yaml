@@ -447,6 +447,33 @@ tests:
     eval_time: 55m
     exp_samples:
     - {labels: '{alertname="RaftlookupdFinding",severity="warning"}', value: 1}
+- name: one replica has other cluster keys, so it has stopped voting
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_voters{job="a",instance="r1"}', values: '3x60'}
+  - {series: 'raftlookupd_voters_alive{job="a",instance="r1"}', values: '3x5 2x55'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="other_keys",replica="r3"}', values: '0x5 2x55'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="replica_down",replica="r2"}', values: '0x60'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+    eval_time: 55m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdFinding",severity="warning"}', value: 1}
+- name: one replica has another gossip key and still votes, and a second one dies
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_voters{job="a",instance="r1"}', values: '3x60'}
+  - {series: 'raftlookupd_voters_alive{job="a",instance="r1"}', values: '3x5 2x55'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="other_keys",replica="r3"}', values: '0x5 2x55'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="replica_down",replica="r2"}', values: '0x5 2x55'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+    eval_time: 55m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdFinding",severity="warning"}', value: 1}
+    - {labels: '{alertname="RaftlookupdInsufficientReplicas",severity="warning"}', value: 1}
 - name: a replica in overlay mode cannot commit, for no known reason
   interval: 1m
   input_series:
