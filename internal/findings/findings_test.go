@@ -407,7 +407,13 @@ var causes = map[string]struct {
 		"different cluster keys"},
 	"no gossip key": {func(f *Facts) {
 		f.loseGossip([]string{"aa"}, []string{"aa"}, []string{})
-	}, []string{"problem|other_keys|r3|it uses no key, but r1 uses the key aa|-gossip-key-file"}, "r3 has a different"},
+	}, []string{"problem|other_keys|r3|it uses no key, but r1 uses the key aa|adding or removing"}, "r3 has a different"},
+	"the first replica with a gossip key": {func(f *Facts) {
+		f.loseGossip([]string{}, []string{}, []string{"aa"})
+	}, []string{"problem|other_keys|r3|restart the remaining replicas|systemctl restart"}, "r3 has a different"},
+	"another gossip key": {func(f *Facts) {
+		f.loseGossip([]string{"aa"}, []string{"aa"}, []string{"bb"})
+	}, []string{"problem|other_keys|r3|the same -gossip-key-file as r1|systemctl reload"}, "r3 has a different"},
 	"a firewall while the gossip key changes": {func(f *Facts) {
 		f.loseGossip([]string{"bb", "aa"}, []string{"bb", "aa"}, []string{"aa", "bb"})
 	}, []string{"problem|cut_link|r3|firewall"}, ""},

@@ -34,13 +34,24 @@ func (c *checker) checkGossipKeys() {
 				Replica, NameGossipKey(c.Reports[m.ID].GossipKeys...),
 				peer.Name, NameGossipKey(c.Reports[peer.ID].GossipKeys...)),
 			Why: "the other replicas will be slow to notice if " + m.Name + " fails or changes its address",
-			Do: fmt.Sprintf("give %[1]s the same -gossip-key-file as %[2]s, and run this on %[1]s: "+
-				"`sudo systemctl reload raftlookupd`; adding or removing that flag takes a restart", m.Name, peer.Name),
+			Do:  c.gossipKeyAdvice(m, peer),
 		})
 	}
 	for _, m := range lost {
 		c.explained[m.ID] = true
 	}
+}
+
+// gossipKeyAdvice explains how to give m the keys of its peer. If either has none, m may instead be the
+// first or the last replica of a rolling restart that adds or removes the flag.
+func (c *checker) gossipKeyAdvice(m, peer api.Member) string {
+	if len(c.Reports[m.ID].GossipKeys) > 0 && len(c.Reports[peer.ID].GossipKeys) > 0 {
+		return fmt.Sprintf("give %[1]s the same -gossip-key-file as %[2]s, and run this on %[1]s: "+
+			"`sudo systemctl reload raftlookupd`", m.Name, peer.Name)
+	}
+	return fmt.Sprintf("if you are adding or removing -gossip-key-file, go on: restart the remaining replicas with "+
+		"that change, each once the previous one is ready; otherwise set that flag on %[1]s as it is on %[2]s, "+
+		"and run this on %[1]s: `sudo systemctl restart raftlookupd`", m.Name, peer.Name)
 }
 
 // withOtherGossipKeys returns the members whose reported keys keep them from gossiping with a replica.
