@@ -72,7 +72,7 @@ func TestMissingTargets(t *testing.T) {
 func TestDeleteWarnsIfNsqdsStillHaveIt(t *testing.T) {
 	a := serve(t, routes{
 		"GET /topics":   ok(`{"topics":["t1"]}`),
-		"GET /channels": ok(`{"channels":["held","free"]}`),
+		"GET /channels": ok(`{"channels":["held","free","gone#ephemeral"]}`),
 		"GET /nodes":    ok(nodesJSON), // n2 has t1, and is tombstoned for it
 		"GET /debug": ok(
 			`{"channel:t1:held":[{"broadcast_address":"::1","tcp_port":4150,"http_port":4151}]}`),
@@ -96,6 +96,12 @@ func TestDeleteWarnsIfNsqdsStillHaveIt(t *testing.T) {
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n",
 		"lookupctl: warning: channel free may still exist on n2:4150, "+effect+
 			advice("channel undelete t1 free")+"'http://n2:4151/channel/delete?channel=free&topic=t1'\n")
+
+	// The gaps never include an ephemeral channel, whether or not an nsqd has it.
+	a.set("GET /debug", ok(`{}`))
+	a.set(missingRoute, ok(`{"nsqds":[]}`))
+	lookupctl(t, a, "channel", "delete", "t1", "gone#ephemeral").want(t, 0,
+		"deleted channel gone#ephemeral of topic t1\n", "")
 }
 
 func TestChanges(t *testing.T) {

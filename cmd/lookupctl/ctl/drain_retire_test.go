@@ -11,7 +11,7 @@ func TestDrainRetiresAStoppedNsqd(t *testing.T) {
 		"GET /nodes":         ok(nodesJSON),
 		"GET /cluster/nsqds": ok(`{"nsqds":[],"drained":[]}`),
 		"GET /cluster/history": ok(`{"records":[{"producer":"old:4150"},{"producer":"::1:4150"},` +
-			`{"producer":"two:4150"},{"producer":"two:5150"}]}`),
+			`{"producer":"two:5150"},{"producer":"two:4150"}]}`),
 		"POST /producer/drain": ok(""),
 	})
 	for args, want := range map[string]struct{ posted, output string }{

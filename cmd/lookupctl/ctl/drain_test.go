@@ -149,6 +149,7 @@ func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
 		{`{"hostname":"x","tcp_port":7150}`, "x", 1},
 		{`{"hostname":"y","tcp_port":7150}`, "y", 0},
 		{`{"hostname":"y","tcp_port":6150}`, "y", 1},
+		{`{"hostname":"y","tcp_port":6150}`, "alone", 1}, // The named nsqd is drained, and has disconnected.
 	} {
 		inBubble(t, func(t *testing.T) {
 			nsqd := serve(t, routes{"GET /stats": stats("9", "0"), "GET /info": ok(c.info)})
@@ -159,6 +160,11 @@ func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
 				"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[{"producer":"127.0.0.1:6150"}]}`),
 				"POST /producer/drain": ok(""),
 			})
+			if c.neighbor == "alone" {
+				a.set("GET /nodes", ok(`{"producers":[`+row+`,"tcp_port":6150}]}`))
+				a.set("GET /cluster/nsqds", ok(`{"nsqds":[],"drained":[{"producer":"127.0.0.1:6150"},`+
+					`{"producer":"127.0.0.1:7150","node":"`+nsqd.host()+`"}]}`))
+			}
 			r := lookupctl(t, a, "drain", "--wait", "127.0.0.1:7150", "--timeout", "500ms") // The wait is longer.
 			if r.code != c.code || strings.Contains(r.stderr.String(), "another nsqd") != (c.code == 1) {
 				t.Errorf("%+v: exit code %d\n%s%s", c, r.code, &r.stdout, &r.stderr)

@@ -183,12 +183,14 @@ func TestRepairDoesAsLittleAsItCan(t *testing.T) {
 		"lacks its only channel":  {`{"topic":"t","missing":["a"]}`, backlogged, "a", 0, "a", "now has a\n"},
 		"has no backlog to share": {lacksAll, `{"topic_name":"t"}`, "b", 1, "b", "it receives messages from now on"},
 		"shares its backlog":      {lacksAll, backlogged, "b", 1, "pause a b unpause", "all its registered channels"},
-		"is empty":                {lacksAll, `{"topic_name":"t"}`, "a b", 1, "pause a b unpause", ""},
-		"has large stats":         {lacksAll, large, "a b", 1, "pause a b unpause", "5 waiting messages"},
-		"has just got a channel":  {lacksAll, delivering, "a b", 1, "a b", "from now on"},
-		"is paused":               {lacksAll, `{"topic_name":"t","paused":true}`, "a b", 1, "a b", "stays paused"},
-		"is gone":                 {lacksAll, `{"topic_name":"other"}`, "a b", 1, "", ""},
-		"has just got it":         {lacksAll, `{"topic_name":"t","channels":[{"channel_name":"a"}]}`, "a", 1, "", ""},
+		"shares it with a third": {`{"topic":"t","missing":["a","b","c"]}`, backlogged, "a b",
+			1, "pause a b c unpause", ""},
+		"is empty":               {lacksAll, `{"topic_name":"t"}`, "a b", 1, "pause a b unpause", ""},
+		"has large stats":        {lacksAll, large, "a b", 1, "pause a b unpause", "5 waiting messages"},
+		"has just got a channel": {lacksAll, delivering, "a b", 1, "a b", "from now on"},
+		"is paused":              {lacksAll, `{"topic_name":"t","paused":true}`, "a b", 1, "a b", "stays paused"},
+		"is gone":                {lacksAll, `{"topic_name":"other"}`, "a b", 1, "", ""},
+		"has just got it":        {lacksAll, `{"topic_name":"t","channels":[{"channel_name":"a"}]}`, "a", 1, "", ""},
 	} {
 		nsqd := nsqdWith(t, c.topic)
 		r := lookupctl(t, replicaOf(t, nsqd.host(), c.gap), strings.Fields("channel create t "+c.create)...)
@@ -256,6 +258,7 @@ func TestRepairOutlastsAShortOutage(t *testing.T) {
 func TestFailedNsqdDoesNotHoldUpAnother(t *testing.T) {
 	for failing := range 2 {
 		both := []*fake{nsqdWith(t, backlogged), nsqdWith(t, backlogged)}
+		slices.SortFunc(both, func(x, y *fake) int { return strings.Compare(x.host(), y.host()) })
 		both[failing].set("GET /stats", reply(http.StatusForbidden, ""))
 		row := `{"broadcast_address":"127.0.0.1","http_port":`
 		rows := strings.ReplaceAll(both[0].host()+"},"+both[1].host()+"}", "127.0.0.1:", row)

@@ -121,7 +121,8 @@ func TestNameIsNotSentUncheckedAfterAFailedRead(t *testing.T) {
 		for _, args := range []string{"drain y", "topic tombstone t y"} {
 			a := sharingAHost(t, true, "")
 			a.set(route, reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`))
-			if r := lookupctl(t, a, strings.Fields(args)...); r.code != 1 || len(a.asked("POST")) > 0 {
+			if r := lookupctl(t, a, strings.Fields(args)...); r.code != 1 || len(a.asked("POST")) > 0 ||
+				!strings.Contains(r.stderr.String(), "NOT_CONFIRMED") {
 				t.Errorf("%s, %s: exit code %d after %q", route, args, r.code, a.asked("POST"))
 			}
 		}

@@ -191,6 +191,21 @@ func TestApplyNamesTheNsqdsOfANewChannel(t *testing.T) {
 		"+ channel b of topic t, also on n1:4150\n+ channel c of topic t, also on n1:4150\n",
 		"lookupctl: the registry differs: 2 to create, 0 to delete, 0 still on nsqds; nothing was changed\n")
 
+	// These nsqds have all registered channels, so the route omits them.
+	var nodes, names []string
+	for i := range 9 {
+		names = append(names, fmt.Sprintf("n%d:4150", i))
+		nodes = append(nodes, fmt.Sprintf(`{"broadcast_address":"n%d","tcp_port":4150,"topics":["t"]}`, i))
+	}
+	a.set("GET /nodes", ok(`{"producers":[`+strings.Join(nodes, ",")+`]}`))
+	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[]}`))
+	a.set(missingRoute, ok(`{"nsqds":[]}`))
+	r := lookupctl(t, a, "apply", "--dry-run", "--prune", "-f", writeFile(t, `topics.t = ["a", "c"]`))
+	if want := fmt.Sprintf("+ channel c of topic t, also on %[1]s\n! channel b of topic t is not in the file, "+
+		"but exists on %[1]s\n", strings.Join(names, ", ")); r.stdout.String() != want {
+		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	}
+
 	a.set(missingRoute, reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`))
 	if r := lookupctl(t, a, "apply", "--dry-run", "-f", writeFile(t, `topics.t = ["c"]`)); r.code != 1 {
 		t.Errorf("exit code %d without the gaps\n%s", r.code, &r.stdout)
@@ -199,10 +214,15 @@ func TestApplyNamesTheNsqdsOfANewChannel(t *testing.T) {
 
 func TestPruneWithoutDebugKeepsWhatAnNsqdHas(t *testing.T) {
 	a := replicaOf(t, "n1:4151", `{"topic":"t","missing":["b"],"has_channel":true}`)
-	r := lookupctl(t, a, "apply", "--dry-run", "--prune", "-f", writeFile(t, `topics.t = []`))
-	want := "! channel a of topic t is not in the file, but exists on n1:4150\n- channel b of topic t\n"
-	if r.stdout.String() != want {
-		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	// The nsqd may create the topic between the two reads.
+	for _, topics := range []string{`["t"]`, `[]`} {
+		a.set("GET /nodes",
+			ok(`{"producers":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,"topics":`+topics+`}]}`))
+		r := lookupctl(t, a, "apply", "--dry-run", "--prune", "-f", writeFile(t, `topics.t = []`))
+		want := "! channel a of topic t is not in the file, but exists on n1:4150\n- channel b of topic t\n"
+		if r.stdout.String() != want {
+			t.Errorf("%s%s", &r.stdout, &r.stderr)
+		}
 	}
 }
 

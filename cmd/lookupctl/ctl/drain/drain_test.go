@@ -49,11 +49,16 @@ func TestAskFails(t *testing.T) {
 		http.Error(w, `{"message":"TLS_REQUIRED"}`, http.StatusForbidden)
 	}))
 	defer server.Close()
+	cut := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"topics":[`))
+	}))
+	defer cut.Close()
 	for node, want := range map[string]string{
 		strings.TrimPrefix(server.URL, "http://"): "returned 403 Forbidden",
-		"nsqd1": "has no HTTP port",
-		"::1:0": "[::1]:0",
-		"a b:1": "create request",
+		strings.TrimPrefix(cut.URL, "http://"):    "unexpected EOF",
+		"nsqd1":                                   "has no HTTP port",
+		"::1:0":                                   "[::1]:0",
+		"a b:1":                                   "create request",
 	} {
 		if _, err := Ask(t.Context(), server.Client(), node); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", node, err, want)
