@@ -5,6 +5,7 @@
 // address is all that it knows. A name that fits several nsqds is an error.
 //
 //	names.go, directory.go   which nsqd a name means, and how to drain or tombstone only that one
+//	renamed.go               whether an nsqd with another hostname is still the registered one
 //	plan.go, gaps.go         the steps that give nsqds the wanted channels, from one source of gaps
 //	repair.go, outcome.go    how a step is carried out, and its typed outcome
 //	holders.go               which nsqds have a topic or channel that is about to be deleted
