@@ -181,7 +181,7 @@ func TestWhichNsqdIsEnrolled(t *testing.T) {
 		"a name and a state file": {own + "," + row(1, "1", "n2"), "--state-file " + os.DevNull + " n1", named, ""},
 	} {
 		inBubble(t, func(t *testing.T) {
-			s := newEnrollSite(t, "r1")
+			s := newEnrollSite(t, "old")
 			withPort := strings.NewReplacer("PORT", strings.TrimPrefix(s.nsqd.host(), "127.0.0.1:")).Replace
 			s.replica.set("GET /nodes", ok(withPort(`{"producers":[`+c.listed+`]}`)))
 			s.nsqd.set("GET /info", inOrder(c.info, named))

@@ -223,7 +223,7 @@ func TestTimerWithSeveralReplicas(t *testing.T) {
 		{"good healthy-foreign", enrolled, "name", "", 0},
 		{"good unlisting", enrolled, "name", "", 0},
 		{"good denying stuck", enrolled, helped, "returned 403", 0},
-		{"denying good", "name", "name", "returned 403", 1},
+		{"unreadable good", "name", "name", "returned 403", 1},
 		{"nsqlookupd good", "name", "name", "returned NOT_FOUND", 1},
 		{"good foreign", enrolled, "name", "another cluster", 0},
 		{"foreign good", enrolled, "name", "another cluster", 0},
@@ -240,7 +240,7 @@ func TestTimerWithSeveralReplicas(t *testing.T) {
 			others := map[string]string{
 				"good":       s.replica.URL,
 				"hung":       serve(t, routes{read: hang, readStatus: hang}).URL,
-				"denying":    serve(t, routes{read: reply(403, ""), readStatus: reply(403, "")}).URL,
+				"denying":    serve(t, routes{readStatus: reply(403, "")}).URL,
 				"nsqlookupd": serve(t, routes{read: nodes}).URL,
 				"down":       "127.0.0.1:1",
 			}
@@ -259,6 +259,8 @@ func TestTimerWithSeveralReplicas(t *testing.T) {
 						status.Commit.State = api.CommitOK
 					case "confirming":
 						replica.set(read, nodes)
+					case "unreadable":
+						replica.set(read, reply(403, ""))
 					case "unlisting":
 						replica.set("GET /nodes", reply(503, ""))
 					case "foreign":

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -211,4 +212,58 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 			t.Errorf("%s: the nsqd has %q: %v", c.name, f.addresses, err)
 		}
 	}
+}
+
+// A run sends five requests to the nsqd. After a failure, it must not act on what it could not read or write.
+func TestEnrollStopsAtAFailedRequest(t *testing.T) {
+	for failing, want := range []string{"old", "old", "old", "old r1", "old r1", "r1"} {
+		f, requests := &fakeNsqd{addresses: []string{"old"}}, 0
+		serve := func(w http.ResponseWriter, r *http.Request) {
+			if requests++; requests == failing+1 {
+				w.WriteHeader(http.StatusInternalServerError)
+				return
+			}
+			f.ServeHTTP(w, r)
+		}
+		c := Cluster{
+			Replicas:  []Replica{{"r1", "r1", true}},
+			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
+			Connected: f.connected,
+		}
+		n, err := c.Enroll(t.Context(), "n1:4151")
+		_, isPassedOn := errors.AsType[*nsqdapi.Error](err)
+		if got := strings.Join(f.addresses, " "); got != want || isPassedOn == (want == "r1") ||
+			(failing > 1 && !slices.Equal(n.After, f.addresses)) {
+			t.Errorf("request %d fails: the nsqd has %q, the result is %+v: %v", failing, got, n, err)
+		}
+	}
+}
+
+// The cluster first fails to respond, and then does not list the nsqd. The dead replica is never connected.
+func TestEnrollWaitsForTheLiveReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, polls, names := &fakeNsqd{addresses: []string{"r1", "r2"}, unreachable: "r2"}, 0, []string{}
+		c := Cluster{
+			Replicas: []Replica{{"r1", "r1", true}, {"r2", "r2", false}, {"replaced", "r1", false}},
+			Nsqds:    nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(f.ServeHTTP)}},
+			Connected: func(ctx context.Context) ([]api.Nsqd, error) {
+				switch polls++; polls {
+				case 1:
+					return nil, errors.New("no response")
+				case 2:
+					return nil, nil
+				}
+				all, err := f.connected(ctx)
+				all[1].Sessions[0].Hostname, all[1].Sessions[1].Hostname = "h", "h" // Its /info has none.
+				return all, err
+			},
+			Patience:   time.Minute,
+			PollEvery:  time.Second,
+			Identified: func(_ string, as api.Nsqd) { names = append(names, as.BroadcastAddress) },
+		}
+		_, err := c.Enroll(t.Context(), "outer:80")
+		if err != nil || polls != 3 || !slices.Equal(names, []string{"n1"}) {
+			t.Errorf("after %d polls, it was identified as %q: %v", polls, names, err)
+		}
+	})
 }
