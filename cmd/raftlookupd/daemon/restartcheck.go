@@ -75,7 +75,7 @@ func (d *Daemon) restartChecks() []restartCheck {
 			run:     replica.CheckDataPath,
 			do: "check the data path for a wrong owner, wrong permissions or a read-only mount; " +
 				"if its files are missing or damaged, first make sure that the other replicas are healthy; " +
-				"then stop " + findings.Replica + ", move the files out of its data path and start it again",
+				"then stop " + findings.Replica + ", " + findings.MoveDataFiles + " and start it again",
 		},
 	}
 }
