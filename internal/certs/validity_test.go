@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,6 +106,26 @@ func TestValidityOfTheChain(t *testing.T) {
 			}
 		}
 	})
+}
+
+// publicCA stands in for the system's CAs, which a process can replace only once.
+var publicCA = sync.OnceValue(func() *Authority {
+	ca, _, _ := NewAuthority("public", time.Now())
+	x509.SetFallbackRoots(poolOf([]*x509.Certificate{ca.cert}))
+	return ca
+})
+
+// Public CAs append a cross-signature for old clients, whose expiry does not concern the others.
+func TestExpiredCrossSignatureDoesNotCount(t *testing.T) {
+	t.Setenv("GODEBUG", "x509usefallbackroots=1")
+	ca := publicCA()
+	pair := issue(t, ca, time.Now(), "lookup1")
+	pair.Cert = append(pair.Cert, renewed(t, ca, 0, 1)...)
+	f := files(t, pair, nil)
+	f.CA = ""
+	if s, err := NewServer(f, tls.NoClientCert, 0); err != nil || !s.Validity(time.Now()).Covers(time.Now()) {
+		t.Errorf("%v, %v", s.Validity(time.Now()), err)
+	}
 }
 
 func TestChainsOfFollowsEveryIssuer(t *testing.T) {
