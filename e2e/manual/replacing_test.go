@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestReplacingEveryMachine interrupts the loop when it has finished with lookup1, and lookup2 has
-// left but still runs.
+// TestReplacingEveryMachine interrupts each loop after lookup1, and then runs it from the start.
 func TestReplacingEveryMachine(t *testing.T) {
 	added := []string{"lookup4", "lookup5", "lookup6"}
 	s := newCluster(t, added...)
@@ -16,14 +15,15 @@ func TestReplacingEveryMachine(t *testing.T) {
 	s.admin.run("lookupctl enroll --all --keep")
 	s.enableTimers(replicas...)
 
-	loop := step(t, "docs/replacing.md#adding-all-new-replicas-first")
-	const loseSSH = `ssh() { [[ $* != lookup2*disable* ]] && command ssh "$@"; }` + "\n"
-	s.admin.fails(1, "(\n"+loseSSH+loop+")")
-	s.checkRetired("lookup1")
-	s.admin.prints("lookupctl --addr lookup2 -o json status | jq -r .role", "none")
-	s.awaitVoters("lookup3", "lookup4", "lookup5", "lookup6")
+	blocks := steps(t, "docs/replacing.md#adding-all-new-replicas-first", 2)
+	interrupted := func(block string) string { return replace(t, block, "lookup1 lookup2 lookup3", "lookup1") }
+	s.admin.run(interrupted(blocks[0]))
+	s.awaitVoters("lookup2", "lookup3", "lookup4", "lookup5", "lookup6")
+	s.admin.follow(blocks[0])
+	s.awaitVoters(added...)
 
-	s.admin.follow(loop)
+	s.admin.run(interrupted(blocks[1]))
+	s.admin.follow(blocks[1])
 	s.checkRetired(replicas...)
 	s.awaitVoters(added...)
 	s.awaitOrders(added, "nsqd1")
