@@ -12,7 +12,7 @@ import (
 func gossipKeySteps(t *testing.T) (install, setting, loop string) {
 	t.Helper()
 	blocks := steps(t, "docs/operations.md#adding-or-removing-a-gossip-key", 2)
-	return blocks[0], blocksAt(t, "docs/operations.md#adding-or-removing-a-gossip-key", "ini")[0], blocks[1]
+	return blocks[0], settingsAt(t, "docs/operations.md#adding-or-removing-a-gossip-key"), blocks[1]
 }
 
 // setGossipKey installs a key and adds its setting, which it returns. It restarts no replica.
@@ -24,7 +24,8 @@ func (s *site) setGossipKey() (setting string) {
 	s.admin.prints("stat -c %a gossip.key", "600")
 	logscan.Keep(s.admin.read("/var/home/gossip.key"))
 	for _, name := range replicas {
-		s.on(name).run("cat >>/etc/default/raftlookupd <<'END'\n" + setting + "END\nraftlookupd config")
+		s.on(name).addSettings(setting)
+		s.on(name).run("raftlookupd config")
 	}
 	return setting
 }
