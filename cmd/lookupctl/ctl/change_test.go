@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -165,5 +166,47 @@ func TestDeleteDoesNotAskOnATerminal(t *testing.T) {
 		if code != 0 || len(a.asked("POST")) != 1 {
 			t.Errorf("%s: exit code %d after %q", flag, code, a.asked("POST"))
 		}
+	}
+}
+
+func TestOutcomesOfWrites(t *testing.T) {
+	const (
+		undelete = "POST /topic/undelete"
+		channels = `{"message":"DONE","channels":[{"topic":"t","channel":"a"}]`
+		missing  = `,"missing":[{"topic":"t","channel":"a","nodes":["n1:4151"]}]`
+	)
+	fail := reply(http.StatusInternalServerError, `{"message":"BROKEN"}`)
+	gap := ok(`{"nsqds":[{"broadcast_address":"n1","topics":[` + lacksAll + `]}]}`)
+	for _, c := range []struct {
+		args   string
+		faults routes
+		code   int
+		says   string
+	}{
+		{"apply -f " + t.TempDir() + "/none", nil, 1, "open "},
+		{"apply -f -", routes{"GET /topics": fail}, 1, "read the registry"},
+		{"apply -f -", routes{missingRoute: inOrder(gap, fail)}, 1, "could not be listed"},
+		{"drain old", routes{"GET /cluster/history": ok(`{"records":[{"producer":"old:4150"}]}`)}, 1, "BROKEN"},
+		{"drain --offline", routes{"GET /cluster/status": offlineStatus(`,"offline":[{"producer":"old:4150"}]`)},
+			1, "BROKEN"},
+		{"topic undelete t --index 1", routes{undelete + "?index=1&topic=t": fail}, 1, "BROKEN"},
+		{"topic undelete t", routes{undelete: ok(channels + `}`), missingRoute: fail}, 0, lostMessages},
+		{"topic undelete t", routes{undelete: ok(channels + missing + `,"nsqds":["n1:4150"]}`)},
+			0, "listed on n1:4150\nchannel a of topic t is missing on n1:4151\n" + lostMessages},
+		{"topic undelete t", routes{undelete: ok(`{"message":"DONE"}`)}, 0, "no connected nsqd has it\n(end)"},
+	} {
+		inBubble(t, func(t *testing.T) {
+			a := replicaOf(t, "n1:4151", "")
+			a.set("POST /producer/drain", fail)
+			for route, handler := range c.faults {
+				a.set(route, handler)
+			}
+			r := &run{stdin: strings.NewReader(`topics.t = ["a"]`)}
+			r.do(t, strings.Fields("--addr "+a.URL+" "+c.args)...)
+			if out := r.stdout.String() + r.stderr.String(); r.code != c.code ||
+				!strings.Contains(out+"(end)", c.says) {
+				t.Errorf("%s: exit code %d, want %d and %q\n%s", c.args, r.code, c.code, c.says, out)
+			}
+		})
 	}
 }

@@ -123,6 +123,13 @@ func TestGuessedSteps(t *testing.T) {
 		!strings.Contains(r.stderr.String(), "may lack a") {
 		t.Errorf("exit code %d, although this nsqd is not known to lack anything\n%s", r.code, &r.stderr)
 	}
+	a.set("GET /nodes", ok(`{"producers":[{"broadcast_address":"127.0.0.1","topics":["t","u"],"http_port":`+
+		strings.TrimPrefix(nsqd.host(), "127.0.0.1:")+`}]}`))
+	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"},`+
+		`{"topic":"u","channel":"a"}],"missing":[{"topic":"u","channel":"a","nodes":["`+nsqd.host()+`"]}]}`))
+	if r := lookupctl(t, a, "topic", "undelete", "*"); r.code != 1 {
+		t.Errorf("exit code %d, although a missing channel was skipped\n%s", r.code, &r.stderr)
+	}
 }
 
 func TestUndeleteWithoutTheReadPermission(t *testing.T) {
