@@ -210,8 +210,9 @@ func (l *lifecycle) replaceAMachine() {
 	l.addReplica("lookup4")
 	l.awaitLookupds("lookup1", "lookup2", "lookup3", "lookup4")
 	l.enableTimers("lookup3")
-	l.admin.follow(replace(l.t, step(l.t, "docs/replacing.md#adding-all-new-replicas-first"),
-		"lookup1 lookup2 lookup3", "lookup3"))
+	for _, block := range steps(l.t, "docs/replacing.md#adding-all-new-replicas-first", 2) {
+		l.admin.follow(replace(l.t, block, "lookup1 lookup2 lookup3", "lookup3"))
+	}
 	l.checkRetired("lookup3")
 	l.lose("lookup3")
 	l.admin.run("export LOOKUPCTL_ADDR=lookup1,lookup2,lookup4; lookupctl enroll --all")
