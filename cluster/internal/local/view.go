@@ -91,7 +91,7 @@ func newView(cfg *Config, stored *fsm.State) (*view, error) {
 	v.command(fsm.RaiseFormat(fsm.MaxFormat))
 	// Declare this replica lost first. Its copied sessions may have ended, and must not supersede other replicas'.
 	self, wasMember := known.Replica(id)
-	if wasMember && !self.Lost {
+	if wasMember {
 		v.command(fsm.LoseReplica(self.ID, self.Incarnation))
 	}
 	for _, r := range known.Replicas() {
