@@ -79,7 +79,7 @@ func (r *Registry) note(kind history.Kind, topic, channel string) *history.Recor
 	if c := r.notes.change; c != nil {
 		rep := r.notes.replica
 		record.Replica = rep.Name
-		if s := r.sessions[SessionKey{rep.ID, rep.Incarnation, c.Session}]; c.Session > 0 && s != nil {
+		if s := r.sessions[SessionKey{rep.ID, rep.Incarnation, c.Session}]; s != nil {
 			record.Producer = history.Producer(s.producer)
 			record.Address = s.info.RemoteAddress
 		} else {
