@@ -286,3 +286,20 @@ func TestUnlistingDoesNotCommitLate(t *testing.T) {
 		}
 	})
 }
+
+// An ephemeral topic also goes with its last nsqd. That record in a snapshot says nothing about the nsqds whose
+// sessions the registry had dropped.
+func TestSnapshotSparesEphemeralNames(t *testing.T) {
+	run(t, func(r *replica) {
+		const topic = "replies#ephemeral"
+		r.connect(1, topic)
+		time.Sleep(period)
+		r.isolate()
+		r.command(fsm.LoseReplica("self", 1), fsm.ExpireReplica("self", 1))
+		r.atPeer(fsm.Unregister(r.connectToPeer(2, topic), topic, ""))
+		r.installSnapshot()
+		r.setConnected(true)
+		r.expect(5*time.Second, topic, 1)
+		r.expectPhase(replicating)
+	})
+}

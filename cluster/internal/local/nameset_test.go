@@ -73,3 +73,20 @@ func TestNameSetAgreesWithMap(t *testing.T) {
 		t.Errorf("%d topics are in only %d buckets", set.topics, len(set.buckets))
 	}
 }
+
+// An iterator that went on after its loop has ended would panic.
+func TestCoveredByStopsWhenAsked(t *testing.T) {
+	var set nameSet
+	set.add("a", "c")
+	set.add("b", "c")
+	for want := 1; want <= set.len(); want++ {
+		calls := 0
+		set.coveredBy(fsm.Deletion{Topic: fsm.AllTopics})(func(name) bool {
+			calls++
+			return calls < want
+		})
+		if calls != want {
+			t.Errorf("%d names, want %d", calls, want)
+		}
+	}
+}

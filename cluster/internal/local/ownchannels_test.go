@@ -3,6 +3,7 @@ package local
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +46,47 @@ func TestOwnChannelsIgnoreAPruneThatHasBeenApplied(t *testing.T) {
 		got := r.OwnChannels("jobs", map[string]time.Time{"again": prunes[0].Time})
 		if !slices.Contains(got, "again") {
 			t.Errorf("the channels are %q", got)
+		}
+	})
+}
+
+// The result lacks what a deletion has removed, and what one that this replica has missed will remove.
+func TestOwnChannels(t *testing.T) {
+	run(t, func(r *replica) {
+		s, stopped := r.connect(1), r.connect(2)
+		for _, channel := range []string{"committed", "deleted", "tail#ephemeral"} {
+			r.register(s, "jobs", channel)
+		}
+		r.register(stopped, "jobs", "stopped")
+		time.Sleep(period)
+		r.isolate()
+		stopped.Close()
+		r.register(s, "jobs", "held")
+		for _, c := range []fsm.Change{
+			fsm.CreateChannel("jobs", "created"),
+			fsm.CreateChannel("jobs", "deleted"),
+			fsm.DeleteChannel("jobs", "deleted"),
+			fsm.CreateChannel("other", "c"),
+		} {
+			r.writeLocally(c)
+		}
+		r.begin(fsm.CreateChannel("jobs", "pending"))
+		r.begin(fsm.DeleteChannel("jobs", "created"))
+		later := time.Now().Add(clockTolerance)
+		for _, c := range []struct {
+			deletedAt map[string]time.Time
+			want      string
+		}{
+			{nil, "committed created held tail#ephemeral"},
+			{map[string]time.Time{"committed": later}, "created held tail#ephemeral"},
+			{map[string]time.Time{"held": later}, "committed created tail#ephemeral"},
+			{map[string]time.Time{"": later.Add(-1)}, "created held tail#ephemeral"},
+			{map[string]time.Time{"": later}, "tail#ephemeral"},
+		} {
+			own := slices.Sorted(slices.Values(r.OwnChannels("jobs", c.deletedAt)))
+			if got := strings.TrimSpace(strings.Join(slices.Compact(own), " ")); got != c.want {
+				t.Errorf("after the deletions %v: got %q, want %q", c.deletedAt, got, c.want)
+			}
 		}
 	})
 }

@@ -52,18 +52,20 @@ type replica struct {
 }
 
 // run runs a test in virtual time with a replica that has caught up.
-func run(t *testing.T, test func(*replica)) {
+func run(t *testing.T, test func(*replica), options ...func(*SessionConfig)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := start(t, 1, nil)
+		r := start(t, 1, nil, options...)
 		r.setConnected(true)
 		time.Sleep(period)
 		test(r)
 	})
 }
 
+func serveMode(cfg *SessionConfig) { cfg.Mode = api.WithoutQuorumServe }
+
 // start starts an incarnation of the replica, not yet connected, with the given log on its disk.
-func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
+func start(t *testing.T, incarnation uint64, stored [][]byte, options ...func(*SessionConfig)) *replica {
 	t.Helper()
 	r := &replica{t: t, peer: NewFeed("peer", "r2", incarnation), log: stored, stored: len(stored)}
 	r.appendedAt = make(map[int]time.Time)
@@ -76,6 +78,9 @@ func start(t *testing.T, incarnation uint64, stored [][]byte) *replica {
 		CommitTimeout:   time.Second,
 		InactiveTimeout: inactive,
 		Mode:            api.WithoutQuorumOverlay,
+	}
+	for _, option := range options {
+		option(&settings)
 	}
 	began := time.Now()
 	r.State = New(Config{

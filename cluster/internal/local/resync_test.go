@@ -165,18 +165,23 @@ func TestDeletionAfterAnUndeleteLasts(t *testing.T) {
 	}
 }
 
-// The session that has lost the topic cannot tell a creation from an undelete, and the nsqd has no other.
+// The session that has lost the topic cannot tell a creation from an undelete, and neither can an orphan.
 func TestSnapshotCoversTheUndeleteOfAnOnlySession(t *testing.T) {
-	run(t, func(r *replica) {
-		s := r.connect(1, "orders")
-		time.Sleep(period)
-		r.isolate()
-		r.atPeer(fsm.DeleteTopic("orders"))
-		r.undeleteChannel("orders", "billing")
-		r.installSnapshot()
-		r.setConnected(true)
-		r.expectRegistered(s, name{topic: "orders"}, true)
-	})
+	for _, hasOrphan := range []bool{false, true} {
+		run(t, func(r *replica) {
+			s := r.connect(1, "orders")
+			if hasOrphan {
+				r.atPeer(fsm.Detach(r.connectToPeer(1, "orders")))
+			}
+			time.Sleep(period)
+			r.isolate()
+			r.atPeer(fsm.DeleteTopic("orders"))
+			r.undeleteChannel("orders", "billing")
+			r.installSnapshot()
+			r.setConnected(true)
+			r.expectRegistered(s, name{topic: "orders"}, true)
+		})
+	}
 }
 
 // A deletion that is the very next change of the journal is later than a resync that is applied now.
@@ -188,5 +193,46 @@ func TestResyncKeepsTheMarkOfTheNextDeletion(t *testing.T) {
 		r.atPeer(fsm.Resync("orders"))
 		r.isolate()
 		r.expect(0, "orders")
+	})
+}
+
+// A resync registers a name again if it exists or is ephemeral. It is later than a deletion that has been
+// applied, even if the client of that deletion does not have its result yet.
+func TestResyncAfterADeletion(t *testing.T) {
+	for _, c := range []struct {
+		deletion, creation fsm.Change
+		want               bool
+	}{
+		{fsm.DeleteTopic("orders"), fsm.CreateTopic("orders"), true},
+		{fsm.DeleteTopic("orders"), fsm.CreateTopic("other"), false},
+		{fsm.DeleteTopic("replies#ephemeral"), fsm.CreateTopic("other"), true},
+		{fsm.DeleteChannel("orders", "billing"), fsm.CreateChannel("orders", "billing"), true},
+		{fsm.DeleteChannel("orders", "billing"), fsm.CreateTopic("other"), false},
+		{fsm.DeleteChannel("orders", "tail#ephemeral"), fsm.CreateTopic("other"), true},
+	} {
+		run(t, func(r *replica) {
+			s, n := r.connect(1), name{c.deletion.Topic, c.deletion.Channel}
+			r.register(s, n.topic, n.channel)
+			r.begin(c.deletion)
+			mustAppend(t, r.cfg.Journal, c.deletion, nil)
+			time.Sleep(period)
+			r.atPeerTogether(c.creation, fsm.Resync(n.topic))
+			r.expectRegistered(s, n, c.want)
+		})
+	}
+}
+
+// A snapshot in which a session still has a name cannot cover its undelete, so a deletion in the view lasts.
+func TestSnapshotKeepsALocalDeletion(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1, "orders").Ping()
+		time.Sleep(period)
+		r.isolate()
+		r.writeLocally(fsm.DeleteTopic("orders"))
+		r.atPeer(fsm.CreateChannel("orders", "new"))
+		r.installSnapshot()
+		r.set(&r.stalled, true)
+		r.setConnected(true)
+		r.expect(time.Second, "orders")
 	})
 }

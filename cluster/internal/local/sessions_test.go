@@ -3,6 +3,7 @@ package local
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -114,5 +115,39 @@ func TestRejectedIdentify(t *testing.T) {
 	}
 	if all := ss.All(); ss.infos.used != 0 || len(all) != 0 {
 		t.Errorf("%d bytes are reserved, %d sessions are open", ss.infos.used, len(all))
+	}
+}
+
+// An IDENTIFY that the journal would reject is not held back either.
+func TestRejectedIdentifyWhileHolding(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		_, err := r.cfg.Sessions.Open(fsm.ProducerInfo{Hostname: strings.Repeat("h", journal.MaxChangeBytes)}, nil)
+		if all := r.cfg.Sessions.All(); !errors.Is(err, api.ErrTooLarge) || len(all) > 0 {
+			t.Errorf("error %v, with %d sessions", err, len(all))
+		}
+	})
+}
+
+// A session that ends during its release must not be opened after its end, or nothing would ever close it.
+func TestReleaseSkipsAnEndedSession(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		r.connect(1, "orders")
+		r.cfg.Sessions.release(func(s *Session) bool { s.Close(); return true })
+		checkQueued(t, r.cfg.Journal, fsm.Settle(0)) // This is the probe.
+	})
+}
+
+// A session whose names could not be released must not settle, which would drop the orphans that have them.
+func TestFailedReleaseEvicts(t *testing.T) {
+	evicted := false
+	s, j := loneSession(t, testConfig(), func() { evicted = true })
+	s.sessions.Hold(pendingWrites{})
+	register(t, s, strings.Repeat("t", fsm.MaxNameLength+1), "")
+	s.Ping()
+	before := j.Newest()
+	if last := s.sessions.Release(); !evicted || last != before {
+		t.Errorf("evicted %v, with %d changes queued", evicted, last-before)
 	}
 }

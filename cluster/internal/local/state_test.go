@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -246,7 +247,11 @@ func TestRestartAlone(t *testing.T) {
 		time.Sleep(period)
 		before.setConnected(false)
 		r := start(before.t, 2, before.log)
+		early := r.Serves()
 		time.Sleep(After + 2*period)
+		if early || !r.Serves() {
+			t.Errorf("the replica serves: %v before it has a view, %v after", early, r.Serves())
+		}
 		r.connect(2, "orders")
 		r.expect(grace-time.Second, "orders", 1, 2)
 		r.expect(0, "unknown")
@@ -379,15 +384,22 @@ func TestReleaseSettlesOnlyAfterAPing(t *testing.T) {
 	})
 }
 
-// The switch to the view withdraws a registration that a read is waiting for. The read lists it all the same.
+// The switch to the view withdraws a registration that a read is waiting for. The read lists it all the same, also
+// if the no-op in its place is applied in time.
 func TestReadFollowsTheSwitchToTheView(t *testing.T) {
-	run(t, func(r *replica) {
-		r.set(&r.stalled, true)
-		r.connect(1, "orders")
-		time.AfterFunc(additionWait/2, func() { r.writeLocally(fsm.CreateTopic("other")) })
-		r.expect(0, "orders", 1)
-		r.expectPhase(alone)
-	})
+	for _, applied := range []bool{false, true} {
+		run(t, func(r *replica) {
+			r.set(&r.stalled, true)
+			r.connect(1, "orders")
+			time.AfterFunc(additionWait/2, func() {
+				if r.writeLocally(fsm.CreateTopic("other")); applied {
+					r.cfg.Journal.Observe(r.cfg.Journal.Newest(), ok)
+				}
+			})
+			r.expect(0, "orders", 1)
+			r.expectPhase(alone)
+		})
+	}
 }
 
 // The log on disk becomes readable only when Raft attaches. The view has it from then on, even without a leader.
@@ -454,16 +466,22 @@ func TestHeldUnregisterIsReported(t *testing.T) {
 	})
 }
 
-// No client waits for the end of a session, but a read does.
-func TestReadWaitsForAClose(t *testing.T) {
-	run(t, func(r *replica) {
-		s := r.connect(1, "orders")
-		time.Sleep(time.Second)
-		r.set(&r.stalled, true)
-		s.Close()
-		time.AfterFunc(removalWait/2, func() { r.set(&r.stalled, false) })
-		r.expect(0, "orders")
-	})
+// A read waits for every kind of change that unlists an nsqd, even if no client does.
+func TestReadWaitsForARemoval(t *testing.T) {
+	for _, remove := range []func(*Session){
+		(*Session).Close,
+		func(s *Session) { s.Unregister("orders", "") },
+		func(s *Session) { s.addSilence(2*inactive, inactive) },
+	} {
+		run(t, func(r *replica) {
+			s := r.connect(1, "orders")
+			time.Sleep(time.Second)
+			r.set(&r.stalled, true)
+			remove(s)
+			time.AfterFunc(removalWait/2, func() { r.set(&r.stalled, false) })
+			r.expect(0, "orders")
+		})
+	}
 }
 
 // A replica whose disk keeps Raft from starting serves what it could read, without waiting to be stuck.
@@ -492,4 +510,69 @@ func TestViewIsNotRebuiltAtEveryStep(t *testing.T) {
 			t.Errorf("%d views, want 2 to %d", len(indexes), most)
 		}
 	})
+}
+
+// In serve mode, an outage neither switches to the view nor keeps clients from waiting for the leader.
+func TestServeModeHasNoView(t *testing.T) {
+	run(t, func(r *replica) {
+		r.register(r.connect(1), "orders", "billing")
+		r.isolate()
+		r.expectPhase(replicating)
+		if own := r.OwnChannels("orders", nil); r.Impaired() || len(own) > 0 {
+			t.Errorf("impaired %v, with the channels %q", r.Impaired(), own)
+		}
+	}, serveMode)
+}
+
+// The replica switches to the view as soon as a read could no longer find every pending registration.
+func TestBacklogSwitchesToTheView(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		s := r.connect(1, "first")
+		for r.cfg.Journal.FromClients() < journal.MaxScan {
+			s.Register("t", "")
+		}
+		r.expect(period, "first", 1)
+		r.expectPhase(replicating)
+		r.connect(2)
+		r.expect(2*period, "first", 1)
+		r.expectPhase(alone)
+	})
+}
+
+// Raising the view's format causes an event whose ID is that format, and which ends no tombstone with that ID.
+func TestTombstoneOfAnOlderFormatExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stored, feed := fsm.New(), NewFeed("self", "r1", 1)
+		feed.Add(fsm.Register(feed.Add(fsm.OpenSession(infoOf(1))), "orders", ""))
+		for range fsm.MaxFormat - 1 { // The session has the ID 1.
+			feed.Add(fsm.Tombstone("orders", nodeOf(1)))
+		}
+		entries, _ := feed.Take()
+		stored.Apply(1, entries[0])
+		r := start(t, 2, nil)
+		r.ServeStored(stored.State())
+		r.expect(0, "orders")
+		time.Sleep(lifetime + 2*period)
+		r.expect(0, "orders", 1)
+	})
+}
+
+// Only a change that lists an nsqd in fewer places outranks what the replica knows of it second-hand.
+func TestFeedNotesRemovals(t *testing.T) {
+	nsqd := infoOf(1).Producer()
+	for c, want := range map[fsm.Change][]Removal{
+		fsm.Register(1, "orders", ""):   nil,
+		fsm.SetActive(1, true):          nil,
+		fsm.Detach(1):                   nil,
+		fsm.Unregister(1, "orders", ""): {{Producer: nsqd}},
+		fsm.SetActive(1, false):         {{Producer: nsqd}},
+		fsm.CloseSession(1):             {{Producer: nsqd, Closed: true}},
+	} {
+		f := NewFeed("self", "r1", 1)
+		f.noteRemoval(infoOf(1), c)
+		if _, got := f.Take(); !slices.Equal(got, want) {
+			t.Errorf("%+v: got %v, want %v", c, got, want)
+		}
+	}
 }

@@ -261,3 +261,36 @@ func TestFirstWindow(t *testing.T) {
 		})
 	}
 }
+
+// Without the overlay, an nsqd that fills its share is rejected.
+func TestServeModeEnforcesTheShare(t *testing.T) {
+	cfg := testConfig()
+	cfg.RegisterWindow, cfg.CommitTimeout = journal.MaxUnapplied, 0
+	s, j := loneSession(t, cfg, func() {})
+	j.GiveUp(1)
+	long := fmt.Sprintf("%064d", 0)
+	for range 9000 {
+		if _, err := s.Register(long, long); errors.Is(err, api.ErrOverloaded) {
+			return
+		}
+	}
+	t.Error("every REGISTER was queued")
+}
+
+// A replica that is busy but applies changes slows an nsqd down, for the commit timeout at most.
+func TestFirstHandWaitsWhileChangesAreApplied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.RegisterWindow, cfg.CommitTimeout, cfg.Mode = 1, 4*patience, api.WithoutQuorumOverlay
+		j := journal.New("id", 1)
+		for n := range 10 {
+			mustAppend(t, j, topicChange(n), nil)
+			time.AfterFunc(time.Duration(n)*patience+patience/2, func() { j.Observe(uint64(n+1), ok) })
+		}
+		s, _ := NewSessions(cfg, j, nil, closes).Open(nsqdInfo(1), func() {})
+		began := time.Now()
+		if register(t, s, "topic", ""); time.Since(began) != cfg.CommitTimeout {
+			t.Errorf("the REGISTER took %s, want %s", time.Since(began), cfg.CommitTimeout)
+		}
+	})
+}

@@ -247,18 +247,28 @@ func TestCommitState(t *testing.T) {
 
 // Lookups list a channel that is held back, so its deletion succeeds although the registry never had it.
 func TestDeletionOfAHeldChannelSucceeds(t *testing.T) {
-	run(t, func(r *replica) {
-		s := r.connect(1, "orders")
-		time.Sleep(period)
-		r.isolate()
-		r.register(s, "orders", "billing")
-		time.Sleep(period / 2)
-		r.setConnected(true)
-		if err := r.Write(r.t.Context(), fsm.DeleteChannel("orders", "billing")); err != nil {
-			t.Error(err)
-		}
-		r.expectChannels("orders")
-	})
+	for _, c := range []struct {
+		channel string
+		stops   bool
+	}{{"billing", false}, {"billing", true}, {"tail#ephemeral", false}} {
+		run(t, func(r *replica) {
+			s := r.connect(1, "orders")
+			time.Sleep(period)
+			r.isolate()
+			r.register(s, "orders", c.channel)
+			if c.stops {
+				s.Close()
+			}
+			time.Sleep(period / 2)
+			r.setConnected(true)
+			for _, want := range []error{nil, fsm.ErrChannelNotFound} {
+				if err := r.Write(r.t.Context(), fsm.DeleteChannel("orders", c.channel)); !errors.Is(err, want) {
+					t.Errorf("%+v: got %v, want %v", c, err, want)
+				}
+			}
+			r.expectChannels("orders")
+		})
+	}
 }
 
 // The marks of a deletion that never commits go, whatever else is pending, and also if it was not even queued.
@@ -376,5 +386,74 @@ func TestWriteWaitsForSlowCommits(t *testing.T) {
 		if err := r.Write(r.t.Context(), fsm.CreateTopic("orders")); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// A new view repeats a deletion that was not committed, unless the registry has changed its topic since.
+func TestLocalDeletionYieldsToLaterChanges(t *testing.T) {
+	for _, c := range []struct {
+		deleted, changed string
+		want             []string
+	}{
+		{"orders", "other", nil},
+		{"orders", "orders", []string{"new", "old"}},
+		{fsm.AllTopics, "orders", []string{"new", "old"}},
+	} {
+		run(t, func(r *replica) {
+			r.atPeer(fsm.CreateChannel("orders", "old"))
+			r.isolate()
+			r.writeLocally(fsm.DeleteTopic(c.deleted))
+			r.atPeer(fsm.CreateChannel(c.changed, "new"))
+			r.set(&r.stalled, true)
+			r.setConnected(true)
+			time.Sleep(time.Second)
+			r.expectChannels("orders", c.want...)
+		})
+	}
+}
+
+// The oldest write is forgotten at maxWrites, but not while its client is waiting.
+func TestWritesAreBounded(t *testing.T) {
+	run(t, func(r *replica) {
+		oldest := r.begin(fsm.CreateChannel("orders", "billing"))
+		for n := range maxWrites {
+			r.begin(topicChange(n))
+		}
+		r.showLocally(oldest)
+		r.expectChannels("orders", "billing")
+		r.end(oldest)
+		if r.begin(topicChange(0)); slices.Contains(r.writes, oldest) {
+			t.Errorf("%d writes are kept, including the oldest", len(r.writes))
+		}
+	})
+}
+
+// A drain has no effect on the view, so its failure is no reason to switch to one.
+func TestFailedDrainKeepsThePhase(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		r.cfg.Sessions.cfg.Admit = func(fsm.Change, int) (func(uint64), error) {
+			r.fillHTTPShare()
+			return func(uint64) {}, nil
+		}
+		if err := r.Write(r.t.Context(), fsm.Drain(nodeOf(1), "")); !errors.Is(err, api.ErrOverloaded) {
+			t.Errorf("got %v, want ErrOverloaded", err)
+		}
+		r.expectPhase(replicating)
+	})
+}
+
+// A snapshot marks a deleted topic, but not its ephemeral channel. An overdue deletion must not repeat the REGISTER
+// of that channel, which would bring the topic back.
+func TestOverdueDeletionKeepsALaterOne(t *testing.T) {
+	run(t, func(r *replica) {
+		r.isolate()
+		w := r.begin(fsm.DeleteTopic("orders"))
+		r.register(r.connect(1), "orders", "tail#ephemeral")
+		time.Sleep(time.Second)
+		r.atPeerTogether(fsm.CreateTopic("orders"), fsm.DeleteTopic("orders"))
+		r.installSnapshot()
+		r.showLocally(w)
+		r.expect(0, "orders")
 	})
 }
