@@ -46,10 +46,15 @@ func TestConflicts(t *testing.T) {
 	clone.RemoteAddress = "10.0.0.9:1"
 	a.send(Settle(a.identify(clone)))
 	want("a machine has the same hostname", "nsqd:4150 m1/a m1/a")
+	l.decide(LoseReplica("a", 1))
+	want("both are orphans", "")
 }
 
 func TestOneReplicaUnderTwoNamesIsNoConflict(t *testing.T) {
 	for sessions, want := range map[string]int{
+		"a=10.0.0.1 a=10.0.0.1":                       0,
+		"a=10.0.0.1 b=10.0.0.2":                       0,
+		"a=[::1] a=[fd00::1]":                         0,
 		"a=127.0.0.1 a=10.0.0.1":                      0,
 		"a=127.0.0.1 a=[::1]":                         0,
 		"a=10.0.0.1 a=[fd00::1]":                      0,

@@ -124,3 +124,33 @@ func TestPublishersChangeWithNodes(t *testing.T) {
 		t.Repeat(actions)
 	})
 }
+
+func TestHoldsDrain(t *testing.T) {
+	// Each session is a hostname, with a mark if it is inactive or an orphan. The drained nsqd is "old".
+	for sessions, want := range map[string][2]bool{
+		"old":              {true, false},
+		"old:inactive":     {true, false},
+		"old:orphan":       {true, false},
+		":unnamed":         {true, false},
+		"new":              {false, true},
+		"old new":          {true, true},
+		"old:inactive new": {false, true},
+		"old:orphan new":   {false, true},
+	} {
+		l := newTape(t)
+		l.decide(RaiseFormat(2))
+		a := l.journal("a")
+		for session := range strings.FieldsSeq(sessions) {
+			info, mark := nsqd("h1"), ""
+			info.Hostname, mark, _ = strings.Cut(session, ":")
+			number := a.identify(info)
+			a.send(map[string][]Change{"inactive": {SetActive(number, false)}, "orphan": {Detach(number)}}[mark]...)
+		}
+		if own, other := l.r.State().HoldsDrain(Drained{Producer: h1, Hostname: "old"}); [2]bool{own, other} != want {
+			t.Errorf("%s: own %v, other %v; want %v", sessions, own, other, want)
+		}
+		if _, other := l.r.State().HoldsDrain(Drained{Producer: h1}); other {
+			t.Errorf("%s: a drain without a hostname has been taken over", sessions)
+		}
+	}
+}

@@ -277,3 +277,15 @@ func copyOf(s *State) State {
 	next.Head = &head
 	return next
 }
+
+// wantStops checks that an iterator has count values, and yields none after it is asked to stop.
+func wantStops[T any](t *testing.T, count int, values iter.Seq[T]) {
+	t.Helper()
+	for last := 1; last <= count+1; last++ {
+		calls := 0
+		values(func(T) bool { calls++; return calls < last })
+		if calls != min(last, count) {
+			t.Errorf("%d of %d values, when asked to stop at %d", calls, count, last)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"os"
@@ -184,6 +185,7 @@ func TestHistoryFindsAnNsqdByEitherPort(t *testing.T) {
 			"fd00::1:8080": records,
 			"fd00::1":      records + 1,
 			"fd00::1:4151": 0,
+			"fd00::1:http": 0,
 			"other:8080":   0,
 		} {
 			if got := l.r.State().History(history.Filter{Producer: name}); len(got) != want {
@@ -194,4 +196,27 @@ func TestHistoryFindsAnNsqdByEitherPort(t *testing.T) {
 	check("connected", 1)
 	a.send(CloseSession(session))
 	check("departed", 2)
+}
+
+// An extra record that does not fit the record before it is skipped, and a forged count ends with the input.
+func TestForgedHistory(t *testing.T) {
+	details := history.Record{Kind: detailsKind, Producer: history.Producer{Address: "h", Port: 1}}
+	created := history.Record{Kind: history.TopicCreated, Time: history.At(0), Topic: "t"}
+	d := decoder{rest: string(appendRecords(nil, []history.Record{
+		details, created, details, {Kind: removedKind, Topic: "t"},
+	}))}
+	if got, err := d.records(100); err != nil || !slices.Equal(got, []history.Record{created}) {
+		t.Errorf("got %+v, error %v", got, err)
+	}
+	d = decoder{rest: string(seal(binary.AppendUvarint(nil, 1000)))}
+	if got, _ := d.records(100); d.end() == nil || len(got) > 1 {
+		t.Errorf("%d records, error %v", len(got), d.end())
+	}
+}
+
+func TestStoredRecordsStopWhenAsked(t *testing.T) {
+	wantStops(t, 6, storedRecords([]history.Record{
+		{Kind: history.NsqdDisconnected},
+		{Kind: history.TopicDeleted, Removed: strings.Repeat("t", maxID+1), Pruned: true},
+	}))
 }

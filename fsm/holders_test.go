@@ -76,3 +76,5 @@ func TestUnionSortsAndMergesHolders(t *testing.T) {
 		t.Errorf("the original has changed to %v", set.sortedHolders())
 	}
 }
+
+func TestSlotsStopWhenAsked(t *testing.T) { wantStops(t, 3, sessionMask(0b1011).slots) }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 )
@@ -57,5 +58,39 @@ func TestCompleteTopicsCostNoAllocations(t *testing.T) {
 	s := l.r.State()
 	if n := testing.AllocsPerRun(10, func() { wantGaps(t, s, AllTopics) }); n > 10 {
 		t.Errorf("%v allocations for 100 topics", n)
+	}
+}
+
+func TestNsqdsWithout(t *testing.T) {
+	l := newTape(t)
+	a := l.journal("a")
+	for _, host := range []string{"hidden", "listed"} {
+		a.send(Register(a.identify(nsqd(host)), "t", ""))
+	}
+	silent := a.identify(nsqd("silent"))
+	a.send(Register(silent, "t", ""), SetActive(silent, false), Tombstone("t", "hidden:4151"))
+	a.send(Register(a.identify(nsqd("complete")), "t", "c"))
+	for name, want := range map[Name]map[ProducerInfo]bool{
+		{"t", "c"}:       {nsqd("hidden"): false, nsqd("listed"): true, nsqd("silent"): false},
+		{"t", "unknown"}: nil,
+		{"unknown", "c"}: nil,
+	} {
+		if got := maps.Collect(l.r.State().NsqdsWithout(name)); !maps.Equal(got, want) {
+			t.Errorf("%v: got %v, want %v", name, got, want)
+		}
+	}
+}
+
+// An nsqd counts once, even if it has so many sessions that they form several cohorts.
+func TestPartialChannels(t *testing.T) {
+	l := newTape(t)
+	a := l.journal("a")
+	for range cohortSize {
+		a.send(Register(a.identify(nsqd("h1")), "t", ""))
+	}
+	one, two := a.identify(nsqd("h1")), a.identify(nsqd("h2"))
+	a.send(Register(one, "t", "all"), Register(two, "t", "all"), Register(two, "t", "some"), CreateChannel("t", "none"))
+	if got := maps.Collect(l.r.State().PartialChannels); !maps.Equal(got, map[Name]int{{"t", "some"}: 1}) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -24,6 +24,11 @@ func TestValidName(t *testing.T) {
 			t.Fatalf("%q: %v, want %v", name, got, want)
 		}
 	})
+	for c := range 256 {
+		if name := string([]byte{byte(c)}); ValidName(name) != nsqlookupdName.MatchString(name) {
+			t.Errorf("%q: %v", name, ValidName(name))
+		}
+	}
 	for name, want := range map[string]bool{
 		"":                                   false,
 		AllTopics:                            false,

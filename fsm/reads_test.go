@@ -56,3 +56,19 @@ func TestDetailsMergeSessions(t *testing.T) {
 		t.Error("ProducerDetail found an nsqd that does not exist")
 	}
 }
+
+// The channels of an ephemeral topic outlive it, but no read may take them for the topic.
+func TestTopicThatOnlyHasChannels(t *testing.T) {
+	const e = "e#ephemeral"
+	l := newTape(t)
+	a := l.journal("a")
+	session := a.identify(nsqd("h"))
+	a.send(Register(session, e, "c"), Unregister(session, e, ""))
+	s := l.r.State()
+	_, lookup := s.LookupResult(e)
+	_, detail := s.TopicDetail(e)
+	rows, _ := s.FindTopics(Search{Limit: 1}, false)
+	if lacks := s.Lacks(Uncommitted{Topic: e}); lookup || detail || len(rows) > 0 || !lacks {
+		t.Errorf("LookupResult %v, TopicDetail %v, FindTopics %v, Lacks %v", lookup, detail, rows, lacks)
+	}
+}

@@ -41,6 +41,9 @@ func TestLastRemoval(t *testing.T) {
 		CreateChannel("e#ephemeral", "durable"), CreateChannel("p", "c"))
 	a.send(DeleteTopic("t"), DeleteChannel("u", "used"), DeleteChannel("u", "idle"), DeleteTopic("e#ephemeral"),
 		Prune("p"))
+	a.send(Register(s, "last#ephemeral", "x#ephemeral"), Unregister(s, "last#ephemeral", "x#ephemeral"),
+		Unregister(s, "last#ephemeral", ""),
+		CreateChannel("invalid!", "c"), DeleteTopic("invalid!"), CreateChannel("v", "invalid!"), DeleteTopic("v"))
 	first := l.r.State().Index()
 	a.send(CreateChannel("t", "new"), DeleteTopic("t"))
 	// A client that deletes at every lookupd sends its request three times.
@@ -54,7 +57,7 @@ func TestLastRemoval(t *testing.T) {
 		}{
 			{Name{"t", ""}, 0, "t t/new"},
 			{Name{"t", ""}, first, "t t/idle t/used(held)"},
-			{Name{"t", ""}, first - 1, "none"},
+			{Name{"t", ""}, first - 2, "none"},
 			{Name{"t", "used"}, 0, "t/used(held)"},
 			{Name{"t", "typo"}, 0, "none"},
 			{Name{"u", "used"}, 0, "u/used(held)"},
@@ -63,6 +66,10 @@ func TestLastRemoval(t *testing.T) {
 			{Name{"u", ""}, first, "none"},
 			{Name{"p", ""}, 0, "p p/c"},
 			{Name{"e#ephemeral", ""}, 0, "e#ephemeral/durable"},
+			{Name{"last#ephemeral", ""}, 0, ""},
+			{Name{"last#ephemeral", "x#ephemeral"}, 0, ""},
+			{Name{"invalid!", ""}, 0, ""},
+			{Name{"v", ""}, 0, "v"},
 			{Name{AllTopics, ""}, 0, "u u/last"},
 			{Name{"typo", ""}, 0, "none"},
 		} {

@@ -165,6 +165,11 @@ func disorder(t *testing.T, snap []byte) {
 		checkRejected(t, "swapped", join(swapped), ErrCorrupt)
 		checkRejected(t, "repeated", join(slices.Insert(slices.Clone(parts), i, parts[i])), ErrCorrupt)
 		checkRejected(t, "missing", join(slices.Delete(slices.Clone(parts), i, i+1)), ErrCorrupt)
+		shorter := slices.Clone(parts)
+		for n := max(0, len(parts[i])-16); n < len(parts[i]); n++ {
+			shorter[i] = parts[i][:n]
+			checkRejected(t, "frame cut short", join(shorter), ErrCorrupt)
+		}
 		longer := slices.Clone(parts)
 		longer[i] = append(slices.Clone(parts[i]), 0)
 		checkRejected(t, "trailing byte in a frame", join(longer), ErrCorrupt)

@@ -63,3 +63,20 @@ func TestWithMatchesApply(t *testing.T) {
 		}
 	}
 }
+
+// An inactive session lists its nsqd nowhere, so it does not stand in for a new one.
+func TestWithIgnoresInactiveSessions(t *testing.T) {
+	l := newTape(t)
+	a := l.journal("a")
+	info := nsqd("h")
+	session := a.identify(info)
+	opened, registered := Uncommitted{Info: &info}, Uncommitted{Info: &info, Topic: "t"}
+	for _, active := range []bool{true, false} {
+		a.send(Register(session, "t", ""), SetActive(session, active))
+		s := l.r.State()
+		found, _ := s.With([]Uncommitted{registered}).LookupResult("t")
+		if s.Lacks(opened) == active || len(found.Producers) != 1 {
+			t.Errorf("active %v: the state lacks the nsqd: %v; listed are %v", active, s.Lacks(opened), found.Producers)
+		}
+	}
+}

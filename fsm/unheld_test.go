@@ -93,7 +93,8 @@ func TestWhatAnOperatorDeclaredIsNotVacant(t *testing.T) {
 	s := a.identify(nsqd("h"))
 	a.send(Register(s, e, "billing"), Register(s, e, "tail"), Register(s, e, "late"),
 		Register(s, "bare#ephemeral", ""), Register(s, "t", "x#ephemeral"))
-	a.send(CreateChannel(e, "late").AskedBy(operator), CloseSession(s))
+	a.send(CreateChannel(e, "late").AskedBy(operator), CreateChannel("t", "x#ephemeral").AskedBy(operator),
+		CloseSession(s))
 	want(Name{Topic: "bare#ephemeral"}, Name{e, "tail"}, Name{"t", "x#ephemeral"})
 
 	a.send(Prune("bare#ephemeral"), DeleteTopic("t"), DeleteChannel(e, "billing"), DeleteChannel(e, "late"))
