@@ -183,3 +183,23 @@ func TestReturned(t *testing.T) {
 		t.Errorf("%v, then %v", first, second)
 	}
 }
+
+// A restart passes on the age of the group that the loss created, and not that of any other.
+func TestCarryOverTakesTheGroupOfTheLoss(t *testing.T) {
+	r := newScriptedRegistry(t)
+	r.apply(fsm.EncodeCommands(fsm.LoseReplica("r1", 1)))
+	before := r.Head()
+	restart := fsm.AppendChange(nil, new(fsm.OpenReplica("r1")))
+	r.apply(fsm.Header{Replica: "r1", Incarnation: 2, First: 1}.AppendEntry(nil, 1, restart))
+	group := func(replica string, incarnation, since uint64) fsm.OrphanGroup {
+		return fsm.OrphanGroup{Replica: replica, Incarnation: incarnation, Since: since}
+	}
+	detached, lost, moved, older := group("r1", 1, 1), group("r1", 1, 2), group("r1", 1, 9), group("r1", 0, 5)
+	for range 50 { // The order of a map is random.
+		ages := orphanAges{detached: 1, lost: 2, group("r1", 0, 3): 3, group("r2", 1, 4): 4}
+		ages.carryOver(before, r.Head(), orphanTick{groups: []fsm.OrphanGroup{detached, moved, older}})
+		if ages[moved] != 2 || ages[detached] != 1 || ages[older] != 0 {
+			t.Fatalf("the ages are %v", ages)
+		}
+	}
+}

@@ -192,3 +192,41 @@ func TestExpiryDoesNotCommitLate(t *testing.T) {
 		})
 	}
 }
+
+// Undrain ends all drains at an HTTP address, and is due as soon as any one of them has been taken over.
+func TestDrainsOfOneAddressEndTogether(t *testing.T) {
+	for _, port := range []int{4150, 5150} {
+		r := newScriptedRegistry(t)
+		connect := func(hostname string, port int) uint64 {
+			return r.send(fsm.OpenSession(fsm.ProducerInfo{Hostname: hostname, TCPPort: port, HTTPPort: 4151}))
+		}
+		first, second := connect("old", 4150), connect("old", 5150)
+		r.send(fsm.Drain(":4151", ""), fsm.CloseSession(first), fsm.CloseSession(second))
+		connect("new", port)
+		if got := absenceAges(nil).due(r.State()); !slices.Equal(got, []fsm.Change{fsm.Undrain(":4151")}) {
+			t.Errorf("another nsqd has the port %d; due: %+v", port, got)
+		}
+	}
+}
+
+// The next batch is queued only once the previous one is applied, and only if the replica still leads.
+func TestExpiryCommitsOneBatchAtATime(t *testing.T) {
+	const batch = journal.MaxBatchChanges
+	for outcome, want := range map[string]uint64{"applied": batch + 1, "canceled": batch, "deposed": batch} {
+		synctest.Test(t, func(t *testing.T) {
+			l, j := leads(t, "z"), journal.New("me", 1)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if outcome == "deposed" {
+				l.Raft.LeadershipTransferToServer("z", "z").Error()
+			}
+			if outcome != "canceled" {
+				time.AfterFunc(time.Millisecond, func() { j.Observe(batch, nil) })
+			}
+			l.commitWhileLeading(ctx, j, slices.Repeat([]fsm.Change{fsm.Prune("t")}, batch+1))
+			if j.Newest() != want {
+				t.Errorf("%s: %d changes were queued, want %d", outcome, j.Newest(), want)
+			}
+		})
+	}
+}

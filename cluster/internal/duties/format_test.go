@@ -42,6 +42,7 @@ func TestFormatIsCurrent(t *testing.T) {
 		"gossip reports this start":    {gossip.Member{Meta: gossip.Meta{Incarnation: 5}, Alive: true}, true},
 		"gossip reports a later start": {gossip.Member{Meta: gossip.Meta{Incarnation: 6}, Alive: true}, false},
 		"gossip reports it as dead":    {gossip.Member{Meta: gossip.Meta{Incarnation: 5}}, true},
+		"a later start is dead":        {gossip.Member{Meta: gossip.Meta{Incarnation: 6}}, true},
 		"not in gossip":                {gossip.Member{}, true},
 	} {
 		if got := formatIsCurrent(peers.Record{Replica: peers.Replica{Incarnation: 5}}, c.m); got != c.want {
@@ -69,4 +70,18 @@ func TestOldServerHoldsTheFormatBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A server that has restarted may run another release, so its last report does not count.
+func TestFormatOfARestartedServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y")
+		before := l.serverFormat("y")
+		m, _ := l.Members.Get("y")
+		m.Incarnation++
+		l.Members.Put(m)
+		if after := l.serverFormat("y"); !before.current || after.current {
+			t.Errorf("%+v before the restart, %+v after", before, after)
+		}
+	})
 }

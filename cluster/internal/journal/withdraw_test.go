@@ -28,6 +28,12 @@ func TestWithdrawAt(t *testing.T) {
 		"sent late":             {sentAfter: []time.Duration{time.Minute}, want: api.ErrNotCommitted},
 		"resent late":           {sentAfter: []time.Duration{0, time.Minute}, created: true},
 		"covered by a snapshot": {sentAfter: []time.Duration{time.Minute}, snapshot: true, want: api.ErrNotCommitted},
+		"sent in time, and covered by a snapshot": {
+			sentAfter: []time.Duration{0},
+			snapshot:  true,
+			created:   true,
+			want:      api.ErrNotCommitted,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
