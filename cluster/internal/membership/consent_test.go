@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
@@ -17,6 +19,7 @@ func TestMayJoin(t *testing.T) {
 		reached    []string // the cluster at each -join address
 		given      string   // the cluster at the address of lookupctl join
 		leaderless string
+		silent     string
 		want       []string
 	}{
 		"it was only contacted":     {},
@@ -24,6 +27,7 @@ func TestMayJoin(t *testing.T) {
 		"one address was reused":    {reached: []string{"a", "a", "b"}, want: []string{"a"}},
 		"two clusters":              {reached: []string{"a", "b"}},
 		"one has no leader":         {reached: []string{"a", "b", "b"}, leaderless: "b", want: []string{"a", "b"}},
+		"one does not respond":      {reached: []string{"a", "b", "b"}, silent: "b", want: []string{"b"}},
 		"lookupctl join settles it": {reached: []string{"a", "a"}, given: "b", want: []string{"b"}},
 	} {
 		r := newReplica(t, nil)
@@ -36,6 +40,7 @@ func TestMayJoin(t *testing.T) {
 			r.responses[cluster+rpc.AdmissionPath] = rpc.AdmissionResponse{Leader: cluster}
 		}
 		r.responses[c.leaderless+rpc.AdmissionPath] = rpc.AdmissionResponse{}
+		delete(r.responses, c.silent+rpc.AdmissionPath)
 		for _, cluster := range []string{"a", "b"} {
 			if err := r.MayJoin(t.Context(), cluster); (err == nil) != slices.Contains(c.want, cluster) {
 				t.Errorf("%s: cluster %s: %v", name, cluster, err)
@@ -79,4 +84,27 @@ func TestFoundingDependsOnJoinAddresses(t *testing.T) {
 			t.Errorf("%s: formed %v, waits for %q; want %q", name, formed, why, c.want)
 		}
 	}
+}
+
+// A replica objects to another founder from the moment that it collects pledges itself.
+func TestFounderObjectsToARival(t *testing.T) {
+	r := newReplica(t, nil)
+	check := func(when, want string) {
+		t.Helper()
+		if got, _ := r.Consent(""); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: the objection is %q, want %q", when, got, want)
+		}
+	}
+	check("at first", "")
+	r.founding.Store(true)
+	check("while it collects pledges", "bootstrapping a cluster itself")
+	r.founding.Store(false)
+	if err := r.Raft.BootstrapCluster(raft.Configuration{Servers: firstVoters(r.Members.All())}).Error(); err != nil {
+		t.Fatal(err)
+	}
+	check("with a first entry", "bootstrapping a cluster itself")
+	if err := r.Invited("c"); err != nil {
+		t.Fatal(err)
+	}
+	check("as a member", "already part of cluster c")
 }

@@ -42,6 +42,17 @@ func TestMigrationWithBlockedGossip(t *testing.T) {
 	}
 }
 
+// However many nsqlookupds still run, a cluster at a join address means that this replica is not the first.
+func TestMigrationBesideACluster(t *testing.T) {
+	r := newReplica(t, nil)
+	r.expect = 3
+	r.Predecessors = nsqlookupds{running: 2, all: true}
+	r.reaches("theirs")
+	if why := r.tryForming(t.Context()); !strings.Contains(why, "cluster theirs… exists") || r.Raft.LastIndex() > 0 {
+		t.Errorf("waiting for %q with %d entries", why, r.Raft.LastIndex())
+	}
+}
+
 // A replica that expects no others forms a cluster immediately. So does the first replica that
 // replaces an nsqlookupd.
 func TestFormAlone(t *testing.T) {
@@ -128,6 +139,13 @@ func TestBootstrapAfterACrash(t *testing.T) {
 	}
 	if err := r.Bootstrap(me); err == nil || !strings.Contains(err.Error(), "already part of cluster begun") {
 		t.Errorf("the second time: %v", err)
+	}
+	// The replica is not a member until Form has also written its identity.
+	if r.waiting.Store(&waitReason{reason: "a full disk"}); r.WaitingFor() != "a full disk" {
+		t.Errorf("waiting for %q", r.WaitingFor())
+	}
+	if err := r.Form(t.Context()); err != nil || r.Data.Identity().Phase != storage.Member {
+		t.Errorf("%+v, error %v", r.Data.Identity(), err)
 	}
 }
 

@@ -108,6 +108,8 @@ func TestFounders(t *testing.T) {
 // A cluster is bootstrapped only once all other founders have confirmed that they are new.
 func TestConfirm(t *testing.T) {
 	with := []gossip.Member{expectingReplica("1", 3), expectingReplica("2", 3), expectingReplica("3", 3)}
+	dead, taken := expectingReplica("5", 3), expectingReplica("6", 3)
+	dead.Alive, taken.Cluster = false, "c"
 	for name, c := range map[string]struct {
 		response peers.Stats
 		err      error
@@ -117,12 +119,14 @@ func TestConfirm(t *testing.T) {
 		"of a cluster":       {peers.Stats{HasState: true}, nil, "r3 has been part of a cluster before"},
 		"awaits one of them": {peers.Stats{Awaits: []string{"r2"}}, nil, ""},
 		"awaits another":     {peers.Stats{Awaits: []string{"r2", "r4"}}, nil, "r4 may be forming a cluster with r3"},
+		"awaits a dead one":  {peers.Stats{Awaits: []string{"r5"}}, nil, "r5 may be forming a cluster with r3"},
+		"awaits a member":    {peers.Stats{Awaits: []string{"r6"}}, nil, "r6 may be forming a cluster with r3"},
 		"it objects":         {peers.Stats{Objection: "no"}, nil, "r3 is not ready to form a cluster: no"},
 		"it does not say": {
 			peers.Stats{}, errors.New("timeout"), "r3 has not yet confirmed that it is new: timeout",
 		},
 	} {
-		why := confirm("1", with, with, func(id string) (peers.Stats, error) {
+		why := confirm("1", with, append(with, dead, taken), func(id string) (peers.Stats, error) {
 			switch id {
 			case "1":
 				t.Error("the replica asked itself for its stats")

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -106,6 +107,7 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 	node := raftleader.Follower(t, raft.ServerID(data.ID), voters...)
 	calls := client{rpc.NewClientWithTransport(f, table), rpc.NewClient(r.clusterPort, table)}
 	r.Membership = New(Config{
+		Host:       host.Host{Network: withoutDefaultPorts{}},
 		Meta:       meta,
 		Left:       left,
 		Data:       data,
@@ -129,6 +131,8 @@ func newReplica(t *testing.T, settings *certs.Peers, voters ...raft.ServerID) *r
 	return r
 }
 
+var defaultPorts = []string{"4160", "4161", "4162", "4163"}
+
 // withoutDefaultPorts is the real network, except that connections to the default ports are refused.
 // A replica guesses those ports, and a cluster that has nothing to do with the test may be using them.
 type withoutDefaultPorts struct{ host.Host }
@@ -136,11 +140,26 @@ type withoutDefaultPorts struct{ host.Host }
 func (n withoutDefaultPorts) Hostname() (string, error) { return n.Host.Hostname(), nil }
 
 func (n withoutDefaultPorts) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	if _, p, _ := net.SplitHostPort(address); slices.Contains([]string{"4160", "4161", "4162", "4163"}, p) {
+	// Dialing UDP only looks up a route.
+	if _, p, _ := net.SplitHostPort(address); network != "udp" && slices.Contains(defaultPorts, p) {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 	}
 	return n.Host.DialContext(ctx, network, address)
 }
+
+// scriptedPort is a cluster port whose probes all have the same result.
+type scriptedPort struct {
+	Port
+	hello      peers.Hello
+	err        error
+	keysDiffer bool
+}
+
+func (p scriptedPort) Probe(context.Context, string, string) (peers.Hello, error) {
+	return p.hello, p.err
+}
+
+func (p scriptedPort) KeysDiffer() bool { return p.keysDiffer }
 
 // client fetches keys over the real cluster port, and sends all other RPCs to the fakes.
 type client struct {
@@ -161,8 +180,13 @@ func (r *replica) learn(m gossip.Member) {
 // startGossip runs gossip until the test ends.
 func startGossip(t *testing.T, at string, c gossip.Callbacks) (*gossip.Gossip, *gossip.Members) {
 	t.Helper()
-	members := gossip.NewMembers()
-	g, err := gossip.Start(gossip.Config{Bind: at, Advertise: "127.0.0.1"}, c, members, slog.New(slog.DiscardHandler))
+	return startGossipOn(t, host.Host{}, at, c)
+}
+
+func startGossipOn(t *testing.T, h host.Host, at string, c gossip.Callbacks) (*gossip.Gossip, *gossip.Members) {
+	t.Helper()
+	members, cfg := gossip.NewMembers(), gossip.Config{Host: h, Bind: at, Advertise: "127.0.0.1"}
+	g, err := gossip.Start(cfg, c, members, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -296,6 +320,21 @@ func (r *replica) hasTopic(t *testing.T) {
 func (r *replica) gets(t *testing.T, k keys.Keys) {
 	t.Helper()
 	if err := r.Keys.Update(func(keys.Keys) (keys.Keys, error) { return k, nil }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// encryptedKeys returns the keys of a cluster that encrypts its gossip.
+func encryptedKeys(cluster string) keys.Keys {
+	k := keys.First(cluster)
+	k.Gossip = k.Gossip.With(keys.New())
+	return k
+}
+
+// cannotWrite makes every write of a file in the data path fail.
+func (r *replica) cannotWrite(t *testing.T, file string) {
+	t.Helper()
+	if err := os.Mkdir(r.Data.Path(file)+".tmp", 0o755); err != nil {
 		t.Fatal(err)
 	}
 }

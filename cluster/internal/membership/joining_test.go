@@ -1,8 +1,13 @@
 package membership
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -46,6 +51,12 @@ func TestJoinRejections(t *testing.T) {
 	t.Parallel()
 	there := newReplica(t, nil)
 	there.serve(t)
+	removed, leaving := newReplica(t, nil, "z"), newReplica(t, nil, own)
+	if err := leaving.Data.Update(func(me *storage.Identity) { me.Cluster = "theirs" }); err != nil {
+		t.Fatal(err)
+	}
+	leaving.Left.Store(true)
+	leaving.Gossip.Update()
 	for name, c := range map[string]struct {
 		voters  []raft.ServerID
 		topic   bool
@@ -75,6 +86,18 @@ func TestJoinRejections(t *testing.T) {
 			address: there.Gossip.Address,
 			kind:    api.ErrRejected,
 			want:    "is not part of a cluster",
+		},
+		"from its own cluster, a former member": {
+			voters:  []raft.ServerID{own},
+			address: removed.Gossip.Address,
+			kind:    api.ErrRejected,
+			want:    "give another address",
+		},
+		"from its own cluster, one that leaves": {
+			voters:  []raft.ServerID{own},
+			address: leaving.Gossip.Address,
+			kind:    api.ErrRejected,
+			want:    "is leaving its own cluster",
 		},
 		"from its own cluster, with a topic": {
 			voters:  []raft.ServerID{own},
@@ -114,7 +137,8 @@ func TestJoinRejections(t *testing.T) {
 // Join reports that the replica is already a member if the address belongs to another server, even
 // under a different IP address of this machine.
 func TestIsServerAddress(t *testing.T) {
-	r := newReplica(t, nil, own, "10.0.0.2", "127.0.0.9")
+	r := newReplica(t, nil, own, "10.0.0.2", "127.0.0.9", "not an IP address")
+	r.sees(gossip.Meta{ID: "not an IP address"})
 	r.sees(gossip.Meta{ID: "10.0.0.2"})
 	r.sees(gossip.Meta{ID: "127.0.0.9"})
 	r.sees(gossip.Meta{ID: "10.0.0.3"})
@@ -169,13 +193,59 @@ func TestAcceptKeys(t *testing.T) {
 	}
 }
 
+// keysAt is a Client that knows which keys each cluster port hands out.
+type keysAt struct {
+	Client
+	keys map[string]rpc.FetchedKeys
+}
+
+func (k keysAt) AskKeys(_ context.Context, address string) (rpc.FetchedKeys, peers.Hello, error) {
+	if fetched, known := k.keys[address]; known {
+		return fetched, peers.Hello{}, nil
+	}
+	return rpc.FetchedKeys{}, peers.Hello{}, io.EOF
+}
+
+// A deposed leader may hold keys that nobody else received. The current leader's keys replace them,
+// although their step is lower.
+func TestKeysOfTheLeaderPrevail(t *testing.T) {
+	abandoned, current := keys.Keys{Cluster: "mine", Step: 3}, keys.Keys{Cluster: "mine", Step: 2}
+	r := newReplica(t, nil, own, "z")
+	r.gets(t, abandoned)
+	r.Client = keysAt{keys: map[string]rpc.FetchedKeys{
+		"leader":  {Keys: current, FromLeader: true},
+		"deposed": {Keys: abandoned},
+	}}
+	fetch := func(when string, round *fetchRound, from string, wantNewer bool, want keys.Keys) {
+		t.Helper()
+		newer, _ := r.fetchFrom(t.Context(), round, from, nil)
+		if newer != wantNewer || !r.Keys.Get("mine").Equal(want) {
+			t.Errorf("%s: newer = %v, stored keys %+v", when, newer, r.Keys.Get("mine"))
+		}
+	}
+	r.leader = "z"
+	fetch("with a leader", new(fetchRound), "leader", false, abandoned)
+	r.leader = ""
+	round := new(fetchRound)
+	fetch("from a follower", round, "deposed", false, abandoned)
+	fetch("from the leader", round, "leader", true, current)
+	fetch("later in that round", round, "deposed", false, current)
+	fetch("from the leader again", new(fetchRound), "leader", false, current)
+
+	var err error
+	if r.Keys, err = keys.Open(r.Data); err != nil {
+		t.Fatal(err)
+	}
+	r.cannotWrite(t, storage.KeysFile)
+	fetch("on a failing disk", new(fetchRound), "leader", false, keys.Keys{})
+}
+
 // With a certificate, a replica fetches the keys of the cluster at a gossip address. Without one,
 // it reports what is missing.
 func TestFetchKeys(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	member := newReplica(t, ca.Peers(t, true), own)
-	k := keys.First("mine")
-	k.Gossip = k.Gossip.With(keys.New())
+	k := encryptedKeys("mine")
 	member.gets(t, k)
 	member.serve(t)
 	at := []string{member.Gossip.Address}
@@ -202,9 +272,7 @@ func TestFetchKeys(t *testing.T) {
 func TestFetchKeysIgnoresUnrelatedCluster(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	unrelated := newReplica(t, ca.Peers(t, true), own)
-	k := keys.First("mine")
-	k.Gossip = k.Gossip.With(keys.New())
-	unrelated.gets(t, k)
+	unrelated.gets(t, encryptedKeys("mine"))
 	unrelated.serve(t)
 	r, seed := newReplica(t, ca.Peers(t, true)), newReplica(t, nil)
 	r.Peers.AddAddress("seeker", unrelated.Port.Addr().String())
@@ -220,9 +288,7 @@ func TestJoinWithAnotherKey(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	encrypted := func(cluster string, voters ...raft.ServerID) *replica {
 		r := newReplica(t, ca.Peers(t, true), voters...)
-		k := keys.First(cluster)
-		k.Gossip = k.Gossip.With(keys.New())
-		r.gets(t, k)
+		r.gets(t, encryptedKeys(cluster))
 		return r
 	}
 	member := encrypted("mine", own)
@@ -244,6 +310,77 @@ func TestJoinWithAnotherKey(t *testing.T) {
 	<-alone.Restart()
 }
 
+// A replica abandons its cluster for one with encrypted gossip only if it will get the key there.
+func TestDestinationWithAnotherKey(t *testing.T) {
+	there := newReplica(t, nil, own)
+	there.gets(t, encryptedKeys("mine"))
+	there.serve(t)
+	at := peers.Replica{Gossip: there.Gossip.Address}
+	holder := peers.Hello{Replica: at, GossipKey: "k"}
+	r, settings := newReplica(t, nil, own), certstest.New(t, "ours").Peers(t, true)
+	for name, c := range map[string]struct {
+		tls   *certs.Peers
+		probe scriptedPort
+		want  error
+	}{
+		"it accepts the certificate": {settings, scriptedPort{hello: holder}, nil},
+		"without a certificate":      {nil, scriptedPort{hello: holder}, api.ErrNoResponse},
+		"it rejects the handshake":   {settings, scriptedPort{hello: holder, err: io.EOF}, api.ErrNoResponse},
+		"it has no key":              {settings, scriptedPort{hello: peers.Hello{Replica: at}}, api.ErrNoResponse},
+		"another replica on its host": {
+			settings,
+			scriptedPort{hello: peers.Hello{Replica: peers.Replica{Gossip: r.Gossip.Address}, GossipKey: "k"}},
+			api.ErrNoResponse,
+		},
+		"it is leaving": {
+			settings, scriptedPort{hello: peers.Hello{Replica: at, GossipKey: "k", Left: true}}, api.ErrRejected,
+		},
+	} {
+		c.probe.Port = r.clusterPort
+		r.TLS, r.Port = c.tls, c.probe
+		if err := r.checkDestination(t.Context(), there.Gossip.Address); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}
+
+// oneName is a network in which "lookup" resolves to the given IP addresses. Each stands for a replica's gossip.
+type oneName struct {
+	withoutDefaultPorts
+	replicas map[netip.Addr]*replica
+}
+
+func (n oneName) LookupNetIP(_ context.Context, _, name string) ([]netip.Addr, error) {
+	if ip, err := netip.ParseAddr(name); err == nil {
+		return []netip.Addr{ip}, nil
+	}
+	return slices.Collect(maps.Keys(n.replicas)), nil
+}
+
+func (n oneName) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	return n.Host.DialContext(ctx, network, n.replicas[netip.MustParseAddrPort(address).Addr()].Gossip.Address)
+}
+
+// If a name leads to an open cluster and to an encrypted one, the keys of the latter would cut this replica off
+// from the former.
+func TestJoinFetchesKeysOnlyIfItFindsNoCluster(t *testing.T) {
+	encrypted, k := newReplica(t, nil, own), encryptedKeys("mine")
+	encrypted.gets(t, k)
+	for other, want := range map[*replica]string{newReplica(t, nil): "mine", newReplica(t, nil, own): ""} {
+		r := newReplica(t, certstest.New(t, "ours").Peers(t, true))
+		r.Client = keysAt{keys: map[string]rpc.FetchedKeys{"10.0.0.1:4162": {Keys: k}}}
+		network := oneName{replicas: map[netip.Addr]*replica{
+			netip.MustParseAddr("10.0.0.1"): encrypted,
+			netip.MustParseAddr("10.0.0.2"): other,
+		}}
+		callbacks := gossip.Callbacks{Describe: r.Meta, Learn: r.learn}
+		r.Gossip, _ = startGossipOn(t, host.Host{Network: network}, "127.0.0.1:0", callbacks)
+		if _, err := r.Join(t.Context(), "lookup"); err != nil || r.Keys.Cluster() != want {
+			t.Errorf("it has the keys of %q, want %q (error: %v)", r.Keys.Cluster(), want, err)
+		}
+	}
+}
+
 // Without TLS, a replica with a mismatched gossip key reports both fingerprints.
 func TestJoinWithAnotherKeyFile(t *testing.T) {
 	member, r := newReplica(t, nil, own), newReplica(t, nil)
@@ -262,6 +399,14 @@ func TestJoinWithAnotherKeyFile(t *testing.T) {
 	r.Keys.SetFile(keys.Ring{}.With(key))
 	if found, why := r.FetchKeys(t.Context(), []string{member.Gossip.Address}); found || why != "" {
 		t.Errorf("with the same key: found %v, %q", found, why)
+	}
+	r.gets(t, encryptedKeys("mine"))
+	if _, why := r.FetchKeys(t.Context(), []string{member.Gossip.Address}); why != "" {
+		t.Errorf("with a key that the cluster manages: %q", why)
+	}
+	withTLS := newReplica(t, certstest.New(t, "ours").Peers(t, true))
+	if _, err := withTLS.Join(t.Context(), member.Gossip.Address); !errors.Is(err, api.ErrNoResponse) {
+		t.Errorf("with a certificate instead of the key: %v", err)
 	}
 }
 

@@ -128,3 +128,18 @@ func TestRememberPeers(t *testing.T) {
 		t.Errorf("after leaving, the stored addresses are %v and %v", is.Peers, is.GivenAddrs)
 	}
 }
+
+// A write can fail after it has replaced the identity. The next start then discards the data, so the
+// replica must not carry on as a member.
+func TestRestartAfterAWriteThatFailedLate(t *testing.T) {
+	r := newReplica(t, nil, own)
+	stored := r.Data.Identity()
+	stored.Phase = storage.Leaving
+	if err := r.Data.WriteJSON(storage.IdentityFile, stored); err != nil {
+		t.Fatal(err)
+	}
+	r.cannotWrite(t, storage.IdentityFile)
+	if err := r.RestartBlank(nil); err != nil || !r.restarts() {
+		t.Errorf("error %v, restarts = %v", err, r.restarts())
+	}
+}

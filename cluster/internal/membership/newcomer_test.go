@@ -61,6 +61,7 @@ func TestAskAdmission(t *testing.T) {
 		} {
 			r.sees(gossip.Meta{ID: id, Name: id, Cluster: cluster})
 		}
+		r.Members.Put(gossip.Member{Meta: gossip.Meta{ID: "dead", Cluster: "theirs"}, Gone: time.Now()})
 		r.reaches("theirs")
 		r.responses = c.responses
 		for _, did := range [][]string{c.did, nil} {
@@ -123,13 +124,14 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 			return err
 		}},
 		"restart": {[]raft.ServerID{own}, func(r *replica) error { return r.RestartBlank(nil) }},
+		"restart, and unreadable": {[]raft.ServerID{own}, func(r *replica) error {
+			_ = os.Remove(r.Data.Path(storage.IdentityFile))
+			return r.RestartBlank(nil)
+		}},
 	} {
 		r := newReplica(t, nil, c.voters...)
 		before := r.Data.Identity()
-		// This makes every write of the identity fail.
-		if err := os.Mkdir(r.Data.Path(storage.IdentityFile)+".tmp", 0o755); err != nil {
-			t.Fatal(err)
-		}
+		r.cannotWrite(t, storage.IdentityFile)
 		if err := c.do(r); err == nil || !strings.Contains(err.Error(), "cannot write "+storage.IdentityFile) {
 			t.Errorf("%s: error %v", name, err)
 		}
