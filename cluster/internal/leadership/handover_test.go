@@ -3,6 +3,7 @@ package leadership
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http/httptest"
 	"slices"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/health"
@@ -87,6 +89,13 @@ func TestServeReach(t *testing.T) {
 			a.LastIndex != l.Raft.LastIndex() {
 			t.Errorf("%+v", a)
 		}
+		for probe, want := range map[any]int{0: 200, rpc.MaxProbe: 200, rpc.MaxProbe + 1: 400, -1: 400, "x": 400} {
+			w := httptest.NewRecorder()
+			l.ServeReach(w, httptest.NewRequest("GET", fmt.Sprint(ReachPath+"?probe=", probe), nil))
+			if w.Code != want {
+				t.Errorf("a probe of %v bytes: status %d, want %d", probe, w.Code, want)
+			}
+		}
 	})
 }
 
@@ -103,13 +112,7 @@ func TestSlowLeaderStandsAside(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
 		dialed := l.Dialed
-		for id, other := range map[string]string{"y": "z", "z": "y"} {
-			l.reports(id, report{
-				Reached:   []string{"me", other},
-				LastIndex: l.Raft.LastIndex(),
-				TripsMS:   map[string]int64{"me": 1, other: 1},
-			})
-		}
+		l.followersReachEachOther()
 		leadertest.During(t, l.watchPlacement, func() {
 			time.Sleep(2 * slowDiskPoll)
 			l.Disk.Limit = time.Hour
@@ -127,5 +130,11 @@ func TestSlowLeaderStandsAside(t *testing.T) {
 				t.Error("voter y was not dialed")
 			}
 		})
+		// A voter that lacks entries would depose the leader without winning the election.
+		bypasses := l.failsToReplicate(t, "y")
+		leadertest.During(t, l.watchPlacement, func() { time.Sleep(2 * transferPauseMin) })
+		if l.limiter.pause <= transferPauseMin || bypasses.Load() > 0 {
+			t.Errorf("%d hand-overs bypassed Raft, and the backoff is %s", bypasses.Load(), l.limiter.pause)
+		}
 	})
 }

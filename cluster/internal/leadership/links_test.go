@@ -1,8 +1,17 @@
 package leadership
 
 import (
+	"net"
+	"net/http"
+	"os"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 )
 
 func TestProbeIsDue(t *testing.T) {
@@ -51,4 +60,38 @@ func TestSymptomOnOneLinkProbesAll(t *testing.T) {
 		}
 		w.keepLinks(nil)
 	}
+}
+
+// timingOut is an http.RoundTripper whose requests all time out.
+type timingOut struct{}
+
+func (timingOut) RoundTrip(*http.Request) (*http.Response, error) { return nil, os.ErrDeadlineExceeded }
+
+// A probe that times out is lost only if heartbeats get through and this process was running.
+func TestWhenAProbeIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, network := leads(t), plainraft.NewNetwork(t)
+		l.Coordinator.Client = rpc.NewClientWithTransport(timingOut{}, l.Peers)
+		own, follower := network.Listen(), plainraft.Transport(network.Listen(), time.Minute)
+		defer plainraft.CloseWire(follower)
+		go func() {
+			beat := <-follower.Consumer()
+			beat.Respond(&raft.AppendEntriesResponse{Term: 2}, nil)
+		}()
+		transport := l.dials(t, func(string) (net.Conn, error) { return own.Dial(follower.LocalAddr(), time.Second) })
+		defer plainraft.CloseWire(transport)
+		err := transport.AppendOnce("y", "y", &raft.AppendEntriesRequest{Term: 2}, new(raft.AppendEntriesResponse))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range []struct {
+			id           string
+			paused, want bool
+		}{{"y", false, true}, {"y", true, false}, {"silent", false, false}} {
+			l.Paused = func(time.Time) bool { return c.paused }
+			if l.losesProbe(t.Context(), 2, c.id) != c.want {
+				t.Errorf("%+v", c)
+			}
+		}
+	})
 }

@@ -24,6 +24,8 @@ func TestTransferLimiter(t *testing.T) {
 		{24, 1, "b", false}, // not after 10 s again
 		{33, 1, "b", true},
 		{34, 0, "", false},
+		{74, 0, "b", false},
+		{75, 0, "b", false}, // not the leader
 		{80, 5, "b", false}, // another term: the time starts again
 		{82, 5, "b", false},
 		{83, 5, "c", false}, // not twice the same

@@ -150,6 +150,8 @@ func TestQuickest(t *testing.T) {
 			map[string]report{"b": behind, "c": place(5, near("a", "b"))}, "c"},
 		"two voters": {place(400, near("b")), []string{"b"},
 			map[string]report{"b": place(5, near("a"))}, ""},
+		"a voter does not acknowledge twice": {place(400, near("b")), three,
+			map[string]report{"b": place(5, near("a", "b"))}, ""},
 		"the leader is far away": {place(2, map[string]int64{"b": 300, "c": 300}), three, map[string]report{
 			"b": place(2, map[string]int64{"a": 300, "c": 1}),
 			"c": place(2, map[string]int64{"a": 300, "b": 1}),
