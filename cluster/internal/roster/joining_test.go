@@ -209,6 +209,18 @@ func TestNewReplicasThatDoNotCatchUp(t *testing.T) {
 	})
 }
 
+// A new replica that was removed before it caught up no longer holds up others.
+func TestRemovedNewcomersMakeRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t)
+		for i := range maxNewcomers {
+			l.newcomers.add(fmt.Sprint(i), time.Now())
+		}
+		l.settleNewcomers(t.Context())
+		l.addsNonvoter(t, "new")
+	})
+}
+
 // stranger implements port.Local for a replica without a cluster.
 type stranger string
 

@@ -3,6 +3,8 @@ package roster
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -56,6 +58,30 @@ func TestWhoIsPromoted(t *testing.T) {
 			})
 		})
 	}
+}
+
+// cancelOnWrite is a log destination that cancels a context at the first line.
+type cancelOnWrite context.CancelFunc
+
+func (cancel cancelOnWrite) Write(line []byte) (int, error) {
+	cancel()
+	return len(line), nil
+}
+
+// A round of promotions and demotions stops as soon as the duty is canceled.
+func TestNoVoteChangesAfterTheDutyEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y", "z")
+		l.addsNonvoter(t, "a")
+		l.addsNonvoter(t, "b")
+		time.AfterFunc(stableRounds*promotionPeriod-1, func() { l.restartsAsReader("z") })
+		ctx, cancel := context.WithCancel(t.Context())
+		l.Log = slog.New(slog.NewTextHandler(cancelOnWrite(cancel), nil))
+		l.assignVotes(ctx)
+		if voters := fmt.Sprint(l.Servers.OtherVoters()); voters != "[a y z]" {
+			t.Errorf("the other voters are %s, want one promotion only", voters)
+		}
+	})
 }
 
 func TestVoterRestartedAsAReaderIsDemoted(t *testing.T) {

@@ -63,6 +63,22 @@ func TestRemove(t *testing.T) {
 			},
 			Request{ID: "z", Leaving: true, Force: true}, "[u v w x y z]", "would leave 6 voters",
 		},
+		"force removes no others for a dead one": {
+			all,
+			func(t *testing.T, l *leading) {
+				dead("y", "z")(t, l)
+				delete(l.Others, "x")
+			},
+			Request{ID: "z", Force: true}, "[w x y z]", "would leave 4 voters",
+		},
+		"a non-voter, whichever voters respond": {
+			[]string{"z"},
+			func(t *testing.T, l *leading) {
+				l.addsNonvoter(t, "new")
+				delete(l.Others, "z")
+			},
+			Request{ID: "new", Leaving: true}, "[z]", "",
+		},
 		"the only one that votes": {nil, nil, Request{ID: "me", Leaving: true}, "[]", "is the only voter"},
 	} {
 		t.Run(name, func(t *testing.T) {

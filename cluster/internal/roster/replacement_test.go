@@ -2,6 +2,7 @@ package roster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -103,6 +104,54 @@ func TestPromotionReplacesUnresponsiveVoter(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A new voter replaces one voter at most: the one that has been silent the longest.
+func TestWhichVoterMakesRoom(t *testing.T) {
+	for name, c := range map[string]struct {
+		silent   []string
+		namesake bool
+		want     string
+	}{
+		"all were only late":         {want: "[new w x y z]"},
+		"the first is the oldest":    {silent: []string{"y", "z"}, want: "[new w x z]"},
+		"the last is the oldest":     {silent: []string{"z", "y"}, want: "[new w x y]"},
+		"it has replaced a namesake": {silent: []string{"z"}, namesake: true, want: "[new w x y z]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := leads(t, "w", "x", "y", "z")
+				l.DeadAfter = 0
+				l.recordAddition(l.Member("new", "new"), c.namesake)
+				l.addsNonvoter(t, "new")
+				for _, id := range c.silent {
+					l.Cuts(id)
+					l.Detector.Probe(t.Context(), id)
+					time.Sleep(time.Second)
+				}
+				available := map[string]bool{"me": true, "w": true, "x": true}
+				if err := l.makeRoomFor(t.Context(), "new", available); err != nil {
+					t.Fatal(err)
+				}
+				l.wantServers(t, c.want)
+			})
+		})
+	}
+}
+
+// A leader never removes itself. If its request to resign reaches it, it hands over instead.
+func TestLeaderDoesNotResign(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "x", "y", "z")
+		l.DeadAfter = 0
+		if l.GiveUpSurplusVote(); !l.Terms.Term().Own {
+			t.Error("the leader tried to give up its vote")
+		}
+		_, err := l.handle(t.Context(), Request{Verb: verbResign, ID: "me"})
+		if !errors.Is(err, raft.ErrNotLeader) || l.Terms.Term().Own || !l.Servers.Voters()["me"] {
+			t.Errorf("error %v, leader %q, voters %v", err, l.Terms.Term().Leader, l.Servers.Voters())
+		}
+	})
 }
 
 // When all replicas stop at once, only the first gives up its vote.
