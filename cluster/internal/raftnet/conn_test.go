@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -60,5 +61,34 @@ func TestResponseSizeIsBounded(t *testing.T) {
 	_, _ = c.Write([]byte{0})
 	if _, err := io.ReadFull(c, make([]byte, maxResponse+1)); !errors.Is(err, errResponseTooLong) {
 		t.Errorf("error %v", err)
+	}
+}
+
+// A quick response to a bulk request lowers the backoff once, however many reads it takes. A request
+// without a deadline does not get one.
+func TestResponseToABulkRequest(t *testing.T) {
+	for timeout, want := range map[time.Duration]int32{time.Second: 2, 0: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			c := new(stream).track(near, "f")
+			defer func() { _, _ = c.Close(), far.Close() }()
+			c.link.backoff.Store(3)
+			if timeout > 0 {
+				_ = c.SetDeadline(time.Now().Add(timeout))
+			}
+			go func() {
+				time.Sleep(time.Millisecond)
+				_, _ = far.Read(make([]byte, bulkBytes))
+				_, _ = far.Write([]byte{0})
+				_, _ = far.Write([]byte{0})
+			}()
+			_, err := c.Write(make([]byte, bulkBytes))
+			if err == nil {
+				_, err = io.ReadFull(c, make([]byte, 2))
+			}
+			if got := c.link.backoff.Load(); err != nil || got != want {
+				t.Errorf("timeout %s: backoff %d, want %d (error: %v)", timeout, got, want, err)
+			}
+		})
 	}
 }

@@ -35,15 +35,16 @@ func TestWhichResponsesAreContacts(t *testing.T) {
 		response any
 		want     bool
 	}{
-		"entries":              {appendTo, &raft.AppendEntriesResponse{Term: term, Success: true}, true},
-		"entries, rejected":    {appendTo, &raft.AppendEntriesResponse{Term: term}, true},
-		"entries, newer term":  {appendTo, &raft.AppendEntriesResponse{Term: term + 1}, false},
-		"vote":                 {vote, &raft.RequestVoteResponse{Term: term, Granted: true}, true},
-		"vote for another":     {vote, &raft.RequestVoteResponse{Term: term}, false},
-		"vote, newer term":     {vote, &raft.RequestVoteResponse{Term: term + 1}, false},
-		"pre-vote":             {preVote, &raft.RequestPreVoteResponse{Term: term, Granted: true}, false},
-		"snapshot":             {install, &raft.InstallSnapshotResponse{Term: term, Success: true}, true},
-		"snapshot, newer term": {install, &raft.InstallSnapshotResponse{Term: term + 1}, false},
+		"entries":               {appendTo, &raft.AppendEntriesResponse{Term: term, Success: true}, true},
+		"entries, rejected":     {appendTo, &raft.AppendEntriesResponse{Term: term}, true},
+		"entries, newer term":   {appendTo, &raft.AppendEntriesResponse{Term: term + 1}, false},
+		"vote":                  {vote, &raft.RequestVoteResponse{Term: term, Granted: true}, true},
+		"vote for another":      {vote, &raft.RequestVoteResponse{Term: term}, false},
+		"vote, newer term":      {vote, &raft.RequestVoteResponse{Term: term + 1}, false},
+		"vote of an older term": {vote, &raft.RequestVoteResponse{Term: term - 1, Granted: true}, false},
+		"pre-vote":              {preVote, &raft.RequestPreVoteResponse{Term: term, Granted: true}, false},
+		"snapshot":              {install, &raft.InstallSnapshotResponse{Term: term, Success: true}, true},
+		"snapshot, newer term":  {install, &raft.InstallSnapshotResponse{Term: term + 1}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

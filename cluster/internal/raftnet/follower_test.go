@@ -132,6 +132,19 @@ func TestFollowerSkipsCompactedEntries(t *testing.T) {
 	}
 }
 
+// Raft rejects a request that starts at the first entry in a different way once the log has entries again.
+func TestFollowerSkipsCompactedAndStoredEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, node, leader := startFollower(t)
+		leader.Install(5, 2, "a")
+		leader.Append(5, 2, plainraft.NoopsOf(2, 6, 6))
+		if !leader.Append(0, 0, plainraft.NoopsOf(2, 1, 8)) {
+			t.Error("the entries were rejected")
+		}
+		expectState(t, node, 8, 8, 1)
+	})
+}
+
 // Entries that do not continue the follower's log are rejected, even next to applied entries.
 func TestFollowerRejectsAnotherHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

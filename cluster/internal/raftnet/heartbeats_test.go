@@ -2,8 +2,13 @@ package raftnet
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/testkit/raftleader"
 )
 
 func TestIsHeartbeat(t *testing.T) {
@@ -15,10 +20,50 @@ func TestIsHeartbeat(t *testing.T) {
 		{raft.AppendEntriesRequest{Term: 3}, true},
 		{raft.AppendEntriesRequest{Term: 3, LeaderCommitIndex: 1}, false},
 		{raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 1}, false},
+		{raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1}, false},
+		{raft.AppendEntriesRequest{Term: 3, PrevLogTerm: 1}, false},
 		{raft.AppendEntriesRequest{Term: 3, Entries: entry}, false},
 	} {
 		if got := isHeartbeat(&c.req); got != c.want {
 			t.Errorf("%+v: %v", c.req, got)
 		}
 	}
+}
+
+// slowLog is a log whose writes take a second.
+type slowLog struct{ raft.LogStore }
+
+func (slowLog) StoreLogs([]*raft.Log) error {
+	time.Sleep(time.Second)
+	return nil
+}
+
+// Only a follower that is writing confirms a leader on Raft's behalf, and only the leader of its own term.
+func TestHeartbeatWhileWriting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		follower, leader := raftleader.Follower(t, "me", "me", "a"), leadingRaft(t)
+		w := newTestTransport(t, Config{Disk: &storage.DiskWatch{Limit: time.Hour}})
+		check := func(when string, server *raft.Raft, term uint64, want bool) {
+			t.Helper()
+			w.attach(server)
+			if _, ok := w.whileWriting(&raft.AppendEntriesRequest{Term: term}); ok != want {
+				t.Errorf("%s: responded = %v", when, ok)
+			}
+		}
+		term := follower.CurrentTerm()
+		log := storage.WatchedLog{LogStore: slowLog{}, DiskWatch: w.Disk}
+		go log.StoreLog(&raft.Log{Index: 2})
+		synctest.Wait()
+		check("its own term", follower, term, true)
+		check("an earlier term", follower, term-1, false)
+		check("a later term", follower, term+1, false)
+		check("not a follower", leader, leader.CurrentTerm(), false)
+		w.attach(follower)
+		response := w.deliver(&raft.AppendEntriesRequest{Term: term}, nil)
+		if r, _ := response.Response.(*raft.AppendEntriesResponse); r == nil || !r.Success || r.Term != term {
+			t.Errorf("while Raft takes no requests: %+v", response)
+		}
+		time.Sleep(2 * time.Second)
+		check("after the write", follower, term, false)
+	})
 }

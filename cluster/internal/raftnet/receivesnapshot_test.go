@@ -213,5 +213,11 @@ func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
 		if err := <-sent; err != nil || len(to.Conditions.Active()) > 0 {
 			t.Errorf("with room: %v, conditions %+v", err, to.Conditions.Active())
 		}
+
+		to.Disk = &storage.DiskWatch{Space: storage.NewSpace()}
+		to.Disk.Space.Note(platform.FullErrors()[0])
+		if to.reportSpace(4, platform.FullErrors()[0]); len(to.Conditions.Active()) > 0 {
+			t.Errorf("a full disk is reported a second time: %+v", to.Conditions.Active())
+		}
 	})
 }

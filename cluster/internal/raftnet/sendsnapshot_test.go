@@ -156,6 +156,21 @@ func TestSnapshotToAFollowerOfANewerTerm(t *testing.T) {
 	})
 }
 
+// A follower that already reports a newer term in response to the probe is not sent the snapshot.
+func TestProbeOfAFollowerOfANewerTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, to := scripted(t,
+			func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Term: 4}, nil) },
+			func(rpc raft.RPC) { rpc.Respond(nil, errInjected) })
+		request := &raft.InstallSnapshotRequest{RPCHeader: headerOf(leadingID), Term: 3, LastLogIndex: 7}
+		var response raft.InstallSnapshotResponse
+		err := client.InstallSnapshot("f", to, request, &response, strings.NewReader(""))
+		if err != nil || response.Term != 4 || response.Success {
+			t.Errorf("error %v, response %+v", err, response)
+		}
+	})
+}
+
 // failingSnapshots returns a leader's transport and a request that its follower never manages to
 // store. The follower claims to have the snapshot's last entry once caughtUp is set.
 func failingSnapshots(t *testing.T, sent *atomic.Int32, caughtUp *atomic.Bool) (*raft.Raft, func() error) {

@@ -7,11 +7,14 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/testkit/raftleader"
 )
 
 // The leader records, as a follower's acknowledged index, the last entry that the follower has
@@ -163,6 +166,67 @@ func TestRequestsSkipDroppedConnections(t *testing.T) {
 		}
 		for range 2 * maxIdleConns {
 			sendHeartbeat()
+		}
+	})
+}
+
+// A vote request that times out is repeated a few times, for as long as the election lasts.
+func TestVoteRequestIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, candidate := startStaleCandidate(t)
+		var asked atomic.Int32
+		w, to := scripted(t, func(raft.RPC) { asked.Add(1) })
+		for name, c := range map[string]struct {
+			server *raft.Raft
+			term   uint64
+			want   int32
+		}{
+			"during the election": {candidate.Raft, 3, maxVoteRequests},
+			"in a later election": {candidate.Raft, 2, 1},
+			"as a follower":       {raftleader.Follower(t, "me", "me", "f"), 1, 1},
+			"while Raft starts":   {nil, 3, 1},
+		} {
+			w.attach(c.server)
+			request := &raft.RequestVoteRequest{RPCHeader: headerOf("me"), Term: c.term}
+			err := w.RequestVote("f", to, request, new(raft.RequestVoteResponse))
+			if n := asked.Swap(0); !IsTimeout(err) || n != c.want {
+				t.Errorf("%s: %d requests, want %d (error: %v)", name, n, c.want, err)
+			}
+		}
+	})
+}
+
+func TestAbstentionEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, to := scripted(t, func(rpc raft.RPC) { rpc.Respond(new(raft.RequestPreVoteResponse), nil) })
+		w.Abstain(time.Second)
+		time.Sleep(time.Second - 1)
+		for _, want := range []error{errAbstaining, nil} {
+			request := &raft.RequestPreVoteRequest{RPCHeader: headerOf("me")}
+			if err := w.RequestPreVote("f", to, request, new(raft.RequestPreVoteResponse)); !errors.Is(err, want) {
+				t.Errorf("error %v, want %v", err, want)
+			}
+			time.Sleep(1)
+		}
+	})
+}
+
+// However many responses report a later term, only one request waits for a busy Raft.
+func TestLaterTermIsAdoptedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestTransport(t, Config{})
+		w.attach(leadingRaft(t))
+		var delivered atomic.Int32
+		w.adoptTerm(9)
+		w.adoptTerm(9)
+		respond(t, w.Transport, func(rpc raft.RPC) {
+			delivered.Add(1)
+			rpc.Respond(nil, nil)
+		})
+		synctest.Wait()
+		w.adoptTerm(10)
+		if synctest.Wait(); delivered.Load() != 2 {
+			t.Errorf("%d requests for two terms", delivered.Load())
 		}
 	})
 }
