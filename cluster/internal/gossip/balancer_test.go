@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
@@ -66,6 +67,33 @@ func TestRejoinThroughABalancer(t *testing.T) {
 		me.joinRound(t.Context())
 		if got := pool(me); got != "[me peer]" {
 			t.Errorf("pool %s", got)
+		}
+	})
+}
+
+// A load balancer with only newcomers behind it is not searched forever, and a failed connection does not
+// hide the newcomers.
+func TestBalancerWithoutACluster(t *testing.T) {
+	simulate(t, func(t *testing.T, h host.Host) {
+		me, blank := startNode(t, h, "me", nil), startNode(t, h, "blank", nil)
+		member, _ := startMember(t, h, "member", "prod")
+		paused, err := h.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer paused.Close()
+		for name, c := range map[string]struct {
+			backends []*Gossip
+			want     string
+		}{
+			"at the last attempt": {append(slices.Repeat([]*Gossip{blank}, balancerPeeks), member), "prod"},
+			"too many attempts":   {append(slices.Repeat([]*Gossip{blank}, balancerPeeks+1), member), ""},
+			"too much time":       {[]*Gossip{blank, {Address: paused.Addr().String()}, member}, ""},
+		} {
+			got := me.Peek(t.Context(), startBalancer(t, h, c.backends...), keys.Ring{})[0]
+			if got.State != Responded || got.Cluster != c.want {
+				t.Errorf("%s: state %d, cluster %q", name, got.State, got.Cluster)
+			}
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -106,4 +107,25 @@ func TestDeadNonServersAreBounded(t *testing.T) {
 	if n := len(ms.nodes); n != 1+maxRecent || !server || !newest {
 		t.Errorf("%d are left, with the server: %v, with the newest: %v", n, server, newest)
 	}
+}
+
+// A dead server outlasts other dead nodes, and a repeated report of a death does not restart the clock.
+func TestDepartedNonServersAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ms := NewMembers()
+		ms.setServers(func() map[string]bool { return map[string]bool{"server": true} })
+		ms.Put(liveMember("server", 1))
+		ms.Put(liveMember("other", 1))
+		for _, c := range []struct {
+			wait time.Duration
+			want int
+		}{{recentWindow, 2}, {1, 1}} {
+			ms.setGone("server-1")
+			ms.setGone("other-1")
+			time.Sleep(c.wait)
+			if all := ms.All(); len(all) != c.want || all[len(all)-1].ID != "server" {
+				t.Errorf("listed %+v, want %d", all, c.want)
+			}
+		}
+	})
 }

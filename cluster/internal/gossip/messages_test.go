@@ -5,6 +5,7 @@ import (
 	"compress/lzw"
 	"encoding/binary"
 	"hash/crc32"
+	"io"
 	"math"
 	"testing"
 	"time"
@@ -96,12 +97,38 @@ func TestSplitPacket(t *testing.T) {
 		"truncated":              {honest[:len(honest)-1], 1, false},
 		"truncated header":       {honest[:4], 0, true},
 		"empty":                  {[]byte{compoundMsg, 0}, 0, true},
+		"no bytes":               {nil, 0, true},
+		"a truncated claim":      {[]byte{suspectMsg}, 0, true},
 		"user message":           {[]byte{userMsg, 1}, 0, true},
 		"last incarnation": {compound(ping, message(t, suspectMsg, accusation{math.MaxUint32, "a-1", "b-1"})),
 			1, true},
 	} {
 		if parts, err := splitPacket(c.packet, now); len(parts) != c.parts || (err != nil) != c.fails {
 			t.Errorf("%s: %d parts, error %v", name, len(parts), err)
+		}
+	}
+}
+
+// A member list loses the nodes that no replica would send, and a malformed stream is rejected.
+func TestReadStream(t *testing.T) {
+	list := func(vsn ...uint8) []byte { return message(t, pushPullMsg, stateHeader{Nodes: 1}, nodeState{Vsn: vsn}) }
+	empty := message(t, pushPullMsg, stateHeader{})
+	for name, c := range map[string]struct{ in, want []byte }{
+		"a replica":             {list(versions()...), list(versions()...)},
+		"too few versions":      {list(1, 5, 2), empty},
+		"its newest is too old": {list(1, 1, 2, 0, 0, 0), empty},
+		"a delegate protocol":   {list(1, 5, 2, 0, 1, 1), empty},
+		"a negative count":      {message(t, pushPullMsg, stateHeader{Nodes: -1}), nil},
+		"no bytes":              {nil, nil},
+		"a truncated label":     {[]byte{labelMsg, 2, 'l'}, nil},
+	} {
+		var got []byte
+		checked, err := readStream(bytes.NewReader(c.in), time.Now())
+		if err == nil {
+			got, err = io.ReadAll(checked)
+		}
+		if !bytes.Equal(got, c.want) || (err != nil) != (c.want == nil) {
+			t.Errorf("%s: %x, error %v", name, got, err)
 		}
 	}
 }

@@ -1,6 +1,11 @@
 package gossip
 
 import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
 	"testing"
 	"time"
 
@@ -44,4 +49,35 @@ func TestPeekAtALeavingReplica(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A peek believes only what a replica with the same keys could have sent.
+func TestResponsesToAPeek(t *testing.T) {
+	meta, ip, ring := announcement(t, "a").Meta, []byte{10, 0, 0, 1}, keys.Ring{}.With(keys.New())
+	list := func(meta, ip []byte) []byte {
+		return message(t, pushPullMsg, stateHeader{Nodes: 1}, nodeState{Meta: meta, Addr: ip, Vsn: versions()})
+	}
+	encrypted := func(size uint32) []byte { return binary.BigEndian.AppendUint32([]byte{encryptMsg}, size) }
+	for name, c := range map[string]struct {
+		ring     keys.Ring
+		response []byte
+		members  int
+		err      error
+	}{
+		"a replica":                  {response: list(meta, ip), members: 1},
+		"a node without a name":      {response: list([]byte(`{"i":"a"}`), ip)},
+		"a node without an IP":       {response: list(meta, ip[:1])},
+		"not encrypted":              {ring: ring, response: list(meta, ip), err: errNotEncrypted},
+		"another protocol":           {ring: ring, response: []byte("HTTP"), err: errForeign},
+		"an empty encrypted list":    {ring: ring, response: encrypted(0), err: errForeign},
+		"the longest encrypted list": {ring: ring, response: encrypted(maxStream), err: io.EOF},
+		"a longer one":               {ring: ring, response: encrypted(maxStream + 1), err: errForeign},
+	} {
+		conn := replayConn{in: bytes.NewReader(c.response)}
+		conn.Conn, _ = net.Pipe()
+		if members, err := pullMembers(t.Context(), conn, c.ring); len(members) != c.members || !errors.Is(err, c.err) {
+			t.Errorf("%s: %+v, error %v", name, members, err)
+		}
+		_ = conn.Conn.Close()
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestPeek(t *testing.T) {
@@ -72,6 +73,25 @@ func TestMemberJoinsOnlyItsOwnCluster(t *testing.T) {
 	})
 }
 
+// After raftlookupd recover, a server belongs to another cluster. It counts as missing, and neither it nor
+// the newcomers around it are joined.
+func TestRecoveredServerIsNotJoined(t *testing.T) {
+	simulate(t, func(t *testing.T, h host.Host) {
+		me, _ := startMember(t, h, "me", "prod")
+		me.members.setServers(func() map[string]bool { return map[string]bool{"me": true, "server": true} })
+		recovered, _ := startMember(t, h, "server", "recovered")
+		me.callbacks.Known = func(string) string { return recovered.Address }
+		blank, _ := startMember(t, h, "blank", "")
+		blank.AddSeeds(recovered.Address)
+		blank.joinRound(t.Context())
+		me.AddSeeds(blank.Address)
+		me.joinRound(t.Context())
+		if m, _ := me.members.Get("server"); !m.Alive || pool(me) != "[me]" || len(me.unseen()) != 1 {
+			t.Errorf("it lists %+v, has the pool %s, and misses %v", m, pool(me), me.unseen())
+		}
+	})
+}
+
 // A replica of release 0.3.0 joins its remembered addresses without checking which cluster is
 // there.
 func TestNewcomerIgnoresAClusterThatContactsIt(t *testing.T) {
@@ -128,4 +148,14 @@ func TestOwnNameResolvesToLoopback(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestListensAt(t *testing.T) {
+	h := simnet.New(1).Add("machine", "10.0.0.1", "10.0.0.2").Host()
+	for bound, want := range map[string]bool{"": true, "0.0.0.0": true, "10.0.0.1": false, "10.0.0.2": true} {
+		g := &Gossip{host: h, Port: int(contacted.Port())}
+		if g.bound, _ = netip.ParseAddr(bound); g.listensAt(contacted) != want {
+			t.Errorf("bound to %q: want %v", bound, want)
+		}
+	}
 }
