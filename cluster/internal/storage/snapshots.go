@@ -21,7 +21,8 @@ import (
 // compacted past the older one, the library then panics or loses acknowledged entries.
 type SnapshotStore struct {
 	raft.SnapshotStore
-	// unreadable is signaled when Open fails and by Stores.Discard, so that Compactor takes a new snapshot.
+	// unreadable is signaled when List or Open fails and by Stores.Discard, so that Compactor takes a new
+	// snapshot.
 	unreadable chan struct{}
 
 	host host.Host
@@ -56,17 +57,15 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	if err != nil {
 		return nil, err
 	}
-	newest := s.Newest()
-	if len(list) == 0 {
-		if newest.Index > 0 {
-			return nil, fmt.Errorf("the snapshot that ends at entry %d cannot be read", newest.Index)
-		}
-		return nil, nil
+	var listed uint64
+	if len(list) > 0 {
+		list, listed = list[:1], list[0].Index
 	}
-	if list[0].Index < newest.Index {
+	if newest := s.Newest(); listed < newest.Index {
+		await.Wake(s.unreadable)
 		return nil, fmt.Errorf("the snapshot that ends at entry %d cannot be read", newest.Index)
 	}
-	return list[:1], nil
+	return list, nil
 }
 
 // Open implements raft.SnapshotStore. Unlike the library, it verifies the checksum of the metadata.

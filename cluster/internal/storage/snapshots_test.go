@@ -107,3 +107,20 @@ func TestHiddenSnapshot(t *testing.T) {
 		}
 	}
 }
+
+// The library skips a snapshot whose meta.json it cannot read, so Raft never gets as far as opening it.
+func TestUnlistedSnapshotIsReplaced(t *testing.T) {
+	for _, c := range []struct {
+		listed, newest uint64
+		isLost         bool
+	}{{0, 0, false}, {0, 1, true}, {7, 7, false}, {7, 8, true}} {
+		below := raft.NewInmemSnapshotStore()
+		if c.listed > 0 {
+			_, _ = below.Create(1, c.listed, 1, raft.Configuration{}, 1, nil)
+		}
+		store := newSnapshotStore(below, "", Entry{c.newest, 1})
+		if _, err := store.List(); (err != nil) != c.isLost || (len(store.unreadable) > 0) != c.isLost {
+			t.Errorf("%+v: error %v, %d requests for a snapshot", c, err, len(store.unreadable))
+		}
+	}
+}
