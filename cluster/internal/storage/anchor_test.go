@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -106,4 +107,35 @@ func entriesOf(term, first, last uint64) []*raft.Log {
 		all = append(all, &raft.Log{Index: i, Term: term, Data: []byte("data")})
 	}
 	return all
+}
+
+// unsureLog returns an error along with its first and last index.
+type unsureLog struct{ raft.LogStore }
+
+func (unsureLog) FirstIndex() (uint64, error) { return 7, syscall.EIO }
+func (unsureLog) LastIndex() (uint64, error)  { return 9, syscall.EIO }
+
+func TestUnknownEndsAreNotTrusted(t *testing.T) {
+	log := newAnchored(t, Entry{6, 2}, entriesOf(3, 7, 9)...)
+	log.LogStore = unsureLog{log.LogStore}
+	if err := log.GetLog(6, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("reading the anchor: error %v", err)
+	}
+	_, summaryErr := aroundSnapshot(log, 6)
+	for _, err := range []error{DeleteTo(log, 8), summaryErr} {
+		if !errors.Is(err, syscall.EIO) {
+			t.Errorf("error %v, want EIO", err)
+		}
+	}
+	// Any deletion may then be a truncation.
+	full := NewSpace()
+	full.Note(errNoSpace)
+	if err := (&SpaceGuard{log, full}).DeleteRange(7, 8); !errors.Is(err, ErrDiskFull) {
+		t.Errorf("on a full disk: error %v", err)
+	}
+	var fatal error
+	w := &TruncationWatch{LogStore: &rejectingLog{log, true}, Failed: func(err error) { fatal = err }}
+	if err := w.DeleteRange(7, 8); !errors.Is(fatal, errRejected) {
+		t.Errorf("after %v, the fatal error is %v", err, fatal)
+	}
 }

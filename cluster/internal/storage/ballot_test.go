@@ -2,7 +2,9 @@ package storage
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"strings"
 	"testing"
 )
@@ -30,6 +32,11 @@ func TestBallot(t *testing.T) {
 		}
 		if _, _, err := decodeBallot(raw[:len(raw)-1]); !errors.Is(err, errBallot) {
 			t.Errorf("%+v without its last byte: error %v", b, err)
+		}
+		raw[5] = ballotFormat + 1
+		binary.BigEndian.PutUint32(raw, crc32.Checksum(raw[4:], castagnoli))
+		if _, _, err := decodeBallot(raw); !errors.Is(err, errBallot) {
+			t.Errorf("%+v in a later format: error %v", b, err)
 		}
 	}
 	if _, err := (ballot{candidate: strings.Repeat("r", maxCandidate+1)}).encode(1); !errors.Is(err, errCandidate) {

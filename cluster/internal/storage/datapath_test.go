@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // Unreadable data may be intact, so the error must not advise moving it away.
@@ -42,5 +44,17 @@ func TestMissingPermissionNamesTheUser(t *testing.T) {
 		if strings.Contains(err.Error(), advice) != want || errors.As(err, new(OperatorError)) != want {
 			t.Errorf("%v: %v", cause, err)
 		}
+	}
+}
+
+// Raft may delete a snapshot before root has handed its files over.
+func TestAdoptSkipsAMissingFile(t *testing.T) {
+	d := &DataPath{Dir: t.TempDir()}
+	if os.WriteFile(d.Path(IdentityFile), nil, 0o600) != nil || os.Chown(d.Path(IdentityFile), 1234, 1234) != nil {
+		t.Skip("only root can give a file away")
+	}
+	d.adopt(d.Path("missing"), d.Dir)
+	if info, err := os.Stat(d.Dir); err != nil || platform.OwnerOf(info).UID != 1234 {
+		t.Errorf("the next file has not been adopted (%v)", err)
 	}
 }

@@ -99,3 +99,26 @@ func TestShortageIsNoFaultOfTheDisk(t *testing.T) {
 		}
 	}
 }
+
+// Only a file of the wrong type, or a new data path that cannot exist, is the operator's mistake.
+func TestWhatCountsAsAWrongSetting(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.WriteFile(LogFile, nil, 0o600), os.Mkdir(SnapshotDir, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		path    string
+		cause   error
+		mistake bool
+	}{
+		{".", syscall.EIO, false},
+		{LogFile, syscall.EIO, false},
+		{SnapshotDir, syscall.EIO, false},
+		{LockFile, fs.ErrNotExist, true}, // As in /proc.
+	} {
+		err := checkSetting(".", DataError(".", "%w", &fs.PathError{Op: "open", Path: c.path, Err: c.cause}))
+		if (FaultOf(err) == nil) != c.mistake {
+			t.Errorf("%v is the fault %v", err, FaultOf(err))
+		}
+	}
+}

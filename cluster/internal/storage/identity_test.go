@@ -89,3 +89,37 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 		t.Error("a write to a full disk succeeded")
 	}
 }
+
+// Files of earlier releases have no checksum, so only their fields show that they are damaged.
+func TestMissingFields(t *testing.T) {
+	for _, c := range []struct {
+		file, content string
+		valid         bool
+	}{
+		{IdentityFile, `{"format":1,"id":"a","name":"r1"}`, true},
+		{IdentityFile, `{"id":"a","name":"r1"}`, false},
+		{IdentityFile, `{"format":1,"name":"r1"}`, false},
+		{IdentityFile, `{"format":1,"id":"a"}`, false},
+		{StartsFile, `{"format":1,"nonces":[1]}`, true},
+		{StartsFile, `{"nonces":[1]}`, false},
+		{StartsFile, `{"format":1}`, false},
+	} {
+		d := &DataPath{Dir: t.TempDir(), fsync: func(*os.File) error { return nil }}
+		err := d.Replace(c.file, []byte(c.content))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = d.CountStart(); c.file == IdentityFile {
+			_, err = d.readIdentity()
+			if other := CheckIdentity(d.Dir, "b"); (other != nil) != c.valid {
+				t.Errorf("%s: a damaged identity is no other replica's, but the fault is %v", c.content, other)
+			}
+		}
+		if (err == nil) != c.valid {
+			t.Errorf("%s: error %v", c.content, err)
+		}
+	}
+	if newest := (Starts{Count: 1}).NewestStart(); newest != (Start{}) {
+		t.Errorf("without nonces, the newest start is %+v", newest)
+	}
+}

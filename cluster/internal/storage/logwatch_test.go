@@ -251,3 +251,14 @@ func TestDamagedEntryIsAFailedReadUnlessApplied(t *testing.T) {
 		}
 	}
 }
+
+// Nobody could take over from a sole voter, and its registry is still intact in memory.
+func TestFailedReadsDoNotStopASoleVoter(t *testing.T) {
+	w, fatal := watched(&brokenLog{})
+	w.LogStore, w.SoleVoter = failingReads{err: ErrCorruptEntry}, func() bool { return true }
+	for range FailureLimit {
+		if err := w.GetLog(1, new(raft.Log)); !errors.Is(err, ErrCorruptEntry) || len(*fatal) > 0 {
+			t.Fatalf("error %v, fatal errors %q", err, *fatal)
+		}
+	}
+}

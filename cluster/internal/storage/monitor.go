@@ -130,7 +130,11 @@ func (m *Monitor) awaitRecovery(ctx context.Context, retry time.Duration) bool {
 func (m *Monitor) Persist(ctx context.Context, write func() error) error {
 	for space := m.Stores.Space; ; {
 		err := write()
-		if !space.Tolerant || !errors.Is(err, ErrData) || !space.Note(err) || !await.Sleep(ctx, DiskRetry) {
+		if !space.Tolerant || !errors.Is(err, ErrData) {
+			return err
+		}
+		space.Note(err)
+		if !await.Sleep(ctx, DiskRetry) {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package storage_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -19,6 +20,18 @@ func TestCheckRestart(t *testing.T) {
 	snapshot := filepath.Join(storage.SnapshotDir, filepath.Base(onlySnapshot(t, base)))
 	garble := func(path string) error { return os.WriteFile(path, []byte(`{"a":1,"checksum":"0"}`), 0o600) }
 	replace := func(path string) error { return errors.Join(os.Rename(path, path+".old"), garble(path)) }
+	// This hides the change from all but one of the attributes that the check compares.
+	rewrite := func(extra int64, mode os.FileMode) func(string) error {
+		return func(path string) error {
+			old, err := os.Stat(path)
+			if err != nil {
+				return err
+			}
+			return errors.Join(os.WriteFile(path, make([]byte, old.Size()+extra), 0),
+				os.Chtimes(path, old.ModTime(), old.ModTime()), os.Chmod(path, old.Mode()&^mode))
+		}
+	}
+	unfinished := func(path string) error { return os.Mkdir(path+".tmp", 0o700) }
 	for _, c := range []struct {
 		file   string
 		damage func(path string) error
@@ -32,7 +45,11 @@ func TestCheckRestart(t *testing.T) {
 		{storage.LogFile, replace, "raft.db was replaced"},
 		{storage.SnapshotDir, os.RemoveAll, "snapshot was deleted"},
 		{filepath.Join(snapshot, "state.bin"), garble, "snapshot is corrupt"},
+		{filepath.Join(snapshot, "state.bin"), rewrite(1, 0), "snapshot is corrupt"},
+		{filepath.Join(snapshot, "state.bin"), rewrite(0, 0o222), "snapshot is corrupt"},
 		{filepath.Join(snapshot, "meta.json"), garble, "snapshot is corrupt"},
+		{snapshot, unfinished, "<nil>"},
+		{storage.VotesFile, os.RemoveAll, "<nil>"},
 	} {
 		if c.file == storage.LogFile && runtime.GOOS == "windows" {
 			continue // An open file cannot be deleted or renamed there.
@@ -51,7 +68,7 @@ func TestCheckRestart(t *testing.T) {
 			if err := errors.Join(s.CheckRestart(), c.damage(d.Path(c.file))); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.CheckRestart(); err == nil || !strings.Contains(err.Error(), c.want) {
+			if err := s.CheckRestart(); !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("error %v", err)
 			}
 		})

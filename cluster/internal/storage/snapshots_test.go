@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -100,6 +103,7 @@ func TestHiddenSnapshot(t *testing.T) {
 		"newest of three":   {[]string{"2-9-5", "2-7-4", "2-11-6"}, []string{"2-9-5", "2-7-4"}, "2-11-6"},
 		"left of a removal": {[]string{"2-9-5", "2-7-4"}, []string{"2-9-5"}, ""},
 		"unfinished":        {[]string{"2-9-5", "2-10-6.tmp"}, []string{"2-9-5"}, ""},
+		"an odd name":       {[]string{"2-9-5"}, []string{"3-9-x"}, "2-9-5"},
 		"somebody's dirs":   {[]string{"lost+found", "old", "a-b-c", "3-4", "3-4-5-6"}, nil, ""},
 	} {
 		if got := hiddenSnapshot(c.dirs, c.known); got != c.want {
@@ -121,6 +125,33 @@ func TestUnlistedSnapshotIsReplaced(t *testing.T) {
 		store := newSnapshotStore(below, "", Entry{c.newest, 1})
 		if _, err := store.List(); (err != nil) != c.isLost || (len(store.unreadable) > 0) != c.isLost {
 			t.Errorf("%+v: error %v, %d requests for a snapshot", c, err, len(store.unreadable))
+		}
+	}
+}
+
+// unopenable fails to open any snapshot.
+type unopenable struct {
+	raft.SnapshotStore
+	err error
+}
+
+func (s unopenable) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) { return nil, nil, s.err }
+
+func TestShortageDoesNotReplaceASnapshot(t *testing.T) {
+	for cause, want := range map[error]int{syscall.EIO: 1, errShortages[0]: 0, nil: 0} {
+		store := newSnapshotStore(unopenable{err: cause}, "", Entry{})
+		if _, _, err := store.Open("1-1-1"); len(store.unreadable) != want {
+			t.Errorf("after %v, want %d requests for a snapshot", err, want)
+		}
+	}
+}
+
+func TestSnapshotVersions(t *testing.T) {
+	dir := t.TempDir()
+	for version, valid := range map[int]bool{-1: false, 0: true, 1: true, 2: false} {
+		err := os.WriteFile(filepath.Join(dir, snapshotMeta), fmt.Appendf(nil, `{"Version":%d}`, version), 0o600)
+		if _, readErr := readSnapshotMeta(dir); err != nil || (readErr == nil) != valid {
+			t.Errorf("version %d: errors %v, %v", version, err, readErr)
 		}
 	}
 }

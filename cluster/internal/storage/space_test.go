@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,6 +83,73 @@ func TestHangEndsWithItsWrite(t *testing.T) {
 			if end(); space.Hangs() {
 				t.Fatal("the disk still counts as hung after the write has ended")
 			}
+		}
+	})
+}
+
+// Compaction may free space. A truncation would remove entries that cannot be replaced.
+func TestFullDiskAllowsOnlyCompaction(t *testing.T) {
+	log := &SpaceGuard{newAnchored(t, Entry{}, entriesOf(1, 1, 9)...), NewSpace()}
+	log.Space.Note(errNoSpace)
+	if err := log.DeleteRange(1, 8); err != nil {
+		t.Errorf("compaction: %v", err)
+	}
+	if err := log.DeleteRange(9, 9); !errors.Is(err, ErrDiskFull) {
+		t.Errorf("truncation: error %v", err)
+	}
+	if err := (&ConfigurationWatch{LogStore: log}).StoreLogs(nil); !errors.Is(err, ErrDiskFull) {
+		t.Errorf("no entries: error %v", err)
+	}
+	wantEnds(t, log, 9, 9)
+}
+
+// Each of these writes would wait for the disk if the replica were not shutting down.
+func TestShutdownEndsTheWaitForTheDisk(t *testing.T) {
+	for name, write := range map[string]func(*WatchedLog) error{
+		"the first entry": func(w *WatchedLog) error {
+			return (&ConfigurationWatch{LogStore: w, Disk: w.DiskWatch}).StoreLogs(entriesOf(1, 1, 2))
+		},
+		"after a truncation": func(w *WatchedLog) error {
+			log := &TruncationWatch{LogStore: w, Space: w.Space, Failed: w.Failed}
+			return errors.Join(log.DeleteRange(2, 2), log.StoreLogs(entriesOf(1, 2, 2)))
+		},
+		"behind a hung write": func(w *WatchedLog) error {
+			defer w.Space.Time()()
+			time.Sleep(2 * stallLimit)
+			return w.StoreLogs(entriesOf(1, 2, 2))
+		},
+		"the identity": func(w *WatchedLog) error {
+			ctx, cancel := context.WithCancel(context.Background())
+			cancel()
+			return (&Monitor{Stores: &Stores{Space: w.Space}}).Persist(ctx, func() error {
+				if err := w.StoreLogs(entriesOf(1, 2, 2)); err != nil {
+					return DataError("", "%w", err)
+				}
+				return nil
+			})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			failsOnce := &brokenLog{}
+			failsOnce.fails.Store(1)
+			w, _ := watched(failsOnce)
+			w.Space = NewSpace()
+			w.Space.Tolerant = true
+			w.Space.Close()
+			if write(w) == nil {
+				t.Errorf("%s: the write was repeated", name)
+			}
+		})
+	}
+}
+
+// Only a measurement of little free space justifies a test write of 1 MiB every few seconds.
+func TestUnknownFreeSpaceIsNotProbed(t *testing.T) {
+	voting(t, t.TempDir(), func(s *Stores) {
+		gone := &DataPath{Dir: filepath.Join(t.TempDir(), "moved"), current: Identity{Cluster: "c"}}
+		(&Monitor{Data: gone, Stores: s}).checkFreeSpace()
+		if _, err := s.Bolt.Get(spaceKey); !isNotFound(err) {
+			t.Errorf("the disk was probed (%v)", err)
 		}
 	})
 }

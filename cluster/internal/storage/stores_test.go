@@ -2,10 +2,13 @@ package storage
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"go.etcd.io/bbolt"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -80,4 +83,56 @@ func writeSnapshot(to *SnapshotStore, term uint64) error {
 	}
 	_, err = registry.State().WriteTo(sink)
 	return errors.Join(err, sink.Close())
+}
+
+func TestIdentityDeletedBeforeTheFirstRestartCheck(t *testing.T) {
+	dir := t.TempDir()
+	voting(t, dir, func(s *Stores) {
+		if err := os.Remove(filepath.Join(dir, IdentityFile)); err != nil || s.CheckRestart() == nil {
+			t.Errorf("the check has missed the deletion (%v)", err)
+		}
+	})
+}
+
+// A crash during the first start can leave such a log, so only a member's is damaged.
+func TestLogWithoutBuckets(t *testing.T) {
+	d := &DataPath{Dir: t.TempDir()}
+	db, err := bbolt.Open(d.Path(LogFile), 0o600, nil)
+	if err != nil || db.Close() != nil {
+		t.Fatal(err)
+	}
+	for _, d.current.Phase = range []Phase{Admitted, Member} {
+		if _, err := d.verifyLog(); (err != nil) != (d.current.Phase == Member) {
+			t.Errorf("%s: error %v", d.current.Phase, err)
+		}
+	}
+}
+
+// A vote must not be later than the term. A missing term is left to LogState.check.
+func TestVoteIsComparedWithTheTerm(t *testing.T) {
+	for term, valid := range map[uint64]bool{0: true, 1: false, 2: true} {
+		d := &DataPath{Dir: t.TempDir()}
+		voting(t, d.Dir, func(s *Stores) {
+			olderVote(t, s, 2, "r2")
+			if err := s.Bolt.SetUint64([]byte(termKey), term); err != nil {
+				t.Fatal(err)
+			}
+		})
+		if _, err := d.verifyLog(); (err == nil) != valid {
+			t.Errorf("in term %d: error %v", term, err)
+		}
+	}
+}
+
+// Entries can arrive before the phase is written, and so can a request for a vote.
+func TestReplicaWithEntriesMayHaveVoted(t *testing.T) {
+	d, below := &DataPath{Dir: t.TempDir()}, checksummedNumbers{raft.NewInmemStore()}
+	if err := errors.Join(os.WriteFile(d.Path(VotesFile), nil, 0o600), below.SetUint64([]byte(termKey), 9)); err != nil {
+		t.Fatal(err)
+	}
+	for want, state := range map[uint64]LogState{0: {}, 8: {Spans: []span{{1, 1, 1}}}} {
+		if v, err := openVotes(d, below, state); err != nil || remembered(t, v).votedIn != want {
+			t.Errorf("with %+v: votes %+v (%v), want one in term %d", state, v, err, want)
+		}
+	}
 }

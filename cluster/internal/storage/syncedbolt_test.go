@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -75,6 +77,8 @@ func TestIdleReadsNeedNoDisk(t *testing.T) {
 			first, last uint64
 		}{
 			{func() error { return s.Bolt.StoreLogs(fillerEntries(1, 201, 203)) }, 1, 203},
+			{func() error { return s.Bolt.StoreLogs(nil) }, 1, 203},
+			{func() error { return s.Bolt.StoreLogs(fillerEntries(2, 201, 201)) }, 1, 203},
 			{func() error { return s.Bolt.DeleteRange(1, 50) }, 51, 203},
 			{func() error { return s.Bolt.DeleteRange(190, 203) }, 51, 189},
 			{func() error { return s.Bolt.DeleteRange(51, 189) }, 0, 0},
@@ -104,6 +108,11 @@ func TestNoTransactionWhileAnOperationIsOverdue(t *testing.T) {
 				if !errors.Is(err, ErrDiskHangs) {
 					t.Errorf("error %v, want ErrDiskHangs", err)
 				}
+			}
+
+			err := s.recordLogEnd()
+			if value, _ := s.Bolt.store.Get(logEndKey); err != nil || value != nil {
+				t.Errorf("the end of the log was recorded as %x (%v)", value, err)
 			}
 
 			log := &SpaceGuard{&WatchedLog{s.Log, &DiskWatch{Space: s.Space}}, s.Space}
@@ -248,22 +257,34 @@ func damageEntry(t *testing.T, s *Stores, index uint64, damage change) (repair f
 	return func() { write(intact) }
 }
 
-// Raft has read the corrupt entry 50. Deleting the log past it must not turn other damage into a fault.
+// Raft has read a corrupt entry, and the snapshot ends at 150. Deleting the log up to there must not turn
+// other damage into a fault.
 func TestCompactionAvoidsWhatBoltCannotDelete(t *testing.T) {
+	config, store := raft.DefaultConfig(), raft.NewInmemStore()
+	config.LocalID, config.LogOutput = "r1", io.Discard
+	_, transport := raft.NewInmemTransport("")
+	// This instance has nothing new to snapshot, which is no reason to keep the log.
+	idle, err := raft.NewRaft(config, &raft.MockFSM{}, store, store, raft.NewInmemSnapshotStore(), transport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer idle.Shutdown()
 	for name, c := range map[string]struct {
-		index  uint64
-		damage change
-		first  uint64
+		read, index uint64
+		damage      change
+		first       uint64
 	}{
-		"a corrupt entry": {100, breakEntry, 151},
-		"a page of zeros": {100, zeroPage, 1},
-		"the last key":    {200, zeroKey, 1},
+		"a corrupt entry": {150, 100, breakEntry, 151},
+		"not covered yet": {151, 100, breakEntry, 1},
+		"the first entry": {1, 100, breakEntry, 151},
+		"a page of zeros": {50, 100, zeroPage, 1},
+		"the last key":    {50, 200, zeroKey, 1},
 	} {
 		withLog(t, func(s *Stores) {
 			s.RaftLog, s.Snapshots = s.Log, newSnapshotStore(nil, "", Entry{150, 1})
 			damageEntry(t, s, c.index, c.damage)
-			s.Discard(50)
-			if err := (&Compactor{Stores: s}).Compact(t.Context(), false); err != nil {
+			s.Discard(c.read)
+			if err := (&Compactor{Stores: s, Raft: idle}).Compact(t.Context(), true); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 			wantEnds(t, s.Log, c.first, 200)
@@ -314,4 +335,53 @@ func TestCompactionThatMeetsDamageNamesIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A store that bbolt has closed says nothing about its entries, and takes no more.
+func TestClosedStoreIsNotCorrupt(t *testing.T) {
+	withLog(t, func(s *Stores) {
+		_ = s.Bolt.store.Close()
+		for _, err := range []error{s.Bolt.GetLog(100, new(raft.Log)), s.Bolt.StoreLogs(fillerEntries(1, 201, 201))} {
+			if err == nil || isDamage(err) {
+				t.Errorf("error %v", err)
+			}
+		}
+		wantEnds(t, s.Bolt, 1, 200)
+	})
+}
+
+func TestPanicsBecomeErrors(t *testing.T) {
+	var none []int
+	for _, c := range []struct {
+		run  func()
+		want error
+	}{
+		{func() { (&abortingLogger{armed: true}).Errorf("", 1, syscall.EFBIG) }, syscall.EFBIG},
+		{func() { (&abortingLogger{}).Errorf("", syscall.EFBIG) }, nil},
+		{func() { panic("assertion failed") }, ErrUnreadablePage},
+		{func() { _ = none[len(t.Name())] }, ErrUnreadablePage},
+	} {
+		var err error
+		func() {
+			defer catchFaults(&err)()
+			c.run()
+		}()
+		if !errors.Is(err, c.want) || isDamage(err) != isDamage(c.want) {
+			t.Errorf("error %v, want %v", err, c.want)
+		}
+	}
+}
+
+func TestDamagedLogEndIsIgnored(t *testing.T) {
+	withLog(t, func(s *Stores) {
+		intact := encodeNumber(200)
+		for index, want := range map[string]uint64{string(intact): 200, string(intact[:7]): 0, string(intact[:8]): 0} {
+			meta, err := readMetaOf(s.logPath)
+			store := raft.NewInmemStore()
+			err = errors.Join(err, store.Set(logEndKey, slices.Concat(encodeNumber(meta.transaction), []byte(index))))
+			if got, err2 := recordedLogEnd(s.logPath, store); got != want || errors.Join(err, err2) != nil {
+				t.Errorf("%x is the index %d (%v, %v), want %d", index, got, err, err2, want)
+			}
+		}
+	})
 }
