@@ -25,6 +25,10 @@ func TestFindAddress(t *testing.T) {
 			ClusterAdvertise: "a",
 			Gossip:           gossip.Config{Advertise: "localhost", Given: true},
 		}, nil, "a", "localhost"},
+		"a given name of this machine only": {Network{
+			ClusterAdvertise: "a",
+			Gossip:           gossip.Config{Advertise: "r1", Given: true},
+		}, []string{"127.0.0.1:4173"}, "a", "127.0.0.1"},
 		"one host":     {Network{}, []string{"127.0.0.1:4173", "localhost:4183"}, "127.0.0.1", "127.0.0.1"},
 		"one is given": {Network{ClusterAdvertise: "a"}, []string{"127.0.0.1:4173"}, "a", "127.0.0.1"},
 		"a name of this machine only": {Network{
@@ -35,6 +39,9 @@ func TestFindAddress(t *testing.T) {
 	} {
 		c.n.Gossip.Bind = "0.0.0.0:4163"
 		c.n.FindAddress(t.Context(), host.Host{}, c.seeds, func(ctx context.Context, name string) []netip.Addr {
+			if name == "r1" {
+				return []netip.Addr{netip.MustParseAddr("127.0.1.1")}
+			}
 			return hostaddr.LookUp(ctx, host.Host{}, name)
 		})
 		if c.n.ClusterAdvertise != c.cluster || c.n.Gossip.Advertise != c.gossip {
