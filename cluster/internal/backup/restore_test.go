@@ -3,11 +3,16 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -88,4 +93,38 @@ func TestPausedRestoreSendsNothingMore(t *testing.T) {
 			t.Errorf("the restore has created %q, and returned %v", topics, err)
 		}
 	})
+}
+
+func TestExceededLimits(t *testing.T) {
+	const topics = 2 << 20 / fsm.TopicBytes // These alone fill the smallest memory budget.
+	changes := []fsm.Change{fsm.CreateChannel("t0", "a"), fsm.CreateChannel("t0", "b")}
+	for i := range topics {
+		changes = append(changes, fsm.CreateTopic(fmt.Sprint("t", i)))
+	}
+	state, err := simulate(fsm.New().State(), slices.Values(changes), func(c restoredChange) error { return c.err })
+	if err != nil {
+		t.Fatal(err)
+	}
+	for limit, want := range map[limits.Max]string{
+		{}: "",
+		{Topics: topics, ChannelsPerTopic: 2, Memory: limits.NewMemory(64<<20, false)}: "",
+		{Topics: topics - 1}:                 "-max-topics",
+		{ChannelsPerTopic: 1}:                "2 channels of topic t0",
+		{Memory: limits.NewMemory(1, false)}: "memory limit",
+	} {
+		got := NewRestorer(Config{Max: limit}).exceededLimits(state)
+		if len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("%+v: exceeded %q, want %q", limit, got, want)
+		}
+	}
+}
+
+func TestReplicaThatHasLeftRestoresNothing(t *testing.T) {
+	r := NewRestorer(Config{Journal: journal.New("id", 1), Left: new(atomic.Bool)})
+	r.Journal.Applied.Set(1)
+	r.Left.Store(true)
+	_, err := r.Restore(t.Context(), nil, fsm.Requester{}, strings.NewReader(""), api.RestoreOptions{})
+	if !errors.Is(err, api.ErrNotReady) {
+		t.Errorf("error %v", err)
+	}
 }
