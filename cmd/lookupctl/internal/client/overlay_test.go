@@ -1,0 +1,69 @@
+package client
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestReadPassesOverAStaleView(t *testing.T) {
+	for _, c := range []struct{ overlay, lastContact, want string }{
+		{"true", "-1", "b"},
+		{"true", "0", "a"},
+		{"true", "2000", "a"},
+		{"true", "2001", "b"},
+		{"", "-1", "a"},
+	} {
+		client := replicas{
+			"a": func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("X-Raftlookup-Overlay", c.overlay)
+				w.Header().Set("X-Raftlookup-Last-Contact", c.lastContact)
+				reply(200, `{"topics":["a"]}`)(w, r)
+			},
+			"b": reply(200, `{"topics":["b"]}`),
+		}.client("a", "b")
+		if topics, err := client.Topics(t.Context(), ""); err != nil || topics[0] != c.want {
+			t.Errorf("%+v: %q, %v", c, topics, err)
+		}
+	}
+}
+
+// withStatus returns a replica in overlay mode that has these fields in its status, and accepts any write.
+func withStatus(fields *string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		reply(200, `{"id":"1","summary":{"title":"-"},"registry":{"overlay":true},`+*fields+`}`)(w, r)
+	}
+}
+
+func TestWriteChoosesAReplicaThatCommits(t *testing.T) {
+	for fields, want := range map[string]string{
+		`"commit":{"state":"ok"}`:                    "http://a",
+		`"commit":{"state":"delayed","for_ms":2000}`: "http://a",
+		`"commit":{"state":"delayed","for_ms":2001}`: "http://b",
+		// Releases before 0.6.0 report no commit state.
+		`"leader":"r1","ready":true`: "http://a",
+		`"leader":"r1"`:              "http://b",
+		`"ready":true`:               "http://b",
+	} {
+		c := replicas{"a": withStatus(&fields), "b": reply(200, "")}.client("a", "b")
+		if err := c.Do(t.Context(), http.MethodPost, "/topic/create", nil, nil); err != nil || c.Serving() != want {
+			t.Errorf("%s: the write went to %s: %v", fields, c.Serving(), err)
+		}
+	}
+}
+
+func TestWritesCheckAReplicaOnceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fields := `"commit":{"state":"ok"}`
+		c := replicas{"a": withStatus(&fields)}.client("a")
+		for i, pause := range []time.Duration{0, time.Second - 1, 1} {
+			time.Sleep(pause)
+			err := c.Do(t.Context(), http.MethodPost, "/topic/create", nil, nil)
+			if HasCode(err, "NO_LEADER") != (i == 2) {
+				t.Errorf("write %d: %v", i, err)
+			}
+			fields = `"commit":{"state":"failing"}`
+		}
+	})
+}
