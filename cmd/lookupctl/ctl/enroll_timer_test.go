@@ -3,6 +3,7 @@ package ctl
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -87,19 +89,20 @@ func TestOnlyAManualEnrollAddsReaders(t *testing.T) {
 }
 
 func TestTimerOfAReplicaThatCannotCommit(t *testing.T) {
-	const connectedTo = `{"nsqds":[{"sessions":[{"replica":%q,"hostname":"n1","remote_address":%q}]}]}`
-	for name, c := range map[string]struct{ before, replica, connection, after string }{
-		"stranded":        {"name former", "r1", "n1:1", "name former r2 r3"},
-		"restarted":       {"name", "r2", "n1:2", "name r2 r3"},
-		"knows another":   {"name r3", "r1", "n1:1", "name r3"},
-		"connected to r2": {"name", "r2", "n1:1", "name"},
+	const connectedTo = `{"nsqds":[{"sessions":[{"replica":%q,"hostname":%q,"remote_address":%q}]}]}`
+	for name, c := range map[string]struct{ before, replica, hostname, connection, after string }{
+		"stranded":        {"name former", "r1", "n1", "n1:1", "name former r2 r3"},
+		"restarted":       {"name", "r2", "n1", "n1:2", "name r2 r3"},
+		"knows another":   {"name r3", "r1", "n1", "n1:1", "name r3"},
+		"connected to r2": {"name", "r2", "n1", "n1:1", "name"},
+		"behind one NAT":  {"name", "r2", "n2", "n1:1", "name r2 r3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newEnrollSite(t, strings.Fields(c.before)...)
 			os.WriteFile(s.stateFile, []byte("c1 former\n"), 0o600)
 			s.setMembers("c1", "r1", "r2", "r3", "reader")
 			s.replica.set("GET /nodes?consistency=linearizable", reply(503, `{"message":"NOT_CONFIRMED"}`))
-			s.replica.set("GET /cluster/nsqds", ok(fmt.Sprintf(connectedTo, c.replica, c.connection)))
+			s.replica.set("GET /cluster/nsqds", ok(fmt.Sprintf(connectedTo, c.replica, c.hostname, c.connection)))
 			if r := lookupctl(t, s.replica, "enroll", "--all"); r.code != 1 || len(s.nsqd.calls) > 0 {
 				t.Errorf("a manual run: exit code %d, and the nsqd got %q", r.code, s.nsqd.calls)
 			}
@@ -309,5 +312,19 @@ func TestTimerDoesNotReplaceAddressesThatItCannotRead(t *testing.T) {
 			t.Error(out)
 		}
 		s.wantAddresses("name")
+	})
+}
+
+// An interrupted probe says nothing about the lookupd.
+func TestInterruptedEnrollDoesNotWarn(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		s, r := newEnrollSite(t, "10.9.9.9:4160"), &run{ctx: ctx}
+		r.do(t, "--addr", s.replica.URL, "enroll", "--all")
+		if r.code == 0 || strings.Contains(r.stderr.String(), "warn") {
+			t.Errorf("exit code %d, %s", r.code, &r.stderr)
+		}
+		s.wantAddresses("10.9.9.9:4160")
 	})
 }
