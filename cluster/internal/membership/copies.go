@@ -102,7 +102,8 @@ func (m *Membership) Copied() string {
 
 // copyCure tells the operator how to turn copies into separate replicas.
 func (m *Membership) copyCure() string {
-	return "delete the data path from the image; to keep the topics of one copy, leave that one as it is; " +
+	return "delete the files of the data path from the image (only " + findings.DataFiles + "); " +
+		"to keep the topics of one copy, leave that one as it is; " +
 		"run this on every other copy to move its data aside: " + findings.ResetCommand(m.dataPath())
 }
 
