@@ -111,22 +111,23 @@ func TestWhoReplacesTheLeader(t *testing.T) {
 		"one with a longer log":     {"me", longer, "z", 0},
 		"no majority":               {"me", report{Follows: true}, "z", 0},
 		"it was replaced meanwhile": {"me", gone, "y", 0},
+		"an election is under way":  {"me", gone, "", 0},
 		"a non-voter asks nobody":   {"reader", gone, "y", 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := leads(t, "y", "z") // z responds, but not as the leader.
 			l.ID, l.Dialer = c.id, refusing("z")
 			f := l.follows(t, "z")
+			s, a := NewSuccession(l.Config), NewAccess(l.Config)
 			var asked atomic.Bool
 			l.Others["y"].Respond = func(*http.Request) any {
 				asked.Store(true)
 				f.leader.Store(c.next)
+				a.campaigned.Store(new(time.Now()))
 				return c.y
 			}
-			s := NewSuccession(l.Config)
 			s.Ended("z")
-			watches := map[string]func(context.Context) error{"exited": s.Run, "inaccessible": NewAccess(l.Config).Run}
-			for why, run := range watches {
+			for why, run := range map[string]func(context.Context) error{"exited": s.Run, "inaccessible": a.Run} {
 				f.leader.Store("z")
 				leadertest.During(t, func(ctx context.Context) { _ = run(ctx) }, func() { time.Sleep(3 * accessLimit) })
 				if n, polled := f.elections.Swap(0), asked.Swap(false); n != c.want || polled != (c.id == "me") {
