@@ -78,7 +78,7 @@ func TestNoVoteChangesAfterTheDutyEnds(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		l.Log = slog.New(slog.NewTextHandler(cancelOnWrite(cancel), nil))
 		l.assignVotes(ctx)
-		if voters := fmt.Sprint(l.Servers.OtherVoters()); voters != "[a y z]" {
+		if voters := fmt.Sprint(slices.Sorted(slices.Values(l.Servers.OtherVoters()))); voters != "[a y z]" {
 			t.Errorf("the other voters are %s, want one promotion only", voters)
 		}
 	})
