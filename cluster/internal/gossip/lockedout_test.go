@@ -88,6 +88,11 @@ func TestMembersWithOldKeysFetchNewOnes(t *testing.T) {
 			return false, ""
 		}
 		me.AddSeeds(peer.Address, leader.Address)
+		briefly, end := context.WithTimeout(t.Context(), joinPauseMin)
+		defer end()
+		if err := me.KeepJoining(briefly, nil); err != nil {
+			t.Errorf("without a way to fetch keys: %v", err)
+		}
 		if err := me.KeepJoining(ctx, fetch); err != nil || len(asked) != 1 || asked[0] != leader.Address {
 			t.Errorf("fetched keys from %v, want %s (%v)", asked, leader.Address, err)
 		}
