@@ -1,12 +1,18 @@
 package certs
 
 import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -188,6 +194,12 @@ func TestExplainBrokenHandshake(t *testing.T) {
 		!strings.Contains(explained(err), "aborted the handshake") {
 		t.Errorf("half a handshake: %v", err)
 	}
+	here, there = connected(t)
+	_ = there.(*net.TCPConn).SetLinger(0)
+	_ = there.Close()
+	if cause, _ := ForClients.Explain(tls.Server(here, s.Config()).Handshake()); cause != CauseInterrupted {
+		t.Errorf("a reset: %s", cause)
+	}
 }
 
 func TestReload(t *testing.T) {
@@ -261,6 +273,58 @@ func TestReadAuthority(t *testing.T) {
 	if _, err := ReadAuthority(issue(t, ca, time.Now(), "lookup1")); err == nil {
 		t.Error("a leaf was taken for a CA")
 	}
+	public, private, _ := ed25519.GenerateKey(nil)
+	template := &x509.Certificate{IsCA: true, BasicConstraintsValid: true}
+	cert, _ := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	key, _ := x509.MarshalPKCS8PrivateKey(private)
+	if _, err := ReadAuthority(Pair{
+		Cert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		Key:  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}),
+	}); err == nil || !strings.Contains(err.Error(), "ECDSA") {
+		t.Errorf("a CA with another kind of key: %v", err)
+	}
+}
+
+func TestIssue(t *testing.T) {
+	ca, _ := authority(t, "ours")
+	names := []string{"lookup1:4161", "//lookup1", "%"}
+	all, err := Parse(issue(t, ca, time.Now(), append(names, "spiffe://example/lookup1")...).Cert)
+	if err != nil || !slices.Equal(all[0].DNSNames, names) || len(all[0].URIs) != 1 {
+		t.Errorf("%v, %v", all, err)
+	}
+	if client, _ := Parse(issue(t, ca, time.Now()).Cert); len(client[0].ExtKeyUsage) != 1 {
+		t.Errorf("a client's certificate has the usages %v", client[0].ExtKeyUsage)
+	}
+}
+
+// The cause decides whether a failure is reported, and an expiry decides whether clocks are suspected.
+func TestCausesOfFailures(t *testing.T) {
+	rejected := func(reason x509.InvalidReason) error {
+		return &tls.CertificateVerificationError{
+			UnverifiedCertificates: []*x509.Certificate{{}},
+			Err:                    x509.CertificateInvalidError{Reason: reason},
+		}
+	}
+	for _, c := range []struct {
+		err                       error
+		cause, forClient, forPeer string
+	}{
+		{io.EOF, CauseInterrupted, "aborted", "does not use TLS"},
+		{context.DeadlineExceeded, CauseInterrupted, "aborted", "does not use TLS"},
+		{&net.OpError{Err: errors.Join(os.ErrDeadlineExceeded)}, CauseInterrupted, "aborted", "does not use TLS"},
+		{&net.OpError{Err: errors.New("odd")}, "other", "odd", "odd"},
+		{&tls.CertificateVerificationError{Err: errors.New("odd")}, "other", "odd", "odd"},
+		{&net.OpError{Op: "remote error", Err: tls.AlertError(42)}, "distrusted", "not trust", "it rejected"},
+		{rejected(x509.IncompatibleUsage), "certificate", "not a client certificate", "both extended key usages"},
+		{rejected(x509.TooManyIntermediates), "certificate", "too many intermediates", "too many intermediates"},
+	} {
+		cause, forClient := ForClients.Explain(c.err)
+		forPeer, _ := ForReplicas.ExplainServer(c.err)
+		if theirs, ours := HasExpired(c.err); theirs || ours || cause != c.cause ||
+			!strings.Contains(forClient, c.forClient) || !strings.Contains(forPeer, c.forPeer) {
+			t.Errorf("%v: expired %v and %v, cause %s, %q, %q", c.err, theirs, ours, cause, forClient, forPeer)
+		}
+	}
 }
 
 func TestExpiry(t *testing.T) {
@@ -271,7 +335,7 @@ func TestExpiry(t *testing.T) {
 		want string
 	}{
 		{31, ""}, {30, "expires in 720 hours"}, {29, ""}, {7, "expires in 168 hours"}, {6, ""},
-		{0.5, "expires in 12 hours"}, {0.4, ""}, {-1, "has expired"}, {-2, ""},
+		{0.5, "expires in 12 hours"}, {0.4, ""}, {0, "has expired"}, {-2, ""},
 	} {
 		got := e.Check(Validity{Until: end}, end.Add(-time.Duration(c.days*24*float64(time.Hour))))
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) {

@@ -55,6 +55,15 @@ func TestDiagnose(t *testing.T) {
 		}
 		return p
 	}
+	// The CA has expired for the other replica, and will soon for this one.
+	old, root, err := certs.NewAuthority("old", now.Add(time.Hour-certs.AuthorityValidity))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ending := certstest.Authority{Authority: old, Cert: root.Cert}.Peers(t, true)
+	later, _ := ending.Server().GetConfigForClient(nil)
+	later = later.Clone()
+	later.Time = func() time.Time { return now.Add(2 * time.Hour) }
 	elsewhere := ours.Replica(t)
 	certstest.Write(t, elsewhere, ours.Issue(t, now, certs.RoleOf("elsewhere")), nil)
 	ofAnother, err := certs.NewPeers(elsewhere, "elsewhere")
@@ -73,9 +82,11 @@ func TestDiagnose(t *testing.T) {
 		"trusts, not trusted": {with(both), port,
 			"rejects this replica's certificate (tls: unknown certificate authority)"},
 		"expired":          {with(expired), port, "renew it, or check the clocks"},
+		"expired CA":       {ending, serve(t, later), `renew or replace its CA "old"`},
 		"another cluster":  {ofAnother, port, "lacks the DNS name replica.elsewhere"},
 		"no TLS there":     {ours.Peers(t, true), serve(t, nil), ""},
 		"no replica there": {nil, serve(t, serverOf(t, ours)), ""},
+		"old TLS there":    {nil, serve(t, &tls.Config{MaxVersion: tls.VersionTLS12}), ""},
 	} {
 		got := c.peers.Diagnose(t.Context(), host.Host{}, c.at).String()
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) || got != "" && !strings.Contains(got, c.at) {

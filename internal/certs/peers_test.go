@@ -1,6 +1,7 @@
 package certs_test
 
 import (
+	"crypto/tls"
 	"strings"
 	"testing"
 	"time"
@@ -56,5 +57,17 @@ func TestPeersKeepSettingsAfterFailedReload(t *testing.T) {
 	certstest.Write(t, f, next, ca.Cert)
 	if changed, err := p.Reload(); !changed || err != nil || p.Leaf().Equal(first) {
 		t.Errorf("good files: changed %v, %v", changed, err)
+	}
+}
+
+// The CA also signs the certificates of clients, which must not get into the cluster.
+func TestPeersAcceptOnlyReplicas(t *testing.T) {
+	ca := certstest.New(t, "ours")
+	with, _ := ca.Peers(t, true).Server().GetConfigForClient(nil)
+	for host, want := range map[string]bool{certs.RoleOf(certstest.Cluster): true, "lookup1": false} {
+		shown, _ := certs.Parse(ca.Issue(t, time.Now(), host).Cert)
+		if err := with.VerifyConnection(tls.ConnectionState{PeerCertificates: shown}); (err == nil) != want {
+			t.Errorf("%s: %v", host, err)
+		}
 	}
 }

@@ -136,6 +136,11 @@ func TestChainsOfFollowsEveryIssuer(t *testing.T) {
 	if v := chains.Validity(day(0)); len(chains) != 1 || v.ExpiringCA != "root" {
 		t.Errorf("%d chains, %v", len(chains), v)
 	}
+	// The intermediate has become a root, so the longer chain is not the only one.
+	promoted, _ := Parse(renewed(t, middle, -9, 40))
+	if v := ChainsOf(last.cert, append(promoted, middle.cert, ca.cert)).Validity(day(0)); v.Until != day(30) {
+		t.Errorf("with a cross-signature: %v", v)
+	}
 }
 
 func TestReloadKeepsTheCertificateThatWorks(t *testing.T) {
