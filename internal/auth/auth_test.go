@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
@@ -95,6 +96,15 @@ func TestPermissions(t *testing.T) {
 		"network": {Credentials{Address: office}, Read, []string{"public"}, "", false},
 		"network, another topic": {Credentials{Address: office}, Read, []string{"other"},
 			`network "office" is not allowed to read topic other`, true},
+		"network and an unlisted certificate": {Credentials{
+			Address:     office,
+			Certificate: &x509.Certificate{Subject: pkix.Name{CommonName: "old"}},
+		}, Read, []string{"other"}, `network "office" is not allowed`, true},
+		"network, another permission": {Credentials{Address: office}, Write, nil, "Send a token", false},
+		"token before network": {Credentials{Token: "secret", Address: office}, Admin, nil,
+			`token "ci" lacks`, true},
+		"certificate before network": {Credentials{Certificate: admin, Address: office}, "x", nil,
+			`certificate "operators" lacks`, true},
 		"another network": {Credentials{Address: netip.MustParseAddr("11.0.0.1")},
 			Read, nil, "a client without a token lacks the", false},
 		"anonymous may what it says":    {Credentials{}, Debug, nil, "", false},
@@ -114,6 +124,14 @@ func TestPermissions(t *testing.T) {
 	}
 }
 
+// A script that hashes an unset variable must not grant that entry to everyone.
+func TestHashOfTheEmptyToken(t *testing.T) {
+	f, _ := open(t, fmt.Sprintf("[[entry]]\nname = 'a'\nmay = ['admin']\ntoken_sha256 = '%x'", sha256.Sum256(nil)))
+	if caller, _ := f.Identify(Credentials{}, time.Now()); caller.May(Admin) == nil {
+		t.Error("a client without a token is an admin")
+	}
+}
+
 func TestNetworks(t *testing.T) {
 	for network, address := range map[string]string{"fe80::/10": "fe80::1%eth0", "::ffff:10.0.0.0/104": "10.1.2.3"} {
 		f, _ := open(t, strings.Replace(rules, "10.0.0.0/8", network, 1))
@@ -128,7 +146,7 @@ func TestNetworks(t *testing.T) {
 func TestLists(t *testing.T) {
 	f, _ := open(t,
 		"\ufeff"+
-			strings.NewReplacer(`"ci-*", "shared"`, `"ci-*, ab-* ", "[x, y]*"`, `"read", "write"`,
+			strings.NewReplacer(`"ci-*", "shared"`, `"ci-*, ab-* ", "[x, y]*, [(q]*"`, `"read", "write"`,
 				`"read,write"`, `"ci"`, `" ci "`, "\n", "\r\n").Replace(rules))
 	ci, err := f.Identify(Credentials{Token: "secret"}, time.Now())
 	if err != nil || ci.Name() != "ci" {
@@ -139,6 +157,7 @@ func TestLists(t *testing.T) {
 		"ab-1": true,
 		"x1":   true,
 		"y1":   true,
+		"q1":   true,
 		"ci":   false,
 		"z":    false,
 	} {
@@ -213,6 +232,9 @@ func TestBadFiles(t *testing.T) {
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"admin\"]\ntopics=[\"a\"]": "topics applies only to " +
 			"read and write",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]": "invalid topic pattern",
+
+		"[[entry]]\nname='a\"'": "must not contain quotes",
+		"[[entry]]\ntoken_sha256='" + strings.Repeat("a", 65) + "'": "64 hexadecimal digits",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
