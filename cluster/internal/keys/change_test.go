@@ -1,6 +1,9 @@
 package keys
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // Gossip keys cannot be rotated without TLS, because the new ones could not be distributed.
 func TestRotationNeedsTLS(t *testing.T) {
@@ -16,6 +19,31 @@ func TestRotationNeedsTLS(t *testing.T) {
 	} {
 		if next, err := c.decide("rotate", ""); (err == nil) != c.ok || next.Rotating() != c.ok {
 			t.Errorf("%s: %v, error %v", name, next, err)
+		}
+	}
+}
+
+func TestChangeOfAGossipKey(t *testing.T) {
+	k := First("c")
+	k.Gossip = k.Gossip.With(New()).With(New())
+	a, b := k.Gossip.Keys[0].Fingerprint(), k.Gossip.Keys[1].Fingerprint()
+	for _, c := range []struct {
+		action, key string
+		waiting     []string
+		want        []string // nil if the action is rejected
+	}{
+		{action: "use", key: b, want: []string{b, a}},
+		{action: "remove", key: b, want: []string{a}},
+		{action: "remove", key: a},
+		{action: "remove", key: "unknown"},
+		{action: "use", key: a, want: []string{a, b}},
+		{action: "install"}, // There is no TLS.
+		{action: "use", key: b, waiting: []string{"r2"}},
+		{action: "from a later release", key: b},
+	} {
+		next, err := change{now: k, waiting: c.waiting}.decide(c.action, c.key)
+		if (err != nil) != (c.want == nil) || err == nil && !slices.Equal(next.Gossip.Fingerprints(), c.want) {
+			t.Errorf("%+v: %v, %v", c, next.Gossip, err)
 		}
 	}
 }

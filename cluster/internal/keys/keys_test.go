@@ -30,7 +30,7 @@ func TestAdjacentRotationStepsAreCompatible(t *testing.T) {
 		next, more := k.Next()
 		if !more {
 			if k.Rotating() || !k.Required || len(k.Members.Keys) != 1 || len(k.Gossip.Keys) != 1 ||
-				k.Verify(first.Sign("text"), "text") {
+				k.Verify(first.Sign("text"), "text") || k.Gossip.Primary() == first.Gossip.Primary() {
 				t.Errorf("the rotation ended with %+v", k)
 			}
 			break
@@ -74,6 +74,24 @@ func TestKeysAreNotPrinted(t *testing.T) {
 		fmt.Sprint(key[0], key[1], key[2])} {
 		if strings.Contains(strings.ToLower(out.String()), strings.ToLower(secret)) {
 			t.Errorf("%q is in:\n%s", secret, out.String())
+		}
+	}
+}
+
+// A replica has confirmed the keys only if its own are the same in every respect.
+func TestEqual(t *testing.T) {
+	k := First("c")
+	for name, change := range map[string]func(*Keys){
+		"cluster":  func(k *Keys) { k.Cluster = "other" },
+		"step":     func(k *Keys) { k.Step++ },
+		"required": func(k *Keys) { k.Required = true },
+		"members":  func(k *Keys) { k.Members = Ring{}.With(New()) },
+		"sole":     func(k *Keys) { k.Members.Sole = k.Members.Primary() },
+		"gossip":   func(k *Keys) { k.Gossip = k.Members },
+	} {
+		other := k
+		if change(&other); k.Equal(other) {
+			t.Errorf("a difference in %s is ignored", name)
 		}
 	}
 }
