@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 )
 
 func TestMisdirectedHandshakesAreRejected(t *testing.T) {
@@ -25,6 +26,7 @@ func TestMisdirectedHandshakesAreRejected(t *testing.T) {
 		"a replica of another cluster":        {"c", KindRaft, Peer{"b", "d"}, "x", "meant for replica"},
 		"the same ID in another cluster":      {"c", KindRaft, Peer{"b", "d"}, "a", "of cluster"},
 		"from the same ID in another cluster": {"c", KindRaft, Peer{"a", "d"}, "a", "of cluster"},
+		"no target":                           {"c", KindCall, Peer{"b", "c"}, "", "meant for replica"},
 		"unknown kind":                        {"c", 'X', Peer{"b", "c"}, "a", "unknown kind"},
 		"Raft from a newcomer":                {"c", KindRaft, Peer{"b", ""}, "a", "belongs to no cluster"},
 		"journal from a newcomer":             {"c", KindJournal, Peer{"b", ""}, "a", "belongs to no cluster"},
@@ -40,6 +42,42 @@ func TestMisdirectedHandshakesAreRejected(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A process on a copy of this replica's data path may probe it, but not connect to it.
+func TestCopyOfThisReplica(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		starts := storage.Starts{}.Next()
+		to := n.start(replica{id: "a", cluster: "c", starts: starts})
+		copied := n.start(replica{id: "a", cluster: "c", starts: starts.Next()})
+		if _, err := copied.Probe(t.Context(), "a", to.address); err != nil {
+			t.Errorf("the probe failed: %v", err)
+		}
+		for _, c := range []struct {
+			from         *testPort
+			target, want string
+		}{{copied, "a", "copies of one data path"}, {copied, "b", "but this is a"}, {to, "b", "leads back"}} {
+			_, err := c.from.DialAddress(t.Context(), KindCall, c.target, to.address)
+			if !IsRejected(err) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got error %v, want a rejection with %q", err, c.want)
+			}
+		}
+	})
+}
+
+// The accepter does not wait for a response to a reply that it could not send.
+func TestHandshakeEndsWithAFailedReply(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p := n.start(replica{id: "a", cluster: "c"})
+		near, far := net.Pipe()
+		_ = near.SetWriteDeadline(time.Now())
+		time.AfterFunc(time.Second, func() { _ = far.Close() })
+		defer far.Close()
+		req := request{kind: KindCall, from: Peer{"b", "c"}, target: "a"}
+		if err := p.respond(&trackedConn{Conn: near, port: p.Port}, req); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("got error %v", err)
+		}
+	})
 }
 
 // An RPC connection from a member completes its handshake before Serve. A Raft connection has to

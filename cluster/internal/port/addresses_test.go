@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 // fakeDialer opens in-memory connections.
@@ -81,4 +84,34 @@ func TestRace(t *testing.T) {
 			})
 		})
 	}
+}
+
+// While DNS has no answer, the cached IP address of a name decides whether the replica is absent.
+func TestDialByCachedAddress(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		from := n.start(replica{id: "a", cluster: "c", configure: func(c *Config) {
+			c.Peers.Resolver = hostaddr.NewResolver(c.Host, nil, nil)
+		}})
+		to := n.start(replica{id: "b", cluster: "c"})
+		cached := to.address
+		to.address = "gone:4162"
+		from.Peers.AddAddress("b", to.address)
+		if _, err := from.Dial(t.Context(), KindCall, "b"); err == nil || IsAbsent(err) {
+			t.Errorf("without a cached address: %v", err)
+		}
+		from.Peers.Resolver.SetGood("gone", netip.MustParseAddrPort(cached).Addr())
+		_, err := from.Dial(t.Context(), KindCall, "b")
+		if known := from.Peers.Addresses("b"); err != nil || len(known) != 1 {
+			t.Errorf("error %v, addresses %v, want only the name", err, known)
+		}
+		to.Close()
+		if _, err := from.Dial(t.Context(), KindCall, "b"); !IsAbsent(err) {
+			t.Errorf("after the replica has stopped: %v", err)
+		}
+		_, silent := n.listen()
+		from.Peers.AddAddress("b", silent.Addr().String())
+		if _, err := from.Dial(t.Context(), KindCall, "b"); err == nil || IsAbsent(err) {
+			t.Errorf("with an address that does not respond: %v", err)
+		}
+	})
 }

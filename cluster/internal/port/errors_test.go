@@ -1,10 +1,15 @@
 package port
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"syscall"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 func TestErrorClassification(t *testing.T) {
@@ -21,6 +26,22 @@ func TestErrorClassification(t *testing.T) {
 	} {
 		if absent, rejected := isAbsentAt(c.err), IsRejected(c.err); absent != c.absent || rejected != c.rejected {
 			t.Errorf("%v: absent is %v, rejected is %v", c.err, absent, rejected)
+		}
+		if why := FailureOf(c.err).Why; why != findings.Silent {
+			t.Errorf("%v: the reason is %s", c.err, why)
+		}
+	}
+}
+
+// Only a replica that hangs up is suspected of requiring TLS.
+func TestTimeoutIsNoHangUp(t *testing.T) {
+	for err, want := range map[error]bool{
+		io.EOF:                   true,
+		os.ErrDeadlineExceeded:   false,
+		context.DeadlineExceeded: false,
+	} {
+		if errors.Is(hungUp(err), errHungUp) != want {
+			t.Errorf("%v: want %v", err, want)
 		}
 	}
 }

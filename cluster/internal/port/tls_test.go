@@ -239,7 +239,11 @@ func TestDropPlainAfterNewCertificates(t *testing.T) {
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		from, to, repair := connectDespiteBadCertificate(t, n)
 		repair()
+		plain := from.mustDial(t, KindCall, n.startTLS("without TLS", nil))
 		from.ApplyCertificates()
+		if err := errors.Join(echoes(plain), plain.Close()); err != nil {
+			t.Errorf("the connection to a replica without TLS: %v", err)
+		}
 		if got := from.DescribeTLS(); got.Plain != 0 {
 			t.Errorf("the plaintext connection is still open: %+v", got)
 		}
@@ -284,10 +288,17 @@ func TestConnectionsCloseWithTheirCA(t *testing.T) {
 func TestTLSIsRetried(t *testing.T) {
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		from, _, repair := connectDespiteBadCertificate(t, n)
-		repair()
+		stillBad := from.mustDial(t, KindCall, n.startTLS("c", certstest.New(t, "third").Peers(t, false)))
 		time.Sleep(tlsRetryInterval + time.Second)
-		if got := from.DescribeTLS(); got.Plain != 0 {
-			t.Errorf("the plaintext connection is still open: %+v", got)
+		repair()
+		time.Sleep(tlsRetryInterval)
+		if got, err := from.DescribeTLS(), echoes(stillBad); got.Plain != 1 || err != nil {
+			t.Errorf("want a plaintext connection only to the replica that was not repaired: %+v, %v", got, err)
+		}
+		_ = stillBad.Close()
+		time.Sleep(tlsRetryInterval)
+		if _, retrying := from.tlsRetries.Load("c"); retrying {
+			t.Error("a replica without connections is still being probed")
 		}
 	})
 }
