@@ -8,10 +8,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"runtime"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -208,5 +210,39 @@ func TestClientClosesDuringWrite(t *testing.T) {
 				t.Errorf("half-close %v: the write's context ended with %v", halfClose, err)
 			}
 		})
+	}
+}
+
+// opaqueConn is a socket about which the kernel tells nothing.
+type opaqueConn struct{ net.Conn }
+
+type opaqueSocket struct{ syscall.RawConn }
+
+func (opaqueConn) SyscallConn() (syscall.RawConn, error) { return opaqueSocket{}, nil }
+func (opaqueSocket) Control(func(uintptr)) error         { return nil }
+
+// Where the kernel cannot tell, a client that has closed its sending side is gone only if sending fails.
+func TestAbandonedWriteWithoutTheKernelsHelp(t *testing.T) {
+	s := New(Config{Replica: newFakeReplica(t), Overlay: true})
+	defer func() { _ = s.Close(t.Context()) }()
+	for _, gone := range []bool{false, true} {
+		near, far := net.Pipe()
+		go func() { _, _ = io.Copy(io.Discard, far) }()
+		if gone {
+			_ = far.Close()
+		}
+		closed, cancel := context.WithCancel(t.Context())
+		cancel()
+		m := monitorClient(closed, &clientConn{Conn: opaqueConn{near}, server: s}, func() {})
+		if got := m.hasGone(); m.stop() != gone || got != gone {
+			t.Errorf("gone is %v, want %v", got, gone)
+		}
+		_ = near.Close()
+	}
+	// A request that was not read from a socket has neither a connection nor a body.
+	w := httptest.NewRecorder()
+	r, _ := http.NewRequest("POST", "/topic/delete?topic=t", nil)
+	if s.handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

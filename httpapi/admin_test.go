@@ -108,7 +108,8 @@ func TestForcedLeaveReportsRemovals(t *testing.T) {
 				{Name: "r5", ID: "e", Role: "reader"},
 			}
 			if admin.removed.Load() {
-				members = members[:1]
+				// Gossip may still list a replica that has been removed.
+				members = append(members[:1], api.Member{Name: "r3", ID: "c", Role: api.RoleNone})
 			}
 			return api.Status{ID: "b", Members: members}
 		}

@@ -150,6 +150,12 @@ func TestLookupIgnoresAnUnknownTokenWhereNoneIsNeeded(t *testing.T) {
 			t.Errorf("%+v: got %d, reported %d times: %s", c, w.Code, reported, w.Body)
 		}
 	}
+	reported = 0
+	r := httptest.NewRequest("GET", "/lookup?topic=closed", nil)
+	r.Header.Set("User-Agent", "lookupctl/1.0.0")
+	if s.handler.ServeHTTP(httptest.NewRecorder(), r); reported != 0 {
+		t.Error("lookupctl was reported, although it shows the error to its user")
+	}
 	if !strings.Contains(lines.String(), "/lookup") || strings.Contains(lines.String(), "s3cret") {
 		t.Errorf("want a log of the requests without the token:\n%s", lines)
 	}
@@ -238,6 +244,9 @@ func TestOnlyVisibleTopics(t *testing.T) {
 	f.apply(t, fsm.Register(one, "other", ""))
 	two := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "two", TCPPort: 1, HTTPPort: 2}))
 	f.apply(t, fsm.Register(two, "other", ""))
+	// This topic is gone, but its channel is still registered.
+	f.apply(t, fsm.Register(one, "team-b#ephemeral", "c"))
+	f.apply(t, fsm.Unregister(one, "team-b#ephemeral", ""))
 	s := New(Config{Replica: f, Auth: authFile(t), Watch: WatchConfig{Interval: time.Millisecond}})
 	defer func() { _ = s.Close(t.Context()) }()
 	for path, want := range map[string]string{
@@ -419,6 +428,11 @@ func TestForbiddenIsForClientsWithCredentials(t *testing.T) {
 	s.handler.ServeHTTP(w, httptest.NewRequest("GET", "/channels?topic=other", nil))
 	if w.Code != http.StatusUnauthorized {
 		t.Errorf("%d %s", w.Code, w.Body)
+	}
+	w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/channels?topic=other", nil)
+	withCertificate("any", true)(r)
+	if s.handler.ServeHTTP(w, r); w.Code != http.StatusForbidden {
+		t.Errorf("with a certificate: %d %s", w.Code, w.Body)
 	}
 }
 

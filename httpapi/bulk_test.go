@@ -85,6 +85,7 @@ func TestInvalidBulkChangesAreExplained(t *testing.T) {
 		"\ufeff" + good:                `"changes":1`,
 		"\ufeff":                       `"changes":0`,
 		"\xff\xfe{\x00":                "UTF-16",
+		"\xfe\xff\x00{":                "UTF-16",
 		"[" + good[:len(good)-2] + "]": "change 1, line 1: found a JSON array: write one object after another",
 		good + "\n" + `{"topic":"a b"}` + "\n" + good: `change 2, line 3: \"topic\" is \"a b\", but must be 1 to 64`,
 		good + `{"topic":"t","channel":"é"}`:          `change 2, line 2: \"channel\" is `,

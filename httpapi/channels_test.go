@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
@@ -26,5 +28,18 @@ func TestChannelsWaitForAMajority(t *testing.T) {
 	get(t, s, "/channels?topic=t")
 	if least > channelsWait || most < 500*time.Millisecond {
 		t.Errorf("the timeout for confirmation is between %s and %s", least, most)
+	}
+}
+
+// With the overlay, /channels falls back to a local read only if that is the default level.
+func TestChannelsWithTheOverlayKeepTheDefaultLevel(t *testing.T) {
+	for level, want := range map[consistency.Level]int{consistency.Local: 200, consistency.Leader: 503} {
+		f := newFakeReplica(t)
+		f.apply(t, fsm.CreateChannel("t", "c"))
+		f.onFresh = func(context.Context, consistency.Level) error { return api.ErrNotReady }
+		s := start(t, Config{Replica: f, Overlay: true, Consistency: level})
+		if a := get(t, s, "/channels?topic=t"); a.code != want {
+			t.Errorf("level %v: %d %s, want %d", level, a.code, a.body, want)
+		}
 	}
 }

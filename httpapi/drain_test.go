@@ -225,3 +225,26 @@ func TestDrainNeedsAllTopics(t *testing.T) {
 
 const invalidReason = `{"message":"INVALID_ARG_REASON",` +
 	`"reason":"the reason must be UTF-8 within the limit of 1024 bytes"}`
+
+func TestOnlyVisibleNsqdsAreListedAsDrained(t *testing.T) {
+	f := withTwoNsqds(t)
+	f.apply(t, fsm.Register(f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "own"})), "team-a", ""))
+	f.apply(t, fsm.Drain("own:0", "visible"))
+	f.apply(t, fsm.Drain("two:4151", "secret"))
+	s := New(Config{Replica: f, Auth: authFile(t)})
+	defer func() { _ = s.Close(t.Context()) }()
+	body := askWithToken(s, "team", "/cluster/nsqds", "").Body.String()
+	if !strings.Contains(body, "visible") || strings.Contains(body, "secret") {
+		t.Error(body)
+	}
+}
+
+// catchingUp is a replica that forwards changes, but has not applied any yet.
+type catchingUp struct{ *fakeReplica }
+
+func (catchingUp) Applied() *fsm.State { return nil }
+
+func TestDrainAtAReplicaThatIsCatchingUp(t *testing.T) {
+	s := start(t, Config{Replica: catchingUp{withTwoNsqds(t)}})
+	expectResponse(t, s, "POST /producer/drain?node=two:4151", "200", `{"message":"DRAINED"}`)
+}

@@ -37,6 +37,7 @@ type fakeReplica struct {
 	registry *fsm.Registry
 	index    uint64
 	number   uint64
+	millis   int64         // the time of the next entries
 	proposed []fsm.Change  // without their requesters
 	asked    fsm.Requester // the requester of the last proposed change
 
@@ -75,7 +76,7 @@ func (f *fakeReplica) applyChange(c fsm.Change) (uint64, error) {
 	f.number++
 	h := fsm.Header{Replica: "id1", Incarnation: 1, First: f.number}
 	change := fsm.InFormat(fsm.AppendChange(nil, &c), f.registry.State().Format())
-	outcome, err := f.registry.Apply(f.index, h.AppendEntry(nil, 1, change))
+	outcome, err := f.registry.ApplyAt(f.millis, f.index, h.AppendEntry(nil, 1, change))
 	if err != nil {
 		return 0, err
 	}

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -87,6 +88,19 @@ func TestMissingChannelsAreGroupedByNsqd(t *testing.T) {
 	}})
 	if got := getMissing(t, s, "", func(*http.Request) {}); got != string(want) {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestJustLeftListsNoNsqdThatIsBack(t *testing.T) {
+	f := newFakeReplica(t)
+	f.raise(t)
+	for name, ago := range map[string]time.Duration{"left": -time.Hour, "back": -time.Hour, "old": api.JustLeftFor} {
+		f.millis = time.Now().Add(-ago).UnixMilli()
+		f.apply(t, fsm.CloseSession(f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: name}))))
+	}
+	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "back"}))
+	if got := justLeft(f.registry.State(), nil); len(got) != 1 || got[0] != "left:0" {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -17,6 +17,7 @@ func TestReadinessWithFaultTolerance(t *testing.T) {
 		{api.Voting{Voters: 4, Able: 3, Needed: 3}, "?tolerate=1", "503", degraded},
 		{api.Voting{Voters: 4, Able: 3, Needed: 3}, "?tolerate=0", "200", "OK"},
 		{api.Voting{Voters: 4, Able: 3, Needed: 3}, "", "200", "OK"},
+		{api.Voting{}, "?tolerate=-1", "400", `{"message":"INVALID_ARG_TOLERATE"}`},
 		{api.Voting{}, "?tolerate=yes", "400", `{"message":"INVALID_ARG_TOLERATE"}`},
 	} {
 		replica := newFakeReplica(t)

@@ -2,12 +2,15 @@ package httpapi
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 )
 
@@ -250,4 +253,21 @@ func TestRecheckTime(t *testing.T) {
 			t.Errorf("%s: %s, want %s to %s", name, got, c.min, c.most)
 		}
 	}
+}
+
+// A long poll ends with its request even on a connection that cannot be hijacked, as with HTTP/2.
+func TestBlockingQueryThatFails(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		f := newFakeReplica(t)
+		s := start(t, Config{Replica: f})
+		for _, f.readErr = range []error{nil, api.ErrNotReady} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			w := httptest.NewRecorder()
+			s.handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/topics?index=1&wait=10m", nil))
+			if waited := ctx.Err() != nil; w.Code == http.StatusOK || waited != (f.readErr == nil) {
+				t.Errorf("read error %v: waited %v for %d %s", f.readErr, waited, w.Code, w.Body)
+			}
+			cancel()
+		}
+	})
 }
