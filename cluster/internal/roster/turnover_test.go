@@ -32,6 +32,8 @@ func TestTurnover(t *testing.T) {
 			"a reader was added":      {list{{ID: "a", At: now, Reader: true}}, nil, removes(true), "[a] [old]"},
 			"another was replaced":    {list{{ID: "a", At: now, Namesake: true}}, nil, removes(true), "[a] [old]"},
 		} {
+			// Start afresh, because an update that keeps all IDs and times is ignored.
+			l.Peers.UpdateTurnover(func(t *findings.Turnover) { *t = findings.Turnover{} })
 			l.Peers.UpdateTurnover(func(t *findings.Turnover) { t.Added, t.Missed = c.added, c.missed })
 			c.do()
 			if got := fmt.Sprint(idsOf(l.Peers.Turnover().Added), idsOf(l.Peers.Turnover().Missed)); got != c.want {
