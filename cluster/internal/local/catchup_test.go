@@ -303,3 +303,51 @@ func TestSnapshotSparesEphemeralNames(t *testing.T) {
 		r.expectPhase(replicating)
 	})
 }
+
+// Both replicas number their first session alike. What happens to the peer and its session leaves this one alone.
+func TestEventsOfAnotherReplica(t *testing.T) {
+	run(t, func(r *replica) {
+		s, j := r.connect(1), r.cfg.Journal
+		number := r.connectToPeer(2)
+		time.Sleep(period)
+		r.set(&r.stalled, true)
+		r.command(fsm.LoseReplica("peer", 1), fsm.ExpireReplica("peer", 1))
+		if s.Number() != number || j.IsLost() {
+			t.Errorf("session %d has become %d; lost %v", number, s.Number(), j.IsLost())
+		}
+		r.command(fsm.LoseReplica("self", 1))
+		if r.atPeer(fsm.CreateTopic("other")); !j.IsLost() {
+			t.Error("the peer's return has ended the loss of this replica")
+		}
+	})
+}
+
+// A snapshot reopens the sessions that the registry has dropped, but not those that it has or is yet to get.
+func TestSnapshotReopensOnlyDroppedSessions(t *testing.T) {
+	for _, dropped := range []bool{false, true} {
+		run(t, func(r *replica) {
+			applied := r.connect(1)
+			time.Sleep(period)
+			r.setConnected(false)
+			pending := r.connect(2)
+			if dropped {
+				r.command(fsm.LoseReplica("self", 1), fsm.ExpireReplica("self", 1))
+			}
+			r.installSnapshot()
+			if (applied.Number() != 2) != dropped || pending.Number() != 3 {
+				t.Errorf("dropped %v: the sessions 2 and 3 are now %d and %d",
+					dropped, applied.Number(), pending.Number())
+			}
+		})
+	}
+}
+
+// What a snapshot says of the previous incarnation applies to none of this one's changes.
+func TestSnapshotOfThePreviousIncarnation(t *testing.T) {
+	run(t, func(before *replica) {
+		r := start(before.t, 2, slices.Clone(before.log))
+		if r.installSnapshot(); r.cfg.Journal.Applied.Load() != 0 {
+			t.Error("the journal takes its first change for applied")
+		}
+	})
+}

@@ -285,3 +285,59 @@ func TestOwnOrphanIsUnlistedOnTime(t *testing.T) {
 		}
 	})
 }
+
+// The view is kept while the registry could list an nsqd that it has dropped. An nsqd has expired once none of its
+// sessions is left, and then no session that the replica learns of later may list it.
+func TestDoubtsAboutAnNsqd(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connectToPeer(1)
+		const connected, away = 1, 2
+		now, old := time.Now(), time.Now().Add(-grace)
+		for name, c := range map[string]struct {
+			port             int
+			sessions         []doubt
+			revives, expired bool
+		}{
+			"no session":                {away, nil, false, false},
+			"unconfirmed":               {away, []doubt{{confirmedAt: now}}, true, false},
+			"unconfirmed, connected":    {connected, []doubt{{confirmedAt: now}}, false, false},
+			"an orphan from the start":  {away, []doubt{{confirmedAt: now, alwaysOrphan: true}}, false, false},
+			"overdue":                   {away, []doubt{{confirmedAt: old, alwaysOrphan: true}}, true, true},
+			"overdue, connected":        {connected, []doubt{{confirmedAt: old}}, false, false},
+			"overdue orphan, connected": {connected, []doubt{{confirmedAt: old, orphan: true}}, true, false},
+			"outdated, connected":       {connected, []doubt{{confirmedAt: now, outdated: true}}, true, false},
+			"one of two is overdue":     {away, []doubt{{confirmedAt: old}, {confirmedAt: now}}, true, false},
+		} {
+			all, view := New(r.cfg).doubts, r.cfg.Registry.State()
+			n := all.of(infoOf(c.port).Producer())
+			for i := range c.sessions {
+				n.sessions[fsm.SessionKey{Number: uint64(i)}] = &c.sessions[i]
+			}
+			if all.advance(view); all.revives(view) != c.revives || n.outdated != c.expired {
+				t.Errorf("%s: revives %v, expired %v", name, all.revives(view), n.outdated)
+			}
+		}
+	})
+}
+
+// A removal is remembered until the registry is complete, and the other sessions of a stopped nsqd have had time
+// to end.
+func TestRemovalIsRemembered(t *testing.T) {
+	run(t, func(r *replica) {
+		for _, c := range []struct{ selfCurrent, peersCurrent, closed, want bool }{
+			{true, true, false, false},
+			{false, true, false, true},
+			{true, false, false, true},
+			{true, true, true, true},
+		} {
+			all, state := New(r.cfg).doubts, r.cfg.Registry.State()
+			all.noteRemoval(Removal{Closed: c.closed})
+			all.advance(state)
+			all.scan(sessionList{state.Head, state.Sessions},
+				evidence{selfCurrent: c.selfCurrent, peersCurrent: c.peersCurrent})
+			if (len(all.nsqds) == 1) != c.want {
+				t.Errorf("%+v: the doubts are %v", c, all.nsqds)
+			}
+		}
+	})
+}

@@ -15,6 +15,7 @@ import (
 func TestDeletionTimesLeaveOutPrunes(t *testing.T) {
 	run(t, func(r *replica) {
 		r.atPeerTogether(fsm.CreateChannel("jobs", "pruned"), fsm.CreateChannel("jobs", "deleted"))
+		r.atPeerTogether(fsm.CreateChannel("jobs", "tail#ephemeral"), fsm.DeleteChannel("jobs", "tail#ephemeral"))
 		r.atPeerTogether(fsm.PruneChannel("jobs", "pruned"), fsm.DeleteChannel("jobs", "deleted"))
 		got := slices.Collect(maps.Keys(DeletionTimes(r.cfg.Registry.State(), "jobs")))
 		if !slices.Equal(got, []string{"deleted"}) {
@@ -87,6 +88,17 @@ func TestOwnChannels(t *testing.T) {
 			if got := strings.TrimSpace(strings.Join(slices.Compact(own), " ")); got != c.want {
 				t.Errorf("after the deletions %v: got %q, want %q", c.deletedAt, got, c.want)
 			}
+		}
+	})
+}
+
+// A REGISTER that is still queued follows every deletion that a peer has applied.
+func TestOwnChannelsIncludeAQueuedOne(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		r.register(r.connect(1), "jobs", "again")
+		if got := r.OwnChannels("jobs", map[string]time.Time{"again": time.Now()}); !slices.Contains(got, "again") {
+			t.Errorf("the channels are %q", got)
 		}
 	})
 }

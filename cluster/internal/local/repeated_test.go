@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func TestDeletions(t *testing.T) {
@@ -29,6 +30,9 @@ func TestDeletions(t *testing.T) {
 		if got := d.includes(c.topic, c.channel, start.Add(c.after)); got != c.want {
 			t.Errorf("%s/%s after %s: %v, want %v", c.topic, c.channel, c.after, got, c.want)
 		}
+	}
+	if d.ignoreRepeated(api.ErrNotCommitted, fsm.DeleteChannel("t", "c"), start) == nil {
+		t.Error("a repeated deletion has succeeded without a commit")
 	}
 	d.observe(&fsm.Outcome{Replica: "b", Deleted: []fsm.Deletion{{Topic: fsm.AllTopics}}}, "a", start)
 	if !d.includes("v", "c", start) {

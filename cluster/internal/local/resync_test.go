@@ -236,3 +236,28 @@ func TestSnapshotKeepsALocalDeletion(t *testing.T) {
 		r.expect(time.Second, "orders")
 	})
 }
+
+// A resync brings back the channels of a topic that it registers again, and nothing in a topic that stays deleted
+// or that it does not cover. It queues nothing that the registry has.
+func TestResyncRegistersOnlyWhatIsMissing(t *testing.T) {
+	for resync, topics := range map[string][]string{fsm.AllTopics: {"undeleted"}, "kept": nil} {
+		run(t, func(r *replica) {
+			s := r.connect(1)
+			for _, topic := range []string{"kept", "deleted", "undeleted"} {
+				r.register(s, topic, "c")
+			}
+			r.register(s, "deleted", "tail#ephemeral")
+			time.Sleep(period)
+			r.set(&r.stalled, true)
+			r.atPeerTogether(fsm.DeleteTopic("deleted"), fsm.DeleteTopic("undeleted"))
+			r.atPeerTogether(fsm.CreateTopic("undeleted"), fsm.Resync(resync))
+			var want []fsm.Change
+			for _, topic := range topics {
+				want = append(want, fsm.Register(s.Number(), topic, ""), fsm.Register(s.Number(), topic, "c"))
+			}
+			checkQueued(t, r.cfg.Journal, want...)
+			r.isolate()
+			r.expect(0, "deleted")
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -521,6 +522,10 @@ func TestServeModeHasNoView(t *testing.T) {
 		if own := r.OwnChannels("orders", nil); r.Impaired() || len(own) > 0 {
 			t.Errorf("impaired %v, with the channels %q", r.Impaired(), own)
 		}
+		time.AfterFunc(time.Second, func() { r.setConnected(true) })
+		if err := r.Write(r.t.Context(), fsm.CreateTopic("other")); err != nil {
+			t.Error(err)
+		}
 	}, serveMode)
 }
 
@@ -575,4 +580,110 @@ func TestFeedNotesRemovals(t *testing.T) {
 			t.Errorf("%+v: got %v, want %v", c, got, want)
 		}
 	}
+}
+
+// Other components decide by these conditions, from the start of a replica through an outage.
+func TestConditions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, 1, nil)
+		type conditions struct{ serves, catchingUp, withholds, outdated, starting bool }
+		expect := func(when string, want conditions) {
+			t.Helper()
+			_, outdated := r.Outdated()
+			got := conditions{r.Serves(), r.IsCatchingUp(), r.cfg.Sessions.Withholds(), outdated, r.Starting()}
+			if got != want {
+				t.Errorf("%s: got %+v, want %+v", when, got, want)
+			}
+		}
+		expect("at the start", conditions{catchingUp: true})
+		r.isolate()
+		expect("with a blank view", conditions{catchingUp: true, withholds: true})
+		r.installSnapshot()
+		expect("behind its first snapshot", conditions{false, true, true, true, true})
+		r.setConnected(true)
+		time.Sleep(time.Second)
+		expect("replicating", conditions{serves: true})
+		r.isolate()
+		r.connect(1)
+		r.atPeer(fsm.CreateTopic("other"))
+		r.installSnapshot()
+		expect("behind a later snapshot", conditions{serves: true, catchingUp: true, withholds: true, outdated: true})
+		r.stepping.Lock()
+		r.rejoin()
+		r.stepping.Unlock()
+		expect("rejoining", conditions{serves: true, withholds: true, outdated: true})
+		if start(t, 1, nil, serveMode).IsCatchingUp() {
+			t.Error("a replica in serve mode is catching up")
+		}
+	})
+}
+
+// A read lists a pending nsqd without topics, and one that has kept the topic of a pending channel. It takes no
+// other pending change for an addition.
+func TestReadAddsOnlyPendingAdditions(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		r.connect(1)
+		s := r.connect(2)
+		r.register(s, "orders", "tail#ephemeral")
+		s.Unregister("orders", "tail#ephemeral")
+		s.Unregister("unknown", "")
+		Unlist(infoOf(3), func(c fsm.Change) uint64 { number, _ := r.cfg.Journal.Append(c, nil); return number })
+		state, _ := r.Read(r.t.Context(), "")
+		if got := fmt.Sprint(len(state.Producers()), state.TopicNames()); got != "2 [orders]" {
+			t.Errorf("the number of nsqds and the topics are %s", got)
+		}
+		r.expect(0, "orders", 2)
+		r.expectChannels("orders")
+	})
+}
+
+// A read that waits in vain tells later ones not to, unless it is the client that has gone.
+func TestReadGivesUpOnARemoval(t *testing.T) {
+	for timeout, want := range map[time.Duration]bool{removalWait - 1: false, removalWait + 1: true} {
+		run(t, func(r *replica) {
+			r.set(&r.stalled, true)
+			r.connect(1).Close()
+			ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
+			defer cancel()
+			if r.Read(ctx, ""); r.cfg.Journal.Overdue() != want {
+				t.Errorf("the client waits for %s: overdue %v", timeout, !want)
+			}
+		})
+	}
+}
+
+// The registry would reject an entry with too many changes or bytes, and the view would lose them all.
+func TestFeedSplitsItsEntries(t *testing.T) {
+	for count, c := range map[int]fsm.Change{
+		fsm.MaxBatch:                 fsm.CreateTopic("t"),
+		fsm.MaxEntryBytes/60_000 + 1: fsm.OpenSession(largeNsqd(1)),
+	} {
+		f := NewFeed("self", "r1", 1)
+		for range count {
+			f.Add(c)
+		}
+		entries, _ := f.Take()
+		for _, entry := range entries {
+			if _, err := fsm.CheckBatch(entry); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
+
+// A Settle would drop the orphans that have the names which are held back, so it is held back too. An nsqd that
+// came and went is withdrawn altogether.
+func TestHoldingQueuesNoAddition(t *testing.T) {
+	run(t, func(r *replica) {
+		early, late := r.connect(1), r.connect(2)
+		time.Sleep(period)
+		r.setConnected(false)
+		early.Ping()
+		stopped := r.connect(3, "orders")
+		stopped.Close()
+		r.isolate()
+		late.Ping()
+		checkQueued(t, r.cfg.Journal, fsm.CloseSession(stopped.Number()), fsm.Settle(0)) // The last is the probe.
+	})
 }

@@ -160,7 +160,7 @@ func TestRegisterThatWaitsIsSentAtOnce(t *testing.T) {
 	})
 }
 
-// While the disk is full, a REGISTER is rejected and nothing is queued.
+// While the disk is full, a REGISTER is rejected and nothing is queued, except in overlay mode.
 func TestRegisterWithAFullDisk(t *testing.T) {
 	j, space := journal.New("id", 1), new(fakeDisk)
 	s, err := NewSessions(testConfig(), j, space, closes).Open(nsqdInfo(1), func() {})
@@ -173,6 +173,8 @@ func TestRegisterWithAFullDisk(t *testing.T) {
 	}
 	checkQueued(t, j, fsm.OpenSession(nsqdInfo(1)))
 	space.err = nil
+	register(t, s, "topic", "")
+	space.err, s.sessions.cfg.Mode = api.ErrDiskFull, api.WithoutQuorumOverlay
 	register(t, s, "topic", "")
 }
 
@@ -293,4 +295,13 @@ func TestFirstHandWaitsWhileChangesAreApplied(t *testing.T) {
 			t.Errorf("the REGISTER took %s, want %s", time.Since(began), cfg.CommitTimeout)
 		}
 	})
+}
+
+// What is held back has no commit to wait for, even if every command is meant to.
+func TestHeldRegisterDoesNotWait(t *testing.T) {
+	cfg := testConfig()
+	cfg.RegisterWindow, cfg.CommitTimeout, cfg.Mode = 0, 0, api.WithoutQuorumOverlay
+	s, _ := loneSession(t, cfg, func() {})
+	s.sessions.Hold(pendingWrites{})
+	register(t, s, "topic", "")
 }

@@ -457,3 +457,83 @@ func TestOverdueDeletionKeepsALaterOne(t *testing.T) {
 		r.expect(0, "orders")
 	})
 }
+
+// A write that names an nsqd releases what that nsqd has held back, and nothing of the others.
+func TestWriteDoesNotOvertakeItsNsqd(t *testing.T) {
+	for _, c := range []fsm.Change{fsm.Tombstone("orders", nodeOf(1)), fsm.Drain(nodeOf(1), "")} {
+		run(t, func(r *replica) {
+			r.isolate()
+			r.connect(1, "orders")
+			r.connect(2, "orders")
+			r.stepping.Lock() // No step may release the sessions.
+			defer r.stepping.Unlock()
+			r.setConnected(true)
+			err := r.Write(r.t.Context(), c)
+			state := r.cfg.Registry.State()
+			if err != nil || len(state.Producers()) != 1 || len(state.Publishers("orders")) != 0 {
+				t.Errorf("kind %d: error %v, with the publishers %v among %v",
+					c.Kind, err, state.Publishers("orders"), state.Producers())
+			}
+		})
+	}
+}
+
+// A pending tombstone keeps the REGISTERs of its nsqd queued, and no other addition.
+func TestPendingTombstoneKeepsOnlyItsNsqdQueued(t *testing.T) {
+	run(t, func(r *replica) {
+		named, other := r.connect(1), r.connect(2)
+		time.Sleep(period)
+		r.setConnected(false)
+		r.register(named, "orders", "")
+		r.register(other, "orders", "")
+		mustAppend(t, r.cfg.Journal, fsm.CreateTopic("released"), durableNames{})
+		r.begin(fsm.Tombstone("orders", nodeOf(1)))
+		r.isolate()
+		checkQueued(t, r.cfg.Journal, fsm.Register(named.Number(), "orders", ""), fsm.Settle(0))
+	})
+}
+
+// A write that a leader fails to commit is withdrawn when its client is told, and applies to the view only.
+func TestStalledWriteIsWithdrawn(t *testing.T) {
+	run(t, func(r *replica) {
+		r.set(&r.stalled, true)
+		err := r.Write(r.t.Context(), fsm.CreateChannel("orders", "billing"))
+		if !errors.Is(err, api.ErrNotCommitted) || !errors.Is(err, api.ErrLocalOnly) {
+			t.Errorf("got %v", err)
+		}
+		r.expectChannels("orders", "billing")
+		checkQueued(t, r.cfg.Journal, fsm.Settle(0)) // This is the probe.
+	})
+}
+
+// No view shows a write while it is pending or after it has failed, and the end of one leaves the others pending.
+func TestViewShowsOnlyWritesThatAreDue(t *testing.T) {
+	run(t, func(r *replica) {
+		r.stayRejoining()
+		r.register(r.connect(1), "orders", "kept")
+		failed := r.begin(fsm.CreateChannel("orders", "failed"))
+		pending := r.begin(fsm.CreateChannel("orders", "pending"))
+		r.noteApplied(failed, false)
+		r.end(failed)
+		r.command(fsm.RaiseFormat(fsm.MaxFormat)) // Any entry makes a new view due.
+		time.Sleep(minViewAge + period)
+		r.expectChannels("orders", "kept")
+		r.showLocally(pending)
+		r.expectChannels("orders", "kept", "pending")
+	})
+}
+
+// An overdue write takes the earlier ones with it, but not a drain, which only a commit may apply.
+func TestViewDoesNotShowAPendingDrain(t *testing.T) {
+	run(t, func(r *replica) {
+		r.connect(1)
+		r.isolate()
+		drain := r.begin(fsm.Drain(nodeOf(1), ""))
+		r.writeLocally(fsm.CreateTopic("orders"))
+		before, _ := r.Read(r.t.Context(), "")
+		r.noteApplied(drain, true)
+		if after, _ := r.Read(r.t.Context(), ""); len(before.Drained()) != 0 || len(after.Drained()) != 1 {
+			t.Errorf("the drains are %v before the commit, and %v after", before.Drained(), after.Drained())
+		}
+	})
+}
