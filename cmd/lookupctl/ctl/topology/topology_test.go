@@ -42,6 +42,17 @@ func TestBadFiles(t *testing.T) {
 	}
 }
 
+func TestIsValidName(t *testing.T) {
+	long := strings.Repeat("x", 54)
+	for name, want := range map[string]bool{
+		"a.B_9-": true, long + "#ephemeral": true, long + "x#ephemeral": false, "#ephemeral": false, "a b": false,
+	} {
+		if IsValidName(name) != want {
+			t.Errorf("%q is valid: %t", name, !want)
+		}
+	}
+}
+
 func TestLasting(t *testing.T) {
 	got := Topics{"a#ephemeral": {"c"}, "b": {"y", "x", "c#ephemeral"}}.Lasting()
 	if want := (Topics{"b": {"x", "y"}}); !maps.EqualFunc(got, want, slices.Equal) {

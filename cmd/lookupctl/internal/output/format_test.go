@@ -47,11 +47,18 @@ func TestCompactDuration(t *testing.T) {
 		24 * time.Hour:     "24 h",
 		90 * time.Minute:   "90 min",
 		5 * time.Second:    "5 s",
+		0:                  "0 s",
 		61*time.Second + 1: "1m1s",
 	} {
 		if got := CompactDuration(d); got != want {
 			t.Errorf("%s: %s, want %s", d, got, want)
 		}
+	}
+}
+
+func TestWrap(t *testing.T) {
+	if got := strings.Join(Wrap("unbreakable a b cd `x y z`", 3), "|"); got != "unbreakable|a b|cd|`x y z`" {
+		t.Error(got)
 	}
 }
 

@@ -81,3 +81,18 @@ TOPICS   -
 		}
 	}
 }
+
+func TestTableOnATerminal(t *testing.T) {
+	words := func(n int) string { return strings.TrimSpace(strings.Repeat("word ", n)) }
+	for want, rows := range map[string][][]Cell{
+		"A  B\n": {Head("A", "B")},
+		// Only the widest column is wrapped.
+		words(5) + "  " + words(6) + "\n" + strings.Repeat(" ", 26) + words(2) + "\n": {Cells(words(5), words(8))},
+		words(6) + "  " + words(5) + "\n" + words(2) + "\n":                           {Cells(words(8), words(5))},
+	} {
+		pg := Page{Width: 55}
+		if pg.Table(rows); pg.String() != want {
+			t.Errorf("got\n%swant\n%s", &pg, want)
+		}
+	}
+}
