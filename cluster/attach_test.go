@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -42,4 +43,31 @@ func TestVolumeIsUnmountedAfterTheProbe(t *testing.T) {
 			t.Errorf("the cluster port is still taken, so that the next attempt would fail: error %v", err)
 		}
 	})
+}
+
+// Clients wait until a standalone replica is ready, but never for one that depends on others or cannot become ready.
+func TestAwaitStandalone(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Replica)
+		waits  bool
+	}{
+		"its first entry is slow": {func(*Replica) {}, true},
+		"it has left":             {func(r *Replica) { r.self.left.Store(true) }, false},
+		"Raft has stopped":        {func(r *Replica) { r.raft.Shutdown() }, false},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			cfg := testConfig(t)
+			disk := withDisk(t, &cfg)
+			disk.hangAfter(writesBeforeFirstEntry + 1)
+			defer disk.repair()
+			r := open(t, cfg)
+			synctest.Wait()
+			c.change(r)
+			ctx, cancel := context.WithTimeout(t.Context(), 10*standalonePoll)
+			defer cancel()
+			if r.awaitStandalone(ctx); (ctx.Err() != nil) != c.waits {
+				t.Errorf("waited: %v", !c.waits)
+			}
+		})
+	}
 }

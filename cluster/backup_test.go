@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -174,6 +175,22 @@ func TestRestoreReturnsReadErrors(t *testing.T) {
 			if !errors.Is(err, broken) || errors.Is(err, api.ErrBadBackup) {
 				t.Errorf("after %d bytes: %v", n, err)
 			}
+		}
+	})
+}
+
+// A replica that leaves gets a new ID, and its next cluster has not been backed up.
+func TestStoredBackupBelongsToOneID(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r, at := openReady(t, testConfig(t)), time.Now()
+		if err := r.StoreBackup(at); err != nil || !r.StoredBackup().Equal(at) {
+			t.Fatalf("stored %s, want %s; error %v", r.StoredBackup(), at, err)
+		}
+		if err := r.data.WriteJSON(lastBackupFile, lastBackup{Replica: "former", Time: at}); err != nil {
+			t.Fatal(err)
+		}
+		if got := r.StoredBackup(); !got.IsZero() {
+			t.Errorf("the backup at %s counts for the new ID", got)
 		}
 	})
 }

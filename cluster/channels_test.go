@@ -60,3 +60,43 @@ func TestChannelReadsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// fixedPeers maps the ID of each peer to the body of its response.
+type fixedPeers map[string]string
+
+func (p fixedPeers) RoundTrip(req *http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(p[req.URL.Host]))}, nil
+}
+
+// A falsely empty list would cost a new topic's channels their first messages.
+func TestPeerChannelsNeedAValidTopicAndResponse(t *testing.T) {
+	const good, torn = `{"channels":["work"]}`, `{"channels":["wo`
+	for _, c := range []struct {
+		topic     string
+		responses fixedPeers
+		confirmed bool
+	}{
+		{"jobs", fixedPeers{"a": good, "b": good}, true},
+		{"jobs", fixedPeers{"a": torn, "b": good}, true},
+		{"jobs", fixedPeers{"a": torn, "b": torn}, false},
+		{"*", fixedPeers{"a": good, "b": good}, false},
+	} {
+		inBubble(t, func(t *testing.T) {
+			n, table := NewNode(testConfig(t)), peers.NewTable()
+			defer n.Close()
+			n.storedCluster.Store(new("cluster"))
+			n.storedPeers.Store(&peerCaller{
+				client: rpc.NewClientWithTransport(c.responses, table),
+				table:  table,
+				ids:    []string{"a", "b"},
+			})
+			state := n.PeerChannels(t.Context(), c.topic)
+			if (state != nil) != c.confirmed {
+				t.Fatalf("%+v: confirmed: %v", c, state != nil)
+			}
+			if c.confirmed && !slices.Equal(state.ChannelNames(c.topic), []string{"work"}) {
+				t.Errorf("%+v: channels %q", c, state.ChannelNames(c.topic))
+			}
+		})
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
 func TestWhyNsqdsAreRejected(t *testing.T) {
@@ -64,4 +65,41 @@ func TestNotReadyBeforeItHasCaughtUp(t *testing.T) {
 			t.Error("what came early is missing")
 		}
 	})
+}
+
+// Only the overlay serves lookups on a replica that is not ready, and only while its registry can be trusted.
+func TestReadyForLookupsWithoutBeingReady(t *testing.T) {
+	const overlay = api.WithoutQuorumOverlay
+	for name, c := range map[string]struct {
+		mode  api.WithoutQuorum
+		fault func(*Replica)
+		want  bool
+	}{
+		"the disk is full":         {overlay, func(*Replica) {}, true},
+		"without the overlay":      {api.WithoutQuorumServe, func(*Replica) {}, false},
+		"the registry differs":     {overlay, func(r *Replica) { r.dispatcher.Diverges.Store(true) }, false},
+		"Raft has stopped":         {overlay, func(r *Replica) { r.raft.Shutdown() }, false},
+		"lookups require a leader": {overlay, func(r *Replica) { r.settings.ReadsNeedLeader = true }, false},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			cfg := testConfig(t)
+			cfg.Mode = c.mode
+			disk := withDisk(t, &cfg)
+			r := openReady(t, cfg)
+			s := session(t, r, 1)
+			awaitApplied(t, r)
+			disk.fill()
+			s.Register("topic", "")
+			eventually.True(t, eventually.Soon, "the replica is not ready", func() error {
+				if ok, _ := r.Ready(); ok || r.terms.Term().HasLeader() {
+					return errors.New("it is ready, or has a leader")
+				}
+				return nil
+			})
+			c.fault(r)
+			if got, reason := r.ReadyForLookups(); got != c.want {
+				t.Errorf("ready for lookups: %v (%s)", got, reason)
+			}
+		})
+	}
 }

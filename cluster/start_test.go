@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -86,6 +87,22 @@ func TestLateRejectionsOfAnOlderIncarnation(t *testing.T) {
 		register(t, session(t, r, 1), "topic", "")
 		if !lists(read(t, r), "topic", 1) {
 			t.Error("not listed")
+		}
+	})
+}
+
+// A replica that has not caught up believes the leader about its incarnation, unless the number is impossible.
+func TestIncarnationThatOnlyTheLeaderKnows(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r := openReady(t, testConfig(t))
+		before := r.data.Identity().Incarnation
+		r.ReplaceIncarnation(math.MaxUint64 - 1)
+		if got := r.data.Identity().Incarnation; got != before {
+			t.Errorf("an impossible report moved the incarnation to %d", got)
+		}
+		r.ReplaceIncarnation(before + 5)
+		if got := r.data.Identity().Incarnation; got <= before+5 {
+			t.Errorf("incarnation %d, want more than %d", got, before+5)
 		}
 	})
 }
