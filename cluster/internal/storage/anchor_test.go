@@ -109,20 +109,25 @@ func entriesOf(term, first, last uint64) []*raft.Log {
 	return all
 }
 
-// unsureLog returns an error along with its first and last index.
-type unsureLog struct{ raft.LogStore }
+// unsureLog returns an error along with its last index, and optionally with its first.
+type unsureLog struct {
+	raft.LogStore
+	firstErr error
+	last     uint64
+}
 
-func (unsureLog) FirstIndex() (uint64, error) { return 7, syscall.EIO }
-func (unsureLog) LastIndex() (uint64, error)  { return 9, syscall.EIO }
+func (l unsureLog) FirstIndex() (uint64, error) { return 7, l.firstErr }
+func (l unsureLog) LastIndex() (uint64, error)  { return l.last, syscall.EIO }
 
 func TestUnknownEndsAreNotTrusted(t *testing.T) {
 	log := newAnchored(t, Entry{6, 2}, entriesOf(3, 7, 9)...)
-	log.LogStore = unsureLog{log.LogStore}
+	log.LogStore = unsureLog{log.LogStore, syscall.EIO, 9}
 	if err := log.GetLog(6, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("reading the anchor: error %v", err)
 	}
-	_, summaryErr := aroundSnapshot(log, 6)
-	for _, err := range []error{DeleteTo(log, 8), summaryErr} {
+	_, summaryErr := aroundSnapshot(unsureLog{log, nil, 9}, 6)
+	_, endErr := (&AnchoredLog{unsureLog{}, log.Newest}).LastIndex()
+	for _, err := range []error{DeleteTo(log, 8), summaryErr, endErr} {
 		if !errors.Is(err, syscall.EIO) {
 			t.Errorf("error %v, want EIO", err)
 		}

@@ -91,6 +91,18 @@ func TestTolerantSpaceWaitsOutEveryError(t *testing.T) {
 	}
 }
 
+func TestCauseOfAnUnreadablePage(t *testing.T) {
+	for err, want := range map[error]string{
+		fmt.Errorf("%w: page 7", ErrUnreadablePage):                  ErrUnreadablePage.Error(),
+		fmt.Errorf("%w: page 7: %w", ErrUnreadablePage, syscall.EIO): "unreadable log page: " + syscall.EIO.Error(),
+		fmt.Errorf("sync: %w", syscall.EIO):                          syscall.EIO.Error(),
+	} {
+		if got := CauseOf(asFault(err)).Error(); got != want {
+			t.Errorf("the cause of %v is %s", err, got)
+		}
+	}
+}
+
 func TestShortageIsNoFaultOfTheDisk(t *testing.T) {
 	for _, shortage := range errShortages {
 		short := host.Host{SyncHook: func(string) error { return shortage }}

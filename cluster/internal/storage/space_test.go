@@ -153,3 +153,23 @@ func TestUnknownFreeSpaceIsNotProbed(t *testing.T) {
 		}
 	})
 }
+
+func TestPersistWaitsOnlyForAFaultThatIsTolerated(t *testing.T) {
+	failed := DataError("/data", "%w", syscall.EIO)
+	for _, c := range []struct {
+		tolerant  bool
+		err, want error
+	}{{true, failed, nil}, {false, failed, failed}, {true, errRejected, errRejected}} {
+		synctest.Test(t, func(t *testing.T) {
+			space, next := NewSpace(), c.err
+			space.Tolerant = c.tolerant
+			err := (&Monitor{Stores: &Stores{Space: space}}).Persist(t.Context(), func() (err error) {
+				err, next = next, nil
+				return err
+			})
+			if !errors.Is(err, c.want) || (space.Fault() != nil) != (c.want == nil) {
+				t.Errorf("%+v: error %v, fault %v", c, err, space.Fault())
+			}
+		})
+	}
+}

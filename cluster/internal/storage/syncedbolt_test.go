@@ -276,6 +276,7 @@ func TestCompactionAvoidsWhatBoltCannotDelete(t *testing.T) {
 	}{
 		"a corrupt entry": {150, 100, breakEntry, 151},
 		"not covered yet": {151, 100, breakEntry, 1},
+		"already deleted": {0, 100, breakEntry, 1},
 		"the first entry": {1, 100, breakEntry, 151},
 		"a page of zeros": {50, 100, zeroPage, 1},
 		"the last key":    {50, 200, zeroKey, 1},
@@ -310,11 +311,27 @@ func TestUnreadablePageIsRememberedUntilItIsRead(t *testing.T) {
 					t.Errorf("with a snapshot at %d, want %d requests for another", covered, want)
 				}
 			}
-			repair()
+			if repair(); s.Bolt.canDelete() {
+				t.Error("the bad sector was read again without need")
+			}
 			if err := reread(s); err != nil || s.Bolt.hasUnreadablePage() {
 				t.Errorf("%s: the page still counts as unreadable (%v)", name, err)
 			}
+			s.Snapshots = newSnapshotStore(nil, "", Entry{100, 1})
+			if s.Discard(100); len(s.Snapshots.unreadable) == 0 {
+				t.Error("a corrupt entry is not deleted")
+			}
 		})
+	}
+}
+
+func TestUnreadablePageCountsWhileItIsInTheLog(t *testing.T) {
+	var b syncedBolt
+	b.ends.Store(&logEnds{first: 5, last: 9})
+	for index, want := range map[uint64]bool{4: false, 5: true, 9: true, 10: false} {
+		if b.unreadable.Store(index); b.hasUnreadablePage() != want {
+			t.Errorf("entry %d: want %v", index, want)
+		}
 	}
 }
 
