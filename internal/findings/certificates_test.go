@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -32,21 +33,44 @@ func TestCertificateChains(t *testing.T) {
 		"our CA was not renewed": {func(f *Facts) {
 			expiringCA(f, 0, -day)
 			isolate(f, Expired)
-		}, `problem certificate r1 |has expired: the CA "root" of r1's|correct the clock on r1 instead`},
+		}, `problem certificate r1 |has expired: the CA "root" of r1's|if today|correct the clock on r1 instead`},
+		"our CA has expired, and no peer was ever reached": {func(f *Facts) {
+			f.validUntil(time.Time{})
+			expiringCA(f, 0, -day)
+			isolate(f, Expired)
+		}, "problem certificate r1 |if today"},
+		"ours has expired": {func(f *Facts) {
+			f.Status.Members[0].ClusterTLS.Until = now.Add(-day)
+			isolate(f, SeenExpired)
+		}, "problem certificate r1 "},
+		"theirs have expired, and they were never reached": {func(f *Facts) {
+			f.validUntil(time.Time{})
+			isolate(f, Expired)
+		}, "problem certificate r2,r3|if today"},
+		"both of a replica have expired": {func(f *Facts) {
+			f.Status.Members[2].ClusterTLS.Until = now.Add(-2 * day)
+			f.report(2, func(r *Report) { r.HTTPUntil = now.Add(-day) })
+			f.fail(2, Partition, "cannot connect to the leader: TLS")
+		}, "problem certificate r3|for other replicas\nproblem certificate r3|for clients"},
+		"another CA": {func(f *Facts) {
+			f.rejectBoth(Certificate, 0, 2)
+			f.rejectBoth(Certificate, 1, 2)
+		}, "problem certificate r3|do not trust"},
 		"every CA has expired": {func(f *Facts) {
 			for i := range 3 {
 				expiringCA(f, i, -day)
 			}
 			isolate(f, Expired)
-		}, `problem certificate r1,r2,r3|the CA "root" of r3's`},
+		}, `problem certificate r1,r2,r3|if today|the CA "root" of r3's`},
 		"their CA was not renewed": {func(f *Facts) {
 			expiringCA(f, 2, -day)
 			rejectedByR3(f)
-		}, `problem certificate r3|the CA "root" of r3's`},
+		}, `problem certificate r3|if today|the CA "root" of r3's`},
 		"their CA is valid, and their clock is wrong": {func(f *Facts) {
+			expiringCA(f, 1, -day)
 			expiringCA(f, 2, 100*day)
 			rejectedByR3(f)
-		}, "problem wrong_clock r3"},
+		}, "problem wrong_clock r3\nproblem certificate r2|if today"},
 		"ours is not valid yet": {func(f *Facts) {
 			expiringCA(f, 0, 100*day)
 			f.report(0, func(r *Report) { r.ClusterFrom = now.Add(time.Hour) })
@@ -71,7 +95,12 @@ func TestCertificateChains(t *testing.T) {
 			f := threeVoters()
 			f.validUntil(now.Add(365 * day))
 			c.change(&f)
-			wantFindings(t, f, c.want)
+			want := strings.Split(c.want, "\n")
+			for i, got := range wantFindings(t, f, want...).Findings {
+				if strings.Contains(got.Do, "if today") && !strings.Contains(want[i], "if today") {
+					t.Errorf("the clock is suspected without a reason: %s", got.Do)
+				}
+			}
 		})
 	}
 }

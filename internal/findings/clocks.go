@@ -92,12 +92,13 @@ func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]b
 	wrongClocks = make(map[string]bool)
 	expiredCertificates = make(map[string]bool)
 	for _, m := range c.members {
+		if c.hasExpiredCA(m.ID) {
+			continue
+		}
 		var rejected []string
 		precedesOwn := c.Reports[m.ID].ClusterFrom.After(c.clockOf(m.ID))
 		for id, reason := range c.Reports[m.ID].ConnectFailures {
 			switch {
-			case reason == Expired && c.hasExpiredCA(m.ID) && c.hasValidCertificate(id):
-				// The CA has been renewed on the peer, but not on this member.
 			case reason == Expired:
 				rejected = append(rejected, id)
 			case reason == SeenExpired && m.ClusterTLS.Until.After(c.Now) && !precedesOwn && !c.hasExpiredCA(id):

@@ -205,6 +205,12 @@ func TestExpiredCA(t *testing.T) {
 			t.Errorf("the metrics lack %s", want)
 		}
 	}
+	var log bytes.Buffer
+	logging := New(c, slog.New(slog.NewTextHandler(&log, nil)))
+	if _, err := logging.watchCertificate("", f.Cert, r.certs).Reload(); err != nil ||
+		!strings.Contains(log.String(), `CA \"old\" has expired`) {
+		t.Errorf("%v, log: %s", err, log.String())
+	}
 	var report findings.Report
 	if r.describe(&report); !report.HTTPUntil.Equal(end) || report.HTTPExpiringCA != "old" {
 		t.Errorf("for clients: %v, %q", report.HTTPUntil, report.HTTPExpiringCA)
@@ -218,6 +224,9 @@ func TestExpiredCA(t *testing.T) {
 func TestCertificateThatIsNotValidYetBlocksARestart(t *testing.T) {
 	ca, c := certstest.New(t, "ca"), testConfig(t, "r1")
 	plain, working, early := New(c, discard), New(c, discard), New(c, discard)
+	if err := plain.checkSettings(c); err != nil {
+		t.Errorf("without TLS: %v", err)
+	}
 	f := ca.Replica(t)
 	c.ClusterTLS = config.ClusterTLS{Mode: "require", CA: f.CA, Cert: f.Cert, Key: f.Key, Name: certstest.Cluster}
 	working.cfg, early.cfg = c, c
