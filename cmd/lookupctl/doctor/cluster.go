@@ -49,8 +49,11 @@ type Response struct {
 	Err error
 	// Ahead is how far the replica's clock is ahead of this machine's, in whole seconds.
 	Ahead time.Duration
-	// Validity is that of the replica's certificate. It is zero without TLS.
-	certs.Validity
+	// From and Until are the validity period of the replica's certificate, as far as its chain allows.
+	// They are zero without TLS.
+	From, Until time.Time
+	// ExpiringCA names the CA that expires at Until. It is empty if the certificate expires first.
+	ExpiringCA string
 }
 
 // Examine returns the cluster's own findings, plus the findings of checks that must run on this
@@ -122,7 +125,8 @@ func (c *Cluster) checkResponse(m api.Member, a Response) []Finding {
 		found = checkClock(m.Name, a.Ahead)
 	}
 	if !c.hasFinding(m, findings.Certificate) {
-		found = append(found, checkExpiry(c.Now, a.Validity, m.Name+"'s certificate "+findings.ForClients)...)
+		v := certs.Validity{From: a.From, Until: a.Until, ExpiringCA: a.ExpiringCA}
+		found = append(found, checkExpiry(c.Now, v, m.Name+"'s certificate "+findings.ForClients)...)
 	}
 	return found
 }

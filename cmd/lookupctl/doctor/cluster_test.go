@@ -11,7 +11,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -55,19 +54,16 @@ var clusters = map[string]struct {
 	}, nil},
 	"a clock and a certificate": {func(c *Cluster) {
 		c.Probe = func(_ context.Context, m api.Member) Response {
-			return map[string]Response{
-				"r1": {Ahead: -time.Hour},
-				"r2": {Validity: certs.Validity{Until: now.Add(-day)}},
-			}[m.Name]
+			return map[string]Response{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]
 		}
 	}, []string{"problem a TLS certificate has expired: r2's certificate for clients",
 		"warning a replica's clock differs from this machine's: r1 is 1h0m0s behind"}},
 	"CAs": {func(c *Cluster) {
 		c.Probe = func(_ context.Context, m api.Member) Response {
-			return Response{Validity: map[string]certs.Validity{
-				"r1": {From: now.Add(day), Until: now.Add(99 * day), PendingCA: "new"},
+			return map[string]Response{
+				"r1": {From: now.Add(day), Until: now.Add(99 * day)},
 				"r2": {Until: now.Add(day), ExpiringCA: "old"},
-			}[m.Name]}
+			}[m.Name]
 		}
 	}, []string{"problem a TLS certificate is not valid until",
 		`warning a TLS certificate expires in 1 day: the CA "old" of r2's certificate for clients`}},

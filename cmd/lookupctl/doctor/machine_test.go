@@ -2,6 +2,8 @@ package doctor
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -196,6 +199,25 @@ func TestRespondsToPing(t *testing.T) {
 	}()
 	if !(machine{}).respondsToPing(t.Context(), packets.LocalAddr().String(), []byte(ping)) {
 		t.Error("answersPing missed the response")
+	}
+}
+
+// The server does not send its CA, which only the verified chain holds.
+func TestAskSeesTheExpiryOfTheCA(t *testing.T) {
+	ca, root, _ := certs.NewAuthority("old", time.Now().Add(time.Hour-certs.AuthorityValidity))
+	issued, _ := ca.Issue(certs.Leaf{Hosts: []string{"127.0.0.1"}}, time.Now())
+	pair, _ := tls.X509KeyPair(issued.Cert, issued.Key)
+	s := httptest.NewUnstartedServer(http.NotFoundHandler())
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	s.StartTLS()
+	defer s.Close()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(root.Cert)
+	for want, with := range map[string]*tls.Config{"old": {RootCAs: roots}, "": {InsecureSkipVerify: true}} {
+		client := &http.Client{Transport: &http.Transport{TLSClientConfig: with, DisableKeepAlives: true}}
+		if a := Ask(t.Context(), client, s.URL); a.Until.IsZero() || a.ExpiringCA != want {
+			t.Errorf("%+v, want CA %q", a, want)
+		}
 	}
 }
 

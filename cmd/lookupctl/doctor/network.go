@@ -44,7 +44,8 @@ func Ask(ctx context.Context, client *http.Client, base string) Response {
 		if len(chains) == 0 {
 			chains = certs.ChainsOf(resp.TLS.PeerCertificates[0], resp.TLS.PeerCertificates[1:])
 		}
-		a.Validity = chains.Validity(time.Now())
+		v := chains.Validity(time.Now())
+		a.From, a.Until, a.ExpiringCA = v.From, v.Until, v.ExpiringCA
 	}
 	return a
 }
