@@ -86,7 +86,7 @@ func TestFoundingDependsOnJoinAddresses(t *testing.T) {
 	}
 }
 
-// A replica objects to another founder from the moment that it collects pledges itself.
+// A replica objects to another founder once it has written a first entry itself.
 func TestFounderObjectsToARival(t *testing.T) {
 	r := newReplica(t, nil)
 	check := func(when, want string) {
@@ -96,9 +96,6 @@ func TestFounderObjectsToARival(t *testing.T) {
 		}
 	}
 	check("at first", "")
-	r.founding.Store(true)
-	check("while it collects pledges", "bootstrapping a cluster itself")
-	r.founding.Store(false)
 	if err := r.Raft.BootstrapCluster(raft.Configuration{Servers: firstVoters(r.Members.All())}).Error(); err != nil {
 		t.Fatal(err)
 	}

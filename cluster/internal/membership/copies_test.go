@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,6 +48,9 @@ func TestFindCopies(t *testing.T) {
 		if r.findCopies(t.Context()); (r.Copied() != "") != c.want {
 			t.Errorf("%s: %q", c.name, r.Copied())
 		}
+	}
+	if _, err := r.Join(t.Context(), lookalike.Address); err == nil || !strings.Contains(err.Error(), r.Copied()) {
+		t.Errorf("a copy was told to join: %v", err)
 	}
 	member := newReplica(t, nil, own, "z")
 	if member.NoteCopy(helloOfCopy(member.Data.ID, 1)); member.Copied() != "" {

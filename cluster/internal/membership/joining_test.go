@@ -23,6 +23,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // A replica without a cluster that is told to join saves the address, and may be added from then
@@ -31,6 +32,9 @@ func TestJoin(t *testing.T) {
 	t.Parallel()
 	r, there := newReplica(t, nil), newReplica(t, nil)
 	r.Left.Store(true)
+	if err := r.Data.Enter(storage.Forming, func(me *storage.Identity) { me.Cluster = "unfinished" }); err != nil {
+		t.Fatal(err)
+	}
 	for range 2 {
 		if member, err := r.Join(t.Context(), there.Gossip.Address); member || err != nil {
 			t.Fatalf("member %v, error %v", member, err)
@@ -38,7 +42,7 @@ func TestJoin(t *testing.T) {
 	}
 	want := []string{there.Gossip.Address}
 	if is := r.Data.Identity(); is.Phase != storage.Joining || !slices.Equal(is.GivenAddrs, want) ||
-		!slices.Equal(r.Gossip.Addresses(), want) {
+		is.Cluster != "" || !slices.Equal(r.Gossip.Addresses(), want) {
 		t.Errorf("%+v, looks at %v", is, r.Gossip.Addresses())
 	}
 	if r.Left.Load() {
@@ -155,6 +159,9 @@ func TestIsServerAddress(t *testing.T) {
 		if got := r.isServerAddress(t.Context(), gossip.WithPorts([]string{address})[0]); got != want {
 			t.Errorf("%s: %v", address, got)
 		}
+	}
+	if isAt(t.Context(), simnet.New(1).Add("machine", "10.0.0.1").Host(), "127.0.0.1:4163")("10.0.0.2:4163") {
+		t.Error("a loopback address leads to a server on another machine")
 	}
 	if member, err := r.Join(t.Context(), "10.0.0.2"); !member || err != nil {
 		t.Errorf("member %v, error %v", member, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // A replica announces that it is leaving before it is removed, so that no leader adds it again. A
@@ -26,6 +27,7 @@ func TestLeave(t *testing.T) {
 		leads       bool
 		leaderless  bool
 		emptyLog    bool
+		disk        error
 		check       error
 		left, force bool
 		transfer    error
@@ -57,6 +59,7 @@ func TestLeave(t *testing.T) {
 		"an empty log":          {emptyLog: true, did: "remove false"},
 		"an empty log, cut off": {emptyLog: true, leaderless: true, removal: errNo, did: "remove false", err: "no"},
 		"the only voter":        {voters: []raft.ServerID{own}, err: "is the only voter"},
+		"a full disk":           {voters: both(), disk: storage.ErrDiskFull, err: api.ErrDiskFull.Error()},
 		"leaving already":       {voters: []raft.ServerID{own, "z"}, left: true, err: "is already leaving"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -72,6 +75,7 @@ func TestLeave(t *testing.T) {
 			case !c.leaderless:
 				r.leader = "z"
 			}
+			r.Space.Note(c.disk)
 			r.check = c.check
 			r.transfer = c.transfer
 			r.Left.Store(c.left)
