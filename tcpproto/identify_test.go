@@ -1,11 +1,14 @@
 package tcpproto
 
 import (
+	"bufio"
 	"fmt"
 	"math"
+	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -146,5 +149,27 @@ func TestOpenFails(t *testing.T) {
 	got := talk(t, addr, magicV1+identify(identifyBody)+"PING\n")
 	if want := []string{"E_UNAVAILABLE IDENTIFY not accepting nsqds right now"}; !slices.Equal(got, want) {
 		t.Errorf("responses = %q, want %q", got, want)
+	}
+}
+
+// closedConn is a connection whose client has closed it. seen is set if the kernel says so.
+type closedConn struct {
+	net.Conn
+	seen bool
+}
+
+func (c closedConn) PeerClosed() bool     { return c.seen }
+func (closedConn) SendQueue() (int, bool) { return 0, false }
+
+// The replica looks for the end of the stream if the kernel reports it, and after a pause.
+func TestAbandonedIdentify(t *testing.T) {
+	for _, c := range []struct{ seen, paused bool }{{false, false}, {true, false}, {false, true}} {
+		near, far := net.Pipe()
+		_ = far.Close()
+		s := &Server{cfg: Config{Paused: func(time.Time) bool { return c.paused }}}
+		client := &conn{srv: s, nc: closedConn{near, c.seen}, in: bufio.NewReader(near)}
+		if got := client.isAbandoned(); got != (c.seen || c.paused) {
+			t.Errorf("%+v: abandoned is %v", c, got)
+		}
 	}
 }
