@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // withoutResync is a replica whose nsqds have nothing to register again.
@@ -36,6 +37,28 @@ func TestUndeleteNamesTheListedNsqdsThatLackTheChannel(t *testing.T) {
 			`"nsqds":["holder:1"]`,
 			`"missing":[{"topic":"t","channel":"c","nodes":["nsq.example.com:14151"]}]`,
 		} {
+			if !strings.Contains(w.Body.String(), want) {
+				t.Errorf("the response %d %s lacks %s", w.Code, w.Body, want)
+			}
+		}
+	})
+}
+
+func TestUndeleteListsEveryChannelThatAnNsqdLacks(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, f := ownChannels(t, 1, "t")
+		f.raise(t)
+		session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "n000", HTTPPort: 1}))
+		f.apply(t, fsm.Register(session, "t", "d"))
+		f.apply(t, fsm.Register(session, "t", "e"))
+		f.apply(t, fsm.DeleteTopic("t"))
+		f.apply(t, fsm.Register(session, "t", "c000"))
+		for topic, want := range map[string]string{
+			"t": `"missing":[{"topic":"t","channel":"d","nodes":["n000:1"]},{"topic":"t","channel":"e",`,
+			"u": api.ErrNoDeletion.Message,
+		} {
+			w := httptest.NewRecorder()
+			s.handler.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/topic/undelete?topic="+topic, nil))
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("the response %d %s lacks %s", w.Code, w.Body, want)
 			}

@@ -212,3 +212,14 @@ func TestNoNsqdIsLost(t *testing.T) {
 		}
 	})
 }
+
+// A zone without a region matches that zone in every region, whichever side lacks the region.
+func TestZoneWithoutARegion(t *testing.T) {
+	bare, full := place{zone: "a"}, place{zone: "a", region: "eu"}
+	if bare.distance(full) != sameZone || full.distance(bare) != sameZone {
+		t.Error("the zones differ")
+	}
+	if !(place{}).mayBeAt(full) {
+		t.Error("an nsqd without a location cannot be in the client's zone")
+	}
+}
