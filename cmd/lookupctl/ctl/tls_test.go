@@ -147,7 +147,12 @@ func TestCAExpiresFirst(t *testing.T) {
 		t.Errorf("renew:\n%s%s", out, r.stderr.String())
 	}
 	r = new(run).do(t, "tls", "inspect", filepath.Join(dir, "lookup1.pem"), filepath.Join(dir, caFile))
-	if strings.Count(r.stdout.String(), want) != 1 {
-		t.Errorf("inspect:\n%s", r.stdout.String())
+	if out := r.stdout.String(); !strings.Contains(out, want) || strings.Count(out, "(CA ") != 1 {
+		t.Errorf("inspect:\n%s", out)
+	}
+	// A certificate that was issued while the clock was behind waits for its CA.
+	early := &run{settings: func(s *settings) { s.clock = func() time.Time { return clock().AddDate(0, 0, -9) } }}
+	if out := early.do(t, "tls", "renew", "--dir", dir).stdout.String(); !strings.Contains(out, "not yet valid") {
+		t.Errorf("before the CA is valid:\n%s", out)
 	}
 }
