@@ -1,13 +1,17 @@
 package client
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
@@ -74,4 +78,85 @@ func TestIsNsqlookupd(t *testing.T) {
 			t.Errorf("%s: %t", info, got)
 		}
 	}
+}
+
+func TestResponseLimit(t *testing.T) {
+	for size, want := range map[int]bool{1 << 10: true, 1<<10 + 1: false} {
+		c := replicas{"a": reply(200, fmt.Sprintf("%-*s", size, `{"topics":[]}`))}.client("a")
+		if _, err := c.Topics(t.Context(), ""); (err == nil) != want {
+			t.Errorf("%d bytes: %v", size, err)
+		}
+	}
+}
+
+func TestOnlyAWriteCountsAsPosted(t *testing.T) {
+	c := replicas{"a": reply(200, "")}.client("a")
+	for _, method := range []string{http.MethodGet, http.MethodPost} {
+		if c.Do(t.Context(), method, "/any", nil, nil); c.Posted.Load() != (method == http.MethodPost) {
+			t.Errorf("after a %s, Posted is %t", method, c.Posted.Load())
+		}
+	}
+}
+
+func TestKindsOfErrors(t *testing.T) {
+	for _, c := range []struct {
+		err                     ResponseError
+		canRetry, isUnavailable bool
+	}{
+		{ResponseError{status: 399}, false, false},
+		{ResponseError{status: 400, path: ApplyPath, Code: "INVALID_REQUEST"}, true, true},
+		{ResponseError{status: 400, path: ApplyPath, Code: "INVALID_ARG_TOPIC"}, false, true},
+		{ResponseError{status: 400, path: DrainPath, Code: "INVALID_REQUEST"}, false, true},
+		{ResponseError{status: 500}, false, false},
+	} {
+		if CanRetry(&c.err) != c.canRetry || IsUnavailableRoute(&c.err) != c.isUnavailable {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+func TestUploadStartsAgainAtTheNextReplica(t *testing.T) {
+	var got string
+	all := replicas{
+		"a": func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			reply(503, `{"message":"NO_LEADER","reason":"-"}`)(w, r)
+		},
+		"b": func(_ http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			got = fmt.Sprintf("%s %d %s", body, r.ContentLength, r.Header.Get("Expect"))
+		},
+	}
+	var n atomic.Int64
+	file := io.NewSectionReader(strings.NewReader("file"), 0, 4)
+	err := all.client("a", "b").Upload(t.Context(), "/cluster/restore", nil, file, &n, nil)
+	if err != nil || got != "file 4 100-continue" || n.Load() != 4 {
+		t.Errorf("it received %q, and %d bytes were counted: %v", got, n.Load(), err)
+	}
+}
+
+func TestConnectionsLostSince(t *testing.T) {
+	for records, want := range map[string]bool{
+		"":                                false,
+		`{"time":"2024-02-29T12:00:00Z"}`: false,
+		`{"time":"2024-02-29T12:00:01Z"}`: true,
+	} {
+		c := replicas{"a": reply(200, `{"records":[`+records+`]}`)}.client("a")
+		if c.ConnectionsLostSince(t.Context(), time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC)) != want {
+			t.Errorf("%s: not %t", records, want)
+		}
+	}
+}
+
+func TestConcurrencyIsLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		Concurrently(t.Context(), make([]int, MaxConcurrent+1), func(context.Context, int) error {
+			time.Sleep(time.Second)
+			return nil
+		})
+		if took := time.Since(began); took != 2*time.Second {
+			t.Errorf("it took %s", took)
+		}
+	})
 }

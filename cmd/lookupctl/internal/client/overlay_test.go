@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -66,4 +67,22 @@ func TestWritesCheckAReplicaOnceASecond(t *testing.T) {
 			fields = `"commit":{"state":"failing"}`
 		}
 	})
+}
+
+func TestReadStaysWithTheViewThatItUsed(t *testing.T) {
+	c := replicas{"a": func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Raftlookup-Overlay", "true")
+		w.Header().Set("X-Raftlookup-Last-Contact", "-1")
+		reply(200, `{"topics":[]}`)(w, r)
+	}}.client("down", "a")
+	if _, err := c.Topics(t.Context(), ""); err != nil || c.Serving() != "http://a" {
+		t.Errorf("%s is serving: %v", c.Serving(), err)
+	}
+}
+
+func TestWriteIsNotSentToAReplicaThatIgnoresTheCheck(t *testing.T) {
+	err := replicas{}.client("mute").Do(t.Context(), http.MethodPost, "/topic/create", nil, nil)
+	if silent, ok := errors.AsType[*TransportError](err); !ok || silent.Sent {
+		t.Error(err)
+	}
 }
