@@ -1,0 +1,22 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+func TestCheckExpiry(t *testing.T) {
+	if found := checkExpiry(now, certs.Validity{From: now, Until: now.Add(365 * day)}, "c"); found != nil {
+		t.Errorf("a new certificate: %+v", found)
+	}
+	for _, ca := range []string{"", "old"} {
+		f := checkExpiry(now, certs.Validity{Until: now, ExpiringCA: ca}, "c")[0]
+		if f.Severity != api.Problem || strings.HasPrefix(f.Do, findings.RenewCA) != (ca != "") {
+			t.Errorf("CA %q: %+v", ca, f)
+		}
+	}
+}
