@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,7 +121,7 @@ func TestVoterWithAFullDiskDoesNotCountTowardAQuorum(t *testing.T) {
 func TestVoteChangesKeepTheQuorum(t *testing.T) {
 	promote, demote := (*Leader).promote, (*Leader).demote
 	for name, c := range map[string]struct {
-		off    string // off is a replica that does not respond.
+		off    string // off lists the replicas that do not respond.
 		change func(*Leader, context.Context, string) error
 		id     string
 		ok     bool
@@ -128,6 +129,7 @@ func TestVoteChangesKeepTheQuorum(t *testing.T) {
 		"promote":                          {"", promote, "new", true},
 		"promote one that is off":          {"new", promote, "new", false},
 		"promote, and another is off":      {"z", promote, "new", true},
+		"promote, and two others are off":  {"y z", promote, "new", false},
 		"demote":                           {"", demote, "z", true},
 		"demote, and too few would remain": {"y", demote, "z", false},
 	} {
@@ -136,7 +138,9 @@ func TestVoteChangesKeepTheQuorum(t *testing.T) {
 				l := leads(t, "y", "z")
 				l.Newcomer(t, "new")
 				l.AddNonvoter(t, "new")
-				delete(l.Others, c.off)
+				for id := range strings.FieldsSeq(c.off) {
+					delete(l.Others, id)
+				}
 				before := l.Servers.Voters()[c.id]
 				if err := c.change(l.Leader, t.Context(), c.id); (err == nil) != c.ok ||
 					(l.Servers.Voters()[c.id] != before) != c.ok {

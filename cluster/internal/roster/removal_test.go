@@ -221,6 +221,7 @@ func TestDeadVotersAreReplaced(t *testing.T) {
 				if left := fmt.Sprint(l.Servers.OtherServers()); left != c.servers {
 					t.Errorf("a live replica was removed: remaining servers are %s", left)
 				}
+				l.wantKeptOrMissed(t, len(c.voters))
 			})
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,14 @@ func (l *leading) wantServers(t *testing.T, want string) {
 	t.Helper()
 	if got := fmt.Sprint(l.Servers.OtherServers()); got != want {
 		t.Errorf("other servers are %s, want %s", got, want)
+	}
+}
+
+// wantKeptOrMissed checks that each of the other servers is either still there or reported as missed.
+func (l *leading) wantKeptOrMissed(t *testing.T, want int) {
+	t.Helper()
+	if kept, missed := l.Servers.OtherServers(), idsOf(l.Peers.Turnover().Missed); len(kept)+len(missed) != want {
+		t.Errorf("%v were kept and %v are missed, want %d in all", kept, missed, want)
 	}
 }
 
@@ -134,6 +143,9 @@ func TestWhichVoterMakesRoom(t *testing.T) {
 					t.Fatal(err)
 				}
 				l.wantServers(t, c.want)
+				if replaced := len(l.Peers.Turnover().Added) == 0; replaced != (len(l.Servers.Voters()) < 5) {
+					t.Errorf("the turnover is %+v", l.Peers.Turnover())
+				}
 			})
 		})
 	}
@@ -165,6 +177,26 @@ func TestOnlySurplusVotersResign(t *testing.T) {
 			}
 			leadertest.During(t, l.reconcileMembers, func() { time.Sleep(2*time.Second + AdmissionPeriod/2) })
 			l.wantServers(t, want)
+		})
+	}
+}
+
+// A replica may resign only if it is one of an even number of voters, and at least three remain.
+func TestWhoMayResign(t *testing.T) {
+	for _, c := range []struct {
+		voters, id string
+		want       bool
+	}{{"z", "z", false}, {"x y z", "z", true}, {"x y z", "reader", false}, {"w x y z", "z", false}} {
+		synctest.Test(t, func(t *testing.T) {
+			voters := strings.Fields(c.voters)
+			l := leads(t, voters...)
+			l.DeadAfter = 0
+			l.Newcomer(t, "reader")
+			l.AddNonvoter(t, "reader")
+			if err := l.resign(t.Context(), c.id); (err == nil) != c.want {
+				t.Errorf("%+v: %v", c, err)
+			}
+			l.wantKeptOrMissed(t, len(voters)+1)
 		})
 	}
 }
