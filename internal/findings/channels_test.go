@@ -45,7 +45,10 @@ func TestPartialChannels(t *testing.T) {
 func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
 	f := threeVoters()
 	f.Registry.Partial = []PartialChannel{{Topic: "orders", Channel: "email"}}
-	wantFindings(t, f, "note channel_missing|delete it in nsqadmin|`lookupctl channel create orders email`")
+	s := wantFindings(t, f, "note channel_missing|delete it in nsqadmin|`lookupctl channel create orders email`")
+	if do := s.Findings[0].Do; strings.Contains(do, "deletion") {
+		t.Errorf("without a deleted channel: %s", do)
+	}
 
 	deleted := PartialChannel{Topic: "orders", Channel: "audit", Deleted: true}
 	f.Registry.Partial = append(f.Registry.Partial, deleted)
@@ -53,7 +56,7 @@ func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
 
 	f.Registry.Partial = []PartialChannel{deleted}
 	found := wantFindings(t, f, "note channel_missing|delete the channel in nsqadmin|create the channel").Findings[0]
-	if strings.Contains(found.Do, "`") || len(found.Topics) != 1 {
+	if strings.Contains(found.Do, "`") || strings.Contains(found.Do, "consumers") || len(found.Topics) != 1 {
 		t.Errorf("for a deleted channel alone: %+v", found)
 	}
 

@@ -414,6 +414,19 @@ var causes = map[string]struct {
 	"another gossip key": {func(f *Facts) {
 		f.loseGossip([]string{"aa"}, []string{"aa"}, []string{"bb"})
 	}, []string{"problem|other_keys|r3|the same -gossip-key-file as r1|systemctl reload"}, "r3 has a different"},
+	"a gossip key that the others still accept": {func(f *Facts) {
+		f.loseGossip([]string{"bb", "aa"}, []string{"bb", "aa"}, []string{"aa"})
+	}, []string{"problem|other_keys|r3"}, "r3 has a different"},
+	"a full disk, and another gossip key": {func(f *Facts) {
+		f.loseGossip([]string{"aa"}, []string{"aa"}, []string{"bb"})
+		f.report(2, func(r *Report) { r.Fault = DiskFull })
+	}, []string{"problem|disk_full|r3"}, ""},
+	"a firewall, and a key that gossip has not missed yet": {func(f *Facts) {
+		f.loseGossip([]string{"aa"}, []string{"bb"}, nil)
+	}, []string{"problem|cut_link|r3|firewall"}, ""},
+	"a firewall, and no report of our own keys": {func(f *Facts) {
+		f.loseGossip(nil, []string{"aa"}, []string{"aa"})
+	}, []string{"problem|cut_link|r3|firewall"}, ""},
 	"a firewall while the gossip key changes": {func(f *Facts) {
 		f.loseGossip([]string{"bb", "aa"}, []string{"bb", "aa"}, []string{"aa", "bb"})
 	}, []string{"problem|cut_link|r3|firewall"}, ""},

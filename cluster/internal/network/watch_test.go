@@ -54,6 +54,16 @@ func TestWhenTheWatcherRestarts(t *testing.T) {
 		"only a replica outside -join responds": {func(s *scene) {
 			s.Seeds = func() []string { return []string{"gone:4163"} }
 		}, true},
+		"a replica responds only over another route": {func(s *scene) {
+			s.Probe = func(context.Context, []string) []string {
+				s.machine.SetAddrs("10.0.0.9", "fd77::1")
+				return []string{"[fd77::2]:4163"}
+			}
+		}, false},
+		"a replica elsewhere, and a configured loopback address": {func(s *scene) {
+			s.meet(true)
+			s.OnPeerElsewhere = nil
+		}, false},
 		"a replica elsewhere":      {func(s *scene) { s.meet(true) }, true},
 		"a dead replica elsewhere": {func(s *scene) { s.meet(false) }, false},
 		"a replica elsewhere, and a failed disk": {func(s *scene) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // Every channel is missing on nearly every nsqd, but the scan must not visit each such pair.
@@ -50,6 +51,7 @@ func TestRecentDeletionsOfPartialChannels(t *testing.T) {
 		"the channel was deleted":           {after(deletion), true},
 		"its topic was deleted":             {after(fsm.DeleteTopic("t")), true},
 		"all topics were deleted":           {after(fsm.DeleteTopic(fsm.AllTopics)), true},
+		"it has expired":                    {after(deletion.AskedBy(fsm.Requester{Caller: history.Expiry})), false},
 		"the deletion was undone":           {after(deletion, fsm.CreateChannel("t", "c")), false},
 		"it was deleted after the undelete": {after(deletion, fsm.CreateChannel("t", "c"), deletion), true},
 		"the deletion was days ago": {func(tp *tape, second uint64) {
@@ -90,6 +92,18 @@ func TestUnheldChannelThatCameBackIsNotNew(t *testing.T) {
 	tp.connect("a", 1, "t")
 	tp.send("a", fsm.DeleteChannel("t", "c"))
 	tp.send("a", fsm.CloseSession(tp.connect("a", 2, "t")))
+	if got := registryOf(tp.State(), tp.now).Unheld; len(got) != 1 || !got[0].Deleted || got[0].New {
+		t.Errorf("got %+v", got)
+	}
+}
+
+// That deletes no channel on the other nsqds, but nobody has asked for the channel since.
+func TestUnheldChannelOfAnNsqdThatGaveUpTheTopic(t *testing.T) {
+	tp := newTape(t, "a")
+	session := tp.connect("a", 1, "t")
+	tp.send("a", fsm.Unregister(session, "t", "c"))
+	tp.send("a", fsm.Unregister(session, "t", ""))
+	tp.send("a", fsm.Register(session, "t", ""))
 	if got := registryOf(tp.State(), tp.now).Unheld; len(got) != 1 || !got[0].Deleted || got[0].New {
 		t.Errorf("got %+v", got)
 	}
