@@ -41,6 +41,13 @@ func TestDrainRetiresADepartedNsqd(t *testing.T) {
 		t.Errorf("history: %+v", retired)
 	}
 
+	if err := a.result(Undrain("10.0.0.1:8080")); !errors.Is(err, ErrNodeUnknown) {
+		t.Errorf("undrain: %v", err)
+	}
+
 	a.identify(info)
+	if err := a.result(Drain("10.0.0.1:4150", "")); !errors.Is(err, ErrNodeUnknown) {
+		t.Errorf("the TCP port of an nsqd that is back: %v", err)
+	}
 	wantPublishers(t, l.r, "", "10.0.0.1")
 }

@@ -74,7 +74,7 @@ func TestHistoryOfNsqds(t *testing.T) {
 	a, b := l.journal("a"), l.journal("b")
 	one, two := a.identify(nsqd("h1")), b.identify(nsqd("h1"))
 	a.send(SetActive(one, false), SetActive(one, false), SetActive(one, true), CloseSession(one))
-	b.send(CloseSession(two))
+	b.send(SetActive(two, true), SetActive(two, false), CloseSession(two))
 	cut := a.identify(nsqd("h2"))
 	a.send(Detach(cut), Detach(cut))
 	l.decide(LoseReplica("b", 1))
@@ -85,6 +85,7 @@ func TestHistoryOfNsqds(t *testing.T) {
 		"nsqd_connected h1:4150 via a from h1:40000", "nsqd_connected h1:4150 via b from h1:40000",
 		"nsqd_silent h1:4150 via a from h1:40000", "nsqd_heard h1:4150 via a from h1:40000",
 		"nsqd_disconnected h1:4150 via a from h1:40000",
+		"nsqd_silent h1:4150 unlisted via b from h1:40000",
 		"nsqd_disconnected h1:4150 unlisted via b from h1:40000",
 		"nsqd_connected h2:4150 via a from h2:40000",
 		"nsqd_cut h2:4150 via a from h2:40000",
@@ -177,7 +178,7 @@ func TestHistoryFindsAnNsqdByEitherPort(t *testing.T) {
 	l := newTape(t)
 	a := l.journal("a")
 	session := a.identify(ProducerInfo{BroadcastAddress: "fd00::1", TCPPort: 4150, HTTPPort: 8080})
-	a.identify(ProducerInfo{BroadcastAddress: "fd00::1", TCPPort: 5150, HTTPPort: 5151})
+	a.identify(ProducerInfo{BroadcastAddress: "fd00::1", TCPPort: 5150, HTTPPort: 4150}) // A TCP port comes first.
 	check := func(state string, records int) {
 		t.Helper()
 		for name, want := range map[string]int{

@@ -137,3 +137,11 @@ func TestContentsStopsWhenAsked(t *testing.T) {
 		t.Errorf("called %d times", n)
 	}
 }
+
+// A channel may have the name of the marker that turns a Prune into a Resync.
+func TestPruneIsNoResync(t *testing.T) {
+	a := newTape(t).journal("a")
+	wantEvents(t, a.send(PruneChannel("t", resyncAllMarker), PruneChannel("", "c")).Events)
+	wantEvents(t, a.send(Resync(AllTopics), Resync("t")).Events,
+		Event{Kind: ResyncRequested, Topic: AllTopics}, Event{Kind: ResyncRequested, Topic: "t"})
+}

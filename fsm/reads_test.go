@@ -1,6 +1,11 @@
 package fsm
 
-import "testing"
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+)
 
 // typedResponses returns the responses that have a typed counterpart, built from the typed reads.
 // The keys are those of ask.
@@ -70,5 +75,47 @@ func TestTopicThatOnlyHasChannels(t *testing.T) {
 	rows, _ := s.FindTopics(Search{Limit: 1}, false)
 	if lacks := s.Lacks(Uncommitted{Topic: e}); lookup || detail || len(rows) > 0 || !lacks {
 		t.Errorf("LookupResult %v, TopicDetail %v, FindTopics %v, Lacks %v", lookup, detail, rows, lacks)
+	}
+	s.Sizes(func(string, int, int) bool { t.Error("Sizes has the topic"); return true })
+	if got := s.ModifiedSince(0); len(got) > 0 {
+		t.Errorf("ModifiedSince has %q", got)
+	}
+}
+
+// Each of these reads leaves out the topics, sessions and nsqds that it was not asked for.
+func TestReadsSelect(t *testing.T) {
+	l := newTape(t)
+	a := l.journal("a")
+	one, idle, two := a.identify(nsqd("h1")), a.identify(nsqd("h1")), a.identify(nsqd("h2"))
+	a.send(Register(one, "t", "x"), Register(two, "u", "x"), CreateChannel("t", "y"), CreateChannel("u", "y"),
+		SetActive(one, false))
+	s, h2 := l.r.State(), nsqd("h2").Producer()
+	visible := func(topic string) bool { return topic == "u" }
+	channels, _ := s.FindChannels(Search{Limit: 9, Text: "X", Visible: visible})
+	detail, _ := s.ProducerDetail(h1)
+	for name, c := range map[string]struct {
+		got  any
+		want string
+	}{
+		"FindChannels":                 {channels, "[{u x 1}]"},
+		"VisibleGaps":                  {len(slices.Collect(s.VisibleGaps(AllTopics, visible))), "1"},
+		"MissingOn":                    {s.MissingOn(h1, "t", 9), "[y]"},
+		"MissingOn another topic":      {s.MissingOn(h1, "u", 9), "[]"},
+		"MissingOn an unknown topic":   {s.MissingOn(h1, "unknown", 9), "[]"},
+		"Connections":                  {len(slices.Collect(s.Connections(h1, ""))), "2"},
+		"Connections of a topic":       {len(slices.Collect(s.Connections(h1, "t"))), "1"},
+		"TopicsOf":                     {maps.Collect(s.TopicsOf(map[ProducerKey]bool{h2: true})), "map[u:h2:4150]"},
+		"Listed by a silent session":   {detail.Topics[0].Listed, "false"},
+		"Holds another topic":          {s.Holds("u", h1), "false"},
+		"Holds an unknown topic":       {s.Holds("unknown", h1), "false"},
+		"Registered":                   {s.Registered(h1, a.key(one), "t", "x"), "true"},
+		"Registered by another":        {s.Registered(h1, a.key(idle), "t", "x"), "false"},
+		"Registered, unknown channel":  {s.Registered(h1, a.key(one), "t", "unknown"), "false"},
+		"Registered, unknown topic":    {s.Registered(h1, a.key(one), "unknown", ""), "false"},
+		"Registered, unknown producer": {s.Registered(ProducerKey{}, a.key(one), "t", ""), "false"},
+	} {
+		if got := fmt.Sprint(c.got); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
 	}
 }

@@ -99,6 +99,9 @@ func TestWhatAnOperatorDeclaredIsNotVacant(t *testing.T) {
 
 	a.send(Prune("bare#ephemeral"), DeleteTopic("t"), DeleteChannel(e, "billing"), DeleteChannel(e, "late"))
 	want(Name{Topic: e})
+
+	a.send(CreateTopic("migrated#ephemeral")) // No client has asked for it.
+	want(Name{Topic: e}, Name{Topic: "migrated#ephemeral"})
 }
 
 // The snapshots of earlier releases do not say what was declared.
