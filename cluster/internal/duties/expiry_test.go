@@ -187,6 +187,7 @@ func TestReturned(t *testing.T) {
 // A restart passes on the age of the group that the loss created, and not that of any other.
 func TestCarryOverTakesTheGroupOfTheLoss(t *testing.T) {
 	r := newScriptedRegistry(t)
+	alive := r.Head()
 	r.apply(fsm.EncodeCommands(fsm.LoseReplica("r1", 1)))
 	before := r.Head()
 	restart := fsm.AppendChange(nil, new(fsm.OpenReplica("r1")))
@@ -200,6 +201,12 @@ func TestCarryOverTakesTheGroupOfTheLoss(t *testing.T) {
 		ages.carryOver(before, r.Head(), orphanTick{groups: []fsm.OrphanGroup{detached, moved, older}})
 		if ages[moved] != 2 || ages[detached] != 1 || ages[older] != 0 {
 			t.Fatalf("the ages are %v", ages)
+		}
+	}
+	for name, heads := range map[string][2]*fsm.Head{"not lost": {alive, r.Head()}, "not restarted": {before, before}} {
+		ages := orphanAges{detached: 1}
+		if ages.carryOver(heads[0], heads[1], orphanTick{groups: []fsm.OrphanGroup{moved}}); ages[moved] != 0 {
+			t.Errorf("%s: the ages are %v", name, ages)
 		}
 	}
 }

@@ -193,19 +193,27 @@ func TestExpiryDoesNotCommitLate(t *testing.T) {
 	}
 }
 
-// Undrain ends all drains at an HTTP address, and is due as soon as any one of them has been taken over.
+// Undrain ends all drains at an HTTP address. It is due as soon as one of them has been taken over, or once all
+// are old, but never while one of the nsqds is connected.
 func TestDrainsOfOneAddressEndTogether(t *testing.T) {
-	for _, port := range []int{4150, 5150} {
+	for port, other := range map[int]int{4150: 5150, 5150: 4150} {
 		r := newScriptedRegistry(t)
 		connect := func(hostname string, port int) uint64 {
 			return r.send(fsm.OpenSession(fsm.ProducerInfo{Hostname: hostname, TCPPort: port, HTTPPort: 4151}))
 		}
-		first, second := connect("old", 4150), connect("old", 5150)
-		r.send(fsm.Drain(":4151", ""), fsm.CloseSession(first), fsm.CloseSession(second))
-		connect("new", port)
-		if got := absenceAges(nil).due(r.State()); !slices.Equal(got, []fsm.Change{fsm.Undrain(":4151")}) {
-			t.Errorf("another nsqd has the port %d; due: %+v", port, got)
+		expect := func(when string, want int) {
+			t.Helper()
+			if got := (absenceAges{{Port: port}: drainRetention}).due(r.State()); len(got) != want {
+				t.Errorf("port %d %s; due: %+v", port, when, got)
+			}
 		}
+		first, second := connect("old", port), connect("old", other)
+		r.send(fsm.Drain(":4151", ""), fsm.CloseSession(first), fsm.CloseSession(second))
+		expect("has long been gone", 0)
+		connect("new", port)
+		expect("has been taken over", 1)
+		connect("old", other)
+		expect("has been taken over, but the other is back", 0)
 	}
 }
 

@@ -72,10 +72,13 @@ func TestOldServerHoldsTheFormatBack(t *testing.T) {
 	}
 }
 
-// A server that has restarted may run another release, so its last report does not count.
+// A server that has restarted, or is dead and will, may run another release, so its last report does not count.
 func TestFormatOfARestartedServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := leads(t, "y")
+		l := leads(t, "y", "z")
+		if l.Kills(t, "z"); l.serverFormat("z").current {
+			t.Error("the report of a dead server counts")
+		}
 		before := l.serverFormat("y")
 		m, _ := l.Members.Get("y")
 		m.Incarnation++

@@ -54,3 +54,30 @@ func TestNewlyLost(t *testing.T) {
 		t.Errorf("lost: %s want %s", got, want)
 	}
 }
+
+// A replica that gives no report counts as unable to commit only in overlay mode, and only until it is lost.
+func TestSilentReplicaIsOnItsOverlay(t *testing.T) {
+	for _, c := range []struct{ overlay, silent, lost, want bool }{
+		{overlay: true, silent: true, want: true},
+		{overlay: true, silent: true, lost: true},
+		{overlay: true},
+		{silent: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := leads(t, "y", "z")
+			l.Overlay = c.overlay
+			l.registers(t, "me")
+			l.registers(t, "z")
+			if c.lost {
+				l.ProposeCommands(fsm.LoseReplica("z", 1))
+			}
+			if c.silent {
+				l.Cuts("z")
+			}
+			time.Sleep(aloneDelay)
+			if got := l.onOverlay(t.Context()); (len(got) > 0) != c.want {
+				t.Errorf("%+v: got %q", c, got)
+			}
+		})
+	}
+}

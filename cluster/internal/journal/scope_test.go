@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -66,5 +67,24 @@ func TestAckedForOfALongBacklog(t *testing.T) {
 	j.Ack(MaxScan + 1)
 	if got := j.AckedFor("b"); got != MaxScan+1 {
 		t.Errorf("%d, want all that was acknowledged", got)
+	}
+}
+
+func TestQueuedSelectsByTopic(t *testing.T) {
+	j := New("id", 1)
+	for _, c := range []fsm.Change{
+		fsm.OpenSession(nsqd(1)), fsm.Register(1, "a", ""), fsm.Register(1, "b", ""), fsm.CloseSession(1),
+	} {
+		mustAppend(t, j, c, nil)
+	}
+	j.Withdraw(mustAppend(t, j, fsm.Register(1, "a", ""), nil))
+	for topic, want := range map[string][]uint64{"": {1, 2, 3, 4}, "a": {2, 4}} {
+		var got []uint64
+		for q := range j.Queued(topic, j.Length()) {
+			got = append(got, q.Number)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("topic %q: got %v, want %v", topic, got, want)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,5 +72,20 @@ func TestWithdrawAt(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Only a change that is withdrawn, or that a client is waiting for, needs its own result to count as committed.
+func TestResultOfOtherChanges(t *testing.T) {
+	j, o := New("id", 1), &owner{}
+	for n := range 3 {
+		mustAppend(t, j, topicChange(n), o)
+	}
+	j.Withdraw(0, 3, 4) // Only one of these is queued.
+	j.Observe(1, func(uint64) error { return fsm.ErrSessionUnknown })
+	j.Observe(3, nil)
+	want := []string{"1:" + fsm.ErrSessionUnknown.Error(), "2:<nil>", "3:" + api.ErrNotCommitted.Error()}
+	if !slices.Equal(o.told, want) {
+		t.Errorf("the results are %q, want %q", o.told, want)
 	}
 }

@@ -251,6 +251,9 @@ func TestAgeOfTheLastContact(t *testing.T) {
 	if _, age, _, err := r.askLeader(t.Context()); err != nil || age < old {
 		t.Errorf("the leader itself: %s, error %v", age, err)
 	}
+	if last := r.lastMajority(time.Now().Add(2 * time.Hour)); !last.IsZero() {
+		t.Errorf("the contact of %s ago stays cached", time.Since(last))
+	}
 }
 
 // A leader that is also a voter does not count itself twice.
