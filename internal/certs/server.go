@@ -48,12 +48,11 @@ type settings struct {
 }
 
 // replace makes config the current configuration, unless the certificate in use is valid and the new
-// one is not. A later reload then tries again. A certificate that has itself expired is taken all the
-// same, and reported as expired.
+// one is not. A later reload then tries again.
 func (s *settings) replace(l *loaded, chains Chains, config *tls.Config) (changed bool, err error) {
 	now := time.Now()
 	problem := chains.Validity(now).Problem(now)
-	if problem != "" && !now.After(l.pair.Leaf.NotAfter) && s.chains.Load() != nil && s.Validity(now).Covers(now) {
+	if problem != "" && s.chains.Load() != nil && s.Validity(now).Covers(now) {
 		return false, fmt.Errorf("use certificate %s: %s", s.files.Cert, problem)
 	}
 	s.sum = l.sum

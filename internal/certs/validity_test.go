@@ -163,7 +163,7 @@ func TestReloadKeepsTheCertificateThatWorks(t *testing.T) {
 			{on: 20, from: 22, until: 30, wantUntil: 20, wantErr: "it is not valid yet"},
 			{on: 21, wantUntil: 30},                      // The certificate in use has expired.
 			{on: 21, from: 23, until: 40, wantUntil: 40}, // The certificate in use is not valid yet.
-			{on: 25, from: 1, until: 24, wantUntil: 24},
+			{on: 25, from: 1, until: 24, wantUntil: 40, wantErr: "it has expired"},
 		} {
 			time.Sleep(time.Until(day(step.on)))
 			if step.until != 0 {
