@@ -214,6 +214,7 @@ func TestRotatingCredentials(t *testing.T) {
 	tr.use(s.newAdminClient("https", "both.pem"))
 	publisher.restart("both.pem")
 	s.admin.follow(ca[1])
+	s.admin.eventually("LOOKUPCTL_CACERT=both.pem lookupctl verify")
 	s.admin.followOnce(ca[2])
 	s.admin.refuses(ca[1])
 	s.admin.refuses(ca[0])
@@ -224,6 +225,9 @@ func TestRotatingCredentials(t *testing.T) {
 	for _, name := range replicas {
 		s.admin.eventually("! lookupctl --addr " + name + " --cert old/admin.pem --key old/admin-key.pem topics")
 	}
+	// A late repetition must not move the only CA into the directory that the last step deletes.
+	s.admin.run("rm -r old")
+	s.admin.refuses(ca[2])
 
 	before := strings.Fields(s.admin.run(fingerprints))
 	s.admin.follow(step(t, "docs/rotation.md#rotating-cluster-keys"))
