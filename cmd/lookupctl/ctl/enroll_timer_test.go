@@ -66,8 +66,10 @@ func TestTimerKeepsAFormerAddressWhileALookupdAnswers(t *testing.T) {
 		running, restricted := listenAndSend(t, "\x00\x00\x00\x02OK"), listenAndSend(t, "\x00\x00\x00\x03E_X")
 		left, notALookupd := listenAndSend(t, ""), listenAndSend(t, "SSH-2.0\r\n")
 		stopped := strings.TrimPrefix(dead(t), "http://")
+		hung := listen(t)
+		defer hung.Close()
 		s := newEnrollSite(t, "r1")
-		s.setMembers("c1", "r1", running, restricted, left, notALookupd, stopped, "10.9.9.9:4160")
+		s.setMembers("c1", "r1", running, restricted, left, notALookupd, stopped, hung.Addr().String(), "10.9.9.9:4160")
 		s.enroll()
 		s.setMembers("c1", "r1")
 		s.enroll()
@@ -173,8 +175,8 @@ func TestTimerTrustsAStatusThatSaysCommitsFail(t *testing.T) {
 			Members:   []api.Member{{ID: "2", Role: api.RoleVoter, Addresses: api.Addresses{TCP: "r2"}}},
 		})
 		s.replica.set("GET /cluster/status", ok(string(status)))
-		if r := s.enroll(); r.code != 0 {
-			t.Errorf("%s: exit code %d, %s", role, r.code, &r.stderr)
+		if r := s.enroll(); r.code != 0 || (len(s.nsqd.calls) == 0) != (role == api.RoleNone) {
+			t.Errorf("%s: exit code %d after %q, %s", role, r.code, s.nsqd.calls, &r.stderr)
 		}
 		s.wantAddresses(want)
 	}
@@ -302,17 +304,19 @@ func TestTimerTellsAStrandedNsqdFromItsNeighbor(t *testing.T) {
 	})
 }
 
-func TestTimerDoesNotReplaceAddressesThatItCannotRead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		s := newEnrollSite(t, "name")
-		s.replica.set("GET /nodes?consistency=linearizable", reply(503, ""))
-		s.replica.set("GET /cluster/nsqds", reply(503, ""))
-		s.nsqd.set("GET /config/nsqlookupd_tcp_addresses", reply(500, ""))
-		if out := s.enroll().stderr.String(); !strings.Contains(out, "returned 500") {
-			t.Error(out)
-		}
-		s.wantAddresses("name")
-	})
+func TestTimerReportsAStrandedNsqdThatFails(t *testing.T) {
+	for _, method := range []string{"GET", "PUT"} {
+		inBubble(t, func(t *testing.T) {
+			s := newEnrollSite(t, "name")
+			s.replica.set("GET /nodes?consistency=linearizable", reply(503, ""))
+			s.replica.set("GET /cluster/nsqds", reply(503, ""))
+			s.nsqd.set(method+" /config/nsqlookupd_tcp_addresses", reply(500, ""))
+			if r := s.enroll(); r.stdout.String() != "" || !strings.Contains(r.stderr.String(), "returned 500") {
+				t.Errorf("%s: %s%s", method, &r.stdout, &r.stderr)
+			}
+			s.wantAddresses("name")
+		})
+	}
 }
 
 // An interrupted probe says nothing about the lookupd.
@@ -326,5 +330,15 @@ func TestInterruptedEnrollDoesNotWarn(t *testing.T) {
 			t.Errorf("exit code %d, %s", r.code, &r.stderr)
 		}
 		s.wantAddresses("10.9.9.9:4160")
+	})
+}
+
+func TestEnrollDropsAStoppedLookupdQuietly(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newEnrollSite(t, "10.0.0.1:4160")
+		if out := lookupctl(t, s.replica, "enroll", "--all").stderr.String(); out != "" {
+			t.Error(out)
+		}
+		s.wantAddresses("r1 r2 r3")
 	})
 }
