@@ -236,3 +236,13 @@ func TestUnregisterAffectsOrphans(t *testing.T) {
 	wantProducers(t, l.r, "t", "h2") // an orphan of another producer
 	wantProducers(t, l.r, "t2", "h")
 }
+
+// A session that has not settled may lack topics that the orphan has.
+func TestUnsettledSessionDoesNotSupersede(t *testing.T) {
+	l := newTape(t)
+	a, b := l.journal("a"), l.journal("b")
+	a.send(Register(a.identify(nsqd("h1")), "t", ""))
+	b.identify(nsqd("h1"))
+	a.restart()
+	wantProducers(t, l.r, "t", "h1")
+}
