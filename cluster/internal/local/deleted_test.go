@@ -119,3 +119,18 @@ func TestDeletionThatLosesItsRoomIsLocal(t *testing.T) {
 		r.expect(time.Second, "orders")
 	})
 }
+
+// A queued REGISTER keeps a deletion in the log from marking the name in its own session, and in no other.
+func TestQueuedRegisterSparesOnlyItsSession(t *testing.T) {
+	run(t, func(r *replica) {
+		earlier := r.connect(1, "orders")
+		time.Sleep(period)
+		r.set(&r.stalled, true)
+		r.register(earlier, "other", "")
+		earlier.Unregister("orders", "unknown")
+		r.connect(2, "orders")
+		r.atPeer(fsm.DeleteTopic("orders"))
+		r.isolate()
+		r.expect(0, "orders", 2)
+	})
+}

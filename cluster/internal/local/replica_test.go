@@ -44,7 +44,9 @@ type replica struct {
 	// diskFull makes HTTP writes fail at once.
 	diskFull  bool
 	freshAsOf time.Time
-	log       [][]byte
+	// lag is how stale the registry is while the replica is connected.
+	lag time.Duration
+	log [][]byte
 	// appendedAt holds when each entry of the log was written, by position.
 	appendedAt map[int]time.Time
 	// stored is the number of entries that were on disk at the start.
@@ -148,7 +150,7 @@ func (r *replica) FreshAsOf() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.connected {
-		r.freshAsOf = time.Now()
+		r.freshAsOf = time.Now().Add(-r.lag)
 	}
 	return r.freshAsOf
 }

@@ -515,6 +515,7 @@ func TestViewShowsOnlyWritesThatAreDue(t *testing.T) {
 		pending := r.begin(fsm.CreateChannel("orders", "pending"))
 		r.noteApplied(failed, false)
 		r.end(failed)
+		r.expectChannels("orders", "kept")
 		r.command(fsm.RaiseFormat(fsm.MaxFormat)) // Any entry makes a new view due.
 		time.Sleep(minViewAge + period)
 		r.expectChannels("orders", "kept")
@@ -536,4 +537,54 @@ func TestViewDoesNotShowAPendingDrain(t *testing.T) {
 			t.Errorf("the drains are %v before the commit, and %v after", before.Drained(), after.Drained())
 		}
 	})
+}
+
+// Each of these causes alone delays commits, and keeps clients from waiting for the leader.
+func TestCausesOfSlowCommits(t *testing.T) {
+	lagsBy := func(lag time.Duration) func(*replica) {
+		return func(r *replica) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.lag = lag
+		}
+	}
+	for name, c := range map[string]struct {
+		cause          func(*replica)
+		slow, impaired bool
+	}{
+		"the usual lag": {lagsBy(maxLag), false, false},
+		"a longer lag":  {lagsBy(maxLag + 1), true, true},
+		"overdue":       {func(r *replica) { r.cfg.Journal.GiveUp(2) }, true, true},
+		"alone":         {func(r *replica) { r.ServeStored(nil) }, true, true},
+		"rejoining":     {(*replica).stayRejoining, false, true},
+	} {
+		run(t, func(r *replica) {
+			time.Sleep(period / 2)
+			c.cause(r)
+			if got := r.Commit(); (got.Cause == api.CauseSlow) != c.slow || r.Impaired() != c.impaired {
+				t.Errorf("%s: %+v, impaired %v", name, got, r.Impaired())
+			}
+		})
+	}
+}
+
+// A backlog is no stall, as long as changes are applied. Serve mode has no view that would show a stall otherwise.
+func TestBacklogStallsOnlyWithoutProgress(t *testing.T) {
+	run(t, func(r *replica) {
+		j := r.cfg.Journal
+		if time.Sleep(maxStall); r.Commit().State != api.CommitOK {
+			t.Errorf("an idle replica has %+v", r.Commit())
+		}
+		r.set(&r.stalled, true)
+		for range 4 {
+			j.Probe()
+			j.Observe(j.Newest()-1, ok)
+			time.Sleep(After - period/2)
+		}
+		busy := r.Commit()
+		time.Sleep(3 * period)
+		if stalled := r.Commit(); busy.State != api.CommitOK || stalled.Cause != api.CauseSlow {
+			t.Errorf("got %+v, and then %+v", busy, stalled)
+		}
+	}, serveMode)
 }
