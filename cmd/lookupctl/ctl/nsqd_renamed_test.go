@@ -42,6 +42,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		listens        int    // the TCP port in /info, if not 4150
 		ofNsqd         http.HandlerFunc
 		failing        string // a route of the cluster
+		recovers       bool   // that route fails only once
 	}{
 		"a member's name":         {lookupds: "staging:4160 LOOKUP2.:4160"},
 		"a name unknown here":     {lookupds: "Hidden.:4160"},
@@ -81,6 +82,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		"no list of lookupds":     {ofNsqd: reply(http.StatusNotFound, ""), want: another},
 		"the nsqd fails":          {ofNsqd: unavailable, want: "returned 503"},
 		"no status":               {lookupds: ours, failing: "GET /cluster/status", want: unknown},
+		"a passing failure":       {lookupds: ours, failing: "GET /nodes", recovers: true},
 		"no listing":              {lookupds: ours, failing: "GET /nodes", want: unknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -123,7 +125,11 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 				nsqd.set("GET /config/nsqlookupd_tcp_addresses", c.ofNsqd)
 			}
 			cluster["GET /nodes?consistency=linearizable"] = cluster["GET /nodes"]
-			cluster[c.failing] = unavailable
+			failure := unavailable
+			if c.recovers {
+				failure = inOrder(unavailable, cluster[c.failing])
+			}
+			cluster[c.failing] = failure
 			serveOn(t, machines["lookup1"], "80", cluster)
 			for _, m := range machines {
 				serveOn(t, m, "4161", cluster)

@@ -27,9 +27,9 @@ func (f *Fleet) checkRenamed(ctx context.Context, n Nsqd, info nsqdapi.Info) err
 	} else if err != nil {
 		return err
 	}
-	side := f.clusterSide(ctx)
-	if side.err != nil {
-		return fmt.Errorf("cannot tell which nsqd is at %s: %w", n.HTTPAddress(), side.err)
+	side, err := f.clusterSide(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot tell which nsqd is at %s: %w", n.HTTPAddress(), err)
 	}
 	if slices.ContainsFunc(side.registered, func(other client.Producer) bool { return mayBeOther(n, info, other) }) {
 		return mismatch
@@ -62,24 +62,22 @@ type clusterSide struct {
 	registered []client.Producer
 	// lookupds holds the TCP addresses of the members, and of the lookupds that lookupctl was given.
 	lookupds endpoints
-	err      error
 }
 
-// clusterSide reads the cluster's side on the first call. Its reads are not linearizable, because
-// they must also work on a replica that cannot commit.
-func (f *Fleet) clusterSide(ctx context.Context) *clusterSide {
+// clusterSide reads the cluster's side until that has succeeded once. Its reads are not
+// linearizable, because they must also work on a replica that cannot commit.
+func (f *Fleet) clusterSide(ctx context.Context) (*clusterSide, error) {
 	f.sideMu.Lock()
 	defer f.sideMu.Unlock()
 	if f.side != nil {
-		return f.side
+		return f.side, nil
 	}
-	f.side = &clusterSide{}
 	nodes, listErr := f.Lookupd.Nodes(ctx, "")
 	status, statusErr := f.Lookupd.Status(ctx) // nsqlookupd has none.
 	if client.CanRetry(listErr) || client.CanRetry(statusErr) {
-		f.side.err = cmp.Or(listErr, statusErr)
-		return f.side
+		return nil, cmp.Or(listErr, statusErr)
 	}
+	f.side = &clusterSide{}
 	for _, node := range nodes {
 		f.side.registered = append(f.side.registered, node.Producer)
 	}
@@ -93,7 +91,7 @@ func (f *Fleet) clusterSide(ctx context.Context) *clusterSide {
 		}
 	}
 	f.side.lookupds = f.lookupdEndpoints(ctx, status)
-	return f.side
+	return f.side, nil
 }
 
 // lookupdEndpoints returns the addresses that lead to this cluster. status is nil if the lookupd has none.
