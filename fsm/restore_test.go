@@ -184,7 +184,7 @@ func TestSnapshotWithForgedLengths(t *testing.T) {
 		return frame(snapshotHeader{replicas: replicas, sessions: sessions, topics: topics}.append(nil))
 	}
 	number := func(n uint64) []byte { return binary.AppendUvarint(nil, n) }
-	topic := appendBool(binary.AppendUvarint(appendString(nil, "t"), 1), true)
+	topic := appendBool(binary.AppendUvarint(appendString(nil, "t"), 0), true)
 	tests := map[string][]byte{
 		"frame at the limit":   slices.Concat(head, number(maxFrame), []byte("xx")),
 		"frame over the limit": slices.Concat(head, number(maxFrame+1), make([]byte, 100)),
