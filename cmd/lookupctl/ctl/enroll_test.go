@@ -205,3 +205,11 @@ func TestEnrollShowsAnUnchangedNsqdUnlessItFails(t *testing.T) {
 		}
 	})
 }
+
+func TestEnrollWithoutAStatusChangesNothing(t *testing.T) {
+	s := newEnrollSite(t, "old")
+	s.replica.set("GET /cluster/status", reply(503, ""))
+	if r := lookupctl(t, s.replica, "enroll", "--all"); r.code != 1 || len(s.nsqd.calls) > 0 {
+		t.Errorf("exit code %d after %q", r.code, s.nsqd.calls)
+	}
+}

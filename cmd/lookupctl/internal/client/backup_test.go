@@ -53,3 +53,35 @@ func TestBackupComesFromTheNewestReplica(t *testing.T) {
 		}
 	}
 }
+
+// The token may not read, so only the snapshot's header can tell. The first of two replicas counts.
+func TestBackupIsConfirmedByItsHeader(t *testing.T) {
+	snapshot := func(h snapfile.Header) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != SnapshotPath {
+				w.WriteHeader(http.StatusForbidden)
+				return
+			}
+			file, _ := snapfile.NewWriter(w, h)
+			file.Close()
+		}
+	}
+	all := replicas{
+		"current":     snapshot(snapfile.Header{CurrentAt: time.Now()}),
+		"stale":       snapshot(snapfile.Header{CurrentAt: time.Now(), Unconfirmed: true}),
+		"unspecified": snapshot(snapfile.Header{}),
+		// It confirms the read, but the download fails over.
+		"vanishing": func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == SnapshotPath {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		},
+	}
+	for first := range all {
+		confirmed, _, err := all.client(first, "stale").DownloadBackup(t.Context(), &atomic.Int64{},
+			func(io.Reader) error { return nil })
+		if err != nil || confirmed != (first == "current") {
+			t.Errorf("%s: confirmed %t, %v", first, confirmed, err)
+		}
+	}
+}

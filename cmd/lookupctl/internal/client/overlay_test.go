@@ -48,7 +48,7 @@ func TestWriteChoosesAReplicaThatCommits(t *testing.T) {
 		`"ready":true`:               "http://b",
 	} {
 		c := replicas{"a": withStatus(&fields), "b": reply(200, "")}.client("a", "b")
-		if err := c.Do(t.Context(), http.MethodPost, "/topic/create", nil, nil); err != nil || c.Serving() != want {
+		if err := c.Do(t.Context(), http.MethodPost, DrainPath, nil, nil); err != nil || c.Serving() != want {
 			t.Errorf("%s: the write went to %s: %v", fields, c.Serving(), err)
 		}
 	}
@@ -77,6 +77,11 @@ func TestReadStaysWithTheViewThatItUsed(t *testing.T) {
 	}}.client("down", "a")
 	if _, err := c.Topics(t.Context(), ""); err != nil || c.Serving() != "http://a" {
 		t.Errorf("%s is serving: %v", c.Serving(), err)
+	}
+	// A replica that commits has the last word, even if that is an error.
+	c.HTTP.Transport.(replicas)["down"] = reply(404, `{"message":"TOPIC_NOT_FOUND"}`)
+	if _, err := c.Topics(t.Context(), ""); !HasCode(err, "TOPIC_NOT_FOUND") {
+		t.Error(err)
 	}
 }
 
