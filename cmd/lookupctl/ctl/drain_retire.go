@@ -15,8 +15,11 @@ import (
 // disconnected without being drained. If the history has no nsqd of that name, retire returns
 // notFound.
 func (p *program) retire(ctx context.Context, name string, wait bool, notFound error) error {
-	candidates := nsqds.MatchDeparted(p.client.Departed(ctx), name)
+	departed, err := p.client.Departed(ctx)
+	candidates := nsqds.MatchDeparted(departed, name)
 	switch {
+	case err != nil:
+		return err
 	case len(candidates) == 0:
 		return notFound
 	case len(candidates) > 1:
@@ -45,7 +48,10 @@ func (p *program) ruleOutStopped(ctx context.Context, n nsqds.Nsqd, name string)
 	if n.IsCalled(name) {
 		return nil
 	}
-	switch stopped := nsqds.MatchDeparted(p.client.Departed(ctx), name); {
+	departed, err := p.client.Departed(ctx)
+	switch stopped := nsqds.MatchDeparted(departed, name); {
+	case err != nil:
+		return err
 	case len(stopped) == 0:
 		return nil
 	case slices.Contains(stopped, name):

@@ -74,6 +74,15 @@ func testRemoteIPYields(t *testing.T) {
 			t.Errorf("%s: exit code %d, posted %q: %s", args, r.code, node, output)
 		}
 	}
+
+	a.set("GET /cluster/history", reply(http.StatusServiceUnavailable, `{"message":"NO_LEADER"}`))
+	for _, name := range []string{"10.0.0.5:4150", "stopped"} {
+		before := len(a.asked(http.MethodPost))
+		r := lookupctl(t, a, "drain", name)
+		if r.code != 1 || len(a.asked(http.MethodPost)) > before || !strings.Contains(r.stderr.String(), "leader") {
+			t.Errorf("%s without the history: exit code %d: %s%s", name, r.code, &r.stdout, &r.stderr)
+		}
+	}
 }
 
 func TestDrainOfAnNsqdThatHasJustStopped(t *testing.T) {

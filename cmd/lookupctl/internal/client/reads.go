@@ -175,20 +175,23 @@ func (c *Client) Offline(ctx context.Context) ([]api.OfflineNsqd, error) {
 	return s.Findings[i].Offline, nil
 }
 
-// Departed returns the nsqds whose sessions have ended, as far as the history remembers them.
-func (c *Client) Departed(ctx context.Context) []history.Producer {
+// Departed returns the nsqds whose sessions have ended, as far as the history remembers them. It
+// returns none, and no error, if the lookupd has no history or denies access to it.
+func (c *Client) Departed(ctx context.Context) ([]history.Producer, error) {
 	var producers []history.Producer
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		var response api.History
 		query := Params("kind", kind.String(), "limit", strconv.Itoa(history.Kept), "consistency", Linearizable)
-		if c.Get(ctx, HistoryPath, query, &response) != nil {
-			return nil
+		if err := c.Get(ctx, HistoryPath, query, &response); CanRetry(err) {
+			return nil, err
+		} else if err != nil {
+			return nil, nil
 		}
 		for _, record := range response.Records {
 			producers = append(producers, record.Producer)
 		}
 	}
-	return producers
+	return producers, nil
 }
 
 // ConnectionsLostSince reports whether nsqds may have lost a connection to a replica after the
