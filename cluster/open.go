@@ -177,7 +177,7 @@ func (n *Node) assemble(cfg Config, life *lifecycle) (*Replica, error) {
 		Discard: func(index uint64) bool {
 			isApplied := index <= registry.Head().Index()
 			if isApplied && stores.Discard(index) {
-				log.Error("replacing a corrupt log entry with a snapshot: check the disk", "index", index)
+				log.Error("replacing a corrupt or unreadable log entry with a snapshot: check the disk", "index", index)
 				cfg.Conditions.Set(report.CorruptEntryCondition())
 			}
 			return isApplied

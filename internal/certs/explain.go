@@ -164,7 +164,7 @@ func notValidYet(ca string, from time.Time) string {
 	if ca != "" {
 		what = fmt.Sprintf("its CA %q", ca)
 	}
-	return fmt.Sprintf("%s is not valid yet, but from %s: check the clocks", what, from.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("%s is not valid yet (it starts at %s): check the clocks", what, from.UTC().Format(time.RFC3339))
 }
 
 // hasExpired explains that a certificate, or its CA if one is named, has expired.

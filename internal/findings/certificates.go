@@ -43,8 +43,8 @@ type certificate struct {
 	from, until time.Time
 	// ca names the CA that expires at until. It is empty if the certificate expires first.
 	ca string
-	// hearsay is set if the only sign of an expiry is that another replica has rejected the certificate.
-	hearsay bool
+	// reportedByPeer is set if the only sign of an expiry is that another replica has rejected the certificate.
+	reportedByPeer bool
 }
 
 // NameCertificate returns the name of a certificate, or that of its CA if expiringCA is not empty.
@@ -90,7 +90,7 @@ func (c *checker) checkCertificateExpiry() {
 		f := renewalFinding(expired, plural(n, "has", "have")+" expired")
 		f.Severity = api.Problem
 		f.Why = "new TLS connections are rejected; " + c.impact()
-		if slices.ContainsFunc(expired, func(cert certificate) bool { return cert.hearsay }) {
+		if slices.ContainsFunc(expired, func(cert certificate) bool { return cert.reportedByPeer }) {
 			f.Do += "; a certificate that is not valid yet is rejected in the same way, and its replica logs that"
 		}
 		if n > 1 || expired[0].ca != "" {
@@ -132,8 +132,8 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 	var all []certificate
 	for _, m := range c.members {
 		until, ca := m.ClusterTLS.Until, m.ClusterTLS.ExpiringCA
-		hearsay := seenExpired[m.ID] && (until.IsZero() || until.After(c.Now))
-		if hearsay {
+		reportedByPeer := seenExpired[m.ID] && (until.IsZero() || until.After(c.Now))
+		if reportedByPeer {
 			// Another replica has rejected the certificate as expired, so the expiry time that its
 			// owner reported must be out of date.
 			until, ca = c.Now, ""
@@ -144,7 +144,7 @@ func (c *checker) certificates(seenExpired map[string]bool) []certificate {
 			// certificate may also have been renewed in the meantime.
 			continue
 		}
-		all = append(all, certificate{m, ForReplicas, report.ClusterFrom, until, ca, hearsay})
+		all = append(all, certificate{m, ForReplicas, report.ClusterFrom, until, ca, reportedByPeer})
 		if !report.HTTPUntil.Equal(m.ClusterTLS.Until) {
 			all = append(all,
 				certificate{m, ForClients, report.HTTPFrom, report.HTTPUntil, report.HTTPExpiringCA, false})

@@ -49,7 +49,7 @@ func (c *checker) gossipKeyAdvice(m, peer api.Member) string {
 		return fmt.Sprintf("give %[1]s the same -gossip-key-file as %[2]s, and run this on %[1]s: "+
 			"`sudo systemctl reload raftlookupd`", m.Name, peer.Name)
 	}
-	return fmt.Sprintf("if you are adding or removing -gossip-key-file, go on: restart the remaining replicas with "+
+	return fmt.Sprintf("if you are adding or removing -gossip-key-file, continue: restart the remaining replicas with "+
 		"that change, each once the previous one is ready; otherwise set that flag on %[1]s as it is on %[2]s, "+
 		"and run this on %[1]s: `sudo systemctl restart raftlookupd`", m.Name, peer.Name)
 }

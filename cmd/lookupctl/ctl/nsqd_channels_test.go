@@ -142,7 +142,7 @@ func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
 }
 
 func TestPruneReadsDebugOnlyIfItMust(t *testing.T) {
-	const restart = "stopped sending PINGs, so restart or stop n1:4150;"
+	const restart = "stopped sending PINGs, so if this error persists, restart or stop n1:4150;"
 	large := ok("{" + strings.Repeat(" ", 1000) + "}")
 	silent, old := routes{"GET /nodes": ok(`{"producers":[]}`)}, routes{"GET " + client.NsqdsPath: nil}
 	for _, c := range []struct {

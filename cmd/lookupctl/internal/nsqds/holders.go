@@ -66,7 +66,7 @@ func (f *Fleet) HoldersToPrune(ctx context.Context, channels topology.Topics) (H
 	h, err := f.holdersFromDebug(ctx, d.Listed)
 	if err != nil && len(d.silent) > 0 {
 		err = fmt.Errorf("%w; only /debug lists the topics of an nsqd that has stopped sending PINGs, "+
-			"so restart or stop %s", err, output.Abbreviate(Names(d.silent), maxNames))
+			"so if this error persists, restart or stop %s", err, output.Abbreviate(Names(d.silent), maxNames))
 	}
 	return h, err
 }
