@@ -70,6 +70,9 @@ func TestNsqdsWithout(t *testing.T) {
 	silent := a.identify(nsqd("silent"))
 	a.send(Register(silent, "t", ""), SetActive(silent, false), Tombstone("t", "hidden:4151"))
 	a.send(Register(a.identify(nsqd("complete")), "t", "c"))
+	for range l.r.State().NsqdsWithout(Name{"t", "c"}) {
+		break // An iterator that went on would panic.
+	}
 	for name, want := range map[Name]map[ProducerInfo]bool{
 		{"t", "c"}:       {nsqd("hidden"): false, nsqd("listed"): true, nsqd("silent"): false},
 		{"t", "unknown"}: nil,
@@ -90,7 +93,12 @@ func TestPartialChannels(t *testing.T) {
 	}
 	one, two := a.identify(nsqd("h1")), a.identify(nsqd("h2"))
 	a.send(Register(one, "t", "all"), Register(two, "t", "all"), Register(two, "t", "some"), CreateChannel("t", "none"))
-	if got := maps.Collect(l.r.State().PartialChannels); !maps.Equal(got, map[Name]int{{"t", "some"}: 1}) {
+	a.send(Register(two, "t", "more"))
+	want := map[Name]int{{"t", "more"}: 1, {"t", "some"}: 1}
+	if got := maps.Collect(l.r.State().PartialChannels); !maps.Equal(got, want) {
 		t.Errorf("got %v", got)
+	}
+	for range l.r.State().PartialChannels {
+		break // An iterator that went on would panic.
 	}
 }

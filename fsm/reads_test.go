@@ -88,21 +88,23 @@ func TestReadsSelect(t *testing.T) {
 	a := l.journal("a")
 	one, idle, two := a.identify(nsqd("h1")), a.identify(nsqd("h1")), a.identify(nsqd("h2"))
 	a.send(Register(one, "t", "x"), Register(two, "u", "x"), CreateChannel("t", "y"), CreateChannel("u", "y"),
-		SetActive(one, false))
+		CreateChannel("t", "z"), SetActive(one, false))
 	s, h2 := l.r.State(), nsqd("h2").Producer()
 	visible := func(topic string) bool { return topic == "u" }
 	channels, _ := s.FindChannels(Search{Limit: 9, Text: "X", Visible: visible})
 	detail, _ := s.ProducerDetail(h1)
+	wantStops(t, 2, s.Gaps(AllTopics))
+	wantStops(t, 2, s.VisibleGaps(AllTopics, nil))
+	wantStops(t, 2, s.Connections(h1, ""))
 	for name, c := range map[string]struct {
 		got  any
 		want string
 	}{
 		"FindChannels":                 {channels, "[{u x 1}]"},
-		"VisibleGaps":                  {len(slices.Collect(s.VisibleGaps(AllTopics, visible))), "1"},
-		"MissingOn":                    {s.MissingOn(h1, "t", 9), "[y]"},
+		"VisibleGaps":                  {slices.Collect(s.VisibleGaps(AllTopics, visible))[0].Topic, "u"},
+		"MissingOn":                    {s.MissingOn(h1, "t", 1), "[y]"},
 		"MissingOn another topic":      {s.MissingOn(h1, "u", 9), "[]"},
 		"MissingOn an unknown topic":   {s.MissingOn(h1, "unknown", 9), "[]"},
-		"Connections":                  {len(slices.Collect(s.Connections(h1, ""))), "2"},
 		"Connections of a topic":       {len(slices.Collect(s.Connections(h1, "t"))), "1"},
 		"TopicsOf":                     {maps.Collect(s.TopicsOf(map[ProducerKey]bool{h2: true})), "map[u:h2:4150]"},
 		"Listed by a silent session":   {detail.Topics[0].Listed, "false"},
