@@ -588,3 +588,17 @@ func TestBacklogStallsOnlyWithoutProgress(t *testing.T) {
 		}
 	}, serveMode)
 }
+
+// A deletion in the view ends the topic's tombstones, so the registry's must not hide the nsqd again.
+func TestLocalDeletionEndsATombstone(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1, "orders")
+		time.Sleep(period)
+		r.atPeer(fsm.Tombstone("orders", nodeOf(1)))
+		r.isolate()
+		r.writeLocally(fsm.DeleteTopic("orders"))
+		r.register(s, "orders", "billing")
+		r.setConnected(true)
+		r.expect(5*time.Second, "orders", 1)
+	})
+}
