@@ -24,7 +24,7 @@ type Fleet struct {
 	// PollEvery is the pause between two attempts of a request.
 	PollEvery time.Duration
 
-	// sideMu guards side, which is nil until the hostname of an nsqd differs.
-	sideMu await.Mutex
-	side   *clusterSide
+	// clusterMu guards cluster, which is nil until the hostname of an nsqd differs.
+	clusterMu await.Mutex
+	cluster   *clusterInfo
 }

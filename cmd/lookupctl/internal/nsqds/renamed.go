@@ -27,16 +27,16 @@ func (f *Fleet) checkRenamed(ctx context.Context, n Nsqd, info nsqdapi.Info) err
 	} else if err != nil {
 		return err
 	}
-	side, err := f.clusterSide(ctx)
+	cluster, err := f.clusterInfo(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot tell which nsqd is at %s: %w", n.HTTPAddress(), err)
 	}
-	if slices.ContainsFunc(side.registered, func(other client.Producer) bool { return mayBeOther(n, info, other) }) {
+	if slices.ContainsFunc(cluster.registered, func(other client.Producer) bool { return mayBeOther(n, info, other) }) {
 		return mismatch
 	}
 	machine := f.aliases(ctx, n.HTTPAddress(), thisMachine)
 	for _, address := range addresses {
-		if side.lookupds.contains(f.aliases(ctx, address, machine), portOf(address)) {
+		if cluster.lookupds.contains(f.aliases(ctx, address, machine), portOf(address)) {
 			return nil
 		}
 	}
@@ -56,30 +56,30 @@ func mayBeOther(n Nsqd, info nsqdapi.Info, other client.Producer) bool {
 	return sharesAddress || (other.TCPPort == info.TCPPort && !isElsewhere)
 }
 
-// clusterSide is what checkRenamed needs to know about the cluster.
-type clusterSide struct {
+// clusterInfo is what checkRenamed needs to know about the cluster.
+type clusterInfo struct {
 	// registered holds the nsqds, once for each hostname that they have registered.
 	registered []client.Producer
 	// lookupds holds the TCP addresses of the members, and of the lookupds that lookupctl was given.
 	lookupds endpoints
 }
 
-// clusterSide reads the cluster's side until that has succeeded once. Its reads are not
-// linearizable, because they must also work on a replica that cannot commit.
-func (f *Fleet) clusterSide(ctx context.Context) (*clusterSide, error) {
-	f.sideMu.Lock()
-	defer f.sideMu.Unlock()
-	if f.side != nil {
-		return f.side, nil
+// clusterInfo reads the registered nsqds and the lookupds' addresses, until that has succeeded once.
+// Its reads are not linearizable, because they must also work on a replica that cannot commit.
+func (f *Fleet) clusterInfo(ctx context.Context) (*clusterInfo, error) {
+	f.clusterMu.Lock()
+	defer f.clusterMu.Unlock()
+	if f.cluster != nil {
+		return f.cluster, nil
 	}
 	nodes, listErr := f.Lookupd.Nodes(ctx, "")
 	status, statusErr := f.Lookupd.Status(ctx) // nsqlookupd has none.
 	if client.CanRetry(listErr) || client.CanRetry(statusErr) {
 		return nil, cmp.Or(listErr, statusErr)
 	}
-	f.side = &clusterSide{}
+	f.cluster = &clusterInfo{}
 	for _, node := range nodes {
-		f.side.registered = append(f.side.registered, node.Producer)
+		f.cluster.registered = append(f.cluster.registered, node.Producer)
 	}
 	// This adds the silent nsqds, and those that announce the same address as a listed one.
 	registered, _ := f.Lookupd.Nsqds(ctx) // It fails if the lookupd has no replicated registry.
@@ -87,11 +87,11 @@ func (f *Fleet) clusterSide(ctx context.Context) (*clusterSide, error) {
 		p := client.RegisteredProducer(r)
 		for _, session := range r.Sessions {
 			p.Hostname = session.Hostname
-			f.side.registered = append(f.side.registered, p)
+			f.cluster.registered = append(f.cluster.registered, p)
 		}
 	}
-	f.side.lookupds = f.lookupdEndpoints(ctx, status)
-	return f.side, nil
+	f.cluster.lookupds = f.lookupdEndpoints(ctx, status)
+	return f.cluster, nil
 }
 
 // lookupdEndpoints returns the addresses that lead to this cluster. status is nil if the lookupd has none.
