@@ -68,6 +68,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		"all on this machine":     {given: "localhost", member: "local", on: "127.0.0.1", lookupds: "localhost:4160"},
 		"a local nsqlookupd":      {isNsqlookupd: true, given: "localhost", lookupds: "local:4160"},
 		"each its own nsqlookupd": {isNsqlookupd: true, given: "localhost", lookupds: "localhost:4160", want: another},
+		"this machine's name":     {member: "10.0.0.1", lookupds: "Local.example:4160"},
 		"a name for loopback":     {isNsqlookupd: true, given: "localhost", lookupds: "loop:4160", want: another},
 		"a restarted neighbor":    {lookupds: ours, listed: row("box", 4250, 4251, "new")},
 		"one on a second address": {lookupds: ours, listed: row("box2", 4150, 4151, "new")},
@@ -97,6 +98,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 			network.SetName("all", "10.0.0.9", "10.0.0.3")
 			network.SetName("staging", "10.0.0.9")
 			network.SetName("loop", "127.0.0.1")
+			network.SetName("local.example", "127.0.1.1")
 			simulatedHosts.Store(t, machines["127.0.0.1"].Host())
 			defer simulatedHosts.Delete(t)
 

@@ -134,7 +134,8 @@ func (f *Fleet) aliases(ctx context.Context, address string, user []string) []st
 	aliases := []string{strings.ToLower(strings.TrimSuffix(host, "."))}
 	for _, ip := range hostaddr.LookUp(ctx, f.Host, host) {
 		switch {
-		case ip.IsLoopback():
+		// Many machines resolve their own name to loopback, whereas others resolve it to that machine.
+		case ip.IsLoopback() && !strings.EqualFold(firstLabel(host), firstLabel(f.Host.Hostname())):
 			aliases = append(aliases, user...)
 		case hostaddr.IsOwn(f.Host, ip):
 			aliases = append(aliases, thisMachine...)
@@ -143,6 +144,11 @@ func (f *Fleet) aliases(ctx context.Context, address string, user []string) []st
 		}
 	}
 	return aliases
+}
+
+func firstLabel(name string) string {
+	label, _, _ := strings.Cut(name, ".")
+	return label
 }
 
 // endpoints is a set of hosts with ports.
