@@ -59,6 +59,9 @@ type Cluster struct {
 	Identified func(node string, as api.Nsqd)
 	// Hostname is the hostname that the nsqd has registered, if it is known.
 	Hostname string
+
+	// onlyAdds is set while Enroll removes no address from its nsqd.
+	onlyAdds bool
 }
 
 // Nsqd holds an nsqd's lookupd addresses before and after enrollment.
@@ -89,7 +92,8 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	if c.SkipUnchanged && slices.Equal(last, n.Before) {
 		return n, nil
 	}
-	if err := c.set(ctx, &n, all, info); err != nil || slices.Equal(all, last) {
+	c.onlyAdds = slices.Equal(all, last)
+	if err := c.set(ctx, &n, all, info); err != nil || c.onlyAdds {
 		return n, err
 	}
 	// The wait may have been long, so keep what another run has added in the meantime.
@@ -197,12 +201,15 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 func (c Cluster) registrations(ctx context.Context, nsqds []api.Nsqd, node string, info nsqdapi.Info) (own []api.Nsqd) {
 	hasHTTP := func(n api.Nsqd) bool { return httpAddress(n) == node }
 	hasTCP := func(n api.Nsqd) bool { return n.BroadcastAddress == info.BroadcastAddress && n.TCPPort == info.TCPPort }
+	// With another hostname and another TCP port, it may be a renamed nsqd or a neighbor. That is too
+	// little to remove an address.
+	isCandidate := func(n api.Nsqd) bool { return hasTCP(n) || (c.onlyAdds && hasHTTP(n)) }
 	for _, n := range nsqds {
 		if hasHostname(n, cmp.Or(c.Hostname, info.Hostname)) {
 			if hasHTTP(n) || hasTCP(n) {
 				own = append(own, n)
 			}
-		} else if c.Hostname == "" && hasTCP(n) && c.mayBeRenamed(ctx, n, node, info) {
+		} else if c.Hostname == "" && isCandidate(n) && c.mayBeRenamed(ctx, n, node, info) {
 			own = append(own, n)
 		}
 	}

@@ -267,3 +267,28 @@ func TestEnrollWaitsForTheLiveReplicas(t *testing.T) {
 		}
 	})
 }
+
+// A renamed machine with a mapped TCP port looks like a neighbor that announces the same HTTP address.
+func TestRenamedNsqdWithAMappedPort(t *testing.T) {
+	for host, isAccepted := range map[string]bool{"n1": true, "n2": false} {
+		f := &fakeNsqd{addresses: []string{"old"}}
+		serve := func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/info" {
+				io.WriteString(w, `{"broadcast_address":"n1","tcp_port":4150,"hostname":"new"}`)
+				return
+			}
+			f.ServeHTTP(w, r)
+		}
+		n := api.Nsqd{BroadcastAddress: host, TCPPort: 6150, HTTPPort: 4151}
+		n.Sessions = []api.Session{{Replica: "r1", Hostname: "old"}}
+		c := Cluster{
+			Replicas:  []Replica{{"r1", "r1", true}},
+			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
+			Connected: func(context.Context) ([]api.Nsqd, error) { return []api.Nsqd{n}, nil },
+			Keep:      true,
+		}
+		if _, err := c.Enroll(t.Context(), "n1:4151"); (err == nil) != isAccepted {
+			t.Errorf("registered as %s: %v", host, err)
+		}
+	}
+}
