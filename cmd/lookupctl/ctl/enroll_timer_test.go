@@ -342,3 +342,16 @@ func TestEnrollDropsAStoppedLookupdQuietly(t *testing.T) {
 		s.wantAddresses("r1 r2 r3")
 	})
 }
+
+// The state file may be on the disk that has failed.
+func TestTimerHelpsAStrandedNsqdWithoutItsStateFile(t *testing.T) {
+	s, stranded := newEnrollSite(t, "name"), newEnrollSite(t, "name")
+	stranded.replica.set("GET /nodes?consistency=linearizable", reply(503, ""))
+	addrs := stranded.replica.URL + "," + s.replica.URL
+	r := (&run{}).do(t, "--addr", addrs, "enroll", "--all", "--state-file", writeFile(t, "[topics]\n"))
+	if r.code != 1 || !strings.Contains(r.stdout.String(), "added [r2 r3]") {
+		t.Errorf("exit code %d, %s%s", r.code, &r.stdout, &r.stderr)
+	}
+	s.wantAddresses("name")
+	stranded.wantAddresses("name r2 r3")
+}

@@ -157,7 +157,11 @@ func (f *Fleet) enrollEach(
 		}
 		return nil
 	})
-	slices.SortFunc(e.Nsqds, func(a, b Enrolled) int { return strings.Compare(a.Node, b.Node) })
+	e.sort()
+}
+
+func (e *Enrollment) sort() {
+	slices.SortStableFunc(e.Nsqds, func(a, b Enrolled) int { return strings.Compare(a.Node, b.Node) })
 }
 
 func (e *Enrollment) addFailure(n Nsqd, err error) {

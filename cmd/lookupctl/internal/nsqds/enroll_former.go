@@ -26,7 +26,7 @@ func (f *Fleet) readFormer(
 ) (formerReplicas, error) {
 	addresses, err := updateStateFile(path, clusterID, replicas, voters)
 	if errors.Is(err, errNotStateFile) {
-		return nil, fmt.Errorf("--state-file: %w; nothing was changed; name another file", err)
+		return nil, fmt.Errorf("--state-file: %w; it was not changed; name another file", err)
 	} else if err != nil {
 		f.Out.Warn(fmt.Sprintf("--state-file: %v; removed replicas may stay in the nsqds' lists", err))
 	}

@@ -38,11 +38,14 @@ func (f *Fleet) enrollOnTimer(ctx context.Context, o EnrollOptions) (e Enrollmen
 			passed = append(passed, passedOver{replica, s, err})
 			continue
 		}
-		if e, err = f.through(f.Lookupd.Addrs[i:]...).enrollWithMembers(ctx, s, targets, o); err != nil {
-			return e, err
-		}
-		// As for any command, one working replica is enough. Doctor reports the others.
+		// This comes first, because the rest can take long, and needs the state file, which may be on a
+		// failed disk. The replicas' own errors do not count: as for any command, one that works is enough.
 		_ = helpStranded(ctx, append(passed, f.failingAmong(ctx, f.Lookupd.Addrs[i+1:])...), s.ClusterID, o, &e)
+		rest, err := f.through(f.Lookupd.Addrs[i:]...).enrollWithMembers(ctx, s, targets, o)
+		e.addFailure(Nsqd{}, err)
+		e.Addresses = rest.Addresses
+		e.Nsqds, e.Failures = append(e.Nsqds, rest.Nsqds...), append(e.Failures, rest.Failures...)
+		e.sort()
 		return e, nil
 	}
 	errs := helpStranded(ctx, passed, "", o, &e)
