@@ -58,8 +58,9 @@ func TestCanRestartWaits(t *testing.T) {
 		want(t, exitFailed, "", "lookupctl: r2 is not safe to stop: r2 does not vote yet\n")
 
 	a.set("GET /cluster/status", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
-	if got := lookupctl(t, a, "can-restart", "--wait=10s", "r2"); got.code != exitFailed {
-		t.Errorf("without permission: exit code %d", got.code)
+	if got := lookupctl(t, a, "can-restart", "--wait=10s", "r2"); got.code != exitFailed ||
+		strings.Contains(got.stderr.String(), "waiting") {
+		t.Errorf("without permission: exit code %d: %s", got.code, &got.stderr)
 	}
 }
 
@@ -93,5 +94,9 @@ func TestCanRestartNsqlookupd(t *testing.T) {
 	}
 	if got := lookupctl(t, a, "can-restart", "127.0.0.1"); got.code != exitDone {
 		t.Errorf("exit code %d: %s", got.code, got.stderr.String())
+	}
+	old.set("GET /topics", inOrder(reply(http.StatusInternalServerError, ""), old.routes["GET /topics"]))
+	if got := lookupctl(t, a, "can-restart", "127.0.0.1"); got.code != exitFailed {
+		t.Errorf("without the topics of the nsqlookupd: exit code %d: %s", got.code, &got.stdout)
 	}
 }

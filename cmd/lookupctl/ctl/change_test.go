@@ -171,12 +171,16 @@ func TestDeleteDoesNotAskOnATerminal(t *testing.T) {
 
 func TestOutcomesOfWrites(t *testing.T) {
 	const (
+		bulk     = "POST /topics/apply"
 		undelete = "POST /topic/undelete"
 		channels = `{"message":"DONE","channels":[{"topic":"t","channel":"a"}]`
 		missing  = `,"missing":[{"topic":"t","channel":"a","nodes":["n1:4151"]}]`
 	)
 	fail := reply(http.StatusInternalServerError, `{"message":"BROKEN"}`)
 	gap := ok(`{"nsqds":[{"broadcast_address":"n1","topics":[` + lacksAll + `]}]}`)
+	lacksB := ok(`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,` +
+		`"topics":[{"topic":"t","missing":["b"]}]}]}`)
+	newTopic, restore := writeFile(t, `topics.u = []`), "snapshot restore "+snapshotFile(t)
 	for _, c := range []struct {
 		args   string
 		faults routes
@@ -186,6 +190,15 @@ func TestOutcomesOfWrites(t *testing.T) {
 		{"apply -f " + t.TempDir() + "/none", nil, 1, "open "},
 		{"apply -f -", routes{"GET /topics": fail}, 1, "read the registry"},
 		{"apply -f -", routes{missingRoute: inOrder(gap, fail)}, 1, "could not be listed"},
+		{"apply -f " + writeFile(t, `topics.u = ["a"]`), routes{missingRoute: fail}, 0, "could not be listed"},
+		{"apply --prune -f -", routes{"GET /nodes": fail}, 1, "BROKEN"},
+		{"apply -f " + newTopic, routes{missingRoute: fail}, 0, "1 created, 0 deleted\n(end)"},
+		{"apply -f " + newTopic, routes{bulk: reply(http.StatusMethodNotAllowed, "")}, 1, "creating topics: "},
+		{"apply --prune -f -", routes{bulk: nil, "POST /channel/delete": fail, missingRoute: lacksB},
+			1, "deleting channels: "},
+		{"channel create t a", routes{missingRoute: nil, "GET /nodes": fail}, 0, "could not be listed"},
+		{restore, routes{missingRoute: fail}, 0, "could not check whether the nsqds have the channels"},
+		{restore + " --skip-nsqds", routes{missingRoute: fail}, 0, "held by live nsqds\n(end)"},
 		{"drain old", routes{"GET /cluster/history": ok(`{"records":[{"producer":"old:4150"}]}`)}, 1, "BROKEN"},
 		{"drain --offline", routes{"GET /cluster/status": offlineStatus(`,"offline":[{"producer":"old:4150"}]`)},
 			1, "BROKEN"},

@@ -43,6 +43,10 @@ func TestHistory(t *testing.T) {
 		t.Errorf("asked %q", got)
 	}
 	(&run{}).do(t, "--addr", f.URL, "-o", "json", "history").want(t, 0, deletedByAdmin+"\n"+nsqdGone+"\n", "")
+	f.set("GET /cluster/history", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+	if r := lookupctl(t, f, "history"); r.code != exitFailed {
+		t.Errorf("without permission: exit code %d", r.code)
+	}
 }
 
 func TestHistoryFollows(t *testing.T) {
@@ -72,6 +76,9 @@ func TestHistoryFollows(t *testing.T) {
 	}
 	if asked := f.asked(http.MethodGet); !strings.Contains(asked[len(asked)-2], "index=7") {
 		t.Errorf("requests after a failover to a lagging replica: %q, want index=7", asked)
+	}
+	if second := f.asked(http.MethodGet)[1]; !strings.HasSuffix(second, "&wait=5s") {
+		t.Errorf("%s does not wait for half of the timeout", second)
 	}
 }
 

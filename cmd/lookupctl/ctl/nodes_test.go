@@ -56,4 +56,8 @@ func TestConflicts(t *testing.T) {
 		`"conflicts":[{"producer":"n1:4150","claims":[{"hostname":"m1"`) {
 		t.Errorf("nodes prints %s", r.stdout.String())
 	}
+	a.set("GET /cluster/status", ok(statusJSON))
+	if r := lookupctl(t, a, "-o", "json", "nodes"); !strings.Contains(r.stdout.String(), `"conflicts":[]`) {
+		t.Errorf("without conflicts, nodes prints %s", &r.stdout)
+	}
 }

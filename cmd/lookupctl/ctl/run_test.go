@@ -3,8 +3,10 @@ package ctl
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,6 +42,28 @@ func TestInterruption(t *testing.T) {
 		if n := len(a.asked("GET")) + len(a.asked("POST")); n != 1 {
 			t.Errorf("%d requests", n)
 		}
+	}
+}
+
+type fullDisk struct{}
+
+func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left") }
+
+func TestOutputThatCannotBeWritten(t *testing.T) {
+	a := replicaOf(t, "n1:4151", "")
+	a.set("GET /cluster/fingerprint", printed("f"))
+	a.set("GET /cluster/status",
+		ok(`{"name":"r1","id":"1","registry":{"index":7},"members":[{"id":"1","role":"leader","alive":true}]}`))
+	for _, command := range []string{"verify", "topic undelete t", "snapshot restore " + snapshotFile(t)} {
+		r := &run{}
+		code := Run(t.Context(), strings.Fields("--addr "+a.URL+" "+command), nil, nil, fullDisk{}, &r.stderr)
+		if code != exitFailed || !strings.Contains(r.stderr.String(), "no space left") {
+			t.Errorf("%s: exit code %d: %s", command, code, &r.stderr)
+		}
+	}
+	offline := []string{"snapshot", "inspect", snapshotFile(t)}
+	if code := Run(t.Context(), offline, nil, nil, closedPipe{}, io.Discard); code != exitClosedPipe {
+		t.Errorf("into a closed pipe: exit code %d", code)
 	}
 }
 

@@ -88,6 +88,11 @@ func TestShadowWithFailedPolls(t *testing.T) {
 			!strings.HasSuffix(r.stderr.String(), "connection refused; start it, or remove it from --from\n") {
 			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 		}
+		denying := shadowed(t, "r:3", `"x"`)
+		denying.set("GET /lookup?topic=t", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+		if r := compare(t, a, denying.URL); r.code != 1 || !strings.Contains(r.stderr.String(), "FORBIDDEN") {
+			t.Errorf("exit code %d, %s%s", r.code, &r.stdout, &r.stderr)
+		}
 		b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
 		r := compare(t, a, b.URL)
 		if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -69,6 +70,28 @@ func TestDivergences(t *testing.T) {
 	if r := lookupctl(t, a, "-o", "json", "members"); !strings.Contains(r.stdout.String(),
 		`"last_contact_ms":70,"divergences":1,`) {
 		t.Error(r.stdout.String())
+	}
+}
+
+func TestStatusOfAReplicaInTrouble(t *testing.T) {
+	alone := ok(`{"name":"r1","id":"1","role":"none","waiting_for":"its peers","registry":{"index":7},` +
+		`"commit":{"state":"failing","cause":"no_leader"},"last_backup":"2024-02-28T10:30:00Z"}`)
+	for _, c := range []struct {
+		args   string
+		status http.HandlerFunc
+		code   int
+		says   string
+	}{
+		{"status", alone, 0, "Commits      failing (no leader)"},
+		{"status", alone, 0, "Last backup  2024-02-28T10:30:00Z"},
+		{"tls status", alone, 1, "r1 is not in a cluster: its peers"},
+		{"verify", alone, 1, "r1 is not in a cluster: its peers"},
+		{"status -o json", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), 1, "FORBIDDEN"},
+	} {
+		r := lookupctl(t, serve(t, routes{"GET /cluster/status": c.status}), strings.Fields(c.args)...)
+		if out := r.stdout.String() + r.stderr.String(); r.code != c.code || !strings.Contains(out, c.says) {
+			t.Errorf("%s: exit code %d, want %d and %q\n%s", c.args, r.code, c.code, c.says, out)
+		}
 	}
 }
 

@@ -107,6 +107,13 @@ func (w *watcher) printed(where *captured.Text, want string) {
 	})
 }
 
+func TestWatchReadsALargeEvent(t *testing.T) {
+	a := serve(t, routes{})
+	a.show(world{index: 1, topics: map[string]string{"t1": strings.Repeat(" ", 100<<10) + `"c1"`}})
+	w := watch(t, "--addr", a.URL)
+	w.printed(&w.stderr, "watching 1 topic at "+a.URL+" until Ctrl-C\n")
+}
+
 func TestWatch(t *testing.T) {
 	a := serve(t, routes{})
 	a.show(world{index: 1, topics: map[string]string{"t1": `"c1"`}})
