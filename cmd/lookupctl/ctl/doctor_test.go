@@ -4,9 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -82,26 +80,34 @@ func TestDoctorAsksEveryAddress(t *testing.T) {
 				}
 			}
 		}
+		// Only a member knows the nsqds.
+		a := serve(t, routes{"GET /cluster/status": ok(member), "GET /cluster/nsqds": reply(500, "")})
+		r := (&run{}).do(t, "--addr", r2+","+a.URL, "doctor")
+		if !strings.Contains(r.stderr.String(), "skipped the nsqd checks: "+a.URL) {
+			t.Errorf("the member did not list the nsqds, but doctor says: %s", &r.stderr)
+		}
 	})
 }
 
 // After a rolling restart, nsqds can be missing connections even though none of them lost all of
 // its connections.
 func TestDoctorAllowsForReconnecting(t *testing.T) {
-	const started = `{"records":[{"kind":"replica_started","time":"2026-01-01T12:00:00Z"}]}`
-	a := serve(t, routes{
-		"GET /cluster/history":                              ok(`{"records":[]}`),
-		"GET /cluster/history?kind=replica_started&limit=1": ok(started),
-	})
-	p := newProgram(nil, nil, nil, nil)
-	p.flags.timeout = time.Minute
-	c := p.newClient([]string{a.URL}, client.Credentials{})
-	defer c.Close()
-	for minute, want := range map[int]bool{-1: true, 1: false} {
-		since := time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC)
-		if got := c.ConnectionsLostSince(t.Context(), since); got != want {
-			t.Errorf("since %s: %v", since, got)
-		}
+	const voter = `"role":"voter","alive":true,"health":"healthy","without_quorum":"overlay"}`
+	for started, warns := range map[string]bool{"11:58:59": true, "11:59:01": false} {
+		inBubble(t, func(t *testing.T) {
+			a := serve(t, routes{
+				"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","summary":{"title":"fine"},` +
+					`"members":[{"name":"r1",` + voter + `,{"name":"r2",` + voter + `]}`),
+				"GET /cluster/nsqds":   ok(`{"nsqds":[{"broadcast_address":"n1","sessions":[{"replica":"r1"}]}]}`),
+				"GET /cluster/history": ok(`{"records":[]}`),
+				"GET /cluster/history?kind=replica_started&limit=1": ok(
+					`{"records":[{"kind":"replica_started","time":"2024-02-29T` + started + `Z"}]}`),
+			})
+			out := lookupctl(t, a, "doctor").stdout.String()
+			if strings.Contains(out, "not connected to every voter") != warns {
+				t.Errorf("a replica started at %s:\n%s", started, out)
+			}
+		})
 	}
 }
 

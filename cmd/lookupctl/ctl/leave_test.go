@@ -19,7 +19,7 @@ func TestLeave(t *testing.T) {
 	with := func(tail string) http.HandlerFunc {
 		return ok(`{"id":"2","members":[` + strings.ReplaceAll(others+tail, "OTHER", "h2:4161") + `]}`)
 	}
-	const waits = "r1 is leaving\n"
+	const waits = "removed dead replica r5 (id 5)\nr1 is leaving\n"
 	const table = "REMAINS  ROLE    HEALTH   HTTP\nr2       leader  healthy  "
 	for _, c := range []struct {
 		name, stdout string
@@ -46,14 +46,15 @@ func TestLeave(t *testing.T) {
 			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `},` +
 			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,` +
 			`"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,` +
-			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `}],"seen_out":true}` + "\n",
+			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `}],"seen_out":true,` +
+			`"removed":[{"name":"r5","id":"5"}]}` + "\n",
 			"-o json leave --force", statusOfR4("9", "", "none", ""), with("")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := serve(t, routes{"GET /cluster/status": c.others})
 			a := serve(t,
 				routes{"GET /cluster/status": inOrder(ok(mine(b.host())), ok(mine(b.host())), hangUp, c.after),
-					"POST /cluster/leave": ok(`{"message":"LEFT"}`)})
+					"POST /cluster/leave": ok(`{"message":"LEFT","removed":[{"name":"r5","id":"5"}]}`)})
 			r := &run{names: []string{b.host(), "b"}}
 			r.do(t, append([]string{"--addr", a.URL}, strings.Fields(c.args)...)...)
 			r.want(t, 0, c.stdout, waits)

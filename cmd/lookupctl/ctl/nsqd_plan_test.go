@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -308,14 +309,20 @@ func TestStaleConnectionHidesNoMissingChannel(t *testing.T) {
 	}
 }
 
-func TestInterruptCausesOneWarning(t *testing.T) {
+func TestInterruptCausesOneWarning(t *testing.T) { inBubble(t, testInterruptCausesOneWarning) }
+
+func testInterruptCausesOneWarning(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	nsqd := nsqdWith(t, backlogged)
-	nsqd.set("POST /channel/create", func(http.ResponseWriter, *http.Request) { interrupt() })
+	nsqd.set("POST /channel/create", func(http.ResponseWriter, *http.Request) {
+		interrupt()
+		time.Sleep(time.Millisecond)
+	})
 	a := withTopicU(replicaOf(t, nsqd.host(), lacksAll+`,{"topic":"u","missing":["a"]}`))
 	r := (&run{ctx: ctx}).do(t, "--addr", a.URL, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']"))
 	if out := r.stderr.String(); r.code != 1 || strings.Count(out, "warning") != 1 ||
+		!strings.Contains(out, "may stay paused until you run: curl") ||
 		!strings.Contains(out, "nsqds may still lack t/a, t/b, u/a") {
 		t.Errorf("exit code %d\n%s", r.code, out)
 	}

@@ -1,9 +1,11 @@
 package ctl
 
 import (
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
@@ -22,4 +24,37 @@ func TestInspectInvalidFiles(t *testing.T) {
 	}
 	(&run{}).do(t, "snapshot", "inspect", "/nowhere/x").want(t, 1, "",
 		"lookupctl: read snapshot: open /nowhere/x: no such file or directory\n")
+}
+
+func TestInspectShowsThatASnapshotIsStale(t *testing.T) {
+	r := &run{stdin: strings.NewReader(snapshotWith(t, snapfile.Header{Unconfirmed: true}))}
+	if r.do(t, "snapshot", "inspect", "-"); !strings.Contains(r.stdout.String(), "the age of its data is unknown") {
+		t.Errorf("%s%s", &r.stdout, &r.stderr)
+	}
+}
+
+func TestSnapshotsStayOffTheTerminal(t *testing.T) {
+	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer terminal.Close()
+	if !output.IsTerminal(terminal) {
+		t.Skip("/dev/ptmx is not a terminal")
+	}
+	a := saves(t, ok(string(snapshotBytes(t, "body"))))
+	for _, command := range []string{"save", "inspect"} {
+		args := []string{"--addr", a.URL, "snapshot", command, "-"}
+		if code := Run(t.Context(), args, nil, terminal, terminal, terminal); code != exitUsage {
+			t.Errorf("%s: exit code %d", command, code)
+		}
+	}
+	file, err := os.Open(snapshotFile(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if r := (&run{stdin: file}).do(t, "snapshot", "inspect", "-"); r.code != 0 {
+		t.Errorf("from a redirected file: exit code %d: %s", r.code, &r.stderr)
+	}
 }

@@ -19,3 +19,17 @@ func TestRestoreOfChosenTopicsIsNeverWhole(t *testing.T) {
 		t.Errorf("posted %q, want %q", got, want)
 	}
 }
+
+func TestRestoreOfChosenTopicsWarnsOfLostMessages(t *testing.T) {
+	const names = `[{"topic":"t","channel":"a"},{"topic":"t","channel":"b"}]`
+	hasBoth := `{"topic_name":"t","channels":[{"channel_name":"a"},{"channel_name":"b"}]}`
+	for topic, warns := range map[string]bool{`{"topic_name":"t"}`: true, hasBoth: false} {
+		a := replicaOf(t, nsqdWith(t, topic).host(), lacksAll)
+		a.set("POST /cluster/restore/topics", ok(`{"message":"DONE","created":`+names+`}`))
+		r := lookupctl(t, a, "snapshot", "restore", "--topic", "t", snapshotFile(t))
+		if r.code != 0 || !strings.HasPrefix(r.stdout.String(), "+ channel a of topic t\n") ||
+			strings.Contains(r.stderr.String(), lostMessages) != warns {
+			t.Errorf("%s: exit code %d\n%s%s", topic, r.code, &r.stdout, &r.stderr)
+		}
+	}
+}

@@ -95,7 +95,8 @@ func TestMakingRoom(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		err := newProgram(nil, nil, io.Discard, io.Discard).makeRoom(dir, c.keep, c.size, c.free)
+		var stderr strings.Builder
+		err := newProgram(nil, nil, io.Discard, &stderr).makeRoom(dir, c.keep, c.size, c.free)
 		after := []byte(c.before)
 		for i := range after {
 			if _, err := os.Stat(path(i)); err != nil {
@@ -104,6 +105,9 @@ func TestMakingRoom(t *testing.T) {
 		}
 		if string(after) != c.after || (err == nil) != c.fits {
 			t.Errorf("%s: left %s, want %s; error %v", c.name, after, c.after, err)
+		}
+		if strings.Contains(stderr.String(), "keeps only") != (c.fits && c.keep == 168) {
+			t.Errorf("%s: %s", c.name, &stderr)
 		}
 	}
 }

@@ -39,8 +39,9 @@ func TestSavePrefersAConfirmedReplica(t *testing.T) {
 		if r.code != 0 || !strings.Contains(r.stderr.String(), "does not count") || len(a.asked("POST")) != 0 {
 			t.Errorf("%s, alone: exit code %d, %s", name, r.code, r.stderr.String())
 		}
+		b.set("POST /cluster/snapshot/saved", ok(""))
 		r = (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
-		if r.stdout.String() != current || len(b.asked("POST")) != 1 {
+		if r.stdout.String() != current || len(b.asked("POST")) != 1 || strings.Contains(r.stderr.String(), "overdue") {
 			t.Errorf("%s, with a current replica: %s", name, r.stderr.String())
 		}
 	}

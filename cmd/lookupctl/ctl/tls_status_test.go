@@ -80,6 +80,10 @@ func TestTLSStatusChecksClients(t *testing.T) {
 		want                string
 	}{
 		{"no plain client", quiet, quiet, "10m", true, "\nIt is safe to require TLS.\n"},
+		{"the table of replicas", quiet, quiet, "10m", true, "\nr2 "},
+		{"nsqds are not listed", quiet, quiet, "10m", true, "Before you set -tls-required"},
+		{"what a client needs", quiet, plain(5000), "10m", false, "give them the CA and https:// addresses"},
+		{"what nsqadmin needs", nsqadmin, plain(5000), "10m", false, "nsqadmin is the exception"},
 		{"a client of another replica", quiet, plain(5000), "10m", false, "10.0.0.9      curl/8      /lookup"},
 		{"a client of both", plain(9000), plain(5000), "10m", false, "10.0.0.9"},
 		{"a client that follows the redirect", nsqadmin, quiet, "10m", false, onlyWithCA},

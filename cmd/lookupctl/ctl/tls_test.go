@@ -83,10 +83,21 @@ func TestTLS(t *testing.T) {
 			"https://" + strings.TrimPrefix(serve(t, nil).URL, "http://"), "topics"},
 		"--cert and --key must be used together": {"--cert", path("admin.pem"), "topics"},
 		"must contain a token and nothing else":  {"--token-file", path(caFile), "topics"},
+		"nothing else":                           {"--addr", s.URL, "--token-file", writeFile(t, "\n"), "topics"},
 		"has no certificate in PEM form":         {"--cacert", token, "topics"},
 	} {
 		if r := today().do(t, args...); r.code == 0 || !strings.Contains(r.stderr.String(), want) {
 			t.Errorf("%v: exit code %d, %s; want %q", args, r.code, r.stderr.String(), want)
+		}
+	}
+	ca, err := os.ReadFile(path(caFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	damaged := writeFile(t, string(ca)+"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
+	for _, args := range [][]string{append(all, "--cacert", damaged), {"tls", "inspect", damaged}} {
+		if r := today().do(t, args...); r.code != 0 || !strings.Contains(r.stderr.String(), "only partly usable") {
+			t.Errorf("%v: exit code %d, %s", args, r.code, &r.stderr)
 		}
 	}
 }

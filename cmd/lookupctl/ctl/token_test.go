@@ -16,8 +16,9 @@ func TestTokenForListsOfPatterns(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "auth.toml")
 	for text, want := range map[string]string{
-		"\ufeff" + entry:    "ci-* ab-*",
-		entry + "topic = 1": path + ": line 6: unknown key entry.topic",
+		"\ufeff" + entry: "ci-* ab-*",
+		strings.Replace(entry, "ci-*", "{ci,x}", 1): "can never match",
+		entry + "topic = 1":                         path + ": line 6: unknown key entry.topic",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
