@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/tools/cmd/mutants/planted"
+	"github.com/raftlookupd/raftlookupd/tools/cmd/mutants/internal/planted"
 )
 
 // test is one test function.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-//go:embed planted/planted.go
+//go:embed internal/planted/planted.go
 var plantedSource string
 
 // sourceFile is a file of a package under test.
