@@ -179,6 +179,7 @@ func renewalFinding(certs []certificate, predicate string) api.Finding {
 		Cause: cause,
 		Where: owners,
 		What:  fmt.Sprintf("%s %s: %s", Count(len(certs), "TLS certificate"), predicate, joinNames(details)),
-		Do:    strings.Join(advice, "; ") + "; then copy the new files to " + joinNames(owners) + "; no restart is needed",
+		Do: strings.Join(advice, "; ") + "; then copy the new files to " + joinNames(owners) +
+			"; no restart is needed",
 	}
 }

@@ -407,7 +407,8 @@ var causes = map[string]struct {
 		"different cluster keys"},
 	"no gossip key": {func(f *Facts) {
 		f.loseGossip([]string{"aa"}, []string{"aa"}, []string{})
-	}, []string{"problem|other_keys|r3|it uses no key, but r1 uses the key aa|adding or removing"}, "r3 has a different"},
+	}, []string{"problem|other_keys|r3|it uses no key, but r1 uses the key aa|adding or removing"},
+		"r3 has a different"},
 	"the first replica with a gossip key": {func(f *Facts) {
 		f.loseGossip([]string{}, []string{}, []string{"aa"})
 	}, []string{"problem|other_keys|r3|restart the remaining replicas|systemctl restart"}, "r3 has a different"},

@@ -30,7 +30,7 @@ func TestCallersToTry(t *testing.T) {
 		}
 		time.Sleep(callerKept)
 		g.AddCaller("3")
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		if got := g.callersToTry(nil); !slices.Equal(got, []string{"3"}) {
 			t.Errorf("got %v, want the one that called again", got)
 		}

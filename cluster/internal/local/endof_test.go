@@ -23,10 +23,11 @@ func TestEndOf(t *testing.T) {
 		facts EndFacts
 		want  fsm.Kind
 	}{
-		"the leader":                      {leads, fsm.KindCloseSession},
-		"a follower":                      {follows, fsm.KindCloseSession},
-		"no leader":                       {with(follows, func(f *EndFacts) { f.Leader = false }), fsm.KindDetach},
-		"a leader of long ago":            {with(follows, func(f *EndFacts) { f.Contact = recent + 1 }), fsm.KindDetach},
+		"the leader": {leads, fsm.KindCloseSession},
+		"a follower": {follows, fsm.KindCloseSession},
+		"no leader":  {with(follows, func(f *EndFacts) { f.Leader = false }), fsm.KindDetach},
+		"a leader of long ago": {with(follows, func(f *EndFacts) { f.Contact = recent + 1 }),
+			fsm.KindDetach},
 		"isolated":                        {with(follows, func(f *EndFacts) { f.Isolated = true }), fsm.KindDetach},
 		"leaving":                         {with(follows, func(f *EndFacts) { f.Leaving = true }), fsm.KindDetach},
 		"lost":                            {with(follows, func(f *EndFacts) { f.Lost = true }), fsm.KindDetach},

@@ -70,7 +70,7 @@ func TestCopiesAreBounded(t *testing.T) {
 			t.Errorf("listed %v, want %d", got, maxCopies)
 		}
 		c.add(helloOfCopy("me", 3))
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		if got := c.addresses(); !slices.Equal(got, []string{"copy3"}) {
 			t.Errorf("listed %v, want the one that was met again", got)
 		}

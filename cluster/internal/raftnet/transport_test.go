@@ -206,7 +206,7 @@ func TestAbstentionEnds(t *testing.T) {
 			if err := w.RequestPreVote("f", to, request, new(raft.RequestPreVoteResponse)); !errors.Is(err, want) {
 				t.Errorf("error %v, want %v", err, want)
 			}
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 		}
 	})
 }

@@ -127,7 +127,8 @@ func TestVoteIsComparedWithTheTerm(t *testing.T) {
 // Entries can arrive before the phase is written, and so can a request for a vote.
 func TestReplicaWithEntriesMayHaveVoted(t *testing.T) {
 	d, below := &DataPath{Dir: t.TempDir()}, checksummedNumbers{raft.NewInmemStore()}
-	if err := errors.Join(os.WriteFile(d.Path(VotesFile), nil, 0o600), below.SetUint64([]byte(termKey), 9)); err != nil {
+	emptied := os.WriteFile(d.Path(VotesFile), nil, 0o600)
+	if err := errors.Join(emptied, below.SetUint64([]byte(termKey), 9)); err != nil {
 		t.Fatal(err)
 	}
 	for want, state := range map[uint64]LogState{0: {}, 8: {Spans: []span{{1, 1, 1}}}} {
