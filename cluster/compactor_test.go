@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -93,4 +95,24 @@ func limitLog(r *Replica, bounds storage.LogLimits) {
 	synctest.Wait()
 	r.stores.Counted.Limits = bounds
 	r.stores.Counted.Sizes() // Taking the log's lock publishes the change to the goroutine that writes the log.
+}
+
+// A snapshot holds only what has been applied, so any other damaged entry remains a fault of the disk.
+func TestOnlyAppliedEntriesAreReplacedByASnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Conditions = new(findings.Conditions)
+		r := openReady(t, cfg)
+		change(t, r, fsm.CreateTopic("topic"))
+		applied := r.registry.Head().Index()
+		for _, index := range []uint64{applied + 1, applied} {
+			replaced := r.transport.Disk.Discard(index)
+			reported := slices.ContainsFunc(cfg.Conditions.Active(), func(c findings.Condition) bool {
+				return c.Kind == findings.CorruptEntry
+			})
+			if want := index == applied; replaced != want || reported != want {
+				t.Errorf("entry %d, with %d applied: replaced %v, reported %v", index, applied, replaced, reported)
+			}
+		}
+	})
 }

@@ -186,3 +186,27 @@ func TestCAIsReplacedWhileAReplicaWaitsForItsDisk(t *testing.T) {
 		w.awaitAllWell(c)
 	})
 }
+
+// Removing a CA must also end the connections that exist, or a leaked certificate would keep its access.
+func TestRemovedCAEndsReplication(t *testing.T) {
+	simulate(t, func(w *world) {
+		old, next := certstest.New(w.T, "old"), certstest.New(w.T, "new")
+		c, files := w.AddCluster("r", 3), map[replica]certs.Files{}
+		for _, r := range c {
+			files[r] = old.Replica(w.T)
+			r.Flags = append(r.Flags, tlsFlags(api.TLSRequire, files[r])...)
+		}
+		w.commitAtEach(w.form(c))
+		leaked := follower(c)
+		others := slices.DeleteFunc(slices.Clone(c), func(r replica) bool { return r == leaked })
+		for _, r := range others {
+			w.reissue(files[r], next, next.Cert)
+			w.reload(r)
+		}
+		w.create(others.AwaitLeader(), "secret")
+		time.Sleep(time.Second)
+		if slices.Contains(leaked.Opened().Applied().TopicNames(), "secret") {
+			w.Errorf("%s still receives changes", leaked)
+		}
+	})
+}
