@@ -51,7 +51,8 @@ func TestBackupsOfEarlierReleases(t *testing.T) {
 // may not read. Every healthy replica's backup must count, and that of a replica without a quorum must not.
 func TestBackupTokenWithEarlierReleases(t *testing.T) {
 	t.Parallel()
-	forReleases(t, []string{releases.Fifth, releases.Sixth, releases.Seventh, releases.Last}, func(t *testing.T, tag string) {
+	tags := []string{releases.Fifth, releases.Sixth, releases.Seventh, releases.Last}
+	forReleases(t, tags, func(t *testing.T, tag string) {
 		dir := t.TempDir()
 		auth, token := filepath.Join(dir, "auth.toml"), filepath.Join(dir, "token")
 		entry := fmt.Appendf(nil, "[[entry]]\nname = 'backup'\ntoken_sha256 = '%x'\nmay = ['admin']\n",
