@@ -45,29 +45,36 @@ func TestVolumeIsUnmountedAfterTheProbe(t *testing.T) {
 	})
 }
 
-// Clients wait until a standalone replica is ready, but never for one that depends on others or cannot become ready.
+// Clients wait until a standalone replica is ready, but not for one that cannot become ready.
 func TestAwaitStandalone(t *testing.T) {
-	for name, c := range map[string]struct {
-		change func(*Replica)
-		waits  bool
-	}{
-		"its first entry is slow": {func(*Replica) {}, true},
-		"it has left":             {func(r *Replica) { r.self.left.Store(true) }, false},
-		"Raft has stopped":        {func(r *Replica) { r.raft.Shutdown() }, false},
-	} {
-		runInBubble(t, name, func(t *testing.T) {
-			cfg := testConfig(t)
-			disk := withDisk(t, &cfg)
-			disk.hangAfter(writesBeforeFirstEntry + 1)
-			defer disk.repair()
-			r := open(t, cfg)
-			synctest.Wait()
-			c.change(r)
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		disk.hangAfter(writesBeforeFirstEntry + 1)
+		r := open(t, cfg)
+		waits := func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*standalonePoll)
 			defer cancel()
-			if r.awaitStandalone(ctx); (ctx.Err() != nil) != c.waits {
-				t.Errorf("waited: %v", !c.waits)
-			}
-		})
-	}
+			r.awaitStandalone(ctx)
+			return ctx.Err() != nil
+		}
+		if !waits() {
+			t.Error("clients do not wait for the first entry")
+		}
+		r.SetLeft(true)
+		if waits() {
+			t.Error("clients wait for a replica that has left")
+		}
+		r.SetLeft(false)
+
+		// Raft never resolves some of the futures that are pending at its shutdown, so let them finish.
+		disk.repair()
+		waitReady(t, r)
+		awaitKeys(t, r)
+		synctest.Wait()
+		r.raft.Shutdown()
+		if waits() {
+			t.Error("clients wait although Raft has stopped")
+		}
+	})
 }
