@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -354,4 +355,21 @@ func TestTimerHelpsAStrandedNsqdWithoutItsStateFile(t *testing.T) {
 	}
 	s.wantAddresses("name")
 	stranded.wantAddresses("name r2 r3")
+}
+
+// A script that finds a result on standard output takes the run for at least a partial success.
+func TestTimerPrintsJSONUnlessEverythingFails(t *testing.T) {
+	s := newEnrollSite(t, "r1")
+	args := []string{"-o", "json", "enroll", "--all", "--state-file", s.stateFile}
+	for range 2 { // The second run has nothing to change.
+		r := lookupctl(t, s.replica, args...)
+		if r.code != 0 || !strings.Contains(r.stdout.String(), `"flags":["-lookupd-tcp-address=r1`) {
+			t.Errorf("exit code %d: %s%s", r.code, &r.stdout, &r.stderr)
+		}
+	}
+	s.nsqd.set("GET /info", reply(http.StatusInternalServerError, ""))
+	s.setMembers("c1", "r1", "r4")
+	if r := lookupctl(t, s.replica, args...); r.code != 1 || r.stdout.String() != "" {
+		t.Errorf("without the nsqd: exit code %d: %s", r.code, &r.stdout)
+	}
 }
