@@ -345,6 +345,7 @@ func TestSnapshotReopensOnlyDroppedSessions(t *testing.T) {
 // What a snapshot says of the previous incarnation applies to none of this one's changes.
 func TestSnapshotOfThePreviousIncarnation(t *testing.T) {
 	run(t, func(before *replica) {
+		before.setConnected(false)
 		r := start(before.t, 2, slices.Clone(before.log))
 		if r.installSnapshot(); r.cfg.Journal.Applied.Load() != 0 {
 			t.Error("the journal takes its first change for applied")
