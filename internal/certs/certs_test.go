@@ -186,10 +186,8 @@ func TestExplainBrokenHandshake(t *testing.T) {
 		t.Fatal(err)
 	}
 	here, there := connected(t)
-	go func() {
-		_, _ = there.Write([]byte{0x16, 3, 1})
-		_ = there.Close()
-	}()
+	_, _ = there.Write([]byte{0x16, 3, 1})
+	_ = there.Close()
 	if err := tls.Server(here, s.Config()).Handshake(); err == nil ||
 		!strings.Contains(explained(err), "aborted the handshake") {
 		t.Errorf("half a handshake: %v", err)
