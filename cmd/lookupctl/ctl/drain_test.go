@@ -92,7 +92,8 @@ func testDrainWaits(t *testing.T) {
 	start := time.Now()
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("10", "6"),
 		stats("10", "2"), reply(http.StatusInternalServerError, ""), stats("10", "0"), stats("11", "0"))})
-	drainAndWait(t.Context(), t, nsqd, "--timeout", "2s").want(t, 0, "n:4150 has no messages left and is safe to stop\n",
+	drainAndWait(t.Context(), t, nsqd, "--timeout", "2s").want(t, 0,
+		"n:4150 has no messages left and is safe to stop\n",
 		`n:4150: 5 left: orders 5
 n:4150: 6 left: orders 6; still receiving messages; check that publishers use /publishers
 n:4150: 2 left: orders 2

@@ -42,7 +42,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		listens        int    // the TCP port in /info, if not 4150
 		ofNsqd         http.HandlerFunc
 		failing        string // a route of the cluster
-		recovers       bool   // that route fails only once
+		failsOnce      bool
 	}{
 		"a member's name":         {lookupds: "staging:4160 LOOKUP2.:4160"},
 		"a name unknown here":     {lookupds: "Hidden.:4160"},
@@ -83,7 +83,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		"no list of lookupds":     {ofNsqd: reply(http.StatusNotFound, ""), want: another},
 		"the nsqd fails":          {ofNsqd: unavailable, want: "returned 503"},
 		"no status":               {lookupds: ours, failing: "GET /cluster/status", want: unknown},
-		"a passing failure":       {lookupds: ours, failing: "GET /nodes", recovers: true},
+		"a passing failure":       {lookupds: ours, failing: "GET /nodes", failsOnce: true},
 		"no listing":              {lookupds: ours, failing: "GET /nodes", want: unknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 			}
 			cluster["GET /nodes?consistency=linearizable"] = cluster["GET /nodes"]
 			failure := unavailable
-			if c.recovers {
+			if c.failsOnce {
 				failure = inOrder(unavailable, cluster[c.failing])
 			}
 			cluster[c.failing] = failure
