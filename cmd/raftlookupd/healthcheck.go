@@ -49,11 +49,6 @@ func healthcheck(layout systemd.Layout, args, environ []string, out io.Writer) e
 		return usageError{fmt.Errorf("healthcheck: %w (usage: see raftlookupd healthcheck -help)", err)}
 	}
 	if err := ready(h); err != nil {
-		if !h.Given {
-			err = fmt.Errorf(
-				"%w; if the replica uses a different -http-address, pass it here too, or set "+
-					"RAFTLOOKUPD_HTTP_ADDRESS for both", err)
-		}
 		return fmt.Errorf("healthcheck: %w", err)
 	}
 	return nil
@@ -93,7 +88,7 @@ func ready(h config.Health) error {
 		Transport: &http.Transport{DialTLSContext: files.DialTLS, DisableKeepAlives: true},
 	}).Do(req)
 	if err != nil {
-		return fmt.Errorf("%w%s", err, adviceOnTLS(err))
+		return fmt.Errorf("%w%s%s", err, adviceOnTLS(err), adviceOnAddress(h))
 	}
 	if err := resp.Body.Close(); err != nil {
 		return err
@@ -104,8 +99,19 @@ func ready(h config.Health) error {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return fmt.Errorf("%s returned %s: pass a token with -token-file, or check /readyz, which needs none",
 			h.URL, resp.Status)
+	case http.StatusServiceUnavailable:
+		return fmt.Errorf("%s returned %s", h.URL, resp.Status)
 	}
-	return fmt.Errorf("%s returned %s", h.URL, resp.Status)
+	return fmt.Errorf("%s returned %s%s", h.URL, resp.Status, adviceOnAddress(h))
+}
+
+// adviceOnAddress returns a hint for when no replica responds at the default address.
+func adviceOnAddress(h config.Health) string {
+	if h.Given {
+		return ""
+	}
+	return "; if the replica uses a different -http-address, pass it here too, or set " +
+		"RAFTLOOKUPD_HTTP_ADDRESS for both"
 }
 
 // adviceOnTLS returns a hint for an error from verifying the replica's certificate, and "" for

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -111,5 +113,28 @@ func TestHealthcheckWithoutTheServicesFile(t *testing.T) {
 	}
 	if _, err := findHealth(layout, []string{"-config", dir}, nil); err == nil {
 		t.Error("a file that the user has named is ignored")
+	}
+}
+
+// A 503 comes from a replica that is not ready, so the default address was the right one.
+func TestHealthcheckSuggestsAnotherAddress(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/not-ready":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case "/no-response":
+			panic(http.ErrAbortHandler)
+		default:
+			http.NotFound(w, r)
+		}
+	}))
+	defer server.Close()
+	for path, suggests := range map[string]bool{"/not-ready": false, "/no-response": true, "/another-program": true} {
+		for _, given := range []bool{false, true} {
+			err := ready(config.Health{URL: server.URL + path, Given: given})
+			if err == nil || strings.Contains(err.Error(), "-http-address") != (suggests && !given) {
+				t.Errorf("%s, given %t: %v", path, given, err)
+			}
+		}
 	}
 }
