@@ -31,7 +31,9 @@ func TestLocalFailover(t *testing.T) {
 	blocks := steps(t, "docs/cluster.md#try-a-failover", 2)
 	m.startService("nsqd", strings.ReplaceAll(replace(t, blocks[0], "/tmp", "."), "\\\n", ""))
 	m.prints("lookupctl -o json nodes | jq '.producers | length'", "1")
-	m.followOnce(blocks[1])
+	// The operator's shell may be set up for another cluster, which the block must leave alone.
+	m.followOnce("export LOOKUPCTL_ADDR=lookup2 LOOKUPCTL_CACERT=other.pem LOOKUPCTL_TOKEN_FILE=other.token\n" +
+		blocks[1])
 	m.prints(`lookupctl -o json status | jq '.voting.able, (.leader | IN("r1", "r2"))'`, "2 true")
 	m.prints("lookupctl -o json lookup greetings | jq '.producers | length'", "1")
 }
