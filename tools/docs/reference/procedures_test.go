@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // fakePrograms makes a shell record each program in $CALLS instead of running it, and fail call number
@@ -146,5 +148,17 @@ func TestKubernetesRecoveryKeepsTheSurvivor(t *testing.T) {
 		if strings.Contains(recovery, text) != want {
 			t.Errorf("%s should occur: %t, in:\n%s", text, want, recovery)
 		}
+	}
+}
+
+// A file that the recipe left behind would be part of the replica's next, supposedly empty data path.
+func TestEmptyingADataPathMovesEveryFile(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "docs/emergencies.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "ls -d " + strings.ReplaceAll(findings.DataFiles, ",", "") + " 2>"
+	if !strings.Contains(string(page), want) {
+		t.Errorf("docs/emergencies.md does not contain %q", want)
 	}
 }
