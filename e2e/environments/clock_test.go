@@ -32,7 +32,7 @@ func TestLeaderClockOutsideCertificates(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	leader, err := f.Leader(ctx)
+	leader, err := f.WaitForLeader(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,11 +37,11 @@ func TestDNSFailure(t *testing.T) {
 			if _, err := fleet.Until(ctx, stepTimeout, func() error { return knowEachOther(f) }); err != nil {
 				t.Fatal(err)
 			}
-			server.SetFault(fault)
-			leader, err := f.Leader(ctx)
+			leader, err := f.WaitForLeader(ctx)
 			if err != nil {
 				t.Fatal(err)
 			}
+			server.SetFault(fault)
 			leader.Process.Kill()
 			expectCommits(t, "the leader was killed", f.Others(leader)...)
 			if err := leader.Start(); err != nil {

@@ -43,10 +43,7 @@ func benchIdle(b *testing.B, clients int) {
 	idle := startIdle(b, c, clients)
 	harness.Sleep(b.Context(), idleWarmUp)
 	waitCaughtUp(b, c)
-	leader, err := c.Leader()
-	if err != nil {
-		b.Fatal(err)
-	}
+	leader := c.WaitForLeader(b)
 	before, err := indexes(c)
 	if err != nil {
 		b.Fatal(err)

@@ -93,10 +93,7 @@ func (f *Fleet) Form(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err := Until(ctx, formTimeout, func() error {
-		_, err := f.Leader(ctx)
-		return err
-	})
+	_, err := f.WaitForLeader(ctx)
 	return err
 }
 
@@ -123,6 +120,16 @@ func (f *Fleet) Leader(ctx context.Context) (*Replica, error) {
 		leader = s.Leader
 	}
 	return f.replica(leader)
+}
+
+// WaitForLeader waits until Leader succeeds. On a busy machine, even a healthy cluster can be holding
+// an election.
+func (f *Fleet) WaitForLeader(ctx context.Context) (leader *Replica, err error) {
+	_, err = Until(ctx, formTimeout, func() (err error) {
+		leader, err = f.Leader(ctx)
+		return err
+	})
+	return leader, err
 }
 
 // AllVote checks that every replica is ready and is a voter or the leader.
