@@ -60,7 +60,6 @@ echo BACKUP_KEEP=2 >>$settings
 systemctl enable --now raftlookupd-backup.timer
 for _ in 1 2 3; do
 	systemctl start raftlookupd-backup
-	sleep 1 # the file names have a resolution of one second
 done
 saved=($backups/*)
 test ${#saved[@]} = 2

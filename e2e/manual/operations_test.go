@@ -183,8 +183,8 @@ func TestBackupsOnAFullVolume(t *testing.T) {
 	m.run(`ln -s /var/cache/current/raftlookupd /usr/local/bin; systemctl start raftlookupd
 		mkdir /var/lib/raftlookupd-backup; mount -t tmpfs -o size=16k none /var/lib/raftlookupd-backup`)
 	m.eventually("lookupctl topic create orders")
-	// Each snapshot takes a page of 4 KiB. The file names have a resolution of one second.
-	const backUp = "sleep 1; systemctl start raftlookupd-backup\n"
+	// Each snapshot takes a page of 4 KiB.
+	const backUp = "systemctl start raftlookupd-backup\n"
 	const count = "ls -A /var/lib/raftlookupd-backup | wc -l"
 	m.run(strings.Repeat(backUp, 5))
 	m.prints(count, "4")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
@@ -39,6 +40,11 @@ func (p *program) saveAndPrune(ctx context.Context, dir string, keepFiles int, f
 	name := p.clock().UTC().Format(backupNameLayout)
 	p.removeLeftovers(dir)
 	err := p.save(ctx, filepath.Join(dir, name), force)
+	// Another backup may have been taken in the same second.
+	if errors.Is(err, errFileExists) && await.Sleep(ctx, time.Second) {
+		name = p.clock().UTC().Format(backupNameLayout)
+		err = p.save(ctx, filepath.Join(dir, name), force)
+	}
 	if isFull(err) {
 		if err := p.makeRoomForSnapshot(ctx, dir, keepFiles); err != nil {
 			return err

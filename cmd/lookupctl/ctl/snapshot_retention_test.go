@@ -54,6 +54,27 @@ func TestSaveWithRetention(t *testing.T) {
 	}
 }
 
+func TestTwoBackupsInOneSecond(t *testing.T) {
+	replica := saves(t, ok(string(snapshotBytes(t, "body"))))
+	dir := t.TempDir()
+	first := filepath.Join(dir, "registry-20240229T120000Z.snap")
+	if err := os.WriteFile(first, []byte("first"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	r := &run{settings: func(s *settings) {
+		stopped := s.clock()
+		s.clock = func() time.Time { return stopped.Add(time.Since(began)) }
+	}}
+	r.do(t, "--addr", replica.URL, "snapshot", "save", "--keep=2", dir)
+	if got := files(t, dir); r.code != 0 || len(strings.Fields(got)) != 2 {
+		t.Errorf("exit code %d and files %q: %s", r.code, got, r.stderr.String())
+	}
+	if text, err := os.ReadFile(first); string(text) != "first" {
+		t.Errorf("the first backup now holds %q (%v)", text, err)
+	}
+}
+
 func TestRetentionNeedsADirectory(t *testing.T) {
 	replica := saves(t, ok(string(snapshotBytes(t, "body"))))
 	for _, path := range []string{"-", snapshotFile(t), filepath.Join(t.TempDir(), "missing")} {

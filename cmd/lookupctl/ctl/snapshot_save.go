@@ -161,10 +161,12 @@ func (p *program) showSaved(saved Saved) error {
 	})
 }
 
-// checkFileIsNew returns an error if the file exists and may not be overwritten.
+var errFileExists = errors.New("already exists")
+
+// checkFileIsNew returns errFileExists if the file exists and may not be overwritten.
 func checkFileIsNew(path string, force bool) error {
 	if _, err := os.Lstat(path); err == nil && !force {
-		return fmt.Errorf("%s already exists; choose another file or overwrite it with --force", path)
+		return fmt.Errorf("%s %w; choose another file or overwrite it with --force", path, errFileExists)
 	}
 	return nil
 }
