@@ -60,6 +60,17 @@ func (c Client) Info(ctx context.Context, nsqd string) (Info, error) {
 	return i, err
 }
 
+// BroadcastTCPPort returns the TCP port that the nsqd announces. The result is 0 if the nsqd is too old
+// to announce another port than it listens on.
+func (c Client) BroadcastTCPPort(ctx context.Context, nsqd string) (int, error) {
+	var port int
+	err := c.do(ctx, http.MethodGet, nsqd, "/config/broadcast_tcp_port", nil, nil, &port)
+	if rejected, ok := errors.AsType[*Error](err); ok && rejected.Status == http.StatusBadRequest {
+		return 0, nil
+	}
+	return port, err
+}
+
 // CreateChannel creates a channel in an existing topic. It succeeds if the channel already exists.
 func (c Client) CreateChannel(ctx context.Context, nsqd, topic, channel string) error {
 	return c.do(ctx, http.MethodPost, nsqd, "/channel/create", url.Values{"topic": {topic}, "channel": {channel}},

@@ -59,9 +59,6 @@ type Cluster struct {
 	Identified func(node string, as api.Nsqd)
 	// Hostname is the hostname that the nsqd has registered, if it is known.
 	Hostname string
-
-	// onlyAdds is set while Enroll removes no address from its nsqd.
-	onlyAdds bool
 }
 
 // Nsqd holds an nsqd's lookupd addresses before and after enrollment.
@@ -92,8 +89,7 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	if c.SkipUnchanged && slices.Equal(last, n.Before) {
 		return n, nil
 	}
-	c.onlyAdds = slices.Equal(all, last)
-	if err := c.set(ctx, &n, all, info); err != nil || c.onlyAdds {
+	if err := c.set(ctx, &n, all, info); err != nil || slices.Equal(all, last) {
 		return n, err
 	}
 	// The wait may have been long, so keep what another run has added in the meantime.
@@ -201,15 +197,12 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 func (c Cluster) registrations(ctx context.Context, nsqds []api.Nsqd, node string, info nsqdapi.Info) (own []api.Nsqd) {
 	hasHTTP := func(n api.Nsqd) bool { return httpAddress(n) == node }
 	hasTCP := func(n api.Nsqd) bool { return n.BroadcastAddress == info.BroadcastAddress && n.TCPPort == info.TCPPort }
-	// With another hostname and another TCP port, it may be a renamed nsqd or a neighbor. That is too
-	// little to remove an address.
-	isCandidate := func(n api.Nsqd) bool { return hasTCP(n) || (c.onlyAdds && hasHTTP(n)) }
 	for _, n := range nsqds {
-		if hasHostname(n, cmp.Or(c.Hostname, info.Hostname)) {
-			if hasHTTP(n) || hasTCP(n) {
-				own = append(own, n)
-			}
-		} else if c.Hostname == "" && isCandidate(n) && c.mayBeRenamed(ctx, n, node, info) {
+		if !hasHTTP(n) && !hasTCP(n) {
+			continue
+		}
+		if hasHostname(n, cmp.Or(c.Hostname, info.Hostname)) ||
+			(c.Hostname == "" && c.mayBeRenamed(ctx, n, node, info)) {
 			own = append(own, n)
 		}
 	}
@@ -235,8 +228,12 @@ func hasHostname(n api.Nsqd, hostname string) bool {
 // mayBeRenamed reports whether n may be the nsqd at node although it has registered another hostname,
 // which an nsqd keeps doing after its machine is renamed. Its old name may no longer resolve.
 func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd, node string, info nsqdapi.Info) bool {
-	if _, port, _ := net.SplitHostPort(node); port != strconv.Itoa(n.HTTPPort) {
-		return false
+	if _, port, _ := net.SplitHostPort(node); port != strconv.Itoa(n.HTTPPort) || info.TCPPort != n.TCPPort {
+		// Either a port is translated, or n is a neighbor, which announces another TCP port.
+		announced, err := c.Nsqds.BroadcastTCPPort(ctx, node)
+		if err != nil || cmp.Or(announced, info.TCPPort) != n.TCPPort {
+			return false
+		}
 	}
 	there, err := c.Nsqds.Info(ctx, httpAddress(n))
 	return err != nil || there == info

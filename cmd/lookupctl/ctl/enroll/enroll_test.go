@@ -197,6 +197,10 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 				w.WriteHeader(http.StatusBadGateway)
 			case r.URL.Path == "/info":
 				json.NewEncoder(w).Encode(nsqdapi.Info{BroadcastAddress: "n1", TCPPort: 4150, Hostname: hostname})
+			case r.URL.Path == "/config/broadcast_tcp_port" && r.Host == "n1:4251":
+				io.WriteString(w, "4250")
+			case r.URL.Path == "/config/broadcast_tcp_port":
+				io.WriteString(w, "4150")
 			default:
 				f.ServeHTTP(w, r)
 			}
@@ -268,27 +272,48 @@ func TestEnrollWaitsForTheLiveReplicas(t *testing.T) {
 	})
 }
 
-// A renamed machine with a mapped TCP port looks like a neighbor that announces the same HTTP address.
-func TestRenamedNsqdWithAMappedPort(t *testing.T) {
-	for host, isAccepted := range map[string]bool{"n1": true, "n2": false} {
+// The nsqd listens on port 4150, and its machine has been renamed. With a translated port, only the TCP port that it
+// announces distinguishes it from a neighbor.
+func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
+	for _, c := range []struct {
+		name, node string
+		host       string // of the registered nsqd
+		port       int    // of the registered nsqd
+		status     int    // of the response about the announced port
+		announced  string
+		connected  bool
+	}{
+		{"a mapped TCP port", "n1:4151", "n1", 6150, http.StatusOK, "6150", true},
+		{"a neighbor", "n1:4151", "n1", 6150, http.StatusOK, "4150", false},
+		{"another host", "n1:4151", "n2", 6150, http.StatusOK, "6150", false},
+		{"a tunnel", "tunnel:80", "n1", 4150, http.StatusOK, "4150", true},
+		{"a tunnel to a neighbor", "tunnel:80", "n1", 4150, http.StatusOK, "6150", false},
+		{"a tunnel to an old nsqd", "tunnel:80", "n1", 4150, http.StatusBadRequest, "", true},
+		{"a neighbor of an old nsqd", "n1:4151", "n1", 6150, http.StatusBadRequest, "", false},
+		{"a failed request", "tunnel:80", "n1", 4150, http.StatusBadGateway, "", false},
+	} {
 		f := &fakeNsqd{addresses: []string{"old"}}
 		serve := func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/info" {
+			switch r.URL.Path {
+			case "/info":
 				io.WriteString(w, `{"broadcast_address":"n1","tcp_port":4150,"hostname":"new"}`)
-				return
+			case "/config/broadcast_tcp_port":
+				w.WriteHeader(c.status)
+				io.WriteString(w, c.announced)
+			default:
+				f.ServeHTTP(w, r)
 			}
-			f.ServeHTTP(w, r)
 		}
-		n := api.Nsqd{BroadcastAddress: host, TCPPort: 6150, HTTPPort: 4151}
+		n := api.Nsqd{BroadcastAddress: c.host, TCPPort: c.port, HTTPPort: 4151}
 		n.Sessions = []api.Session{{Replica: "r1", Hostname: "old"}}
-		c := Cluster{
+		cluster := Cluster{
 			Replicas:  []Replica{{"r1", "r1", true}},
 			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
 			Connected: func(context.Context) ([]api.Nsqd, error) { return []api.Nsqd{n}, nil },
-			Keep:      true,
 		}
-		if _, err := c.Enroll(t.Context(), "n1:4151"); (err == nil) != isAccepted {
-			t.Errorf("registered as %s: %v", host, err)
+		_, err := cluster.Enroll(t.Context(), c.node)
+		if (err == nil) != c.connected || slices.Contains(f.addresses, "old") == c.connected {
+			t.Errorf("%s: the nsqd has %q: %v", c.name, f.addresses, err)
 		}
 	}
 }
