@@ -20,8 +20,12 @@ fi
 wide=(partitions diagnosis parity environments slowio manual)
 mapfile -t others < <(go list ./... | grep -vE "/e2e/($(IFS='|' && echo "${wide[*]}"))$")
 
+# The lanes would starve this test's containers; see e2e/DESIGN.md.
+alone='^TestContainers$'
+
 status=0
 run -p 1 "${wide[@]/#/./}" &
-run -p 1 "${others[@]}" || status=$?
+run -p 1 -skip "$alone" "${others[@]}" || status=$?
 wait $! || status=$?
+run -run "$alone" ./features || status=$?
 exit "$status"

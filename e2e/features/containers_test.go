@@ -26,13 +26,13 @@ type containers struct {
 	compose []string // docker compose or docker-compose, with its flags
 }
 
-// TestContainers runs the repository's docker-compose.yml.
+// TestContainers runs the repository's docker-compose.yml. It must not run beside other tests, which would
+// starve the containers; see DESIGN.md.
 func TestContainers(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	if testing.Short() {
 		t.Skip("builds images")
 	}
-	t.Parallel()
 	w := startContainers(t)
 	var clients []*harness.FakeNsqd
 	for i, first := range w.TCPAddresses() {
