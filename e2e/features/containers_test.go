@@ -85,15 +85,15 @@ func (w *containers) secure(t *testing.T) {
 		return err
 	})
 	change := append(lookupctl, "topic", "create", "secured")
-	if _, err := w.run(change...); err == nil || !strings.Contains(err.Error(), "UNAUTHORIZED") {
-		t.Errorf("a change without a certificate: %v", err)
-	}
 	// Retry, because there may be no leader yet.
 	harness.Eventually(t, harness.Timeout, func() error {
 		_, err := w.run(append(change, "--cert", filepath.Join(dir, "admin.pem"), "--key",
 			filepath.Join(dir, "admin-key.pem"))...)
 		return err
 	})
+	if _, err := w.run(change...); err == nil || !strings.Contains(err.Error(), "UNAUTHORIZED") {
+		t.Errorf("a change without a certificate: %v", err)
+	}
 }
 
 // startContainers builds the image and starts the cluster. It skips the test if Docker is
