@@ -60,8 +60,8 @@ func (c Client) Info(ctx context.Context, nsqd string) (Info, error) {
 	return i, err
 }
 
-// BroadcastTCPPort returns the TCP port that the nsqd announces. The result is 0 if the nsqd is too old
-// to announce another port than it listens on.
+// BroadcastTCPPort returns the TCP port that the nsqd announces. It returns 0 for an nsqd before 1.2.1,
+// which always announces the port that it listens on.
 func (c Client) BroadcastTCPPort(ctx context.Context, nsqd string) (int, error) {
 	var port int
 	err := c.do(ctx, http.MethodGet, nsqd, "/config/broadcast_tcp_port", nil, nil, &port)

@@ -60,7 +60,7 @@ func knownNames() names {
 	n := names{
 		flags: []string{"yes", "help", "h", "race", "parallel", "lookupd-tcp-address", "lookupd-http-address",
 			"http-client-tls-root-ca-file", "http-client-tls-cert", "http-client-tls-key", "broadcast-http-port",
-			"no-hooks"},
+			"broadcast-tcp-port", "no-hooks"},
 		variables: []string{"RAFTLOOKUPD_TAG", "RAFTLOOKUPD_"},
 	}
 	for _, o := range config.Options() {

@@ -226,17 +226,15 @@ func hasHostname(n api.Nsqd, hostname string) bool {
 }
 
 // mayBeRenamed reports whether n may be the nsqd at node although it has registered another hostname,
-// which an nsqd keeps doing after its machine is renamed. Its old name may no longer resolve.
+// which an nsqd keeps doing after its machine is renamed. The nsqd must announce n's address and TCP port,
+// and no nsqd with the registered hostname may respond at n's HTTP address, which may no longer resolve.
 func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd, node string, info nsqdapi.Info) bool {
-	if _, port, _ := net.SplitHostPort(node); port != strconv.Itoa(n.HTTPPort) || info.TCPPort != n.TCPPort {
-		// Either a port is translated, or n is a neighbor, which announces another TCP port.
-		announced, err := c.Nsqds.BroadcastTCPPort(ctx, node)
-		if err != nil || cmp.Or(announced, info.TCPPort) != n.TCPPort {
-			return false
-		}
+	port, err := c.Nsqds.BroadcastTCPPort(ctx, node)
+	if err != nil || info.BroadcastAddress != n.BroadcastAddress || cmp.Or(port, info.TCPPort) != n.TCPPort {
+		return false
 	}
 	there, err := c.Nsqds.Info(ctx, httpAddress(n))
-	return err != nil || there == info
+	return err != nil || !hasHostname(n, there.Hostname)
 }
 
 // lacking returns the live replicas to which the nsqd with these registrations may not be connected.

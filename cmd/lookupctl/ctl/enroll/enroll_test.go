@@ -175,6 +175,8 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 		{"the reverse", "n1:4251", all{down("n1", 4150, 4151, "own"), up("n1", 4250, 4251, "own")}, "", "", true},
 		{"not registered", "n1:4251", all{up("n1", 4150, 4151, "a")}, "", "", false},
 		{"by its inner address", "inner:4151", all{up("n1", 4150, 4151, "a")}, "a", "", false},
+		{"by its inner address alone", "inner:4151", all{up("n1", 4150, 4151, "a")}, "", "", false},
+		{"a shared name", "alias:4151", all{up("n1", 4150, 4151, "a")}, "a", "", false},
 		{"a shared HTTP address", "n1:4151", all{up("n1", 4250, 4151, "a")}, "", "", false},
 		{"told apart", "n1:4151", all{up("n1", 4150, 4151, "own"), down("n1", 4250, 4151, "own")}, "", "", true},
 		{"not told apart", "n1:4151", all{up("n1", 4350, 4151, "own"), down("n1", 4250, 4151, "own")}, "", "", false},
@@ -184,6 +186,7 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 		{"translated and renamed", "outer:80", all{up("n1", 4150, 4151, "old")}, "", "old", true},
 		{"renamed", "n1:4151", all{up("n1", 4150, 4151, "old")}, "", "", true},
 		{"renamed, by an alias", "alias:4151", all{up("n1", 4150, 4151, "old")}, "own", "", true},
+		{"a stranger has its old name", "alias:4151", all{up("n1", 4150, 4151, "old")}, "a", "", true},
 		{"its old name is gone", "alias:4151", all{up("n1", 4150, 4151, "old")}, "", "", true},
 		{"listed as another", "outer:4151", all{up("n1", 4150, 4151, "a")}, "", "own", false},
 		{"no hostname in sessions", "outer:80", all{up("n1", 4150, 4151, "")}, "", "", true},
@@ -197,7 +200,7 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 				w.WriteHeader(http.StatusBadGateway)
 			case r.URL.Path == "/info":
 				json.NewEncoder(w).Encode(nsqdapi.Info{BroadcastAddress: "n1", TCPPort: 4150, Hostname: hostname})
-			case r.URL.Path == "/config/broadcast_tcp_port" && r.Host == "n1:4251":
+			case r.URL.Path == "/config/broadcast_tcp_port" && (r.Host == "n1:4251" || r.Host == "inner:4151"):
 				io.WriteString(w, "4250")
 			case r.URL.Path == "/config/broadcast_tcp_port":
 				io.WriteString(w, "4150")
@@ -286,6 +289,7 @@ func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
 		{"a mapped TCP port", "n1:4151", "n1", 6150, http.StatusOK, "6150", true},
 		{"a neighbor", "n1:4151", "n1", 6150, http.StatusOK, "4150", false},
 		{"another host", "n1:4151", "n2", 6150, http.StatusOK, "6150", false},
+		{"at another host's address", "n2:4151", "n2", 6150, http.StatusOK, "6150", false},
 		{"a tunnel", "tunnel:80", "n1", 4150, http.StatusOK, "4150", true},
 		{"a tunnel to a neighbor", "tunnel:80", "n1", 4150, http.StatusOK, "6150", false},
 		{"a tunnel to an old nsqd", "tunnel:80", "n1", 4150, http.StatusBadRequest, "", true},
