@@ -9,23 +9,26 @@ go run ./cmd/prepare "$E2E_PROGRAMS"
 
 run() { go test -count=1 -vet=off -timeout 30m "$@"; }
 
-if [[ -n ${E2ESUITES:-}${E2EPACKAGES:-} ]]; then
-	read -ra suites <<<"${E2ESUITES:-./...}"
+if [[ -n ${E2ESUITES:-} ]]; then
+	read -ra suites <<<"$E2ESUITES"
 	run -p "${E2EPACKAGES:-1}" "${suites[@]}"
 	exit
 fi
 
-# The suites mostly wait, so they run in two lanes. Those that start ten clusters at a time share one
-# lane, because two of them together overload two cores.
-wide=(partitions diagnosis parity environments slowio manual)
-mapfile -t others < <(go list ./... | grep -vE "/e2e/($(IFS='|' && echo "${wide[*]}"))$")
-
-# The lanes would starve this test's containers; see e2e/DESIGN.md.
+# Other suites would starve this test's containers; see e2e/DESIGN.md.
 alone='^TestContainers$'
 
 status=0
-run -p 1 "${wide[@]/#/./}" &
-run -p 1 -skip "$alone" "${others[@]}" || status=$?
-wait $! || status=$?
+if [[ -n ${E2EPACKAGES:-} ]]; then
+	run -p "$E2EPACKAGES" -skip "$alone" ./... || status=$?
+else
+	# The suites mostly wait, so they run in two lanes. Those that start ten clusters at a time share one
+	# lane, because two of them together overload two cores.
+	wide=(partitions diagnosis parity environments slowio manual)
+	mapfile -t others < <(go list ./... | grep -vE "/e2e/($(IFS='|' && echo "${wide[*]}"))$")
+	run -p 1 "${wide[@]/#/./}" &
+	run -p 1 -skip "$alone" "${others[@]}" || status=$?
+	wait $! || status=$?
+fi
 run -run "$alone" ./features || status=$?
 exit "$status"

@@ -85,7 +85,7 @@ func (w *containers) secure(t *testing.T) {
 		return err
 	})
 	change := append(lookupctl, "topic", "create", "secured")
-	// Retry, because there may be no leader yet.
+	// Retry, because there may be no leader yet. Until there is one, any change fails with NO_LEADER.
 	harness.Eventually(t, harness.Timeout, func() error {
 		_, err := w.run(append(change, "--cert", filepath.Join(dir, "admin.pem"), "--key",
 			filepath.Join(dir, "admin-key.pem"))...)
