@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
@@ -126,7 +127,10 @@ func exitMessages(p *harness.Process) []string {
 // hangs, and checks the exit code.
 func expectDiskExit(t *testing.T, r *harness.Replica, p *harness.Process, repair func(), says ...string) {
 	t.Helper()
-	harness.Eventually(t, harness.ClusterTimeout, func() error {
+	// A hung disk takes longest: 10 s until the replica gives up, and 20 s for the steps of its shutdown
+	// to time out. The limit must stay below the delay that strace injects.
+	const exitLimit = 45 * time.Second
+	harness.Eventually(t, exitLimit, func() error {
 		if !p.HasExited() && len(exitMessages(p)) == 0 {
 			return fmt.Errorf("%s still runs", p.Name)
 		}
