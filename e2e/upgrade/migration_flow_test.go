@@ -23,7 +23,8 @@ func (m *migration) startReaders(t *testing.T, addresses []string) (stop func())
 	t.Helper()
 	dir := t.TempDir()
 	args := []string{"-topic", flowTopic, "-channel", "archive", "-output-dir", dir, "-sync-interval", "100ms",
-		"-consumer-opt", "lookupd_poll_interval,100ms"}
+		"-consumer-opt", "lookupd_poll_interval,100ms",
+		"-consumer-opt", "msg_timeout," + harness.RedeliveryDelay.String()}
 	for _, a := range addresses {
 		args = append(args, "-lookupd-http-address", a)
 	}

@@ -105,6 +105,10 @@ func Discover(t *testing.T, topic, channel string, lookupds ...*Lookupd) (*Arriv
 	return in, said
 }
 
+// RedeliveryDelay is the message timeout of consumers that stop while messages flow. nsqd may send one
+// more message to a consumer that is closing, and by default delivers it again only after a minute.
+const RedeliveryDelay = 5 * time.Second
+
 // ConsumeInto starts a consumer that polls the lookupds at the given addresses and delivers its
 // messages to the Inbox. The consumer runs until the returned function is called or the test ends.
 func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *Inbox) (stop func()) {
@@ -112,6 +116,7 @@ func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *In
 	config := nsq.NewConfig()
 	config.LookupdPollInterval = 100 * time.Millisecond
 	config.MaxInFlight = 10
+	config.MsgTimeout = RedeliveryDelay
 	c, err := nsq.NewConsumer(topic, channel, config)
 	if err != nil {
 		t.Fatal(err)
