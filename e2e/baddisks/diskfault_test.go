@@ -159,6 +159,7 @@ type brokenDisk struct {
 const (
 	steadyTopic = "steady"
 	noSpace     = "no space left on device"
+	diskHangs   = "the disk hangs"
 )
 
 // diskCluster adds a fake nsqd that reconnects when its replica exits. The tests look up its topic

@@ -79,7 +79,7 @@ type diskFault struct {
 var diskFaults = []diskFault{
 	{"full", "pwrite64,write,ftruncate,fallocate:error=ENOSPC", noSpace},
 	{"fsync fails", "fdatasync,fsync:error=EIO", "input/output error"},
-	{"hangs", "fdatasync,fsync:delay_enter=60s", "the disk hangs"},
+	{"hangs", "fdatasync,fsync:delay_enter=60s", diskHangs},
 }
 
 // diskFiles returns the strace arguments that limit a fault to r's files. strace matches exact
@@ -127,10 +127,13 @@ func exitMessages(p *harness.Process) []string {
 // hangs, and checks the exit code.
 func expectDiskExit(t *testing.T, r *harness.Replica, p *harness.Process, repair func(), says ...string) {
 	t.Helper()
-	// A hung disk takes longest: 10 s until the replica gives up, and 20 s for the steps of its shutdown
-	// to time out. The limit must stay below the delay that strace injects.
-	const exitLimit = 45 * time.Second
-	harness.Eventually(t, exitLimit, func() error {
+	limit := harness.ClusterTimeout
+	if slices.Contains(says, diskHangs) {
+		// The replica gives up after 10 s, and its shutdown takes 20 s more to time out. The limit must
+		// stay below the delay that strace injects.
+		limit = 45 * time.Second
+	}
+	harness.Eventually(t, limit, func() error {
 		if !p.HasExited() && len(exitMessages(p)) == 0 {
 			return fmt.Errorf("%s still runs", p.Name)
 		}
