@@ -226,13 +226,14 @@ func hasHostname(n api.Nsqd, hostname string) bool {
 }
 
 // mayBeRenamed reports whether n may be the nsqd at node although it has registered another hostname,
-// which an nsqd keeps doing after its machine is renamed. The nsqd must announce n's address and TCP port,
-// and no nsqd with the registered hostname may respond at n's HTTP address, which may no longer resolve.
+// which an nsqd keeps doing after its machine is renamed.
 func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd, node string, info nsqdapi.Info) bool {
 	port, err := c.Nsqds.BroadcastTCPPort(ctx, node)
 	if err != nil || info.BroadcastAddress != n.BroadcastAddress || cmp.Or(port, info.TCPPort) != n.TCPPort {
 		return false
 	}
+	// If an nsqd with the registered hostname responds at n's address, the registration is that nsqd's.
+	// An error proves nothing, because a renamed machine can lose its DNS record.
 	there, err := c.Nsqds.Info(ctx, httpAddress(n))
 	return err != nil || !hasHostname(n, there.Hostname)
 }

@@ -279,12 +279,12 @@ func TestEnrollWaitsForTheLiveReplicas(t *testing.T) {
 // announces distinguishes it from a neighbor.
 func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
 	for _, c := range []struct {
-		name, node string
-		host       string // of the registered nsqd
-		port       int    // of the registered nsqd
-		status     int    // of the response about the announced port
-		announced  string
-		connected  bool
+		name, node     string
+		registeredHost string
+		registeredPort int
+		configStatus   int
+		announcedPort  string
+		connected      bool
 	}{
 		{"a mapped TCP port", "n1:4151", "n1", 6150, http.StatusOK, "6150", true},
 		{"a neighbor", "n1:4151", "n1", 6150, http.StatusOK, "4150", false},
@@ -302,13 +302,13 @@ func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
 			case "/info":
 				io.WriteString(w, `{"broadcast_address":"n1","tcp_port":4150,"hostname":"new"}`)
 			case "/config/broadcast_tcp_port":
-				w.WriteHeader(c.status)
-				io.WriteString(w, c.announced)
+				w.WriteHeader(c.configStatus)
+				io.WriteString(w, c.announcedPort)
 			default:
 				f.ServeHTTP(w, r)
 			}
 		}
-		n := api.Nsqd{BroadcastAddress: c.host, TCPPort: c.port, HTTPPort: 4151}
+		n := api.Nsqd{BroadcastAddress: c.registeredHost, TCPPort: c.registeredPort, HTTPPort: 4151}
 		n.Sessions = []api.Session{{Replica: "r1", Hostname: "old"}}
 		cluster := Cluster{
 			Replicas:  []Replica{{"r1", "r1", true}},
