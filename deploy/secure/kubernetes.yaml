@@ -269,7 +269,7 @@ spec:
             app.kubernetes.io/name: raftlookupd
       containers:
       - name: raftlookupd
-        image: ghcr.io/raftlookupd/raftlookupd:1.0.2
+        image: ghcr.io/raftlookupd/raftlookupd:1.0.3
         imagePullPolicy: IfNotPresent
         args:
         - -data-path=/data

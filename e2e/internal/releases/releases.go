@@ -27,8 +27,10 @@ const (
 	Sixth = "v0.6.0"
 	// Seventh is the last release whose lookupctl does not check the hostname of an nsqd.
 	Seventh = "v1.0.0"
+	// Eighth is the last release that does not report the expiry of a CA.
+	Eighth = "v1.0.1"
 	// Last is the newest release.
-	Last = "v1.0.1"
+	Last = "v1.0.2"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -37,7 +39,9 @@ const (
 )
 
 // All returns the tags of all releases, oldest first.
-func All() []string { return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Last} }
+func All() []string {
+	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Last}
+}
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
 var ErrNoHistory = errors.New(
