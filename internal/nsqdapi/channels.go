@@ -12,9 +12,28 @@ import (
 type Topic struct {
 	Name   string `json:"topic_name"`
 	Paused bool   `json:"paused"`
-	// Depth is the number of messages that have not been copied to the channels yet.
-	Depth    int       `json:"depth"`
+	// Queue holds the messages that have not been copied to the channels yet.
+	Queue
 	Channels []Channel `json:"channels"`
+}
+
+// Queue is the size of a topic's or a channel's queue.
+type Queue struct {
+	// Depth is the number of messages in memory, plus DiskDepth.
+	Depth     int64 `json:"depth"`
+	DiskDepth int64 `json:"backend_depth"`
+}
+
+// HasUncounted reports whether an unknown number of messages is on disk. After a crash, nsqd's count lacks the
+// last ones written, so it falls below zero as they are read. nsqd resets it once the queue is empty.
+func (q Queue) HasUncounted() bool { return q.Depth < 0 || q.DiskDepth < 0 }
+
+// Messages returns how many messages the queue holds at least.
+func (q Queue) Messages() int64 {
+	if q.HasUncounted() {
+		return max(q.Depth-q.DiskDepth, 0) + 1
+	}
+	return q.Depth
 }
 
 // Channel is a channel of a Topic.

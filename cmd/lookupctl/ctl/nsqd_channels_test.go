@@ -185,6 +185,8 @@ func TestRepairDoesAsLittleAsItCan(t *testing.T) {
 		"shares its backlog":      {lacksAll, backlogged, "b", 1, "pause a b unpause", "all its registered channels"},
 		"shares it with a third": {`{"topic":"t","missing":["a","b","c"]}`, backlogged, "a b",
 			1, "pause a b c unpause", ""},
+		"has lost count": {lacksAll, `{"topic_name":"t","depth":0,"backend_depth":-2}`, "b",
+			1, "pause a b unpause", "receives the waiting messages"},
 		"is empty":               {lacksAll, `{"topic_name":"t"}`, "a b", 1, "pause a b unpause", ""},
 		"has large stats":        {lacksAll, large, "a b", 1, "pause a b unpause", "5 waiting messages"},
 		"has just got a channel": {lacksAll, delivering, "a b", 1, "a b", "from now on"},

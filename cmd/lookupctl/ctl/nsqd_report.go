@@ -51,8 +51,10 @@ func describeDelivery(o nsqds.Outcome) string {
 	if len(o.Created) > 1 {
 		who = "each"
 	}
-	if o.Waiting > 0 {
-		what = findings.Count(o.Waiting, "waiting message") + " and all new ones"
+	if o.Waiting.HasUncounted() {
+		what = "the waiting messages and all new ones"
+	} else if n := o.Waiting.Messages(); n > 0 {
+		what = findings.Count(int(n), "waiting message") + " and all new ones"
 	}
 	if len(o.Created) > len(o.Channels) {
 		what += "; the topic had no channel, so all its registered channels were created"

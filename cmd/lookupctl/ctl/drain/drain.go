@@ -7,7 +7,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
 // Left describes the messages that remain on an nsqd.
@@ -21,9 +24,11 @@ type Topic struct {
 	Name     string
 	Messages int64    // queued, in flight and deferred, summed over the channels
 	Stuck    []string // obstacles to delivery, such as "channel x has no consumer"
+	// HasUncounted is set if the nsqd has lost count in a crash, so that Messages is only a lower bound.
+	HasUncounted bool
 }
 
-// Messages returns how many messages are left.
+// Messages returns how many messages are left at least.
 func (l Left) Messages() (n int64) {
 	for _, t := range l.Topics {
 		n += t.Messages
@@ -45,20 +50,26 @@ func (l Left) String() string {
 	if more := len(l.Topics) - most; more > 0 {
 		texts = append(texts, fmt.Sprintf("and %d more topics", more))
 	}
-	return fmt.Sprintf("%d left: %s", l.Messages(), strings.Join(texts, ", "))
+	summary := fmt.Sprintf("%d left: %s", l.Messages(), strings.Join(texts, ", "))
+	if slices.ContainsFunc(l.Topics, func(t Topic) bool { return t.HasUncounted }) {
+		return "at least " + summary + "; the true number is unknown, because the nsqd reports a negative depth"
+	}
+	return summary
 }
 
 // stats is the subset of nsqd's /stats response that this package uses. See nsqd/stats.go in
 // nsqio/nsq.
 type stats struct {
 	Topics []struct {
+		nsqdapi.Queue // not yet copied to the channels
+
 		Name     string `json:"topic_name"`
-		Depth    int64  `json:"depth"` // not yet copied to the channels
 		Received uint64 `json:"message_count"`
 		Paused   bool   `json:"paused"`
 		Channels []struct {
+			nsqdapi.Queue
+
 			Name     string `json:"channel_name"`
-			Depth    int64  `json:"depth"`
 			InFlight int64  `json:"in_flight_count"`
 			Deferred int64  `json:"deferred_count"`
 			Clients  int    `json:"client_count"`
@@ -71,16 +82,17 @@ type stats struct {
 func (s stats) left() (l Left) {
 	for _, t := range s.Topics {
 		l.Received += t.Received
-		of := Topic{Name: t.Name, Messages: t.Depth}
+		of := Topic{Name: t.Name, Messages: t.Messages(), HasUncounted: t.HasUncounted()}
 		switch {
-		case t.Depth > 0 && t.Paused:
+		case t.Messages() > 0 && t.Paused:
 			of.Stuck = append(of.Stuck, "the topic is paused")
-		case t.Depth > 0 && len(t.Channels) == 0:
+		case t.Messages() > 0 && len(t.Channels) == 0:
 			of.Stuck = append(of.Stuck, "the topic has no channel")
 		}
 		for _, c := range t.Channels {
-			waiting := c.Depth + c.InFlight + c.Deferred
+			waiting := c.Messages() + c.InFlight + c.Deferred
 			of.Messages += waiting
+			of.HasUncounted = of.HasUncounted || c.HasUncounted()
 			switch {
 			case waiting > 0 && c.Paused:
 				of.Stuck = append(of.Stuck, "channel "+c.Name+" is paused")

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -41,6 +42,25 @@ func TestAsk(t *testing.T) {
 	}
 	if got := many.String(); got != "1 left: a 1, b 0, c 0, d 0, e 0, and 2 more topics" {
 		t.Error(got)
+	}
+}
+
+func TestNegativeDepth(t *testing.T) {
+	for _, c := range []struct{ topic, channel, want string }{
+		{`"depth":0`, `"depth":-7,"backend_depth":-7`, "at least 1 left: t 1;"},
+		{`"depth":0`, `"depth":-1,"backend_depth":-1,"in_flight_count":1`, "at least 2 left"},
+		{`"depth":0`, `"depth":0,"backend_depth":-3`, "at least 4 left"},
+		{`"depth":0`, `"depth":-7,"paused":true`, "at least 1 left: t 1 (channel c is paused)"},
+		{`"depth":-5,"backend_depth":-5,"paused":true`, `"depth":5`, "at least 6 left: t 6 (the topic is paused)"},
+		{`"depth":0`, `"depth":5,"backend_depth":3`, "5 left"},
+		{`"depth":0,"backend_depth":0`, `"depth":0,"backend_depth":0`, "0 left"},
+	} {
+		var s stats
+		err := json.Unmarshal([]byte(`{"topics":[{"topic_name":"t",`+c.topic+
+			`,"channels":[{"channel_name":"c","client_count":1,`+c.channel+`}]}]}`), &s)
+		if got := s.left().String(); err != nil || !strings.HasPrefix(got, c.want) {
+			t.Errorf("%+v: %s, %v", c, got, err)
+		}
 	}
 }
 

@@ -18,8 +18,8 @@ type Outcome struct {
 	// Err is the cause of the results Failed, Skipped and LeftPaused.
 	Err   error
 	Pause Pause
-	// Waiting is the number of messages that were seen waiting for the topic's first channels.
-	Waiting int
+	// Waiting holds the messages that were seen waiting for the topic's first channels.
+	Waiting nsqdapi.Queue
 }
 
 // Result classifies an Outcome.

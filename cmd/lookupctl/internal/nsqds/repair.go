@@ -82,9 +82,9 @@ func (r *repair) act(ctx context.Context) error {
 		return err
 	}
 	r.Remaining = slices.DeleteFunc(slices.Clone(r.Remaining), topic.HasChannel)
-	if len(topic.Channels) == 0 && topic.Depth > 0 {
+	if len(topic.Channels) == 0 && topic.Messages() > 0 {
 		// A lost backlog cannot be brought back, whereas a surplus channel can be deleted.
-		r.Remaining, r.Waiting = slices.Sorted(slices.Values(slices.Concat(r.Remaining, r.forBacklog))), topic.Depth
+		r.Remaining, r.Waiting = slices.Sorted(slices.Values(slices.Concat(r.Remaining, r.forBacklog))), topic.Queue
 	}
 	r.Pause = NotPaused
 	if topic.Paused {
