@@ -147,7 +147,7 @@ func (p *program) findToTombstone(ctx context.Context, topic, name string) (*nsq
 	case err != nil:
 		return nil, err
 	case n != nil:
-		return n, p.ruleOutStopped(ctx, n.Nsqd, name)
+		return n, p.ruleOutStopped(ctx, d, n.Nsqd, name, false)
 	case len(d.Listed) == 0:
 		return nil, absentf("no nsqds are registered")
 	case len(having) == 0:

@@ -62,7 +62,7 @@ host with the TCP or HTTP port, or its URL.`,
 }
 
 func (p *program) drain(ctx context.Context, name, reason string, wait, undo bool) error {
-	n, err := p.findToDrain(ctx, name, undo)
+	n, err := p.findToDrain(ctx, name, wait, undo)
 	if errors.As(err, new(absentError)) && !undo {
 		return p.retire(ctx, name, wait, err)
 	}
@@ -103,7 +103,7 @@ func (p *program) showDrain(node, name string, wait, undo bool) error {
 }
 
 // findToDrain returns the nsqd that the user has named. A drained nsqd matches even if it has disconnected.
-func (p *program) findToDrain(ctx context.Context, name string, undo bool) (*nsqds.Target, error) {
+func (p *program) findToDrain(ctx context.Context, name string, wait, undo bool) (*nsqds.Target, error) {
 	d, err := p.fleet.ReadDirectory(ctx)
 	if err != nil {
 		return nsqds.TargetWithoutDirectory(name, err)
@@ -112,7 +112,7 @@ func (p *program) findToDrain(ctx context.Context, name string, undo bool) (*nsq
 	case err != nil:
 		return nil, err
 	case n != nil:
-		return n, p.ruleOutStopped(ctx, n.Nsqd, name)
+		return n, p.ruleOutStopped(ctx, d, n.Nsqd, name, !wait && !undo)
 	}
 	if known := nsqds.Names(d.Drainable()); len(known) > 0 {
 		return nil, absentf("unknown nsqd %s; nsqds: %s", name, output.Abbreviate(known, maxSuggestions))

@@ -9,6 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // retire tells the cluster that an nsqd was stopped on purpose. It handles nsqds that have
@@ -44,15 +45,24 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 
 // ruleOutStopped returns an error if a name fits n only by its remote IP, and is also the address of an nsqd
 // that has stopped. It is an absentError if the name certainly means the stopped nsqd.
-func (p *program) ruleOutStopped(ctx context.Context, n nsqds.Nsqd, name string) error {
+//
+// An address that leads to n means n, which may have announced it earlier. But a command that can retire an nsqd
+// takes a stopped one's exact name for that nsqd, because doctor prints that name for this purpose.
+func (p *program) ruleOutStopped(
+	ctx context.Context, d nsqds.Directory, n nsqds.Nsqd, name string, canRetire bool,
+) error {
 	if n.IsCalled(name) {
 		return nil
 	}
 	departed, err := p.client.Departed(ctx)
+	departed = slices.DeleteFunc(departed, d.Lists)
+	retires := canRetire && slices.ContainsFunc(departed, func(p history.Producer) bool { return p.String() == name })
 	switch stopped := nsqds.MatchDeparted(departed, name); {
 	case err != nil:
 		return err
 	case len(stopped) == 0:
+		return nil
+	case !retires && len(stopped) == 1 && n.Fits(stopped[0]) && p.fleet.IsAt(ctx, n, name):
 		return nil
 	case slices.Contains(stopped, name):
 		p.out.Warn(n.DisplayName() + " connects from the same IP address, and is left as it is")

@@ -85,6 +85,62 @@ func testRemoteIPYields(t *testing.T) {
 	}
 }
 
+// The nsqd connects from 10.0.0.1, which the name "local" resolves to. A neighbor may run on port 4250.
+func TestNsqdIsFoundAtItsIPAddress(t *testing.T) {
+	for _, c := range []struct {
+		args, announced string
+		responding      string // the broadcast address in the /info at 10.0.0.1:4151, if there is one
+		departedPorts   string
+		isMeant         bool
+	}{
+		{"drain 10.0.0.1:4151", "n", "n", "4150", true},
+		{"drain http://10.0.0.1:4151", "n", "n", "4150", true},
+		{"drain 10.0.0.1:4151", "n", "another", "4150", false},
+		{"drain 10.0.0.1:4151", "n", "", "4150", false},
+		{"drain 10.0.0.1:4151", "local", "", "4150", true},
+		{"drain 10.0.0.1:4151", "n", "", "4250", true}, // The neighbor has restarted.
+		{"drain 10.0.0.1:4150", "n", "n", "4150", false},
+		{"drain 10.0.0.1:4150", "n", "n", "4350", true},
+		{"drain 10.0.0.1:4150 --undo", "n", "n", "4150", true},
+		{"drain 10.0.0.1:4150 --wait", "n", "n", "4150", true},
+		{"topic tombstone t 10.0.0.1:4151", "n", "n", "4150", true},
+		{"topic tombstone t 10.0.0.1:4150", "n", "n", "4150", true},
+		{"drain 10.0.0.1", "n", "n", "4150", true},
+		{"drain 10.0.0.1", "n", "n", "4350", false},
+		{"drain 10.0.0.1", "n", "n", "4150 4350", false},
+	} {
+		inBubble(t, func(t *testing.T) {
+			if c.responding != "" {
+				l, err := hostOf(t).Listen("tcp", "10.0.0.1:4151")
+				if err != nil {
+					t.Fatal(err)
+				}
+				serveAt(t, l, routes{"GET /info": ok(`{"broadcast_address":"` + c.responding + `"}`)})
+			}
+			nodes := `{"broadcast_address":"` + c.announced +
+				`","remote_address":"10.0.0.1:1","tcp_port":4150,"http_port":4151,"topics":["t"]}`
+			if c.departedPorts == "4250" {
+				nodes += `,{"broadcast_address":"10.0.0.1","tcp_port":4250,"http_port":4251}`
+			}
+			var records []string
+			for port := range strings.FieldsSeq(c.departedPorts) {
+				records = append(records, `{"producer":"10.0.0.1:`+port+`"}`)
+			}
+			a := serve(t, routes{
+				"GET /nodes":            ok(`{"producers":[` + nodes + `]}`),
+				"GET /cluster/history":  ok(`{"records":[` + strings.Join(records, ",") + `]}`),
+				"POST /producer/drain":  ok(""),
+				"POST /topic/tombstone": ok(""),
+			})
+			r := lookupctl(t, a, strings.Fields(c.args)...)
+			posted := strings.Join(a.asked(http.MethodPost), " ")
+			if strings.Contains(posted, "node="+c.announced+"%3A4151") != c.isMeant {
+				t.Errorf("%+v: posted %q: %s%s", c, posted, &r.stdout, &r.stderr)
+			}
+		})
+	}
+}
+
 func TestDrainOfAnNsqdThatHasJustStopped(t *testing.T) {
 	inBubble(t, testDrainOfAnNsqdThatHasJustStopped)
 }

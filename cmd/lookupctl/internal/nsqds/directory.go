@@ -8,6 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // Directory finds the nsqd for a drain or a tombstone. The registry applies those to every nsqd that
@@ -83,6 +84,11 @@ func Announced(p client.Producer, registered []api.Nsqd) client.Producer {
 
 func isConnectionOf(p client.Producer, s api.Session) bool {
 	return p.RemoteAddress != "" && s.RemoteAddress == p.RemoteAddress && s.Hostname == p.Hostname
+}
+
+// Lists reports whether an nsqd from the history is listed now.
+func (d Directory) Lists(p history.Producer) bool {
+	return slices.ContainsFunc(d.Listed, func(n Nsqd) bool { return n.announced.DisplayName() == p.String() })
 }
 
 // Drainable returns the listed nsqds, and the drained ones that have disconnected.

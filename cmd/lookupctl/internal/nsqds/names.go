@@ -1,6 +1,7 @@
 package nsqds
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -58,8 +59,27 @@ func find(all []Nsqd, name string) (*Nsqd, error) {
 // its remote IP may mean another nsqd, because a proxy or NAT lends its address to all that are behind it.
 func (n Nsqd) IsCalled(name string) bool {
 	n.RemoteAddress, n.announced.RemoteAddress = "", ""
+	return n.Fits(name)
+}
+
+// Fits reports whether a name can mean the nsqd.
+func (n Nsqd) Fits(name string) bool {
 	found, _ := find([]Nsqd{n}, name)
 	return found != nil
+}
+
+// IsAt reports whether the IP address in a name that fits n leads to n, and not just to a proxy or NAT that n uses.
+func (f *Fleet) IsAt(ctx context.Context, n Nsqd, name string) bool {
+	_, host, port := splitNsqdName(name)
+	if port != strconv.Itoa(n.HTTPPort) {
+		port = strconv.Itoa(n.announced.HTTPPort)
+	}
+	if info, err := f.API.Info(ctx, net.JoinHostPort(host, port)); err == nil {
+		return info.BroadcastAddress == n.announced.BroadcastAddress
+	}
+	// The port may be firewalled, or its certificate may lack the IP address.
+	ips := hostaddr.LookUp(ctx, f.Host, n.announced.BroadcastAddress)
+	return slices.ContainsFunc(ips, func(ip netip.Addr) bool { return sameHost(host, ip.String()) })
 }
 
 func answersTo(p client.Producer, host, port string) bool {
