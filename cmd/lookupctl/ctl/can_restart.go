@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +38,9 @@ the reasons and exits with 1. It changes nothing.
 A voter counts as healthy if it could win an election promptly: it is ready, its
 log is nearly up to date, its disk completes a write within a second, and no
 finding calls that into question, as an expired certificate does.
+
+If no member is named NAME, it can be the first label of exactly one member's
+name, such as lookup2 for lookup2.example.com.
 
 During an in-place migration, NAME can be a machine in -join that still runs
 nsqlookupd. It is safe to stop when every running replica is a healthy voter and
@@ -121,6 +125,7 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 		reasons, err := p.checkReplacement(ctx, s, address, check.single)
 		return doctor.Restart{Name: check.name, Can: len(reasons) == 0, Reasons: append([]string{}, reasons...)}, err
 	}
+	check.name = fullName(s.Members, check.name)
 	if s.ClusterID == "" && slices.ContainsFunc(s.Members, func(m api.Member) bool {
 		return m.Name == check.name && m.Role == api.RoleNone
 	}) {
@@ -140,6 +145,21 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 		r.Can = r.Can && len(r.Reasons) == 0
 	}
 	return r, err
+}
+
+// fullName returns the name of the only member whose first label is name. Otherwise it returns name.
+func fullName(members []api.Member, name string) string {
+	var matches []string
+	for _, m := range members {
+		if label, _, _ := strings.Cut(m.Name, "."); label == name && net.ParseIP(m.Name) == nil {
+			matches = append(matches, m.Name)
+		}
+	}
+	// A replica that has lost its data is listed twice for a while.
+	if matches = slices.Compact(matches); len(matches) == 1 {
+		return matches[0]
+	}
+	return name
 }
 
 // visibleNsqds returns all nsqds, or an error if this client may not see some of them.

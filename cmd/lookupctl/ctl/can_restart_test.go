@@ -22,6 +22,40 @@ func TestCanRestart(t *testing.T) {
 		"lookupctl: r1 is not safe to stop: "+reasons+"\n")
 }
 
+func TestShortNamesOfReplicas(t *testing.T) { inBubble(t, testShortNamesOfReplicas) }
+
+func testShortNamesOfReplicas(t *testing.T) {
+	var members []string
+	for name := range strings.FieldsSeq("r1.a.test r2.a.test r2.b.test r3.a.test r3 10.0.0.4 local.b.test") {
+		members = append(members, `{"name":"`+name+`","role":"voter","alive":true,"health":"healthy"}`)
+	}
+	a := serve(t, routes{
+		"GET /cluster/nsqds": ok(`{"nsqds":[]}`),
+		"GET /cluster/status": ok(`{"name":"r3","id":"3","cluster_id":"c","leader":"r3","replaces":["10.0.0.1:4161"],` +
+			`"members":[{"name":"r1.a.test","role":"none"},` + strings.Join(members, ",") + `]}`),
+	})
+	for name, want := range map[string]string{
+		"r1":        "r1.a.test is safe",
+		"r1.a.test": "r1.a.test is safe",
+		"r3":        "r3 is safe",
+		"r2":        "no replica is named",
+		"r":         "no replica is named",
+		"r1.a":      "no replica is named",
+		"r1.b.test": "no replica is named",
+		"10":        "no replica is named",
+		"local":     "local is not safe", // This is the nsqlookupd at 10.0.0.1.
+	} {
+		r := lookupctl(t, a, "can-restart", name)
+		if out := r.stdout.String() + r.stderr.String(); !strings.Contains(out, want) {
+			t.Errorf("%s: exit code %d: %s", name, r.code, out)
+		}
+	}
+	lookupctl(t, a, "remove", "r1")
+	if posted := strings.Join(a.asked(http.MethodPost), " "); strings.Contains(posted, "r1.a.test") {
+		t.Errorf("remove has completed the name: %s", posted)
+	}
+}
+
 // migrationStatus returns the status of r1, whose second member r2 has the given role.
 func migrationStatus(role string, replaces ...string) string {
 	const member = `{"name":%q,"role":%q,"alive":true,"health":"healthy"}`
