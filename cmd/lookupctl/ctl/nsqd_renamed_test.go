@@ -40,6 +40,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		listed, silent string // another registered nsqd
 		announces      string // the broadcast address in /info, if not the registered one
 		listens        int    // the TCP port in /info, if not 4150
+		announcedPort  int
 		ofNsqd         http.HandlerFunc
 		failing        string // a route of the cluster
 		failsOnce      bool
@@ -80,11 +81,15 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 		"a shared address":        {lookupds: ours, listed: row("box", 4250, 4151, "x")},
 		"its renamed owner":       {lookupds: ours, listed: row("box", 4250, 4151, "x"), listens: 4250, want: another},
 		"a mapped TCP port":       {lookupds: ours, listed: row("box", 4250, 4251, "x"), listens: 4250},
-		"no list of lookupds":     {ofNsqd: reply(http.StatusNotFound, ""), want: another},
-		"the nsqd fails":          {ofNsqd: unavailable, want: "returned 503"},
-		"no status":               {lookupds: ours, failing: "GET /cluster/status", want: unknown},
-		"a passing failure":       {lookupds: ours, failing: "GET /nodes", failsOnce: true},
-		"no listing":              {lookupds: ours, failing: "GET /nodes", want: unknown},
+		"its mapped owner": {lookupds: ours, listed: row("box", 4250, 4151, "x"), announcedPort: 4250,
+			want: another},
+		"a mapped twin": {lookupds: ours, listed: row("box", 4250, 4151, "old"), listens: 4250,
+			announcedPort: 4150},
+		"no list of lookupds": {ofNsqd: reply(http.StatusNotFound, ""), want: another},
+		"the nsqd fails":      {ofNsqd: unavailable, want: "returned 503"},
+		"no status":           {lookupds: ours, failing: "GET /cluster/status", want: unknown},
+		"a passing failure":   {lookupds: ours, failing: "GET /nodes", failsOnce: true},
+		"no listing":          {lookupds: ours, failing: "GET /nodes", want: unknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			network := simnet.New(1)
@@ -108,6 +113,7 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 				"GET /info": ok(fmt.Sprintf(`{"hostname":"new","broadcast_address":%q,"tcp_port":%d}`,
 					cmp.Or(c.announces, on), cmp.Or(c.listens, 4150))),
 				"GET /config/nsqlookupd_tcp_addresses": okJSON(strings.Fields(c.lookupds)),
+				"GET /config/broadcast_tcp_port":       okJSON(c.announcedPort),
 			})
 			listed := strings.TrimSuffix(row(on, 4150, 4151, "old")+","+c.listed, ",")
 			cluster := routes{"GET /nodes": ok(`{"producers":[` + listed + `]}`), "POST /producer/drain": ok("")}

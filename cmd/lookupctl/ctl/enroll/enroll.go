@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -168,7 +169,7 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 	limit := time.Now().Add(c.Patience)
 	for {
 		nsqds, err := c.Connected(ctx)
-		own := c.registrations(ctx, nsqds, node, info)
+		own, isShared := c.registrations(ctx, nsqds, node, info)
 		if c.Identified != nil && len(own) > 0 {
 			c.Identified(node, own[0])
 		}
@@ -178,6 +179,11 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 			return nil
 		case time.Now().After(limit) && err != nil:
 			return fmt.Errorf("cannot determine which replicas nsqd %s is connected to: %w", node, err)
+		case time.Now().After(limit) && isShared:
+			return fmt.Errorf(
+				"cannot confirm that nsqd %s has connected to %s, because another nsqd announces the same address; "+
+					"its old addresses were kept; give each its own -broadcast-address or broadcast ports",
+				node, strings.Join(lacking, ", "))
 		case time.Now().After(limit):
 			return fmt.Errorf(
 				"nsqd %s did not connect to %s within %s, so its old addresses were kept; check that it can reach "+
@@ -190,28 +196,37 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 }
 
 // registrations returns the registered nsqds that may be the one at node. There is at most one, unless
-// nothing tells them apart.
+// nothing tells them apart. isShared is set if that is so, or if its TCP address is registered only by another nsqd.
 //
-// Either address may match, because the announced ports may differ from the real ones. Neither is
-// proof: containers on one host all listen on the same TCP port, and may announce the same HTTP port.
-func (c Cluster) registrations(ctx context.Context, nsqds []api.Nsqd, node string, info nsqdapi.Info) (own []api.Nsqd) {
+// Either address may match, because node may differ from the announced HTTP address. Neither is proof, because
+// containers on one host may announce the same ports.
+func (c Cluster) registrations(
+	ctx context.Context, nsqds []api.Nsqd, node string, info nsqdapi.Info,
+) (own []api.Nsqd, isShared bool) {
+	var portErr error
+	announcedPort := sync.OnceValue(func() (port int) {
+		port, portErr = c.Nsqds.BroadcastTCPPort(ctx, node)
+		return cmp.Or(port, info.TCPPort)
+	})
 	hasHTTP := func(n api.Nsqd) bool { return httpAddress(n) == node }
-	hasTCP := func(n api.Nsqd) bool { return n.BroadcastAddress == info.BroadcastAddress && n.TCPPort == info.TCPPort }
+	hasTCP := func(n api.Nsqd) bool {
+		return n.BroadcastAddress == info.BroadcastAddress && n.TCPPort == announcedPort()
+	}
 	for _, n := range nsqds {
 		if !hasHTTP(n) && !hasTCP(n) {
 			continue
 		}
 		if hasHostname(n, cmp.Or(c.Hostname, info.Hostname)) ||
-			(c.Hostname == "" && c.mayBeRenamed(ctx, n, node, info)) {
+			(c.Hostname == "" && hasTCP(n) && portErr == nil && c.mayBeRenamed(ctx, n)) {
 			own = append(own, n)
 		}
 	}
 	for _, matches := range []func(api.Nsqd) bool{hasHTTP, hasTCP} {
-		if slices.ContainsFunc(own, matches) {
+		if len(own) > 1 && slices.ContainsFunc(own, matches) {
 			own = slices.DeleteFunc(own, func(n api.Nsqd) bool { return !matches(n) })
 		}
 	}
-	return own
+	return own, len(own) > 1 || (len(own) == 0 && slices.ContainsFunc(nsqds, hasTCP) && portErr == nil)
 }
 
 func httpAddress(n api.Nsqd) string {
@@ -225,13 +240,9 @@ func hasHostname(n api.Nsqd, hostname string) bool {
 	})
 }
 
-// mayBeRenamed reports whether n may be the nsqd at node although it has registered another hostname,
-// which an nsqd keeps doing after its machine is renamed.
-func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd, node string, info nsqdapi.Info) bool {
-	port, err := c.Nsqds.BroadcastTCPPort(ctx, node)
-	if err != nil || info.BroadcastAddress != n.BroadcastAddress || cmp.Or(port, info.TCPPort) != n.TCPPort {
-		return false
-	}
+// mayBeRenamed reports whether n may be the nsqd that announces its address, although it has registered
+// another hostname, which an nsqd keeps doing after its machine is renamed.
+func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd) bool {
 	// If an nsqd with the registered hostname responds at n's address, the registration is that nsqd's.
 	// An error proves nothing, because a renamed machine can lose its DNS record.
 	there, err := c.Nsqds.Info(ctx, httpAddress(n))

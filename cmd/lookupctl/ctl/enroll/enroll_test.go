@@ -176,6 +176,8 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 		{"not registered", "n1:4251", all{up("n1", 4150, 4151, "a")}, "", "", false},
 		{"by its inner address", "inner:4151", all{up("n1", 4150, 4151, "a")}, "a", "", false},
 		{"by its inner address alone", "inner:4151", all{up("n1", 4150, 4151, "a")}, "", "", false},
+		{"mapped ports", "inner:4151", all{up("n1", 4250, 4251, "own")}, "", "", true},
+		{"mapped, with a neighbor", "inner:4151", all{up("n1", 4150, 4151, "own")}, "", "", false},
 		{"a shared name", "alias:4151", all{up("n1", 4150, 4151, "a")}, "a", "", false},
 		{"a shared HTTP address", "n1:4151", all{up("n1", 4250, 4151, "a")}, "", "", false},
 		{"told apart", "n1:4151", all{up("n1", 4150, 4151, "own"), down("n1", 4250, 4151, "own")}, "", "", true},
@@ -217,6 +219,10 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 		_, err := cluster.Enroll(t.Context(), c.node)
 		if (err == nil) != c.connected || slices.Contains(f.addresses, "old") == c.connected {
 			t.Errorf("%s: the nsqd has %q: %v", c.name, f.addresses, err)
+		}
+		isShared := slices.Contains([]string{"a shared name", "not told apart", "listed as another"}, c.name)
+		if err != nil && strings.Contains(err.Error(), "announces the same address") != isShared {
+			t.Errorf("%s: %v", c.name, err)
 		}
 	}
 }

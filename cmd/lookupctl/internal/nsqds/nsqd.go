@@ -113,6 +113,11 @@ func (f *Fleet) checkIdentity(ctx context.Context, n Nsqd) error {
 		return nil
 	}
 	info, err := f.API.Info(ctx, n.HTTPAddress())
+	if err == nil && (n.hasTwin || areDifferentHosts(info.Hostname, n.Hostname)) {
+		// Registrations hold the announced port. If the nsqd does not tell it, the listening port must do.
+		announced, _ := f.API.BroadcastTCPPort(ctx, n.HTTPAddress())
+		info.TCPPort = cmp.Or(announced, info.TCPPort)
+	}
 	switch {
 	case err != nil && !isRejection(err):
 		return err
