@@ -49,9 +49,16 @@ func (e Enrolled) Changed() bool { return !slices.Equal(e.Before, e.After) }
 
 // Enroll points nsqds at the replicas. An error means that it has changed nothing.
 func (f *Fleet) Enroll(ctx context.Context, o EnrollOptions) (Enrollment, error) {
+	run := f.enrollOnRequest
 	if o.StateFile != "" && len(o.Names) == 0 {
-		return f.enrollOnTimer(ctx, o)
+		run = f.enrollOnTimer
 	}
+	e, err := run(ctx, o)
+	slices.SortStableFunc(e.Nsqds, func(a, b Enrolled) int { return strings.Compare(a.Node, b.Node) })
+	return e, err
+}
+
+func (f *Fleet) enrollOnRequest(ctx context.Context, o EnrollOptions) (Enrollment, error) {
 	// This read is linearizable, so the members that are read next are current too.
 	targets, err := f.enrollTargets(ctx, o.Names)
 	if err != nil {
@@ -157,11 +164,6 @@ func (f *Fleet) enrollEach(
 		}
 		return nil
 	})
-	e.sort()
-}
-
-func (e *Enrollment) sort() {
-	slices.SortStableFunc(e.Nsqds, func(a, b Enrolled) int { return strings.Compare(a.Node, b.Node) })
 }
 
 func (e *Enrollment) addFailure(n Nsqd, err error) {

@@ -45,7 +45,6 @@ func (f *Fleet) enrollOnTimer(ctx context.Context, o EnrollOptions) (e Enrollmen
 		e.addFailure(Nsqd{}, err)
 		e.Addresses = rest.Addresses
 		e.Nsqds, e.Failures = append(e.Nsqds, rest.Nsqds...), append(e.Failures, rest.Failures...)
-		e.sort()
 		return e, nil
 	}
 	errs := helpStranded(ctx, passed, "", o, &e)
