@@ -119,7 +119,8 @@ func (l *loaded) chainsForClients() Chains {
 	if chains, err := verifyIgnoringTime(l.pair.Leaf, intermediates(l.pair), l.cas, anyUsage); err == nil {
 		return chains
 	}
-	if chains, err := l.pair.Leaf.Verify(x509.VerifyOptions{Intermediates: poolOf(intermediates(l.pair))}); err == nil {
+	with := x509.VerifyOptions{Intermediates: pemfile.PoolOf(intermediates(l.pair))}
+	if chains, err := l.pair.Leaf.Verify(with); err == nil {
 		return chains
 	}
 	return ChainsOf(l.pair.Leaf, intermediates(l.pair))
@@ -130,7 +131,7 @@ func (l *loaded) chainsForClients() Chains {
 // already trust the certificate.
 func (s *Server) CAFile(files ...string) string {
 	pair := s.current.Load().Certificates[0]
-	with := x509.VerifyOptions{Intermediates: poolOf(intermediates(pair))}
+	with := x509.VerifyOptions{Intermediates: pemfile.PoolOf(intermediates(pair))}
 	if _, err := pair.Leaf.Verify(with); err == nil {
 		return ""
 	}
@@ -159,14 +160,6 @@ func intermediates(pair tls.Certificate) (all []*x509.Certificate) {
 	return all
 }
 
-func poolOf(all []*x509.Certificate) *x509.CertPool {
-	pool := x509.NewCertPool()
-	for _, c := range all {
-		pool.AddCert(c)
-	}
-	return pool
-}
-
 // loaded holds the parsed contents of Files.
 type loaded struct {
 	pair tls.Certificate
@@ -192,7 +185,7 @@ func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 		if l.cas, err = pemfile.Certificates(c.ca.Text); err != nil {
 			return nil, fmt.Errorf("use CA file %s: %w", f.CA, err)
 		}
-		l.roots = poolOf(l.cas)
+		l.roots = pemfile.PoolOf(l.cas)
 	}
 	return l, nil
 }

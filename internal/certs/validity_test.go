@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/pemfile"
 )
 
 // day returns the time n days after the start of a synctest bubble.
@@ -111,7 +113,7 @@ func TestValidityOfTheChain(t *testing.T) {
 // publicCA stands in for the system's CAs, which a process can replace only once.
 var publicCA = sync.OnceValue(func() *Authority {
 	ca, _, _ := NewAuthority("public", time.Now())
-	x509.SetFallbackRoots(poolOf([]*x509.Certificate{ca.cert}))
+	x509.SetFallbackRoots(pemfile.PoolOf([]*x509.Certificate{ca.cert}))
 	return ca
 })
 

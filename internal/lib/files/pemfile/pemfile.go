@@ -27,11 +27,16 @@ func (f File) Pool() (*x509.CertPool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use CA file %s: %w", f.Path, err)
 	}
+	return PoolOf(all), nil
+}
+
+// PoolOf returns a pool of the given certificates.
+func PoolOf(all []*x509.Certificate) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, c := range all {
 		pool.AddCert(c)
 	}
-	return pool, nil
+	return pool
 }
 
 // ReadPool returns the usable certificates of a file as CAs.
