@@ -98,7 +98,7 @@ func (p *Peers) Trusts(chains [][]*x509.Certificate) bool {
 }
 
 // Reload rereads the files and reports whether they changed. On error, the previous settings stay
-// in use.
+// in use. If the new certificate is merely not valid now, a CA file that suits the old one is applied.
 func (p *Peers) Reload() (changed bool, err error) {
 	p.reloading.Lock()
 	defer p.reloading.Unlock()
@@ -111,7 +111,7 @@ func (p *Peers) Reload() (changed bool, err error) {
 		return false, fmt.Errorf("use certificate %s for replicas: %s; the certificate is %s",
 			p.files.Cert, ForReplicas.rule(err, l.pair.Leaf), Describe(l.pair.Leaf))
 	}
-	return p.replace(l, chains, &tls.Config{
+	changed, err = p.replace(l, chains, &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{l.pair},
 		ClientCAs:              l.roots,
@@ -119,6 +119,13 @@ func (p *Peers) Reload() (changed bool, err error) {
 		VerifyConnection:       p.checkRole,
 		SessionTicketsDisabled: true,
 	})
+	if err != nil {
+		l.pair = p.current.Load().Certificates[0]
+		if _, untrusted := p.verify(l); untrusted == nil {
+			changed = p.replaceCAs(l)
+		}
+	}
+	return changed, err
 }
 
 // checkRole rejects a client whose certificate is signed by the CA but does not belong to a

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -61,6 +62,27 @@ func (s *settings) replace(l *loaded, chains Chains, config *tls.Config) (change
 	return true, nil
 }
 
+// replaceCAs applies the CA file while the certificate in use stays, so that a refused certificate cannot
+// keep a removed CA trusted. The certificate's own CA is not removed by a renewal with the same key.
+func (s *settings) replaceCAs(l *loaded) (changed bool) {
+	for _, chain := range *s.chains.Load() {
+		root := chain[len(chain)-1]
+		if slices.ContainsFunc(l.cas, func(ca *x509.Certificate) bool {
+			return bytes.Equal(ca.RawSubjectPublicKeyInfo, root.RawSubjectPublicKeyInfo)
+		}) {
+			l.roots.AddCert(root)
+		}
+	}
+	config := s.current.Load().Clone()
+	if l.roots.Equal(config.ClientCAs) {
+		return false
+	}
+	config.ClientCAs = l.roots
+	s.sum = [sha256.Size]byte{} // Restoring the previous files is a change too.
+	s.current.Store(config)
+	return true
+}
+
 // Validity returns the validity of the certificate that this replica presents.
 func (s *settings) Validity(now time.Time) Validity { return s.chains.Load().Validity(now) }
 
@@ -97,7 +119,7 @@ func NewServer(files Files, clientAuth tls.ClientAuthType, minVersion uint16) (*
 func (s *Server) Config() *tls.Config { return s.forServer(s.minVersion) }
 
 // Reload rereads the files and reports whether they changed. On error, the previous settings stay
-// in use.
+// in use, except that the CA file is applied if the new certificate is merely not valid now.
 func (s *Server) Reload() (changed bool, err error) {
 	s.reloading.Lock()
 	defer s.reloading.Unlock()
@@ -105,12 +127,13 @@ func (s *Server) Reload() (changed bool, err error) {
 	if l == nil {
 		return false, err
 	}
-	return s.replace(l, l.chainsForClients(), &tls.Config{
+	changed, err = s.replace(l, l.chainsForClients(), &tls.Config{
 		MinVersion:   s.minVersion,
 		ClientAuth:   s.clientAuth,
 		Certificates: []tls.Certificate{l.pair},
 		ClientCAs:    l.roots,
 	})
+	return changed || s.replaceCAs(l), err
 }
 
 // chainsForClients returns the chains that clients are likely to verify. Their CAs are unknown, so it

@@ -179,11 +179,57 @@ func TestReloadKeepsTheCertificateThatWorks(t *testing.T) {
 			for with, reload := range map[*settings]func() (bool, error){&p.settings: p.Reload, &s.settings: s.Reload} {
 				changed, err := reload()
 				until := day(step.wantUntil)
-				if changed != (step.wantErr == "") || !changed && !strings.Contains(err.Error(), step.wantErr) ||
+				if changed != (step.wantErr == "" || step.ca != nil) || (err == nil) != (step.wantErr == "") ||
+					(err != nil && !strings.Contains(err.Error(), step.wantErr)) ||
 					with.Leaf().NotAfter != until || with.Validity(time.Now()).Until != until {
 					t.Fatalf("day %d, want %q: changed %v, %v, until %v", step.on, step.wantErr, changed, err,
 						with.Leaf().NotAfter)
 				}
+			}
+		}
+	})
+}
+
+func TestCAFileAppliesWhileACertificateIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, root := between(t, "root", -900, 900, nil)
+		otherCA, other := between(t, "other", -900, 900, nil)
+		_, working := between(t, "leaf", -5, 10, ca)
+		_, early := between(t, "leaf", 2, 20, ca)
+		_, earlyOfOther := between(t, "leaf", 2, 20, otherCA)
+		both := slices.Concat(root.Cert, other.Cert)
+		f := files(t, working, both)
+		p, _ := NewPeers(f, "test")
+		s, _ := NewServer(f, tls.RequireAndVerifyClientCert, 0)
+		trusted := func(by *settings) string {
+			var names []string
+			for _, a := range []*Authority{ca, otherCA} {
+				client, _ := between(t, "client", -1, 1, a)
+				if _, err := client.cert.Verify(x509.VerifyOptions{Roots: by.current.Load().ClientCAs}); err == nil {
+					names = append(names, a.cert.Subject.CommonName)
+				}
+			}
+			return strings.Join(names, " ")
+		}
+		for i, step := range []struct {
+			pair           Pair
+			cas            []byte
+			clients, peers string
+		}{
+			{early, root.Cert, "root", "root"},
+			{working, both, "root other", "root other"},
+			{earlyOfOther, other.Cert, "other", "root other"}, // The replicas would reject each other.
+			{working, renewed(t, ca, 1, 900), "root", "root"},
+		} {
+			write(t, f.Cert, step.pair.Cert)
+			write(t, f.Key, step.pair.Key)
+			write(t, f.CA, step.cas)
+			_, _ = s.Reload()
+			_, _ = p.Reload()
+			clients, peers := trusted(&s.settings), trusted(&p.settings)
+			if clients != step.clients || peers != step.peers || s.Leaf().NotAfter != day(10) {
+				t.Errorf("step %d: trusts %q for clients and %q for peers, until %v",
+					i, clients, peers, s.Leaf().NotAfter)
 			}
 		}
 	})
