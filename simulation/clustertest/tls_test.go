@@ -210,3 +210,15 @@ func TestRemovedCAEndsReplication(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusedHTTPSCertificateIsReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		ca := certstest.New(w.T, "ours")
+		files := ca.Replica(w.T)
+		r := w.startOne("-tls-cert="+files.Cert, "-tls-key="+files.Key, "-tls-required=false")
+		certstest.Write(w.T, files, ca.Issue(w.T, time.Now().AddDate(0, 0, 9), "r1"), nil)
+		w.awaitReport(r, "restart_blocked", "r1 will lose its TLS clients", "not valid yet")
+		w.reissue(files, ca, nil)
+		w.awaitReport(r, "All is well")
+	})
+}

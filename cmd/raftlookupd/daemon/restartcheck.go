@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -23,6 +24,9 @@ const (
 	// reported, because a certificate and its key are replaced one after the other.
 	restartRecheck = time.Second
 )
+
+// errRejectedByClients means that a new process would start, but that TLS clients could not use it.
+var errRejectedByClients = errors.New("clients would reject the certificate")
 
 // WatchConfig makes the daemon report a finding when its configuration file becomes invalid. args
 // and environ must be the ones that were passed to config.Parse. Call WatchConfig before Run.
@@ -107,6 +111,11 @@ func (d *Daemon) checkSettings(cfg config.Config) error {
 				cfg.ClusterTLS.Cert, problem)
 		}
 	}
+	if now := time.Now(); files.ClientTLS != nil && (d.certs == nil || d.certs.Validity(now).Covers(now)) {
+		if problem := files.ClientTLS.Validity(now).Problem(now); problem != "" {
+			return fmt.Errorf("%w %s, because %s", errRejectedByClients, cfg.Security.Cert, problem)
+		}
+	}
 	return nil
 }
 
@@ -122,13 +131,18 @@ func (d *Daemon) watchRestartability(ctx context.Context, checks []restartCheck)
 				d.conditions.Clear(findings.RestartBlocked, check.subject)
 				continue
 			}
-			d.conditions.Set(findings.Condition{
+			c := findings.Condition{
 				Kind:    findings.RestartBlocked,
 				Subject: check.subject,
 				What:    findings.Replica + " will fail to start if it is restarted: " + api.OneLine(err),
 				Why:     findings.Replica + " is working now, but it would stay down after a restart or a crash",
 				Do:      check.do,
-			})
+			}
+			if errors.Is(err, errRejectedByClients) {
+				c.What = findings.Replica + " will lose its TLS clients if it is restarted: " + api.OneLine(err)
+				c.Why = findings.Replica + " has not loaded that certificate, but a restart would"
+			}
+			d.conditions.Set(c)
 		}
 	}
 }
