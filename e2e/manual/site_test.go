@@ -2,6 +2,7 @@ package manual
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -50,6 +51,9 @@ func newSiteWithDebian(t *testing.T, onDebian []string, others ...string) *site 
 	for _, name := range names {
 		node, err := s.lab.Add(name)
 		must(t, err)
+		// A lab keeps its files, in a directory that every run of the same test uses.
+		must(t, os.RemoveAll(node.Dir))
+		must(t, os.Mkdir(node.Dir, 0o755))
 		s.machines[name] = &machine{t: t, site: s, node: node, isDebian: slices.Contains(onDebian, name)}
 		s.hosts += node.IP + " " + name + "\n"
 	}
