@@ -30,7 +30,11 @@ func TestMigratingInPlace(t *testing.T) {
 	s.keepBusy("nsqd1")
 
 	s.configure(replicas...)
-	s.admin.follow(step(t, "docs/migrating.md#replace-them-in-place"))
+	// The first attempt ends with two voters, neither of which is safe to stop.
+	swap := step(t, "docs/migrating.md#replace-them-in-place")
+	s.admin.run(replace(t, swap, "lookup2 lookup3", "lookup2"))
+	s.awaitVoters("lookup1", "lookup2")
+	s.admin.follow(swap)
 	s.enableTimers(replicas...)
 	s.awaitVoters(replicas...)
 	s.awaitOrders(replicas, "nsqd1")
@@ -142,7 +146,7 @@ func TestMigratingWithoutALostMachine(t *testing.T) {
 	s.admin.run(swap)
 	s.publishFirst()
 	s.awaitVoters("lookup1", "lookup2")
-	s.admin.refuses(replace(t, swap, "--wait", "--wait=1s")) // Neither of two voters is safe to stop.
+	s.admin.keeps(services, swap, func() { s.admin.run(swap) })
 
 	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2,lookup3", "lookup1", "lookup2")
 	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "3", "lookup1", "lookup2")
