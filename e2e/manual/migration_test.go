@@ -97,6 +97,23 @@ func TestRollingBackASecuredCluster(t *testing.T) {
 	for _, name := range replicas {
 		s.on(name).prints("lookupctl channels ahead", "archive")
 	}
+	if repeats {
+		s.migrateAgain()
+		s.admin.prints("lookupctl channels ahead", "archive")
+	}
+}
+
+// migrateAgain replaces the nsqlookupds that a rollback has started.
+func (s *site) migrateAgain() {
+	s.t.Helper()
+	empty := step(s.t, "docs/migrating.md#migrating-again-after-a-rollback")
+	for _, name := range replicas {
+		s.on(name).followOnce(empty)
+	}
+	s.admin.follow(step(s.t, "docs/migrating.md#replace-them-in-place"))
+	s.awaitVoters(replicas...)
+	s.awaitOrders(replicas, "nsqd1")
+	s.on("lookup1").refuses(empty)
 }
 
 func TestMigratingToASecuredCluster(t *testing.T) {
