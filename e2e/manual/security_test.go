@@ -177,6 +177,11 @@ func TestSecuringARunningCluster(t *testing.T) {
 	s.admin.prints(safety, "false true true")
 
 	tr.whileRestarting(func() { s.rollOut(require) })
+	if repeats {
+		// Starting over must not relax what has been enforced.
+		tr.whileRestarting(func() { s.rollOut(accept) })
+	}
+	s.admin.prints("lookupctl -o json tls status | jq -r '.replicas[].mode'", "require require require")
 	s.on("lookup1").run(step(t, "docs/backups.md#scheduled-backups"))
 	s.admin.run("lookupctl doctor")
 	s.admin.prints(plainRead, "308")
