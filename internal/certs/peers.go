@@ -111,7 +111,7 @@ func (p *Peers) Reload() (changed bool, err error) {
 		return false, fmt.Errorf("use certificate %s for replicas: %s; the certificate is %s",
 			p.files.Cert, ForReplicas.rule(err, l.pair.Leaf), Describe(l.pair.Leaf))
 	}
-	changed, err = p.replace(l, chains, &tls.Config{
+	changed, err = p.replace(l, ownChains{all: chains}, &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{l.pair},
 		ClientCAs:              l.roots,

@@ -45,14 +45,27 @@ type settings struct {
 	// sum is the checksum of the files from which the current settings were built.
 	sum     [sha256.Size]byte
 	current atomic.Pointer[tls.Config]
-	chains  atomic.Pointer[Chains]
+	chains  atomic.Pointer[ownChains]
+}
+
+// ownChains holds the chains of the certificate that this replica presents.
+type ownChains struct {
+	all     Chains
+	isGuess bool
+}
+
+func (c ownChains) validity(now time.Time) Validity {
+	if c.isGuess {
+		return c.all.LikelyValidity(now)
+	}
+	return c.all.Validity(now)
 }
 
 // replace makes config the current configuration, unless the certificate in use is valid and the new
 // one is not. A later reload then tries again.
-func (s *settings) replace(l *loaded, chains Chains, config *tls.Config) (changed bool, err error) {
+func (s *settings) replace(l *loaded, chains ownChains, config *tls.Config) (changed bool, err error) {
 	now := time.Now()
-	problem := chains.Validity(now).Problem(now)
+	problem := chains.validity(now).Problem(now)
 	if problem != "" && s.chains.Load() != nil && s.Validity(now).Covers(now) {
 		return false, fmt.Errorf("use certificate %s: %s", s.files.Cert, problem)
 	}
@@ -65,7 +78,7 @@ func (s *settings) replace(l *loaded, chains Chains, config *tls.Config) (change
 // replaceCAs applies the CA file while the certificate in use stays, so that a refused certificate cannot
 // keep a removed CA trusted. The certificate's own CA is not removed by a renewal with the same key.
 func (s *settings) replaceCAs(l *loaded) (changed bool) {
-	for _, chain := range *s.chains.Load() {
+	for _, chain := range s.chains.Load().all {
 		root := chain[len(chain)-1]
 		if slices.ContainsFunc(l.cas, func(ca *x509.Certificate) bool {
 			return bytes.Equal(ca.RawSubjectPublicKeyInfo, root.RawSubjectPublicKeyInfo)
@@ -84,7 +97,7 @@ func (s *settings) replaceCAs(l *loaded) (changed bool) {
 }
 
 // Validity returns the validity of the certificate that this replica presents.
-func (s *settings) Validity(now time.Time) Validity { return s.chains.Load().Validity(now) }
+func (s *settings) Validity(now time.Time) Validity { return s.chains.Load().validity(now) }
 
 // forServer returns a configuration that defers each handshake to the current one.
 func (s *settings) forServer(minVersion uint16) *tls.Config {
@@ -138,15 +151,15 @@ func (s *Server) Reload() (changed bool, err error) {
 
 // chainsForClients returns the chains that clients are likely to verify. Their CAs are unknown, so it
 // tries the CA file and the system's CAs, and otherwise follows the certificate file to its end.
-func (l *loaded) chainsForClients() Chains {
+func (l *loaded) chainsForClients() ownChains {
 	if chains, err := verifyIgnoringTime(l.pair.Leaf, intermediates(l.pair), l.cas, anyUsage); err == nil {
-		return chains
+		return ownChains{all: chains}
 	}
 	with := x509.VerifyOptions{Intermediates: pemfile.PoolOf(intermediates(l.pair))}
 	if chains, err := l.pair.Leaf.Verify(with); err == nil {
-		return chains
+		return ownChains{all: chains}
 	}
-	return ChainsOf(l.pair.Leaf, intermediates(l.pair))
+	return ownChains{all: ChainsOf(l.pair.Leaf, intermediates(l.pair)), isGuess: true}
 }
 
 // CAFile searches the given files for the CA that signed the listener's certificate, and returns

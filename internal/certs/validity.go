@@ -20,6 +20,8 @@ type Validity struct {
 	ExpiringCA string
 	// PendingCA names the CA or intermediate that is not valid before From, if there is one.
 	PendingCA string
+	// IgnoredCA names a CA that is not valid now, and that LikelyValidity has left out.
+	IgnoredCA string
 }
 
 // Covers reports whether the certificate is accepted at the time for which v was computed.
@@ -80,6 +82,23 @@ func (c Chains) Validity(now time.Time) Validity {
 			v.From = end.NotBefore
 		}
 	}
+	return v
+}
+
+// LikelyValidity is Validity for chains that are only a guess, because no trusted CA confirms them. It
+// ignores the CAs that are not valid now, which may be cross-signatures or old roots that clients do not use.
+func (c Chains) LikelyValidity(now time.Time) Validity {
+	isInvalid := func(cert *x509.Certificate) bool { return now.Before(cert.NotBefore) || now.After(cert.NotAfter) }
+	strict := c.Validity(now)
+	if leaf := c[0][0]; strict.Covers(now) || isInvalid(leaf) {
+		return strict
+	}
+	var valid Chains
+	for _, chain := range c {
+		valid = append(valid, slices.DeleteFunc(slices.Clone(chain), isInvalid))
+	}
+	v := valid.Validity(now)
+	v.IgnoredCA = cmp.Or(strict.PendingCA, strict.ExpiringCA)
 	return v
 }
 

@@ -50,6 +50,10 @@ func renewed(t *testing.T, ca *Authority, from, until int) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
+func validity(until, from time.Time, expiringCA, pendingCA string) Validity {
+	return Validity{Until: until, From: from, ExpiringCA: expiringCA, PendingCA: pendingCA}
+}
+
 // A replica starts whatever the time, and reports the certificate of the chain that limits the validity.
 func TestValidityOfTheChain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -65,21 +69,21 @@ func TestValidityOfTheChain(t *testing.T) {
 			cas  [][]byte
 			want Validity
 		}{
-			"leaf first":         {leaf(-5, 40), [][]byte{root.Cert}, Validity{day(40), day(-5), "", ""}},
-			"CA first":           {long, [][]byte{root.Cert}, Validity{day(50), day(-900), "root", ""}},
-			"together":           {leaf(-5, 50), [][]byte{root.Cert}, Validity{day(50), day(-900), "root", ""}},
-			"intermediate first": {chained, [][]byte{root.Cert}, Validity{day(30), day(-20), "intermediate", ""}},
-			"CA expired":         {long, [][]byte{old}, Validity{day(-1), day(-900), "root", ""}},
-			"old CA remains":     {long, [][]byte{unrelated.Cert, root.Cert}, Validity{day(50), day(-900), "root", ""}},
-			"renewed CA":         {long, [][]byte{old, renewed(t, ca, -2, 900)}, Validity{day(90), day(-5), "", ""}},
-			"renewed CA first":   {long, [][]byte{renewed(t, ca, -800, 900), old}, Validity{day(90), day(-5), "", ""}},
+			"leaf first":         {leaf(-5, 40), [][]byte{root.Cert}, validity(day(40), day(-5), "", "")},
+			"CA first":           {long, [][]byte{root.Cert}, validity(day(50), day(-900), "root", "")},
+			"together":           {leaf(-5, 50), [][]byte{root.Cert}, validity(day(50), day(-900), "root", "")},
+			"intermediate first": {chained, [][]byte{root.Cert}, validity(day(30), day(-20), "intermediate", "")},
+			"CA expired":         {long, [][]byte{old}, validity(day(-1), day(-900), "root", "")},
+			"old CA remains":     {long, [][]byte{unrelated.Cert, root.Cert}, validity(day(50), day(-900), "root", "")},
+			"renewed CA":         {long, [][]byte{old, renewed(t, ca, -2, 900)}, validity(day(90), day(-5), "", "")},
+			"renewed CA first":   {long, [][]byte{renewed(t, ca, -800, 900), old}, validity(day(90), day(-5), "", "")},
 			"renewed in advance": {long, [][]byte{renewed(t, ca, 50, 70), root.Cert},
-				Validity{day(70), day(-900), "root", ""}},
+				validity(day(70), day(-900), "root", "")},
 			"renewed with a gap": {long, [][]byte{renewed(t, ca, 51, 900), root.Cert},
-				Validity{day(50), day(-900), "root", ""}},
-			"in the gap":     {long, [][]byte{old, renewed(t, ca, 2, 900)}, Validity{day(90), day(2), "", "root"}},
-			"leaf not begun": {leaf(1, 90), [][]byte{root.Cert}, Validity{day(50), day(1), "root", ""}},
-			"neither begun":  {leaf(1, 90), [][]byte{renewed(t, ca, 2, 900)}, Validity{day(90), day(2), "", "root"}},
+				validity(day(50), day(-900), "root", "")},
+			"in the gap":     {long, [][]byte{old, renewed(t, ca, 2, 900)}, validity(day(90), day(2), "", "root")},
+			"leaf not begun": {leaf(1, 90), [][]byte{root.Cert}, validity(day(50), day(1), "root", "")},
+			"neither begun":  {leaf(1, 90), [][]byte{renewed(t, ca, 2, 900)}, validity(day(90), day(2), "", "root")},
 		} {
 			f := files(t, c.pair, slices.Concat(c.cas...))
 			p, err := NewPeers(f, "test")
@@ -128,6 +132,36 @@ func TestExpiredCrossSignatureDoesNotCount(t *testing.T) {
 	if s, err := NewServer(f, tls.NoClientCert, 0); err != nil || !s.Validity(time.Now()).Covers(time.Now()) {
 		t.Errorf("%v, %v", s.Validity(time.Now()), err)
 	}
+}
+
+// Without the root, a replica cannot know which CAs in its certificate file the clients need.
+func TestOnlyTheLeafOfAGuessedChainBlocksAReload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, _ := between(t, "root", -900, 900, nil)
+		middle, intermediate := between(t, "intermediate", -20, 30, ca)
+		_, first := between(t, "leaf", -5, 10, middle)
+		f := files(t, first, nil)
+		f.CA = ""
+		s, _ := NewServer(f, tls.NoClientCert, 0)
+		want := Validity{Until: day(30), From: day(-20), ExpiringCA: "intermediate", IgnoredCA: "root"}
+		for _, c := range []struct {
+			from, until int
+			root        []byte
+			accepted    bool
+		}{
+			{-5, 90, renewed(t, ca, -900, -1), true},
+			{-5, 90, renewed(t, ca, 1, 900), true},
+			{-5, -1, renewed(t, ca, -900, -2), false},
+			{1, 90, nil, false},
+		} {
+			_, next := between(t, "leaf", c.from, c.until, middle)
+			write(t, f.Cert, slices.Concat(next.Cert, intermediate.Cert, c.root))
+			write(t, f.Key, next.Key)
+			if _, err := s.Reload(); (err == nil) != c.accepted || s.Validity(day(0)) != want {
+				t.Errorf("days %d to %d: %v, %+v", c.from, c.until, err, s.Validity(day(0)))
+			}
+		}
+	})
 }
 
 func TestChainsOfFollowsEveryIssuer(t *testing.T) {

@@ -58,6 +58,16 @@ func NameCertificate(name, expiringCA string) string {
 // RenewCA is the advice for a CA that expires before the certificates that it has signed.
 const RenewCA = "renew or replace the CA, because new certificates from the same CA expire with it"
 
+// IgnoredCAWarning describes a CA in a certificate's file that is not valid now, but that clients may not need.
+func IgnoredCAWarning(certificate, ca string) api.Finding {
+	return api.Finding{
+		Severity: api.Warning,
+		What:     "a certificate file includes a CA that is not valid now: " + NameCertificate(certificate, ca),
+		Why:      "clients reject the certificate unless they can verify it without that CA",
+		Do:       "remove that CA from the file if it is an old root or a cross-signature, and otherwise renew it",
+	}
+}
+
 // checkCertificateExpiry reports certificates that have expired, are due for renewal or are not valid yet.
 func (c *checker) checkCertificateExpiry() {
 	wrongClocks, seenExpired := c.blameExpiries()
@@ -106,6 +116,13 @@ func (c *checker) checkCertificateExpiry() {
 		f.Severity = api.Warning
 		f.Why = "once a certificate expires, new TLS connections are rejected"
 		c.add(f)
+	}
+	for _, m := range c.members {
+		if ca := c.Reports[m.ID].HTTPIgnoredCA; ca != "" {
+			f := IgnoredCAWarning(Replica+"'s certificate "+ForClients, ca)
+			f.Kind, f.Cause, f.Where = Certificate, api.CauseClientExpiry, []string{m.Name}
+			c.add(f)
+		}
 	}
 }
 

@@ -24,6 +24,8 @@ type Report struct {
 	// clients. If that is a CA's, HTTPExpiringCA names it.
 	HTTPUntil      time.Time `json:"http_until,omitzero"`
 	HTTPExpiringCA string    `json:"http_expiring_ca,omitempty"`
+	// HTTPIgnoredCA names a CA in that certificate's file that is not valid now, but that clients may not need.
+	HTTPIgnoredCA string `json:"http_ignored_ca,omitempty"`
 
 	OpenFiles uint64 `json:"open_files,omitempty"`
 	// MaxFiles is the limit on open files, or zero if it is unknown.

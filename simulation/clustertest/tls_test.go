@@ -222,3 +222,16 @@ func TestRefusedHTTPSCertificateIsReported(t *testing.T) {
 		w.awaitReport(r, "All is well")
 	})
 }
+
+func TestOldRootInTheCertificateFileIsAWarning(t *testing.T) {
+	simulate(t, func(w *world) {
+		old, root, err := certs.NewAuthority("old", time.Now().AddDate(-11, 0, 0))
+		w.Must(err)
+		ca := certstest.Authority{Authority: old}
+		files, pair := ca.Replica(w.T), ca.Issue(w.T, time.Now(), "r1")
+		pair.Cert = append(pair.Cert, root.Cert...)
+		certstest.Write(w.T, files, pair, nil)
+		r := w.startOne("-tls-cert="+files.Cert, "-tls-key="+files.Key, "-tls-required=false")
+		w.awaitReport(r, "warning", "includes a CA that is not valid now", "of r1's certificate for clients")
+	})
+}

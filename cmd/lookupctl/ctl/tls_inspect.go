@@ -31,7 +31,6 @@ certificate that it has signed, inspect shows the CA's date and name for it.`,
 		Example: "  lookupctl tls inspect certs/*.pem",
 		RunE: p.offline(func(_ context.Context, files []string) error {
 			var all []certificateFile
-			var issuers []*x509.Certificate
 			for _, file := range files {
 				found, err := readCertificates(file)
 				if err != nil && len(files) > 1 && strings.HasSuffix(file, "-key.pem") {
@@ -43,9 +42,8 @@ certificate that it has signed, inspect shows the CA's date and name for it.`,
 				}
 				p.out.Warn(certs.Files{Cert: file}.Warnings()...)
 				all = append(all, found)
-				issuers = append(issuers, found.certificates...)
 			}
-			return p.showCertificateList(describeCertificates(all, issuers, p.clock()))
+			return p.showCertificateList(p.describeCertificates(all, all))
 		}),
 	}
 }
@@ -64,7 +62,7 @@ func (p *program) showCertificates(dir string, names []string) error {
 		}
 		files = append(files, file)
 	}
-	all := describeCertificates(files, ca.certificates, p.clock())
+	all := p.describeCertificates(files, []certificateFile{ca})
 	if i := slices.IndexFunc(all, func(c Certificate) bool { return c.ExpiringCA != "" }); i >= 0 {
 		p.out.Warn(fmt.Sprintf("the CA %q is only valid until %s: %s",
 			all[i].ExpiringCA, all[i].Until.UTC().Format(time.DateOnly), findings.RenewCA))
@@ -89,11 +87,28 @@ func readCertificates(path string) (certificateFile, error) {
 	return certificateFile{path, parsed}, nil
 }
 
-// describeCertificates describes the certificates in the files. It looks for their chains among the issuers.
-func describeCertificates(files []certificateFile, issuers []*x509.Certificate, now time.Time) (all []Certificate) {
+// describeCertificates describes the certificates in the files. It looks for their chains in issuerFiles.
+// A chain is only a guess unless it ends in a CA file, which is a file that begins with a CA.
+func (p *program) describeCertificates(files, issuerFiles []certificateFile) (all []Certificate) {
+	var issuers, trusted []*x509.Certificate
+	for _, file := range issuerFiles {
+		issuers = append(issuers, file.certificates...)
+		if file.certificates[0].IsCA {
+			trusted = append(trusted, file.certificates...)
+		}
+	}
+	isTrusted := func(chain []*x509.Certificate) bool { return slices.ContainsFunc(trusted, chain[len(chain)-1].Equal) }
+	now := p.clock()
 	for _, file := range files {
 		for _, c := range file.certificates {
-			v := certs.ChainsOf(c, issuers).Validity(now)
+			chains := certs.ChainsOf(c, issuers)
+			v := chains.LikelyValidity(now)
+			if slices.ContainsFunc(chains, isTrusted) {
+				v = chains.Validity(now)
+			} else if v.IgnoredCA != "" && !c.IsCA {
+				f := findings.IgnoredCAWarning(file.path, v.IgnoredCA)
+				p.out.Warn(f.What + "; " + f.Why)
+			}
 			from := c.NotBefore
 			if now.Before(v.From) {
 				from = v.From

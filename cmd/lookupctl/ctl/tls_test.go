@@ -161,6 +161,18 @@ func TestCAExpiresFirst(t *testing.T) {
 	if out := r.stdout.String(); !strings.Contains(out, want) || strings.Count(out, "(CA ") != 1 {
 		t.Errorf("inspect:\n%s", out)
 	}
+	// Once the CA has expired, it counts only if it is given as a CA file.
+	leaf, _ := os.ReadFile(filepath.Join(dir, "lookup1.pem"))
+	ca, _ := os.ReadFile(filepath.Join(dir, caFile))
+	args := []string{"tls", "inspect", writeFile(t, string(leaf)+string(ca))}
+	for _, isGuess := range []bool{true, false} {
+		r = &run{settings: func(s *settings) { s.clock = func() time.Time { return clock().AddDate(10, 1, 0) } }}
+		if r.do(t, args...); strings.Contains(r.stdout.String(), " valid\n") != isGuess ||
+			strings.Contains(r.stderr.String(), "not valid now") != isGuess {
+			t.Errorf("%q:\n%s%s", args, &r.stdout, &r.stderr)
+		}
+		args = append(args, filepath.Join(dir, caFile))
+	}
 	// A certificate that was issued while the clock was behind waits for its CA.
 	early := &run{settings: func(s *settings) { s.clock = func() time.Time { return clock().AddDate(0, 0, -9) } }}
 	if out := early.do(t, "tls", "renew", "--dir", dir).stdout.String(); !strings.Contains(out, "not yet valid") {

@@ -151,6 +151,9 @@ func checkExpiry(now time.Time, v certs.Validity, what string) []Finding {
 		}}
 	}
 	if v.Until.IsZero() || !findings.RenewalDue(now, v.From, v.Until) {
+		if v.IgnoredCA != "" {
+			return []Finding{findings.IgnoredCAWarning(what, v.IgnoredCA)}
+		}
 		return nil
 	}
 	do := "renew the certificate, for example with: `lookupctl tls renew`"

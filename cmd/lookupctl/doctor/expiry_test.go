@@ -10,6 +10,10 @@ import (
 )
 
 func TestCheckExpiry(t *testing.T) {
+	if found := checkExpiry(now, certs.Validity{Until: now.Add(365 * day), IgnoredCA: "old"}, "c"); len(found) != 1 ||
+		found[0].Severity != "warning" {
+		t.Errorf("with an ignored CA: %+v", found)
+	}
 	if found := checkExpiry(now, certs.Validity{From: now, Until: now.Add(365 * day)}, "c"); found != nil {
 		t.Errorf("a new certificate: %+v", found)
 	}

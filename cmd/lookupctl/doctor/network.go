@@ -40,11 +40,10 @@ func Ask(ctx context.Context, client *http.Client, base string) Response {
 		a.Ahead = said.Sub(time.Now().Truncate(time.Second))
 	}
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
-		chains := certs.Chains(resp.TLS.VerifiedChains)
-		if len(chains) == 0 {
-			chains = certs.ChainsOf(resp.TLS.PeerCertificates[0], resp.TLS.PeerCertificates[1:])
+		v := certs.Chains(resp.TLS.VerifiedChains).Validity(time.Now())
+		if len(resp.TLS.VerifiedChains) == 0 {
+			v = certs.ChainsOf(resp.TLS.PeerCertificates[0], resp.TLS.PeerCertificates[1:]).LikelyValidity(time.Now())
 		}
-		v := chains.Validity(time.Now())
 		a.From, a.Until, a.ExpiringCA = v.From, v.Until, v.ExpiringCA
 	}
 	return a

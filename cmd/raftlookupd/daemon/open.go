@@ -107,7 +107,7 @@ func (d *Daemon) describe(s *findings.Report) {
 	s.BackupMaxAgeMS = d.cfg.BackupMaxAge.Milliseconds()
 	if d.certs != nil {
 		v := d.certs.Validity(time.Now())
-		s.HTTPFrom, s.HTTPUntil, s.HTTPExpiringCA = v.From, v.Until, v.ExpiringCA
+		s.HTTPFrom, s.HTTPUntil, s.HTTPExpiringCA, s.HTTPIgnoredCA = v.From, v.Until, v.ExpiringCA, v.IgnoredCA
 		plain, failed := d.tlsClients.Recent()
 		s.ClientTLS = api.ClientTLS{
 			Enabled:             true,
