@@ -136,7 +136,7 @@ func TestLeaderSurvivesAnUnreadablePage(t *testing.T) {
 			})
 		}
 		awaitFinding(findings.CorruptEntry)
-		awaitFinding(findings.RestartBlocked, "unreadable log page")
+		awaitFinding(findings.RestartBlocked, "(unreadable log page)", "restart "+leader.Name()+" first")
 		if s := w.status(joiner); s.Leader != leader.Name() {
 			w.Errorf("the leader is %q; findings %+v", s.Leader, s.Findings)
 		}

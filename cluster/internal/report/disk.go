@@ -76,6 +76,6 @@ func CorruptEntryCondition() findings.Condition {
 		Why:  name + " replaces the entry with a snapshot and keeps working, but its disk may damage more data",
 		Do: "take a backup: `lookupctl snapshot save FILE`; then read the kernel's messages on " + name +
 			": `sudo dmesg -T`; check or replace the disk; this warning ends when " + name + " restarts, " +
-			"but do not restart it while doctor reports that it will fail to start",
+			"but restart it only while the other replicas are healthy, because it may fail to start",
 	}
 }

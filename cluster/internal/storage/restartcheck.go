@@ -58,7 +58,7 @@ func (s *Stores) CheckRestart() error {
 		return err
 	}
 	if s.Bolt.hasUnreadablePage() {
-		return fmt.Errorf("%s is damaged (%w)", LogFile, ErrUnreadablePage)
+		return fmt.Errorf("%s may be damaged (%w)", LogFile, ErrUnreadablePage)
 	}
 	newest := s.Snapshots.Newest()
 	if err := c.checkSnapshot(newest); err != nil && newest == s.Snapshots.Newest() {

@@ -79,7 +79,9 @@ func (d *Daemon) restartChecks() []restartCheck {
 			run:     replica.CheckDataPath,
 			do: "check the data path for a wrong owner, wrong permissions or a read-only mount; " +
 				"if its files are missing or damaged, first make sure that the other replicas are healthy; " +
-				"then stop " + findings.Replica + ", " + findings.MoveDataFiles + " and start it again",
+				"after an unreadable log page, restart " + findings.Replica + " first, although can-restart refuses, " +
+				"because the read error may have passed; if that fails, and after any other damage, " +
+				"stop " + findings.Replica + ", " + findings.MoveDataFiles + " and start it again",
 		},
 	}
 }
