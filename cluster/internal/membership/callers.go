@@ -59,20 +59,30 @@ func (m *Membership) callerCondition() (condition findings.Condition, ok bool) {
 	default:
 		return condition, false
 	}
+	const ifInherited = "if " + findings.Replica + " has only inherited the address, remove the missing replica " +
+		"from the other cluster; "
 	address := findings.Quote(cmp.Or(c.hello.Gossip, "ADDRESS"))
 	cure := "run this on " + findings.Replica + ": `lookupctl join " + address + "`"
 	if m.canRestartBlank() != nil {
 		cure = "set its -join to " + address + ", and run this on it to move its data aside: " +
 			findings.ResetCommand(m.dataPath())
 	}
-	return findings.Condition{
+	condition = findings.Condition{
 		Kind:     findings.NoCluster,
 		Severity: severity,
 		What: fmt.Sprintf("another cluster keeps contacting %s: %s of cluster %.8s… expects %s at this address",
 			findings.Replica, c.hello.Name, c.cluster, cmp.Or(c.hello.Seeks, "one of its replicas")),
 		Why: "a replica that loses its data and has no -join forms a separate cluster, " +
 			"and each cluster lists only its own nsqds and topics",
-		Do: "if " + findings.Replica + " has only inherited the address, remove the missing replica from the other " +
-			"cluster; if it belongs to that cluster, " + cure,
-	}, true
+		Do: ifInherited + "if it belongs to that cluster, " + cure,
+	}
+	// With -join, a replica that has lost its data rejoins, so the caller is as likely to be the outdated one.
+	if len(m.JoinAddresses) > 0 && m.canRestartBlank() != nil {
+		condition.Why = "a replica may have started with the data of an earlier cluster, as in a repeated migration, " +
+			"and each cluster lists only its own nsqds and topics"
+		condition.Do = ifInherited + "otherwise run this on both replicas to see which cluster works and is current: " +
+			"`lookupctl status`; stop each replica of the outdated cluster, " + findings.MoveDataFiles +
+			" and start it again"
+	}
+	return condition, true
 }

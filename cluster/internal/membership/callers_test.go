@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,18 @@ func TestCallersAreReported(t *testing.T) {
 		}
 		if got, ok := r.callerCondition(); got.Severity != c.want || ok != (c.want != "") {
 			t.Errorf("%s: reported = %v with the severity %q, want %q", name, ok, got.Severity, c.want)
+		}
+	}
+}
+
+// In a repeated migration, it is the caller that has the outdated data.
+func TestResetIsOfferedOnlyWithoutJoin(t *testing.T) {
+	for _, join := range [][]string{nil, {"x:4163"}} {
+		r := New(newReplica(t, nil, own, "z").Config)
+		r.JoinAddresses = join
+		r.NoteCaller(port.Peer{Cluster: "theirs"}, peers.Hello{Seeks: "me"})
+		if got, ok := r.callerCondition(); !ok || strings.Contains(got.Do, "systemctl stop") != (join == nil) {
+			t.Errorf("-join %q: %s", join, got.Do)
 		}
 	}
 }
