@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/pemfile"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
@@ -19,15 +20,15 @@ const (
 )
 
 func readAuthority(dir string) (*certs.Authority, error) {
-	cert, err := os.ReadFile(filepath.Join(dir, caFile))
+	cert, err := pemfile.Read(filepath.Join(dir, caFile))
 	if err != nil {
 		return nil, err
 	}
-	key, err := os.ReadFile(filepath.Join(dir, caKeyFile))
+	key, err := pemfile.Read(filepath.Join(dir, caKeyFile))
 	if err != nil {
 		return nil, err
 	}
-	ca, err := certs.ReadAuthority(certs.Pair{Cert: cert, Key: key})
+	ca, err := certs.ReadAuthority(certs.Pair{Cert: []byte(cert.Text), Key: []byte(key.Text)})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, caFile), err)
 	}
@@ -36,11 +37,11 @@ func readAuthority(dir string) (*certs.Authority, error) {
 
 // readLeaf returns the name and hosts of a certificate in dir.
 func readLeaf(dir, name string) (certs.Leaf, error) {
-	text, err := os.ReadFile(filepath.Join(dir, name+".pem"))
+	file, err := pemfile.Read(filepath.Join(dir, name+".pem"))
 	if err != nil {
 		return certs.Leaf{}, err
 	}
-	all, err := certs.Parse(text)
+	all, err := certs.Parse([]byte(file.Text))
 	if err != nil {
 		return certs.Leaf{}, fmt.Errorf("read %s: %w", name+".pem", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/pemfile"
 )
 
 // expiryWarning is how long before its expiry a certificate is flagged as expiring.
@@ -76,11 +76,11 @@ type certificateFile struct {
 }
 
 func readCertificates(path string) (certificateFile, error) {
-	text, err := os.ReadFile(path)
+	file, err := pemfile.Read(path)
 	if err != nil {
 		return certificateFile{}, err
 	}
-	parsed, err := certs.Parse(text)
+	parsed, err := pemfile.Certificates(file.Text)
 	if err != nil {
 		return certificateFile{}, fmt.Errorf("%s: %w", path, err)
 	}

@@ -179,3 +179,20 @@ func TestCAExpiresFirst(t *testing.T) {
 		t.Errorf("before the CA is valid:\n%s", out)
 	}
 }
+
+func TestTLSCommandsReadWhatAReplicaReads(t *testing.T) {
+	dir := t.TempDir()
+	new(run).do(t, "tls", "init", "lookup1", "--dir", dir)
+	files, _ := filepath.Glob(filepath.Join(dir, "*.pem"))
+	for _, file := range files {
+		text, _ := os.ReadFile(file)
+		if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "\n", "\r")), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, args := range [][]string{append([]string{"tls", "inspect"}, files...), {"tls", "renew", "--dir", dir}} {
+		if r := new(run).do(t, args...); r.code != 0 || !strings.Contains(r.stdout.String(), "lookup1.pem") {
+			t.Errorf("%s: exit code %d: %s", args[1], r.code, &r.stderr)
+		}
+	}
+}
