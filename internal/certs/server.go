@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -219,7 +220,7 @@ func (f Files) load(former [sha256.Size]byte) (*loaded, error) {
 	}
 	if f.CA != "" {
 		if l.cas, err = pemfile.Certificates(c.ca.Text); err != nil {
-			return nil, fmt.Errorf("use CA file %s: %w", f.CA, err)
+			return nil, &fs.PathError{Op: "use CA file", Path: f.CA, Err: err}
 		}
 		l.roots = pemfile.PoolOf(l.cas)
 	}

@@ -4,7 +4,9 @@ package startfiles
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/raftlookupd/raftlookupd/httpapi/networks"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
@@ -31,14 +33,15 @@ func Load(cfg config.Config) (files Files, errs []error) {
 		return err == nil
 	}
 	if c := cfg.ClusterTLS; c.Mode.Enabled() {
-		loaded, err := certs.NewPeers(certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}, c.Name)
-		if usable("cluster-tls-cert", err) {
+		paths := certs.Files{Cert: c.Cert, Key: c.Key, CA: c.CA}
+		loaded, err := certs.NewPeers(paths, c.Name)
+		if usable(flagAtFault(err, paths, "cluster-tls-cert", "cluster-tls-key", "cluster-tls-ca"), err) {
 			files.ClusterTLS = loaded
 		}
 	}
 	if c := cfg.Security; c.Cert != "" {
 		loaded, err := certs.NewServer(ClientTLS(c), clientAuth(c), minVersion(c.MinVersion))
-		if usable("tls-cert", err) {
+		if usable(flagAtFault(err, ClientTLS(c), "tls-cert", "tls-key", "tls-root-ca-file"), err) {
 			files.ClientTLS = loaded
 		}
 	}
@@ -57,6 +60,17 @@ func Load(cfg config.Config) (files Files, errs []error) {
 	_, err := keyfile.Read(cfg.ClusterTLS.GossipKeys)
 	usable("gossip-key-file", err)
 	return files, errs
+}
+
+// flagAtFault returns the flag of the file that an error is about, or else that of the certificate.
+func flagAtFault(err error, paths certs.Files, certFlag, keyFlag, caFlag string) string {
+	switch failed, ok := errors.AsType[*fs.PathError](err); {
+	case !ok || failed.Path == paths.Cert:
+		return certFlag
+	case failed.Path == paths.Key:
+		return keyFlag
+	}
+	return caFlag
 }
 
 // ClientTLS returns the TLS files of the TCP and HTTP ports. The daemon also uses them when it calls
