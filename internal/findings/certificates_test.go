@@ -71,6 +71,7 @@ func TestCertificateChains(t *testing.T) {
 			expiringCA(f, 2, 100*day)
 			rejectedByR3(f)
 		}, "problem wrong_clock r3\nproblem certificate r2|if today"},
+		"their CA is unknown": {rejectedByR3, "problem wrong_clock r3|or a CA file has expired|NTP|CA file on r3"},
 		"ours is not valid yet": {func(f *Facts) {
 			expiringCA(f, 0, 100*day)
 			f.report(0, func(r *Report) { r.ClusterFrom = now.Add(time.Hour) })
@@ -99,6 +100,9 @@ func TestCertificateChains(t *testing.T) {
 			for i, got := range wantFindings(t, f, want...).Findings {
 				if strings.Contains(got.Do, "if today") && !strings.Contains(want[i], "if today") {
 					t.Errorf("the clock is suspected without a reason: %s", got.Do)
+				}
+				if strings.Contains(got.What, "CA file") && !strings.Contains(got.What, "is wrong") {
+					t.Errorf("the CA file is suspected although the clock was measured: %s", got.What)
 				}
 			}
 		})

@@ -44,7 +44,7 @@ func (c *checker) checkClocks() {
 		Kind:     ClockSkew,
 		Why:      "certificates and tokens expire at the wrong time, and log timestamps do not line up",
 	}
-	var states, details []string
+	var states, details, unmeasured []string
 	for _, m := range c.members {
 		offset, known := offsets[m.ID]
 		offset -= median
@@ -56,6 +56,8 @@ func (c *checker) checkClocks() {
 			state = formatDuration(offset) + " behind"
 		case !wrongClocks[m.ID]:
 			continue
+		case m.ID != c.Status.ID:
+			unmeasured = append(unmeasured, m.Name)
 		}
 		f.Where = append(f.Where, m.Name)
 		states = append(states, state)
@@ -82,6 +84,11 @@ func (c *checker) checkClocks() {
 		c.Now = c.Now.Add(median)
 	}
 	f.Do = fmt.Sprintf("enable NTP on %s: `sudo timedatectl set-ntp true`", joinNames(f.Where))
+	if len(unmeasured) > 0 { // The only evidence is that they reject valid certificates as expired.
+		f.What += ", or a CA file has expired"
+		f.Do += "; if the time is right, install the current CA file on " + joinNames(unmeasured) +
+			" (-cluster-tls-ca)"
+	}
 	c.add(f)
 }
 
