@@ -55,6 +55,7 @@ func checkSystemd(dir string, stops time.Duration) error {
 			c.DataPath, state),
 		unless(slices.Contains(strings.Fields(string(users)), user), "raftlookupd.sysusers does not make the user %s",
 			user),
+		unless(slices.Contains(u["RestartForceExitStatus"], "SIGHUP"), "an early reload would stop the service"),
 		unless(timeout > stops, "TimeoutStopSec is %v, but a stop takes up to %v", timeout, stops))
 }
 

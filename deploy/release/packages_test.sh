@@ -93,6 +93,23 @@ restarted "$before"
 systemctl stop raftlookupd
 cp -a /tmp/raft.db $data/raft.db
 
+: A reload before the program handles SIGHUP, with sleep in the role of a slow start
+slow=/run/systemd/system/raftlookupd.service.d
+mkdir -p $slow
+printf '[Service]\nExecStart=\nExecStart=/bin/sleep 600\n' >$slow/slow.conf
+systemctl daemon-reload
+systemctl start raftlookupd
+before=$(restarts)
+systemctl reload raftlookupd || true
+until test "$(restarts)" -gt "$before"; do
+	test "$(systemctl is-active raftlookupd)" != inactive
+	sleep 0.2
+done
+systemctl stop raftlookupd
+test "$(systemctl is-active raftlookupd)" = inactive
+rm -r $slow
+systemctl daemon-reload
+
 : Wrong settings, with which systemd does not try again
 echo RAFTLOOKUPD_LOG_LEVEL=loud >>$settings
 rejects "$settings, line [0-9]*: RAFTLOOKUPD_LOG_LEVEL"
