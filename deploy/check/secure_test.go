@@ -78,6 +78,9 @@ func checkCertificates(m manifests, pod corev1.PodSpec) (err error) {
 	}
 	secret := pod.Volumes[i].Secret.SecretName
 	for _, c := range m.certs {
+		if c.Spec.IsCA && c.Spec.PrivateKey.RotationPolicy != "Never" {
+			return errors.New("a renewal of the CA would replace its key")
+		}
 		if c.Spec.SecretName != secret {
 			continue
 		}

@@ -47,6 +47,8 @@ spec:
   privateKey:
     algorithm: ECDSA
     size: 256
+    # A new key would invalidate the certificates in use. Since cert-manager 1.18, the default is Always.
+    rotationPolicy: Never
   issuerRef:
     name: raftlookupd-self-signed
 ---
