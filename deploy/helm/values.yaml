@@ -174,6 +174,8 @@ metrics:
     interval: 30s
     scrapeTimeout: ""
     honorLabels: false
+    # The alerts need one job per cluster. If releases in several namespaces have the same name, set relabelings to
+    # [{sourceLabels: [namespace, job], separator: /, targetLabel: job}].
     jobLabel: app.kubernetes.io/name
     relabelings: []
     metricRelabelings: []

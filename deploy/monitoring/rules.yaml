@@ -17,11 +17,20 @@ groups:
         only with -without-quorum=overlay. Run lookupctl doctor to see the cause.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnoleader
   - alert: RaftlookupdAbsent
-    expr: absent(raftlookupd_build_info)
+    # The second part finds a dead cluster beside a live one, and keeps firing while that cluster's targets are down.
+    expr: |
+      absent(raftlookupd_build_info)
+      or (
+        max by (job) (up) == 0 and on (job) (
+          (max_over_time(raftlookupd_build_info[1d]) and on () raftlookupd_build_info)
+          or ALERTS{alertname="RaftlookupdAbsent", alertstate="firing"}
+        )
+        unless on (job) raftlookupd_build_info
+      )
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: "Prometheus cannot scrape any raftlookupd replica"
+      summary: "Prometheus cannot scrape any raftlookupd replica{{ with $labels.job }} of {{ . }}{{ end }}"
       description: All replicas are down, or Prometheus is not authorized to read /metrics.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdabsent
   - alert: RaftlookupdRegistryDiverged
@@ -255,6 +264,18 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: the certificate for {{ $labels.usage }} expires in {{ $value | humanizeDuration }}"
+      runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdcertificateexpires
+  - alert: RaftlookupdCertificateExpires
+    # The metric omits an expired CA that clients may not need, but the replica cannot be sure of that.
+    expr: |
+      max by (job) (raftlookupd_finding{kind="certificate"}) > 0
+        unless on (job) ALERTS{alertname="RaftlookupdCertificateExpires", usage!=""}
+        unless on (job) (job:causes:count or ALERTS{alertname="RaftlookupdFailureToleranceZero"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: a certificate may be rejected"
+      description: Run lookupctl doctor to see the impact and the fix.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdcertificateexpires
   - alert: RaftlookupdProducerAddressConflict
     expr: max by (job) (raftlookupd_producer_address_conflicts) > 0

@@ -54,6 +54,7 @@ tests:
   interval: 1m
   input_series:
   - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x5 stale'}
+  - {series: 'up{job="a",instance="r1"}', values: '1x5 0x20'}
   promql_expr_test:
   - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
     eval_time: 8m
@@ -62,6 +63,68 @@ tests:
     eval_time: 15m
     exp_samples:
     - {labels: '{alertname="RaftlookupdAbsent",severity="critical"}', value: 1}
+- name: one of two clusters is dead for hours, and so is another program
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x5 stale _x150 1x10'}
+  - {series: 'up{job="a",instance="r1"}', values: '1x5 0x150 1x10'}
+  - {series: 'raftlookupd_build_info{job="b",instance="r1"}', values: '1x170'}
+  - {series: 'up{job="b",instance="r1"}', values: '1x170'}
+  - {series: 'up{job="b",instance="r2"}', values: '0x170'}
+  - {series: 'up{job="other",instance="r1"}', values: '1x5 0x165'}
+  promql_expr_test:
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 8m
+    exp_samples: []
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 15m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 150m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 160m
+    exp_samples: []
+- name: the second cluster dies too
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x5 stale'}
+  - {series: 'up{job="a",instance="r1"}', values: '1x5 0x40'}
+  - {series: 'raftlookupd_build_info{job="b",instance="r1"}', values: '1x20 stale'}
+  - {series: 'up{job="b",instance="r1"}', values: '1x20 0x25'}
+  promql_expr_test:
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 23m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 30m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+    - {labels: '{alertname="RaftlookupdAbsent"}', value: 1}
+- name: a certificate file includes an expired CA
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x30'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="certificate",replica="r1"}', values: '1x30'}
+  promql_expr_test:
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 15m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdCertificateExpires",job="a"}', value: 1}
+- name: an expired certificate raises one alert
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x30'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="certificate",replica="r1"}', values: '1x30'}
+  - {series: 'raftlookupd_tls_certificate_not_after_timestamp_seconds{job="a",instance="r1",usage="clients"}', values: '0x30'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+    eval_time: 15m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdCertificateExpires",severity="critical"}', value: 1}
 - name: a slow disk, which every replica sees
   interval: 1m
   input_series:
