@@ -64,8 +64,9 @@ func (c *checker) checkSplitBrain() {
 	c.add(api.Finding{
 		Kind:  SplitBrain,
 		Where: names,
-		What:  "split brain with " + Replica + `: "raftlookupd recover" has split this cluster in two`,
-		Why:   "the two clusters do not share changes, so a lookup may miss nsqds and topics",
+		What: "split brain with " + Replica +
+			`: "raftlookupd recover" or a repeated migration has split this cluster`,
+		Why: "the two clusters do not share changes, so a lookup may miss nsqds and topics",
 		Do: fmt.Sprintf("do not run recover again; "+
 			"to decide which cluster to keep, list the topics of each one: `lookupctl topics`; "+
 			"only if you keep the cluster that includes %s, %s",
