@@ -153,12 +153,14 @@ func TestKubernetesRecoveryKeepsTheSurvivor(t *testing.T) {
 
 // A file that the recipe left behind would be part of the replica's next, supposedly empty data path.
 func TestEmptyingADataPathMovesEveryFile(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs/emergencies.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := "ls -d " + strings.ReplaceAll(findings.DataFiles, ",", "") + " 2>"
-	if !strings.Contains(string(page), want) {
-		t.Errorf("docs/emergencies.md does not contain %q", want)
+	for _, name := range []string{"docs/emergencies.md", "docs/migrating.md"} {
+		page, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := "ls -d " + strings.ReplaceAll(findings.DataFiles, ",", "") + " 2>"
+		if !strings.Contains(string(page), want) {
+			t.Errorf("%s does not contain %q", name, want)
+		}
 	}
 }
