@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // heldPeer lists the channel "work" once release is closed.
@@ -99,4 +101,29 @@ func TestPeerChannelsNeedAValidTopicAndResponse(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The registry of such a replica lacks channels that the replica has acknowledged.
+func TestNoChannelsAreServedWhileChangesAreWithheld(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		disk := withDisk(t, &cfg)
+		r := openReady(t, cfg)
+		check := func(want int) {
+			t.Helper()
+			w := httptest.NewRecorder()
+			r.serveChannels(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?topic=jobs", nil))
+			if commit := r.local.Commit(); w.Code != want || commit.State != api.CommitOK {
+				t.Errorf("status %d, want %d; commit %+v", w.Code, want, commit)
+			}
+		}
+		time.Sleep(5 * time.Second) // The wait for the election counts as a slow commit.
+		disk.hang()
+		time.AfterFunc(confirmWait/10, disk.repair)
+		mustAppend(t, r.journal, topicChange(1), nil)
+		r.sessions.Release()
+		check(http.StatusServiceUnavailable)
+		time.Sleep(time.Second)
+		check(http.StatusOK)
+	})
 }

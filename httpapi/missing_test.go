@@ -99,7 +99,13 @@ func TestJustLeftListsNoNsqdThatIsBack(t *testing.T) {
 		f.apply(t, fsm.CloseSession(f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: name}))))
 	}
 	f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "back"}))
-	if got := justLeft(f.registry.State(), nil); len(got) != 1 || got[0] != "left:0" {
+	f.millis = time.Now().Add(time.Hour).UnixMilli()
+	f.apply(t, fsm.Detach(f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: "expired"}))))
+	expiry := fsm.EncodeCommands(fsm.ExpireOrphans(f.registry.State().Orphans()[0]))
+	if _, err := f.registry.ApplyAt(f.millis, f.index+1, expiry); err != nil {
+		t.Fatal(err)
+	}
+	if got := justLeft(f.registry.State(), nil); strings.Join(got, " ") != "expired:0 left:0" {
 		t.Errorf("got %q", got)
 	}
 }

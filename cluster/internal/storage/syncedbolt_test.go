@@ -289,6 +289,13 @@ func TestCompactionAvoidsWhatBoltCannotDelete(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 			wantEnds(t, s.Log, c.first, 200)
+			if c.first > 1 { // The corrupt entry is gone, so the next compaction keeps the trailing entries.
+				s.Snapshots = newSnapshotStore(nil, "", Entry{180, 1})
+				if err := (&Compactor{Stores: s, Raft: idle}).Compact(t.Context(), true); err != nil {
+					t.Errorf("%s: %v", name, err)
+				}
+				wantEnds(t, s.Log, c.first, 200)
+			}
 		})
 	}
 }
