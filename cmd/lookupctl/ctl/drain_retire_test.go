@@ -97,7 +97,9 @@ func TestNsqdIsFoundAtItsIPAddress(t *testing.T) {
 		{"drain http://10.0.0.1:4151", "n", "n", "4150", true},
 		{"drain 10.0.0.1:4151", "n", "another", "4150", false},
 		{"drain 10.0.0.1:4151", "n", "", "4150", false},
-		{"drain 10.0.0.1:4151", "local", "", "4150", true},
+		{"drain 10.0.0.1:4151", "local", "", "4150", false},
+		{"drain 10.0.0.1:4151", "local", `un"readable`, "4150", true},
+		{"drain 10.0.0.1:4151", "n", `un"readable`, "4150", false},
 		{"drain 10.0.0.1:4151", "n", "", "4250", true}, // The neighbor has restarted.
 		{"drain 10.0.0.1:4150", "n", "n", "4150", false},
 		{"drain 10.0.0.1:4150", "n", "n", "4350", true},

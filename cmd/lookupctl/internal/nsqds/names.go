@@ -13,6 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // An nsqd has two names. Its node name, broadcast_address:http_port, identifies it in the HTTP API
@@ -74,7 +75,10 @@ func (f *Fleet) IsAt(ctx context.Context, n Nsqd, name string) bool {
 	if port != strconv.Itoa(n.HTTPPort) {
 		port = strconv.Itoa(n.announced.HTTPPort)
 	}
-	if info, err := f.API.Info(ctx, net.JoinHostPort(host, port)); err == nil {
+	switch info, err := f.API.Info(ctx, net.JoinHostPort(host, port)); {
+	case platform.IsRefused(err):
+		return false
+	case err == nil:
 		return info.BroadcastAddress == n.announced.BroadcastAddress
 	}
 	// The port may be firewalled, or its certificate may lack the IP address.
