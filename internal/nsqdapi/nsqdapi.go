@@ -63,8 +63,17 @@ func (c Client) Info(ctx context.Context, nsqd string) (Info, error) {
 // BroadcastTCPPort returns the TCP port that the nsqd announces. It returns 0 for an nsqd before 1.2.1,
 // which always announces the port that it listens on.
 func (c Client) BroadcastTCPPort(ctx context.Context, nsqd string) (int, error) {
+	return c.configuredPort(ctx, nsqd, "broadcast_tcp_port")
+}
+
+// BroadcastHTTPPort is like BroadcastTCPPort for the HTTP port.
+func (c Client) BroadcastHTTPPort(ctx context.Context, nsqd string) (int, error) {
+	return c.configuredPort(ctx, nsqd, "broadcast_http_port")
+}
+
+func (c Client) configuredPort(ctx context.Context, nsqd, option string) (int, error) {
 	var port int
-	err := c.do(ctx, http.MethodGet, nsqd, "/config/broadcast_tcp_port", nil, nil, &port)
+	err := c.do(ctx, http.MethodGet, nsqd, "/config/"+option, nil, nil, &port)
 	if rejected, ok := errors.AsType[*Error](err); ok && rejected.Status == http.StatusBadRequest {
 		return 0, nil
 	}

@@ -182,7 +182,8 @@ func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error
 		case time.Now().After(limit) && isShared:
 			return fmt.Errorf(
 				"cannot confirm that nsqd %s has connected to %s, because another nsqd announces the same address; "+
-					"its old addresses were kept; give each its own -broadcast-address or broadcast ports",
+					"its old addresses were kept; give each its own -broadcast-address or broadcast ports, "+
+					"and then check that it can reach the replicas",
 				node, strings.Join(lacking, ", "))
 		case time.Now().After(limit):
 			return fmt.Errorf(
@@ -215,6 +216,11 @@ func (c Cluster) registrations(
 	for _, n := range nsqds {
 		if !hasHTTP(n) && !hasTCP(n) {
 			continue
+		}
+		if !hasHTTP(n) && n.TCPPort != info.TCPPort { // Its ports are mapped, or it announces a neighbor's TCP port.
+			if port, err := c.Nsqds.BroadcastHTTPPort(ctx, node); err != nil || port != n.HTTPPort {
+				continue
+			}
 		}
 		if hasHostname(n, cmp.Or(c.Hostname, info.Hostname)) ||
 			(c.Hostname == "" && hasTCP(n) && portErr == nil && c.mayBeRenamed(ctx, n)) {

@@ -178,6 +178,7 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 		{"by its inner address alone", "inner:4151", all{up("n1", 4150, 4151, "a")}, "", "", false},
 		{"mapped ports", "inner:4151", all{up("n1", 4250, 4251, "own")}, "", "", true},
 		{"mapped, with a neighbor", "inner:4151", all{up("n1", 4150, 4151, "own")}, "", "", false},
+		{"same TCP port", "inner:4151", all{up("n1", 4250, 4351, "own")}, "", "", false},
 		{"a shared name", "alias:4151", all{up("n1", 4150, 4151, "a")}, "a", "", false},
 		{"a shared HTTP address", "n1:4151", all{up("n1", 4250, 4151, "a")}, "", "", false},
 		{"told apart", "n1:4151", all{up("n1", 4150, 4151, "own"), down("n1", 4250, 4151, "own")}, "", "", true},
@@ -204,6 +205,8 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 				json.NewEncoder(w).Encode(nsqdapi.Info{BroadcastAddress: "n1", TCPPort: 4150, Hostname: hostname})
 			case r.URL.Path == "/config/broadcast_tcp_port" && (r.Host == "n1:4251" || r.Host == "inner:4151"):
 				io.WriteString(w, "4250")
+			case r.URL.Path == "/config/broadcast_http_port":
+				io.WriteString(w, "4251")
 			case r.URL.Path == "/config/broadcast_tcp_port":
 				io.WriteString(w, "4150")
 			default:
@@ -220,7 +223,8 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 		if (err == nil) != c.connected || slices.Contains(f.addresses, "old") == c.connected {
 			t.Errorf("%s: the nsqd has %q: %v", c.name, f.addresses, err)
 		}
-		isShared := slices.Contains([]string{"a shared name", "not told apart", "listed as another"}, c.name)
+		isShared := slices.Contains(
+			[]string{"same TCP port", "a shared name", "not told apart", "listed as another"}, c.name)
 		if err != nil && strings.Contains(err.Error(), "announces the same address") != isShared {
 			t.Errorf("%s: %v", c.name, err)
 		}
