@@ -97,9 +97,15 @@ func (p *program) describeCertificates(files, issuerFiles []certificateFile) (al
 			trusted = append(trusted, file.certificates...)
 		}
 	}
-	isTrusted := func(chain []*x509.Certificate) bool { return slices.ContainsFunc(trusted, chain[len(chain)-1].Equal) }
 	now := p.clock()
 	for _, file := range files {
+		isTrusted := func(chain []*x509.Certificate) bool {
+			last := chain[len(chain)-1]
+			// A file such as certbot's chain.pem only repeats the intermediates of the certificate's own file.
+			isOwnIntermediate := slices.ContainsFunc(file.certificates, last.Equal) &&
+				last.CheckSignatureFrom(last) != nil
+			return slices.ContainsFunc(trusted, last.Equal) && !isOwnIntermediate
+		}
 		for _, c := range file.certificates {
 			chains := certs.ChainsOf(c, issuers)
 			v := chains.LikelyValidity(now)

@@ -3,6 +3,7 @@ package ctl
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -172,6 +173,14 @@ func TestCAExpiresFirst(t *testing.T) {
 			t.Errorf("%q:\n%s%s", args, &r.stdout, &r.stderr)
 		}
 		args = append(args, filepath.Join(dir, caFile))
+	}
+	// With another signature than its own, the CA is a cross-signature, which a second file does not confirm.
+	block, _ := pem.Decode(ca)
+	block.Bytes[len(block.Bytes)-1]++
+	cross := string(pem.EncodeToMemory(block))
+	r = (&run{settings: r.settings}).do(t, "tls", "inspect", writeFile(t, string(leaf)+cross), writeFile(t, cross))
+	if !strings.Contains(r.stdout.String(), " valid\n") {
+		t.Errorf("with a cross-signature:\n%s%s", &r.stdout, &r.stderr)
 	}
 	// A certificate that was issued while the clock was behind waits for its CA.
 	early := &run{settings: func(s *settings) { s.clock = func() time.Time { return clock().AddDate(0, 0, -9) } }}
