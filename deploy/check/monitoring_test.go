@@ -21,7 +21,10 @@ import (
 // configuration.
 func TestAlerts(t *testing.T) {
 	needs(t, "promtool")
-	for _, args := range [][]string{{"test", "rules", "rules_test.yaml"}, {"check", "config", "prometheus.yaml"}} {
+	for _, args := range [][]string{
+		{"test", "rules", "rules_test.yaml"},
+		{"check", "config", "--lint-fatal", "prometheus.yaml"},
+	} {
 		cmd := exec.Command("promtool", args...)
 		cmd.Dir = filepath.Join(deploy, "monitoring")
 		if out, err := cmd.CombinedOutput(); err != nil {

@@ -272,7 +272,7 @@ groups:
         unless on (job) ALERTS{alertname="RaftlookupdCertificateExpires", usage!=""}
         unless on (job) (job:causes:count or ALERTS{alertname="RaftlookupdFailureToleranceZero"})
     for: 5m
-    labels: {severity: warning}
+    labels: {severity: warning, kind: certificate}
     annotations:
       summary: "{{ $labels.job }}: a certificate may be rejected"
       description: Run lookupctl doctor to see the impact and the fix.
