@@ -51,7 +51,7 @@ func whyNeeded(s *api.Status, name string) (reasons []string) {
 		return nil
 	}
 	if why := verdictOf(s, members[i]).CannotRestart; why != "" {
-		reasons = append(reasons, "it would not come back ("+why+")")
+		reasons = append(reasons, "it would not work after a restart ("+why+")")
 	}
 	if !members[i].Role.Votes() {
 		return reasons

@@ -56,7 +56,7 @@ func (c *checker) checkSplitBrain() {
 				Replica, plural(len(names), "peer", "peers"), joinNames(names), plural(len(names), "has", "have")),
 			Why: c.impact(),
 			Do: fmt.Sprintf("%s must discard its old data before it can join the new cluster; %s; "+
-				`only if you created that cluster with "raftlookupd recover", %s`,
+				`only if you created that cluster with "raftlookupd recover" or by migrating again, %s`,
 				self.Name, leaderCheckAdvice, c.resetAdvice(self)),
 		})
 		return

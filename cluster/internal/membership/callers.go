@@ -80,8 +80,9 @@ func (m *Membership) callerCondition() (condition findings.Condition, ok bool) {
 	if len(m.JoinAddresses) > 0 && m.canRestartBlank() != nil {
 		condition.Why = "a replica may have started with the data of an earlier cluster, as in a repeated migration, " +
 			"and each cluster lists only its own nsqds and topics"
-		condition.Do = ifInherited + "otherwise run this on both replicas to see which cluster works and is current: " +
-			"`lookupctl status`; stop each replica of the outdated cluster, " + findings.MoveDataFiles +
+		condition.Do = ifInherited + "otherwise compare the web consoles of both replicas to see which cluster " +
+			"has a leader and the current topics; " +
+			"stop each replica of the outdated cluster, " + findings.MoveDataFiles +
 			" and start it again"
 	}
 	return condition, true
