@@ -160,6 +160,17 @@ func (l *loaded) chainsForClients() ownChains {
 	if chains, err := l.pair.Leaf.Verify(with); err == nil {
 		return ownChains{all: chains}
 	}
+	// The leaf's own issuer is no guess if the system would trust it but for its dates.
+	if issuers := intermediates(l.pair); len(issuers) > 0 {
+		with.CurrentTime = time.Now()
+		original := *issuers[0]
+		issuers[0].NotBefore, issuers[0].NotAfter = with.CurrentTime, with.CurrentTime
+		with.Intermediates = pemfile.PoolOf(issuers)
+		if chains, err := l.pair.Leaf.Verify(with); err == nil {
+			*issuers[0] = original // The chains point to it.
+			return ownChains{all: chains}
+		}
+	}
 	return ownChains{all: ChainsOf(l.pair.Leaf, intermediates(l.pair)), isGuess: true}
 }
 

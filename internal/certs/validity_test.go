@@ -116,7 +116,14 @@ func TestValidityOfTheChain(t *testing.T) {
 
 // publicCA stands in for the system's CAs, which a process can replace only once.
 var publicCA = sync.OnceValue(func() *Authority {
-	ca, _, _ := NewAuthority("public", time.Now())
+	pair, _ := sign(&x509.Certificate{
+		Subject:               pkix.Name{CommonName: "public"},
+		NotBefore:             day(0),
+		NotAfter:              time.Now().AddDate(10, 0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+	}, nil)
+	ca, _ := ReadAuthority(pair)
 	x509.SetFallbackRoots(pemfile.PoolOf([]*x509.Certificate{ca.cert}))
 	return ca
 })
@@ -129,7 +136,20 @@ func TestExpiredCrossSignatureDoesNotCount(t *testing.T) {
 	pair.Cert = append(pair.Cert, renewed(t, ca, 0, 1)...)
 	f := files(t, pair, nil)
 	f.CA = ""
-	if s, err := NewServer(f, tls.NoClientCert, 0); err != nil || !s.Validity(time.Now()).Covers(time.Now()) {
+	if s, err := NewServer(f, tls.NoClientCert, 0); err != nil || !s.Validity(time.Now()).Covers(time.Now()) ||
+		s.Validity(time.Now()).IgnoredCA != "" {
+		t.Errorf("%v, %v", s.Validity(time.Now()), err)
+	}
+}
+
+func TestExpiredIssuerUnderAPublicCACounts(t *testing.T) {
+	t.Setenv("GODEBUG", "x509usefallbackroots=1")
+	middle, intermediate := between(t, "intermediate", 0, 1, publicCA())
+	pair := issue(t, middle, time.Now(), "lookup1")
+	pair.Cert = append(pair.Cert, intermediate.Cert...)
+	f := files(t, pair, nil)
+	f.CA = ""
+	if s, err := NewServer(f, tls.NoClientCert, 0); err != nil || s.Validity(time.Now()).Until != day(1) {
 		t.Errorf("%v, %v", s.Validity(time.Now()), err)
 	}
 }
