@@ -95,9 +95,9 @@ func TestRegistry(t *testing.T) {
 		{"a topic that an nsqd still has is deleted", "warning deleted_topic", 1, func(s *scene) error {
 			return s.Replicas[1].Post(s.ctx, "/topic/delete?topic="+n.Own())
 		}, nil},
-		{"an nsqd is gone", "warning nsqd_gone", 1, func(*scene) error {
+		{"an nsqd is gone", "warning nsqd_gone", 1, func(s *scene) error {
 			n.Process.Kill()
-			return nil
+			return s.awaitUnlisted(n.Own())
 		}, func(*scene) error { return n.Start() }},
 		{"an even number of voters", "warning number_of_voters", 1, (*scene).grow, (*scene).grow},
 	})

@@ -132,6 +132,25 @@ func (s *scene) form(t *testing.T) {
 	}
 }
 
+// awaitUnlisted waits until a topic has no nsqd. That may take the grace period only if a replica says that it
+// may have caused the disconnect, as one does that was starved of CPU.
+func (s *scene) awaitUnlisted(topic string) error {
+	unlisted := func() error {
+		n, err := s.Replicas[0].Producers(s.ctx, topic)
+		if n > 0 {
+			return errors.New("an nsqd is still listed")
+		}
+		return err
+	}
+	_, err := fleet.Until(s.ctx, promised, unlisted)
+	if err != nil && slices.ContainsFunc(s.Replicas, func(r *fleet.Replica) bool {
+		return strings.Contains(r.Process.Tail(30), "detached: this process was paused")
+	}) {
+		_, err = fleet.Until(s.ctx, 2*stepTimeout, unlisted)
+	}
+	return err
+}
+
 // inject runs the faults one after another. Every replica must report each fault, and nothing else,
 // until it is repaired.
 func (s *scene) inject(t *testing.T, faults []fault) {
