@@ -98,7 +98,8 @@ func (p *Peers) Trusts(chains [][]*x509.Certificate) bool {
 }
 
 // Reload rereads the files and reports whether they changed. On error, the previous settings stay
-// in use. If the new certificate is merely not valid now, a CA file that suits the old one is applied.
+// in use. If the new certificate has expired or is not valid yet, the CA file is still applied, provided
+// that it verifies the certificate in use.
 func (p *Peers) Reload() (changed bool, err error) {
 	p.reloading.Lock()
 	defer p.reloading.Unlock()

@@ -77,7 +77,8 @@ func (s *settings) replace(l *loaded, chains ownChains, config *tls.Config) (cha
 }
 
 // replaceCAs applies the CA file while the certificate in use stays, so that a refused certificate cannot
-// keep a removed CA trusted. The certificate's own CA is not removed by a renewal with the same key.
+// keep a removed CA trusted. If the file renews the CA in use with the same key, the old CA stays
+// trusted too, because its renewal may not be valid yet.
 func (s *settings) replaceCAs(l *loaded) (changed bool) {
 	for _, chain := range s.chains.Load().all {
 		root := chain[len(chain)-1]
@@ -133,7 +134,7 @@ func NewServer(files Files, clientAuth tls.ClientAuthType, minVersion uint16) (*
 func (s *Server) Config() *tls.Config { return s.forServer(s.minVersion) }
 
 // Reload rereads the files and reports whether they changed. On error, the previous settings stay
-// in use, except that the CA file is applied if the new certificate is merely not valid now.
+// in use, except that the CA file is applied if the new certificate has expired or is not valid yet.
 func (s *Server) Reload() (changed bool, err error) {
 	s.reloading.Lock()
 	defer s.reloading.Unlock()
@@ -160,7 +161,7 @@ func (l *loaded) chainsForClients() ownChains {
 	if chains, err := l.pair.Leaf.Verify(with); err == nil {
 		return ownChains{all: chains}
 	}
-	// The leaf's own issuer is no guess if the system would trust it but for its dates.
+	// Retry without the issuer's validity period, to recognize an expired intermediate of a system CA.
 	if issuers := intermediates(l.pair); len(issuers) > 0 {
 		with.CurrentTime = time.Now()
 		original := *issuers[0]

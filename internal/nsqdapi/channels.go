@@ -28,7 +28,7 @@ type Queue struct {
 // last ones written, so it falls below zero as they are read. nsqd resets it once the queue is empty.
 func (q Queue) HasUncounted() bool { return q.Depth < 0 || q.DiskDepth < 0 }
 
-// Messages returns how many messages the queue holds at least.
+// Messages returns a lower bound on the number of queued messages.
 func (q Queue) Messages() int64 {
 	if q.HasUncounted() {
 		return max(q.Depth-q.DiskDepth, 0) + 1

@@ -46,8 +46,8 @@ func (p *program) retire(ctx context.Context, name string, wait bool, notFound e
 // ruleOutStopped returns an error if a name fits n only by its remote IP, and is also the address of an nsqd
 // that has stopped. It is an absentError if the name certainly means the stopped nsqd.
 //
-// An address that leads to n means n, which may have announced it earlier. But a command that can retire an nsqd
-// takes a stopped one's exact name for that nsqd, because doctor prints that name for this purpose.
+// The name still selects n if n is reachable at that address, which it may have announced in the past.
+// If canRetire is set, a stopped nsqd's exact name takes precedence, so that it can always be retired.
 func (p *program) ruleOutStopped(
 	ctx context.Context, d nsqds.Directory, n nsqds.Nsqd, name string, canRetire bool,
 ) error {

@@ -28,7 +28,7 @@ type Topic struct {
 	HasUncounted bool
 }
 
-// Messages returns how many messages are left at least.
+// Messages returns a lower bound on the number of messages left.
 func (l Left) Messages() (n int64) {
 	for _, t := range l.Topics {
 		n += t.Messages

@@ -69,7 +69,8 @@ func (n Nsqd) Fits(name string) bool {
 	return found != nil
 }
 
-// IsAt reports whether the IP address in a name that fits n leads to n, and not just to a proxy or NAT that n uses.
+// IsAt reports whether n is reachable at the IP address in name. That address may instead belong to a
+// proxy or NAT through which n connects.
 func (f *Fleet) IsAt(ctx context.Context, n Nsqd, name string) bool {
 	_, host, port := splitNsqdName(name)
 	if port != strconv.Itoa(n.HTTPPort) {
