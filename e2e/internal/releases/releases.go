@@ -29,8 +29,10 @@ const (
 	Seventh = "v1.0.0"
 	// Eighth is the last release that does not report the expiry of a CA.
 	Eighth = "v1.0.1"
+	// Ninth is the last release whose can-restart needs the full name of a replica.
+	Ninth = "v1.0.2"
 	// Last is the newest release.
-	Last = "v1.0.2"
+	Last = "v1.0.3"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -40,7 +42,7 @@ const (
 
 // All returns the tags of all releases, oldest first.
 func All() []string {
-	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Last}
+	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Last}
 }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
