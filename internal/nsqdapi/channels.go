@@ -25,7 +25,8 @@ type Queue struct {
 }
 
 // HasUncounted reports whether an unknown number of messages is on disk. After a crash, nsqd's count lacks the
-// last ones written, so it falls below zero as they are read. nsqd resets it once the queue is empty.
+// last ones written, so it falls below zero as they are read. nsqd 1.3 resets it once the queue is empty.
+// nsqd 1.2 keeps the false count if the queue ends with a file that it cannot read.
 func (q Queue) HasUncounted() bool { return q.Depth < 0 || q.DiskDepth < 0 }
 
 // Messages returns a lower bound on the number of queued messages.

@@ -30,12 +30,24 @@ With --wait, drain polls the nsqd, shows how many messages remain and whether
 new ones still arrive, and returns when the nsqd is safe to stop. Publishers
 that use a fixed address are not affected by a drain, so reconfigure them first.
 
+After a crash, an nsqd can miscount the messages on its disk. --wait keeps
+waiting while a depth is negative, but cannot detect a false depth of zero with
+nothing in flight. nsqd 1.2 can also keep a false depth on an empty queue,
+beside a .bad file in its data path, and --wait then never ends.
+
 Draining an nsqd that has already stopped retires it: the cluster stops
 reporting it as offline. An nsqd that later starts at the same address is not
 drained. --offline retires all the nsqds that 'lookupctl nodes --offline' lists.
 
 NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
-host with the TCP or HTTP port, or its URL.`,
+host with the TCP or HTTP port, or its URL.
+
+If an nsqd once announced its IP address and now announces a hostname, the IP
+address means the old name while that is drained, so undo that drain first.
+If the old name is not drained, the address selects the running nsqd, provided
+that lookupctl can reach its HTTP port or resolve the hostname to that address.
+Only the IP address with the TCP port, without --wait or --undo, retires the old
+name instead.`,
 		Example: `  lookupctl drain nsqd1:4150 --reason reboot --wait   # returns when it is safe to stop
   lookupctl drain nsqd1:4150 --undo                   # put it back into service
   lookupctl drain --offline                           # after a scale-in`,

@@ -35,8 +35,11 @@ replaced.
 
 With --keep N, FILE is a directory. The snapshot is saved there as registry-<UTC
 time>.snap, and then all but the newest N files with such a name are deleted.
-If the volume is full, save first deletes the oldest ones to make room, but
-never the newest intact one. No other failure deletes a snapshot.
+That includes another cluster's snapshots, so give each cluster its own
+directory.
+
+If the volume is full, --keep first deletes the oldest snapshots to make room,
+but never the newest intact one. No other failure deletes a snapshot.
 
 save uses the first replica whose registry the leader confirms as current, and
 tells the cluster, which warns if no other backup follows within its
