@@ -40,7 +40,9 @@ reporting it as offline. An nsqd that later starts at the same address is not
 drained. --offline retires all the nsqds that 'lookupctl nodes --offline' lists.
 
 NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
-host with the TCP or HTTP port, or its URL.
+host with the TCP or HTTP port, or its URL. drain refuses an nsqd that
+announces the same HTTP address as another, because the API would change both.
+Give each its own -broadcast-http-port.
 
 If an nsqd once announced its IP address and now announces a hostname, the IP
 address means the old name while that is drained, so undo that drain first.

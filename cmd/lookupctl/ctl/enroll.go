@@ -42,6 +42,11 @@ changes and errors, and succeeds if no nsqd is registered. For each replica in
 --addr that cannot commit, enroll only gives the other voters to those of its
 nsqds that know none of them.
 
+Such a run fails if no replica in --addr can confirm a read, as during an
+election; one that can commit is enough. It also fails if it cannot reach a
+registered nsqd, finds another nsqd at that address, or waits in vain for a
+changed nsqd to connect. It still enrolls the other nsqds in those cases.
+
 NODE is a name from 'lookupctl nodes'. An nsqd is skipped if its HTTP address
 leads to another nsqd. An HTTP address (host:port) is taken as given; use it for
 an nsqd that is not registered yet.`,

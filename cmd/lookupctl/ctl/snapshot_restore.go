@@ -45,7 +45,10 @@ would fill up unread. The next two paragraphs apply with --topic.` + nsqdChannel
 A restore ignores -max-topics and -max-channels-per-topic, but warns if the
 result exceeds them. The file is verified before it is sent, and again by the
 replica. Restoring a snapshot from a different cluster requires --force.
-FILE can be a pipe, or - for standard input.`,
+FILE can be a pipe, or - for standard input.
+
+If a restore is interrupted, the changes that have reached the leader can still
+commit, and the rest are dropped. Repeat it through any replica.`,
 		Example: `  lookupctl snapshot restore --dry-run registry.snap                   # preview the changes
   lookupctl snapshot restore registry.snap
   lookupctl snapshot restore --topic orders --topic 'billing.*' registry.snap

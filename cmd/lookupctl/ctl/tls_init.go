@@ -34,7 +34,8 @@ init reissues it with both the old and the new names.
 
 For each replica, init also writes a bundle named REPLICA.tar. Unpack it as root
 in /etc on that machine. It contains the replica's certificate and key, ca.pem,
-settings to first accept and then require TLS, and an example auth file.
+settings to first accept and then require TLS (accept-tls.env and
+require-tls.env), and an example auth file (auth.example.toml).
 
 Keep ca-key.pem secret. Anyone who has it can impersonate a replica or a client.`,
 		Example: `  lookupctl tls init lookup1 lookup2 lookup3 --client admin

@@ -40,7 +40,9 @@ func (p *program) tlsStatusCommand() *cobra.Command {
 		Long: `status shows each replica's TLS settings and certificate, and the clients that
 recently used plain HTTP. Each replica with -tls-cert remembers its last 10
 plain HTTP clients for a day. The last lines tell you whether it is safe to set
--cluster-tls=require and -tls-required, or what to do first.
+-cluster-tls=require and -tls-required, or what to do first. Requiring TLS is
+not called safe until 80 seconds after a restart, so that consumers have polled.
+A client is listed for --since after its last plain request.
 
 nsqadmin, go-nsq and Prometheus follow the redirect to HTTPS, but only if they
 trust the CA, which status cannot check. While they are listed, 'safe' is false
