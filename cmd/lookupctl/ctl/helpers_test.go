@@ -142,12 +142,27 @@ func inOrder(all ...http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
+// lasting uses one handler for a time from its first request, and another one afterwards.
+func lasting(d time.Duration, first, then http.HandlerFunc) http.HandlerFunc {
+	began := sync.OnceValue(time.Now)
+	return func(w http.ResponseWriter, r *http.Request) {
+		if time.Since(began()) < d {
+			first(w, r)
+		} else {
+			then(w, r)
+		}
+	}
+}
+
 // hang blocks until the client disconnects. It reads the body first, because the server does not
 // notice a disconnect before that.
 func hang(_ http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
 	<-r.Context().Done()
 }
+
+// hungUp is how lookupctl describes the effect of hangUp.
+const hungUp = "connection closed before the response was complete"
 
 // hangUp closes the connection without responding.
 func hangUp(w http.ResponseWriter, _ *http.Request) {

@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -27,7 +28,8 @@ An empty replica abandons any cluster that it formed on its own. A replica that
 already holds data does not join, and join explains what to do.
 
 join fails if the cluster rejects the replica. It also fails after --timeout,
-but in that case the replica keeps trying.`,
+but in that case the replica keeps trying. If join loses contact with the
+replica, it retries until --timeout, and then reports an unknown outcome.`,
 		Example: `  lookupctl --addr lookup4 join lookup1   # lookup4 joins the cluster of lookup1
   lookupctl --addr lookup4:4161 --timeout 10m join lookup1:4163`,
 		RunE: p.online(p.join),
@@ -54,6 +56,15 @@ func (p *program) join(ctx context.Context, args []string) error {
 		p.out.Note("contacted %s", args[0])
 	}
 	s, err := p.pollUntil(ctx, "joined", before, j.waitingFor)
+	for errors.Is(err, errLostContact) {
+		if ctx.Err() != nil {
+			return fmt.Errorf("%w, so the outcome is unknown; run 'lookupctl members' against the cluster "+
+				"to see whether it has joined", err)
+		}
+		// The replica may be restarting slowly, and then the join can still succeed.
+		j.noteOnce("lost contact with " + before.Name + ", so the outcome is unknown; retrying until --timeout")
+		s, err = p.pollUntil(ctx, "joined", before, j.waitingFor)
+	}
 	if err != nil {
 		return err
 	}

@@ -115,9 +115,11 @@ func TestJoinErrors(t *testing.T) {
 			"contacted h:4163\nwaiting: the cluster has not added it yet\n" +
 				"lookupctl: r4 has not joined after 500ms: the cluster has not added it yet" + late},
 		{"silent", []http.HandlerFunc{blank, hangUp}, ok(`{"message":"JOINING"}`),
-			"contacted h:4163\nlookupctl: r4 has not joined after 500ms: no response: http://a: connection closed " +
-				"before the response was complete; check that raftlookupd is running there, or choose another " +
-				"address with --addr" + late},
+			"contacted h:4163\nlookupctl: lost contact with r4 (" + hungUp + "), so the outcome is unknown; " +
+				"run 'lookupctl members' against the cluster to see whether it has joined\n"},
+		{"silent only at first", []http.HandlerFunc{blank, hangUp, hangUp, blank, hang}, ok(`{"message":"JOINING"}`),
+			"contacted h:4163\nwaiting: a leader to take it in\n" +
+				"lookupctl: r4 has not joined after 500ms: a leader to take it in" + late},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -126,6 +128,18 @@ func TestJoinErrors(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestJoinOutlastsASlowRestart(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a := serve(t, routes{
+			"GET /cluster/status": inOrder(statusOfR4("4", "", "none", ""),
+				lasting(3*contactGrace, hangUp, statusOfR4("4", "c1", "voter", votersJSON))),
+			"POST /cluster/join": ok(`{"message":"JOINING"}`),
+		})
+		lookupctl(t, a, "join", "h:4163").want(t, 0, "r4 is a voter in cluster c1, which has 2 voters\n",
+			"contacted h:4163\nlost contact with r4, so the outcome is unknown; retrying until --timeout\n")
+	})
 }
 
 func TestInterruptedJoin(t *testing.T) {

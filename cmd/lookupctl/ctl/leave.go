@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -21,7 +22,9 @@ func (p *program) leaveCommand() *cobra.Command {
 		Long: `leave removes the replica at --addr from its cluster. If the replica is the
 leader, it transfers leadership first. Its nsqds move to the other replicas.
 leave waits until the replica has left, and lists the remaining members. The
-replica is then empty, and you can stop it or join it to a cluster.
+replica is then empty, and you can stop it or join it to a cluster. If leave
+loses contact with a replica that has confirmed the request, as it can through
+a tunnel, it says so after 5 seconds and still succeeds.
 
 The request is rejected, and nothing changes, if the remaining replicas would
 have no quorum. With --force, leave first removes dead voters and prints each
@@ -53,7 +56,10 @@ func (p *program) leave(ctx context.Context, force bool) error {
 		}
 		return "its role is still " + string(s.Role), nil
 	})
-	if err != nil {
+	if errors.Is(err, errLostContact) && !errors.Is(ctx.Err(), context.Canceled) {
+		// The replica responds only once it has been removed, and has stored that.
+		p.out.Note("%v; it has left, but lookupctl could not confirm that it is empty and ready to join again", err)
+	} else if err != nil {
 		return err
 	}
 	left := Left{Name: before.Name, ID: before.ID, Removed: response.Removed}

@@ -1,10 +1,12 @@
 package ctl
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLeave(t *testing.T) {
@@ -69,6 +71,66 @@ func TestLeave(t *testing.T) {
 	}
 }
 
+func TestLeaveAfterLosingContact(t *testing.T) {
+	member, empty := statusOfR4("4", "c1", "voter", ""), statusOfR4("9", "", "none", "")
+	const stdout = "r4 has left cluster c1\n" +
+		"The remaining replicas are unreachable from this machine. Their last known state was:\n" +
+		"REMAINS  ROLE  HEALTH  HTTP\n"
+	for _, c := range []struct {
+		name, timeout string
+		status        http.HandlerFunc
+		cause         string // why contact was lost
+		takes         time.Duration
+	}{
+		{"the tunnel ends", "2m", hangUp, hungUp, 5 * time.Second},
+		{"the tunnel hangs", "2m", hang, "timed out after 5s", 10 * time.Second},
+		{"a proxy responds", "2m", reply(502, ""), "502 Bad Gateway", 5 * time.Second},
+		{"the timeout comes first", "2s", hangUp, hungUp, 2 * time.Second},
+		{"the first poll outlasts the timeout", "2s", hang, "deadline", 2 * time.Second},
+		{"a reachable replica is awaited", "2m", lasting(time.Minute, member, empty), "", time.Minute},
+		{"short gaps do not add up", "2m",
+			lasting(4*time.Second, hangUp, lasting(time.Second, member, lasting(4*time.Second, hangUp, empty))),
+			"", 9 * time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				a := serve(t, routes{
+					"GET /cluster/status": inOrder(member, c.status),
+					"POST /cluster/leave": ok(`{"message":"LEFT"}`),
+				})
+				stderr := "r4 is leaving\n"
+				if c.cause != "" {
+					stderr += "lost contact with r4 (" + c.cause + "); it has left, but lookupctl could not " +
+						"confirm that it is empty and ready to join again\n"
+				}
+				began := time.Now()
+				r := &run{
+					settings: func(s *settings) { s.pollEvery = 100 * time.Millisecond },
+					// The request's timeout and the command's may expire together.
+					names: []string{"context deadline exceeded", "deadline", "timed out after 2s", "deadline"},
+				}
+				r.do(t, "--addr", a.URL, "--timeout", c.timeout, "leave").want(t, 0, stdout, stderr)
+				if took := time.Since(began).Truncate(time.Second); took != c.takes {
+					t.Errorf("leave took %s, want %s", took, c.takes)
+				}
+			})
+		})
+	}
+}
+
+func TestInterruptedLeave(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		a := serve(t, routes{
+			"GET /cluster/status": inOrder(ok(statusJSON), hangUp),
+			"POST /cluster/leave": ok(`{"message":"LEFT"}`),
+		})
+		(&run{ctx: ctx}).do(t, "--addr", a.URL, "leave").want(t, 1, "", "r1 is leaving\n"+
+			"lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n")
+	})
+}
+
 func TestLeaveErrors(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a := serve(t, routes{
@@ -77,6 +139,9 @@ func TestLeaveErrors(t *testing.T) {
 		})
 		lookupctl(t, a, "leave").want(t, 1, "",
 			"lookupctl: http://a returned LEAVE_REFUSED: r1 is the only voter: stop it\n")
+		a.set("POST /cluster/leave", hangUp)
+		lookupctl(t, a, "leave").want(t, 1, "", "lookupctl: no response: http://a: "+hungUp+
+			"; the change may still be applied; check with 'lookupctl status' before retrying\n")
 		a.set("POST /cluster/leave", ok(`{"message":"LEFT"}`))
 		lookupctl(t, a, "--timeout", "500ms", "leave").want(t, 1, "", "r1 is leaving\n"+
 			"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see "+

@@ -1,12 +1,15 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -14,9 +17,14 @@ import (
 const (
 	// pollWait is the timeout of each status request while join or leave is waiting.
 	pollWait = 5 * time.Second
+	// contactGrace is how long those requests may keep failing before contact counts as lost. A replica
+	// closes its ports for a moment when it joins or leaves, which ends a tunnel such as kubectl port-forward.
+	contactGrace = 5 * time.Second
 	// catchUpEvery is the minimum interval between two "catching up" lines.
 	catchUpEvery = time.Second
 )
+
+var errLostContact = errors.New("lost contact")
 
 // adminResponse is the response of the routes that change the cluster's membership or leader.
 type adminResponse struct {
@@ -47,7 +55,8 @@ func (p *program) changeMembership(
 
 // pollUntil passes the replica's status to waitingFor repeatedly, until the callback returns "" or
 // an error. A non-empty string describes what the command is still waiting for. doneVerb is the
-// verb for the timeout error, such as "joined" in "r1 has not joined".
+// verb for the timeout error, such as "joined" in "r1 has not joined". The error is errLostContact
+// if the status has been unavailable for contactGrace, or is unavailable when ctx ends.
 func (p *program) pollUntil(
 	ctx context.Context,
 	doneVerb string,
@@ -56,18 +65,23 @@ func (p *program) pollUntil(
 ) (*api.Status, error) {
 	timeout, late := p.flags.longTimeout, ""
 	c := p.client.WithAddrs(min(pollWait, timeout), p.client.Serving())
+	var failingSince time.Time
 	for {
 		s, err := c.Status(ctx)
 		if err == nil {
+			failingSince = time.Time{}
 			late, err = waitingFor(s)
 			if late == "" || err != nil {
 				return s, err
 			}
-			// The replica may be restarting, so keep polling.
-		} else if ctx.Err() == nil {
-			late = err.Error()
+		} else if ctx.Err() == nil || late == "" { // An earlier result says more than a canceled request.
+			failingSince, late = cmp.Or(failingSince, time.Now()), client.Brief(c.Serving(), err)
 		}
-		if !await.Sleep(ctx, p.pollEvery) {
+		ended := !await.Sleep(ctx, p.pollEvery)
+		if !failingSince.IsZero() && (ended || time.Since(failingSince) >= contactGrace) {
+			return nil, fmt.Errorf("%w with %s (%s)", errLostContact, before.Name, late)
+		}
+		if ended {
 			return nil,
 				fmt.Errorf("%s has not %s after %s: %s; the replica keeps trying; see 'lookupctl --addr %s status'",
 					before.Name, doneVerb, timeout, late, p.client.Serving())
