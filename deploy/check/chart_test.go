@@ -205,6 +205,7 @@ func TestChartRejectsWhatCannotWork(t *testing.T) {
 		{"nsqlookupd.podManagementPolicy", "OrderedReady", "remove it from your values"},
 		{"nsqlookupd.replicaCount", 0, "replicaCount"},
 		{"nsqlookupd.backup.keep", 0, "keep"},
+		{"nsqlookupd.preStopSleepSeconds", 0, "preStopSleepSeconds"},
 		{"nsqlookupd.backup", map[string]any{"enabled": true, "certificateSecret": "client"}, "tls.enabled"},
 		{"nsqlookupd", map[string]any{
 			"backup": map[string]any{"enabled": true},
@@ -231,6 +232,30 @@ func TestAddingReplicasRestartsNone(t *testing.T) {
 	if *five.set.Spec.Replicas != 5 || !reflect.DeepEqual(three.set.Spec.Template, five.set.Spec.Template) {
 		t.Errorf("the pods of %d replicas differ: %v and %v",
 			*five.set.Spec.Replicas, five.set.Spec.Template, three.set.Spec.Template)
+	}
+}
+
+func TestPreStopSleep(t *testing.T) {
+	const key = "nsqlookupd.preStopSleepSeconds"
+	for name, c := range map[string]struct {
+		values       chartutil.Values
+		sleep, grace int64
+	}{
+		"the default":                      {nil, 20, 55},
+		"reuse-values from an older chart": {set(key, nil), 20, 55},
+		"--set":                            {set(key, int64(5)), 5, 40},
+		"a values file":                    {set(key, float64(200)), 200, 235},
+	} {
+		m, err := manifestsOf(c.values)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		pod := m.set.Spec.Template.Spec
+		sleep, grace := pod.Containers[0].Lifecycle.PreStop.Sleep.Seconds, *pod.TerminationGracePeriodSeconds
+		if sleep != c.sleep || grace != c.grace {
+			t.Errorf("%s: the sleep is %d s and the grace period %d s, want %d and %d",
+				name, sleep, grace, c.sleep, c.grace)
+		}
 	}
 }
 

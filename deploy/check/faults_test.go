@@ -65,8 +65,8 @@ var faults = []struct{ file, old, new, want string }{
 	{"kubernetes/statefulset.yaml", "- name: POD_IP", "- name: RAFTLOOKUPD_IP", "$(POD_IP) is not expanded"},
 	{"kubernetes/statefulset.yaml", "status.podIP", "status.hostIP", "does not advertise"},
 	{"kubernetes/statefulset.yaml", "mountPath: /data", "mountPath: /tmp", "where no volume is mounted"},
-	{"kubernetes/statefulset.yaml", "terminationGracePeriodSeconds: 40", "terminationGracePeriodSeconds: 28",
-		"a stop takes up to 28s"},
+	{"kubernetes/statefulset.yaml", "terminationGracePeriodSeconds: 55", "terminationGracePeriodSeconds: 43",
+		"a stop takes up to 43s"},
 	{"kubernetes/statefulset.yaml", "partition: 0", "partition: 1", "may return with its old settings"},
 	{"kubernetes/poddisruptionbudget.yaml", "maxUnavailable: 1", "maxUnavailable: 50%", "lets 2 of 3 replicas go"},
 

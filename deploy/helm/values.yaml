@@ -5,7 +5,8 @@
 imagePullSecrets: []
 
 nsqlookupd:
-  # Name of the StatefulSet and of the Service for clients. Default: the release name.
+  # Name of the StatefulSet and of the Service for clients. Default: the release name if it contains "raftlookupd", and
+  # otherwise RELEASE-raftlookupd.
   fullnameOverride: ""
 
   image:
@@ -132,6 +133,12 @@ nsqlookupd:
   - maxSkew: 1
     topologyKey: topology.kubernetes.io/zone
     whenUnsatisfiable: ScheduleAnyway
+
+  # How long a terminating pod keeps serving, which sets the pace of rollouts and node drains. If they replace all pods
+  # while DNS still caches the old addresses, clients reach none by name. Use two thirds of the time for which your
+  # cluster caches DNS answers (usually 30 s), and at least 5. The termination grace period is 35 s longer. A rollout
+  # waits this long for each pod, so a larger value may need a larger `helm --timeout`.
+  preStopSleepSeconds: 20
 
   podDisruptionBudget:
     enabled: true

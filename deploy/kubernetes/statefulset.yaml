@@ -10,8 +10,8 @@ spec:
   replicas: 3
   # Start all pods at once, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
-  # Update one replica at a time, once the previous one is ready. Its nsqds stay listed while they reconnect, so
-  # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel. A rollout may ignore an unready
+  # Update one replica at a time, once the previous one is ready. The preStop sleep sets the pace, because minReadySeconds
+  # does not slow a node drain, and many versions of Kubernetes ignore it with Parallel. A rollout may ignore an unready
   # pod that it has not reached yet, or replace it out of turn. Start one only while all pods are healthy, and roll
   # it back at once if it gets stuck.
   updateStrategy:
@@ -34,8 +34,8 @@ spec:
       automountServiceAccountToken: false
       # Disabled, because the generated Service variables resemble raftlookupd's own RAFTLOOKUPD_* settings.
       enableServiceLinks: false
-      # Shutdown takes 5 s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
-      terminationGracePeriodSeconds: 40
+      # Shutdown takes 20 s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
+      terminationGracePeriodSeconds: 55
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -135,12 +135,13 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 2
-        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay
-        # a pod's termination, so `lookupctl can-restart` would not help here.
+        # Keep serving until the Services have removed this pod. The sleep also paces rollouts and node drains, so that DNS
+        # caches have dropped the first pod's old address before the third pod stops. Needs Kubernetes 1.30. A hook can only
+        # delay a pod's termination, so `lookupctl can-restart` would not help here.
         lifecycle:
           preStop:
             sleep:
-              seconds: 5
+              seconds: 20
         # Set no CPU limit, because throttling for longer than -raft-timeout costs an election.
         resources:
           limits:

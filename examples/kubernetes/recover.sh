@@ -55,6 +55,7 @@ setting() { k get statefulset raftlookupd -o jsonpath="{.spec.template.spec.$1}"
 image=$(setting 'containers[0].image')
 resources=$(setting 'containers[0].resources')
 account=$(setting serviceAccountName)
+grace=$(setting terminationGracePeriodSeconds)
 settings='"serviceAccountName": "'$account'",'
 for key in securityContext imagePullSecrets nodeSelector tolerations; do
 	value=$(setting "$key")
@@ -88,7 +89,7 @@ trap 'echo "The pods stay stopped. Run this script again, or, if nothing was rec
 	"kubectl -n $namespace scale statefulset raftlookupd --replicas=3" >&2' EXIT
 # A pod whose volume hangs stays Terminating and keeps its claim, so nothing waits for the lost pods or claims.
 # No new pod can start with a claim that is being deleted.
-k wait --for=delete --timeout=2m "pod/$survivor"
+k wait --for=delete --timeout=$((grace + 80))s "pod/$survivor"
 k "${recovery[@]}" --rm -i --pod-running-timeout=5m
 for claim in "${lost_claims[@]}"; do
 	k delete pvc "$claim" --ignore-not-found --wait=false

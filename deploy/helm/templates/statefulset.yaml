@@ -2,6 +2,8 @@
 {{- if ne $v.podManagementPolicy "Parallel" -}}
 {{- fail "nsqlookupd.podManagementPolicy must be Parallel, because no replica is ready before all have found each other: remove it from your values" -}}
 {{- end -}}
+{{- /* `helm upgrade --reuse-values` from an older chart does not read the default in values.yaml. */ -}}
+{{- $sleep := $v.preStopSleepSeconds | default 20 | int -}}
 {{- $annotations := $v.podAnnotations | default dict -}}
 {{- if and .Values.metrics.enabled (not .Values.metrics.serviceMonitor.enabled) -}}
 {{- $scrape := dict "prometheus.io/scrape" "true" "prometheus.io/port" "4161" "prometheus.io/path" "/metrics" -}}
@@ -19,8 +21,8 @@ spec:
   replicas: {{ $v.replicaCount }}
   # Start all pods at once, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
-  # Update one replica at a time, once the previous one is ready. Its nsqds stay listed while they reconnect, so
-  # minReadySeconds is not needed. Many versions of Kubernetes ignore it with Parallel. A rollout may ignore an unready
+  # Update one replica at a time, once the previous one is ready. The preStop sleep sets the pace, because minReadySeconds
+  # does not slow a node drain, and many versions of Kubernetes ignore it with Parallel. A rollout may ignore an unready
   # pod that it has not reached yet, or replace it out of turn. Start one only while all pods are healthy, and roll
   # it back at once if it gets stuck.
   updateStrategy:
@@ -43,8 +45,8 @@ spec:
       automountServiceAccountToken: false
       # Disabled, because the generated Service variables resemble raftlookupd's own RAFTLOOKUPD_* settings.
       enableServiceLinks: false
-      # Shutdown takes 5 s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
-      terminationGracePeriodSeconds: 40
+      # Shutdown takes {{ $sleep }} s for preStop, up to 2 s to drain HTTP and up to 20 s if the disk hangs, plus a margin.
+      terminationGracePeriodSeconds: {{ add $sleep 35 }}
       {{- with $v.podSecurityContext }}
       securityContext:
         {{- toYaml . | nindent 8 }}
@@ -164,12 +166,13 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 2
-        # Keep accepting connections until the Services have removed this pod. Needs Kubernetes 1.30. A hook can only delay
-        # a pod's termination, so `lookupctl can-restart` would not help here.
+        # Keep serving until the Services have removed this pod. The sleep also paces rollouts and node drains, so that DNS
+        # caches have dropped the first pod's old address before the third pod stops. Needs Kubernetes 1.30. A hook can only
+        # delay a pod's termination, so `lookupctl can-restart` would not help here.
         lifecycle:
           preStop:
             sleep:
-              seconds: 5
+              seconds: {{ $sleep }}
         {{- with $v.resources }}
         # Set no CPU limit, because throttling for longer than -raft-timeout costs an election.
         resources:
