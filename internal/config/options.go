@@ -324,8 +324,8 @@ func clusterOptions() []option {
 			arg:        "HOST:PORT",
 			usage:      "address to listen on for gossip (TCP and UDP); port 0 picks a free port",
 			field:      textField(func(c *Config) *string { return &c.GossipAddress }),
-			preset:     "0.0.0.0:4163",
-			checkValue: listenAddress("4163"),
+			preset:     "0.0.0.0:" + defaultGossipPort,
+			checkValue: listenAddress(defaultGossipPort),
 		},
 		{
 			name:            "gossip-advertise-address",
@@ -337,7 +337,7 @@ func clusterOptions() []option {
 		{
 			name:       "join",
 			arg:        "HOST[:PORT],…",
-			usage:      "gossip addresses of the cluster's replicas; may be repeated",
+			usage:      "gossip addresses of the cluster's replicas; the default port is 4163; may be repeated",
 			field:      listField(func(c *Config) *[]string { return &c.Join }),
 			checkValue: forEach(dialAddress),
 			isCommon:   true,

@@ -19,6 +19,15 @@ func TestForeignReplicaIsRejected(t *testing.T) {
 	})
 }
 
+func TestSecondClusterOnAMachineIsToldToCheckItsPorts(t *testing.T) {
+	simulate(t, func(w *world) {
+		staging := w.Install(w.startOne().Machine, "-join=r1",
+			"-tcp-address=:5160", "-http-address=:5161", "-cluster-address=:5162", "-gossip-address=:5163")
+		w.Must(staging.Start())
+		w.awaitWaitingFor(staging, "the name r1 is taken", "check the ports in -join", "otherwise start the new one")
+	})
+}
+
 func TestDuplicateNameIsRejected(t *testing.T) {
 	simulate(t, func(w *world) {
 		first := w.startOne()
@@ -28,7 +37,7 @@ func TestDuplicateNameIsRejected(t *testing.T) {
 		w.awaitLine(first, "refused a replica", id, "is taken: replica")
 		w.awaitStatus(second, "it reports the rejection", func(s api.Status) bool {
 			return !s.Ready && strings.Contains(s.Reason, "refused") &&
-				containsAll(s.WaitingFor, "r1, the leader", "start the new one with another -name")
+				containsAll(s.WaitingFor, "r1, the leader", ":4162; start the new one with another -name")
 		})
 		w.awaitLine(second, "waiting to join a cluster", "rejects this replica")
 		time.Sleep(2 * time.Second)

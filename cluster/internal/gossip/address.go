@@ -24,6 +24,17 @@ func WithPorts(join []string) []string {
 	return out
 }
 
+// JoinPortHint returns advice that must precede the advice to rename one of two replicas, given their
+// gossip addresses. If they share a machine, they may be meant for different clusters, which a new name
+// would merge. Otherwise the result is "".
+func JoinPortHint(a, b string) string {
+	if a == b || hostaddr.HostOf(a) != hostaddr.HostOf(b) {
+		return ""
+	}
+	return fmt.Sprintf("both have the same IP address, so if they belong in different clusters, check the ports "+
+		"in -join or lookupctl join (the default is %d); otherwise ", DefaultPort)
+}
+
 // bind sets mc's bind and advertise addresses. It resolves host names, because memberlist takes
 // only IP addresses.
 func bind(mc *memberlist.Config, cfg Config) error {

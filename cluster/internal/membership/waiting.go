@@ -123,8 +123,8 @@ func missingReplicas(founders []gossip.Member, expect int, hasAddresses bool) st
 func duplicateName(with []gossip.Member) string {
 	for i, m := range with[:max(0, len(with)-1)] {
 		if next := with[i+1]; next.Name == m.Name {
-			return fmt.Sprintf("two replicas are called %s (at %s and %s): give each a different -name",
-				m.Name, m.Gossip, next.Gossip)
+			return fmt.Sprintf("two replicas are called %s (at %s and %s): %sgive each a different -name",
+				m.Name, m.Gossip, next.Gossip, gossip.JoinPortHint(m.Gossip, next.Gossip))
 		}
 	}
 	return ""

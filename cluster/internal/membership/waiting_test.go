@@ -27,6 +27,8 @@ func TestReasons(t *testing.T) {
 		"no replica": {duplicateName(nil), "", "called"},
 		"one name": {duplicateName([]gossip.Member{r1, r2, r2}),
 			"two replicas are called r2 (at 10.0.0.2:4163 and 10.0.0.2:4163): give each a different -name", "r1"},
+		"one name on one machine": {duplicateName([]gossip.Member{r2, {Meta: r2.Meta, Gossip: "10.0.0.2:5163"}}),
+			"check the ports in -join or lookupctl join (the default is 4163); otherwise give each", "r1"},
 		"nobody is there": {nothingToJoin(seeds, nil), "no cluster has been found yet at 10.0.0.9:4163",
 			"expect"},
 		"nobody is to form one": {nothingToJoin(seeds, []gossip.Member{r2, reader}),

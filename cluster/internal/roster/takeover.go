@@ -33,7 +33,7 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 		}
 		switch given, rejected := decideTakeover(l.Detector.Probe(ctx, id).Liveness, time.Now()); {
 		case rejected:
-			return nil, Admission{rejection: nameTaken(newcomer.Name, id, l.Peers.Get(id).LastKnown())}
+			return nil, Admission{rejection: nameTaken(newcomer, id, l.Peers.Get(id).LastKnown())}
 		case !given:
 			const why = "replica %.8s… has the same name and is not responding: " +
 				"the new replica will replace it once it has been dead for %s"
@@ -45,8 +45,8 @@ func (l *Leader) deadNamesakes(ctx context.Context, newcomer gossip.Member) ([]s
 }
 
 // nameTaken returns the message for a new replica whose name is in use by a live replica.
-func nameTaken(name, holder string, at api.Addresses) string {
+func nameTaken(newcomer gossip.Member, holder string, at api.Addresses) string {
 	return fmt.Sprintf(
-		"the name %s is taken: replica %.8s… is alive at %s; start the new one with another -name",
-		name, holder, at.Cluster)
+		"the name %s is taken: replica %.8s… is alive at %s; %sstart the new one with another -name",
+		newcomer.Name, holder, at.Cluster, gossip.JoinPortHint(newcomer.Gossip, at.Gossip))
 }
