@@ -46,7 +46,7 @@ groups:
       max by (job, kind, replica) (raftlookupd_finding{
         kind!~"replica_down|replica_missing|not_ready|no_leader|certificate|registry_differs|behind|stuck_changes",
         kind!~"uncommitted_lookups|backup_overdue|nsqd_gone|nsqd_address|topic_without_nsqd",
-        kind!~"different_versions|number_of_voters|not_enrolled"
+        kind!~"different_versions|different_auth|number_of_voters|not_enrolled"
       }) > 0
         unless on (job) ALERTS{alertname="RaftlookupdNoLeader"}
     for: 1m
@@ -135,16 +135,16 @@ groups:
       summary: "{{ $labels.job }} loses quorum if one more voter fails"
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdfailuretolerancezero
   - alert: RaftlookupdUnfinishedOperation
-    # Upgrading and adding replicas pass through these states.
+    # Upgrading, installing an auth file and adding replicas pass through these states.
     expr: |
-      max by (job, kind) (raftlookupd_finding{kind=~"different_versions|number_of_voters|not_enrolled"}) > 0
+      max by (job, kind) (raftlookupd_finding{kind=~"different_versions|different_auth|number_of_voters|not_enrolled"}) > 0
         unless on (job) job:causes:count
         unless on (job) ALERTS{alertname="RaftlookupdFailureToleranceZero"}
     for: 30m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.kind }}"
-      description: An upgrade or a change of membership is unfinished. Run lookupctl doctor to see the fix.
+      description: An upgrade, or a change of the membership or the auth file, is unfinished. Run lookupctl doctor to see the fix.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdunfinishedoperation
   - alert: RaftlookupdLeaderFlapping
     # Each restart accounts for one hand-over, and for the first leader that the restarted replica sees.

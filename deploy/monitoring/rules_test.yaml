@@ -600,6 +600,19 @@ tests:
     eval_time: 55m
     exp_samples:
     - {labels: '{alertname="RaftlookupdUnfinishedOperation",severity="warning"}', value: 1}
+- name: a replica keeps an old auth file
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="different_auth",replica="r3"}', values: '0x5 1x55'}
+  promql_expr_test:
+  - expr: count by (alertname, severity) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+    eval_time: 35m
+    exp_samples: []
+  - expr: count by (alertname, severity) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+    eval_time: 37m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdUnfinishedOperation",severity="warning"}', value: 1}
 # Documented procedures raise no alert.
 - name: two rolling restarts, each of which restarts the leader three times
   interval: 1m

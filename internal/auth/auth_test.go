@@ -328,3 +328,41 @@ func TestPatternsThatMatchNothingWarnAndGrantNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestChecksum(t *testing.T) {
+	checksum := func(text string) string {
+		f, _ := open(t, text)
+		return f.Checksum()
+	}
+	want := checksum(rules)
+	if !strings.HasPrefix(want, "00cf0387ddbcefb5") {
+		t.Errorf("the checksum is %s, so it differs from that of earlier releases", want)
+	}
+	first, rest, _ := strings.Cut(rules, "\n\n")
+	if checksum(rest+first) != want || checksum(rest) == want {
+		t.Error("the checksum must depend on the entries, but not on their order")
+	}
+	for _, c := range []struct {
+		old, new string
+		same     bool
+	}{
+		{"\n", "\r\n", true},
+		{"[[entry]]", "# a comment\n[[entry]]", true},
+		{`["read", "write"]`, `["write, read", 'read']`, true},
+		{`"ci-*", "shared"`, `"shared", "ci-*"`, true},
+		{"2bb80d", "2BB80D", true},
+		{"10.0.0.0/8", "10.1.2.3/8", true},
+		{"2020-01-01", "2020-01-01T01:00:00+01:00", true},
+		{`"ci"`, `"cd"`, false},
+		{"2bb80d", "3bb80d", false},
+		{`certificate = "admin"`, `certificate = "root"`, false},
+		{"10.0.0.0/8", "10.0.0.0/9", false},
+		{`["read", "write"]`, `["read"]`, false},
+		{`"ci-*", "shared"`, `"ci-*"`, false},
+		{"2020-01-01", "2020-01-02", false},
+	} {
+		if same := checksum(strings.ReplaceAll(rules, c.old, c.new)) == want; same != c.same {
+			t.Errorf("with %q for %q, the checksum is the same: %t", c.new, c.old, same)
+		}
+	}
+}

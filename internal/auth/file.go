@@ -2,6 +2,7 @@ package auth
 
 import (
 	"crypto/sha256"
+	"crypto/subtle"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -46,6 +47,8 @@ type Entry struct {
 	digest []byte
 	// network is Network in parsed form.
 	network netip.Prefix
+	// checksum covers the meaning of all fields, however they were written.
+	checksum [sha256.Size]byte
 }
 
 // Moment is a timestamp in an auth file. A timestamp without a zone is in UTC, so that all replicas
@@ -81,6 +84,16 @@ func Open(path string) (*File, error) {
 	f := &File{File: reload.File[[]Entry]{What: "auth file", Path: path, Parse: Parse}}
 	_, err := f.Reload()
 	return f, err
+}
+
+// Checksum identifies the loaded entries, regardless of their order and of the file's formatting. It is
+// derived from the tokens' hashes, so it must not be shown to clients.
+func (f *File) Checksum() string {
+	var sum [sha256.Size]byte
+	for _, e := range *f.Current() {
+		subtle.XORBytes(sum[:], sum[:], e.checksum[:]) // Names are unique, so no two entries cancel out.
+	}
+	return hex.EncodeToString(sum[:])
 }
 
 // Parse returns the entries of an auth file in order. The error lists every problem with its line
@@ -194,8 +207,13 @@ func (e *Entry) prepare() (problems []string) {
 			problems = append(problems, fmt.Sprintf("invalid topic pattern %q", pattern))
 		}
 	}
+	// Replicas of different releases compare checksums, so this encoding must not change.
+	e.checksum = sha256.Sum256(fmt.Appendf(nil, "%q %x %q %s %q %q %d", e.Name, e.digest, e.Certificate,
+		e.network.Masked().AppendTo(nil), sortedSet(e.May), sortedSet(e.Topics), e.NotAfter.Unix()))
 	return problems
 }
+
+func sortedSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
 // patterns splits a list of topic patterns, as the items function does for other lists. An element
 // that cannot match any topic is kept unchanged, because changing it could grant access. Splitting

@@ -1,6 +1,13 @@
 package findings
 
-import "github.com/raftlookupd/raftlookupd/internal/api"
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
 
 // minUnauthorized is the number of 401 responses, summed over all replicas, at which a client is
 // reported.
@@ -39,5 +46,42 @@ func (c *checker) checkUnauthorized() {
 		Why:   "their token is missing, unknown or expired; a consumer that gets 401 finds no nsqd",
 		Do: "give them a valid token, or add an entry for their network to the auth file; " +
 			"go-nsq sends its auth_secret as the token; to see their requests: `journalctl -u raftlookupd | grep 401`",
+	})
+}
+
+// checkAuthFiles reports replicas that have loaded different auth entries. It blames all but the largest
+// group that has a file, or all replicas if there is a tie. That group's file may still be the outdated one.
+func (c *checker) checkAuthFiles() {
+	replicasOf := make(map[string][]string)
+	for _, m := range c.members {
+		if checksum := c.Reports[m.ID].AuthChecksum; checksum != "" {
+			replicasOf[checksum] = append(replicasOf[checksum], m.Name)
+		}
+	}
+	if len(replicasOf) < 2 {
+		return
+	}
+	without := replicasOf[NoAuthFile]
+	delete(replicasOf, NoAuthFile)
+	groups := slices.SortedFunc(maps.Values(replicasOf), func(a, b []string) int {
+		return cmp.Or(len(b)-len(a), slices.Compare(a, b))
+	})
+	details := []string{"one set on " + joinNames(groups[0])}
+	for _, group := range groups[1:] {
+		details = append(details, "another on "+joinNames(group))
+	}
+	if len(without) > 0 {
+		details = append(details, "no auth file on "+joinNames(without))
+	}
+	if len(groups) == 1 || len(groups[0]) > len(groups[1]) {
+		groups = groups[1:]
+	}
+	c.add(api.Finding{
+		Kind:  AuthDiffers,
+		Where: slices.Sorted(slices.Values(slices.Concat(append(groups, without)...))),
+		What:  "the replicas have loaded different auth entries: " + strings.Join(details, "; "),
+		Why:   "a client's permissions depend on the replica that it asks, so a revoked token may still work",
+		Do: "install the intended file on every replica, and restart any that lacks -auth-file with that flag; " +
+			"if the files are already the same, look in the log for a failed reload",
 	})
 }

@@ -137,6 +137,7 @@ func (c *checker) checkCluster() {
 	c.checkLag()
 	c.checkVoterCount()
 	c.checkVersions()
+	c.checkAuthFiles()
 	c.checkAddresses()
 	c.checkRaftTimeout()
 	c.checkUnknownReplicas()

@@ -37,6 +37,17 @@ func threeVoters() Facts {
 	return f
 }
 
+// authChecksums returns a change that sets the checksum of each member in turn.
+func authChecksums(checksums ...string) func(*Facts) {
+	return func(f *Facts) {
+		for i, m := range f.Status.Members {
+			r := f.Reports[m.ID]
+			r.AuthChecksum = checksums[i]
+			f.Reports[m.ID] = r
+		}
+	}
+}
+
 // join adds a healthy member.
 func (f *Facts) join(name, role string) *api.Member {
 	id := strings.TrimPrefix(name, "r")
@@ -476,6 +487,15 @@ var causes = map[string]struct {
 		f.Status.Members[1].Version = "0.10.0"
 	}, []string{"warning|different_versions|r1, r3|0.10.0 on r2; 0.3.0 on r1 and r3|" +
 		"install 0.10.0 on r1 and r3|`lookupctl can-restart r1`"}, "Operational"},
+	"the same auth entries": {change: authChecksums("a", "a", "a")},
+	"no auth files":         {change: authChecksums(NoAuthFile, NoAuthFile, NoAuthFile)},
+	"an older replica does not report its auth entries": {change: authChecksums("a", "", "a")},
+	"other auth entries": {authChecksums("b", "a", "a"),
+		[]string{"warning|different_auth|r1|one set on r2 and r3; another on r1|revoked token"}, "Operational"},
+	"auth entries without a majority": {authChecksums("b", "", "a"),
+		[]string{"warning|different_auth|r1, r3|one set on r1; another on r3"}, "Operational"},
+	"only one auth file": {authChecksums(NoAuthFile, "a", NoAuthFile),
+		[]string{"warning|different_auth|r1, r3|one set on r2; no auth file on r1 and r3"}, "Operational"},
 	"loopback": {func(f *Facts) {
 		f.Status.Members[1].Addresses.Cluster = "127.0.1.1:4162"
 	}, []string{"problem|wrong_address|r2|r2 advertises an unreachable address: 127.0.1.1:4162"}, "r2 advertises"},

@@ -22,6 +22,7 @@ const (
 	Overlay        = "uncommitted_lookups"
 	Voters         = "number_of_voters"
 	Versions       = "different_versions"
+	AuthDiffers    = "different_auth"
 	Address        = "wrong_address"
 	ShortTimeout   = "short_raft_timeout"
 	TempDataPath   = "temporary_data_path"

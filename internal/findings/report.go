@@ -68,12 +68,18 @@ type Report struct {
 	// BackupMaxAgeMS is the replica's -backup-max-age.
 	BackupMaxAgeMS int64 `json:"backup_max_age_ms,omitempty"`
 
+	// AuthChecksum identifies the loaded entries of the auth file, or is NoAuthFile. It is empty before
+	// release 1.0.4.
+	AuthChecksum string `json:"auth_checksum,omitempty"`
 	// Unauthorized lists the clients that got 401 most often in the last minutes.
 	Unauthorized []UnauthorizedClient `json:"unauthorized,omitempty"`
 
 	ClientTLS  api.ClientTLS `json:"client_tls,omitzero"`
 	Conditions []Condition   `json:"conditions,omitempty"`
 }
+
+// NoAuthFile is the Report.AuthChecksum of a replica without -auth-file.
+const NoAuthFile = "none"
 
 // HasDiskFault reports whether the replica is unready because its disk takes no writes.
 func (r Report) HasDiskFault() bool {

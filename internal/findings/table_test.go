@@ -34,6 +34,7 @@ func TestIsVisible(t *testing.T) {
 	}{
 		{Down, nil, true},
 		{RestartBlocked, nil, false},
+		{AuthDiffers, nil, false},
 		{NsqdGone, nil, false},
 		{NsqdGone, []string{"mine"}, true},
 		{NsqdGone, []string{"mine", "theirs"}, false},

@@ -94,10 +94,14 @@ func memoryLimit() int64 {
 	return 0
 }
 
-// describe extends the replica's report with what only the daemon knows: the state of TLS on the
-// client ports, the nsqds that lack channels, and the last backup.
+// describe extends the replica's report with what only the daemon knows: the state of TLS and
+// authentication on the client ports, the nsqds that lack channels, and the last backup.
 func (d *Daemon) describe(s *findings.Report) {
 	s.Lacking = d.channels.Load().Lacking()
+	s.AuthChecksum = findings.NoAuthFile
+	if d.auth != nil {
+		s.AuthChecksum = d.auth.Checksum()
+	}
 	_, rejected := d.unauthorized.Recent()
 	for _, client := range rejected {
 		s.Unauthorized = append(s.Unauthorized,
