@@ -26,6 +26,9 @@ replica is then empty, and you can stop it or join it to a cluster. If leave
 loses contact with a replica that has confirmed the request, as it can through
 a tunnel, it says so after 5 seconds and still succeeds.
 
+--addr must lead to one replica. leave refuses a list, or a DNS name of several
+replicas, but cannot detect a load balancer.
+
 The request is rejected, and nothing changes, if the remaining replicas would
 have no quorum. With --force, leave first removes dead voters and prints each
 one.`,

@@ -6,7 +6,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestLeave(t *testing.T) {
@@ -147,4 +150,68 @@ func TestLeaveErrors(t *testing.T) {
 			"lookupctl: r1 has not left after 500ms: its role is still leader; the replica keeps trying; see "+
 			"'lookupctl --addr http://a status'\n")
 	})
+}
+
+func TestMembershipChangeThroughANameWithSeveralAddresses(t *testing.T) {
+	const members = `,"addresses":{"gossip":"10.0.0.4:4163"},"members":[` +
+		`{"name":"r4","id":"4","role":"voter","addresses":{"gossip":"10.0.0.4:4163"}},` +
+		`{"name":"down","id":"6","role":"voter","addresses":{"gossip":"10.0.0.6:4163"}},` +
+		`{"name":"removed","id":"7","role":"none","addresses":{"gossip":"10.0.0.7:4163"}},` +
+		`{"name":"neighbor","id":"8","role":"voter","addresses":{"gossip":"10.0.0.8:5163"}}]`
+	for _, c := range []struct {
+		name, ips string
+		other     string // the replica that the refusal names
+	}{
+		{"two replicas", "10.0.0.4 10.0.0.5", "r5"},
+		{"IPv4 and IPv6", "10.0.0.4 fd00::5", "r5"},
+		{"a member that is down", "10.0.0.4 10.0.0.6", "down"},
+		{"one address", "10.0.0.4", ""},
+		{"several addresses of one replica", "10.0.0.4 10.0.1.4 fd00::4", ""},
+		{"its gossip address does not serve HTTP", "10.0.1.4 10.0.0.4", ""},
+		{"a stale address", "10.0.0.4 10.0.0.9", ""},
+		{"a former member", "10.0.0.4 10.0.0.7", ""},
+		{"a member on other ports", "10.0.0.4 10.0.0.8", ""},
+	} {
+		for _, command := range []string{"leave", "join h"} {
+			t.Run(c.name+"/"+command, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					network := simnet.New(1)
+					simulatedHosts.Store(t, network.Add("operator", "10.0.0.1", "fd00::1").Host())
+					defer simulatedHosts.Delete(t)
+					network.SetName("lookup", strings.Fields(c.ips)...)
+					start := func(m *simnet.Machine, address string, status http.HandlerFunc) *fake {
+						l, err := m.Host().Listen("tcp", address)
+						if err != nil {
+							t.Fatal(err)
+						}
+						return serveAt(t, l, routes{"GET /cluster/status": status})
+					}
+					address := ":4161"
+					if strings.HasPrefix(c.ips, "10.0.1.4") {
+						address = "10.0.1.4:4161"
+					}
+					r4 := start(network.Add("r4", "10.0.0.4", "10.0.1.4", "fd00::4"), address,
+						statusOfR4("4", "c1", "voter", members))
+					r5 := start(network.Add("r5", "10.0.0.5", "fd00::5"), ":4161", ok(`{"name":"r5","id":"5"}`))
+					r4.set("POST /cluster/join", ok(`{"message":"MEMBER"}`))
+					r4.set("POST /cluster/leave", func(w http.ResponseWriter, r *http.Request) {
+						r4.set("GET /cluster/status", statusOfR4("9", "", "none", ""))
+						ok(`{"message":"LEFT"}`)(w, r)
+					})
+
+					r := (&run{env: []string{"LOOKUPCTL_ADDR=lookup"}}).do(t, strings.Fields("--timeout 1s "+command)...)
+					code, posts := 0, 1
+					if c.other != "" {
+						code, posts = 2, 0
+						verb := strings.Fields(command)[0]
+						r.want(t, code, "", "lookupctl: "+verb+" acts on one replica, but lookup leads to both r4 and "+
+							c.other+"; choose one with --addr; see 'lookupctl "+verb+" --help'\n")
+					}
+					if got := append(r4.asked("POST"), r5.asked("POST")...); r.code != code || len(got) != posts {
+						t.Errorf("exit code %d after posting %q: %s", r.code, got, r.stderr.String())
+					}
+				})
+			})
+		}
+	}
 }

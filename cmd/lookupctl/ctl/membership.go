@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 const (
@@ -48,9 +51,54 @@ func (p *program) changeMembership(
 	if before, err = p.client.Status(ctx); err != nil {
 		return nil, response, err
 	}
+	if err = p.checkLeadsToOneReplica(ctx, verb, before); err != nil {
+		return nil, response, err
+	}
 	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Serving())
 	err = c.Do(ctx, http.MethodPost, "/cluster/"+verb, query, &response)
 	return before, response, err
+}
+
+// checkLeadsToOneReplica returns a usage error if the name in --addr also leads to a replica other than
+// the one that sent s.
+func (p *program) checkLeadsToOneReplica(ctx context.Context, verb string, s *api.Status) error {
+	u, err := url.Parse(p.client.Serving())
+	if err != nil || hostaddr.IsLiteral(u.Hostname()) {
+		return err
+	}
+	ips, err := hostaddr.Resolve(ctx, p.host, u.Hostname())
+	if err != nil || len(ips) < 2 {
+		return err
+	}
+	others := await.Map(ips, func(ip netip.Addr) string { return p.otherReplicaAt(ctx, ip, s) })
+	if other := cmp.Or(others...); other != "" {
+		return usagef("%s acts on one replica, but %s leads to both %s and %s; choose one with --addr",
+			verb, u.Hostname(), s.Name, other)
+	}
+	return nil
+}
+
+// otherReplicaAt returns the name of the replica that --addr reaches at an IP address. The result is ""
+// if there is none, or if it is the one that sent s.
+func (p *program) otherReplicaAt(ctx context.Context, ip netip.Addr, s *api.Status) string {
+	// A stale address must not use up the command's time.
+	c := p.client.WithAddrs(min(remainWait, p.flags.timeout/4), p.client.Serving())
+	c.PinHost(ip.String())
+	defer c.Close()
+	if there, err := c.Status(ctx); err == nil {
+		if there.ID == s.ID {
+			return ""
+		}
+		return there.Name
+	}
+	// The operator may mean a member that is down. One that uses other ports cannot be meant.
+	_, port, _ := net.SplitHostPort(s.Addresses.Gossip)
+	for _, m := range s.Members {
+		if m.ID != s.ID && m.Role != api.RoleNone && m.Addresses.Gossip == net.JoinHostPort(ip.String(), port) {
+			return m.Name
+		}
+	}
+	return ""
 }
 
 // pollUntil passes the replica's status to waitingFor repeatedly, until the callback returns "" or
