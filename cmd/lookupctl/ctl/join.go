@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,6 +46,11 @@ func (p *program) join(ctx context.Context, args []string) error {
 	before, response, err := p.changeMembership(ctx, "join", client.Params("address", args[0]))
 	if err != nil {
 		return err
+	}
+	_, own, _ := net.SplitHostPort(before.Addresses.Gossip)
+	if _, port, _ := net.SplitHostPort(args[0]); port == "" && own != "" && own != "4163" {
+		p.out.Note("%s has no port, so it means port 4163, although the gossip port of %s is %s; "+
+			"make sure that this is the intended cluster", args[0], before.Name, own)
 	}
 	j := &joinRun{
 		program:  p,
