@@ -17,13 +17,14 @@ groups:
         only with -without-quorum=overlay. Run lookupctl doctor to see the cause.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnoleader
   - alert: RaftlookupdAbsent
-    # The second part finds a dead cluster beside a live one, and keeps firing while that cluster's targets are down.
+    # The second part finds a dead cluster beside a live one, and keeps firing while that cluster's targets are down,
+    # even across a restart of Prometheus.
     expr: |
       absent(raftlookupd_build_info)
       or (
         max by (job) (up) == 0 and on (job) (
           (max_over_time(raftlookupd_build_info[1d]) and on () raftlookupd_build_info)
-          or ALERTS{alertname="RaftlookupdAbsent", alertstate="firing"}
+          or max_over_time(ALERTS{alertname="RaftlookupdAbsent", alertstate="firing"}[1d])
         )
         unless on (job) raftlookupd_build_info
       )

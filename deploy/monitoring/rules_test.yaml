@@ -87,6 +87,23 @@ tests:
   - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
     eval_time: 160m
     exp_samples: []
+- name: Prometheus restarts after a cluster has been dead for over a day
+  interval: 1m
+  input_series:
+  # The alert from before the restart, which took two hours.
+  - {series: 'ALERTS{alertname="RaftlookupdAbsent",alertstate="firing",severity="critical",job="a"}', values: '1x5 stale'}
+  - {series: 'up{job="a",instance="r1"}', values: '_x125 0x20 1x10'}
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '_x146 1x10'}
+  - {series: 'up{job="b",instance="r1"}', values: '_x125 1x31'}
+  - {series: 'raftlookupd_build_info{job="b",instance="r1"}', values: '1x156'}
+  promql_expr_test:
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 140m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+  - expr: count by (alertname, job) (ALERTS)
+    eval_time: 147m
+    exp_samples: []
 - name: the second cluster dies too
   interval: 1m
   input_series:
