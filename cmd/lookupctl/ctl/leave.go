@@ -24,7 +24,7 @@ leader, it transfers leadership first. Its nsqds move to the other replicas.
 leave waits until the replica has left, and lists the remaining members. The
 replica is then empty, and you can stop it or join it to a cluster. If leave
 loses contact with a replica that has confirmed the request, as it can through
-a tunnel, it says so after 5 seconds and still succeeds.
+a tunnel, it says so after a few seconds and still succeeds.
 
 --addr must lead to one replica. leave refuses a list, or a DNS name of several
 replicas, but cannot detect a load balancer.

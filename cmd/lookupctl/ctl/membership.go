@@ -67,8 +67,11 @@ func (p *program) checkLeadsToOneReplica(ctx context.Context, verb string, s *ap
 		return err
 	}
 	ips, err := hostaddr.Resolve(ctx, p.host, u.Hostname())
-	if err != nil || len(ips) < 2 {
-		return err
+	if err != nil {
+		return fmt.Errorf("check that --addr leads to one replica: %w", err)
+	}
+	if len(ips) < 2 {
+		return nil
 	}
 	others := await.Map(ips, func(ip netip.Addr) string { return p.otherReplicaAt(ctx, ip, s) })
 	if other := cmp.Or(others...); other != "" {
