@@ -136,8 +136,8 @@ nsqlookupd:
 
   # How long a terminating pod keeps serving, which sets the pace of rollouts and node drains. If they replace all pods
   # while DNS still caches the old addresses, clients reach none by name. Use two thirds of the time for which your
-  # cluster caches DNS answers (usually 30 s), and at least 5. The termination grace period is 35 s longer. A rollout
-  # waits this long for each pod, so a larger value may need a larger `helm --timeout`.
+  # cluster caches DNS answers (usually 30 s). Below 5, a pod may stop before the Service has removed it. The
+  # termination grace period is 35 s longer than the sleep. A larger value may need a larger `helm --timeout`.
   preStopSleepSeconds: 20
 
   podDisruptionBudget:
