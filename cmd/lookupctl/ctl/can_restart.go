@@ -102,6 +102,8 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 		reason := strings.Join(r.Reasons, "; ")
 		if err != nil {
 			reason = err.Error()
+			// Through a load balancer, a new connection can avoid a replica that has just left.
+			p.client.Close()
 		}
 		if reason != shown {
 			shown = reason

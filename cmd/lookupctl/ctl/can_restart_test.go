@@ -98,6 +98,26 @@ func TestCanRestartWaits(t *testing.T) {
 	}
 }
 
+// A Kubernetes Service still leads to a replica for a few seconds after that has left the cluster.
+func TestCanRestartReconnectsAfterAnError(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var first atomic.Pointer[string]
+		a := serve(t, routes{
+			"GET /cluster/status": ok(migrationStatus("reader")),
+			"GET /cluster/nsqds": func(w http.ResponseWriter, r *http.Request) {
+				if first.CompareAndSwap(nil, &r.RemoteAddr); *first.Load() == r.RemoteAddr {
+					reply(http.StatusServiceUnavailable, `{"message":"NOT_READY"}`)(w, r)
+				} else {
+					ok(`{"nsqds":[]}`)(w, r)
+				}
+			},
+		})
+		if got := lookupctl(t, a, "can-restart", "--wait=1s", "r2"); got.code != exitDone {
+			t.Errorf("exit code %d: %s", got.code, got.stderr.String())
+		}
+	})
+}
+
 func TestCanRestartNsqlookupd(t *testing.T) {
 	old := serve(t, routes{
 		"GET /info":     ok(`{"version":"1.3.0"}`),
