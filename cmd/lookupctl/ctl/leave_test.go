@@ -169,6 +169,7 @@ func TestMembershipChangeThroughANameWithSeveralAddresses(t *testing.T) {
 		{"several addresses of one replica", "10.0.0.4 10.0.1.4 fd00::4", ""},
 		{"its gossip address does not serve HTTP", "10.0.1.4 10.0.0.4", ""},
 		{"a stale address", "10.0.0.4 10.0.0.9", ""},
+		{"a stale address that never responds", "10.0.0.4 10.0.0.3", ""},
 		{"a former member", "10.0.0.4 10.0.0.7", ""},
 		{"a member on other ports", "10.0.0.4 10.0.0.8", ""},
 	} {
@@ -193,6 +194,7 @@ func TestMembershipChangeThroughANameWithSeveralAddresses(t *testing.T) {
 					r4 := start(network.Add("r4", "10.0.0.4", "10.0.1.4", "fd00::4"), address,
 						statusOfR4("4", "c1", "voter", members))
 					r5 := start(network.Add("r5", "10.0.0.5", "fd00::5"), ":4161", ok(`{"name":"r5","id":"5"}`))
+					start(network.Add("stranger", "10.0.0.3"), ":4161", hang)
 					r4.set("POST /cluster/join", ok(`{"message":"MEMBER"}`))
 					r4.set("POST /cluster/leave", func(w http.ResponseWriter, r *http.Request) {
 						r4.set("GET /cluster/status", statusOfR4("9", "", "none", ""))
