@@ -201,7 +201,8 @@ func TestMembershipChangeThroughANameWithSeveralAddresses(t *testing.T) {
 						ok(`{"message":"LEFT"}`)(w, r)
 					})
 
-					r := (&run{env: []string{"LOOKUPCTL_ADDR=lookup"}}).do(t, strings.Fields("--timeout 1s "+command)...)
+					r := &run{env: []string{"LOOKUPCTL_ADDR=lookup"}}
+					r.do(t, strings.Fields("--timeout 1s "+command)...)
 					code, posts := 0, 1
 					if c.other != "" {
 						code, posts = 2, 0
