@@ -28,8 +28,10 @@ func TestDemo(t *testing.T) {
 	step("Kill the leader, %s, with SIGKILL", leader.Name)
 	killed := time.Now()
 	leader.Kill()
+	survivor := c.Running()[0]
+	s.await(func() error { return survivor.Post("/topic/create?topic=refunds") })
+	ok("%s committed a write after %d ms", survivor.Name, time.Since(killed).Milliseconds())
 	s.publish(first, batch)
-	ok("%s is the leader after %d ms", c.WaitForLeader(t).Name, time.Since(killed).Milliseconds())
 	second := s.startNsqd()
 	s.publish(second, batch)
 	s.await(func() error { return billing.Has(s.published) })
