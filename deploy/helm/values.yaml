@@ -70,7 +70,8 @@ nsqlookupd:
     # For the job's pod. With Istio: {sidecar.istio.io/nativeSidecar: "true"}
     podAnnotations: {}
 
-  # A hook that stops `helm upgrade` unless the cluster can spare a pod. See
+  # A hook that stops `helm upgrade` unless the cluster can spare a pod. Argo CD cannot see the running pods, so there it
+  # checks the first three, or the first bootstrapExpect if that is more. See
   # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#restarting
   upgradeCheck:
     enabled: false
@@ -79,7 +80,8 @@ nsqlookupd:
     # For the job's pod. With Istio: {sidecar.istio.io/nativeSidecar: "true"}
     podAnnotations: {}
 
-  # The Service for clients. It routes only to ready replicas.
+  # The Service for clients. It routes only to ready replicas, so it has no endpoints when all disks are full, or after
+  # a restart without a quorum. The pods still serve lookups under their own names then.
   service:
     type: ClusterIP
     annotations: {}
