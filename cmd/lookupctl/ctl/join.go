@@ -50,7 +50,8 @@ func (p *program) join(ctx context.Context, args []string) error {
 	_, own, _ := net.SplitHostPort(before.Addresses.Gossip)
 	if _, port, _ := net.SplitHostPort(args[0]); port == "" && own != "" && own != "4163" {
 		p.out.Note("%s has no port, so it means port 4163, although the gossip port of %s is %s; "+
-			"if that leads to the wrong cluster, undo the join with 'lookupctl leave'", args[0], before.Name, own)
+			"if that leads to the wrong cluster, run 'lookupctl --addr %s leave'",
+			args[0], before.Name, own, p.client.Serving())
 	}
 	j := &joinRun{
 		program:  p,

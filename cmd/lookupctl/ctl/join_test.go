@@ -133,7 +133,7 @@ func TestJoinErrors(t *testing.T) {
 func TestJoinWithoutAPortBesideAMovedGossipPort(t *testing.T) {
 	for _, c := range []struct{ own, address, note string }{
 		{"5163", "h", "h has no port, so it means port 4163, although the gossip port of r4 is 5163; " +
-			"if that leads to the wrong cluster, undo the join with 'lookupctl leave'\n"},
+			"if that leads to the wrong cluster, run 'lookupctl --addr http://a leave'\n"},
 		{"5163", "h:4163", ""},
 		{"4163", "h", ""},
 	} {
