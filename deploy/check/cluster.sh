@@ -191,7 +191,7 @@ install extraArgs={-tombstone-lifetime=1m} replicaCount=5 bootstrapExpect=3
 voters 5
 for i in 4 3; do
 	leave raftlookupd-$i
-	install extraArgs={-tombstone-lifetime=1m} replicaCount=$i bootstrapExpect=3
+	install extraArgs={-tombstone-lifetime=1m} replicaCount=$i bootstrapExpect=3 upgradeCheck.enabled=true
 	k delete pvc data-raftlookupd-$i
 done
 voters 3
