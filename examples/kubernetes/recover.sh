@@ -101,6 +101,6 @@ for pod in "${lost_pods[@]}"; do
 	deleted=$(deletion_of "$pod")
 	if [[ $deleted ]]; then
 		echo "$survivor is recovered, but $pod cannot be replaced while it is terminating. If that lasts more than" \
-			"a minute, run: kubectl -n $namespace delete pod $pod --force" >&2
+			"$((grace + 5)) s, run: kubectl -n $namespace delete pod $pod --force" >&2
 	fi
 done
