@@ -215,5 +215,6 @@ echo "== install it again, with the data that is left"
 helm uninstall raftlookupd -n $namespace --wait
 install tls.{enabled=true,existingSecret=certificates}
 lookupctl topics | grep greetings
+sleep 35 # verify uses the pods' names, which can fail for 30 s after all pods have restarted.
 lookupctl verify
 kubectl delete namespace $namespace
