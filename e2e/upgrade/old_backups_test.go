@@ -51,7 +51,9 @@ func TestBackupsOfEarlierReleases(t *testing.T) {
 // may not read. Every healthy replica's backup must count, and that of a replica without a quorum must not.
 func TestBackupTokenWithEarlierReleases(t *testing.T) {
 	t.Parallel()
-	tags := []string{releases.Fifth, releases.Sixth, releases.Seventh, releases.Eighth, releases.Ninth, releases.Last}
+	tags := []string{
+		releases.Fifth, releases.Sixth, releases.Seventh, releases.Eighth, releases.Ninth, releases.Tenth, releases.Last,
+	}
 	forReleases(t, tags, func(t *testing.T, tag string) {
 		dir := t.TempDir()
 		auth, token := filepath.Join(dir, "auth.toml"), filepath.Join(dir, "token")

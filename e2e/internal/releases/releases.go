@@ -31,8 +31,10 @@ const (
 	Eighth = "v1.0.1"
 	// Ninth is the last release whose can-restart needs the full name of a replica.
 	Ninth = "v1.0.2"
+	// Tenth is the last release that does not compare the auth files of the replicas.
+	Tenth = "v1.0.3"
 	// Last is the newest release.
-	Last = "v1.0.3"
+	Last = "v1.0.4"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -42,7 +44,7 @@ const (
 
 // All returns the tags of all releases, oldest first.
 func All() []string {
-	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Last}
+	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Last}
 }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
