@@ -58,6 +58,9 @@ type Config struct {
 	Channels *channelcheck.Check
 	// TLSRequired redirects plaintext requests to HTTPS, except for health checks.
 	TLSRequired bool
+	// TLSExemptNsqd exempts an nsqd's request for a new topic's channels from TLSRequired, provided
+	// that Auth allows the request.
+	TLSExemptNsqd bool
 	// OnPlainRequest, if not nil, is called for each plaintext request that would be redirected if
 	// TLSRequired were set.
 	OnPlainRequest func(*http.Request)

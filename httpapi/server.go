@@ -75,9 +75,9 @@ func New(cfg Config) *Server {
 	s.sampler = sampler.New(cfg.Replica, s.metrics.Route(http.MethodGet, "/lookup").Count)
 	s.handler = s.newRouter()
 	if cfg.TLSRequired {
-		s.handler = requireTLS(s.handler, cfg.Channels)
+		s.handler = s.requireTLS(s.handler)
 	} else if cfg.OnPlainRequest != nil {
-		s.handler = reportPlain(s.handler, cfg.OnPlainRequest)
+		s.handler = s.reportPlain(s.handler)
 	}
 	// The guard must be the outermost handler, because redirected requests have bodies too.
 	s.handler = s.guard(s.handler)

@@ -19,6 +19,7 @@ info:
     With `-auth-file`, each route requires a [permission](../authentication.md). Clients present a certificate, or
     send their token as `Authorization: Bearer TOKEN`, as the user name of basic authentication, or as the parameter
     `access_token`, which is redacted in the log. With `-tls-required`, plain HTTP requests are redirected to https.
+    `-tls-exempt-nsqd` exempts `GET /channels?topic=NAME` without a token or other parameters, if the auth file allows it.
     /ping, /livez and /readyz require neither TLS nor authentication.
 
     ## Errors

@@ -50,6 +50,8 @@ type Security struct {
 	ClientAuth string
 	// Required is "false", "true", "all" or "tcp-https", which is the same as "all".
 	Required string
+	// ExemptNsqd exempts an nsqd's request for a new topic's channels from Required.
+	ExemptNsqd bool
 	// MinVersion ranges from "tls1.0" to "tls1.3".
 	MinVersion string
 

@@ -205,6 +205,12 @@ func securityOptions() []option {
 			preset: "false",
 		},
 		{
+			name: "tls-exempt-nsqd",
+			usage: "with -tls-required=true, still serve plain GET /channels?topic=NAME if it has no token and " +
+				"-auth-file allows it, so that nsqds get a new topic's channels without trusting the certificate",
+			field: boolField(func(c *Config) *bool { return &c.Security.ExemptNsqd }),
+		},
+		{
 			name: "auth-file",
 			arg:  "FILE",
 			usage: "TOML file that defines the authentication and permissions of HTTP clients; without it, " +

@@ -37,3 +37,27 @@ func TestTLSRequired(t *testing.T) {
 		t.Errorf("a policy without a certificate: %v", err)
 	}
 }
+
+func TestTLSExemptNsqd(t *testing.T) {
+	for args, conflict := range map[string]string{
+		"":                                "",
+		"-tls-required":                   "",
+		"-tls-client-auth-policy=request": "",
+		"-tls-required=all":               "-tls-required=all forbids",
+		"-tls-required=tcp-https":         "-tls-required=tcp-https forbids",
+		"-tls-client-auth-policy=require": "-tls-client-auth-policy=require forbids",
+		"-tls-client-auth-policy=require-verify -tls-required=false": "=require-verify forbids",
+	} {
+		flags := append(strings.Fields(args), "-tls-cert=c", "-tls-key=k", "-tls-root-ca-file=ca")
+		if c, err := Parse(flags, nil, io.Discard); err != nil || c.Security.ExemptNsqd {
+			t.Errorf("%q by default: %t, %v", args, c.Security.ExemptNsqd, err)
+		}
+		c, err := Parse(flags, []string{"RAFTLOOKUPD_TLS_EXEMPT_NSQD=true"}, io.Discard)
+		if conflict == "" && (err != nil || !c.Security.ExemptNsqd) {
+			t.Errorf("%q: %t, %v", args, c.Security.ExemptNsqd, err)
+		}
+		if conflict != "" && (err == nil || !strings.Contains(err.Error(), conflict)) {
+			t.Errorf("%q: got %v, want %q", args, err, conflict)
+		}
+	}
+}

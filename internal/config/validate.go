@@ -66,6 +66,15 @@ func (s Security) validate(v *violations) {
 	if (s.Cert == "") != (s.Key == "") {
 		v.add("-tls-cert and -tls-key: give both, or neither")
 	}
+	switch {
+	case !s.ExemptNsqd:
+	case s.Required == "all" || s.Required == "tcp-https":
+		v.add("-tls-exempt-nsqd: serves channels in plaintext, which -tls-required=%s forbids: "+
+			"set it to false, or use -tls-required=true", s.Required)
+	case s.RequiresClientCertificate():
+		v.add("-tls-exempt-nsqd: serves channels to clients without a certificate, which "+
+			"-tls-client-auth-policy=%s forbids: set it to false, or replace the policy with -auth-file", s.ClientAuth)
+	}
 	if s.Cert != "" {
 		if s.ClientAuth == "require-verify" && s.CA == "" {
 			v.add("-tls-client-auth-policy: require-verify needs -tls-root-ca-file")

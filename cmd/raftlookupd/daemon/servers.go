@@ -70,6 +70,7 @@ func (d *Daemon) buildServers(hostname string) {
 			Raftlookupd: version.Binary,
 			PID:         os.Getpid(),
 		},
+		TLSExemptNsqd:   d.cfg.Security.ExemptNsqd,
 		PeerChannels:    d.node.PeerChannels,
 		OnPlainRequest:  d.plainRequestRecorder(),
 		OnUnauthorized:  d.recordUnauthorized,

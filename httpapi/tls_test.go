@@ -1,0 +1,74 @@
+package httpapi
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/auth"
+)
+
+func TestOnlyNsqdsFetchIsExemptFromTLS(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "auth.toml")
+	const entry = "[[entry]]\nname = 'nsqds'\nnetwork = '192.0.2.0/24'\nmay = ['read']\ntopics = ['a*']\n"
+	if err := os.WriteFile(path, []byte(entry), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	rules, err := auth.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fromIPv6 := func(r *http.Request) { r.RemoteAddr = "[2001:db8::5]:1" }
+	for _, c := range []struct {
+		request string
+		change  func(*http.Request)
+		rules   *auth.File
+		exempt  bool
+	}{
+		{"GET /channels?topic=a", nil, nil, true},
+		{"GET /channels?topic=a%23ephemeral", nil, nil, true},
+		{"GET /channels?topic=a", nil, rules, true},
+		{"GET /channels?topic=b", nil, rules, false},
+		{"GET /channels?topic=a", fromIPv6, rules, false},
+		{"GET /channels?topic=a", withToken("secret"), nil, false},
+		{"GET /channels?topic=a", func(r *http.Request) { r.SetBasicAuth("secret", "") }, nil, false},
+		{"GET /channels?topic=a&access_token=secret", nil, nil, false},
+		{"GET /channels?topic=a&access_token=se;cret", nil, nil, false},
+		{"GET /channels?topic=a&index=1", nil, nil, false},
+		{"GET /channels?topic=a&topic=*", nil, nil, false},
+		{"GET /channels?topic=*", nil, nil, false},
+		{"GET /channels?topic=%2A", nil, nil, false},
+		{"GET /channels", nil, nil, false},
+		{"POST /channels?topic=a", nil, nil, false},
+		{"GET /lookup?topic=a", nil, nil, false},
+	} {
+		status := func(cfg Config) int {
+			method, target, _ := strings.Cut(c.request, " ")
+			w, r := httptest.NewRecorder(), httptest.NewRequest(method, target, nil)
+			if c.change != nil {
+				c.change(r)
+			}
+			cfg.Replica, cfg.Auth = newFakeReplica(t), c.rules
+			New(cfg).handler.ServeHTTP(w, r)
+			return w.Code
+		}
+		want := http.StatusPermanentRedirect
+		if got := status(Config{TLSRequired: true}); got != want {
+			t.Errorf("%s without the exemption: %d", c.request, got)
+		}
+		if c.exempt {
+			want = http.StatusOK
+		}
+		if got := status(Config{TLSRequired: true, TLSExemptNsqd: true}); got != want {
+			t.Errorf("%s: got %d, want %d", c.request, got, want)
+		}
+		reported := false
+		status(Config{TLSExemptNsqd: true, OnPlainRequest: func(*http.Request) { reported = true }})
+		if reported == c.exempt {
+			t.Errorf("%s: reported as a plain request: %t", c.request, reported)
+		}
+	}
+}
