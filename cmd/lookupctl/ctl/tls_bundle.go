@@ -62,6 +62,8 @@ may = ["read", "write", "admin", "debug"]
 type bundleFile struct {
 	name    string
 	content []byte
+	// public marks a file that every user may read.
+	public bool
 }
 
 // writeBundle packs what one replica's machine needs into dir/name.tar. The bundle never includes the
@@ -81,7 +83,7 @@ func writeBundle(dir, name, cluster string, now time.Time) error {
 		if err != nil {
 			return fmt.Errorf("create bundle for %s: %w", name, err)
 		}
-		files = append(files, bundleFile{name: pem.to, content: content})
+		files = append(files, bundleFile{name: pem.to, content: content, public: pem.from == caFile})
 	}
 	archive, err := packBundle(files, now)
 	if err != nil {
@@ -93,14 +95,14 @@ func writeBundle(dir, name, cluster string, now time.Time) error {
 func bundlePath(dir, name string) string { return filepath.Join(dir, name+".tar") }
 
 // packBundle returns a tar archive whose entries are owned by root and readable by the service's
-// group.
+// group. Other users can read only the public files, because an nsqd on the same machine may need the CA.
 func packBundle(files []bundleFile, now time.Time) ([]byte, error) {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	header := tar.Header{
 		Typeflag: tar.TypeDir,
 		Name:     bundleDir,
-		Mode:     0o750,
+		Mode:     0o755,
 		Uname:    "root",
 		Gname:    serviceGroup,
 		ModTime:  now.Truncate(time.Second), // Rounding up would make tar warn of a future time.
@@ -109,8 +111,11 @@ func packBundle(files []bundleFile, now time.Time) ([]byte, error) {
 		return nil, err
 	}
 	header.Typeflag = tar.TypeReg
-	header.Mode = 0o640
 	for _, f := range files {
+		header.Mode = 0o640
+		if f.public {
+			header.Mode = 0o644
+		}
 		header.Name = bundleDir + f.name
 		header.Size = int64(len(f.content))
 		if err := w.WriteHeader(&header); err != nil {

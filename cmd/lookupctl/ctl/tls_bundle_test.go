@@ -3,6 +3,7 @@ package ctl
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -37,7 +38,8 @@ func unpackBundle(t *testing.T, path string) map[string]string {
 		if err := errors.Join(err, readErr); err != nil {
 			t.Fatal(err)
 		}
-		if header.Uname != "root" || header.Gname != "raftlookupd" || header.Mode&0o067 != 0o040 {
+		mode := cmp.Or(map[string]int64{"raftlookupd/": 0o755, "raftlookupd/ca.pem": 0o644}[header.Name], 0o640)
+		if header.Uname != "root" || header.Gname != "raftlookupd" || header.Mode != mode {
 			t.Errorf("%s belongs to %s:%s with mode %o", header.Name, header.Uname, header.Gname, header.Mode)
 		}
 		files[header.Name] = string(content)
