@@ -98,6 +98,7 @@ func runChecks(f Facts) []api.Finding {
 	c.checkPartialChannels()
 	c.checkNsqdAddresses()
 	c.checkMissedChannels()
+	c.checkUncoveredAddresses()
 	c.checkEnrollment()
 	c.checkOverlayIsSafe()
 	c.checkDrains()

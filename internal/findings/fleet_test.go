@@ -42,6 +42,15 @@ func TestClientsThatKeepGetting401(t *testing.T) {
 	wantFindings(t, f, "warning clients_unauthorized r1,r2,r3|10.0.0.9|auth_secret")
 }
 
+func TestUncoveredBroadcastAddress(t *testing.T) {
+	f := threeVoters()
+	f.report(1, func(r *Report) { r.UncoveredAddress = "r2.example.com" })
+	wantFindings(t, f, "warning wrong_address r2|r2.example.com|-tls-exempt-nsqd")
+	if s := Diagnose(f); s.Voting.Able != 3 || s.Members[1].CannotRestart != "" {
+		t.Errorf("the finding blocks the restart that cures it: %+v, %q", s.Voting, s.Members[1].CannotRestart)
+	}
+}
+
 func TestReplacedReadersRaiseNoAlarm(t *testing.T) {
 	f := threeVoters()
 	for i := 3; i < 8; i++ {

@@ -167,6 +167,24 @@ func (c *checker) checkMissedChannels() {
 	}
 }
 
+// checkUncoveredAddresses reports replicas whose certificates nsqds would reject. It is only a warning,
+// because a load balancer at that address may present another certificate.
+func (c *checker) checkUncoveredAddresses() {
+	for _, m := range c.members {
+		if address := c.Reports[m.ID].UncoveredAddress; address != "" {
+			c.add(api.Finding{
+				Severity: api.Warning,
+				Kind:     Address,
+				Where:    []string{m.Name},
+				What:     "a certificate lacks the broadcast address: " + address + " on " + Replica,
+				Why: "nsqds are redirected to HTTPS at that address when they fetch a new topic's channels, " +
+					"so those channels may miss messages",
+				Do: "restart " + m.Name + " with -tls-exempt-nsqd, or add " + address + " to its certificate",
+			})
+		}
+	}
+}
+
 // checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds.
 func (c *checker) checkEnrollment() {
 	for _, name := range c.Registry.Unused {

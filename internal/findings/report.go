@@ -39,6 +39,9 @@ type Report struct {
 	PendingMS int64 `json:"pending_ms,omitempty"`
 	// Overlay reports that the replica serves its overlay because its commits have been in trouble for 2 s.
 	Overlay bool `json:"overlay,omitempty"`
+	// UncoveredAddress is the broadcast address, if nsqds are redirected to HTTPS there and the replica's
+	// certificate does not cover it.
+	UncoveredAddress string `json:"uncovered_address,omitempty"`
 	// Lacking counts the nsqds that failed to fetch the channels of a new topic from the replica.
 	Lacking int `json:"lacking,omitempty"`
 

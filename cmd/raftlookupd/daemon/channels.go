@@ -7,7 +7,21 @@ import (
 	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
+
+// uncoveredAddress returns the broadcast address if nsqds are redirected to HTTPS there and the
+// certificate does not cover it, and "" otherwise. At a loopback address, nsqds reach a sidecar instead.
+func (d *Daemon) uncoveredAddress() string {
+	if d.certs == nil || d.cfg.Security.Required == "false" || d.cfg.Security.ExemptNsqd {
+		return ""
+	}
+	address := d.broadcast()
+	if hostaddr.IsLoopback(address) || d.certs.Leaf().VerifyHostname(address) == nil {
+		return ""
+	}
+	return address
+}
 
 // sharesHTTPAddress reports whether other replicas announce the same HTTP address as this one, as they do
 // behind a load balancer. The call blocks for up to half a second.

@@ -25,13 +25,18 @@ func FileWarnings(cfg config.Config) []string {
 	return d.fileWarnings()
 }
 
-// fileWarnings describes the parts of the loaded files that have no effect.
+// fileWarnings describes the parts of the loaded files that will not have the intended effect.
 func (d *Daemon) fileWarnings() []string {
 	peerFiles := certs.Files{Cert: d.cfg.ClusterTLS.Cert, CA: d.cfg.ClusterTLS.CA}
 	clientFiles := startfiles.ClientTLS(d.cfg.Security)
 	warnings := slices.Concat(clientFiles.Warnings(), peerFiles.Warnings(), d.networks.Warnings())
 	if d.auth != nil {
 		warnings = append(warnings, d.auth.Warnings()...)
+	}
+	if address := d.uncoveredAddress(); address != "" {
+		warnings = append(warnings, fmt.Sprintf("certificate %s does not cover the broadcast address %s, so nsqds "+
+			"cannot fetch the channels of new topics, and messages may be lost: "+
+			"set -tls-exempt-nsqd, or add that name to the certificate", d.cfg.Security.Cert, address))
 	}
 	slices.Sort(warnings)
 	warnings = slices.Compact(warnings)

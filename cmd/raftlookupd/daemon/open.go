@@ -112,6 +112,7 @@ func (d *Daemon) describe(s *findings.Report) {
 	if d.certs != nil {
 		v := d.certs.Validity(time.Now())
 		s.HTTPFrom, s.HTTPUntil, s.HTTPExpiringCA, s.HTTPIgnoredCA = v.From, v.Until, v.ExpiringCA, v.IgnoredCA
+		s.UncoveredAddress = d.uncoveredAddress()
 		plain, failed := d.tlsClients.Recent()
 		s.ClientTLS = api.ClientTLS{
 			Enabled:             true,
