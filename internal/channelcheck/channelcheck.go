@@ -5,8 +5,8 @@
 // to HTTPS with a certificate that the nsqd does not trust. The nsqd then creates the topic without
 // its channels, and those channels miss the first messages.
 //
-// The package warns about nsqds whose requests fail, and can optionally create the missing channels
-// on the nsqd.
+// The package warns about nsqds whose requests fail or would be denied, and can optionally create the
+// missing channels on the nsqd.
 package channelcheck
 
 import (
@@ -15,6 +15,7 @@ import (
 	"maps"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
@@ -32,7 +33,7 @@ const (
 	maxAsked = 10_000
 )
 
-// Config configures a Check. SharedName, Registry, TLS and Host are optional.
+// Config configures a Check. SharedName, IsDenied, Registry, TLS and Host are optional.
 type Config struct {
 	// Nsqds returns the names of the identified nsqds by IP address. The call may take a few
 	// milliseconds.
@@ -43,6 +44,9 @@ type Config struct {
 	// SharedName reports whether other replicas announce the same address as this one. The call may
 	// block.
 	SharedName func() bool
+	// IsDenied reports whether the auth file would reject the requests of an nsqd that has connected from
+	// an address. The call may block.
+	IsDenied func(context.Context, netip.Addr) bool
 
 	// Registry returns a function that lists a topic's channels. The lists include every change
 	// made before Registry was called. If Registry is nil, no channels are created on nsqds.
@@ -58,6 +62,9 @@ type Config struct {
 type Check struct {
 	cfg     Config
 	creator *creator
+	// connections is a set of *connection.
+	connections sync.Map
+	denied      atomic.Pointer[[]string]
 
 	mu sync.Mutex
 	// asked holds the clients whose last request has not succeeded yet.
@@ -128,7 +135,10 @@ func (c *Check) note(client string, p *problem) {
 // create channels and returns.
 func (c *Check) Run(ctx context.Context) error {
 	defer c.creator.close()
-	await.Tick(ctx, followTime/2, func(time.Duration) { c.check(time.Now()) })
+	await.Tick(ctx, followTime/2, func(time.Duration) {
+		c.check(time.Now())
+		c.checkDenied(ctx)
+	})
 	return nil
 }
 

@@ -73,6 +73,9 @@ type Security struct {
 	MaxWatches               int
 }
 
+// RejectsPlainNsqds reports whether the TCP port requires TLS too.
+func (s Security) RejectsPlainNsqds() bool { return s.Required == "all" || s.Required == "tcp-https" }
+
 // RequiresClientCertificate reports whether TLS clients without a certificate are rejected.
 func (s Security) RequiresClientCertificate() bool {
 	return s.ClientAuth == "require" || s.ClientAuth == "require-verify"

@@ -68,7 +68,7 @@ func (s Security) validate(v *violations) {
 	}
 	switch {
 	case !s.ExemptNsqd:
-	case s.Required == "all" || s.Required == "tcp-https":
+	case s.RejectsPlainNsqds():
 		v.add("-tls-exempt-nsqd: serves channels in plaintext, which -tls-required=%s forbids: "+
 			"set it to false, or use -tls-required=true", s.Required)
 	case s.RequiresClientCertificate():

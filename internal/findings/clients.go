@@ -49,6 +49,33 @@ func (c *checker) checkUnauthorized() {
 	})
 }
 
+// collect merges one list from the reports of all members, and names the members that contributed to it.
+func (c *checker) collect(listOf func(Report) []string) (items, replicas []string) {
+	for _, m := range c.members {
+		if list := listOf(c.Reports[m.ID]); len(list) > 0 {
+			items = append(items, list...)
+			replicas = append(replicas, m.Name)
+		}
+	}
+	return distinct(items), replicas
+}
+
+// checkDeniedNsqds reports nsqds that will get 401 when they create a topic.
+func (c *checker) checkDeniedNsqds() {
+	nsqds, replicas := c.collect(func(r Report) []string { return r.DeniedNsqds })
+	if len(nsqds) == 0 {
+		return
+	}
+	c.add(api.Finding{
+		Kind:  NsqdDenied,
+		Where: replicas,
+		What:  "the auth file denies the read permission to nsqds: they include " + joinNames(nsqds),
+		Why:   "such an nsqd cannot fetch the channels of a new topic, so those channels may miss messages",
+		Do: "grant read to the networks from which they connect, including IPv6 and any second interface; " +
+			"to list all of these nsqds, search the log: `journalctl -u raftlookupd | grep channels`",
+	})
+}
+
 // checkAuthFiles reports replicas that have loaded different auth entries. It blames all but the largest
 // group that has a file, or all replicas if there is a tie. That group's file may still be the outdated one.
 func (c *checker) checkAuthFiles() {

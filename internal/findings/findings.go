@@ -104,6 +104,7 @@ func runChecks(f Facts) []api.Finding {
 	c.checkDrains()
 	c.checkHandshakes()
 	c.checkUnauthorized()
+	c.checkDeniedNsqds()
 	c.checkBackups()
 	Sort(c.found)
 	return c.found

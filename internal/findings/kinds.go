@@ -40,6 +40,7 @@ const (
 	TLSHandshakes  = "tls_handshakes_failing"
 	BackupOverdue  = "backup_overdue"
 	Unauthorized   = "clients_unauthorized"
+	NsqdDenied     = "nsqd_unauthorized"
 	OverlayUnsafe  = "overlay_unsafe"
 	DrainUnclear   = "drain_unclear"
 

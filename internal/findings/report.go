@@ -74,6 +74,8 @@ type Report struct {
 	// AuthChecksum identifies the loaded entries of the auth file, or is NoAuthFile. It is empty before
 	// release 1.0.4.
 	AuthChecksum string `json:"auth_checksum,omitempty"`
+	// DeniedNsqds describes some of the connected nsqds whose addresses lack the read permission.
+	DeniedNsqds []string `json:"denied_nsqds,omitempty"`
 	// Unauthorized lists the clients that got 401 most often in the last minutes.
 	Unauthorized []UnauthorizedClient `json:"unauthorized,omitempty"`
 
@@ -83,6 +85,18 @@ type Report struct {
 
 // NoAuthFile is the Report.AuthChecksum of a replica without -auth-file.
 const NoAuthFile = "none"
+
+// maxListedText is the length in bytes to which Abridge truncates each item.
+const maxListedText = 160
+
+// Abridge returns as much of a list as a finding can name, so that a Report stays small.
+func Abridge(list []string) []string {
+	var abridged []string
+	for _, item := range list[:min(len(list), maxNames)] {
+		abridged = append(abridged, truncate(item, maxListedText))
+	}
+	return abridged
+}
 
 // HasDiskFault reports whether the replica is unready because its disk takes no writes.
 func (r Report) HasDiskFault() bool {

@@ -66,6 +66,7 @@ var kinds = []kind{
 	{MemoryLimit, varies, everyone, CheckMembers, noEffect, quiet},
 	{BackupOverdue, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{Unauthorized, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},
+	{NsqdDenied, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
 	{OverlayUnsafe, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
 	{DrainUnclear, api.Note, topicReaders, CheckNsqds, noEffect, quiet},
 }

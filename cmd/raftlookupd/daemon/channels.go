@@ -4,9 +4,12 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
@@ -21,6 +24,30 @@ func (d *Daemon) uncoveredAddress() string {
 		return ""
 	}
 	return address
+}
+
+// deniedNsqdTest returns the callback for channelcheck.Config.IsDenied. The result is nil without an auth
+// file, and if the settings show that nsqds connect through proxies.
+func (d *Daemon) deniedNsqdTest() func(context.Context, netip.Addr) bool {
+	s := d.cfg.Security
+	if d.auth == nil || len(s.ProxyProtocolFrom) > 0 || s.RejectsPlainNsqds() {
+		return nil
+	}
+	mayRead := func(address netip.Addr) bool {
+		caller, err := d.auth.Identify(auth.Credentials{Address: address}, time.Now())
+		return err == nil && caller.May(auth.Read) == nil
+	}
+	broadcast := d.broadcast()
+	return func(ctx context.Context, from netip.Addr) bool {
+		switch {
+		case mayRead(from):
+			return false
+		case from.IsLoopback():
+			// An nsqd on this machine sends its requests to the broadcast address, and so from that address.
+			return !slices.ContainsFunc(hostaddr.LookUp(ctx, d.host, broadcast), mayRead)
+		}
+		return !hostaddr.IsLoopback(broadcast) // Otherwise its requests go through a sidecar.
+	}
 }
 
 // sharesHTTPAddress reports whether other replicas announce the same HTTP address as this one, as they do

@@ -3,6 +3,9 @@ package daemon
 import (
 	"bytes"
 	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -58,5 +61,54 @@ func TestNewCertificateDropsTheBroadcastAddress(t *testing.T) {
 	certstest.Write(t, files, ca.Issue(t, time.Now(), "lookup1"), nil)
 	if _, err := sources[0].Reload(); err != nil || strings.Count(log.String(), uncovered) != 1 {
 		t.Errorf("%v, log: %s", err, log.String())
+	}
+}
+
+func withAuthFile(t *testing.T, c config.Config, text string) config.Config {
+	t.Helper()
+	c.Security.AuthFile = filepath.Join(t.TempDir(), "auth.toml")
+	if err := os.WriteFile(c.Security.AuthFile, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestWhichNsqdsAreDenied(t *testing.T) {
+	const entries = `entry = [
+		{name = "nsqds", network = "10.0.0.0/8", may = ["read"]},
+		{name = "team", network = "172.16.0.0/12", may = ["read"], topics = ["team-*"]},
+		{name = "writers", network = "192.168.0.0/16", may = ["write"]},
+		{name = "expired", network = "192.0.2.0/24", may = ["read"], not_after = 2020-01-01},
+	]`
+	for _, c := range []struct {
+		from, broadcast string
+		change          func(*config.Security)
+		denied          bool
+	}{
+		{"10.0.0.5", "10.0.0.1", nil, false},
+		{"172.16.0.5", "10.0.0.1", nil, false},
+		{"192.168.0.5", "10.0.0.1", nil, true},
+		{"192.0.2.5", "10.0.0.1", nil, true},
+		{"2001:db8::5", "10.0.0.1", nil, true},
+		{"2001:db8::5", "127.0.0.1", nil, false},
+		{"127.0.0.1", "10.0.0.1", nil, false},
+		{"127.0.0.1", "127.0.1.1", nil, true},
+		{"2001:db8::5", "10.0.0.1", func(s *config.Security) { s.AuthFile = "" }, false},
+		{"2001:db8::5", "10.0.0.1", func(s *config.Security) { s.Required = "all" }, false},
+		{"2001:db8::5", "10.0.0.1", func(s *config.Security) { s.ProxyProtocolFrom = []string{"10.0.0.9/32"} }, false},
+	} {
+		cfg := withAuthFile(t, testConfig(t, "r1"), entries)
+		cfg.BroadcastAddress = c.broadcast
+		if c.change != nil {
+			c.change(&cfg.Security)
+		}
+		d := New(cfg, discard)
+		if err := d.loadFiles(); err != nil {
+			t.Fatal(err)
+		}
+		isDenied := d.deniedNsqdTest()
+		if got := isDenied != nil && isDenied(t.Context(), netip.MustParseAddr(c.from)); got != c.denied {
+			t.Errorf("from %s to %s with %+v: denied is %t", c.from, c.broadcast, cfg.Security, got)
+		}
 	}
 }

@@ -103,7 +103,6 @@ func portOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 // tcpListener wraps the TCP port with its limits, TLS and the PROXY protocol.
 func (d *Daemon) tcpListener() net.Listener {
 	proxies := prefixes(d.cfg.Security.ProxyProtocolFrom)
-	required := d.cfg.Security.Required
 	l := d.withLimits(d.tcpPort, gate.Config{
 		Name:     "TCP",
 		Allow:    prefixes(d.cfg.Security.AllowNsqd),
@@ -112,7 +111,7 @@ func (d *Daemon) tcpListener() net.Listener {
 	})
 	return d.withTLS(l, dualport.Config{
 		Name:      "TCP",
-		TLSOnly:   required == "all" || required == "tcp-https",
+		TLSOnly:   d.cfg.Security.RejectsPlainNsqds(),
 		ProxyFrom: proxies,
 	})
 }

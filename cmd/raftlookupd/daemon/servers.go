@@ -35,6 +35,7 @@ func (d *Daemon) buildServers(hostname string) {
 		Registry:   d.channelsOf(),
 		TLS:        startfiles.ClientTLS(d.cfg.Security),
 		SharedName: d.sharesHTTPAddress,
+		IsDenied:   d.deniedNsqdTest(),
 		Logger:     d.log,
 		Counters:   &d.counters,
 	}))
@@ -87,7 +88,8 @@ func (d *Daemon) openSession(info fsm.ProducerInfo, evict func()) (tcpproto.Sess
 	if err != nil {
 		return nil, err
 	}
-	return d.channels.Load().Watch(net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)), s), nil
+	check := d.channels.Load()
+	return check.Track(info, check.Watch(net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)), s)), nil
 }
 
 func (d *Daemon) recordUnauthorized(r *http.Request) {
