@@ -76,6 +76,31 @@ func (c *checker) checkDeniedNsqds() {
 	})
 }
 
+// checkAuthExpiry announces the end of auth entries. Tokens and certificates get only a note, because they
+// may be short-lived on purpose.
+func (c *checker) checkAuthExpiry() {
+	if entries, replicas := c.collect(func(r Report) []string { return r.ExpiringNetworks }); len(entries) > 0 {
+		c.add(api.Finding{
+			Severity: api.Warning,
+			Kind:     AuthExpiring,
+			Where:    replicas,
+			What:     "auth entries for networks expire within a week: they include " + joinNames(entries),
+			Why:      "their clients then lose access, and an nsqd without it creates new topics without their channels",
+			Do:       "change or remove not_after in the auth file, or delete the entries if no client needs them",
+		})
+	}
+	if entries, replicas := c.collect(func(r Report) []string { return r.ExpiringCredentials }); len(entries) > 0 {
+		c.add(api.Finding{
+			Severity: api.Note,
+			Kind:     AuthExpiring,
+			Where:    replicas,
+			What:     "auth entries for credentials expire within a week: they include " + joinNames(entries),
+			Why:      "their clients then lose access",
+			Do:       "if a client still needs access, give it a new token, or change not_after in the auth file",
+		})
+	}
+}
+
 // checkAuthFiles reports replicas that have loaded different auth entries. It blames all but the largest
 // group that has a file, or all replicas if there is a tie. That group's file may still be the outdated one.
 func (c *checker) checkAuthFiles() {

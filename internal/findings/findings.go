@@ -105,6 +105,7 @@ func runChecks(f Facts) []api.Finding {
 	c.checkHandshakes()
 	c.checkUnauthorized()
 	c.checkDeniedNsqds()
+	c.checkAuthExpiry()
 	c.checkBackups()
 	Sort(c.found)
 	return c.found

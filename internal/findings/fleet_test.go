@@ -55,6 +55,14 @@ func TestDeniedNsqds(t *testing.T) {
 	}
 }
 
+func TestExpiringAuthEntries(t *testing.T) {
+	f := threeVoters()
+	f.report(0, func(r *Report) { r.ExpiringCredentials = []string{"ci at noon"} })
+	wantFindings(t, f, "note auth_expiring r1|ci at noon")
+	f.report(1, func(r *Report) { r.ExpiringNetworks = []string{"nsqds at noon"} })
+	wantFindings(t, f, "warning auth_expiring r2|nsqds at noon", "note auth_expiring r1|ci at noon")
+}
+
 func TestUncoveredBroadcastAddress(t *testing.T) {
 	f := threeVoters()
 	f.report(1, func(r *Report) { r.UncoveredAddress = "r2.example.com" })

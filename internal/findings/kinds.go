@@ -23,6 +23,7 @@ const (
 	Voters         = "number_of_voters"
 	Versions       = "different_versions"
 	AuthDiffers    = "different_auth"
+	AuthExpiring   = "auth_expiring"
 	Address        = "wrong_address"
 	ShortTimeout   = "short_raft_timeout"
 	TempDataPath   = "temporary_data_path"

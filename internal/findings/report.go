@@ -74,6 +74,9 @@ type Report struct {
 	// AuthChecksum identifies the loaded entries of the auth file, or is NoAuthFile. It is empty before
 	// release 1.0.4.
 	AuthChecksum string `json:"auth_checksum,omitempty"`
+	// ExpiringNetworks and ExpiringCredentials describe some of the auth entries that expire within a week.
+	ExpiringNetworks    []string `json:"expiring_networks,omitempty"`
+	ExpiringCredentials []string `json:"expiring_credentials,omitempty"`
 	// DeniedNsqds describes some of the connected nsqds whose addresses lack the read permission.
 	DeniedNsqds []string `json:"denied_nsqds,omitempty"`
 	// Unauthorized lists the clients that got 401 most often in the last minutes.

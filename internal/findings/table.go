@@ -44,6 +44,7 @@ var kinds = []kind{
 	{Voters, varies, everyone, CheckVoters, noEffect, quiet},
 	{Versions, api.Warning, everyone, CheckVersions, noEffect, quiet},
 	{AuthDiffers, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},
+	{AuthExpiring, varies, topicReaders, CheckHTTP, noEffect, quiet},
 	{Address, api.Problem, everyone, CheckAddresses, noEffect, quiet},
 	{ShortTimeout, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{TempDataPath, api.Warning, everyone, CheckMembers, noEffect, quiet},

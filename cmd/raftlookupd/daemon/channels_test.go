@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -11,8 +12,10 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
+	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
 )
 
 const uncovered = "does not cover the broadcast address"
@@ -111,4 +114,27 @@ func TestWhichNsqdsAreDenied(t *testing.T) {
 			t.Errorf("from %s to %s with %+v: denied is %t", c.from, c.broadcast, cfg.Security, got)
 		}
 	}
+}
+
+func TestReportWarnsBeforeTheFirstTopic(t *testing.T) {
+	cfg := withAuthFile(t, withCertificate(t, testConfig(t, "r1")),
+		`entry = [{name = "nsqds", network = "10.0.0.0/8", may = ["read"], not_after = `+
+			time.Now().Add(time.Hour).Format(time.RFC3339)+`}]`)
+	cfg.Security.Required = "true"
+	r := start(t, cfg)
+	nsqd, err := nsqdconn.Open(r.Addresses().TCP)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nsqd.Close()
+	if _, err := nsqd.Identify(nsqdconn.Identity("n1", 4150, 4151)); err != nil {
+		t.Fatal(err)
+	}
+	r.await("the report has both warnings", func() error {
+		var report findings.Report
+		if r.describe(&report); len(report.DeniedNsqds) != 1 || len(report.ExpiringNetworks) != 1 {
+			return errors.New("it lacks one")
+		}
+		return nil
+	})
 }

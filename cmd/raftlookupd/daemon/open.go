@@ -102,6 +102,8 @@ func (d *Daemon) describe(s *findings.Report) {
 	s.AuthChecksum = findings.NoAuthFile
 	if d.auth != nil {
 		s.AuthChecksum = d.auth.Checksum()
+		networks, credentials := d.auth.Expiring(time.Now())
+		s.ExpiringNetworks, s.ExpiringCredentials = findings.Abridge(networks), findings.Abridge(credentials)
 	}
 	_, rejected := d.unauthorized.Recent()
 	for _, client := range rejected {
