@@ -64,6 +64,8 @@ type Config struct {
 	// OnPlainRequest, if not nil, is called for each plaintext request that would be redirected if
 	// TLSRequired were set.
 	OnPlainRequest func(*http.Request)
+	// OnRedirect, if not nil, is called for each request that TLSRequired redirects.
+	OnRedirect func(*http.Request)
 	// OnUnauthorized, if not nil, is called for each request that gets 401, unless a person sees the
 	// response.
 	OnUnauthorized func(*http.Request)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // openToAll lists the routes that never require TLS or a token, because health checks often support
@@ -53,6 +54,9 @@ func (s *Server) requireTLS(next http.Handler) http.Handler {
 		} else if r.URL.Path == channelsPath {
 			s.cfg.Channels.Redirected(r.RemoteAddr)
 		}
+		if s.cfg.OnRedirect != nil {
+			s.cfg.OnRedirect(r)
+		}
 		port := 0
 		if local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok {
 			port = local.Port
@@ -76,9 +80,15 @@ func (s *Server) requireTLS(next http.Handler) http.Handler {
 }
 
 // reportPlain serves plaintext requests instead of redirecting them. It first calls OnPlainRequest
-// for each request that requireTLS would redirect.
+// for each request that requireTLS would redirect. Only lookupctl's probe is redirected, which tells
+// lookupctl that a proxy has removed TLS on the way.
 func (s *Server) reportPlain(next http.Handler) http.Handler {
+	strict := s.requireTLS(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.UserAgent() == api.TLSProbeAgent {
+			strict.ServeHTTP(w, r)
+			return
+		}
 		if s.needsTLS(r) {
 			s.cfg.OnPlainRequest(r)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 )
 
@@ -69,6 +70,17 @@ func TestOnlyNsqdsFetchIsExemptFromTLS(t *testing.T) {
 		status(Config{TLSExemptNsqd: true, OnPlainRequest: func(*http.Request) { reported = true }})
 		if reported == c.exempt {
 			t.Errorf("%s: reported as a plain request: %t", c.request, reported)
+		}
+	}
+}
+
+func TestProbeIsRedirectedBeforeTLSIsRequired(t *testing.T) {
+	s := New(Config{Replica: newFakeReplica(t), OnPlainRequest: func(*http.Request) { t.Error("it is reported") }})
+	for scheme, want := range map[string]int{"http": http.StatusPermanentRedirect, "https": http.StatusOK} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, scheme+"://balancer/topics", nil)
+		r.Header.Set("User-Agent", api.TLSProbeAgent)
+		if s.handler.ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s: got %d, want %d", scheme, w.Code, want)
 		}
 	}
 }

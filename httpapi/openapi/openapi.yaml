@@ -2346,6 +2346,12 @@ components:
         certificate_required:
           description: whether clients must present a certificate
           type: boolean
+        nsqd_exempt:
+          description: whether it runs with `-tls-exempt-nsqd`; omitted if not
+          type: boolean
+        nsqd_address:
+          description: the address at which nsqds fetch a new topic's channels; omitted before 1.1.0
+          type: string
         observed_ms:
           description: how long it has been recording clients
           type: integer
@@ -2356,6 +2362,12 @@ components:
             who may read only some topics gets empty strings
           type: array
           items: {$ref: '#/components/schemas/PlainClient'}
+        plain_hosts:
+          description: >-
+            the last 10 addresses to which plain HTTP was sent within a day, most recent first; omitted if none, and
+            for a caller who may read only some topics
+          type: array
+          items: {$ref: '#/components/schemas/PlainHost'}
         failed_handshakes:
           description: the 5 most frequent failures that recurred within 5 minutes; omitted if none
           type: array
@@ -2381,6 +2393,18 @@ components:
         follows_redirect:
           description: whether it is known to follow the redirect to HTTPS; omitted if not
           type: boolean
+
+    PlainHost:
+      type: object
+      required: [host, ago_ms]
+      properties:
+        host:
+          description: the Host header, to which `-tls-required` redirects
+          type: string
+        ago_ms:
+          description: time since the last such request
+          type: integer
+          format: int64
 
     FailedHandshakes:
       type: object

@@ -1,5 +1,9 @@
 package api
 
+// TLSProbeAgent is the User-Agent with which lookupctl tests an HTTPS address. A replica with a certificate
+// redirects such a request if it arrives in plaintext, as -tls-required would.
+const TLSProbeAgent = "lookupctl/tls-probe"
+
 // ClientTLS describes how a replica's clients use TLS. It is the zero value for a replica without
 // -tls-cert, and for releases before 0.4.0.
 type ClientTLS struct {
@@ -9,10 +13,16 @@ type ClientTLS struct {
 	Required bool `json:"required"`
 	// CertificateRequired reports that -tls-client-auth-policy rejects clients without a certificate.
 	CertificateRequired bool `json:"certificate_required"`
+	// NsqdExempt reports that nsqds are never redirected, because of -tls-exempt-nsqd.
+	NsqdExempt bool `json:"nsqd_exempt,omitempty"`
+	// NsqdAddress is the host:port at which nsqds fetch channels. It is empty before release 1.1.0.
+	NsqdAddress string `json:"nsqd_address,omitempty"`
 	// ObservedMS is how long the replica has been recording its clients.
 	ObservedMS int64 `json:"observed_ms"`
 	// Plain lists the clients whose latest request used plain HTTP, most recent first.
 	Plain []PlainClient `json:"plain_clients,omitempty"`
+	// Hosts lists the addresses to which plain HTTP requests were sent, most recent first.
+	Hosts []PlainHost `json:"plain_hosts,omitempty"`
 	// Failed lists the clients with the most failed handshakes in the last few minutes.
 	Failed []FailedHandshakes `json:"failed_handshakes,omitempty"`
 }
@@ -30,6 +40,12 @@ type PlainClient struct {
 	FollowsRedirect bool `json:"follows_redirect,omitempty"`
 }
 
+// PlainHost is the Host header of a plain HTTP request, and so the target of its redirect to HTTPS.
+type PlainHost struct {
+	Host  string `json:"host"`
+	AgoMS int64  `json:"ago_ms"`
+}
+
 // FailedHandshakes counts the recent TLS handshakes of one client that failed for the same cause.
 type FailedHandshakes struct {
 	// Address is the client's IP address.
@@ -43,6 +59,7 @@ type FailedHandshakes struct {
 func (c ClientTLS) WithoutAddresses() ClientTLS {
 	plain := c.Plain
 	c.Plain = nil
+	c.Hosts = nil
 	c.Failed = nil
 	for _, client := range plain {
 		c.Plain = append(c.Plain, PlainClient{AgoMS: client.AgoMS, FollowsRedirect: client.FollowsRedirect})

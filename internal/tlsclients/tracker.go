@@ -38,8 +38,9 @@ const (
 // Tracker records the clients of one replica. The zero value is ready and safe for concurrent use.
 type Tracker struct {
 	mu sync.Mutex
-	// plain is sorted by request time, most recent first.
+	// plain and hosts are sorted by request time, most recent first.
 	plain   []plainClient
+	hosts   []plainHost
 	failing map[failureKey]failures
 }
 
@@ -67,6 +68,7 @@ func (t *Tracker) RecordPlain(r *http.Request) {
 	if isExempt(r) {
 		return
 	}
+	t.RecordHost(r)
 	client := plainClient{
 		address:   addressOf(r.RemoteAddr),
 		userAgent: sanitize(r.UserAgent()),

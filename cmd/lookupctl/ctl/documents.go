@@ -223,10 +223,21 @@ type TLSStatus struct {
 	// ClusterSafe is true if -cluster-tls=require would cut off no replica.
 	ClusterSafe bool `json:"cluster_safe"`
 	// SafeWithCA is like Safe, but assumes that the clients that follow a redirect trust the CA.
-	SafeWithCA bool         `json:"safe_with_ca"`
-	Replicas   []ReplicaTLS `json:"replicas"` // sorted by name and ID
+	SafeWithCA bool `json:"safe_with_ca"`
+	// HTTPSSafe is like SafeWithCA, but judges only -tls-required. It is false if no replica has -tls-cert.
+	HTTPSSafe bool         `json:"https_safe"`
+	Replicas  []ReplicaTLS `json:"replicas"` // sorted by name and ID
 	// PlainClients lists the clients that used plain HTTP within --since, most recent first.
 	PlainClients []api.PlainClient `json:"plain_clients"`
+	// RedirectTargets lists the addresses to which -tls-required redirects clients and nsqds.
+	RedirectTargets []RedirectTarget `json:"redirect_targets"`
+}
+
+// RedirectTarget is the result of trying HTTPS at one address.
+type RedirectTarget struct {
+	Address string      `json:"address"` // host:port
+	Result  ProbeResult `json:"result"`  // ok, failed or unchecked
+	Cause   string      `json:"cause"`   // why the result is not ok
 }
 
 // ReplicaTLS describes the TLS settings of one replica.

@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
 const (
@@ -46,8 +47,16 @@ A client is listed for --since after its last plain request.
 
 nsqadmin, go-nsq and Prometheus follow the redirect to HTTPS, but only if they
 trust the CA, which status cannot check. While they are listed, 'safe' is false
-and 'safe_with_ca' is true. nsqds need the CA too, and are not listed. Health
-checks are not listed either, because they are never redirected.`,
+and 'safe_with_ca' is true. 'https_safe' is the same verdict for -tls-required
+alone, for clusters without mTLS. nsqds are not listed, and need the CA unless
+the replicas have -tls-exempt-nsqd. Health checks are never redirected.
+
+status also tries HTTPS wherever the redirect leads: at the last 10 addresses to
+which each replica's plain requests were sent, such as a load balancer's, and at
+the broadcast address of each replica without -tls-exempt-nsqd. It sends no
+credentials, and trusts only the root in --cacert. A failure there is not safe,
+and neither is an nsqd that could not fetch a new topic's channels. An address
+that cannot be tried from here is listed as unchecked, and changes no verdict.`,
 		Example: `  lookupctl tls status
   lookupctl tls status --since 24h   # includes clients that connect rarely
   lookupctl -o json tls status | jq -e .safe`,
@@ -62,11 +71,17 @@ checks are not listed either, because they are never redirected.`,
 			if why := client.NotInCluster(s); why != "" {
 				return errors.New(why)
 			}
-			status := assessTLS(s.Members, since, p.clock())
+			s.Members = slices.DeleteFunc(s.Members, func(m api.Member) bool { return m.Role == api.RoleNone })
+			targets := p.probeRedirects(ctx, s.Members, since)
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			status := assessTLS(s, targets, since, p.clock())
 			return p.out.Show(status, func(pg *output.Page) {
 				writeReplicaTLS(pg, status.Replicas)
 				writePlainClients(pg, status.PlainClients)
-				writeTLSVerdict(pg, status, since)
+				writeUncheckedTargets(pg, targets, s.Members)
+				writeTLSVerdict(pg, status, s, since)
 			})
 		}),
 	}
@@ -75,13 +90,12 @@ checks are not listed either, because they are never redirected.`,
 	return cmd
 }
 
-// assessTLS decides whether requiring TLS would cut off a replica, or a client that was seen within
-// the window.
-func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSStatus {
-	members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Role == api.RoleNone })
+// assessTLS decides whether requiring TLS would cut off a replica, an nsqd, or a client that was seen
+// within the window.
+func assessTLS(s *api.Status, targets []RedirectTarget, window time.Duration, now time.Time) TLSStatus {
 	withoutTLS := 0
 	offersHTTPS := false
-	for _, m := range members {
+	for _, m := range s.Members {
 		if m.ClusterTLS.Until.IsZero() {
 			withoutTLS++
 		}
@@ -89,18 +103,21 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 	}
 
 	status := TLSStatus{
-		ClusterSafe:  true,
-		Replicas:     []ReplicaTLS{},
-		PlainClients: recentPlainClients(members, window),
+		ClusterSafe:     true,
+		Replicas:        []ReplicaTLS{},
+		PlainClients:    recentPlainClients(s.Members, window),
+		RedirectTargets: targets,
 	}
-	status.SafeWithCA = !slices.ContainsFunc(status.PlainClients, needsHTTPSAddress)
-	for _, m := range members {
+	status.HTTPSSafe = offersHTTPS && !slices.ContainsFunc(status.PlainClients, needsHTTPSAddress) &&
+		!slices.ContainsFunc(targets, func(t RedirectTarget) bool { return t.Result == probeFailed })
+	for _, m := range s.Members {
 		lacks := clusterTLSProblem(m, withoutTLS, now)
 		status.ClusterSafe = status.ClusterSafe && lacks == ""
-		if lacks == "" && offersHTTPS {
-			lacks = httpsProblem(m.ClientTLS, window)
+		if offersHTTPS {
+			problem := httpsProblem(m, s.Findings, window)
+			status.HTTPSSafe = status.HTTPSSafe && problem == ""
+			lacks = cmp.Or(lacks, problem)
 		}
-		status.SafeWithCA = status.SafeWithCA && lacks == ""
 		status.Replicas = append(status.Replicas, ReplicaTLS{
 			Name:       m.Name,
 			ID:         m.ID,
@@ -109,6 +126,7 @@ func assessTLS(members []api.Member, window time.Duration, now time.Time) TLSSta
 			Lacks:      lacks,
 		})
 	}
+	status.SafeWithCA = status.ClusterSafe && (status.HTTPSSafe || !offersHTTPS)
 	status.Safe = status.SafeWithCA && len(status.PlainClients) == 0
 	return status
 }
@@ -138,13 +156,25 @@ func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 	return ""
 }
 
-// httpsProblem returns why a replica's list of plain HTTP clients may be incomplete, or "" if the
-// list can be trusted.
-func httpsProblem(c api.ClientTLS, window time.Duration) string {
+// httpsProblem returns what must be fixed on a replica before setting -tls-required, or why its list of
+// plain HTTP clients may be incomplete. The result is "" if there is no such problem.
+func httpsProblem(m api.Member, found []api.Finding, window time.Duration) string {
+	c := m.ClientTLS
 	missing := min(window, consumerPollTime) - millis(c.ObservedMS)
+	isFailedFetch := func(f api.Finding) bool {
+		return f.Kind == findings.NsqdChannels && slices.Contains(f.Where, m.Name)
+	}
 	switch {
+	case !m.Alive:
+		return "bring it back up: " + output.OrDash(m.Health)
+	case m.AppliedIndex == 0:
+		return "retry: it did not respond in time"
 	case !c.Enabled:
 		return "it does not report its clients: start it with -tls-cert, or upgrade it"
+	case slices.ContainsFunc(found, isFailedFetch):
+		return "an nsqd could not fetch the channels of its last new topic: see lookupctl doctor"
+	case !c.Required && c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
+		return "it requires a client certificate, which nsqd cannot present: change -tls-client-auth-policy"
 	case !c.Required && missing > 0:
 		return fmt.Sprintf("retry in %s: it has just started, and consumers poll only once a minute",
 			missing.Truncate(time.Second)+time.Second)
@@ -216,17 +246,38 @@ func writePlainClients(pg *output.Page, clients []api.PlainClient) {
 	pg.Line("")
 }
 
-func writeTLSVerdict(pg *output.Page, status TLSStatus, window time.Duration) {
+func writeUncheckedTargets(pg *output.Page, targets []RedirectTarget, members []api.Member) {
+	for _, t := range targets {
+		if t.Result == probeUnchecked {
+			pg.Line("HTTPS at %s is unchecked: %s", t.Address, t.Cause)
+		}
+	}
+	for _, m := range members {
+		if len(m.ClientTLS.Plain) > 0 && len(m.ClientTLS.Hosts) == 0 {
+			pg.Line("HTTPS at the addresses that %s's clients use is unchecked: it does not report them", m.Name)
+		}
+	}
+}
+
+func writeTLSVerdict(pg *output.Page, status TLSStatus, s *api.Status, window time.Duration) {
 	offers := func(mode string) bool {
 		return slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.HTTPS == mode })
 	}
 	if offers(httpsOptional) {
-		pg.Paragraph("Before you set -tls-required, make sure that nsqds and go-nsq consumers (SSL_CERT_FILE), " +
+		pg.Paragraph("Before you set -tls-required, make sure that go-nsq consumers (SSL_CERT_FILE), " +
 			"nsqadmin (-http-client-tls-root-ca-file) and Prometheus (ca_file) trust the CA. They can keep their " +
-			"addresses, because they follow the redirect to HTTPS. nsqds are not listed.")
+			"addresses, because they follow the redirect to HTTPS.")
+		if slices.ContainsFunc(s.Members, func(m api.Member) bool { return !m.ClientTLS.NsqdExempt }) {
+			pg.Paragraph("nsqds are not listed. They must trust the CA too, unless every replica has -tls-exempt-nsqd.")
+		}
+	}
+	offersHTTPS := offers(httpsOptional) || offers(httpsRequired)
+	onlyHTTPS := offersHTTPS && !slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.Mode.Enabled() })
+	if onlyHTTPS {
+		pg.Paragraph("The replicas do not use mTLS. Before -cluster-tls=require, start them with -cluster-tls=prefer.")
 	}
 	switch {
-	case status.Safe && (offers(httpsOptional) || offers(httpsRequired)):
+	case status.Safe && offersHTTPS:
 		pg.Line("It is safe to require TLS.")
 		return
 	case status.Safe:
@@ -235,14 +286,30 @@ func writeTLSVerdict(pg *output.Page, status TLSStatus, window time.Duration) {
 	case status.SafeWithCA:
 		pg.Paragraph("It is safe to require TLS only if the listed clients trust the CA.")
 		return
+	case onlyHTTPS && status.HTTPSSafe && len(status.PlainClients) == 0:
+		pg.Line("It is safe to set -tls-required.")
+		return
+	case onlyHTTPS && status.HTTPSSafe:
+		pg.Line("It is safe to set -tls-required only if the listed clients trust the CA.")
+		return
+	case onlyHTTPS:
+		pg.Line("Not yet safe to set -tls-required:")
 	case status.ClusterSafe:
 		pg.Line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
 	default:
 		pg.Line("Not yet safe to require TLS:")
 	}
-	for _, r := range status.Replicas {
+	for i, r := range status.Replicas {
+		if onlyHTTPS {
+			r.Lacks = httpsProblem(s.Members[i], s.Findings, window)
+		}
 		if r.Lacks != "" {
 			pg.Line("  %s: %s", r.Name, r.Lacks)
+		}
+	}
+	for _, t := range status.RedirectTargets {
+		if t.Result == probeFailed {
+			pg.Line("  clients are redirected to https://%s, which fails: %s", t.Address, t.Cause)
 		}
 	}
 	if slices.ContainsFunc(status.PlainClients, needsHTTPSAddress) {

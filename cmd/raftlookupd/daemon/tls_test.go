@@ -70,6 +70,11 @@ func TestTLSOnTheClientPorts(t *testing.T) {
 			if _ = resp.Body.Close(); resp.StatusCode != want.plainHTTP {
 				t.Errorf("plain HTTP: %s", resp.Status)
 			}
+			var report findings.Report
+			if r.describe(&report); report.ClientTLS.NsqdAddress != r.Addresses().HTTP ||
+				len(report.ClientTLS.Hosts) != 1 || report.ClientTLS.Hosts[0].Host != r.Addresses().HTTP {
+				t.Errorf("the report does not say where redirects lead: %+v", report.ClientTLS)
+			}
 			if resp, err = client.Get("https://" + r.Addresses().HTTP + "/topics"); err != nil {
 				t.Fatal(err)
 			}

@@ -1,0 +1,166 @@
+package ctl
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/pemfile"
+	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+)
+
+const (
+	// maxProbes bounds the addresses that are tried, because any client can add one with its Host header.
+	maxProbes = 2 * client.MaxConcurrent
+	// maxProbeResponse is the size in bytes up to which a response is read.
+	maxProbeResponse = 64 << 10
+)
+
+// ProbeResult is the outcome of trying HTTPS at an address.
+type ProbeResult string
+
+const (
+	probeOK        ProbeResult = "ok"
+	probeFailed    ProbeResult = "failed"
+	probeUnchecked ProbeResult = "unchecked"
+)
+
+// redirectTargets returns the addresses to which -tls-required sends nsqds, and the clients that were seen
+// within the window.
+func redirectTargets(members []api.Member, window time.Duration) []string {
+	var targets []string
+	add := func(address string) {
+		u := url.URL{Host: address}
+		address = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))
+		if u.Host != "" && !slices.Contains(targets, address) {
+			targets = append(targets, address)
+		}
+	}
+	for _, m := range members {
+		if m.ClientTLS.Enabled && !m.ClientTLS.NsqdExempt {
+			add(nsqdAddressOf(m))
+		}
+		for _, h := range m.ClientTLS.Hosts {
+			if millis(h.AgoMS) <= window {
+				add(h.Host)
+			}
+		}
+	}
+	return targets
+}
+
+func nsqdAddressOf(m api.Member) string { return cmp.Or(m.ClientTLS.NsqdAddress, m.Addresses.HTTP) }
+
+// probeRedirects tries HTTPS wherever -tls-required redirects to.
+func (p *program) probeRedirects(ctx context.Context, members []api.Member, window time.Duration) []RedirectTarget {
+	serving, err := url.Parse(p.client.Serving())
+	isLocal := err == nil && hostaddr.IsLoopback(serving.Host)
+	needsCertificate := slices.ContainsFunc(members, func(m api.Member) bool { return m.ClientTLS.CertificateRequired })
+
+	addresses := redirectTargets(members, window)
+	targets := make([]RedirectTarget, len(addresses))
+	var toProbe []*RedirectTarget
+	for i, address := range addresses {
+		targets[i] = RedirectTarget{Address: address, Result: probeUnchecked}
+		switch t := &targets[i]; {
+		case needsCertificate:
+			t.Cause = "the replicas require a client certificate, and the test presents none"
+		case hostaddr.IsLoopback(address) && !isLocal:
+			t.Cause = "it is a loopback address, which may be another machine's"
+		case len(toProbe) == maxProbes:
+			t.Cause = fmt.Sprintf("only %d addresses are tried", maxProbes)
+		default:
+			toProbe = append(toProbe, t)
+		}
+	}
+	_ = client.Concurrently(ctx, toProbe, func(ctx context.Context, t *RedirectTarget) error {
+		t.Result, t.Cause = p.probe(ctx, t.Address)
+		return nil
+	})
+	return targets
+}
+
+// probe follows a redirect to an address as a client would, but without any credentials.
+func (p *program) probe(ctx context.Context, address string) (result ProbeResult, cause string) {
+	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(p.client.Timeout))
+	defer cancel()
+	raw, err := p.host.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return probeUnchecked, "cannot connect from here: " + api.OneLine(err)
+	}
+	defer func() { _ = raw.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+
+	// The certificate is verified after the handshake, or a replica would report a client that distrusts it.
+	name := hostaddr.HostOf(address)
+	conn := tls.Client(raw, &tls.Config{ServerName: name, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12})
+	if err := conn.HandshakeContext(ctx); errors.As(err, new(tls.RecordHeaderError)) {
+		return probeFailed, "it does not speak TLS; a load balancer there must pass TCP through"
+	} else if err != nil {
+		return probeFailed, "the TLS handshake failed: " + api.OneLine(err)
+	}
+	err = p.verifyWithRootOnly(name, conn.ConnectionState().PeerCertificates)
+	ca := cmp.Or(p.creds.Files.CA, p.getenv("SSL_CERT_FILE"))
+	switch isUnknown := errors.As(err, new(x509.UnknownAuthorityError)); {
+	case isUnknown && ca == "":
+		return probeUnchecked, "its CA is unknown, or an intermediate is missing; pass the root with --cacert"
+	case isUnknown:
+		return probeFailed, "its certificate is not from the CA in " + ca + ", or lacks an intermediate"
+	case err != nil:
+		return probeFailed, api.OneLine(err)
+	case isRedirectedAgain(conn, address):
+		return probeFailed, "a proxy there forwards HTTPS in plaintext, so the redirect loops; it must use TLS too"
+	}
+	return probeOK, ""
+}
+
+// verifyWithRootOnly verifies a server's certificates as a client would that has only the root. An
+// intermediate that is in --cacert does not make up for one that the server omits.
+func (p *program) verifyWithRootOnly(name string, sent []*x509.Certificate) error {
+	options := x509.VerifyOptions{DNSName: name, Intermediates: pemfile.PoolOf(sent[1:])}
+	if p.creds.TLS != nil {
+		options.Roots = p.creds.TLS.RootCAs
+	}
+	chains, err := sent[0].Verify(options)
+	if err != nil {
+		return err
+	}
+	for _, chain := range chains {
+		if last := chain[len(chain)-1]; last.Issuer.String() == last.Subject.String() ||
+			slices.ContainsFunc(sent, last.Equal) {
+			return nil
+		}
+	}
+	return errors.New("its certificate file lacks an intermediate, which a client with only the root needs")
+}
+
+// isRedirectedAgain reports whether a request over TLS is redirected to HTTPS, as if it were plain.
+func isRedirectedAgain(conn *tls.Conn, address string) bool {
+	request := &http.Request{
+		Method: http.MethodHead,
+		URL:    &url.URL{Host: address, Path: "/cluster/status"},
+		Header: http.Header{"User-Agent": {api.TLSProbeAgent}},
+		Close:  true,
+	}
+	if request.Write(conn) != nil {
+		return false
+	}
+	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProbeResponse)), request)
+	if err != nil {
+		return false
+	}
+	_ = response.Body.Close()
+	return response.StatusCode == http.StatusPermanentRedirect
+}

@@ -1,0 +1,275 @@
+package ctl
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	captured "github.com/raftlookupd/raftlookupd/testkit/output"
+)
+
+// signed returns a certificate for an IP address, or a CA if the name is none. A nil issuer makes a root.
+func signed(t *testing.T, name string, issuer *tls.Certificate) *tls.Certificate {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: name},
+		NotAfter:              time.Now().Add(time.Hour),
+		BasicConstraintsValid: true,
+		IsCA:                  true,
+	}
+	if ip := net.ParseIP(name); ip != nil {
+		template.IsCA, template.IPAddresses = false, []net.IP{ip}
+	}
+	if issuer == nil {
+		issuer = &tls.Certificate{Leaf: template, PrivateKey: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer.Leaf, key.Public(), issuer.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf, err := x509.ParseCertificate(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
+}
+
+func caFileOf(t *testing.T, cas ...*tls.Certificate) string {
+	t.Helper()
+	var text []byte
+	for _, ca := range cas {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Leaf.Raw})...)
+	}
+	path := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// serveHTTPS returns the address of a server that presents a chain. The test fails if the server gets a
+// credential, or sees a handshake fail.
+func serveHTTPS(t *testing.T, code int, chain ...*tls.Certificate) string {
+	t.Helper()
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "" || len(r.TLS.PeerCertificates) > 0 {
+			t.Error("the probe has sent a credential")
+		}
+		w.WriteHeader(code)
+	}))
+	pair := tls.Certificate{PrivateKey: chain[0].PrivateKey}
+	for _, c := range chain {
+		pair.Certificate = append(pair.Certificate, c.Leaf.Raw)
+	}
+	var errorLog captured.Text
+	s.Config.ErrorLog = log.New(&errorLog, "", 0)
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequestClientCert}
+	s.StartTLS()
+	t.Cleanup(func() {
+		if s.Close(); errorLog.String() != "" {
+			t.Errorf("a replica would count this as a client that fails: %s", errorLog.String())
+		}
+	})
+	return s.Listener.Addr().String()
+}
+
+// readyForTLS returns the status of a replica for which requiring TLS is safe.
+func readyForTLS() api.Status {
+	s := api.Status{Name: "r1", Role: api.RoleLeader, Members: []api.Member{{
+		Name:         "r1",
+		Role:         api.RoleLeader,
+		Alive:        true,
+		AppliedIndex: 9,
+		ClusterTLS:   api.ClusterTLS{Mode: api.TLSPrefer, Until: time.Now()},
+		ClientTLS:    api.ClientTLS{Enabled: true, ObservedMS: 100_000},
+	}}}
+	s.Summary.Title = "Healthy"
+	return s
+}
+
+// tlsStatusOf runs tls status, and returns its text and its JSON.
+func tlsStatusOf(t *testing.T, s api.Status, flags ...string) (text string, status TLSStatus) {
+	t.Helper()
+	replica := serve(t, routes{"GET /cluster/status": okJSON(s)})
+	r := lookupctl(t, replica, append(flags, "-o", "json", "tls", "status")...)
+	if err := json.Unmarshal([]byte(r.stdout.String()), &status); err != nil || r.code != 0 {
+		t.Fatalf("exit code %d, %v: %s", r.code, err, r.stderr.String())
+	}
+	return lookupctl(t, replica, append(flags, "tls", "status")...).stdout.String(), status
+}
+
+func TestTLSStatusTriesWhereClientsAreRedirected(t *testing.T) {
+	root := signed(t, "root", nil)
+	middle := signed(t, "intermediate", root)
+	leaf := signed(t, "127.0.0.1", middle)
+	dir := t.TempDir()
+	if r := today().do(t, "tls", "init", "--client", "admin", "--dir", dir); r.code != 0 {
+		t.Fatal(r.stderr.String())
+	}
+	if err := os.WriteFile(filepath.Join(dir, "token"), []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	complete, incomplete := serveHTTPS(t, 401, leaf, middle), serveHTTPS(t, 200, leaf)
+	otherName := serveHTTPS(t, 200, signed(t, "10.0.0.1", root))
+	for _, c := range []struct {
+		name, address, cacert string
+		want                  ProbeResult
+		cause                 string
+	}{
+		{"a complete chain", complete, caFileOf(t, root), probeOK, ""},
+		{"a bundle of CAs", complete, caFileOf(t, middle, root), probeOK, ""},
+		{"only the intermediate is trusted", complete, caFileOf(t, middle), probeOK, ""},
+		{"no intermediate", incomplete, caFileOf(t, root), probeFailed, "lacks an intermediate"},
+		{"the intermediate is only in --cacert", incomplete, caFileOf(t, middle, root), probeFailed, "only the root"},
+		{"another name", otherName, caFileOf(t, root), probeFailed, "not 127.0.0.1"},
+		{"another name, without --cacert", otherName, "", probeFailed, "not 127.0.0.1"},
+		{"without --cacert", complete, "", probeUnchecked, "pass the root with --cacert"},
+		{"an HTTP balancer", serve(t, nil).host(), caFileOf(t, root), probeFailed, "does not speak TLS"},
+		{"a proxy that removes TLS", serveHTTPS(t, 308, leaf, middle), caFileOf(t, root), probeFailed, "loops"},
+		{"nothing listens", strings.TrimPrefix(dead(t), "http://"), "", probeUnchecked, "cannot connect"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := readyForTLS()
+			s.Members[0].ClientTLS.Hosts = []api.PlainHost{{Host: c.address}}
+			text, status := tlsStatusOf(t, s, "--cacert="+c.cacert, "--token-file", filepath.Join(dir, "token"),
+				"--cert", filepath.Join(dir, "admin.pem"), "--key", filepath.Join(dir, "admin-key.pem"))
+			if got := status.RedirectTargets; len(got) != 1 || got[0].Result != c.want {
+				t.Fatalf("got %+v, want %s", got, c.want)
+			}
+			safe := c.want != probeFailed
+			if status.Safe != safe || status.SafeWithCA != safe || status.HTTPSSafe != safe || !status.ClusterSafe {
+				t.Errorf("got %+v", status)
+			}
+			if strings.Contains(text, "It is safe") != safe || !strings.Contains(text, c.cause) ||
+				strings.Contains(text, c.address) != (c.want != probeOK) {
+				t.Errorf("the text is\n%s", text)
+			}
+		})
+	}
+}
+
+func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
+	plain := serve(t, nil).host()
+	failedFetch := []api.Finding{{Kind: findings.NsqdChannels, Where: []string{"r1"}}}
+	withoutMTLS := api.ClusterTLS{Mode: api.TLSOff}
+	for _, c := range []struct {
+		name            string
+		change          func(*api.Status, *api.Member)
+		safe, httpsSafe bool
+		want            string
+	}{
+		{"the broadcast address fails", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.NsqdAddress = plain
+		}, false, false, "https://" + plain},
+		{"an older replica's address fails", func(_ *api.Status, m *api.Member) {
+			m.Addresses.HTTP = plain
+		}, false, false, "https://" + plain},
+		{"nsqds are exempt", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.NsqdAddress, m.ClientTLS.NsqdExempt = plain, true
+		}, true, true, "It is safe to require TLS."},
+		{"a balancer that is no longer used", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.Hosts = []api.PlainHost{{Host: plain, AgoMS: 3_600_000}}
+		}, true, true, "It is safe to require TLS."},
+		{"an older replica with plain clients", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.Plain = []api.PlainClient{{FollowsRedirect: true}}
+		}, false, true, "r1's clients use is unchecked"},
+		{"nsqds have no certificate", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.NsqdAddress, m.ClientTLS.CertificateRequired = "lookup1.invalid:4161", true
+		}, false, false, "which nsqd cannot present"},
+		{"a sidecar has one", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.NsqdAddress, m.ClientTLS.CertificateRequired = plain, true
+		}, true, true, plain + " is unchecked"},
+		{"a failed fetch", func(s *api.Status, _ *api.Member) {
+			s.Findings = failedFetch
+		}, false, false, "r1: an nsqd could not fetch"},
+		{"another finding", func(s *api.Status, _ *api.Member) {
+			s.Findings = []api.Finding{{Kind: findings.Versions, Where: []string{"r1"}}}
+		}, true, true, "It is safe to require TLS."},
+		{"no mTLS", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS = withoutMTLS
+		}, false, true, "\nIt is safe to set -tls-required.\n"},
+		{"no mTLS, and a plain client", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS, m.ClientTLS.Plain = withoutMTLS, []api.PlainClient{{FollowsRedirect: true}}
+		}, false, true, "safe to set -tls-required only if"},
+		{"no mTLS, and a failed fetch", func(s *api.Status, m *api.Member) {
+			m.ClusterTLS, s.Findings = withoutMTLS, failedFetch
+		}, false, false, "Not yet safe to set -tls-required:\n  r1: an nsqd could not fetch"},
+		{"no mTLS, and a dead replica", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS, m.Alive = withoutMTLS, false
+		}, false, false, "r1: bring it back up"},
+		{"no TLS at all", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS, m.ClientTLS = withoutMTLS, api.ClientTLS{}
+		}, false, false, "Not yet safe to require TLS"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := readyForTLS()
+			c.change(&s, &s.Members[0])
+			text, status := tlsStatusOf(t, s)
+			if status.Safe != c.safe || status.HTTPSSafe != c.httpsSafe || !strings.Contains(text, c.want) {
+				t.Errorf("got %+v, and\n%s", status, text)
+			}
+		})
+	}
+}
+
+func TestTLSStatusBoundsItsProbes(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := readyForTLS()
+		hosts := []api.PlainHost{{Host: "127.0.0.1:1"}, {Host: "10.0.0.1"}}
+		for i := range maxProbes {
+			hosts = append(hosts, api.PlainHost{Host: fmt.Sprint("10.0.0.1:", i+1)})
+		}
+		s.Members[0].ClientTLS.Hosts = hosts
+		l, err := hostOf(t).Listen("tcp", "10.0.0.1:4161")
+		if err != nil {
+			t.Fatal(err)
+		}
+		replica := serveAt(t, l, routes{"GET /cluster/status": okJSON(s)})
+		text := lookupctl(t, replica, "tls", "status").stdout.String()
+		if strings.Count(text, "cannot connect") != maxProbes || strings.Count(text, "addresses are tried") != 1 ||
+			!strings.Contains(text, "127.0.0.1:1 is unchecked: it is a loopback") ||
+			!strings.Contains(text, "10.0.0.1:443 is unchecked") {
+			t.Errorf("the text is\n%s", text)
+		}
+	})
+}
+
+func TestTLSStatusWithASilentAddress(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		silent := listen(t)
+		defer silent.Close()
+		s := readyForTLS()
+		s.Members[0].ClientTLS.NsqdAddress = silent.Addr().String()
+		if text, status := tlsStatusOf(t, s); status.Safe || !strings.Contains(text, "the TLS handshake failed") {
+			t.Errorf("the text is\n%s", text)
+		}
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, interrupt)
+		replica := serve(t, routes{"GET /cluster/status": okJSON(s)})
+		if r := (&run{ctx: ctx}).do(t, "--addr", replica.URL, "tls", "status"); r.code == 0 || r.stdout.String() != "" {
+			t.Errorf("after an interruption: exit code %d\n%s", r.code, r.stdout.String())
+		}
+	})
+}
