@@ -82,6 +82,10 @@ to NAME stay listed, and reconnect within 30 seconds.`,
 }
 
 func describeRestartable(r doctor.Restart) string {
+	if len(r.FailedFetches) > 0 {
+		return r.Name + " can stop without loss of quorum, but new topics may then miss messages, because " +
+			"nsqds could not fetch channels from " + strings.Join(r.FailedFetches, ", ") + ". See lookupctl doctor."
+	}
 	if r.Leads {
 		return r.Name + " is safe to stop. It is the leader, and transfers its leadership when it is stopped cleanly."
 	}
@@ -141,6 +145,11 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 	r, err := doctor.CanRestart(s, nsqds, check.name, check.single)
 	if err != nil && len(s.Replaces) > 0 {
 		err = fmt.Errorf("%w; nsqlookupds: %s", err, strings.Join(s.Replaces, ", "))
+	}
+	for _, m := range s.Members {
+		if m.Name != r.Name && hasFailedFetch(m, s.Findings) {
+			r.FailedFetches = append(r.FailedFetches, m.Name)
+		}
 	}
 	if check.wait > 0 {
 		r.Reasons = append(r.Reasons, findings.StillJoining(s)...)

@@ -22,6 +22,22 @@ func TestCanRestart(t *testing.T) {
 		"lookupctl: r1 is not safe to stop: "+reasons+"\n")
 }
 
+func TestCanRestartMentionsFailedFetches(t *testing.T) {
+	for where, want := range map[string]string{"r1": "could not fetch channels from r1.", "r3": "r3 is safe to stop."} {
+		status := `{"summary":{"title":"1 problem"},"findings":[{"kind":"nsqd_without_channels","where":["` +
+			where + `"]}],` + statusJSON[1:]
+		a := serve(t, routes{
+			"GET /cluster/status": ok(status),
+			"GET /cluster/nsqds":  ok(`{"nsqds":[{"sessions":[{"replica":"r2"}]}]}`),
+		})
+		r := lookupctl(t, a, "can-restart", "r3")
+		if out := r.stdout.String(); r.code != exitDone || !strings.Contains(out, want) ||
+			strings.Contains(out, "safe") != (where == "r3") {
+			t.Errorf("a failure on %s: exit code %d: %s%s", where, r.code, out, r.stderr.String())
+		}
+	}
+}
+
 func TestShortNamesOfReplicas(t *testing.T) { inBubble(t, testShortNamesOfReplicas) }
 
 func testShortNamesOfReplicas(t *testing.T) {

@@ -161,9 +161,6 @@ func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 func httpsProblem(m api.Member, found []api.Finding, window time.Duration) string {
 	c := m.ClientTLS
 	missing := min(window, consumerPollTime) - millis(c.ObservedMS)
-	isFailedFetch := func(f api.Finding) bool {
-		return f.Kind == findings.NsqdChannels && slices.Contains(f.Where, m.Name)
-	}
 	switch {
 	case !m.Alive:
 		return "bring it back up: " + output.OrDash(m.Health)
@@ -171,7 +168,7 @@ func httpsProblem(m api.Member, found []api.Finding, window time.Duration) strin
 		return "retry: it did not respond in time"
 	case !c.Enabled:
 		return "it does not report its clients: start it with -tls-cert, or upgrade it"
-	case slices.ContainsFunc(found, isFailedFetch):
+	case hasFailedFetch(m, found):
 		return "an nsqd could not fetch the channels of its last new topic: see lookupctl doctor"
 	case !c.Required && c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
 		return "it requires a client certificate, which nsqd cannot present: change -tls-client-auth-policy"
@@ -180,6 +177,13 @@ func httpsProblem(m api.Member, found []api.Finding, window time.Duration) strin
 			missing.Truncate(time.Second)+time.Second)
 	}
 	return ""
+}
+
+// hasFailedFetch reports whether an nsqd could not fetch the channels of its last new topic from a replica.
+func hasFailedFetch(m api.Member, found []api.Finding) bool {
+	return slices.ContainsFunc(found, func(f api.Finding) bool {
+		return f.Kind == findings.NsqdChannels && slices.Contains(f.Where, m.Name)
+	})
 }
 
 func httpsMode(c api.ClientTLS) string {

@@ -18,6 +18,9 @@ type Restart struct {
 	Leads bool `json:"leads"`
 	// Reasons explains why the replica must not be stopped.
 	Reasons []string `json:"reasons"`
+	// FailedFetches names the other replicas from which an nsqd could not fetch a new topic's channels. It
+	// does not affect Can, because a rolling restart may be the cure.
+	FailedFetches []string `json:"failed_fetches,omitempty"`
 }
 
 // CanRestart checks whether the named replica can be stopped. The cluster must be able to afford that
