@@ -134,8 +134,8 @@ func checkSecure(dir string, stops time.Duration) error {
 		s := program.Security
 		err = errors.Join(err,
 			unless(s.Cert != "" && s.CA != "" && s.Required == "true" && path.Base(s.AuthFile) == "auth.toml" &&
-				s.MaxConnections*s.MaxTopics > 0,
-				"%s: want TLS, the auth file and limits, not %+v", name, s))
+				s.ExemptNsqd && s.MaxConnections*s.MaxTopics > 0,
+				"%s: want TLS except for nsqd, the auth file and limits, not %+v", name, s))
 		s.Cert, s.Key, s.CA, s.AuthFile = "", "", "", ""
 		if first.Required == "" {
 			first = s
@@ -156,6 +156,7 @@ func TestSecuredVariants(t *testing.T) {
 		{"secure/systemd.conf", "MAX_TOPICS=10000", "MAX_TOPICS=1000", "other limits"},
 		{"secure/docker-compose.yml", `RAFTLOOKUPD_TLS_REQUIRED: "true"`, `RAFTLOOKUPD_TLS_REQUIRED: "false"`,
 			"compose: want TLS"},
+		{"secure/kubernetes.yaml", "-tls-exempt-nsqd", "-tls-exempt-nsqd=false", "Kubernetes: want TLS"},
 		{"secure/kubernetes.yaml", "mountPath: /certs", "mountPath: /other", "/certs/tls.crt is in no volume"},
 		{"secure/kubernetes.yaml", "secretName: raftlookupd-tls\n          defaultMode",
 			"secretName: other\n          defaultMode", "no Certificate makes the secret other"},
@@ -202,6 +203,7 @@ func TestSecuredVariantsStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	const nsqdFetch = "/channels?topic=t" // Only this is not redirected to HTTPS.
 	files, trusted, operator := credentials(t)
 	for name, v := range all {
 		args := slices.DeleteFunc(slices.Clone(v.args), func(arg string) bool {
@@ -215,6 +217,7 @@ func TestSecuredVariantsStart(t *testing.T) {
 			want         int
 		}{
 			{nil, http.MethodGet, "/topics", http.StatusOK},
+			{nil, http.MethodGet, nsqdFetch, http.StatusOK},
 			{nil, http.MethodPost, "/topic/create?topic=t", http.StatusUnauthorized},
 			{[]tls.Certificate{operator}, http.MethodPost, "/topic/create?topic=t", http.StatusOK},
 		} {
@@ -224,7 +227,7 @@ func TestSecuredVariantsStart(t *testing.T) {
 					DisableKeepAlives: true,
 				},
 			}
-			request, err := http.NewRequest(c.method, "http://"+r.http+c.path, nil) // This is redirected to HTTPS.
+			request, err := http.NewRequest(c.method, "http://"+r.http+c.path, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -232,8 +235,8 @@ func TestSecuredVariantsStart(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _ = resp.Body.Close(); resp.StatusCode != c.want || resp.TLS == nil {
-				t.Errorf("%s: %s is answered %s, want %d over TLS", name, c.path, resp.Status, c.want)
+			if _ = resp.Body.Close(); resp.StatusCode != c.want || (resp.TLS == nil) != (c.path == nsqdFetch) {
+				t.Errorf("%s: %s is answered %s (TLS: %t), want %d", name, c.path, resp.Status, resp.TLS != nil, c.want)
 			}
 		}
 		r.stops(t)

@@ -18,6 +18,7 @@ x-settings: &settings
   # The ports for nsqds (4160) and HTTP (4161).
   RAFTLOOKUPD_TLS_ROOT_CA_FILE: /certs/ca.pem
   RAFTLOOKUPD_TLS_REQUIRED: "true"
+  RAFTLOOKUPD_TLS_EXEMPT_NSQD: "true" # nsqds need no CA.
   RAFTLOOKUPD_AUTH_FILE: /etc/raftlookupd/auth.toml
   RAFTLOOKUPD_MAX_CONNECTIONS: 10000
   RAFTLOOKUPD_MAX_CONNECTIONS_PER_ADDRESS: 5000
@@ -67,8 +68,6 @@ services:
       r1: {condition: service_healthy}
       r2: {condition: service_healthy}
       r3: {condition: service_healthy}
-    environment: {SSL_CERT_FILE: /certs/ca.pem} # nsqd needs the CA to fetch a new topic's channels.
-    volumes: [certificates:/certs:ro]
   nsqadmin:
     command: [/nsqadmin, -lookupd-http-address=r1:4161, -lookupd-http-address=r2:4161, -lookupd-http-address=r3:4161,
       -http-client-tls-root-ca-file=/certs/ca.pem, -http-client-tls-cert=/certs/admin.pem, -http-client-tls-key=/certs/admin-key.pem]

@@ -4,6 +4,8 @@ nsqlookupd:
   tls:
     enabled: true
   extraArgs:
+  # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
+  - -tls-exempt-nsqd
   - -max-connections=10000
   - -max-connections-per-address=5000
   - -max-watches=5000
