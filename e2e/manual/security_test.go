@@ -279,6 +279,11 @@ func TestTokens(t *testing.T) {
 	s.createToken(create, "duplicate.token")
 	s.admin.refuses(installAuthFile(t))
 	s.createToken(replace(t, create, "create ci", "create next"), "next.token")
+	// An interrupted transfer replaces nothing, and what it leaves behind does not hinder the next one.
+	const interrupted = `ssh() { head -c 20 | command ssh "$@"; return 255; }` + "\n"
+	s.admin.keeps([]string{"/etc/raftlookupd/auth.toml"}, installAuthFile(t), func() {
+		s.admin.fails(1, "(\n"+interrupted+installAuthFile(t)+")")
+	})
 	s.admin.run(installAuthFile(t))
 	s.on("lookup3").prints("stat -c '%a %G' /etc/raftlookupd/auth.toml", "640 raftlookupd")
 	for _, name := range replicas {
@@ -288,10 +293,13 @@ func TestTokens(t *testing.T) {
 	}
 
 	s.admin.run(`sed -i -z 's/\[\[entry\]\]\nname = "ci"\n\([a-z][^\n]*\n\)*//' auth.toml`)
-	s.admin.run(installAuthFile(t))
-	for _, name := range replicas {
+	// The revocation reaches the replicas after one that is down, and the block names that one.
+	s.on("lookup1").powerOff()
+	s.admin.fails(1, "(\n"+installAuthFile(t)+") 2>errors")
+	s.admin.prints("tail -n 1 errors | grep -o 'lookup[0-9]'", "lookup1")
+	for _, name := range replicas[1:] {
+		s.admin.eventually(withToken("next.token", name) + " topic create ci-3")
 		s.admin.eventually("! " + withToken("ci.token", name) + " topics")
-		s.admin.run(withToken("next.token", name) + " topic create ci-3")
 	}
 }
 
