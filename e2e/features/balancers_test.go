@@ -110,6 +110,16 @@ func TestNginx(t *testing.T) {
 // startBalancer starts nginx or HAProxy, and returns once it forwards requests at address.
 func startBalancer(t *testing.T, program, config, address string) (*harness.Lookupd, *harness.Process) {
 	t.Helper()
+	process := runBalancer(t, program, config)
+	balanced := &harness.Lookupd{HTTP: address, Client: harness.NewHTTPClient()}
+	t.Cleanup(balanced.Client.CloseIdleConnections)
+	harness.Eventually(t, harness.Timeout, func() error { return balanced.Get("/ping", nil) })
+	return balanced, process
+}
+
+// runBalancer starts nginx or HAProxy without waiting for it.
+func runBalancer(t *testing.T, program, config string) *harness.Process {
+	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, program+".conf")
 	args := []string{"-db", "-f", file}
@@ -124,11 +134,7 @@ func startBalancer(t *testing.T, program, config, address string) (*harness.Look
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	process := harness.StartProcess(t, program, program, args...)
-	balanced := &harness.Lookupd{HTTP: address, Client: harness.NewHTTPClient()}
-	t.Cleanup(balanced.Client.CloseIdleConnections)
-	harness.Eventually(t, harness.Timeout, func() error { return balanced.Get("/ping", nil) })
-	return balanced, process
+	return harness.StartProcess(t, program, program, args...)
 }
 
 // TestBalancersIsolateStaleReads checks that a 503 caused by one client's max_stale does not take
