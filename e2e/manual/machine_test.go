@@ -109,8 +109,9 @@ func (m *machine) provision() {
 	m.t.Helper()
 	m.write("/etc/hosts", m.site.hosts)
 	m.write("/etc/nsswitch.conf", nameServices)
-	m.write("/etc/passwd", "root:x:0:0::/var/home:/bin/bash\nraftlookupd:x:900:900::/:/bin/false\n")
-	m.write("/etc/group", "root:x:0:\nraftlookupd:x:900:\n")
+	m.write("/etc/passwd", "root:x:0:0::/var/home:/bin/bash\nraftlookupd:x:900:900::/:/bin/false\n"+
+		"nsqd:x:901:901::/:/bin/false\n")
+	m.write("/etc/group", "root:x:0:\nraftlookupd:x:900:\nnsqd:x:901:\n")
 	m.write("/var/home/.env", "")
 	for _, dir := range []string{"/var/lib", "/var/log", "/var/run"} {
 		must(m.t, os.MkdirAll(m.path(dir), 0o755))

@@ -23,7 +23,7 @@ const (
 // makeCertificates runs a step that creates private keys, and registers them with the log scanner.
 func (s *site) makeCertificates(script string) {
 	s.t.Helper()
-	s.admin.run(script)
+	s.admin.run(s.withBalancersName(script))
 	s.publishFirst()
 	for _, path := range glob(s.t, s.admin.path("/var/home/*/*-key.pem")) {
 		logscan.Keep(harness.ReadFile(s.t, path))
@@ -83,7 +83,7 @@ func (s *site) rollOut(settings string) {
 
 func newSecureCluster(t *testing.T, others ...string) *site {
 	t.Helper()
-	s := newSite(t, others...)
+	s := newOrdinarySite(t, others...)
 	s.configure(replicas...)
 	s.installCertificates()
 	blocks := steps(t, "docs/tls.md#securing-a-new-cluster", 2)
@@ -93,7 +93,7 @@ func newSecureCluster(t *testing.T, others ...string) *site {
 	s.admin.run(blocks[1])
 	s.admin.eventually(installSteps(t).check)
 	s.awaitVoters(replicas...)
-	s.trustCA("nsqd1", "certs/ca.pem")
+	s.startNsqd("nsqd1")
 	s.awaitOrders(replicas, "nsqd1")
 	s.declareTopics("lookup1")
 	return s
@@ -129,36 +129,18 @@ func (s *site) secureTimers() {
 	}
 }
 
-// publisher declares topics and publishes to them on nsqd2, which may restart while nsqd1 stays up.
-type publisher struct {
-	traffic *traffic
-	stop    func()
-}
-
-// restart starts or restarts nsqd2 with a CA file, or without one if caFile is empty.
-func (p *publisher) restart(caFile string) {
-	s := p.traffic.site
-	s.t.Helper()
-	if p.stop != nil {
-		p.stop()
-	}
-	if caFile == "" {
-		s.startNsqd("nsqd2")
-	} else {
-		s.trustCA("nsqd2", caFile)
-	}
-	// A new nsqd learns its lookupds' HTTP addresses only when it has connected to them.
-	publish := func() error { return p.traffic.declareAndPublish("nsqd2") }
-	await(s.t, publish)
-	s.declared.nsqd = "nsqd2" // nsqd1 is not given the CAs.
-	p.stop = s.repeat(250*time.Millisecond, publish)
+// publishToNewTopics keeps declaring topics, and publishing to them on nsqd1, which has no CA.
+func (tr *traffic) publishToNewTopics() (stop func()) {
+	return tr.site.repeat(250*time.Millisecond, func() error { return tr.declareAndPublish("nsqd1") })
 }
 
 func TestSecuringARunningCluster(t *testing.T) {
-	s := newCluster(t, "nsqd2")
+	s := newOrdinarySite(t, balancer)
+	s.deploy()
 	tr, stop := s.startTraffic()
-	publisher := &publisher{traffic: tr}
-	publisher.restart("")
+	stopPublishing := tr.publishToNewTopics()
+	s.startBalancer(haproxyExample(t))
+	s.consumeThroughBalancer("")
 
 	accept, require := tlsSettings(t)
 	s.installCertificates()
@@ -167,8 +149,9 @@ func TestSecuringARunningCluster(t *testing.T) {
 	tr.whileRestarting(func() { s.rollOut(accept) })
 
 	// Go's HTTP client keeps its plain addresses, and survives enforcement by following redirects.
-	publisher.restart("certs/ca.pem")
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
+	s.startBalancer(passThrough(t, haproxyExample(t)))
+	s.consumeThroughBalancer("certs/ca.pem")
 	s.secureTimers()
 	s.admin.run("! grep -rF $(ssh lookup1 cat /etc/raftlookupd/backup.token) .")
 	s.admin.follow(step(t, "docs/tls.md#securing-a-running-cluster"))
@@ -187,7 +170,8 @@ func TestSecuringARunningCluster(t *testing.T) {
 	s.admin.prints(plainRead, "308")
 	s.admin.prints(anonymousWrite, "401")
 	s.admin.prints("lookupctl -o json keyring status | jq -r '.keys[].purpose' | sort", "gossip members")
-	publisher.stop()
+	s.consumeThroughBalancer("certs/ca.pem")
+	stopPublishing()
 	stop()
 
 	// A client that trusts the wrong CA is reported.
@@ -199,13 +183,14 @@ func TestSecuringARunningCluster(t *testing.T) {
 }
 
 func TestRotatingCredentials(t *testing.T) {
-	s := newSecureCluster(t, "nsqd2")
+	s := newSecureCluster(t, balancer)
 	s.admin.prints(plainRead, "308")
 	s.admin.prints(anonymousWrite, "401")
 	tr := &traffic{site: s, client: s.newAdminClient("https", "certs/ca.pem")}
 	s.repeat(50*time.Millisecond, tr.lookUp)
-	publisher := &publisher{traffic: tr}
-	publisher.restart("certs/ca.pem")
+	tr.publishToNewTopics()
+	s.startBalancer(passThrough(t, haproxyExample(t)))
+	s.consumeThroughBalancer("certs/ca.pem")
 
 	// Each renewal issues other certificates, and the clients must not notice.
 	for range runs() {
@@ -214,10 +199,12 @@ func TestRotatingCredentials(t *testing.T) {
 	}
 
 	ca := steps(t, "docs/rotation.md#replacing-the-ca", 4)
+	// Unlike nsqd, lookupctl verify needs the hostnames in the certificates.
+	ca[0] = replicaNames.ReplaceAllString(ca[0], "$0,${1}"+domain)
 	s.makeCertificates(ca[0])
-	s.admin.followAgain(ca[0])
+	s.admin.followAgain(s.withBalancersName(ca[0]))
 	tr.use(s.newAdminClient("https", "both.pem"))
-	publisher.restart("both.pem")
+	s.on("lookup1").prints("stat -c %a /etc/raftlookupd /etc/raftlookupd/ca.pem", "755 644")
 	s.admin.follow(ca[1])
 	s.admin.eventually("LOOKUPCTL_CACERT=both.pem lookupctl verify")
 	s.admin.followOnce(ca[2])
@@ -226,6 +213,7 @@ func TestRotatingCredentials(t *testing.T) {
 	s.awaitServed("certs")
 	tr.use(s.newAdminClient("https", "both.pem"))
 	s.admin.follow(ca[3])
+	s.consumeThroughBalancer("certs/ca.pem")
 	s.admin.refuses(ca[0])
 	for _, name := range replicas {
 		s.admin.eventually("! lookupctl --addr " + name + " --cert old/admin.pem --key old/admin-key.pem topics")

@@ -126,12 +126,18 @@ func (s *site) createOrders(nsqd string) {
 func newCluster(t *testing.T, others ...string) *site {
 	t.Helper()
 	s := newSite(t, others...)
+	s.deploy()
+	return s
+}
+
+// deploy starts the recommended deployment with one nsqd.
+func (s *site) deploy() {
+	s.t.Helper()
 	s.configure(replicas...)
 	s.startCluster()
 	s.startNsqd("nsqd1")
 	s.awaitOrders(replicas, "nsqd1")
 	s.declareTopics("lookup1")
-	return s
 }
 
 var timers = []string{"raftlookupd-backup.timer", "raftlookupd-enroll.timer"}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -222,22 +223,35 @@ func (tr *traffic) lookUp() error {
 	return nil
 }
 
-// declareAndPublish declares a topic with a channel, and publishes to that topic on an nsqd. It returns
-// an error unless the nsqd fetched the channel from a replica.
+// declareAndPublish declares a topic with two channels, and publishes its first message on an nsqd. It
+// returns an error unless each channel gets the message.
 func (tr *traffic) declareAndPublish(nsqd string) error {
 	tr.mu.RLock()
 	defer tr.mu.RUnlock()
 	query := fmt.Sprint("?topic=ci-", tr.next.Add(1))
-	if _, err := tr.ask(http.MethodPost, "/channel/create"+query+"&channel=kept"); err != nil {
-		return err
+	channels := []string{"archive", "kept"}
+	for _, channel := range channels {
+		if _, err := tr.ask(http.MethodPost, "/channel/create"+query+"&channel="+channel); err != nil {
+			return err
+		}
 	}
 	plain := tr.site.newClient("http", nil)
 	if _, err := plain.do(http.MethodPost, nsqd+":4151/pub"+query, "first"); err != nil {
 		return err
 	}
-	stats, err := plain.do(http.MethodGet, nsqd+":4151/stats"+query+"&format=json", "")
-	if err == nil && !strings.Contains(string(stats), `"channel_name":"kept"`) {
-		return fmt.Errorf("%s created a topic without its channel: %s", nsqd, stats)
+	for deadline := time.Now().Add(settleTimeout); ; <-time.After(20 * time.Millisecond) {
+		stats, err := plain.do(http.MethodGet, nsqd+":4151/stats"+query+"&format=json", "")
+		switch {
+		case err != nil:
+			return err
+		case strings.Count(string(stats), `"channel_name":`) != len(channels):
+			return fmt.Errorf("%s created a topic without its channels: %s", nsqd, stats)
+		case len(depthOfOne.FindAll(stats, -1)) == len(channels):
+			return nil
+		case time.Now().After(deadline):
+			return fmt.Errorf("a channel on %s lacks the message: %s", nsqd, stats)
+		}
 	}
-	return err
 }
+
+var depthOfOne = regexp.MustCompile(`"channel_name":"\w+","depth":1,`)
