@@ -18,8 +18,7 @@ import (
 func (p *program) enrollCommand() *cobra.Command {
 	var all bool
 	var o nsqds.EnrollOptions
-	var cmd *cobra.Command
-	cmd = &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "enroll [NODE…]",
 		Short: "Point running nsqds at every replica",
 		Long: `enroll reconfigures running nsqds to register with every replica, so an nsqd can
@@ -57,10 +56,6 @@ an nsqd that is not registered yet.`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
 			if all == (len(args) > 0) {
 				return usagef("enroll requires either NODE or --all")
-			}
-			// An unset variable must not turn a timer's run into one that removes every other lookupd.
-			if o.StateFile == "" && cmd.Flags().Changed("state-file") {
-				return usagef("--state-file must not be empty")
 			}
 			o.Names, o.Patience = args, min(p.flags.longTimeout, max(p.flags.timeout, nsqdReconnectTime))
 			return p.enroll(ctx, o)

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -68,4 +69,64 @@ func takesNextArg(flags *pflag.FlagSet, arg string) bool {
 		}
 	}
 	return false
+}
+
+// finalFlags lists, by command, the flags that a later value must not override, because they decide
+// what is deleted or removed, or how long a token lasts. A switch is final only at its safe value.
+var finalFlags = map[string][]string{
+	"apply":            {"file", "prune=false", "dry-run=true"},
+	"enroll":           {"state-file", "keep=true"},
+	"leave":            {"force=false"},
+	"remove":           {"id"},
+	"snapshot restore": {"force=false", "dry-run=true"},
+	"snapshot save":    {"keep", "force=false"},
+	"token create":     {"expires"},
+}
+
+// narrowingFlags names, by command, the flag without which the command affects or grants more. An
+// unset variable must not have the same effect.
+var narrowingFlags = map[string]string{"enroll": "state-file", "snapshot restore": "topic", "token create": "topics"}
+
+// checkValues rejects a command line of which cobra has silently dropped a part: a flag that became
+// the value of another, an overridden value of a final flag, or a narrowing flag that is empty.
+func checkValues(cmd *cobra.Command, args []string) error {
+	flags := cmd.Flags()
+	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
+		if strings.HasPrefix(args[i], "-") && takesNextArg(flags, args[i]) {
+			if i++; namesFlag(flags, args[i]) {
+				return usagef("%s needs a value, but is followed by the flag %s", args[i-1], args[i])
+			}
+		}
+	}
+	final, narrowing := finalFlags[commandName(cmd)], narrowingFlags[commandName(cmd)]
+	given := map[string]string{}
+	again := pflag.NewFlagSet("", pflag.ContinueOnError)
+	again.AddFlagSet(flags)
+	err := again.ParseAll(args, func(f *pflag.Flag, value string) error {
+		if _, isList := f.Value.(pflag.SliceValue); isList {
+			given[f.Name] += value
+			return nil
+		}
+		// Setting the value again normalizes it, so that 1h equals 60m. The last value still wins.
+		err, earlier := f.Value.Set(value), given[f.Name]
+		given[f.Name] = f.Value.String()
+		isFinal := slices.Contains(final, f.Name) || slices.Contains(final, f.Name+"="+earlier)
+		if isFinal && earlier != "" && earlier != given[f.Name] {
+			return usagef("--%s takes one value, but got %q and %q", f.Name, earlier, given[f.Name])
+		}
+		return err
+	})
+	if err == nil && flags.Changed(narrowing) && given[narrowing] == "" {
+		return usagef("--%s must not be empty", narrowing)
+	}
+	return err
+}
+
+// namesFlag reports whether arg is one of the flags, with one dash or two. Text that only begins
+// with a shorthand, such as -old-disk, does not count.
+func namesFlag(flags *pflag.FlagSet, arg string) bool {
+	dashed, _, _ := strings.Cut(arg, "=")
+	name, hasDash := strings.CutPrefix(dashed, "-")
+	isShorthand := (len(name) == 1 && flags.ShorthandLookup(name) != nil) || name == "ojson" || name == "otable"
+	return hasDash && (isShorthand || flags.Lookup(strings.TrimPrefix(name, "-")) != nil)
 }

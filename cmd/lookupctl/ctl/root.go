@@ -151,6 +151,9 @@ func (p *program) offline(v action) func(*cobra.Command, []string) error {
 }
 
 func (p *program) checkFlags(cmd *cobra.Command) error {
+	if err := checkValues(cmd, p.args); err != nil {
+		return err
+	}
 	if p.flags.output != "table" && p.flags.output != "json" {
 		return usagef("-o must be table or json, not %q", p.flags.output)
 	}

@@ -57,6 +57,8 @@ type program struct {
 	stdin io.Reader
 	out   *output.Printer
 
+	// args is the command line as cobra gets it.
+	args  []string
 	flags flags
 	names client.Names
 	// client is nil until the action starts, and stays nil for offline commands.
@@ -150,7 +152,8 @@ func (p *program) run(ctx context.Context, args []string) int {
 	p.out.OnClosed = func() { interrupt(errClosedPipe) }
 	p.out.Width, p.out.ProgressEvery = p.width, p.progressEvery
 	root := p.root()
-	root.SetArgs(normalizeFlags(root, args))
+	p.args = normalizeFlags(root, args)
+	root.SetArgs(p.args)
 	cmd, err := root.ExecuteContextC(ctx)
 	err = cmp.Or(err, p.unknownCommand)
 	if p.client != nil {

@@ -26,8 +26,7 @@ const (
 func (p *program) snapshotRestore() *cobra.Command {
 	var o api.RestoreOptions
 	var dryRun bool
-	var cmd *cobra.Command
-	cmd = &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore topics and channels from a snapshot file",
 		Long: `restore makes the cluster's topics and channels match a snapshot. It creates the
@@ -55,7 +54,7 @@ commit, and the rest are dropped. Repeat it through any replica.`,
   zcat registry.snap.gz | lookupctl snapshot restore -
   lookupctl --addr newcluster snapshot restore --force registry.snap   # into another cluster`,
 		RunE: p.online(func(ctx context.Context, args []string) error {
-			if slices.Contains(o.Topics, "") || (len(o.Topics) == 0 && cmd.Flags().Changed("topic")) {
+			if slices.Contains(o.Topics, "") {
 				return usagef("--topic must not be empty")
 			}
 			return p.restore(ctx, args[0], o, dryRun)

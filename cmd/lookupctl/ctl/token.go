@@ -42,6 +42,9 @@ token is shown only once.`,
 		Example: `  lookupctl token create ci --may read,write
   lookupctl token create reports --may read --topics 'reports-*' --expires 720h`,
 		RunE: p.offline(func(_ context.Context, args []string) error {
+			if lasts < 0 {
+				return usagef("--expires must not be negative")
+			}
 			token := "rl_" + strings.ToLower(rand.Text())
 			sum := sha256.Sum256([]byte(token))
 			e := auth.Entry{Name: args[0], TokenSHA256: hex.EncodeToString(sum[:]), May: may, Topics: topics}
