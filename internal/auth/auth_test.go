@@ -329,6 +329,24 @@ func TestPatternsThatMatchNothingWarnAndGrantNothing(t *testing.T) {
 	}
 }
 
+func TestEmptyListOfTopicsWarnsAndGrantsAll(t *testing.T) {
+	const entry = "[[entry]]\nname = 'anonymous'\nmay = ['read']\n"
+	missing, _ := open(t, entry)
+	empty, _ := open(t, entry+"topics = []")
+	if w := empty.Warnings(); len(w) != 1 || !strings.Contains(w[0], "topics = [] grants every topic") {
+		t.Errorf("warnings %q", w)
+	}
+	if w := missing.Warnings(); len(w) > 0 {
+		t.Errorf("warnings %q without a list", w)
+	}
+	if err := (Caller{entries: []*Entry{&(*empty.Current())[0]}}).May(Read, "b"); err != nil {
+		t.Error(err)
+	}
+	if empty.Checksum() != missing.Checksum() {
+		t.Error("an empty list changes the checksum")
+	}
+}
+
 func TestChecksum(t *testing.T) {
 	checksum := func(text string) string {
 		f, _ := open(t, text)

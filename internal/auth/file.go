@@ -161,7 +161,9 @@ func (e *Entry) prepare() (problems []string) {
 		*text = strings.TrimSpace(*text)
 	}
 	e.May = items(e.May)
-	e.Topics = patterns(e.Topics)
+	if len(e.Topics) > 0 { // Warnings distinguishes an empty list from a missing one.
+		e.Topics = patterns(e.Topics)
+	}
 	if e.Name == "" || strings.ContainsAny(e.Name, "\"\n") {
 		problems = append(problems, "name is required and must not contain quotes")
 	}
@@ -237,8 +239,12 @@ func hasForeignSyntax(pattern string) bool {
 	return strings.ContainsAny(pattern, "{}|()$%/") && !strings.Contains(pattern, "[")
 }
 
-// Warnings describes the entry's patterns that cannot match any topic.
+// Warnings describes the entry's patterns that cannot match any topic, or its empty list of them.
 func (e *Entry) Warnings() []string {
+	if e.Topics != nil && len(e.Topics) == 0 {
+		return []string{fmt.Sprintf("entry %q: topics = [] grants every topic; "+
+			"remove the entry to grant none, or that line to grant all", e.Name)}
+	}
 	var warnings []string
 	for _, pattern := range e.Topics {
 		if parts := item.FindAllString(pattern, -1); len(parts) != 1 || hasForeignSyntax(pattern) {
