@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -85,10 +86,21 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 		}
 		if _, list := o.field.(listField); list && line[name].value != nil {
 			value = fmt.Sprint(line[name].value, ",", value)
+		} else if earlier, _ := line[name].value.(string); o.mustNotLose(earlier) && !o.isSame(earlier, value) {
+			p.warn("%s: is repeated, so its earlier value is ignored", dashed) // The value may be a secret.
 		}
 		line[name] = typed{value, place{name: dashed}}
 	}
 	return line, words, nil
+}
+
+// isSame reports whether two values of a flag are equal, or are spellings of the same path.
+func (o option) isSame(a, b string) bool {
+	if o.isPath() && a != b {
+		a, _ = filepath.Abs(a)
+		b, _ = filepath.Abs(b)
+	}
+	return a == b
 }
 
 // isProgramName reports whether an argument repeats the program's name, as a container's command
@@ -123,12 +135,14 @@ func (p *parser) unknownFlag(dashed, name string) error {
 	return fmt.Errorf("%s: no such flag", dashed)
 }
 
-// isOwnFlag reports whether an argument is a flag that nsqlookupd does not have.
-func (p *parser) isOwnFlag(arg string) bool {
+// namesFlag reports whether an argument is a flag, and whether nsqlookupd has that flag too.
+func (p *parser) namesFlag(arg string) (isFlag, isShared bool) {
 	dashed, _, _ := strings.Cut(arg, "=")
-	return slices.ContainsFunc(p.options, func(o option) bool {
-		return !o.sharedWithNsqlookupd() && (dashed == "-"+o.name || dashed == "--"+o.name)
-	})
+	names := func(name string) bool { return dashed == "-"+name || dashed == "--"+name }
+	if i := slices.IndexFunc(p.options, func(o option) bool { return names(o.name) }); i >= 0 {
+		return true, p.options[i].sharedWithNsqlookupd()
+	}
+	return names("h") || names("help"), true
 }
 
 // nextValue returns the value of a flag that was written without "=", and the remaining arguments.
@@ -137,7 +151,9 @@ func (p *parser) nextValue(o option, dashed string, args []string) (value string
 		if len(args) == 0 {
 			return "", nil, fmt.Errorf("%s: needs a value", dashed)
 		}
-		if p.isOwnFlag(args[0]) {
+		if isFlag, isShared := p.namesFlag(args[0]); isFlag && isShared && o.sharedWithNsqlookupd() {
+			p.warn("%s: takes the flag %s as its value, as in nsqlookupd", dashed, args[0])
+		} else if isFlag {
 			return "", nil, fmt.Errorf("%s: needs a value, but is followed by the flag %s", dashed, args[0])
 		}
 		return args[0], args[1:], nil

@@ -40,12 +40,13 @@ func TestParseHealth(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"a b":              "second address",
-		"-no-such":         "no-such",
-		"-http-address=:0": "picks a free port",
-		"h:1:2":            "not an address",
-		"h:none":           "not an address",
-		"-config=/none":    "/none",
+		"-token-file -config=a": "followed by the flag",
+		"a b":                   "second address",
+		"-no-such":              "no-such",
+		"-http-address=:0":      "picks a free port",
+		"h:1:2":                 "not an address",
+		"h:none":                "not an address",
+		"-config=/none":         "/none",
 	} {
 		if h, err := ParseHealth(strings.Fields(args), nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %+v, %v; want an error with %q", args, h, err, want)

@@ -53,7 +53,8 @@ func (o option) isPath() bool { return o.arg == "FILE" || o.arg == "DIR" }
 
 // sharedWithNsqlookupd reports whether nsqlookupd also has this setting.
 func (o option) sharedWithNsqlookupd() bool {
-	return o.group == groupLookup || (o.group == groupGeneral && o.name != "log-format")
+	return o.group == groupLookup ||
+		(o.group == groupGeneral && o.name != "log-format" && o.name != "settings-exit-code")
 }
 
 // sharedWithNsqd reports whether nsqd, but not nsqlookupd, has a setting of this name.

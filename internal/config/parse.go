@@ -15,6 +15,9 @@ const (
 	envPrefix = "RAFTLOOKUPD_"
 )
 
+// emptyOverride is the warning about an empty value that overrides a file or a protection.
+const emptyOverride = "%s: is empty, and discards the value of %s"
+
 // Parse returns the validated Config for a command line (without the program name), an environment
 // ("KEY=value") and the file that either of them names. For -help and -version, Parse prints to the
 // given writer and returns flag.ErrHelp or ErrVersion. Any other error is a usage error with one
@@ -74,13 +77,16 @@ func (p *parser) parse(args, environ []string, out io.Writer) (Config, error) {
 // takeConfigPath returns the path given by -config or its environment variable, and removes that
 // option from both maps.
 func (p *parser) takeConfigPath(line, env map[string]typed) (string, error) {
-	named := overriding("config", line, env)
+	named, inherited := overriding("config", line, env), env["config"]
 	delete(line, "config")
 	delete(env, "config")
 	text, _ := named.value.(string)
 	path, err := p.cleanValue(p.option("config"), text, named.at)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", named.at, err)
+	}
+	if path == "" && inherited.at != named.at && inherited.value != nil {
+		p.warn(emptyOverride, named.at, inherited.at)
 	}
 	return path, nil
 }
@@ -205,9 +211,13 @@ func (p *parser) set(o option, t typed) {
 		}
 		t.value = text
 	}
+	earlier := o.field.show(&p.config)
 	if err := o.field.set(&p.config, t.value); err != nil {
 		p.fail("%s: %w", t.at, err)
 		return
+	}
+	if now := o.field.show(&p.config); (now == `""` || now == "[]") && o.mustNotLose(earlier) {
+		p.warn(emptyOverride, t.at, p.given[o.name])
 	}
 	p.given[o.name] = t.at
 	p.checkUnit(o, t)

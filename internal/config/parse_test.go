@@ -102,6 +102,11 @@ func TestParse(t *testing.T) {
 			args: []string{"-log-level=WaRn", "-log-format=JSON"},
 			want: func(c *Config) { c.Log.Level, c.Log.Format = "warn", "json" },
 		},
+		{
+			name: "values that begin with a dash",
+			args: []string{"-data-path=-verbose", "-log-prefix", "-1"},
+			want: func(c *Config) { c.DataPath, c.Log.Prefix = "-verbose", "-1" },
+		},
 		{name: "bootstrap alone", args: []string{"-bootstrap-expect=1", "-reader=false"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

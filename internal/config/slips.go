@@ -52,6 +52,11 @@ func (o option) protects() bool {
 	return o.group == groupTLS || strings.HasPrefix(o.name, "cluster-tls") || o.name == "gossip-key-file"
 }
 
+// mustNotLose reports whether a value names a file or asks for a protection.
+func (o option) mustNotLose(value string) bool {
+	return (o.arg == "FILE" || o.protects()) && switchesOn(value)
+}
+
 // switchesOn reports whether a value asks for a protection, as opposed to declining it.
 func switchesOn(value any) bool {
 	text := strings.ToLower(strings.Trim(fmt.Sprint(value), `"'[] `))

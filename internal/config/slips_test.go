@@ -2,6 +2,7 @@ package config
 
 import (
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -53,6 +54,12 @@ func TestMalformedFlagsAreRejected(t *testing.T) {
 		{args: "-verbose '-allow-nsqd=10.0.0.0/8'", want: "did you mean -allow-nsqd?"},
 		{args: "-verbose RAFTLOOKUPD_AUTH_PATH=a", want: "did you mean -auth-file?"},
 		{args: "-broadcast-address -auth-file a", want: "is followed by the flag -auth-file"},
+		{args: "-data-path -config=" + protected, want: "is followed by the flag -config="},
+		{args: "--name --verbose", want: "is followed by the flag --verbose"},
+		{args: "-data-path -h", want: "is followed by the flag -h"},
+		{args: "-data-path --help", want: "is followed by the flag --help"},
+		{args: "-settings-exit-code -config=" + protected, want: "is followed by the flag -config="},
+		{args: "-log-prefix -settings-exit-code=78", want: "is followed by the flag -settings-exit-code"},
 		{args: "-auth-path a", want: "did you mean -auth-file?"},
 		{args: "-config= " + protected, want: "did you mean -config=" + protected},
 		{args: "-verbose config=" + protected, want: "did you mean -config=" + protected},
@@ -79,6 +86,58 @@ func TestMalformedFlagsAreRejected(t *testing.T) {
 		}
 		if _, err := Parse(args, []string{c.env}, io.Discard); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s%s%s: got %v, want %s", c.args, c.env, c.file, err, c.want)
+		}
+	}
+}
+
+func TestFlagOfNsqlookupdTakesAnotherAsItsValue(t *testing.T) {
+	for _, value := range []string{"-config=none", "--verbose", "-help"} {
+		c, err := Parse([]string{"-log-prefix", value}, nil, io.Discard)
+		if err != nil || c.Log.Prefix != value || len(c.Log.Warnings) != 1 {
+			t.Errorf("%s: prefix %q, warnings %q, error %v", value, c.Log.Prefix, c.Log.Warnings, err)
+		}
+	}
+}
+
+func TestDiscardedProtectionsAndFilesWarn(t *testing.T) {
+	site := file(t, "auth_file = 'a'\nallow_nsqd = ['10.0.0.0/8']\nmax_topics = 5\njoin = ['a']")
+	t.Chdir(filepath.Dir(site))
+	const (
+		config   = "RAFTLOOKUPD_CONFIG=r.toml"
+		tls      = "-tls-cert=c -tls-key=k "
+		discards = ": is empty, and discards the value of "
+		repeated = ": is repeated, so its earlier value is ignored"
+	)
+	for _, c := range []struct{ args, env, warning, wins string }{
+		{"-auth-file=", config, "-auth-file" + discards + "r.toml, line 1: auth_file", `auth_file = ""`},
+		{"-allow-nsqd=,", config, "-allow-nsqd" + discards + "r.toml, line 2: allow_nsqd", "allow_nsqd = []"},
+		{"-config=", config, "-config" + discards + "RAFTLOOKUPD_CONFIG", `auth_file = ""`},
+		{"-gossip-key-file=", "RAFTLOOKUPD_GOSSIP_KEY_FILE=a",
+			"-gossip-key-file" + discards + "RAFTLOOKUPD_GOSSIP_KEY_FILE", `gossip_key_file = ""`},
+		{"-networks-file=", "RAFTLOOKUPD_NETWORKS_FILE=a",
+			"-networks-file" + discards + "RAFTLOOKUPD_NETWORKS_FILE", `networks_file = ""`},
+		{"-auth-file=a -auth-file=", "", "-auth-file" + repeated, `auth_file = ""`},
+		{"-auth-file a --auth-file b", "", "--auth-file" + repeated, `auth_file = "b"`},
+		{"-config=r.toml -config=" + file(t, ""), "", "-config" + repeated, `auth_file = ""`},
+		{tls + "-tls-required -tls-required=false", "", "-tls-required" + repeated, `tls_required = "false"`},
+		{"-max-topics=5 -max-topics=0", "", "-max-topics" + repeated, "max_topics = 0"},
+
+		// These lose neither a protection nor a file by accident.
+		{"-auth-file= -allow-nsqd= -config=", "", "", `auth_file = ""`},
+		{"-auth-file=b -join=", config, "", `auth_file = "b"`},
+		{"-config=" + file(t, ""), config, "", `auth_file = ""`},
+		{"-max-topics=", config, "-max-topics: is empty, and was ignored", "max_topics = 5"},
+		{"-auth-file= -auth-file=a -auth-file=a", "", "", `auth_file = "a"`},
+		{"-config=" + site + " -config=r.toml", "", "", `auth_file = "a"`},
+		{"-allow-nsqd=10.0.0.0/8 -allow-nsqd=", "", "", `allow_nsqd = ["10.0.0.0/8"]`},
+		{tls + "-tls-required=false -tls-required", "", "", `tls_required = "true"`},
+		{"-log-level=warn -log-level=debug", "", "", `log_level = "debug"`},
+	} {
+		got, err := Parse(strings.Fields(c.args), []string{c.env}, io.Discard)
+		if err != nil || strings.Join(got.Log.Warnings, "\n") != c.warning {
+			t.Errorf("%s: warnings %q, error %v, want %q", c.args, got.Log.Warnings, err, c.warning)
+		} else if !strings.Contains(got.Effective(), c.wins) {
+			t.Errorf("%s: want %s in\n%s", c.args, c.wins, got.Effective())
 		}
 	}
 }
