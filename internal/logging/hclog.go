@@ -49,7 +49,12 @@ func (s *hclogSink) Accept(name string, level hclog.Level, msg string, args ...a
 		if f, ok := value.(hclog.Format); ok && len(f) > 0 {
 			value = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
-		attrs = append(attrs, slog.Any(fmt.Sprint(args[0]), value))
+		key := fmt.Sprint(args[0])
+		switch key {
+		case slog.TimeKey, slog.LevelKey, slog.MessageKey, "component": // The record has these keys already.
+			key = name + "_" + key
+		}
+		attrs = append(attrs, slog.Any(key, value))
 	}
 	if len(args) == 1 {
 		attrs = append(attrs, slog.Any(hclog.MissingKey, args[0]))

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -28,6 +29,13 @@ func TestHCLog(t *testing.T) {
 		{func() { h.With("id", 7).Named("net").Info("m") }, `INFO: m component=raft.net id=7`},
 		{func() { h.With("id", 7).ResetNamed("snap").Info("m") }, `INFO: m component=snap id=7`},
 		{func() { h.ResetNamed("").Info("m") }, `INFO: m`},
+		{func() {
+			h.Warn("failed to contact", "server-id", "r2", "time", time.Second)
+		}, `WARNING: failed to contact component=raft server-id=r2 raft_time=1s`},
+		{func() {
+			h.Info("m", "level", 1, "msg", 2, "component", 3)
+		}, `INFO: m component=raft raft_level=1 raft_msg=2 raft_component=3`},
+		{func() { h.Info("m", "timeout", "time") }, `INFO: m component=raft timeout=time`},
 	} {
 		c.log()
 		if got := line(t, &out); got != c.want {
