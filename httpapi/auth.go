@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
+	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
 // callerKey is the key of the auth.Caller in a request's context.
@@ -47,7 +48,8 @@ func (s *Server) authorize(e entry, next httprouter.Handle) httprouter.Handle {
 				}[a.code]
 			}
 			s.cfg.Counters.Add(counters.Auth, "http", result)
-			if a.code == http.StatusUnauthorized && s.cfg.OnUnauthorized != nil && !isInteractive(r) {
+			if a.code == http.StatusUnauthorized && s.cfg.OnUnauthorized != nil &&
+				!isInteractive(r) && !predecessor.IsProbe(r) {
 				s.cfg.OnUnauthorized(r)
 			}
 			rejected := s.audited(e, func(*Server, http.ResponseWriter, *http.Request) response { return a })

@@ -150,11 +150,23 @@ func TestLookupIgnoresAnUnknownTokenWhereNoneIsNeeded(t *testing.T) {
 			t.Errorf("%+v: got %d, reported %d times: %s", c, w.Code, reported, w.Body)
 		}
 	}
-	reported = 0
-	r := httptest.NewRequest("GET", "/lookup?topic=closed", nil)
-	r.Header.Set("User-Agent", "lookupctl/1.0.0")
-	if s.handler.ServeHTTP(httptest.NewRecorder(), r); reported != 0 {
-		t.Error("lookupctl was reported, although it shows the error to its user")
+	for _, c := range []struct {
+		agent, path string
+		reported    int
+	}{
+		{"lookupctl/1.0.0", "/lookup?topic=closed", 0}, // It shows the error to its user.
+		{"raftlookupd-migration", "/info", 0},
+		{"raftlookupd-migration", "/cluster/status", 0},
+		{"raftlookupd-migration", "/topics", 1}, // A copy of the topics is refused.
+		{"Go-http-client/1.1", "/info", 1},
+	} {
+		reported = 0
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", c.path, nil)
+		r.Header.Set("User-Agent", c.agent)
+		withToken("s3cret")(r)
+		if s.handler.ServeHTTP(w, r); w.Code != http.StatusUnauthorized || reported != c.reported {
+			t.Errorf("%+v: got %d, reported %d times", c, w.Code, reported)
+		}
 	}
 	if !strings.Contains(lines.String(), "/lookup") || strings.Contains(lines.String(), "s3cret") {
 		t.Errorf("want a log of the requests without the token:\n%s", lines)

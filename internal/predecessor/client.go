@@ -20,6 +20,12 @@ const (
 	userAgent = "raftlookupd-migration"
 )
 
+// IsProbe reports whether a request is a Finder's probe, which carries no credentials and expects to be
+// refused by a secured replica. The requests that copy topics are not probes.
+func IsProbe(r *http.Request) bool {
+	return r.UserAgent() == userAgent && (r.URL.Path == "/info" || r.URL.Path == "/cluster/status")
+}
+
 // newClient returns an HTTP client that uses no proxy and follows no redirect.
 func newClient(h host.Host) *http.Client {
 	return &http.Client{

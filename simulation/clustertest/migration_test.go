@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
@@ -122,4 +124,30 @@ func TestMigrationNamesTheAddressesThatItTried(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Replicas that wait for each other keep probing for nsqlookupds, and have no token to send.
+func TestProbesAreNotReportedAsUnauthorizedClients(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.AddCluster("r", 3, w.requireToken("secret"))
+		for _, r := range c {
+			r.Token = "secret"
+			w.Must(r.Start())
+			time.Sleep(30 * time.Second)
+		}
+		w.Await("the cluster forms", c.Healthy)
+		for _, r := range c {
+			if found := w.status(r).Findings; len(found) > 0 || countLines(r, "level=WARN", "401") > 0 {
+				w.Errorf("%s warns in its log, or reports %+v", r, found)
+			}
+		}
+
+		c[0].Token = ""
+		for range 20 {
+			_, _ = c[0].Get("/info")
+		}
+		w.awaitStatus(c[1], "the client is reported", func(s api.Status) bool {
+			return len(s.Findings) == 1 && s.Findings[0].Kind == findings.Unauthorized
+		})
+	})
 }
