@@ -9,6 +9,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 )
 
@@ -53,6 +56,30 @@ func TestRaftMessagesFromAnotherClusterAreRejected(t *testing.T) {
 		if err := appendAs(t, r, port.Peer{ID: "leader", Cluster: mine.Cluster}, mine.ID, beat); err != nil ||
 			r.raft.CurrentTerm() < 100 {
 			t.Errorf("from its own cluster: error %v, term %d", err, r.raft.CurrentTerm())
+		}
+	})
+}
+
+// A replica without a cluster has no keys to check, but must still explain itself to the cluster that it
+// tries to join.
+func TestReplicaWithoutClusterKeepsItsClientsPrivate(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.BootstrapExpect = 3
+		cfg.Clients.Describe = func(s *findings.Report) {
+			s.AuthChecksum = "private"
+			s.Unauthorized = []findings.UnauthorizedClient{{Address: "private"}}
+			s.ClientTLS.Plain = []api.PlainClient{{Address: "private"}}
+			s.Deleted = []findings.Deleted{{Topic: "private"}}
+		}
+		r := open(t, cfg)
+		table := peers.NewTable()
+		table.AddAddress(r.data.ID, r.port.Addr().String())
+		client := rpc.NewClient(openPort(t, fixedPeer{ID: "caller"}, r.keys, table), table)
+		defer client.Close()
+		body, err := client.Get(t.Context(), r.data.ID, rpc.StatsPath)
+		if err != nil || strings.Contains(string(body), "private") || !strings.Contains(string(body), "data_path") {
+			t.Errorf("got %s, error %v; want a report without the clients", body, err)
 		}
 	})
 }

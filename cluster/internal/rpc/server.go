@@ -81,6 +81,13 @@ func callerOf(ctx context.Context) port.Remote {
 // port.Port.Trusts.
 func Trusts(ctx context.Context, p *port.Port) bool { return p.Trusts(callerOf(ctx)) }
 
+// IsAnonymous reports whether the sender of the request whose context is ctx has shown neither a key of the
+// cluster nor a certificate.
+func IsAnonymous(ctx context.Context) bool {
+	caller := callerOf(ctx)
+	return !caller.Authenticated && !caller.Encrypted
+}
+
 // MembersOnly wraps h in a handler that responds with 403 unless p trusts the caller.
 func MembersOnly(p *port.Port, h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
