@@ -17,14 +17,15 @@ groups:
         only with -without-quorum=overlay. Run lookupctl doctor to see the cause.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdnoleader
   - alert: RaftlookupdAbsent
-    # The second part finds a dead cluster beside a live one, and keeps firing while that cluster's targets are down,
-    # even across a restart of Prometheus.
+    # The second part finds a dead cluster beside a live one. It remembers its own alert until that cluster is scraped
+    # again, so it keeps firing while the targets are down, and fires again 5 minutes after a restart of Prometheus.
     expr: |
       absent(raftlookupd_build_info)
       or (
         max by (job) (up) == 0 and on (job) (
           (max_over_time(raftlookupd_build_info[1d]) and on () raftlookupd_build_info)
-          or max_over_time(ALERTS{alertname="RaftlookupdAbsent", alertstate="firing"}[1d])
+          or max by (job) (max_over_time(timestamp(ALERTS{alertname="RaftlookupdAbsent", alertstate="firing"})[1d:1m]))
+            > (max by (job) (max_over_time(timestamp(raftlookupd_build_info)[1d:1m])) or 0 * max by (job) (up))
         )
         unless on (job) raftlookupd_build_info
       )

@@ -97,6 +97,10 @@ tests:
   - {series: 'up{job="b",instance="r1"}', values: '_x125 1x31'}
   - {series: 'raftlookupd_build_info{job="b",instance="r1"}', values: '1x156'}
   promql_expr_test:
+  - expr: count by (alertstate, job) (ALERTS)
+    eval_time: 129m
+    exp_samples:
+    - {labels: '{alertstate="pending",job="a"}', value: 1}
   - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
     eval_time: 140m
     exp_samples:
@@ -120,6 +124,22 @@ tests:
     eval_time: 30m
     exp_samples:
     - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+    - {labels: '{alertname="RaftlookupdAbsent"}', value: 1}
+- name: both clusters die hours after one has recovered from the alert
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x5 stale _x20 1x100 stale'}
+  - {series: 'up{job="a",instance="r1"}', values: '1x5 0x20 1x100 0x30'}
+  - {series: 'raftlookupd_build_info{job="b",instance="r1"}', values: '1x127 stale'}
+  - {series: 'up{job="b",instance="r1"}', values: '1x127 0x30'}
+  promql_expr_test:
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdAbsent",job="a"}', value: 1}
+  - expr: count by (alertname, job) (ALERTS)
+    eval_time: 140m
+    exp_samples:
     - {labels: '{alertname="RaftlookupdAbsent"}', value: 1}
 - name: a certificate file includes an expired CA
   interval: 1m
