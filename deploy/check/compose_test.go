@@ -58,6 +58,7 @@ func TestComposeMonitoring(t *testing.T) {
 	}
 	var config struct {
 		Jobs []struct {
+			Every  string                       `json:"scrape_interval"`
 			Static []struct{ Targets []string } `json:"static_configs"`
 			HTTP   []struct{ URL string }       `json:"http_sd_configs"`
 			Labels []struct {
@@ -69,6 +70,9 @@ func TestComposeMonitoring(t *testing.T) {
 	text, err := os.ReadFile(deploy + "/monitoring/prometheus.yaml")
 	if err := errors.Join(err, yaml.Unmarshal(text, &config)); err != nil {
 		t.Fatal(err)
+	}
+	if every := config.Jobs[0].Every; every != "15s" {
+		t.Errorf("the replicas' scrape_interval is %q, but the dashboard's rates assume 15s", every)
 	}
 	var addresses []string
 	for _, job := range config.Jobs {

@@ -65,8 +65,9 @@ func TestPodMonitorFindsTheReplicas(t *testing.T) {
 		Spec       struct {
 			Selector            metav1.LabelSelector `json:"selector"`
 			PodMetricsEndpoints []struct {
-				Port string `json:"port"`
-				Path string `json:"path"`
+				Port     string `json:"port"`
+				Path     string `json:"path"`
+				Interval string `json:"interval"`
 			} `json:"podMetricsEndpoints"`
 		} `json:"spec"`
 	}
@@ -84,6 +85,9 @@ func TestPodMonitorFindsTheReplicas(t *testing.T) {
 			return p.Name == e.Port && p.ContainerPort == 4161
 		}) {
 			t.Errorf("port %s is not that of HTTP", e.Port)
+		}
+		if e.Interval != "15s" {
+			t.Errorf("the interval is %q, but the dashboard's rates assume 15s", e.Interval)
 		}
 	}
 	if len(monitor.Spec.PodMetricsEndpoints) != 1 {

@@ -13,3 +13,4 @@ spec:
   podMetricsEndpoints:
   - port: http
     path: /metrics
+    interval: 15s

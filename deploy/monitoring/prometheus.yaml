@@ -4,6 +4,8 @@ rule_files: [rules.yaml]
 scrape_configs:
 # The job name identifies the cluster in alerts and in the dashboard.
 - job_name: raftlookupd
+  # With the default of one minute, the dashboard's rates can be empty.
+  scrape_interval: 15s
   static_configs:
   - targets: ["lookup1:4161", "lookup2:4161", "lookup3:4161"]
 
