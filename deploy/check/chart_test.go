@@ -212,6 +212,8 @@ func TestChartRejectsWhatCannotWork(t *testing.T) {
 			"auth":   map[string]any{"existingSecret": "auth"},
 		}, "backup.tokenSecret"},
 		{"nsqlookupd.nsqdsConnectTo", "Service", "nsqdsConnectTo"},
+		{"nsqlookupd.podLabels", map[string]any{"app.kubernetes.io/name": "other"}, "selects the pods"},
+		{"nsqlookupd.podLabels.spot", true, "spot"},
 	} {
 		if _, err := render(set(c.path, c.value)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s=%v: %v; want %q", c.path, c.value, err, c.want)
@@ -232,6 +234,24 @@ func TestAddingReplicasRestartsNone(t *testing.T) {
 	if *five.set.Spec.Replicas != 5 || !reflect.DeepEqual(three.set.Spec.Template, five.set.Spec.Template) {
 		t.Errorf("the pods of %d replicas differ: %v and %v",
 			*five.set.Spec.Replicas, five.set.Spec.Template, three.set.Spec.Template)
+	}
+}
+
+func TestPodLabels(t *testing.T) {
+	m, err := manifestsOf(set("nsqlookupd.podLabels.team", "queues"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod, selector := m.set.Spec.Template.Labels, m.set.Spec.Selector.MatchLabels
+	if pod["team"] != "queues" || pod["app.kubernetes.io/name"] != "raftlookupd" || len(selector) != 1 {
+		t.Errorf("the pods have the labels %v, and the selector is %v", pod, selector)
+	}
+}
+
+// Helm passes the value that a parent chart's condition reads on to the dependency.
+func TestChartAcceptsTheConditionOfAParent(t *testing.T) {
+	if _, err := render(set("enabled", true)); err != nil {
+		t.Error(err)
 	}
 }
 

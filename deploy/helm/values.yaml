@@ -1,6 +1,6 @@
 # This chart runs raftlookupd in place of nsqlookupd. Settings that NSQ's chart (nsqio/helm-chart) has for nsqlookupd have
 # the same names here, so a file written for it works. This chart ignores `nsqd`, `nsqadmin`, the `image` with NSQ's programs,
-# and `nsqlookupd.enabled`.
+# and `nsqlookupd.enabled`. It also accepts `enabled`, which only the `condition` of a parent chart reads.
 
 imagePullSecrets: []
 
@@ -44,6 +44,12 @@ nsqlookupd:
     # and channel that no nsqd holds is lost. See
     # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#recovering-from-quorum-loss
     enabled: true
+    # Kubernetes rejects an upgrade that changes the size. To enlarge the volumes while the pods keep running:
+    #   1. Set nsqdsConnectTo in your values, because the chart cannot detect it without the StatefulSet.
+    #   2. Resize each pod's claim, which needs a StorageClass with allowVolumeExpansion:
+    #      kubectl patch pvc data-NAME-0 -p '{"spec":{"resources":{"requests":{"storage":"2Gi"}}}}'
+    #   3. kubectl delete statefulset NAME --cascade=orphan
+    #   4. Run `helm upgrade` with the new size.
     size: 1Gi
     # "-" selects the cluster's default StorageClass.
     storageClass: "-"
@@ -137,9 +143,10 @@ nsqlookupd:
     whenUnsatisfiable: ScheduleAnyway
 
   # How long a terminating pod keeps serving, which sets the pace of rollouts and node drains. If they replace all pods
-  # while DNS still caches the old addresses, clients reach none by name. Use two thirds of the time for which your
-  # cluster caches DNS answers (usually 30 s). Below 5, a pod may stop before the Service has removed it. The
-  # termination grace period is 35 s longer than the sleep. A larger value may need a larger `helm --timeout`.
+  # while DNS still caches the old addresses, clients reach none by name. Use two thirds of the TTL of the pods' DNS
+  # records (usually 30 s). A cache that serves expired records can still outlast the sleep. Below 5, a pod may stop
+  # before the Service has removed it. The termination grace period is 35 s longer than the sleep. A larger value may
+  # need a larger `helm --timeout`.
   preStopSleepSeconds: 20
 
   podDisruptionBudget:
@@ -153,6 +160,8 @@ nsqlookupd:
   # Only Parallel works, because no replica is ready before all have found each other.
   podManagementPolicy: Parallel
   podAnnotations: {}
+  # More labels for the replicas' pods. They cannot include app.kubernetes.io/name, which selects the pods.
+  podLabels: {}
   podSecurityContext:
     runAsNonRoot: true
     runAsUser: 65532
@@ -180,6 +189,7 @@ metrics:
     namespace: ""
     # Labels by which your Prometheus finds it.
     labels: {}
+    # The dashboard's rates can be empty if this is longer.
     interval: 30s
     scrapeTimeout: ""
     honorLabels: false

@@ -2,6 +2,9 @@
 {{- if ne $v.podManagementPolicy "Parallel" -}}
 {{- fail "nsqlookupd.podManagementPolicy must be Parallel, because no replica is ready before all have found each other: remove it from your values" -}}
 {{- end -}}
+{{- if hasKey ($v.podLabels | default dict) "app.kubernetes.io/name" -}}
+{{- fail "nsqlookupd.podLabels cannot set app.kubernetes.io/name, because that label selects the pods: remove it from your values" -}}
+{{- end -}}
 {{- /* `helm upgrade --reuse-values` from an older chart does not read the default in values.yaml. */ -}}
 {{- $sleep := $v.preStopSleepSeconds | default 20 | int -}}
 {{- $annotations := $v.podAnnotations | default dict -}}
@@ -37,6 +40,9 @@ spec:
     metadata:
       labels:
         {{- include "raftlookupd.labels" . | nindent 8 }}
+        {{- with $v.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- with $annotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
