@@ -73,6 +73,7 @@ func (r *Replica) serveStats(w http.ResponseWriter, req *http.Request) {
 		// Without a cluster there are no keys to require. The caller may be the cluster that this replica
 		// tries to join, which needs its faults, but nothing about its clients, topics or auth file.
 		s.Report.AuthChecksum, s.Report.Unauthorized, s.Report.Deleted = "", nil, nil
+		s.Report.DeniedNsqds, s.Report.ExpiringNetworks, s.Report.ExpiringCredentials = nil, nil, nil
 		s.Report.ClientTLS = api.ClientTLS{}
 	} else if about := req.URL.Query().Get("about"); about != "" {
 		s.About = r.detector.About(strings.Split(about, ","))
