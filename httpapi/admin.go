@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
@@ -35,6 +36,9 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 	if !ok {
 		return responseInvalidForce
 	}
+	if s.namesAnotherReplica(q) {
+		return unsupported("this route removes the replica that serves it; to remove another, use /cluster/remove")
+	}
 	var before []api.Member
 	if force {
 		before = s.cfg.Replica.Status(r.Context()).Members
@@ -56,6 +60,16 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request, q query) response
 		return errorWithReason(api.ErrNotCommitted.Code, api.ErrNotCommitted.Message, reason)
 	}
 	return s.adminResponse(w, r, "LEAVE_REFUSED", err, left)
+}
+
+// namesAnotherReplica reports whether the query has a name or an id that is not this replica's. The first
+// label of its name counts as its name.
+func (s *Server) namesAnotherReplica(q query) bool {
+	ownID, ownName := s.cfg.Identity()
+	label, _, _ := strings.Cut(ownName, ".")
+	name, hasName := q.get("name")
+	id, hasID := q.get("id")
+	return (hasName && name != ownName && name != label) || (hasID && id != ownID)
 }
 
 // removedSince compares an earlier list of members with the current status. It returns the

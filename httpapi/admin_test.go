@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -88,6 +90,46 @@ type forcingAdmin struct {
 func (f forcingAdmin) Leave(context.Context, bool) error {
 	f.removed.Store(true)
 	return f.err
+}
+
+func TestParametersThatWouldNarrowARequest(t *testing.T) {
+	const deletion = `{"action":"delete","topic":"t"}`
+	for _, c := range []struct {
+		target, body string
+		rejected     bool
+	}{
+		{"/cluster/leave?force=true&name=r2", "", true},
+		{"/cluster/leave?force=true&name=", "", true},
+		{"/cluster/leave?force=true&id=2", "", true},
+		{"/cluster/leave?force=true&dry_run=true", "", true},
+		{"/cluster/leave?force=true&name=r1.example.com&id=1&dry_run=false&other=x", "", false},
+		{"/cluster/leave?force=true&name=r1", "", false},
+		{"/cluster/remove?name=r2&dry_run=1", "", true},
+		{"/cluster/restore?dry_run=true", "x", true},
+		{"/cluster/restore?topic=t", "x", true},
+		{"/cluster/restore/preview?topic=t", "x", true},
+		{"/producer/drain?node=n:4151&dry_run=true", "", true},
+		{"/topics/apply?dry_run=true", deletion, true},
+		{"/topics/apply?dry_run", deletion, true},
+		{"/topics/apply?dry_run=false&dry_run=true", deletion, true},
+		{"/topics/apply?dry_run=false&other=%zz", deletion, false},
+		{"/topics/apply", `{"action":"delete","topic":"t","channels":["a"]}`, true},
+		{"/topics/apply", `{"action":"delete","topic":"t","channels":[]}`, true},
+		{"/topics/apply", `{"action":"delete","topic":"t","channels":"a"}`, true},
+		{"/topics/apply", `{"action":"create","topic":"t","channels":["a"]}`, true},
+		{"/topics/apply", `{"action":"create","topic":"t","channels":[]}`, false},
+		{"/topics/apply", `{"action":"delete","topic":"t","channel":"","nsqds":["n:4151"]}`, false},
+	} {
+		replica := withOperations(t, fakeAdmin{})
+		s := New(Config{Replica: replica, Info: Info{ID: "1", Name: "r1.example.com"}})
+		w := httptest.NewRecorder()
+		s.handler.ServeHTTP(w, httptest.NewRequest(http.MethodPost, c.target, strings.NewReader(c.body)))
+		if c.rejected && (w.Code != http.StatusBadRequest || len(replica.takeProposed()) > 0) {
+			t.Errorf("%s %s was not rejected: %d %s", c.target, c.body, w.Code, w.Body)
+		} else if !c.rejected && w.Code != http.StatusOK {
+			t.Errorf("%s %s: %d %s", c.target, c.body, w.Code, w.Body)
+		}
+	}
 }
 
 func TestForcedLeaveReportsRemovals(t *testing.T) {

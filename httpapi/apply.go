@@ -34,6 +34,9 @@ type registryChange struct {
 	Topic  string `json:"topic"`
 	// Channel is empty if the change applies to the topic itself.
 	Channel string `json:"channel"`
+	// Channels is decoded only to reject it. Ignoring it would turn the deletion of some channels into that
+	// of their topic.
+	Channels any `json:"channels"`
 }
 
 // nameRule describes fsm.ValidName.
@@ -41,6 +44,8 @@ const nameRule = "1 to 64 characters from a-z, A-Z, 0-9, '.', '_' and '-', inclu
 
 // validate returns an error code and a reason if the change is invalid, and empty strings otherwise.
 func (c registryChange) validate() (code, reason string) {
+	channels, isList := c.Channels.([]any)
+	createsNoChannel := c.Action == "create" && isList && len(channels) == 0
 	switch {
 	case !fsm.ValidName(c.Topic):
 		return "INVALID_ARG_TOPIC", fmt.Sprintf(`"topic" is %.80q, but must be %s`, c.Topic, nameRule)
@@ -48,6 +53,8 @@ func (c registryChange) validate() (code, reason string) {
 		return "INVALID_ARG_CHANNEL", fmt.Sprintf(`"channel" is %.80q, but must be %s`, c.Channel, nameRule)
 	case c.Action != "create" && c.Action != "delete":
 		return "INVALID_ARG_ACTION", fmt.Sprintf(`"action" is %.80q, but must be "create" or "delete"`, c.Action)
+	case c.Channels != nil && !createsNoChannel:
+		return "INVALID_ARG_CHANNEL", `"channels" is not supported: write one change with "channel" for each channel`
 	}
 	return "", ""
 }

@@ -109,6 +109,8 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) response {
 		if dryRun, ok = parseFlag(q.get("dry_run")); !ok {
 			return responseInvalidDryRun
 		}
+	} else if _, given := q.get("topic"); given {
+		return unsupported("this route covers all topics; to select some, use " + restoreTopicsPath)
 	}
 	var report api.RestoreReport
 	outcome := "RESTORED"

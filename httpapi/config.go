@@ -67,7 +67,7 @@ type Config struct {
 	// OnRedirect, if not nil, is called for each request that TLSRequired redirects.
 	OnRedirect func(*http.Request)
 	// OnUnauthorized, if not nil, is called for each request that gets 401, unless a person sees the
-	// response.
+	// response or the request is a replica's migration probe.
 	OnUnauthorized func(*http.Request)
 	// OnSnapshotSaved, if not nil, is called when a client reports that it has stored a snapshot.
 	OnSnapshotSaved func()

@@ -113,6 +113,24 @@ func withTopic(h topicHandler) handlerFunc {
 	})
 }
 
+// unsupported rejects a parameter that asks for less than the route would do.
+func unsupported(reason string) response {
+	return errorWithReason(http.StatusBadRequest, "INVALID_REQUEST", "nothing was changed, because "+reason)
+}
+
+// noDryRun returns a handler that rejects a dry run, which h would carry out for real. nsqlookupd's own
+// routes do not use it, because they ignore every unknown parameter.
+func noDryRun(h handlerFunc) handlerFunc {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
+		for _, value := range r.URL.Query()["dry_run"] {
+			if dryRun, ok := parseFlag(value, true); dryRun || !ok {
+				return unsupported("this route has no dry_run; a restore can be tried with " + previewPath)
+			}
+		}
+		return h(s, w, r)
+	}
+}
+
 // lenientQuery parses the query, and treats a malformed one as empty. It is for the routes on which
 // nsqlookupd ignores the query.
 func lenientQuery(r *http.Request) query {

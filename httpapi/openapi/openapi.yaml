@@ -1134,8 +1134,8 @@ paths:
       requestBody:
         description: >-
           The body is a sequence of JSON objects, one per change, with no commas between them. If `channel` is
-          set, the action applies to that channel of the topic. The encoding is UTF-8, with or without a byte
-          order mark. The `reason` of an error gives the number and line of the invalid change.
+          set, the action applies to that channel of the topic; a list in `channels` is rejected. The encoding is
+          UTF-8, with or without a byte order mark. The `reason` of an error gives the number and line of the invalid change.
         required: true
         content:
           application/x-ndjson:
@@ -1206,7 +1206,9 @@ paths:
       tags: [administration]
       x-permission: admin
       summary: Remove this replica from its cluster
-      description: Its data is erased. Rejected if the remaining replicas would have no quorum.
+      description: >-
+        Its data is erased. Rejected if the remaining replicas would have no quorum, or if the query has the `name` or
+        `id` of another replica.
       parameters:
       - name: force
         in: query
@@ -3462,7 +3464,9 @@ x-error-codes:
     description: the request did not use TLS. Use https, and [trust the replica's CA](../security.md)
   INVALID_REQUEST:
     status: 400
-    description: the query or the body cannot be parsed, or exceeds a [limit](#requests), which `reason` names
+    description: >-
+      the query or the body cannot be parsed, or exceeds a [limit](#requests), or a parameter such as `dry_run` asks for
+      less than the route would do; `reason` says which
   MISSING_ARG_TOPIC:
     status: 400
     description: '`topic` is missing'
