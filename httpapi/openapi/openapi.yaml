@@ -951,6 +951,7 @@ paths:
       parameters:
       - $ref: '#/components/parameters/topicOrAll'
       - $ref: '#/components/parameters/deletionIndex'
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The deletion was undone.
@@ -1026,6 +1027,7 @@ paths:
         in: query
         description: '`true` ends the drain'
         schema: {type: boolean}
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The change was committed, and this replica has applied it.
@@ -1098,6 +1100,7 @@ paths:
       - $ref: '#/components/parameters/topic'
       - $ref: '#/components/parameters/channel'
       - $ref: '#/components/parameters/deletionIndex'
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The deletion was undone.
@@ -1131,6 +1134,8 @@ paths:
         invalid or the body exceeds a [limit](#requests), nothing is changed. After any other error, including
         `LIMIT_REACHED`, some changes may have been applied, so send the request again. Deletions are applied
         before creations; otherwise the order is unspecified.
+      parameters:
+      - $ref: '#/components/parameters/noDryRun'
       requestBody:
         description: >-
           The body is a sequence of JSON objects, one per change, with no commas between them. If `channel` is
@@ -1181,6 +1186,7 @@ paths:
         required: true
         description: gossip address of a replica of that cluster, host or host:port; the default port is 4163
         schema: {type: string}
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The replica is joining, or is already a member.
@@ -1206,9 +1212,7 @@ paths:
       tags: [administration]
       x-permission: admin
       summary: Remove this replica from its cluster
-      description: >-
-        Its data is erased. Rejected if the remaining replicas would have no quorum, or if the query has the `name` or
-        `id` of another replica.
+      description: Its data is erased. Rejected if the remaining replicas would have no quorum.
       parameters:
       - name: force
         in: query
@@ -1216,6 +1220,15 @@ paths:
           `true` removes dead replicas first, if too few live ones would remain for a quorum. `removed` lists
           them, and is omitted if empty
         schema: {type: boolean}
+      - name: name
+        in: query
+        description: the request is rejected unless this is the replica's own name, or the first label of that name
+        schema: {type: string}
+      - name: id
+        in: query
+        description: the request is rejected unless this is the replica's own ID
+        schema: {type: string}
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The replica has left.
@@ -1258,6 +1271,7 @@ paths:
         in: query
         description: 'has no effect: a dead replica can always be removed on its own'
         schema: {type: boolean}
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The replica was removed.
@@ -1292,6 +1306,7 @@ paths:
         in: query
         description: name of the new leader; by default the voter with the most complete log
         schema: {type: string}
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: Leadership was transferred.
@@ -1356,6 +1371,7 @@ paths:
         in: query
         description: fingerprint of the key, for `use` and `remove`
         schema: {type: string}
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The keys after the change.
@@ -1434,6 +1450,8 @@ paths:
         `-max-channels-per-topic` do not apply.
       parameters:
       - $ref: '#/components/parameters/foreign'
+      - $ref: '#/components/parameters/noDryRun'
+      - $ref: '#/components/parameters/noTopic'
       requestBody: &snapshot
         required: true
         content: *binary
@@ -1466,6 +1484,7 @@ paths:
       description: A preview has the same limits as a restore, and counts as one in progress.
       parameters:
       - $ref: '#/components/parameters/foreign'
+      - $ref: '#/components/parameters/noTopic'
       requestBody: *snapshot
       responses:
         '200':
@@ -1769,6 +1788,16 @@ components:
       name: If-None-Match
       in: header
       description: an `ETag` from an earlier response, to get 304 if nothing has changed
+      schema: {type: string}
+    noDryRun:
+      name: dry_run
+      in: query
+      description: this route has no dry run, so it rejects any value but `false`
+      schema: {type: boolean}
+    noTopic:
+      name: topic
+      in: query
+      description: this route covers all topics, so it rejects any value; use /cluster/restore/topics
       schema: {type: string}
     foreign:
       name: force
