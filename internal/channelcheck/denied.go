@@ -5,21 +5,28 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-
-	"github.com/raftlookupd/raftlookupd/fsm"
 )
+
+// Nsqd describes a connected nsqd.
+type Nsqd struct {
+	// Name is the nsqd's broadcast address and TCP port.
+	Name     string
+	Hostname string
+	// RemoteAddress is the host:port from which the nsqd has connected.
+	RemoteAddress string
+}
 
 // connection is the session of an nsqd that is connected to this replica.
 type connection struct {
 	Session
 	check *Check
-	info  fsm.ProducerInfo
+	info  Nsqd
 	from  netip.Addr
 }
 
 // Track includes an nsqd in the result of Denied while its session lasts, if the auth file would reject
 // its requests. The caller must use the returned Session.
-func (c *Check) Track(info fsm.ProducerInfo, s Session) Session {
+func (c *Check) Track(info Nsqd, s Session) Session {
 	from, err := netip.ParseAddrPort(info.RemoteAddress)
 	if c.cfg.IsDenied == nil || err != nil {
 		return s
@@ -55,13 +62,13 @@ func (c *Check) checkDenied(ctx context.Context) {
 // findDenied describes the nsqds whose addresses may not read, in sorted order. It skips what looks like
 // the address of a proxy, because the nsqd's HTTP requests may come from another one.
 func (c *Check) findDenied(ctx context.Context) []string {
-	nsqdsAt := make(map[netip.Addr][]fsm.ProducerInfo)
+	nsqdsAt := make(map[netip.Addr][]Nsqd)
 	for key := range c.connections.Range {
 		conn := key.(*connection)
 		nsqdsAt[conn.from] = append(nsqdsAt[conn.from], conn.info)
 	}
-	maps.DeleteFunc(nsqdsAt, func(from netip.Addr, nsqds []fsm.ProducerInfo) bool {
-		isOtherMachine := func(nsqd fsm.ProducerInfo) bool { return nsqd.Hostname != nsqds[0].Hostname }
+	maps.DeleteFunc(nsqdsAt, func(from netip.Addr, nsqds []Nsqd) bool {
+		isOtherMachine := func(nsqd Nsqd) bool { return nsqd.Hostname != nsqds[0].Hostname }
 		return slices.ContainsFunc(nsqds, isOtherMachine) || !c.cfg.IsDenied(ctx, from)
 	})
 	if len(nsqdsAt) == 0 || (c.cfg.SharedName != nil && c.cfg.SharedName()) {
@@ -70,7 +77,7 @@ func (c *Check) findDenied(ctx context.Context) []string {
 	var denied []string
 	for from, nsqds := range nsqdsAt {
 		for _, nsqd := range nsqds {
-			denied = append(denied, nsqd.Producer().String()+" (connected from "+from.String()+")")
+			denied = append(denied, nsqd.Name+" (connected from "+from.String()+")")
 		}
 	}
 	slices.Sort(denied)

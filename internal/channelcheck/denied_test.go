@@ -3,12 +3,11 @@ package channelcheck
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"strings"
 	"testing"
-
-	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 type idleSession struct{ Session }
@@ -25,7 +24,7 @@ func TestDeniedNsqds(t *testing.T) {
 		IsDenied:   func(_ context.Context, from netip.Addr) bool { return from.Is6() },
 	})
 	connect := func(hostname string, port int, from string) Session {
-		info := fsm.ProducerInfo{Hostname: hostname, BroadcastAddress: hostname, TCPPort: port, RemoteAddress: from}
+		info := Nsqd{Name: fmt.Sprint(hostname, ":", port), Hostname: hostname, RemoteAddress: from}
 		return c.Track(info, idleSession{})
 	}
 	want := func(step, denied string) {

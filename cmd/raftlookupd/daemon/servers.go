@@ -90,7 +90,12 @@ func (d *Daemon) openSession(info fsm.ProducerInfo, evict func()) (tcpproto.Sess
 		return nil, err
 	}
 	check := d.channels.Load()
-	return check.Track(info, check.Watch(net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)), s)), nil
+	nsqd := channelcheck.Nsqd{
+		Name:          info.Producer().String(),
+		Hostname:      info.Hostname,
+		RemoteAddress: info.RemoteAddress,
+	}
+	return check.Track(nsqd, check.Watch(net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)), s)), nil
 }
 
 func (d *Daemon) recordUnauthorized(r *http.Request) {
