@@ -52,7 +52,8 @@ func TestBackupsOfEarlierReleases(t *testing.T) {
 func TestBackupTokenWithEarlierReleases(t *testing.T) {
 	t.Parallel()
 	tags := []string{
-		releases.Fifth, releases.Sixth, releases.Seventh, releases.Eighth, releases.Ninth, releases.Tenth, releases.Last,
+		releases.Fifth, releases.Sixth, releases.Seventh, releases.Eighth, releases.Ninth, releases.Tenth,
+		releases.Last,
 	}
 	forReleases(t, tags, func(t *testing.T, tag string) {
 		dir := t.TempDir()

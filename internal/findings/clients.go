@@ -85,7 +85,7 @@ func (c *checker) checkAuthExpiry() {
 			Kind:     AuthExpiring,
 			Where:    replicas,
 			What:     "auth entries for networks expire within a week: they include " + joinNames(entries),
-			Why:      "their clients then lose access, and an nsqd without it creates new topics without their channels",
+			Why:      "their clients then lose access, and nsqds create new topics without their channels",
 			Do:       "change or remove not_after in the auth file, or delete the entries if no client needs them",
 		})
 	}

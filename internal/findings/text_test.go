@@ -43,6 +43,9 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 			f.Status.Members[0].ClientTLS.Failed = []api.FailedHandshakes{{Address: "2001:db8::7", Count: 9}}
 			f.report(0, func(r *Report) {
 				r.Unauthorized = []UnauthorizedClient{{Address: "2001:db8::7", Count: 9}}
+				r.DeniedNsqds = []string{"n1:4150 (connected from 2001:db8::7)"}
+				r.ExpiringNetworks, r.ExpiringCredentials = []string{"nsqds at noon"}, []string{"ci at noon"}
+				r.UncoveredAddress = "lookup-1.messaging.eu-west-1.prod.example.com"
 			})
 			f.Registry.Drains = []UnclearDrain{{Name: "n1:4150"}, {Name: "n2:4150", Moved: true}}
 			for range 1200 {

@@ -276,7 +276,8 @@ func writeTLSVerdict(pg *output.Page, status TLSStatus, s *api.Status, window ti
 		}
 	}
 	offersHTTPS := offers(httpsOptional) || offers(httpsRequired)
-	onlyHTTPS := offersHTTPS && !slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.Mode.Enabled() })
+	usesMTLS := slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.Mode.Enabled() })
+	onlyHTTPS := offersHTTPS && !usesMTLS
 	if onlyHTTPS {
 		pg.Paragraph("The replicas do not use mTLS. Before -cluster-tls=require, start them with -cluster-tls=prefer.")
 	}
