@@ -38,7 +38,7 @@ func TestOnlyNsqdsFetchIsExemptFromTLS(t *testing.T) {
 		{"GET /channels?topic=a", func(r *http.Request) { r.SetBasicAuth("secret", "") }, nil, false},
 		{"GET /channels?topic=a&access_token=secret", nil, nil, false},
 		{"GET /channels?topic=a&access_token=se;cret", nil, nil, false},
-		{"GET /channels?topic=a&index=1", nil, nil, false},
+		{"GET /channels?topic=a&consistency=local", nil, nil, false},
 		{"GET /channels?topic=a&topic=*", nil, nil, false},
 		{"GET /channels?topic=*", nil, nil, false},
 		{"GET /channels?topic=%2A", nil, nil, false},
