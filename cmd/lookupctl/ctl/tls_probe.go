@@ -24,6 +24,8 @@ import (
 const (
 	// maxProbes bounds the addresses that are tried, because any client can add one with its Host header.
 	maxProbes = 2 * client.MaxConcurrent
+	// triesPerReplica makes it likely that the connections through a load balancer reach every replica.
+	triesPerReplica = 4
 	// maxProbeResponse is the size in bytes up to which a response is read.
 	maxProbeResponse = 64 << 10
 )
@@ -86,7 +88,10 @@ func (p *program) probeRedirects(ctx context.Context, members []api.Member, wind
 		}
 	}
 	_ = client.Concurrently(ctx, toProbe, func(ctx context.Context, t *RedirectTarget) error {
-		t.Result, t.Cause = p.probe(ctx, t.Address)
+		t.Result = probeOK
+		for try := 0; try < triesPerReplica*len(members) && t.Result == probeOK; try++ {
+			t.Result, t.Cause = p.probe(ctx, t.Address)
+		}
 		return nil
 	})
 	return targets

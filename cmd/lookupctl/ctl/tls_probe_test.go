@@ -18,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -186,6 +187,9 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 		{"an older replica's address fails", func(_ *api.Status, m *api.Member) {
 			m.Addresses.HTTP = plain
 		}, false, false, "https://" + plain},
+		{"TLS is already required", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.Hosts, m.ClientTLS.Required = []api.PlainHost{{Host: plain}}, true
+		}, false, false, "-tls-required is already set"},
 		{"nsqds are exempt", func(_ *api.Status, m *api.Member) {
 			m.ClientTLS.NsqdAddress, m.ClientTLS.NsqdExempt = plain, true
 		}, true, true, "It is safe to require TLS."},
@@ -231,6 +235,24 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 				t.Errorf("got %+v, and\n%s", status, text)
 			}
 		})
+	}
+}
+
+func TestTLSStatusTriesEveryReplicaBehindABalancer(t *testing.T) {
+	root := signed(t, "root", nil)
+	good, bad := signed(t, "127.0.0.1", root), signed(t, "10.0.0.1", root)
+	var connections atomic.Int32
+	balancer := httptest.NewUnstartedServer(ok(""))
+	balancer.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		backends := []tls.Certificate{*bad, *good, *good}
+		return &tls.Config{Certificates: backends[connections.Add(1)%3:][:1]}, nil
+	}}
+	balancer.StartTLS()
+	defer balancer.Close()
+	s := readyForTLS()
+	s.Members[0].ClientTLS.Hosts = []api.PlainHost{{Host: balancer.Listener.Addr().String()}}
+	if text, status := tlsStatusOf(t, s, "--cacert", caFileOf(t, root)); status.Safe {
+		t.Errorf("one certificate of three lacks the address:\n%s", text)
 	}
 }
 

@@ -297,6 +297,8 @@ func writeTLSVerdict(pg *output.Page, status TLSStatus, s *api.Status, window ti
 	case onlyHTTPS && status.HTTPSSafe:
 		pg.Line("It is safe to set -tls-required only if the listed clients trust the CA.")
 		return
+	case (onlyHTTPS || status.ClusterSafe) && !offers(httpsOptional) && !offers(httpsOff):
+		pg.Line("-tls-required is already set, but something needs attention:")
 	case onlyHTTPS:
 		pg.Line("Not yet safe to set -tls-required:")
 	case status.ClusterSafe:
