@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -111,7 +112,7 @@ func checkValues(cmd *cobra.Command, args []string) error {
 		err, earlier := f.Value.Set(value), given[f.Name]
 		given[f.Name] = f.Value.String()
 		isFinal := slices.Contains(final, f.Name) || slices.Contains(final, f.Name+"="+earlier)
-		if isFinal && earlier != "" && earlier != given[f.Name] {
+		if isFinal && earlier != "" && !isSameValue(earlier, given[f.Name]) {
 			return usagef("--%s takes one value, but got %q and %q", f.Name, earlier, given[f.Name])
 		}
 		return err
@@ -120,6 +121,13 @@ func checkValues(cmd *cobra.Command, args []string) error {
 		return usagef("--%s must not be empty", narrowing)
 	}
 	return err
+}
+
+// isSameValue reports whether two values are equal, or are spellings of the same path.
+func isSameValue(a, b string) bool {
+	first, _ := filepath.Abs(a)
+	second, err := filepath.Abs(b)
+	return a == b || (err == nil && first == second && a != "-" && b != "-")
 }
 
 // namesFlag reports whether arg is one of the flags, with one dash or two. Text that only begins

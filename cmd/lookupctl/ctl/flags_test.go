@@ -147,3 +147,13 @@ func TestRepeatedFlagsKeepTheirMeaning(t *testing.T) {
 		t.Errorf("exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
 }
+
+func TestSpellingsOfOneFileAreOneValue(t *testing.T) {
+	a := serve(t, nil)
+	for second, refused := range map[string]bool{"./a.toml": false, "b.toml": true} {
+		r := lookupctl(t, a, "apply", "-f", "a.toml", "-f", second)
+		if strings.Contains(r.stderr.String(), "takes one value") != refused {
+			t.Errorf("%s: %s", second, r.stderr.String())
+		}
+	}
+}
