@@ -155,7 +155,8 @@ func (c *checker) checkMissedChannels() {
 			Where: []string{m.Name},
 			What:  fmt.Sprintf("%s could not fetch a new topic's channels from %s", Count(n, "nsqd"), Replica),
 			Why:   "until an nsqd creates a channel, that channel's consumers may miss messages",
-			Do: "to see which nsqds failed and why, search the log on " + m.Name + ": " +
+			Do: "after a fix, this clears when those nsqds next create a topic; " +
+				"to see which nsqds failed and why, search the log on " + m.Name + ": " +
 				"`journalctl -u raftlookupd | grep channels`",
 		}
 		if m.ClientTLS.Required && m.ClientTLS.CertificateRequired {
