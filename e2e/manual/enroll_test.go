@@ -142,7 +142,9 @@ func TestEnrollTimerIsHarmless(t *testing.T) {
 	s.on("nsqd2").startService("nsqd", "nsqd -lookupd-tcp-address lookup1:4160 -broadcast-http-port 1")
 	s.admin.prints(registered, "2")
 	expect("an unreachable nsqd", 3, "nsqd2", replicas...)
-	s.awaitLookupds("lookup1", "lookup2", "lookup3", "other")
+	// The timer adds the broadcast addresses, and never takes away an address that works.
+	enrolled := []string{"lookup1" + domain, "lookup1", "lookup2" + domain, "lookup3" + domain, "other"}
+	s.awaitLookupds(enrolled...)
 
 	s.on("nsqd2").run("systemctl stop nsqd")
 	s.on("other").powerOff()
@@ -152,5 +154,5 @@ func TestEnrollTimerIsHarmless(t *testing.T) {
 
 	s.on("lookup2").run("systemctl stop raftlookupd")
 	expect("no quorum", 3, "lookupctl: ", replicas...)
-	s.awaitLookupds("lookup1", "lookup2", "lookup3", "other")
+	s.awaitLookupds(enrolled...)
 }

@@ -122,7 +122,7 @@ func TestMigratingToASecuredCluster(t *testing.T) {
 	s.startNsqlookupds("old1", "old2")
 	blocks := steps(t, "docs/migrating.md#move-to-other-machines-or-ports", 4)
 	s.admin.run(withToken + blocks[0])
-	s.awaitLookupds("lookup1", "lookup2", "lookup3", "old1", "old2")
+	s.awaitLookupds("lookup1"+domain, "lookup2"+domain, "lookup3"+domain, "old1", "old2")
 
 	s.admin.run("lookupctl channel create later archive")
 	s.admin.run(withToken + blocks[3])
