@@ -53,22 +53,26 @@ func (p *program) leave(ctx context.Context, force bool) error {
 	}
 	p.out.Note("%s is leaving", before.Name)
 	// Wait until the replica has restarted without a cluster.
-	opening := false
+	restarting := false
 	_, err = p.pollUntil(ctx, "left", before, func(s *api.Status) (string, error) {
 		if s.Role != api.RoleNone && s.ID == before.ID {
 			return "its role is still " + string(s.Role), nil
 		}
-		// With a slow disk, HTTP is served before gossip starts, and until then a join is rejected.
-		if opening = s.Addresses.Gossip == "" && before.Addresses.Gossip != ""; opening {
-			return "it is opening its data path", nil
+		// The role changes before the replica closes its ports. With a slow disk, it then serves HTTP
+		// before gossip starts, and until then a join is rejected.
+		hasOldData := s.ID == before.ID && s.ClusterID != ""
+		isOpening := s.Addresses.Gossip == "" && before.Addresses.Gossip != ""
+		if restarting = hasOldData || isOpening; restarting {
+			return "it is restarting", nil
 		}
 		return "", nil
 	})
 	if errors.Is(err, errLostContact) && !errors.Is(ctx.Err(), context.Canceled) {
 		// The replica responds only once it has been removed, and has stored that.
 		p.out.Note("%v; it has left, but lookupctl could not confirm that it is empty and ready to join again", err)
-	} else if opening && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		p.out.Note("%s has left, but cannot join again until it has opened its data path; check its disk", before.Name)
+	} else if restarting && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		p.out.Note("%s has left, but cannot join again until it has reopened its data path; check its disk",
+			before.Name)
 	} else if err != nil {
 		return err
 	}

@@ -121,23 +121,29 @@ func TestLeaveAfterLosingContact(t *testing.T) {
 	}
 }
 
-func TestLeaveWaitsForTheDataPath(t *testing.T) {
+func TestLeaveWaitsForTheRestart(t *testing.T) {
 	const gossip = `,"addresses":{"gossip":"10.0.0.4:4163"}`
-	for _, opensIn := range []time.Duration{0, 10 * time.Second, time.Hour} {
-		inBubble(t, func(t *testing.T) {
-			a := serve(t, routes{
-				"GET /cluster/status": inOrder(statusOfR4("4", "c1", "voter", gossip),
-					lasting(opensIn, statusOfR4("", "", "none", ""), statusOfR4("9", "", "none", gossip))),
-				"POST /cluster/leave": ok(`{"message":"LEFT"}`),
+	for stage, meanwhile := range map[string]http.HandlerFunc{
+		"about to close its ports": statusOfR4("4", "c1", "none", gossip),
+		"opening its data path":    statusOfR4("", "", "none", ""),
+	} {
+		for _, lasts := range []time.Duration{0, 10 * time.Second, time.Hour} {
+			inBubble(t, func(t *testing.T) {
+				a := serve(t, routes{
+					"GET /cluster/status": inOrder(statusOfR4("4", "c1", "voter", gossip),
+						lasting(lasts, meanwhile, statusOfR4("9", "", "none", gossip))),
+					"POST /cluster/leave": ok(`{"message":"LEFT"}`),
+				})
+				began := time.Now()
+				r := &run{settings: func(s *settings) { s.pollEvery = 100 * time.Millisecond }}
+				r.do(t, "--addr", a.URL, "--timeout", "1m", "leave")
+				took, stderr := time.Since(began).Truncate(time.Second), r.stderr.String()
+				warned := strings.Contains(stderr, "data path")
+				if r.code != 0 || took != min(lasts, time.Minute) || warned != (lasts > time.Minute) {
+					t.Errorf("%s for %s: exit code %d after %s: %s", stage, lasts, r.code, took, stderr)
+				}
 			})
-			began := time.Now()
-			r := &run{settings: func(s *settings) { s.pollEvery = 100 * time.Millisecond }}
-			r.do(t, "--addr", a.URL, "--timeout", "1m", "leave")
-			took, warned := time.Since(began).Truncate(time.Second), strings.Contains(r.stderr.String(), "data path")
-			if r.code != 0 || took != min(opensIn, time.Minute) || warned != (opensIn > time.Minute) {
-				t.Errorf("opening in %s: exit code %d after %s: %s", opensIn, r.code, took, r.stderr.String())
-			}
-		})
+		}
 	}
 }
 
