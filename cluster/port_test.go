@@ -71,15 +71,27 @@ func TestReplicaWithoutClusterKeepsItsClientsPrivate(t *testing.T) {
 			s.Unauthorized = []findings.UnauthorizedClient{{Address: "private"}}
 			s.ClientTLS.Plain = []api.PlainClient{{Address: "private"}}
 			s.Deleted = []findings.Deleted{{Topic: "private"}}
+			s.DeniedNsqds = []string{"private"}
+			s.ExpiringNetworks, s.ExpiringCredentials = []string{"private"}, []string{"private"}
 		}
 		r := open(t, cfg)
+
+		cfg = testConfig(t)
+		cfg.Name, cfg.BootstrapExpect = "r2", 3
+		other := open(t, cfg)
+		r.detector.Table.AddAddress(other.data.ID, other.port.Addr().String())
+		if r.detector.Probe(t.Context(), other.data.ID); len(r.detector.About([]string{other.data.ID})) == 0 {
+			t.Fatal("the replica has no report of the other one")
+		}
+
 		table := peers.NewTable()
 		table.AddAddress(r.data.ID, r.port.Addr().String())
 		client := rpc.NewClient(openPort(t, fixedPeer{ID: "caller"}, r.keys, table), table)
 		defer client.Close()
-		body, err := client.Get(t.Context(), r.data.ID, rpc.StatsPath)
-		if err != nil || strings.Contains(string(body), "private") || !strings.Contains(string(body), "data_path") {
-			t.Errorf("got %s, error %v; want a report without the clients", body, err)
+		body, err := client.Get(t.Context(), r.data.ID, rpc.StatsPath+"?about="+other.data.ID)
+		if text := string(body); err != nil || strings.Contains(text, "private") ||
+			strings.Contains(text, other.data.ID) || !strings.Contains(text, "data_path") {
+			t.Errorf("got %s, error %v; want its own report, without the clients", body, err)
 		}
 	})
 }
