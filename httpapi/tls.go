@@ -49,8 +49,8 @@ func (s *Server) requireTLS(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		if isChannelFetch(r) && !s.mayRead(r) {
-			s.cfg.Channels.Rejected(r.RemoteAddr) // Trusting the certificate would not help an nsqd.
+		if s.cfg.TLSExemptNsqd && isChannelFetch(r) {
+			s.cfg.Channels.Rejected(r.RemoteAddr) // Only the auth file can have kept it from being exempt.
 		} else if r.URL.Path == channelsPath {
 			s.cfg.Channels.Redirected(r.RemoteAddr)
 		}

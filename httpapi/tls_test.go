@@ -1,15 +1,21 @@
 package httpapi
 
 import (
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
+	"github.com/raftlookupd/raftlookupd/internal/channelcheck"
+	"github.com/raftlookupd/raftlookupd/internal/metrics/counters"
 )
 
 func TestOnlyNsqdsFetchIsExemptFromTLS(t *testing.T) {
@@ -82,5 +88,30 @@ func TestProbeIsRedirectedBeforeTLSIsRequired(t *testing.T) {
 		if s.handler.ServeHTTP(w, r); w.Code != want {
 			t.Errorf("%s: got %d, want %d", scheme, w.Code, want)
 		}
+	}
+}
+
+// Without the exemption, a client may follow the redirect with a certificate, so it is not rejected yet.
+func TestWhyARedirectedFetchFailed(t *testing.T) {
+	rules := authFile(t)
+	for exempt, want := range map[bool]string{false: "tls", true: "permission"} {
+		synctest.Test(t, func(t *testing.T) {
+			var counted counters.Set
+			check := channelcheck.New(channelcheck.Config{
+				Logger:   slog.New(slog.DiscardHandler),
+				Counters: &counted,
+				Nsqds: func() map[netip.Addr]string {
+					return map[netip.Addr]string{netip.MustParseAddr("192.0.2.1"): "nsqd"}
+				},
+			})
+			go func() { _ = check.Run(t.Context()) }()
+			cfg := Config{Replica: newFakeReplica(t), Auth: rules, Channels: check, TLSRequired: true}
+			cfg.TLSExemptNsqd = exempt
+			New(cfg).handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/channels?topic=t", nil))
+			time.Sleep(10 * time.Second)
+			if got := counted.List(); len(got) != 1 || got[0].Values[0] != want {
+				t.Errorf("with exempt = %t: counted %v, want %s", exempt, got, want)
+			}
+		})
 	}
 }
