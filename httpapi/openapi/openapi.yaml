@@ -2396,7 +2396,8 @@ components:
         plain_hosts:
           description: >-
             the last 10 addresses to which plain HTTP was sent within a day, most recent first; omitted if none, and
-            for a caller who may read only some topics
+            for a caller who may read only some topics. With `-tls-required`, only clients that are known to follow the
+            redirect count
           type: array
           items: {$ref: '#/components/schemas/PlainHost'}
         failed_handshakes:

@@ -21,11 +21,16 @@ type plainHost struct {
 	last time.Time
 }
 
-// RecordHost records the address to which a plain HTTP request was sent.
-func (t *Tracker) RecordHost(r *http.Request) {
-	if isExempt(r) {
-		return
+// RecordRedirect records the address to which a request was redirected, if its client is known to follow.
+// Any other client, such as a port scanner, is cut off whether HTTPS works there or not.
+func (t *Tracker) RecordRedirect(r *http.Request) {
+	if followsRedirect(r.UserAgent()) && !isExempt(r) {
+		t.recordHost(r)
 	}
+}
+
+// recordHost records the address to which a plain HTTP request was sent.
+func (t *Tracker) recordHost(r *http.Request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.IndexFunc(t.hosts, func(h plainHost) bool { return h.host == r.Host }); i >= 0 {

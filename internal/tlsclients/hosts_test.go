@@ -49,3 +49,21 @@ func TestHosts(t *testing.T) {
 		}
 	})
 }
+
+func TestHostsOfRedirectedClients(t *testing.T) {
+	for _, c := range []struct {
+		agent, path string
+		recorded    bool
+	}{
+		{"Go-http-client/1.1", "/lookup", true},
+		{"Go-http-client/1.1", "/channels", false},
+		{"curl/8.5.0", "/lookup", false},
+	} {
+		var tracker Tracker
+		r := request("10.0.0.1", c.agent, c.path)
+		r.Host = "balancer"
+		if tracker.RecordRedirect(r); (len(tracker.Hosts()) > 0) != c.recorded {
+			t.Errorf("%+v: got %v", c, tracker.Hosts())
+		}
+	}
+}

@@ -68,7 +68,7 @@ func (t *Tracker) RecordPlain(r *http.Request) {
 	if isExempt(r) {
 		return
 	}
-	t.RecordHost(r)
+	t.recordHost(r)
 	client := plainClient{
 		address:   addressOf(r.RemoteAddr),
 		userAgent: sanitize(r.UserAgent()),

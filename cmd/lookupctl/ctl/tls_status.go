@@ -56,7 +56,9 @@ which each replica's plain requests were sent, such as a load balancer's, and at
 the broadcast address of each replica without -tls-exempt-nsqd. It sends no
 credentials, and trusts only the root in --cacert. A failure there is not safe,
 and neither is an nsqd that could not fetch a new topic's channels. An address
-that cannot be tried from here is listed as unchecked, and changes no verdict.`,
+that cannot be tried from here is listed as unchecked, and changes no verdict.
+Once a replica requires TLS, it reports only the addresses that Go programs and
+Prometheus use, because they are known to follow the redirect.`,
 		Example: `  lookupctl tls status
   lookupctl tls status --since 24h   # includes clients that connect rarely
   lookupctl -o json tls status | jq -e .safe`,

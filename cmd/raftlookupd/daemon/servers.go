@@ -74,7 +74,7 @@ func (d *Daemon) buildServers(hostname string) {
 		TLSExemptNsqd:   d.cfg.Security.ExemptNsqd,
 		PeerChannels:    d.node.PeerChannels,
 		OnPlainRequest:  d.plainRequestRecorder(),
-		OnRedirect:      d.tlsClients.RecordHost,
+		OnRedirect:      d.tlsClients.RecordRedirect,
 		OnUnauthorized:  d.recordUnauthorized,
 		OnSnapshotSaved: func() { d.lastBackup.record(time.Now()) },
 		Logger:          d.log,
