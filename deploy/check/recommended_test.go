@@ -55,7 +55,7 @@ func TestEveryDeploymentIsTheRecommendedOne(t *testing.T) {
 	if !strings.Contains(string(plain), "-without-quorum overlay") {
 		t.Error("cluster.sh does not set -without-quorum")
 	}
-	if !strings.Contains(string(secure), "-tls-exempt-nsqd") {
+	if !strings.Contains(string(secure), "-tls-exempt-nsqd=auto") {
 		t.Error("secure/cluster.sh suggests an nsqd without the CA, but does not set -tls-exempt-nsqd")
 	}
 	if n := strings.Count(string(secure), "-lookupd-tcp-address="); n != 3 {

@@ -134,7 +134,7 @@ func checkSecure(dir string, stops time.Duration) error {
 		s := program.Security
 		err = errors.Join(err,
 			unless(s.Cert != "" && s.CA != "" && s.Required == "true" && path.Base(s.AuthFile) == "auth.toml" &&
-				s.ExemptNsqd && s.MaxConnections*s.MaxTopics > 0,
+				s.ExemptNsqd == "auto" && s.MaxConnections*s.MaxTopics > 0,
 				"%s: want TLS except for nsqd, the auth file and limits, not %+v", name, s))
 		s.Cert, s.Key, s.CA, s.AuthFile = "", "", "", ""
 		if first.Required == "" {
@@ -156,7 +156,9 @@ func TestSecuredVariants(t *testing.T) {
 		{"secure/systemd.conf", "MAX_TOPICS=10000", "MAX_TOPICS=1000", "other limits"},
 		{"secure/docker-compose.yml", `RAFTLOOKUPD_TLS_REQUIRED: "true"`, `RAFTLOOKUPD_TLS_REQUIRED: "false"`,
 			"compose: want TLS"},
-		{"secure/kubernetes.yaml", "-tls-exempt-nsqd", "-tls-exempt-nsqd=false", "Kubernetes: want TLS"},
+		{"secure/kubernetes.yaml", "-tls-exempt-nsqd=auto", "-tls-exempt-nsqd=false", "Kubernetes: want TLS"},
+		// With true, a replica whose operator has overridden the file with -tls-required=all would not start.
+		{"secure/systemd.conf", "EXEMPT_NSQD=auto", "EXEMPT_NSQD=true", "want TLS"},
 		{"secure/kubernetes.yaml", "mountPath: /certs", "mountPath: /other", "/certs/tls.crt is in no volume"},
 		{"secure/kubernetes.yaml", "secretName: raftlookupd-tls\n          defaultMode",
 			"secretName: other\n          defaultMode", "no Certificate makes the secret other"},

@@ -19,7 +19,7 @@ fi
 secured=(
 	# The ports for nsqds (4160) and HTTP (4161).
 	-tls-cert "$DATA/certs/REPLICA.pem" -tls-key "$DATA/certs/REPLICA-key.pem" -tls-root-ca-file "$DATA/certs/ca.pem"
-	-tls-required -tls-exempt-nsqd -auth-file "$DATA/auth.toml"
+	-tls-required -tls-exempt-nsqd=auto -auth-file "$DATA/auth.toml"
 	-max-connections 10000 -max-connections-per-address 5000 -max-watches 5000
 	-max-topics 10000 -max-channels-per-topic 1000 -max-registrations-per-nsqd 10000
 	# The ports for other replicas (4162 and 4163). This also encrypts gossip.

@@ -18,7 +18,7 @@ x-settings: &settings
   # The ports for nsqds (4160) and HTTP (4161).
   RAFTLOOKUPD_TLS_ROOT_CA_FILE: /certs/ca.pem
   RAFTLOOKUPD_TLS_REQUIRED: "true"
-  RAFTLOOKUPD_TLS_EXEMPT_NSQD: "true" # nsqds need no CA.
+  RAFTLOOKUPD_TLS_EXEMPT_NSQD: auto # nsqds need no CA.
   RAFTLOOKUPD_AUTH_FILE: /etc/raftlookupd/auth.toml
   RAFTLOOKUPD_MAX_CONNECTIONS: 10000
   RAFTLOOKUPD_MAX_CONNECTIONS_PER_ADDRESS: 5000

@@ -289,7 +289,7 @@ spec:
         # address of a restarted pod.
         - -cluster-advertise-address=$(POD_IP)
         - -gossip-advertise-address=$(POD_IP)
-        - "-tls-exempt-nsqd"
+        - "-tls-exempt-nsqd=auto"
         - "-max-connections=10000"
         - "-max-connections-per-address=5000"
         - "-max-watches=5000"

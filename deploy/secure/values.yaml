@@ -5,7 +5,7 @@ nsqlookupd:
     enabled: true
   extraArgs:
   # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
-  - -tls-exempt-nsqd
+  - -tls-exempt-nsqd=auto
   - -max-connections=10000
   - -max-connections-per-address=5000
   - -max-watches=5000

@@ -159,8 +159,11 @@ func (p *parser) nextValue(o option, dashed string, args []string) (value string
 		return args[0], args[1:], nil
 	}
 	values := []string{"true", "false"}
-	if o.name == "tls-required" {
+	switch o.field.(type) {
+	case tlsRequiredField:
 		values = append(values, "all", "tcp-https")
+	case autoField:
+		values = append(values, "auto")
 	}
 	if len(args) == 0 || !slices.Contains(values, strings.ToLower(args[0])) {
 		return "true", args, nil

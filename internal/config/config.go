@@ -50,8 +50,8 @@ type Security struct {
 	ClientAuth string
 	// Required is "false", "true", "all" or "tcp-https", which is the same as "all".
 	Required string
-	// ExemptNsqd exempts an nsqd's request for a new topic's channels from Required.
-	ExemptNsqd bool
+	// ExemptNsqd is "false", "true" or "auto". See ExemptsNsqd.
+	ExemptNsqd string
 	// MinVersion ranges from "tls1.0" to "tls1.3".
 	MinVersion string
 
@@ -75,6 +75,13 @@ type Security struct {
 
 // RejectsPlainNsqds reports whether the TCP port requires TLS too.
 func (s Security) RejectsPlainNsqds() bool { return s.Required == "all" || s.Required == "tcp-https" }
+
+// ExemptsNsqd reports whether an nsqd's request for a new topic's channels is exempt from Required. The value
+// "auto" gives way to stricter settings, so that a shipped file can be combined with them.
+func (s Security) ExemptsNsqd() bool {
+	isForbidden := s.RejectsPlainNsqds() || s.RequiresClientCertificate()
+	return s.ExemptNsqd == "true" || (s.ExemptNsqd == "auto" && !isForbidden)
+}
 
 // RequiresClientCertificate reports whether TLS clients without a certificate are rejected.
 func (s Security) RequiresClientCertificate() bool {

@@ -96,6 +96,31 @@ func (f tlsRequiredField) get(c *Config) any { return *f(c) }
 
 func (f tlsRequiredField) show(c *Config) string { return textField(f).show(c) }
 
+// autoField is a boolean with a third value, "auto".
+type autoField func(*Config) *string
+
+func (f autoField) set(c *Config, value any) error {
+	if s, ok := value.(string); ok && strings.EqualFold(s, "auto") {
+		*f(c) = "auto"
+		return nil
+	}
+	b, err := parseBool(value)
+	if err != nil {
+		return mismatch("true, false or auto", value)
+	}
+	*f(c) = strconv.FormatBool(b)
+	return nil
+}
+
+func (f autoField) get(c *Config) any { return *f(c) }
+
+func (f autoField) show(c *Config) string {
+	if *f(c) == "auto" {
+		return quote(*f(c))
+	}
+	return *f(c)
+}
+
 type durationField func(*Config) *duration
 
 func (f durationField) set(c *Config, value any) error {

@@ -37,8 +37,11 @@ func (o option) inEnv() bool  { return !o.flagOnly }
 
 // isSwitch reports whether the flag may be given without a value.
 func (o option) isSwitch() bool {
-	_, threeValues := o.field.(tlsRequiredField)
-	return o.arg == "" || threeValues
+	switch o.field.(type) {
+	case tlsRequiredField, autoField:
+		return true
+	}
+	return o.arg == ""
 }
 
 // needsValue reports whether the option must have a non-empty value. For such an option, an empty

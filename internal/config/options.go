@@ -206,9 +206,12 @@ func securityOptions() []option {
 		},
 		{
 			name: "tls-exempt-nsqd",
+			arg:  "true|false|auto",
 			usage: "with -tls-required=true, still serve plain GET /channels?topic=NAME if it has no token and " +
-				"-auth-file allows it, so that nsqds get a new topic's channels without trusting the certificate",
-			field: boolField(func(c *Config) *bool { return &c.Security.ExemptNsqd }),
+				"-auth-file allows it, so that nsqds get a new topic's channels without trusting the certificate; " +
+				"-tls-required=all and required client certificates refuse true, and turn auto off",
+			field:  autoField(func(c *Config) *string { return &c.Security.ExemptNsqd }),
+			preset: "false",
 		},
 		{
 			name: "auth-file",

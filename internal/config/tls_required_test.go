@@ -49,15 +49,28 @@ func TestTLSExemptNsqd(t *testing.T) {
 		"-tls-client-auth-policy=require-verify -tls-required=false": "=require-verify forbids",
 	} {
 		flags := append(strings.Fields(args), "-tls-cert=c", "-tls-key=k", "-tls-root-ca-file=ca")
-		if c, err := Parse(flags, nil, io.Discard); err != nil || c.Security.ExemptNsqd {
-			t.Errorf("%q by default: %t, %v", args, c.Security.ExemptNsqd, err)
+		if c, err := Parse(flags, nil, io.Discard); err != nil || c.Security.ExemptsNsqd() {
+			t.Errorf("%q by default: %t, %v", args, c.Security.ExemptsNsqd(), err)
 		}
 		c, err := Parse(flags, []string{"RAFTLOOKUPD_TLS_EXEMPT_NSQD=true"}, io.Discard)
-		if conflict == "" && (err != nil || !c.Security.ExemptNsqd) {
-			t.Errorf("%q: %t, %v", args, c.Security.ExemptNsqd, err)
+		if conflict == "" && (err != nil || !c.Security.ExemptsNsqd()) {
+			t.Errorf("%q: %t, %v", args, c.Security.ExemptsNsqd(), err)
 		}
 		if conflict != "" && (err == nil || !strings.Contains(err.Error(), conflict)) {
 			t.Errorf("%q: got %v, want %q", args, err, conflict)
 		}
+		for _, auto := range []string{"-tls-exempt-nsqd=auto", "-tls-exempt-nsqd AUTO"} {
+			c, err := Parse(append(strings.Fields(auto), flags...), nil, io.Discard)
+			if err != nil || c.Security.ExemptsNsqd() != (conflict == "") {
+				t.Errorf("%q with %s: %t, %v", args, auto, c.Security.ExemptsNsqd(), err)
+			}
+		}
+	}
+	if c, err := Parse([]string{"-tls-exempt-nsqd", "-tls-cert=c", "-tls-key=k"}, nil, io.Discard); err != nil ||
+		c.Security.ExemptNsqd != "true" {
+		t.Errorf("without a value: %q, %v", c.Security.ExemptNsqd, err)
+	}
+	if _, err := Parse([]string{"-tls-exempt-nsqd=all"}, nil, io.Discard); err == nil {
+		t.Error("an unknown value was accepted")
 	}
 }

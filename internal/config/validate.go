@@ -67,7 +67,7 @@ func (s Security) validate(v *violations) {
 		v.add("-tls-cert and -tls-key: give both, or neither")
 	}
 	switch {
-	case !s.ExemptNsqd:
+	case !s.ExemptsNsqd():
 	case s.RejectsPlainNsqds():
 		v.add("-tls-exempt-nsqd: serves channels in plaintext, which -tls-required=%s forbids: "+
 			"set it to false, or use -tls-required=true", s.Required)

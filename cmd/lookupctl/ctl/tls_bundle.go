@@ -35,7 +35,7 @@ RAFTLOOKUPD_CLUSTER_TLS_CERT=/etc/raftlookupd/replica.pem
 RAFTLOOKUPD_CLUSTER_TLS_KEY=/etc/raftlookupd/replica-key.pem
 RAFTLOOKUPD_CLUSTER_TLS_CA=/etc/raftlookupd/ca.pem
 RAFTLOOKUPD_CLUSTER_TLS_NAME=%s
-RAFTLOOKUPD_TLS_EXEMPT_NSQD=true
+RAFTLOOKUPD_TLS_EXEMPT_NSQD=auto
 `
 	requireTLSSettings = `
 # Require TLS and check permissions. Later lines override earlier ones.

@@ -16,7 +16,7 @@ import (
 // uncoveredAddress returns the broadcast address if nsqds are redirected to HTTPS there and the
 // certificate does not cover it, and "" otherwise. At a loopback address, nsqds reach a sidecar instead.
 func (d *Daemon) uncoveredAddress() string {
-	if d.certs == nil || d.cfg.Security.Required == "false" || d.cfg.Security.ExemptNsqd {
+	if d.certs == nil || d.cfg.Security.Required == "false" || d.cfg.Security.ExemptsNsqd() {
 		return ""
 	}
 	address := d.broadcast()

@@ -24,19 +24,21 @@ func TestCertificateMustCoverTheBroadcastAddress(t *testing.T) {
 	ca := certstest.New(t, "ca")
 	files := ca.Replica(t)
 	for _, c := range []struct {
-		name, broadcast, required string
-		exempt, warns             bool
+		name, broadcast, required, exempt string
+		warns                             bool
 	}{
-		{"lookup1", "lookup1.example.com", "true", false, true},
-		{"lookup1", "lookup1.example.com", "all", false, true},
-		{"lookup1", "10.0.0.1", "true", false, true},
-		{"lookup1", "lookup1.example.com", "true", true, false},
-		{"lookup1", "lookup1.example.com", "false", false, false},
-		{"lookup1", "LOOKUP1", "true", false, false},
-		{"*.example.com", "lookup1.example.com", "true", false, false},
-		{"10.0.0.1", "10.0.0.1", "true", false, false},
-		{"2001:db8::1", "[2001:db8::1]", "true", false, false},
-		{"lookup1", "127.0.0.1", "all", false, false},
+		{"lookup1", "lookup1.example.com", "true", "false", true},
+		{"lookup1", "lookup1.example.com", "all", "false", true},
+		{"lookup1", "10.0.0.1", "true", "false", true},
+		{"lookup1", "lookup1.example.com", "true", "true", false},
+		{"lookup1", "lookup1.example.com", "true", "auto", false},
+		{"lookup1", "lookup1.example.com", "all", "auto", true},
+		{"lookup1", "lookup1.example.com", "false", "false", false},
+		{"lookup1", "LOOKUP1", "true", "false", false},
+		{"*.example.com", "lookup1.example.com", "true", "false", false},
+		{"10.0.0.1", "10.0.0.1", "true", "false", false},
+		{"2001:db8::1", "[2001:db8::1]", "true", "false", false},
+		{"lookup1", "127.0.0.1", "all", "false", false},
 	} {
 		certstest.Write(t, files, ca.Issue(t, time.Now(), c.name), nil)
 		cfg := testConfig(t, "r1")

@@ -121,7 +121,7 @@ func (d *Daemon) describe(s *findings.Report) {
 			Enabled:             true,
 			Required:            d.cfg.Security.Required != "false",
 			CertificateRequired: d.cfg.Security.RequiresClientCertificate(),
-			NsqdExempt:          d.cfg.Security.ExemptNsqd,
+			NsqdExempt:          d.cfg.Security.ExemptsNsqd(),
 			NsqdAddress:         d.clientPorts().Addresses().HTTP,
 			Hosts:               d.tlsClients.Hosts(),
 			ObservedMS:          s.UptimeMS,

@@ -71,7 +71,7 @@ func (d *Daemon) buildServers(hostname string) {
 			Raftlookupd: version.Binary,
 			PID:         os.Getpid(),
 		},
-		TLSExemptNsqd:   d.cfg.Security.ExemptNsqd,
+		TLSExemptNsqd:   d.cfg.Security.ExemptsNsqd(),
 		PeerChannels:    d.node.PeerChannels,
 		OnPlainRequest:  d.plainRequestRecorder(),
 		OnRedirect:      d.tlsClients.RecordRedirect,
