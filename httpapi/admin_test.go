@@ -105,6 +105,12 @@ func TestParametersThatWouldNarrowARequest(t *testing.T) {
 		{"/cluster/leave?force=true&name=r1.example.com&id=1&dry_run=false&other=x", "", false},
 		{"/cluster/leave?force=true&name=r1", "", false},
 		{"/cluster/remove?name=r2&dry_run=1", "", true},
+		{"/cluster/join?address=a:1&dry_run=true", "", true},
+		{"/cluster/transfer?dry_run=true", "", true},
+		{"/cluster/keyring?action=use&key=ab&dry_run=true", "", true},
+		{"/topic/undelete?topic=t&dry_run=true", "", true},
+		{"/channel/undelete?topic=t&channel=c&dry_run=true", "", true},
+		{"/topic/create?topic=t&dry_run=true", "", false}, // nsqlookupd ignores it too.
 		{"/cluster/restore?dry_run=true", "x", true},
 		{"/cluster/restore?topic=t", "x", true},
 		{"/cluster/restore/preview?topic=t", "x", true},

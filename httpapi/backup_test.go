@@ -205,7 +205,12 @@ func TestRestore(t *testing.T) {
 		f := newFakeBackups()
 		s := startBackups(t, f, func(c *Config) { c.MaxBodyBytes = 4 })
 		large := strings.Repeat("x", 2<<20)
-		for query, foreign := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
+		for query, foreign := range map[string]bool{
+			"":                       false,
+			"?force=false":           false,
+			"?force=true":            true,
+			"?dry_run=false&other=x": false,
+		} {
 			if got := exchange(t, s.addr, "POST /cluster/restore"+query, chunked(large)); got != okJSON(restored) {
 				t.Fatalf("%q: got %q", query, got)
 			}
