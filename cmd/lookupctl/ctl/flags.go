@@ -89,7 +89,8 @@ var finalFlags = map[string][]string{
 var narrowingFlags = map[string]string{"enroll": "state-file", "snapshot restore": "topic", "token create": "topics"}
 
 // checkValues rejects a command line of which cobra has silently dropped a part: a flag that became
-// the value of another, an overridden value of a final flag, or a narrowing flag that is empty.
+// the value of another, the later lines of a list, an overridden value of a final flag, or a narrowing
+// flag that is empty.
 func checkValues(cmd *cobra.Command, args []string) error {
 	flags := cmd.Flags()
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
@@ -105,6 +106,10 @@ func checkValues(cmd *cobra.Command, args []string) error {
 	again.AddFlagSet(flags)
 	err := again.ParseAll(args, func(f *pflag.Flag, value string) error {
 		if _, isList := f.Value.(pflag.SliceValue); isList {
+			// pflag reads only the first line of a comma-separated list.
+			if f.Value.Type() == "stringSlice" && strings.Contains(strings.TrimSpace(value), "\n") {
+				return usagef("--%s got several lines; separate its values with commas", f.Name)
+			}
 			given[f.Name] += value
 			return nil
 		}

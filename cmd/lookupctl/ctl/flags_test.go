@@ -103,6 +103,8 @@ func TestNoFlagIsDropped(t *testing.T) {
 		"token create ci --topics=":                    "--topics must not be empty",
 		"enroll --all --state-file=":                   "--state-file must not be empty",
 		"snapshot restore a --topic=":                  "--topic must not be empty",
+		"snapshot restore a --topic a\nb":              "--topic got several lines",
+		"token create ci --topics a\r\nb":              "--topics got several lines",
 		"token create ci --expires -1h":                "--expires must not be negative",
 
 		// These must be accepted.
@@ -114,6 +116,8 @@ func TestNoFlagIsDropped(t *testing.T) {
 		"token create ci --expires 1d --expires 24h":        "",
 		"token create ci --expires 0":                       "",
 		"token create ci --topics a --topics=":              "",
+		"token create ci --topics a,b\n":                    "",
+		"drain n1 --reason a\nb":                            "",
 		"topics -o table -o json --timeout 1s --timeout 2s": "",
 		"drain n1 --reason a --reason=--wait":               "",
 		"drain n1 --reason wait":                            "",
@@ -124,7 +128,7 @@ func TestNoFlagIsDropped(t *testing.T) {
 		"channel create -- t --timeout --addr":              "",
 	} {
 		a := serve(t, routes{})
-		r := lookupctl(t, a, strings.Fields(line)...)
+		r := lookupctl(t, a, strings.Split(line, " ")...)
 		if (r.code == exitUsage) != (want != "") || !strings.Contains(r.stderr.String(), want) {
 			t.Errorf("%s: exit code %d, %s, want %q", line, r.code, r.stderr.String(), want)
 		}
