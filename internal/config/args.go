@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -96,11 +97,19 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 
 // isSame reports whether two values of a flag are equal, or are spellings of the same path.
 func (o option) isSame(a, b string) bool {
-	if o.isPath() && a != b {
-		a, _ = filepath.Abs(a)
-		b, _ = filepath.Abs(b)
+	return a == b || (o.isPath() && IsSamePath(a, b))
+}
+
+// IsSamePath reports whether two paths name the same file, which need not exist yet.
+func IsSamePath(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	if errA == nil || errB == nil {
+		return os.SameFile(infoA, infoB)
 	}
-	return a == b
+	a, errA = filepath.Abs(a)
+	b, errB = filepath.Abs(b)
+	return errA == nil && errB == nil && a == b
 }
 
 // isProgramName reports whether an argument repeats the program's name, as a container's command

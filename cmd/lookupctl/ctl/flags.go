@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -130,9 +129,7 @@ func checkValues(cmd *cobra.Command, args []string) error {
 
 // isSameValue reports whether two values are equal, or are spellings of the same path.
 func isSameValue(a, b string) bool {
-	first, _ := filepath.Abs(a)
-	second, err := filepath.Abs(b)
-	return a == b || (err == nil && first == second && a != "-" && b != "-")
+	return a == b || (a != "-" && b != "-" && config.IsSamePath(a, b))
 }
 
 // namesFlag reports whether arg is one of the flags, with one dash or two. Text that only begins

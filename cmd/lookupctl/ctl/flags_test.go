@@ -2,8 +2,10 @@ package ctl
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -108,11 +110,12 @@ func TestNoFlagIsDropped(t *testing.T) {
 		"token create ci --expires -1h":                "--expires must not be negative",
 
 		// These must be accepted.
-		"apply -f a --file=a --prune --prune=1":             "",
-		"apply -f a --prune --prune=false":                  "",
-		"apply -f a --dry-run=false --dry-run":              "",
-		"apply -f -":                                        "",
-		"remove --id= --id 1":                               "",
+		"apply -f a --file=a --prune --prune=1":        "",
+		"apply -f a --prune --prune=false":             "",
+		"apply -f a --dry-run=false --dry-run":         "",
+		"enroll --all --state-file a --state-file ./a": "",
+		"apply -f -":          "",
+		"remove --id= --id 1": "",
 		"token create ci --expires 1d --expires 24h":        "",
 		"token create ci --expires 0":                       "",
 		"token create ci --topics a --topics=":              "",
@@ -153,8 +156,23 @@ func TestRepeatedFlagsKeepTheirMeaning(t *testing.T) {
 }
 
 func TestSpellingsOfOneFileAreOneValue(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(
+		os.MkdirAll("other/sub", 0o700),
+		os.WriteFile("a.toml", nil, 0o600),
+		os.WriteFile("other/a.toml", nil, 0o600),
+		os.Symlink("a.toml", "link.toml"),
+		os.Symlink("other/sub", "sub"),
+	); err != nil {
+		t.Fatal(err)
+	}
 	a := serve(t, nil)
-	for second, refused := range map[string]bool{"./a.toml": false, "b.toml": true} {
+	for second, refused := range map[string]bool{
+		"./a.toml":      false,
+		"link.toml":     false,
+		"b.toml":        true,
+		"sub/../a.toml": runtime.GOOS != "windows", // Windows removes .. before it follows links.
+	} {
 		r := lookupctl(t, a, "apply", "-f", "a.toml", "-f", second)
 		if strings.Contains(r.stderr.String(), "takes one value") != refused {
 			t.Errorf("%s: %s", second, r.stderr.String())
