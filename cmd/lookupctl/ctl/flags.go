@@ -3,6 +3,7 @@ package ctl
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -116,7 +117,7 @@ func checkValues(cmd *cobra.Command, args []string) error {
 		err, earlier := f.Value.Set(value), given[f.Name]
 		given[f.Name] = f.Value.String()
 		isFinal := slices.Contains(final, f.Name) || slices.Contains(final, f.Name+"="+earlier)
-		if isFinal && earlier != "" && !isSameValue(earlier, given[f.Name]) {
+		if isFinal && earlier != "" && !mayOverride(flags, f.Name, earlier, given[f.Name]) {
 			return usagef("--%s takes one value, but got %q and %q", f.Name, earlier, given[f.Name])
 		}
 		return err
@@ -127,9 +128,24 @@ func checkValues(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// isSameValue reports whether two values are equal, or are spellings of the same path.
-func isSameValue(a, b string) bool {
-	return a == b || (a != "-" && b != "-" && config.IsSamePath(a, b))
+// mayOverride reports whether a later value of a final flag neither changes what is deleted nor
+// prolongs a token.
+func mayOverride(flags *pflag.FlagSet, name, earlier, later string) bool {
+	if earlier == later {
+		return true
+	}
+	switch name {
+	case "file", "state-file":
+		return earlier != "-" && later != "-" && config.IsSamePath(earlier, later)
+	case "expires":
+		before, _ := time.ParseDuration(earlier)
+		after, _ := time.ParseDuration(later)
+		return before == 0 || (after != 0 && after < before) // 0 means never.
+	case "dry-run":
+		prune, err := flags.GetBool("prune")
+		return err == nil && !prune
+	}
+	return false
 }
 
 // namesFlag reports whether arg is one of the flags, with one dash or two. Text that only begins
