@@ -87,7 +87,7 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 		}
 		if _, list := o.field.(listField); list && line[name].value != nil {
 			value = fmt.Sprint(line[name].value, ",", value)
-		} else if earlier, _ := line[name].value.(string); o.mustNotLose(earlier) && !o.isSame(earlier, value) {
+		} else if earlier, _ := line[name].value.(string); o.discards(earlier, value) {
 			p.warn("%s: is repeated, so its earlier value is ignored", dashed) // The value may be a secret.
 		}
 		line[name] = typed{value, place{name: dashed}}
@@ -95,9 +95,13 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 	return line, words, nil
 }
 
-// isSame reports whether two values of a flag are equal, or are spellings of the same path.
-func (o option) isSame(a, b string) bool {
-	return a == b || (o.isPath() && IsSamePath(a, b))
+// discards reports whether repeating a flag loses a file or a protection, or falls back to the default
+// because the later value is empty. A default address is open on all interfaces.
+func (o option) discards(earlier, later string) bool {
+	if earlier == later || (o.isPath() && IsSamePath(earlier, later)) {
+		return false
+	}
+	return o.mustNotLose(earlier) || (later == "" && o.needsValue())
 }
 
 // IsSamePath reports whether two paths name the same file, which need not exist yet.

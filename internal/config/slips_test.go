@@ -121,6 +121,10 @@ func TestDiscardedProtectionsAndFilesWarn(t *testing.T) {
 		{"-config=r.toml -config=" + file(t, ""), "", "-config" + repeated, `auth_file = ""`},
 		{tls + "-tls-required -tls-required=false", "", "-tls-required" + repeated, `tls_required = "false"`},
 		{"-max-topics=5 -max-topics=0", "", "-max-topics" + repeated, "max_topics = 0"},
+		{"-http-address=127.0.0.1:4161 -http-address=", "",
+			"-http-address" + repeated + "\n-http-address: is empty, and was ignored", `http_address = "0.0.0.0:4161"`},
+		{"-data-path=a -data-path=", "",
+			"-data-path" + repeated + "\n-data-path: is empty, and was ignored", "raftlookupd.data"},
 
 		// These lose neither a protection nor a file by accident.
 		{"-auth-file= -allow-nsqd= -config=", "", "", `auth_file = ""`},
@@ -131,6 +135,8 @@ func TestDiscardedProtectionsAndFilesWarn(t *testing.T) {
 		{"-config=" + site + " -config=r.toml", "", "", `auth_file = "a"`},
 		{"-allow-nsqd=10.0.0.0/8 -allow-nsqd=", "", "", `allow_nsqd = ["10.0.0.0/8"]`},
 		{tls + "-tls-required=false -tls-required", "", "", `tls_required = "true"`},
+		{"-data-path=/data -data-path=b", "", "", `data_path = "b"`},
+		{"-log-prefix=a -log-prefix=", "", "", `log_prefix = ""`},
 		{"-log-level=warn -log-level=debug", "", "", `log_level = "debug"`},
 	} {
 		got, err := Parse(strings.Fields(c.args), []string{c.env}, io.Discard)
