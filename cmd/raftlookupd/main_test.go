@@ -10,6 +10,16 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
+func TestRecoverTakesOneDataPath(t *testing.T) {
+	empty := t.TempDir()
+	for second, want := range map[string]int{t.TempDir(): exitUsage, empty + "/": exitFailed} {
+		err := recoverCluster([]string{"-data-path", empty, "-data-path", second}, io.Discard, io.Discard)
+		if got := exitCode(io.Discard, err); got != want {
+			t.Errorf("%s: exit code %d, want %d: %v", second, got, want, err)
+		}
+	}
+}
+
 // The supervisor gives up only if a file is wrong, and not if the system has failed to read it.
 func TestSettingsExitCodeIsForLastingFaults(t *testing.T) {
 	if runtime.GOOS != "linux" {

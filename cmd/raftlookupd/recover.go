@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
+	"github.com/raftlookupd/raftlookupd/internal/config"
 )
 
 const recoverHelp = `raftlookupd recover turns one surviving replica into a new cluster, after a
@@ -25,7 +26,14 @@ https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#when-th
 func recoverCluster(args []string, out, logTo io.Writer) error {
 	flags := flag.NewFlagSet("recover", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	path := flags.String("data-path", "", "")
+	var path string
+	flags.Func("data-path", "", func(value string) error {
+		if path != "" && !config.IsSamePath(path, value) {
+			return fmt.Errorf("it takes one value, and already has %q", path)
+		}
+		path = value
+		return nil
+	})
 	yes := flags.Bool("yes", false, "")
 	err := flags.Parse(args)
 	switch {
@@ -34,12 +42,12 @@ func recoverCluster(args []string, out, logTo io.Writer) error {
 		return err
 	case err == nil && flags.NArg() > 0:
 		err = fmt.Errorf("unexpected argument %q", flags.Arg(0))
-	case err == nil && *path == "":
+	case err == nil && path == "":
 		err = errors.New("-data-path is required")
 	}
 	if err != nil {
 		return usageError{fmt.Errorf("recover: %w (usage: see raftlookupd recover -help)", err)}
 	}
 	log := slog.New(slog.NewTextHandler(logTo, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	return daemon.Recover(out, *path, *yes, log)
+	return daemon.Recover(out, path, *yes, log)
 }
