@@ -69,7 +69,10 @@ func (s *Server) namesAnotherReplica(q query) bool {
 	label, _, _ := strings.Cut(ownName, ".")
 	name, hasName := q.get("name")
 	id, hasID := q.get("id")
-	return (hasName && name != ownName && name != label) || (hasID && id != ownID)
+	if name == "" && id == "" {
+		return hasName || hasID // An unset variable may have stood for any replica.
+	}
+	return (name != "" && name != ownName && name != label) || (id != "" && id != ownID)
 }
 
 // removedSince compares an earlier list of members with the current status. It returns the
