@@ -110,6 +110,7 @@ func TestParametersThatWouldNarrowARequest(t *testing.T) {
 		{"/cluster/remove?name=r2&dry_run=1", "", true},
 		{"/cluster/join?address=a:1&dry_run=true", "", true},
 		{"/cluster/transfer?dry_run=true", "", true},
+		{"/cluster/snapshot/saved?dry_run=true", "", true},
 		{"/cluster/keyring?action=use&key=ab&dry_run=true", "", true},
 		{"/topic/undelete?topic=t&dry_run=true", "", true},
 		{"/channel/undelete?topic=t&channel=c&dry_run=true", "", true},

@@ -124,7 +124,7 @@ func noDryRun(h handlerFunc) handlerFunc {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
 		for _, value := range r.URL.Query()["dry_run"] {
 			if dryRun, ok := parseFlag(value, true); dryRun || !ok {
-				return unsupported("this route has no dry_run; a restore can be tried with " + previewPath)
+				return unsupported("this route has no dry_run; only a restore can be tried, with " + previewPath)
 			}
 		}
 		return h(s, w, r)

@@ -102,7 +102,7 @@ func table() []entry {
 		onGet(Read, "/cluster/keyring", withQuery((*Server).keyring)),
 		onPost(Admin, "/cluster/keyring", noDryRun(withQuery((*Server).keyring))),
 		onGet(Admin, snapshotPath, withQuery((*Server).snapshot)),
-		onPost(Admin, savedPath, withQuery((*Server).snapshotSaved)),
+		onPost(Admin, savedPath, noDryRun(withQuery((*Server).snapshotSaved))),
 		onPost(Admin, restorePath, noDryRun((*Server).restore)),
 		onPost(Admin, previewPath, (*Server).restore),
 		onPost(Admin, restoreTopicsPath, (*Server).restore),

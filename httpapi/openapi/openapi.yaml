@@ -1425,6 +1425,8 @@ paths:
         Sets `last_backup` in the status of every replica. The cluster then expects another backup within
         `-backup-max-age`. This needs no quorum. `lookupctl snapshot save` calls it. Nothing is recorded if the last
         snapshot that this replica sent was unconfirmed.
+      parameters:
+      - $ref: '#/components/parameters/noDryRun'
       responses:
         '200':
           description: The request was accepted.
