@@ -103,7 +103,7 @@ func readyForTLS() api.Status {
 		Role:         api.RoleLeader,
 		Alive:        true,
 		AppliedIndex: 9,
-		ClusterTLS:   api.ClusterTLS{Mode: api.TLSPrefer, Until: time.Now()},
+		ClusterTLS:   api.ClusterTLS{Mode: api.TLSPrefer, Until: time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)},
 		ClientTLS:    api.ClientTLS{Enabled: true, ObservedMS: 100_000},
 	}}}
 	s.Summary.Title = "Healthy"
