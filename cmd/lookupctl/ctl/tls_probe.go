@@ -88,20 +88,41 @@ func (p *program) probeRedirects(ctx context.Context, members []api.Member, wind
 		}
 	}
 	_ = client.Concurrently(ctx, toProbe, func(ctx context.Context, t *RedirectTarget) error {
-		t.Result = probeOK
-		for try := 0; try < triesPerReplica*len(members) && t.Result == probeOK; try++ {
-			t.Result, t.Cause = p.probe(ctx, t.Address)
-		}
+		t.Result, t.Cause = p.probeServers(ctx, t.Address, triesPerReplica*len(members))
 		return nil
 	})
 	return targets
 }
 
-// probe follows a redirect to an address as a client would, but without any credentials.
-func (p *program) probe(ctx context.Context, address string) (result ProbeResult, cause string) {
+// probeServers tries to reach every server behind an address, and returns the worst result. It repeats
+// the probe for a load balancer, and then dials each IP address, because another client's resolver may
+// prefer any of them.
+func (p *program) probeServers(ctx context.Context, address string, tries int) (result ProbeResult, cause string) {
+	for range tries {
+		if result, cause = p.probe(ctx, address, address); result != probeOK {
+			return result, cause
+		}
+	}
+	name, port, _ := net.SplitHostPort(address)
+	ips := hostaddr.LookUp(ctx, p.host, name)
+	for _, ip := range ips[:min(len(ips), tries)] {
+		switch got, why := p.probe(ctx, address, net.JoinHostPort(ip.String(), port)); got {
+		case probeFailed:
+			return got, "at " + ip.String() + ", " + why
+		case probeUnchecked:
+			result, cause = got, why
+		case probeOK:
+		}
+	}
+	return result, cause
+}
+
+// probe follows a redirect to an address as a client would, but without any credentials. It connects to
+// server, which is the address itself or one to which that resolves.
+func (p *program) probe(ctx context.Context, address, server string) (result ProbeResult, cause string) {
 	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(p.client.Timeout))
 	defer cancel()
-	raw, err := p.host.DialContext(ctx, "tcp", address)
+	raw, err := p.host.DialContext(ctx, "tcp", server)
 	if err != nil {
 		return probeUnchecked, "cannot connect from here: " + api.OneLine(err)
 	}

@@ -25,9 +25,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	captured "github.com/raftlookupd/raftlookupd/testkit/output"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// signed returns a certificate for an IP address, or a CA if the name is none. A nil issuer makes a root.
+// signed returns a certificate for an IP address or a qualified name, and otherwise a CA. A nil issuer
+// makes a root.
 func signed(t *testing.T, name string, issuer *tls.Certificate) *tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -42,6 +44,8 @@ func signed(t *testing.T, name string, issuer *tls.Certificate) *tls.Certificate
 	}
 	if ip := net.ParseIP(name); ip != nil {
 		template.IsCA, template.IPAddresses = false, []net.IP{ip}
+	} else if strings.Contains(name, ".") {
+		template.IsCA, template.DNSNames = false, []string{name}
 	}
 	if issuer == nil {
 		issuer = &tls.Certificate{Leaf: template, PrivateKey: key}
@@ -253,6 +257,40 @@ func TestTLSStatusTriesEveryReplicaBehindABalancer(t *testing.T) {
 	s.Members[0].ClientTLS.Hosts = []api.PlainHost{{Host: balancer.Listener.Addr().String()}}
 	if text, status := tlsStatusOf(t, s, "--cacert", caFileOf(t, root)); status.Safe {
 		t.Errorf("one certificate of three lacks the address:\n%s", text)
+	}
+}
+
+func TestTLSStatusTriesEveryAddressOfAName(t *testing.T) {
+	const shared, down = "all.example.com", ""
+	for want, certificates := range map[ProbeResult][]string{
+		probeOK:        {shared, shared, shared},
+		probeUnchecked: {shared, down, shared},
+		probeFailed:    {shared, down, "lookup3.example.com"},
+	} {
+		inBubble(t, func(t *testing.T) {
+			network, root := simnet.New(1), signed(t, "root", nil)
+			simulatedHosts.Store(t, network.Add("local", "10.0.0.9").Host())
+			ips := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
+			network.SetName(shared, ips...)
+			for i, name := range certificates {
+				machine := network.Add(fmt.Sprint("lookup", i+1), ips[i])
+				if name == down {
+					continue
+				}
+				l, err := machine.Host().Listen("tcp", ips[i]+":4161")
+				if err != nil {
+					t.Fatal(err)
+				}
+				config := &tls.Config{Certificates: []tls.Certificate{*signed(t, name, root)}}
+				serveAt(t, tls.NewListener(l, config), nil)
+			}
+			s := readyForTLS()
+			s.Members[0].ClientTLS.Hosts = []api.PlainHost{{Host: shared + ":4161"}}
+			text, status := tlsStatusOf(t, s, "--cacert", caFileOf(t, root))
+			if status.RedirectTargets[0].Result != want || status.Safe != (want != probeFailed) {
+				t.Errorf("certificates for %q: want %s, got\n%s", certificates, want, text)
+			}
+		})
 	}
 }
 

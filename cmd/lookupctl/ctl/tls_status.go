@@ -58,7 +58,8 @@ credentials, and trusts only the root in --cacert. A failure there is not safe,
 and neither is an nsqd that could not fetch a new topic's channels. An address
 that cannot be tried from here is listed as unchecked, and changes no verdict.
 Once a replica requires TLS, it reports only the addresses that Go programs and
-Prometheus use, because they are known to follow the redirect.`,
+Prometheus use, because they are known to follow the redirect. Through a load
+balancer that pins each client to one replica, only that replica is tried.`,
 		Example: `  lookupctl tls status
   lookupctl tls status --since 24h   # includes clients that connect rarely
   lookupctl -o json tls status | jq -e .safe`,
