@@ -173,7 +173,7 @@ func httpsProblem(m api.Member, found []api.Finding, window time.Duration) strin
 		return "it does not report its clients: start it with -tls-cert, or upgrade it"
 	case hasFailedFetch(m, found):
 		return "an nsqd could not fetch the channels of its last new topic: see lookupctl doctor"
-	case !c.Required && c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
+	case c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
 		return "it requires a client certificate, which nsqd cannot present: change -tls-client-auth-policy"
 	case !c.Required && missing > 0:
 		return fmt.Sprintf("retry in %s: it has just started, and consumers poll only once a minute",
