@@ -84,8 +84,9 @@ type problem struct{ counter, text string }
 
 var (
 	notFollowed = &problem{"tls", "it was redirected to HTTPS and did not follow: " +
-		"set -tls-exempt-nsqd, or check that this replica's certificate covers its broadcast address and includes " +
-		"any intermediates, and that nsqd was started with SSL_CERT_FILE set to a CA file that its user can read; " +
+		"set -tls-exempt-nsqd=auto, or check that this replica's certificate covers its broadcast address " +
+		"and includes any intermediates, " +
+		"and that nsqd was started with SSL_CERT_FILE set to a CA file that its user can read; " +
 		"if -tls-client-auth-policy requires a certificate, set -tls-required=false, because nsqd cannot present one"}
 	rejected = &problem{"permission",
 		"the auth file denies the request: grant the read permission to its network or to the anonymous entry"}

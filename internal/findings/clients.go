@@ -70,7 +70,8 @@ func (c *checker) checkDeniedNsqds() {
 		Kind:  NsqdDenied,
 		Where: replicas,
 		What:  "the auth file denies the read permission to nsqds: they include " + joinNames(nsqds),
-		Why:   "such an nsqd cannot fetch the channels of a new topic, so those channels may miss messages",
+		Why: "such an nsqd cannot fetch the channels of a new topic, so those channels may miss messages, " +
+			"unless it reaches the replicas' broadcast addresses from another network that may read",
 		Do: "grant read to the networks from which they connect, including IPv6 and any second interface; " +
 			"to list all of these nsqds, search the log: `journalctl -u raftlookupd | grep channels`",
 	})
