@@ -22,7 +22,7 @@ type plainHost struct {
 }
 
 // RecordRedirect records the address to which a request was redirected, if its client is known to follow.
-// Any other client, such as a port scanner, is cut off whether HTTPS works there or not.
+// Any other client may be one that never tries HTTPS there, such as a port scanner.
 func (t *Tracker) RecordRedirect(r *http.Request) {
 	if followsRedirect(r.UserAgent()) && !isExempt(r) {
 		t.recordHost(r)
