@@ -206,10 +206,10 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 		{"nsqds have no certificate", func(_ *api.Status, m *api.Member) {
 			m.ClientTLS.NsqdAddress, m.ClientTLS.CertificateRequired = "lookup1.invalid:4161", true
 		}, false, false, "which nsqd cannot present"},
-		{"nsqds have no certificate, and TLS is already required", func(_ *api.Status, m *api.Member) {
+		{"certificates are already required, perhaps of a sidecar", func(_ *api.Status, m *api.Member) {
 			m.ClientTLS.NsqdAddress, m.ClientTLS.CertificateRequired = "lookup1.invalid:4161", true
 			m.ClientTLS.Required = true
-		}, false, false, "which nsqd cannot present"},
+		}, true, true, "unless a sidecar presents one"},
 		{"a sidecar has one", func(_ *api.Status, m *api.Member) {
 			m.ClientTLS.NsqdAddress, m.ClientTLS.CertificateRequired = plain, true
 		}, true, true, plain + " is unchecked"},

@@ -173,7 +173,7 @@ func httpsProblem(m api.Member, found []api.Finding, window time.Duration) strin
 		return "it does not report its clients: start it with -tls-cert, or upgrade it"
 	case hasFailedFetch(m, found):
 		return "an nsqd could not fetch the channels of its last new topic: see lookupctl doctor"
-	case c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
+	case !c.Required && c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
 		return "it requires a client certificate, which nsqd cannot present: change -tls-client-auth-policy"
 	case !c.Required && missing > 0:
 		return fmt.Sprintf("retry in %s: it has just started, and consumers poll only once a minute",
@@ -277,6 +277,11 @@ func writeTLSVerdict(pg *output.Page, status TLSStatus, s *api.Status, window ti
 		if slices.ContainsFunc(s.Members, func(m api.Member) bool { return !m.ClientTLS.NsqdExempt }) {
 			pg.Paragraph("nsqds are not listed. They must trust the CA too, unless every replica has -tls-exempt-nsqd.")
 		}
+	}
+	needsSidecar := func(m api.Member) bool { return m.ClientTLS.Required && m.ClientTLS.CertificateRequired }
+	if slices.ContainsFunc(s.Members, needsSidecar) {
+		pg.Paragraph("The replicas require a client certificate, which nsqd cannot present. New topics miss " +
+			"messages unless a sidecar presents one for each nsqd, which this command cannot check.")
 	}
 	offersHTTPS := offers(httpsOptional) || offers(httpsRequired)
 	usesMTLS := slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.Mode.Enabled() })
