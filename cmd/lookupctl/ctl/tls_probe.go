@@ -104,14 +104,18 @@ func (p *program) probeServers(ctx context.Context, address string, tries int) (
 		}
 	}
 	name, port, _ := net.SplitHostPort(address)
-	ips := hostaddr.LookUp(ctx, p.host, name)
+	resolving, cancel := context.WithTimeout(ctx, client.DialTimeout(p.client.Timeout))
+	defer cancel()
+	ips, err := hostaddr.Resolve(resolving, p.host, name)
+	if err != nil {
+		return probeUnchecked, "cannot list its IP addresses: " + api.OneLine(err)
+	}
 	for _, ip := range ips[:min(len(ips), tries)] {
-		switch got, why := p.probe(ctx, address, net.JoinHostPort(ip.String(), port)); got {
-		case probeFailed:
-			return got, "at " + ip.String() + ", " + why
-		case probeUnchecked:
-			result, cause = got, why
-		case probeOK:
+		if got, why := p.probe(ctx, address, net.JoinHostPort(ip.String(), port)); got != probeOK {
+			result, cause = got, "at "+ip.String()+", "+why
+		}
+		if result == probeFailed {
+			break
 		}
 	}
 	return result, cause

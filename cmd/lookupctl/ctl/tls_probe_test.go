@@ -15,6 +15,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,6 +25,8 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	captured "github.com/raftlookupd/raftlookupd/testkit/output"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
@@ -264,18 +267,29 @@ func TestTLSStatusTriesEveryReplicaBehindABalancer(t *testing.T) {
 	}
 }
 
+// slowResolver takes almost as long for a lookup as a dial may.
+type slowResolver struct{ host.Network }
+
+func (r slowResolver) LookupNetIP(ctx context.Context, family, name string) ([]netip.Addr, error) {
+	if !await.Sleep(ctx, 2500*time.Millisecond) {
+		return nil, ctx.Err()
+	}
+	return r.Network.LookupNetIP(ctx, family, name)
+}
+
 func TestTLSStatusTriesEveryAddressOfAName(t *testing.T) {
 	const shared, down = "all.example.com", ""
 	for want, certificates := range map[ProbeResult][]string{
 		probeOK:        {shared, shared, shared},
 		probeUnchecked: {shared, down, shared},
-		probeFailed:    {shared, down, "lookup3.example.com"},
+		probeFailed:    {shared, down, "lookup3.example.com", down},
 	} {
 		inBubble(t, func(t *testing.T) {
 			network, root := simnet.New(1), signed(t, "root", nil)
-			simulatedHosts.Store(t, network.Add("local", "10.0.0.9").Host())
-			ips := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
-			network.SetName(shared, ips...)
+			local := network.Add("local", "10.0.0.9").Host()
+			simulatedHosts.Store(t, host.Host{Network: slowResolver{local.Network}})
+			ips := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"}
+			network.SetName(shared, ips[:len(certificates)]...)
 			for i, name := range certificates {
 				machine := network.Add(fmt.Sprint("lookup", i+1), ips[i])
 				if name == down {
