@@ -101,6 +101,9 @@ func checkValues(cmd *cobra.Command, args []string) error {
 		}
 	}
 	final, narrowing := finalFlags[commandName(cmd)], narrowingFlags[commandName(cmd)]
+	if onlyCreates(cmd) {
+		final = slices.DeleteFunc(slices.Clone(final), func(flag string) bool { return flag == "dry-run=true" })
+	}
 	given := map[string]string{}
 	again := pflag.NewFlagSet("", pflag.ContinueOnError)
 	again.AddFlagSet(flags)
@@ -117,7 +120,7 @@ func checkValues(cmd *cobra.Command, args []string) error {
 		err, earlier := f.Value.Set(value), given[f.Name]
 		given[f.Name] = f.Value.String()
 		isFinal := slices.Contains(final, f.Name) || slices.Contains(final, f.Name+"="+earlier)
-		if isFinal && earlier != "" && !mayOverride(flags, f.Name, earlier, given[f.Name]) {
+		if isFinal && earlier != "" && !mayOverride(f.Name, earlier, given[f.Name]) {
 			return usagef("--%s takes one value, but got %q and %q", f.Name, earlier, given[f.Name])
 		}
 		return err
@@ -128,9 +131,16 @@ func checkValues(cmd *cobra.Command, args []string) error {
 	return err
 }
 
+// onlyCreates reports whether cmd is an apply or a restore that deletes nothing.
+func onlyCreates(cmd *cobra.Command) bool {
+	prune, _ := cmd.Flags().GetBool("prune")
+	name := commandName(cmd)
+	return (name == "apply" && !prune) || (name == "snapshot restore" && cmd.Flags().Changed("topic"))
+}
+
 // mayOverride reports whether a later value of a final flag neither changes what is deleted nor
 // prolongs a token.
-func mayOverride(flags *pflag.FlagSet, name, earlier, later string) bool {
+func mayOverride(name, earlier, later string) bool {
 	if earlier == later {
 		return true
 	}
@@ -141,9 +151,6 @@ func mayOverride(flags *pflag.FlagSet, name, earlier, later string) bool {
 		before, _ := time.ParseDuration(earlier)
 		after, _ := time.ParseDuration(later)
 		return before == 0 || (after != 0 && after < before) // 0 means never.
-	case "dry-run":
-		prune, err := flags.GetBool("prune")
-		return err == nil && !prune
 	}
 	return false
 }

@@ -111,11 +111,13 @@ func TestNoFlagIsDropped(t *testing.T) {
 		"token create ci --expires -1h":                "--expires must not be negative",
 
 		// These must be accepted.
-		"apply -f a --file=a --prune --prune=1":        "",
-		"apply -f a --prune --prune=false":             "",
-		"apply -f a --dry-run --dry-run=false":         "",
-		"apply -f a --dry-run=false --dry-run":         "",
-		"enroll --all --state-file a --state-file ./a": "",
+		"apply -f a --file=a --prune --prune=1":           "",
+		"apply -f a --prune --prune=false":                "",
+		"apply -f a --dry-run --dry-run=false":            "",
+		"apply -f a --dry-run=false --dry-run":            "",
+		"enroll --all --state-file a --state-file ./a":    "",
+		"apply -fa -prune -dry-run -dry-run=0 -prune=0":   "",
+		"snapshot restore a -dry-run -dry-run=0 -topic t": "",
 		"apply -f -":          "",
 		"remove --id= --id 1": "",
 		"token create ci --expires 1d --expires 24h":        "",
