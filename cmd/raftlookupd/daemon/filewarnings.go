@@ -36,7 +36,8 @@ func (d *Daemon) fileWarnings() []string {
 	if address := d.uncoveredAddress(); address != "" {
 		warnings = append(warnings, fmt.Sprintf("certificate %s does not cover the broadcast address %s, so nsqds "+
 			"cannot fetch the channels of new topics, and messages may be lost: "+
-			"set -tls-exempt-nsqd=auto, or add that name to the certificate", d.cfg.Security.Cert, address))
+			"add that name to the certificate, or set -tls-exempt-nsqd=auto unless you use -tls-required=all "+
+			"or require client certificates", d.cfg.Security.Cert, address))
 	}
 	slices.Sort(warnings)
 	warnings = slices.Compact(warnings)
