@@ -98,10 +98,13 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 // discards reports whether repeating a flag loses a file or a protection, or falls back to the default
 // because the later value is empty. A default address is open on all interfaces.
 func (o option) discards(earlier, later string) bool {
-	if earlier == later || (o.isPath() && IsSamePath(earlier, later)) {
+	switch {
+	case earlier == later:
 		return false
+	case o.mustNotLose(earlier):
+		return !o.isPath() || !IsSamePath(earlier, later)
 	}
-	return o.mustNotLose(earlier) || (later == "" && o.needsValue())
+	return later == "" && o.needsValue()
 }
 
 // IsSamePath reports whether two paths name the same file, which need not exist yet.
