@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -12,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"time"
 
@@ -28,6 +30,8 @@ const (
 	triesPerReplica = 4
 	// maxProbeResponse is the size in bytes up to which a response is read.
 	maxProbeResponse = 64 << 10
+	// minPublicRoots tells a bundle of public roots, which has more than a hundred, from a private CA file.
+	minPublicRoots = 50
 )
 
 // ProbeResult is the outcome of trying HTTPS at an address.
@@ -142,7 +146,7 @@ func (p *program) probe(ctx context.Context, address, server string) (result Pro
 		return probeFailed, "the TLS handshake failed: " + api.OneLine(err)
 	}
 	err = p.verifyWithRootOnly(name, conn.ConnectionState().PeerCertificates)
-	ca := cmp.Or(p.creds.Files.CA, p.getenv("SSL_CERT_FILE"))
+	ca := p.clusterCAFile()
 	switch isUnknown := errors.As(err, new(x509.UnknownAuthorityError)); {
 	case isUnknown && ca == "":
 		return probeUnchecked, "its CA is unknown, or an intermediate is missing; pass the root with --cacert"
@@ -154,6 +158,19 @@ func (p *program) probe(ctx context.Context, address, server string) (result Pro
 		return probeFailed, "a proxy there forwards HTTPS in plaintext, so the redirect loops; it must use TLS too"
 	}
 	return probeOK, ""
+}
+
+// clusterCAFile returns the file that the operator has named as the cluster's CA, or "". Some systems set
+// SSL_CERT_FILE to their public roots, which say nothing about the cluster.
+func (p *program) clusterCAFile() string {
+	if p.creds.Files.CA != "" {
+		return p.creds.Files.CA
+	}
+	path := p.getenv("SSL_CERT_FILE")
+	if text, err := os.ReadFile(path); err != nil || bytes.Count(text, []byte("BEGIN CERTIFICATE")) >= minPublicRoots {
+		return ""
+	}
+	return path
 }
 
 // verifyWithRootOnly verifies a server's certificates as a client would that has only the root. An

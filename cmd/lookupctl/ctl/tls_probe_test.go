@@ -18,6 +18,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -96,6 +97,7 @@ func serveHTTPS(t *testing.T, code int, chain ...*tls.Certificate) string {
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequestClientCert}
 	s.StartTLS()
 	t.Cleanup(func() {
+		_ = s.Config.Shutdown(context.Background()) // Close alone would interrupt the last handshake.
 		if s.Close(); errorLog.String() != "" {
 			t.Errorf("a replica would count this as a client that fails: %s", errorLog.String())
 		}
@@ -175,6 +177,19 @@ func TestTLSStatusTriesWhereClientsAreRedirected(t *testing.T) {
 				t.Errorf("the text is\n%s", text)
 			}
 		})
+	}
+}
+
+func TestTLSStatusWithRootsInTheEnvironment(t *testing.T) {
+	s := readyForTLS()
+	s.Members[0].ClientTLS.NsqdAddress = serveHTTPS(t, 200, signed(t, "127.0.0.1", signed(t, "root", nil)))
+	replica := serve(t, routes{"GET /cluster/status": okJSON(s)})
+	other := []*tls.Certificate{signed(t, "another root", nil)}
+	for roots, want := range map[int]string{2: "Not yet safe", 140: "It is safe"} {
+		r := &run{env: []string{"SSL_CERT_FILE=" + caFileOf(t, slices.Repeat(other, roots)...)}}
+		if text := r.do(t, "--addr", replica.URL, "tls", "status").stdout.String(); !strings.Contains(text, want) {
+			t.Errorf("with %d roots, the text is\n%s", roots, text)
+		}
 	}
 }
 
