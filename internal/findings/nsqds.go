@@ -180,7 +180,7 @@ func (c *checker) checkUncoveredAddresses() {
 				What:     "a certificate lacks the broadcast address: " + address + " on " + Replica,
 				Why: "nsqds are redirected to HTTPS at that address when they fetch a new topic's channels, " +
 					"so those channels may miss messages",
-				Do: "add " + address + " to its certificate, or restart " + m.Name + " with -tls-exempt-nsqd=auto " +
+				Do: "add " + address + " to " + m.Name + "'s certificate, or restart it with -tls-exempt-nsqd=auto " +
 					"unless it has -tls-required=all or requires client certificates",
 			})
 		}

@@ -174,7 +174,8 @@ func httpsProblem(m api.Member, found []api.Finding, window time.Duration) strin
 	case hasFailedFetch(m, found):
 		return "an nsqd could not fetch the channels of its last new topic: see lookupctl doctor"
 	case !c.Required && c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
-		return "it requires a client certificate, which nsqd cannot present: change -tls-client-auth-policy"
+		return "it requires a client certificate, which nsqd cannot present: " +
+			"change -tls-client-auth-policy, or broadcast the loopback address of a sidecar that presents it"
 	case !c.Required && missing > 0:
 		return fmt.Sprintf("retry in %s: it has just started, and consumers poll only once a minute",
 			missing.Truncate(time.Second)+time.Second)
