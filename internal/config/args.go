@@ -95,8 +95,8 @@ func (p *parser) readFlags(args []string) (line map[string]typed, words []string
 	return line, words, nil
 }
 
-// discards reports whether repeating a flag loses a file or a protection, or falls back to the default
-// because the later value is empty. A default address is open on all interfaces.
+// discards reports whether repeating a flag loses a file or a protection, or empties the data path or
+// a listen address, whose default may be open on all interfaces.
 func (o option) discards(earlier, later string) bool {
 	switch {
 	case earlier == later:
@@ -104,7 +104,7 @@ func (o option) discards(earlier, later string) bool {
 	case o.mustNotLose(earlier):
 		return !o.isPath() || !IsSamePath(earlier, later)
 	}
-	return later == "" && o.needsValue()
+	return later == "" && (o.arg == "DIR" || o.arg == "HOST:PORT")
 }
 
 // IsSamePath reports whether two paths name the same file, which need not exist yet.

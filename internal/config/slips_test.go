@@ -136,6 +136,7 @@ func TestDiscardedProtectionsAndFilesWarn(t *testing.T) {
 		{"-allow-nsqd=10.0.0.0/8 -allow-nsqd=", "", "", `allow_nsqd = ["10.0.0.0/8"]`},
 		{tls + "-tls-required=false -tls-required", "", "", `tls_required = "true"`},
 		{"-data-path=/data -data-path=b", "", "", `data_path = "b"`},
+		{"-log-level=warn -log-level=", "", "-log-level: is empty, and was ignored", `log_level = "info"`},
 		{"-log-prefix=a -log-prefix=", "", "", `log_prefix = ""`},
 		{"-log-level=warn -log-level=debug", "", "", `log_level = "debug"`},
 	} {
