@@ -33,8 +33,10 @@ const (
 	Ninth = "v1.0.2"
 	// Tenth is the last release that does not compare the auth files of the replicas.
 	Tenth = "v1.0.3"
+	// Eleventh is the last release without -tls-exempt-nsqd.
+	Eleventh = "v1.0.4"
 	// Last is the newest release.
-	Last = "v1.0.4"
+	Last = "v1.1.0"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -44,7 +46,7 @@ const (
 
 // All returns the tags of all releases, oldest first.
 func All() []string {
-	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Last}
+	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Last}
 }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
