@@ -10,6 +10,9 @@
 // The security procedures run on ordinary machines, whose hostnames are in no certificate and whose
 // names have IPv4 and IPv6 addresses. nsqd has no CA, and consumers use the HAProxy example.
 //
+// With E2E_LONG=1, installing, enrolling and replacing also run on cloud machines, whose hostnames only
+// they can resolve.
+//
 // After each block, a declared topic gets its first message, which must reach the topic's channel. With
 // E2E_LONG=1, each block runs twice, and so does each recipe as a whole. A repetition must change no
 // setting or credential. A recipe that cannot be repeated must refuse.

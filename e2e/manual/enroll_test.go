@@ -19,9 +19,7 @@ func (s *site) pointSharedName(names ...string) {
 	for _, name := range names {
 		hosts += s.on(name).node.IP + " " + sharedName + "\n"
 	}
-	for _, m := range s.machines {
-		m.write("/etc/hosts", hosts)
-	}
+	s.setHosts(hosts)
 }
 
 // consume starts a consumer that discovers its nsqds through a lookupd. The returned function waits
@@ -55,8 +53,11 @@ func (s *site) runEnrollTimers(names ...string) (log string, failed int) {
 // others under new addresses.
 func TestNsqdsFollowTheReplicas(t *testing.T) {
 	harness.Long(t)
-	spares, nsqds := []string{"lookup4", "lookup5", "lookup6"}, []string{"nsqd1", "nsqd2"}
-	s := newSite(t, append(spares, "nsqd2")...)
+	alsoInTheCloud(t, append(spares, "nsqd2"), testNsqdsFollowTheReplicas)
+}
+
+func testNsqdsFollowTheReplicas(t *testing.T, s *site) {
+	nsqds := []string{"nsqd1", "nsqd2"}
 	running := slices.Clone(replicas)
 	s.pointSharedName(running...)
 	s.configure(append(spares, replicas...)...)

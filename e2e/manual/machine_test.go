@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,6 +49,8 @@ type machine struct {
 	init *netlab.Process
 	// pid is the process whose namespaces a script enters.
 	pid string
+	// cloudHostname is the hostname of a machine that the others know only as node.Name, or else empty.
+	cloudHostname string
 	// isDebian is set if the machine runs a real Debian instead, which has a root directory of its own.
 	isDebian bool
 	systemd  *os.Process
@@ -141,6 +144,9 @@ func (m *machine) provision() {
 	m.addProgram(harness.Programs.Nsqlookupd, "/bin/nsqlookupd")
 }
 
+// hostname returns the name with which the machine boots, and which its replica has by default.
+func (m *machine) hostname() string { return cmp.Or(m.cloudHostname, m.node.Name) }
+
 // isWorkstation reports whether the machine shares the test's PID namespace. The workstation has to,
 // because ssh can only enter a PID namespace from one of its ancestors.
 func (m *machine) isWorkstation() bool { return m.node.Name == workstation }
@@ -159,7 +165,7 @@ func (m *machine) powerOn() {
 		args = append(args, "--pid", "--fork", "--kill-child", "--mount-proc")
 	}
 	var err error
-	m.init, err = m.node.Start("boot", "unshare", append(args, m.path("/bin/boot"), m.node.Dir, m.node.Name)...)
+	m.init, err = m.node.Start("boot", "unshare", append(args, m.path("/bin/boot"), m.node.Dir, m.hostname())...)
 	must(m.t, err)
 	await(m.t, func() error {
 		if _, err := os.Stat(booted); err != nil {

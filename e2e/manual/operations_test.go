@@ -10,13 +10,20 @@ import (
 // TestInstallingTwice repeats the installation after the operator has changed a setting.
 func TestInstallingTwice(t *testing.T) {
 	harness.Long(t)
-	s := newCluster(t)
+	alsoInTheCloud(t, nil, testInstallingTwice)
+}
+
+func testInstallingTwice(t *testing.T, s *site) {
+	s.deploy()
 	install := installSteps(t)
 	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2", "lookup3")
 	s.on("lookup3").followAgain(install.install, install.start)
 	s.awaitVoters(replicas...)
 	s.admin.followAgain(install.check)
 	s.on("lookup3").follow(step(t, "docs/deploying.md#nsqds-that-follow-the-replicas"))
+	s.on("lookup3").run("systemctl start raftlookupd-enroll")
+	s.awaitLookupds(replicas...)
+	s.admin.eventually("lookupctl verify")
 }
 
 func TestLocalFailover(t *testing.T) {

@@ -17,6 +17,9 @@ const workstation = "workstation"
 // replicas are the machines of the cluster that the manual describes.
 var replicas = []string{"lookup1", "lookup2", "lookup3"}
 
+// spares are the machines that replace them.
+var spares = []string{"lookup4", "lookup5", "lookup6"}
+
 // site is a private network of machines that resolve each other's names.
 type site struct {
 	t        *testing.T
@@ -70,15 +73,40 @@ func newSiteWithDebian(t *testing.T, onDebian []string, others ...string) *site 
 
 func (s *site) on(name string) *machine { return s.machines[name] }
 
+// setHosts changes the names that all machines resolve.
+func (s *site) setHosts(hosts string) {
+	s.t.Helper()
+	for _, m := range s.machines {
+		own := ""
+		if m.cloudHostname != "" {
+			own = "127.0.1.1 " + m.cloudHostname + "\n"
+		}
+		m.write("/etc/hosts", hosts+own)
+	}
+}
+
 // installation holds the steps of the installation guide.
 type installation struct {
 	install, start, check, nsqd string
+	// settings is for every machine, and broadcast for one that nsqds do not know by its hostname.
+	settings, broadcast string
 }
 
 func installSteps(t *testing.T) installation {
 	t.Helper()
 	blocks := steps(t, "docs/deploying.md#install", 4)
-	return installation{install: blocks[0], start: blocks[1], check: blocks[2], nsqd: strings.TrimSpace(blocks[3])}
+	lines := blocksAt(t, "docs/deploying.md#install", "ini")
+	if len(lines) != 2 {
+		t.Fatalf("the installation has %d ini blocks, but the test uses two", len(lines))
+	}
+	return installation{
+		install:   blocks[0],
+		start:     blocks[1],
+		check:     blocks[2],
+		nsqd:      strings.TrimSpace(blocks[3]),
+		settings:  lines[0],
+		broadcast: lines[1],
+	}
 }
 
 // configure installs and configures raftlookupd on the machines, without starting it.
@@ -86,7 +114,10 @@ func (s *site) configure(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
 		s.on(name).run(installSteps(s.t).install)
-		s.on(name).addSettings(settingsAt(s.t, "docs/deploying.md#install"))
+		s.on(name).addSettings(installSteps(s.t).settings)
+		if s.on(name).cloudHostname != "" {
+			s.on(name).addSettings(replace(s.t, installSteps(s.t).broadcast, "lookup1", name))
+		}
 		// The tests share a few cores and can starve a replica, so use the longer -raft-timeout
 		// that the manual recommends for machines that pause.
 		s.on(name).addSettings("RAFTLOOKUPD_RAFT_TIMEOUT=1s\n")
@@ -179,7 +210,12 @@ func (s *site) useVolumes(names ...string) {
 func (s *site) awaitVoters(names ...string) {
 	s.t.Helper()
 	const filter = `.ready, .leader != "", .voting.able, (.members | map(.name) | sort | .[])`
-	s.awaitAll(names, "status", filter, fmt.Sprintf("true true %d %s", len(names), strings.Join(names, " ")))
+	var members []string
+	for _, name := range names {
+		members = append(members, s.on(name).hostname())
+	}
+	slices.Sort(members)
+	s.awaitAll(names, "status", filter, fmt.Sprintf("true true %d %s", len(names), strings.Join(members, " ")))
 }
 
 // awaitOrders waits until each lookupd lists the channel billing and exactly these nsqds for orders.
