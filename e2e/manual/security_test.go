@@ -306,3 +306,57 @@ func TestAddingASecureReplica(t *testing.T) {
 	s.admin.run(replace(t, remove[0]+remove[1], "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
 }
+
+// TestTrustingTheNsqdsCA runs an nsqd that requires TLS, with a certificate from a CA of its own.
+func TestTrustingTheNsqdsCA(t *testing.T) {
+	harness.Long(t)
+	t.Parallel()
+	t.Run("plain", func(t *testing.T) { testTrustingTheNsqdsCA(t, newCluster(t, "nsqd2")) })
+	t.Run("secured", func(t *testing.T) {
+		s := newSecureCluster(t, "nsqd2")
+		s.secureTimers()
+		testTrustingTheNsqdsCA(t, s)
+
+		const write = "curl -fsS --cacert certs/ca.pem --cert %[1]s/admin.pem --key %[1]s/admin-key.pem " +
+			"-X POST https://lookup1:4161/topic/create?topic=x"
+		s.admin.run(fmt.Sprintf(write, "certs"))
+		s.admin.refuses(fmt.Sprintf(write, "nsqds"))
+		s.on("lookup1").run("raftlookupd healthcheck; systemctl start raftlookupd-backup")
+	})
+}
+
+func testTrustingTheNsqdsCA(t *testing.T, s *site) {
+	lookup1, nsqd2 := s.on("lookup1"), s.on("nsqd2")
+	s.makeCertificates("lookupctl tls init nsqd2 --client admin --dir nsqds")
+	nsqd2.write("/etc/nsqd.pem", s.admin.run("cat nsqds/nsqd2.pem nsqds/nsqd2-key.pem"))
+	nsqd2.startService("nsqd", "nsqd -lookupd-tcp-address lookup1:4160 "+
+		"-tls-required=true -tls-cert /etc/nsqd.pem -tls-key /etc/nsqd.pem")
+	const (
+		ask      = "curl -fsS --cacert nsqds/ca.pem https://nsqd2:4152"
+		channels = ask + "/stats?format=json | jq -r '.topics[].channels[].channel_name'"
+		create   = "lookupctl channel create secret by-lookupctl"
+		timer    = "systemctl start raftlookupd-enroll"
+	)
+	s.admin.eventually(ask + "/topic/create?topic=secret -X POST")
+	s.awaitAll(replicas, "lookup secret", ".producers | length", "1")
+	s.admin.run(create)
+	s.admin.prints(channels, "")
+	lookup1.fails(1, timer)
+
+	s.admin.run("SSL_CERT_FILE=nsqds/ca.pem " + create)
+	s.admin.prints(channels, "by-lookupctl")
+
+	setting := settingsAt(t, "docs/tls.md#nsqds-that-require-tls")
+	_, file, _ := strings.Cut(strings.TrimSpace(setting), "=")
+	lookup1.write(file, s.admin.read("/var/home/nsqds/ca.pem"))
+	lookup1.addSettings(setting)
+	lookup1.run(timer)
+	s.admin.run(ask + "/config/nsqlookupd_tcp_addresses | grep lookup3")
+
+	s.admin.run("lookupctl channel create --skip-nsqds secret by-replica")
+	lookup1.addSettings("RAFTLOOKUPD_CREATE_MISSING_CHANNELS=true\n")
+	lookup1.run("systemctl restart raftlookupd")
+	s.awaitVoters(replicas...)
+	nsqd2.run("systemctl restart nsqd") // Otherwise it takes up to 30 s to reconnect.
+	s.admin.prints(channels, "by-lookupctl by-replica")
+}
