@@ -1,6 +1,10 @@
 package manual
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+)
 
 // findingKinds prints the kinds of the cluster's problems and warnings.
 const findingKinds = `lookupctl -o json status | jq -r '.findings[] | select(.severity != "note") | .kind'`
@@ -97,9 +101,44 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	checkMessages()
 }
 
+// The survivor was added later, so the emptied machines would find only each other in their old -join.
+func TestRecoveringFromASurvivorOutsideJoin(t *testing.T) {
+	harness.Long(t)
+	s := newCluster(t, "lookup4")
+	all := []string{"lookup1", "lookup2", "lookup3", "lookup4"}
+	s.configure("lookup4")
+	s.start("lookup4")
+	s.awaitVoters(all...)
+	for _, name := range replicas {
+		s.on(name).powerOff()
+	}
+	s.admin.eventually(replace(t, quorumIsLost, "lookup1", "lookup4"))
+	s.on("lookup4").run(steps(t, "docs/emergencies.md#when-the-majority-is-lost-for-good", 3)[1])
+	s.awaitVoters("lookup4")
+
+	for _, name := range replicas {
+		s.on(name).powerOn()
+		s.on(name).addSettings(settingsAt(t, "docs/emergencies.md#when-the-majority-is-lost-for-good"))
+		s.on(name).run(steps(t, "docs/emergencies.md#losing-a-replica", 2)[0])
+	}
+	s.awaitVoters(all...)
+	s.keepBusy("nsqd1")
+	s.awaitOrders(all, "nsqd1")
+	s.publishFirst()
+}
+
 // The old majority comes back after a recovery, and both clusters accept a write.
 func TestEndingASplitBrain(t *testing.T) {
-	s := newCluster(t)
+	t.Parallel()
+	copyTopics := step(t, "docs/emergencies.md#split-brain-after-a-recovery")
+	t.Run("plain", func(t *testing.T) { testEndingASplitBrain(t, newCluster(t), copyTopics) })
+	t.Run("secured", func(t *testing.T) {
+		harness.Long(t)
+		testEndingASplitBrain(t, newSecureCluster(t), replace(t, copyTopics, "--from ", "--from https://"))
+	})
+}
+
+func testEndingASplitBrain(t *testing.T, s *site, copyTopics string) {
 	checkMessages := s.publish("nsqd1")
 	others := replicas[1:]
 	for _, name := range others {
@@ -116,7 +155,7 @@ func TestEndingASplitBrain(t *testing.T) {
 	s.admin.eventually("lookupctl --addr lookup2 channel create refunds audit")
 	s.admin.eventually(findingKinds + " | grep split_brain")
 
-	s.admin.follow(step(t, "docs/emergencies.md#split-brain-after-a-recovery"))
+	s.admin.follow(copyTopics)
 	for _, name := range others {
 		s.on(name).run("systemctl stop raftlookupd")
 	}
