@@ -67,7 +67,7 @@ var (
 	// operator's directory.
 	settings = []string{
 		"/etc/default/raftlookupd",
-		"/etc/raftlookupd",
+		"/etc/raftlookupd/*", // The directory may be a link.
 		"/etc/systemd/system",
 		"/var/home/*.pem",
 		"/var/home/*.snap",

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -81,10 +82,23 @@ func (s *site) rollOut(settings string) {
 	s.publishFirst()
 }
 
+// linkCredentials makes /etc/raftlookupd a link to a directory, which no recipe may replace.
+func (m *machine) linkCredentials() {
+	m.t.Helper()
+	target := "credentials-" + m.node.Name
+	m.run("mkdir /etc/" + target + "; ln -s " + target + " /etc/raftlookupd")
+	m.t.Cleanup(func() {
+		if got, _ := os.Readlink(m.path("/etc/raftlookupd")); got != target {
+			m.t.Errorf("the link /etc/raftlookupd on %s was replaced", m.node.Name)
+		}
+	})
+}
+
 func newSecureCluster(t *testing.T, others ...string) *site {
 	t.Helper()
 	s := newOrdinarySite(t, others...)
 	s.configure(replicas...)
+	s.on("lookup1").linkCredentials()
 	s.installCertificates()
 	blocks := steps(t, "docs/tls.md#securing-a-new-cluster", 2)
 	for _, name := range replicas {
@@ -204,7 +218,7 @@ func TestRotatingCredentials(t *testing.T) {
 	s.makeCertificates(ca[0])
 	s.admin.followAgain(s.withBalancersName(ca[0]))
 	tr.use(s.newAdminClient("https", "both.pem"))
-	s.on("lookup1").prints("stat -c %a /etc/raftlookupd /etc/raftlookupd/ca.pem", "755 644")
+	s.on("lookup1").prints("stat -Lc %a /etc/raftlookupd /etc/raftlookupd/ca.pem", "755 644")
 	s.admin.follow(ca[1])
 	s.admin.eventually("LOOKUPCTL_CACERT=both.pem lookupctl verify")
 	s.admin.followOnce(ca[2])
@@ -294,6 +308,7 @@ func TestTokens(t *testing.T) {
 func TestAddingASecureReplica(t *testing.T) {
 	s := newSecureCluster(t, "lookup4")
 	s.configure("lookup4")
+	s.on("lookup4").linkCredentials()
 	add := steps(t, "docs/tls.md#adding-a-replica", 3)
 	s.admin.follow(add[0])
 	s.makeCertificates(add[1])
