@@ -39,9 +39,10 @@ func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 	s.admin.run("ln -s /var/cache/current/raftlookupd /usr/local/bin")
 	const link = "docs/emergencies.md#consumers-cannot-resolve-an-nsqds-hostname"
 	blocks := steps(t, "docs/emergencies.md#consumers-cannot-resolve-an-nsqds-hostname", 2)
-	heading, _, _ := strings.Cut(blocksAt(t, link, "toml")[0], "\n")
+	const example = `"nsqd1.example.com" = "10.0.0.11"`
 	mapAddresses := func() {
-		s.admin.write("/var/home/nsqds.toml", heading+"\n"+s.admin.run(blocks[0])+"# A correction.\n")
+		file := replace(t, blocksAt(t, link, "toml")[0], example, s.admin.run(blocks[0]))
+		s.admin.write("/var/home/nsqds.toml", file+"# A correction.\n")
 		s.admin.follow(blocks[1])
 	}
 	mapAddresses()
@@ -49,6 +50,8 @@ func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 	s.awaitVoters(replicas...)
 	app.prints(received, "one")
 	app.prints(app.startConsumer("qualified", "qualified", often), "qualified")
+	s.on("lookup1").prints("curl -fsS '[::1]:4161/lookup?topic=orders' | jq -r '.producers[].broadcast_address'",
+		s.on("nsqd1").node.IP)
 	if s.on("nsqd1").read("/var/run/nsqd.pid") != pid {
 		t.Error("the nsqd has restarted")
 	}
