@@ -99,9 +99,11 @@ func TestResizing(t *testing.T) {
 	s.awaitVoters(replicas...)
 }
 
+// publishers prints 0 if nsqd1 is drained, and 1 if publishers are sent to it.
+const publishers = "curl -fsS 'lookup1:4161/publishers?topic=orders' | grep -c nsqd1 || true"
+
 func TestDrainingAnNsqd(t *testing.T) {
 	s := newCluster(t)
-	const publishers = "curl -fsS 'lookup1:4161/publishers?topic=orders' | grep -c nsqd1 || true"
 	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 3)
 	s.admin.follow(drain[0])
 	s.admin.prints(publishers, "0")
@@ -122,6 +124,7 @@ func TestBackupAndRestore(t *testing.T) {
 	s.useVolumes(replicas...)
 	checkMessages := s.publish("nsqd1")
 	s.admin.run("lookupctl channel create invoices archive")
+	s.admin.run("lookupctl drain nsqd1:4151")
 	s.admin.followOnce(step(t, "docs/backups.md#taking-a-backup"))
 	s.on("lookup1").follow(step(t, "docs/backups.md#scheduled-backups"))
 	s.on("lookup1").run("for f in /var/lib/raftlookupd-backup/*.snap; do lookupctl snapshot inspect $f; done")
@@ -155,6 +158,7 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.followAgain(step(t, "docs/emergencies.md#who-deleted-it"))
 	s.admin.follow(step(t, "docs/backups.md#undoing-a-deletion-without-a-backup"))
 	s.awaitOrders(replicas, "nsqd1")
+	s.admin.prints(publishers, "0")
 
 	s.admin.run(`for h in lookup1 lookup2 lookup3; do
 		ssh $h "systemctl stop raftlookupd && rm -r /var/lib/raftlookupd/*"
@@ -172,6 +176,7 @@ func TestBackupAndRestore(t *testing.T) {
 	s.awaitOrders(rebuilt, "nsqd1")
 	s.admin.follow(intoNew[1])
 	s.awaitLookupds(rebuilt...)
+	s.admin.prints(publishers, "1") // The drain is not restored.
 	s.admin.prints("lookupctl channels invoices", "archive")
 	checkMessages()
 }
