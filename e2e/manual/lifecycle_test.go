@@ -175,7 +175,6 @@ func (l *lifecycle) secure() {
 	}
 	l.prometheus.trust("/etc/ca.pem")
 	l.drainOrders()
-	l.trustCA("nsqd1", "certs/ca.pem") // The rollback to 1.0.4 needs it.
 	l.startClients("-http-client-tls-root-ca-file=/etc/ca.pem",
 		"-http-client-tls-cert=/etc/admin.pem", "-http-client-tls-key=/etc/admin-key.pem")
 

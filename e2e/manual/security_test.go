@@ -31,13 +31,6 @@ func (s *site) makeCertificates(script string) {
 	}
 }
 
-// trustCA restarts an nsqd with a CA file from the workstation, and waits until it has registered.
-func (s *site) trustCA(nsqd, caFile string) {
-	s.t.Helper()
-	s.on(nsqd).write("/etc/ca.pem", s.admin.read("/var/home/"+caFile))
-	s.startNsqd(nsqd, "SSL_CERT_FILE=/etc/ca.pem")
-}
-
 // awaitServed waits until every replica serves a certificate that is in the given directory.
 func (s *site) awaitServed(dir string) {
 	s.t.Helper()

@@ -140,10 +140,10 @@ func (s *site) startCluster() {
 }
 
 // startNsqd starts an nsqd that is connected to all replicas and has the channel billing of the topic
-// orders. env is a list of variable assignments.
-func (s *site) startNsqd(name string, env ...string) {
+// orders.
+func (s *site) startNsqd(name string) {
 	s.t.Helper()
-	s.on(name).startService("nsqd", "env "+strings.Join(env, " ")+" "+installSteps(s.t).nsqd)
+	s.on(name).startService("nsqd", installSteps(s.t).nsqd)
 	s.createOrders(name)
 }
 
