@@ -405,6 +405,7 @@ func TestVerboseReadiness(t *testing.T) {
 	s := start(t, Config{Replica: f})
 	get(t, s, "/readyz?verbose").expect(t, "ready", 200,
 		"ready: yes\ncluster: 0123456789abcdef\nleader: r2\ncaught up with the leader: 12ms ago\napplied index: 1\n")
+	f = newFakeReplica(t)
 	f.notReady, f.waitsFor = "is asleep", "others"
 	f.contact, f.leader = -1, ""
 	s = start(t, Config{Replica: f})

@@ -16,6 +16,7 @@ var responseInvalidTolerate = message(http.StatusBadRequest, "INVALID_ARG_TOLERA
 func (s *Server) live(http.ResponseWriter, *http.Request) response { return responseOK }
 
 func (s *Server) ready(_ http.ResponseWriter, r *http.Request) response {
+	s.checkOutdated() // Clients are released by the time that a health check fails.
 	ok, reason := s.cfg.Replica.Ready()
 	q := lenientQuery(r)
 	// Other values are ignored, as releases before 0.6.0 ignore all.

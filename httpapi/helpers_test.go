@@ -270,6 +270,10 @@ func (c client) receive() string {
 // ownLines matches the headers that vary between responses or that nsqlookupd does not send.
 var ownLines = regexp.MustCompile(`(Date|Etag|Cache-Control|X-Raftlookup-[A-Za-z-]*): [^\r]*\r\n`)
 
+// closeAfter503 serves to move the Connection header of a 503 to the end. net/http puts that header first
+// if only the handler asks for it, and last if keep-alives are off too.
+var closeAfter503 = regexp.MustCompile(`^(HTTP/1.1 503 .*\n)(Connection: close\r\n)((?:[^\r]+\r\n)*)`)
+
 // exchange sends a request on a new connection and returns the response without ownLines. line is
 // the request line without the HTTP version.
 func exchange(t testing.TB, addr, line, body string) string {
@@ -282,7 +286,7 @@ func exchange(t testing.TB, addr, line, body string) string {
 		request += "\r\n"
 	}
 	c.send(request)
-	return ownLines.ReplaceAllString(c.receive(), "")
+	return closeAfter503.ReplaceAllString(ownLines.ReplaceAllString(c.receive(), ""), "$1$3$2")
 }
 
 // bodyOf returns the body of a response that is not chunked.

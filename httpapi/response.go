@@ -175,6 +175,10 @@ func (a response) write(w http.ResponseWriter, conn *clientConn) {
 	}
 	h := w.Header()
 	a.fresh.write(h, conn)
+	if a.code == http.StatusServiceUnavailable {
+		// Behind a TCP load balancer, only a new connection can reach another replica.
+		h.Set("Connection", "close")
+	}
 	switch a.form {
 	case formJSON:
 		h["Content-Type"] = jsonContentType

@@ -47,6 +47,7 @@ type Server struct {
 	cancel  context.CancelFunc // cancels base
 	// stopping is closed when Close begins, which ends long polls and streams.
 	stopping chan struct{}
+	outdated outdatedState
 
 	// The two budgets, named "buffered" and "applying", together bound the memory used by all large
 	// requests.
@@ -71,6 +72,7 @@ func New(cfg Config) *Server {
 		stopping: make(chan struct{}),
 		applying: semaphore.NewWeighted(maxApplying),
 	}
+	s.outdated.reset()
 	s.metrics = newMetrics(cfg.Metrics)
 	s.sampler = sampler.New(cfg.Replica, s.metrics.Route(http.MethodGet, "/lookup").Count)
 	s.handler = s.newRouter()
@@ -106,6 +108,8 @@ func (s *Server) Serve(l net.Listener) error {
 	s.log.Info("HTTP: listening on " + l.Addr().String())
 	defer s.log.Info("HTTP: closing " + l.Addr().String())
 	s.sampler.Start()
+	stopChecks := s.startOutdatedChecks()
+	defer stopChecks()
 	l = gate.Retry(l, "HTTP", s.log)
 	if err := s.http.Serve(clientListener{Listener: l, server: s}); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP: %w", err)
@@ -147,6 +151,9 @@ func (s *Server) stop(ctx context.Context) error {
 // guard applies the default Cache-Control header and the body limits to every request.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if outdated, _ := s.outdated.load(); outdated {
+			s.checkOutdated() // A replica that has just caught up keeps this connection.
+		}
 		if r.Method == http.MethodGet || r.Method == http.MethodHead {
 			w.Header()[headerCacheControl] = noStore
 		}

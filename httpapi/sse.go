@@ -23,6 +23,8 @@ func (o *eventWriter) begin(heartbeat time.Duration) error {
 	h := o.w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("X-Accel-Buffering", "no") // Keep nginx from buffering the stream.
+	// When the stream ends, a load balancer must be able to choose another replica.
+	h.Set("Connection", "close")
 	h.Set(headerHeartbeat, strconv.FormatInt(heartbeat.Milliseconds(), 10))
 	o.w.WriteHeader(http.StatusOK)
 	o.buf = append(o.buf[:0], "retry: "+retryMillis+"\n\n"...)

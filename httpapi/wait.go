@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// behindWait is how long a long poll waits for this replica to reach the client's index, before
-	// it tells the client to try another replica.
+	// behindWait is how long a long poll waits for this replica if it has not reached the client's
+	// index or is out of date. The client can then try another replica.
 	behindWait = 5 * time.Second
 	// behindPeriod is the interval between checks for a long poll whose client is ahead of this
 	// replica. Each check determines whether the client's index refers to entries that the cluster
@@ -89,6 +89,8 @@ type waitingRead struct {
 	options readOptions
 	// The change watcher is created before each check, so that no change is missed.
 	change *fsm.Watcher
+	// outdated is closed when the replica falls out of date. It is nil if the replica already was.
+	outdated <-chan struct{}
 	// recheck is the time until the next check if nothing changes.
 	recheck time.Duration
 }
@@ -149,6 +151,7 @@ func (r *waitingRead) wait(ctx context.Context, clientEnded <-chan bool) (mustFi
 	defer timer.Stop()
 	select {
 	case <-r.change.C:
+	case <-r.outdated:
 	case <-timer.C:
 	case <-r.s.stopping:
 		return true, nil
@@ -191,6 +194,12 @@ func (r *waitingRead) check(ctx context.Context, over bool) (a response, err err
 			v.state = latest
 		}
 		v.asOf = v.registryAsOf
+	}
+	var isOutdated bool
+	if isOutdated, r.outdated = r.s.outdated.load(); isOutdated {
+		// The change may never arrive here. Responding at once would make clients poll in a loop
+		// while no replica is up to date.
+		r.options.wait = min(r.options.wait, behindWait)
 	}
 	waited := time.Since(r.options.arrivedAt)
 	f := waitFacts{
