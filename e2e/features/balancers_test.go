@@ -69,9 +69,9 @@ func TestHAProxy(t *testing.T) {
 		balanced := &harness.Lookupd{TCP: tcp, HTTP: http, Client: harness.NewHTTPClient()}
 		t.Cleanup(balanced.Client.CloseIdleConnections)
 		harness.Eventually(t, harness.Timeout, func() error {
-			// Two replicas are down in each of two backends.
-			if n := strings.Count(proxy.Stderr.String(), " is DOWN"); n != 4 {
-				return fmt.Errorf("option %s has found %d replicas that are not ready, want 4", check, n)
+			// Two replicas are down in each of three backends.
+			if n := strings.Count(proxy.Stderr.String(), " is DOWN"); n != 6 {
+				return fmt.Errorf("option %s has found %d replicas that are not ready, want 6", check, n)
 			}
 			return nil
 		})
@@ -174,7 +174,7 @@ func TestBalancersRetryAtAnotherReplica(t *testing.T) {
 		for name, failing := range map[string]*harness.Replica{"not ready": unready, "stopped": stopped} {
 			t.Run(program+"/"+name, func(t *testing.T) {
 				config, _, address := balancerOf(t, program, ready, failing)
-				withoutChecks := regexp.MustCompile(`(?m) check( port \d+)?$`).ReplaceAllString(config, "")
+				withoutChecks := regexp.MustCompile(`(?m) (check( port \d+)?|track .*)$`).ReplaceAllString(config, "")
 				balanced, _ := startBalancer(t, program, withoutChecks, address)
 				if err := servesAll(balanced); err != nil {
 					t.Error(err)

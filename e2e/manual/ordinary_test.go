@@ -65,13 +65,6 @@ func haproxyExample(t *testing.T) string {
 	return harness.ReadFile(t, repoRoot+"/examples/balancers/haproxy.cfg")
 }
 
-// passThrough changes the HAProxy example as its comment on TLS says.
-func passThrough(t *testing.T, config string) string {
-	t.Helper()
-	config = replace(t, config, "mode http", "mode tcp")
-	return regexp.MustCompile(`(?m)^ +(retry-on|http-request) .*\n`).ReplaceAllString(config, "")
-}
-
 // startBalancer starts or restarts HAProxy, with the replicas' addresses filled in.
 func (s *site) startBalancer(config string) {
 	s.t.Helper()

@@ -157,7 +157,6 @@ func TestSecuringARunningCluster(t *testing.T) {
 
 	// Go's HTTP client keeps its plain addresses, and survives enforcement by following redirects.
 	tr.use(s.newAdminClient("http", "certs/ca.pem"))
-	s.startBalancer(passThrough(t, haproxyExample(t)))
 	s.consumeThroughBalancer("certs/ca.pem")
 	s.secureTimers()
 	s.admin.run("! grep -rF $(ssh lookup1 cat /etc/raftlookupd/backup.token) .")
@@ -196,7 +195,7 @@ func TestRotatingCredentials(t *testing.T) {
 	tr := &traffic{site: s, client: s.newAdminClient("https", "certs/ca.pem")}
 	s.repeat(50*time.Millisecond, tr.lookUp)
 	tr.publishToNewTopics()
-	s.startBalancer(passThrough(t, haproxyExample(t)))
+	s.startBalancer(haproxyExample(t))
 	s.consumeThroughBalancer("certs/ca.pem")
 
 	// Each renewal issues other certificates, and the clients must not notice.

@@ -15,7 +15,7 @@ import (
 
 const balancerExamples = "../../examples/balancers/"
 
-// TestOneName follows the recipe "One name or a load balancer", with its settings and its HAProxy
+// TestOneName follows the recipe for nsqds behind a load balancer, with its settings and its HAProxy
 // configuration. Topics that nsqds create during a rolling restart must lose no message.
 func TestOneName(t *testing.T) {
 	f := harness.NewFleet(t, 3)
