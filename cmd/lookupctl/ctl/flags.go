@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -138,7 +139,7 @@ func onlyCreates(cmd *cobra.Command) bool {
 	return (name == "apply" && !prune) || (name == "snapshot restore" && cmd.Flags().Changed("topic"))
 }
 
-// mayOverride reports whether a later value of a final flag neither changes what is deleted nor
+// mayOverride reports whether a later value of a final flag neither deletes anything else nor
 // prolongs a token.
 func mayOverride(name, earlier, later string) bool {
 	if earlier == later {
@@ -147,6 +148,10 @@ func mayOverride(name, earlier, later string) bool {
 	switch name {
 	case "file", "state-file":
 		return earlier != "-" && later != "-" && config.IsSamePath(earlier, later)
+	case "keep": // enroll's switch of this name reads as 0, and so stays final.
+		before, _ := strconv.Atoi(earlier)
+		after, _ := strconv.Atoi(later)
+		return after > before
 	case "expires":
 		before, _ := time.ParseDuration(earlier)
 		after, _ := time.ParseDuration(later)

@@ -112,6 +112,7 @@ func TestNoFlagIsDropped(t *testing.T) {
 
 		// These must be accepted.
 		"apply -f a --file=a --prune --prune=1":           "",
+		"snapshot save --keep 2 a --keep 168":             "",
 		"apply -f a --prune --prune=false":                "",
 		"apply -f a --dry-run --dry-run=false":            "",
 		"apply -f a --dry-run=false --dry-run":            "",
