@@ -116,6 +116,11 @@ func TestParametersThatWouldNarrowARequest(t *testing.T) {
 		{"/channel/undelete?topic=t&channel=c&dry_run=true", "", true},
 		{"/topic/create?topic=t&dry_run=true", "", false}, // nsqlookupd ignores it too.
 		{"/cluster/restore?dry_run=true", "x", true},
+		{"/cluster/restore?dry-run=true", "x", true},
+		{"/cluster/restore/topics?topic=t&dry-run=true", "x", true},
+		{"/topics/apply?dry-run", deletion, true},
+		{"/topics/apply?dry-run=false", deletion, false},
+		{"/topic/create?topic=t&dry-run=true", "", false},
 		{"/cluster/restore?topic=t", "x", true},
 		{"/cluster/restore/preview?topic=t", "x", true},
 		{"/producer/drain?node=n:4151&dry_run=true", "", true},

@@ -109,6 +109,9 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) response {
 		if dryRun, ok = parseFlag(q.get("dry_run")); !ok {
 			return responseInvalidDryRun
 		}
+		if !dryRun && asksFor(r, "dry-run") {
+			return unsupported("the parameter is spelled dry_run, not dry-run")
+		}
 	} else if _, given := q.get("topic"); given {
 		return unsupported("this route covers all topics; to select some, use " + restoreTopicsPath)
 	}

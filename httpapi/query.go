@@ -122,13 +122,21 @@ func unsupported(reason string) response {
 // routes do not use it, because they ignore every unknown parameter.
 func noDryRun(h handlerFunc) handlerFunc {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) response {
-		for _, value := range r.URL.Query()["dry_run"] {
-			if dryRun, ok := parseFlag(value, true); dryRun || !ok {
-				return unsupported("this route has no dry_run; only a restore can be tried, with " + previewPath)
-			}
+		if asksFor(r, "dry_run") || asksFor(r, "dry-run") {
+			return unsupported("this route has no dry_run; only a restore can be tried, with " + previewPath)
 		}
 		return h(s, w, r)
 	}
+}
+
+// asksFor reports whether a request gives a boolean parameter any value but false.
+func asksFor(r *http.Request, name string) bool {
+	for _, text := range r.URL.Query()[name] {
+		if value, ok := parseFlag(text, true); value || !ok {
+			return true
+		}
+	}
+	return false
 }
 
 // lenientQuery parses the query, and treats a malformed one as empty. It is for the routes on which

@@ -1523,7 +1523,7 @@ paths:
         schema: {type: string}
       - name: dry_run
         in: query
-        description: only reports what would be created
+        description: only reports what would be created; the spelling `dry-run` is rejected
         schema: {type: boolean}
       - $ref: '#/components/parameters/foreign'
       requestBody: *snapshot
@@ -1794,7 +1794,7 @@ components:
     noDryRun:
       name: dry_run
       in: query
-      description: this route has no dry run, so it rejects any value but `false`
+      description: this route has no dry run, so it rejects any value but `false`, also as `dry-run`
       schema: {type: boolean}
     noTopic:
       name: topic
