@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -102,9 +103,18 @@ func (o option) discards(earlier, later string) bool {
 	case earlier == later:
 		return false
 	case o.mustNotLose(earlier):
-		return !o.isPath() || !IsSamePath(earlier, later)
+		return !o.isSameValue(earlier, later)
 	}
 	return later == "" && (o.arg == "DIR" || o.arg == "HOST:PORT")
+}
+
+// isSameValue reports whether two texts are spellings of one valid value, such as "true" and "1".
+func (o option) isSameValue(a, b string) bool {
+	if o.isPath() {
+		return IsSamePath(a, b)
+	}
+	var first, second Config
+	return o.field.set(&first, a) == nil && o.field.set(&second, b) == nil && reflect.DeepEqual(first, second)
 }
 
 // IsSamePath reports whether two paths name the same file, which need not exist yet.
