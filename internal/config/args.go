@@ -190,6 +190,10 @@ func (p *parser) nextValue(o option, dashed string, args []string) (value string
 		values = append(values, "all", "tcp-https")
 	case autoField:
 		values = append(values, "auto")
+		// This switch relaxes a protection, so ignoring a word such as "off" would not be safe.
+		if startsWithWord(args) && !switchesOn(args[0]) {
+			args = append([]string{"false"}, args[1:]...)
+		}
 	}
 	if len(args) == 0 || !slices.Contains(values, strings.ToLower(args[0])) {
 		return "true", args, nil

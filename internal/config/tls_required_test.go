@@ -74,3 +74,22 @@ func TestTLSExemptNsqd(t *testing.T) {
 		t.Error("an unknown value was accepted")
 	}
 }
+
+func TestSeparateWordTurnsOffOnlyTheExemption(t *testing.T) {
+	for word, want := range map[string]string{
+		"off": "false",
+		"No":  "false",
+		"0":   "false",
+		"f":   "false",
+		"on":  "true",
+		"1":   "true",
+		"":    "true",
+	} {
+		args := []string{"-tls-exempt-nsqd", word, "-tls-required", word, "-tls-cert=c", "-tls-key=k"}
+		c, err := Parse(args, nil, io.Discard)
+		if err != nil || c.Security.ExemptNsqd != want || c.Security.Required != "true" {
+			t.Errorf("%q: exempt is %q, required is %q, error %v",
+				word, c.Security.ExemptNsqd, c.Security.Required, err)
+		}
+	}
+}
