@@ -11,7 +11,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/roster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -71,10 +70,8 @@ func (r *Replica) serveStats(w http.ResponseWriter, req *http.Request) {
 		s.Report = findings.Report{}
 	} else if s.Cluster == "" && rpc.IsAnonymous(req.Context()) {
 		// Without a cluster there are no keys to require. The caller may be the cluster that this replica
-		// tries to join, which needs its faults, but nothing about its clients, topics or auth file.
-		s.Report.AuthChecksum, s.Report.Unauthorized, s.Report.Deleted = "", nil, nil
-		s.Report.DeniedNsqds, s.Report.ExpiringNetworks, s.Report.ExpiringCredentials = nil, nil, nil
-		s.Report.ClientTLS = api.ClientTLS{}
+		// tries to join, which needs its faults.
+		s.Report = s.Report.Public()
 	} else if about := req.URL.Query().Get("about"); about != "" {
 		s.About = r.detector.About(strings.Split(about, ","))
 	}
