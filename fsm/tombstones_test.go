@@ -50,6 +50,20 @@ func TestTombstone(t *testing.T) {
 	}
 }
 
+// A tombstone lasts until the producer's last session releases the topic, in whichever cohort.
+func TestTombstoneOutlivesACohort(t *testing.T) {
+	l, a, first := tombstoned(t)
+	var last uint64
+	for range cohortSize {
+		last = a.identify(nsqd("h1"))
+	}
+	a.send(Register(last, "t", ""), Tombstone("t", "h1:4151"))
+	a.send(Unregister(first, "t", ""))
+	wantProducers(t, l.r, "t", "h2")
+	a.send(Unregister(last, "t", ""), Register(last, "t", ""))
+	wantProducers(t, l.r, "t", "h1 h2")
+}
+
 // A replacement tombstone has a new ID, so clearing the old one does not remove it.
 func TestTombstoneReplaced(t *testing.T) {
 	l, a, _ := tombstoned(t)
