@@ -10,7 +10,7 @@
 //	zone = "a"
 //	region = "eu"
 //
-//	["0.0.0.0/0"]                             # everyone else comes through a NAT
+//	["0.0.0.0/0"]                             # all other IPv4 clients come through a NAT
 //	zone = "office"
 //	["0.0.0.0/0".addresses]                   # announced address = reachable address
 //	"10.1.0.5:4150" = "nsq.example.com:14150"
