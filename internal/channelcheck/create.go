@@ -266,8 +266,7 @@ func (s *session) warn(topic string, channels []string, err error) {
 func advice(err error) string {
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "give this replica the CA that signed the nsqd's certificate, in -tls-root-ca-file, or in " +
-			"SSL_CERT_FILE of its environment"
+		return "give this replica the CA that signed the nsqd's certificate, in SSL_CERT_FILE of its environment"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return "give the nsqd a certificate that is valid for its -broadcast-address"
 	case certs.IsAlert(err):

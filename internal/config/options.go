@@ -181,9 +181,10 @@ func securityOptions() []option {
 			field: textField(func(c *Config) *string { return &c.Security.Key }),
 		},
 		{
-			name:  "tls-root-ca-file",
-			arg:   "FILE",
-			usage: "PEM CA bundle for verifying client certificates, and nsqds that require TLS",
+			name: "tls-root-ca-file",
+			arg:  "FILE",
+			usage: "PEM CA bundle for verifying client certificates; it also verifies nsqds that require TLS, " +
+				"but put a CA that is only for them in SSL_CERT_FILE",
 			field: textField(func(c *Config) *string { return &c.Security.CA }),
 		},
 		{
