@@ -93,18 +93,35 @@ func (p *program) probeRedirects(ctx context.Context, members []api.Member, wind
 	}
 	_ = client.Concurrently(ctx, toProbe, func(ctx context.Context, t *RedirectTarget) error {
 		t.Result, t.Cause = p.probeServers(ctx, t.Address, triesPerReplica*len(members))
+		if t.Result == probeOK && servesPlainProbes(members, t.Address) {
+			t.Result = probeUnchecked
+			t.Cause = "HTTPS works, but a replica before 1.1.0 does not reveal whether a proxy has removed TLS"
+		}
 		return nil
 	})
 	return targets
+}
+
+// servesPlainProbes reports whether an address is that of a replica before 1.1.0, which redirects the probe
+// only once it requires TLS.
+func servesPlainProbes(members []api.Member, address string) bool {
+	return slices.ContainsFunc(members, func(m api.Member) bool {
+		return m.Addresses.HTTP == address && m.ClientTLS.NsqdAddress == "" && !m.ClientTLS.Required
+	})
 }
 
 // probeServers tries to reach every server behind an address, and returns the worst result. It repeats
 // the probe for a load balancer, and then dials each IP address, because another client's resolver may
 // prefer any of them.
 func (p *program) probeServers(ctx context.Context, address string, tries int) (result ProbeResult, cause string) {
+	result = probeOK
 	for range tries {
-		if result, cause = p.probe(ctx, address, address); result != probeOK {
-			return result, cause
+		got, why, connected := p.probe(ctx, address, address)
+		if got == probeFailed || !connected {
+			return got, why
+		}
+		if got != probeOK {
+			result, cause = got, why // Keep trying, because the next server may fail.
 		}
 	}
 	name, port, _ := net.SplitHostPort(address)
@@ -115,11 +132,12 @@ func (p *program) probeServers(ctx context.Context, address string, tries int) (
 		return probeUnchecked, "cannot list its IP addresses: " + api.OneLine(err)
 	}
 	for _, ip := range ips[:min(len(ips), tries)] {
-		if got, why := p.probe(ctx, address, net.JoinHostPort(ip.String(), port)); got != probeOK {
-			result, cause = got, "at "+ip.String()+", "+why
+		got, why, _ := p.probe(ctx, address, net.JoinHostPort(ip.String(), port))
+		if got == probeFailed {
+			return got, "at " + ip.String() + ", " + why
 		}
-		if result == probeFailed {
-			break
+		if got != probeOK {
+			result, cause = got, cmp.Or(cause, "at "+ip.String()+", "+why)
 		}
 	}
 	return result, cause
@@ -127,16 +145,20 @@ func (p *program) probeServers(ctx context.Context, address string, tries int) (
 
 // probe follows a redirect to an address as a client would, but without any credentials. It connects to
 // server, which is the address itself or one to which that resolves.
-func (p *program) probe(ctx context.Context, address, server string) (result ProbeResult, cause string) {
+func (p *program) probe(ctx context.Context, address, server string) (_ ProbeResult, cause string, connected bool) {
 	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout(p.client.Timeout))
 	defer cancel()
 	raw, err := p.host.DialContext(ctx, "tcp", server)
 	if err != nil {
-		return probeUnchecked, "cannot connect from here: " + api.OneLine(err)
+		return probeUnchecked, "cannot connect from here: " + api.OneLine(err), false
 	}
 	defer func() { _ = raw.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	result, cause := p.probeTLS(ctx, raw, address)
+	return result, cause, true
+}
 
+func (p *program) probeTLS(ctx context.Context, raw net.Conn, address string) (result ProbeResult, cause string) {
 	// The certificate is verified after the handshake, or a replica would report a client that distrusts it.
 	name := hostaddr.HostOf(address)
 	conn := tls.Client(raw, &tls.Config{ServerName: name, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12})
@@ -145,7 +167,7 @@ func (p *program) probe(ctx context.Context, address, server string) (result Pro
 	} else if err != nil {
 		return probeFailed, "the TLS handshake failed: " + api.OneLine(err)
 	}
-	err = p.verifyWithRootOnly(name, conn.ConnectionState().PeerCertificates)
+	err := p.verifyWithRootOnly(name, conn.ConnectionState().PeerCertificates)
 	ca := p.clusterCAFile()
 	switch isUnknown := errors.As(err, new(x509.UnknownAuthorityError)); {
 	case isUnknown && ca == "":
@@ -154,10 +176,8 @@ func (p *program) probe(ctx context.Context, address, server string) (result Pro
 		return probeFailed, "its certificate is not from the CA in " + ca + ", or lacks an intermediate"
 	case err != nil:
 		return probeFailed, api.OneLine(err)
-	case isRedirectedAgain(conn, address):
-		return probeFailed, "a proxy there forwards HTTPS in plaintext, so the redirect loops; it must use TLS too"
 	}
-	return probeOK, ""
+	return probeHTTP(conn, address)
 }
 
 // clusterCAFile returns the file that the operator has named as the cluster's CA, or "". Some systems set
@@ -193,21 +213,33 @@ func (p *program) verifyWithRootOnly(name string, sent []*x509.Certificate) erro
 	return errors.New("its certificate file lacks an intermediate, which a client with only the root needs")
 }
 
-// isRedirectedAgain reports whether a request over TLS is redirected to HTTPS, as if it were plain.
-func isRedirectedAgain(conn *tls.Conn, address string) bool {
+// probeHTTP sends a request that a replica redirects if it arrives in plaintext, and judges the response.
+func probeHTTP(conn *tls.Conn, address string) (result ProbeResult, cause string) {
 	request := &http.Request{
 		Method: http.MethodHead,
 		URL:    &url.URL{Host: address, Path: "/cluster/status"},
 		Header: http.Header{"User-Agent": {api.TLSProbeAgent}},
 		Close:  true,
 	}
-	if request.Write(conn) != nil {
-		return false
+	if err := request.Write(conn); err != nil {
+		return probeUnchecked, "cannot send a request: " + api.OneLine(err)
 	}
 	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProbeResponse)), request)
 	if err != nil {
-		return false
+		return probeUnchecked, "no HTTP response: " + api.OneLine(err)
 	}
 	_ = response.Body.Close()
-	return response.StatusCode == http.StatusPermanentRedirect
+	switch response.StatusCode {
+	case http.StatusPermanentRedirect:
+		return probeFailed, "a proxy there forwards HTTPS in plaintext, so the redirect loops; it must use TLS too"
+	case http.StatusBadGateway:
+		return probeFailed, "a proxy there responds with 502; its log says why it cannot use the replicas"
+	case http.StatusMethodNotAllowed, http.StatusOK, http.StatusUnauthorized:
+		// A replica responds with 405 whatever its auth file says, or with one of the others if a cache has
+		// turned HEAD into GET. A proxy's own responses lack the header, and NSQ's programs lack the route.
+		if response.Header.Get("X-NSQ-Content-Type") != "" {
+			return probeOK, ""
+		}
+	}
+	return probeUnchecked, fmt.Sprintf("the response (%d) is not recognizable as a replica's", response.StatusCode)
 }

@@ -78,15 +78,27 @@ func caFileOf(t *testing.T, cas ...*tls.Certificate) string {
 	return path
 }
 
+// fromNSQ responds with the header of a replica and of NSQ's programs.
+func fromNSQ(code int) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-NSQ-Content-Type", "nsq; version=1.0")
+		w.WriteHeader(code)
+	}
+}
+
+func fromProxy(code int) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }
+}
+
 // serveHTTPS returns the address of a server that presents a chain. The test fails if the server gets a
 // credential, or sees a handshake fail.
-func serveHTTPS(t *testing.T, code int, chain ...*tls.Certificate) string {
+func serveHTTPS(t *testing.T, respond http.HandlerFunc, chain ...*tls.Certificate) string {
 	t.Helper()
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "" || len(r.TLS.PeerCertificates) > 0 {
 			t.Error("the probe has sent a credential")
 		}
-		w.WriteHeader(code)
+		respond(w, r)
 	}))
 	pair := tls.Certificate{PrivateKey: chain[0].PrivateKey}
 	for _, c := range chain {
@@ -141,8 +153,15 @@ func TestTLSStatusTriesWhereClientsAreRedirected(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "token"), []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	complete, incomplete := serveHTTPS(t, 401, leaf, middle), serveHTTPS(t, 200, leaf)
-	otherName := serveHTTPS(t, 200, signed(t, "10.0.0.1", root))
+	complete, incomplete := serveHTTPS(t, fromNSQ(405), leaf, middle), serveHTTPS(t, fromNSQ(405), leaf)
+	otherName := serveHTTPS(t, fromNSQ(405), signed(t, "10.0.0.1", root))
+	proxy := func(inTurn ...http.HandlerFunc) string {
+		var requests atomic.Int32
+		return serveHTTPS(t, func(w http.ResponseWriter, r *http.Request) {
+			inTurn[int(requests.Add(1)-1)%len(inTurn)](w, r)
+		}, leaf, middle)
+	}
+	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 	for _, c := range []struct {
 		name, address, cacert string
 		want                  ProbeResult
@@ -157,7 +176,15 @@ func TestTLSStatusTriesWhereClientsAreRedirected(t *testing.T) {
 		{"another name, without --cacert", otherName, "", probeFailed, "not 127.0.0.1"},
 		{"without --cacert", complete, "", probeUnchecked, "pass the root with --cacert"},
 		{"an HTTP balancer", serve(t, nil).host(), caFileOf(t, root), probeFailed, "does not speak TLS"},
-		{"a proxy that removes TLS", serveHTTPS(t, 308, leaf, middle), caFileOf(t, root), probeFailed, "loops"},
+		{"a proxy that removes TLS", proxy(fromNSQ(308)), caFileOf(t, root), probeFailed, "loops"},
+		{"a proxy that reaches no replica", proxy(fromProxy(502)), caFileOf(t, root), probeFailed, "with 502"},
+		{"a proxy that refuses HEAD", proxy(fromProxy(405)), caFileOf(t, root), probeUnchecked, "(405)"},
+		{"a proxy with a password", proxy(fromProxy(401)), caFileOf(t, root), probeUnchecked, "(401)"},
+		{"a proxy that hangs up", proxy(hangUp), caFileOf(t, root), probeUnchecked, "no HTTP response"},
+		{"an nsqd", proxy(fromNSQ(404)), caFileOf(t, root), probeUnchecked, "(404)"},
+		{"a cache that sends GET", proxy(fromNSQ(200), fromNSQ(401)), caFileOf(t, root), probeOK, ""},
+		{"not always a replica", proxy(fromNSQ(405), fromProxy(503)), caFileOf(t, root), probeUnchecked, "(503)"},
+		{"a later try fails", proxy(fromProxy(503), fromNSQ(308)), caFileOf(t, root), probeFailed, "loops"},
 		{"nothing listens", strings.TrimPrefix(dead(t), "http://"), "", probeUnchecked, "cannot connect"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -180,9 +207,27 @@ func TestTLSStatusTriesWhereClientsAreRedirected(t *testing.T) {
 	}
 }
 
+func TestTLSStatusWithAnOlderReplica(t *testing.T) {
+	root := signed(t, "root", nil)
+	address := serveHTTPS(t, fromNSQ(405), signed(t, "127.0.0.1", root))
+	for reported, want := range map[*api.ClientTLS]ProbeResult{
+		{Enabled: true}:                       probeUnchecked,
+		{Enabled: true, Required: true}:       probeOK,
+		{Enabled: true, NsqdAddress: address}: probeOK,
+	} {
+		s := readyForTLS()
+		reported.ObservedMS = 100_000
+		s.Members[0].ClientTLS, s.Members[0].Addresses.HTTP = *reported, address
+		_, status := tlsStatusOf(t, s, "--cacert", caFileOf(t, root))
+		if status.RedirectTargets[0].Result != want || !status.Safe {
+			t.Errorf("%+v: got %+v, want %s", reported, status, want)
+		}
+	}
+}
+
 func TestTLSStatusWithRootsInTheEnvironment(t *testing.T) {
 	s := readyForTLS()
-	s.Members[0].ClientTLS.NsqdAddress = serveHTTPS(t, 200, signed(t, "127.0.0.1", signed(t, "root", nil)))
+	s.Members[0].ClientTLS.NsqdAddress = serveHTTPS(t, fromNSQ(405), signed(t, "127.0.0.1", signed(t, "root", nil)))
 	replica := serve(t, routes{"GET /cluster/status": okJSON(s)})
 	other := []*tls.Certificate{signed(t, "another root", nil)}
 	for roots, want := range map[int]string{2: "Not yet safe", 140: "It is safe"} {
@@ -315,7 +360,7 @@ func TestTLSStatusTriesEveryAddressOfAName(t *testing.T) {
 					t.Fatal(err)
 				}
 				config := &tls.Config{Certificates: []tls.Certificate{*signed(t, name, root)}}
-				serveAt(t, tls.NewListener(l, config), nil)
+				serveAt(t, tls.NewListener(l, config), routes{"HEAD /cluster/status": fromNSQ(405)})
 			}
 			s := readyForTLS()
 			s.Members[0].ClientTLS.Hosts = []api.PlainHost{{Host: shared + ":4161"}}
