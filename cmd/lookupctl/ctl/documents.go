@@ -249,6 +249,8 @@ type ReplicaTLS struct {
 	// 0.4.0.
 	HTTPS string `json:"https"`
 	Lacks string `json:"lacks"` // what to do before requiring TLS, if anything
+	// HTTPSLacks is like Lacks, but only for -tls-required.
+	HTTPSLacks string `json:"https_lacks"`
 }
 
 // Token is what `token create` prints.

@@ -265,7 +265,10 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 		}, true, true, "It is safe to require TLS."},
 		{"an older replica with plain clients", func(_ *api.Status, m *api.Member) {
 			m.ClientTLS.Plain = []api.PlainClient{{FollowsRedirect: true}}
-		}, false, true, "r1's clients use is unchecked"},
+		}, false, true, "by hand:\n  every address that r1's clients use is unchecked"},
+		{"an older replica whose clients have moved", func(_ *api.Status, m *api.Member) {
+			m.ClientTLS.Plain = []api.PlainClient{{AgoMS: 3_600_000}}
+		}, true, true, "It is safe to require TLS."},
 		{"nsqds have no certificate", func(_ *api.Status, m *api.Member) {
 			m.ClientTLS.NsqdAddress, m.ClientTLS.CertificateRequired = "lookup1.invalid:4161", true
 		}, false, false, "which nsqd cannot present"},
@@ -294,6 +297,18 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 		{"no mTLS, and a dead replica", func(_ *api.Status, m *api.Member) {
 			m.ClusterTLS, m.Alive = withoutMTLS, false
 		}, false, false, "r1: bring it back up"},
+		{"no mTLS, and HTTPS is required", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS, m.ClientTLS.Required = withoutMTLS, true
+		}, false, true, "\n-tls-required is already set.\n"},
+		{"no HTTPS, and mTLS is required", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS.Mode, m.ClientTLS = api.TLSRequire, api.ClientTLS{}
+		}, true, false, "\n-cluster-tls=require is already set.\n"},
+		{"only mTLS is required", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS.Mode = api.TLSRequire
+		}, true, true, "\nIt is safe to require TLS.\n"},
+		{"both are required", func(_ *api.Status, m *api.Member) {
+			m.ClusterTLS.Mode, m.ClientTLS.Required = api.TLSRequire, true
+		}, true, true, "\nTLS is already required.\n"},
 		{"no TLS at all", func(_ *api.Status, m *api.Member) {
 			m.ClusterTLS, m.ClientTLS = withoutMTLS, api.ClientTLS{}
 		}, false, false, "Not yet safe to require TLS"},
@@ -304,6 +319,39 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 			text, status := tlsStatusOf(t, s)
 			if status.Safe != c.safe || status.HTTPSSafe != c.httpsSafe || !strings.Contains(text, c.want) {
 				t.Errorf("got %+v, and\n%s", status, text)
+			}
+			failed := func(t RedirectTarget) bool { return t.Result == probeFailed }
+			hasReason := status.Replicas[0].HTTPSLacks != "" || slices.ContainsFunc(status.RedirectTargets, failed)
+			if hasReason == status.HTTPSSafe {
+				t.Errorf("https_safe disagrees with its reasons: %+v", status)
+			}
+		})
+	}
+}
+
+func TestTLSVerdictNamesUncheckedAddresses(t *testing.T) {
+	const named = "\n  https://10.0.0.1:1 is unchecked: cannot connect"
+	const byHand = "these addresses pass a check by hand:" + named
+	for want, change := range map[string]func(*api.Member){
+		"It is safe to require TLS only if " + byHand:       func(*api.Member) {},
+		"It is safe to set -tls-required only if " + byHand: func(m *api.Member) { m.ClusterTLS.Mode = api.TLSOff },
+		"only if the listed clients trust the CA and " + byHand: func(m *api.Member) {
+			m.ClientTLS.Plain = []api.PlainClient{{FollowsRedirect: true}}
+		},
+		"TLS is already required. That is safe only if " + byHand: func(m *api.Member) {
+			m.ClusterTLS.Mode, m.ClientTLS.Required = api.TLSRequire, true
+		},
+		"or it rejects theirs" + named: func(m *api.Member) { m.ClusterTLS.Plain = 1 },
+		"It is safe to require TLS.\n": func(m *api.Member) { m.ClientTLS.Hosts[0].Host = "127.0.0.1:1" },
+	} {
+		inBubble(t, func(t *testing.T) {
+			s := readyForTLS()
+			s.Members[0].ClientTLS.Hosts = []api.PlainHost{{Host: "10.0.0.1:1"}}
+			change(&s.Members[0])
+			text, status := tlsStatusOf(t, s)
+			if !status.HTTPSSafe || !strings.Contains(text, want) ||
+				strings.Contains(text, "From a client's machine") != strings.Contains(want, named) {
+				t.Errorf("want %q, got %+v, and\n%s", want, status, text)
 			}
 		})
 	}

@@ -55,11 +55,16 @@ status also tries HTTPS wherever the redirect leads: at the last 10 addresses to
 which each replica's plain requests were sent, such as a load balancer's, and at
 the broadcast address of each replica without -tls-exempt-nsqd. It sends no
 credentials, and trusts only the root in --cacert. A failure there is not safe,
-and neither is an nsqd that could not fetch a new topic's channels. An address
-that cannot be tried from here is listed as unchecked, and changes no verdict.
+and neither is an nsqd that could not fetch a new topic's channels.
 Once a replica requires TLS, it reports only the addresses that Go programs and
 Prometheus use, because they are known to follow the redirect. Through a load
-balancer that pins each client to one replica, only that replica is tried.`,
+balancer that pins each client to one replica, only that replica is tried.
+
+An address is ok only if a replica answers there over TLS. If it cannot be tried
+from here, or something else answers with a status other than 308 or 502, it is
+unchecked. The verdict then asks you to check it by hand, unless it is a
+loopback address. The JSON booleans ignore unchecked addresses, because a
+working proxy can look the same.`,
 		Example: `  lookupctl tls status
   lookupctl tls status --since 24h   # includes clients that connect rarely
   lookupctl -o json tls status | jq -e .safe`,
@@ -83,8 +88,8 @@ balancer that pins each client to one replica, only that replica is tried.`,
 			return p.out.Show(status, func(pg *output.Page) {
 				writeReplicaTLS(pg, status.Replicas)
 				writePlainClients(pg, status.PlainClients)
-				writeUncheckedTargets(pg, targets, s.Members)
-				writeTLSVerdict(pg, status, s, since)
+				writeTLSNotes(pg, status, s.Members)
+				decideTLS(status, s.Members, since).write(pg)
 			})
 		}),
 	}
@@ -116,10 +121,10 @@ func assessTLS(s *api.Status, targets []RedirectTarget, window time.Duration, no
 	for _, m := range s.Members {
 		lacks := clusterTLSProblem(m, withoutTLS, now)
 		status.ClusterSafe = status.ClusterSafe && lacks == ""
+		httpsLacks := httpsProblem(m, s.Findings, window)
+		status.HTTPSSafe = status.HTTPSSafe && httpsLacks == ""
 		if offersHTTPS {
-			problem := httpsProblem(m, s.Findings, window)
-			status.HTTPSSafe = status.HTTPSSafe && problem == ""
-			lacks = cmp.Or(lacks, problem)
+			lacks = cmp.Or(lacks, httpsLacks)
 		}
 		status.Replicas = append(status.Replicas, ReplicaTLS{
 			Name:       m.Name,
@@ -127,6 +132,7 @@ func assessTLS(s *api.Status, targets []RedirectTarget, window time.Duration, no
 			ClusterTLS: m.ClusterTLS,
 			HTTPS:      httpsMode(m.ClientTLS),
 			Lacks:      lacks,
+			HTTPSLacks: httpsLacks,
 		})
 	}
 	status.SafeWithCA = status.ClusterSafe && (status.HTTPSSafe || !offersHTTPS)
@@ -252,85 +258,4 @@ func writePlainClients(pg *output.Page, clients []api.PlainClient) {
 	}
 	pg.Table(rows)
 	pg.Line("")
-}
-
-func writeUncheckedTargets(pg *output.Page, targets []RedirectTarget, members []api.Member) {
-	for _, t := range targets {
-		if t.Result == probeUnchecked {
-			pg.Line("HTTPS at %s is unchecked: %s", t.Address, t.Cause)
-		}
-	}
-	for _, m := range members {
-		if len(m.ClientTLS.Plain) > 0 && len(m.ClientTLS.Hosts) == 0 {
-			pg.Line("HTTPS at the addresses that %s's clients use is unchecked: it does not report them", m.Name)
-		}
-	}
-}
-
-func writeTLSVerdict(pg *output.Page, status TLSStatus, s *api.Status, window time.Duration) {
-	offers := func(mode string) bool {
-		return slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.HTTPS == mode })
-	}
-	if offers(httpsOptional) {
-		pg.Paragraph("Before you set -tls-required, make sure that go-nsq consumers (SSL_CERT_FILE), " +
-			"nsqadmin (-http-client-tls-root-ca-file) and Prometheus (ca_file) trust the CA. They can keep their " +
-			"addresses, because they follow the redirect to HTTPS.")
-		if slices.ContainsFunc(s.Members, func(m api.Member) bool { return !m.ClientTLS.NsqdExempt }) {
-			pg.Paragraph("nsqds are not listed. They must trust the CA too, unless every replica has -tls-exempt-nsqd.")
-		}
-	}
-	needsSidecar := func(m api.Member) bool { return m.ClientTLS.Required && m.ClientTLS.CertificateRequired }
-	if slices.ContainsFunc(s.Members, needsSidecar) {
-		pg.Paragraph("The replicas require a client certificate, which nsqd cannot present. New topics miss " +
-			"messages unless a sidecar presents one for each nsqd, which this command cannot check.")
-	}
-	offersHTTPS := offers(httpsOptional) || offers(httpsRequired)
-	usesMTLS := slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.Mode.Enabled() })
-	onlyHTTPS := offersHTTPS && !usesMTLS
-	if onlyHTTPS {
-		pg.Paragraph("The replicas do not use mTLS. Before -cluster-tls=require, start them with -cluster-tls=prefer.")
-	}
-	switch {
-	case status.Safe && offersHTTPS:
-		pg.Line("It is safe to require TLS.")
-		return
-	case status.Safe:
-		pg.Paragraph("Only -cluster-tls=require is safe. To check clients too, run this version with -tls-cert.")
-		return
-	case status.SafeWithCA:
-		pg.Paragraph("It is safe to require TLS only if the listed clients trust the CA.")
-		return
-	case onlyHTTPS && status.HTTPSSafe && len(status.PlainClients) == 0:
-		pg.Line("It is safe to set -tls-required.")
-		return
-	case onlyHTTPS && status.HTTPSSafe:
-		pg.Line("It is safe to set -tls-required only if the listed clients trust the CA.")
-		return
-	case (onlyHTTPS || status.ClusterSafe) && !offers(httpsOptional) && !offers(httpsOff):
-		pg.Line("-tls-required is already set, but something needs attention:")
-	case onlyHTTPS:
-		pg.Line("Not yet safe to set -tls-required:")
-	case status.ClusterSafe:
-		pg.Line("Not yet safe to set -tls-required, although -cluster-tls=require is:")
-	default:
-		pg.Line("Not yet safe to require TLS:")
-	}
-	for i, r := range status.Replicas {
-		if onlyHTTPS {
-			r.Lacks = httpsProblem(s.Members[i], s.Findings, window)
-		}
-		if r.Lacks != "" {
-			pg.Line("  %s: %s", r.Name, r.Lacks)
-		}
-	}
-	for _, t := range status.RedirectTargets {
-		if t.Result == probeFailed {
-			pg.Line("  clients are redirected to https://%s, which fails: %s", t.Address, t.Cause)
-		}
-	}
-	if slices.ContainsFunc(status.PlainClients, needsHTTPSAddress) {
-		pg.Line("  clients that may not follow a redirect used plain HTTP in the last %s (--since): "+
-			"give them the CA and https:// addresses", output.HumanDuration(window))
-		pg.Line("  nsqadmin is the exception: it needs only the CA, and exits if an address starts with https://")
-	}
 }

@@ -94,7 +94,9 @@ func TestTLSStatusChecksClients(t *testing.T) {
 		{"a shorter window", quiet, started, "10s", true, "It is safe"},
 		{"TLS is already required", required, required, "10m", true, "It is safe"},
 		{"an older replica", quiet, absent, "10m", false, "r2: it does not report its clients"},
-		{"TLS only between replicas", absent, absent, "10m", true, "Only -cluster-tls=require is safe."},
+		{"TLS only between replicas", absent, absent, "10m", true, "It is safe to set -cluster-tls=require."},
+		{"clients are not judged", absent, absent, "10m", true, "Only -cluster-tls was checked."},
+		{"mTLS need not wait", quiet, started, "10m", false, "-cluster-tls=require can be set now"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			status := `{"name":"r1","id":"r1","role":"voter","members":[` +
