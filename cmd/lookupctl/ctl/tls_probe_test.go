@@ -241,6 +241,8 @@ func TestTLSStatusWithRootsInTheEnvironment(t *testing.T) {
 func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 	plain := serve(t, nil).host()
 	failedFetch := []api.Finding{{Kind: findings.NsqdChannels, Where: []string{"r1"}}}
+	uncovered := []api.Finding{{Kind: findings.Address, Severity: api.Warning, Where: []string{"r1"}, What: "no name"}}
+	root := signed(t, "root", nil)
 	withoutMTLS := api.ClusterTLS{Mode: api.TLSOff}
 	for _, c := range []struct {
 		name            string
@@ -282,8 +284,27 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 		{"a failed fetch", func(s *api.Status, _ *api.Member) {
 			s.Findings = failedFetch
 		}, false, false, "r1: an nsqd could not fetch"},
-		{"another finding", func(s *api.Status, _ *api.Member) {
-			s.Findings = []api.Finding{{Kind: findings.Versions, Where: []string{"r1"}}}
+		{"the certificate lacks the broadcast address", func(s *api.Status, m *api.Member) {
+			s.Findings, m.ClientTLS.NsqdAddress = uncovered, strings.TrimPrefix(dead(t), "http://")
+			m.ClientTLS.Required = true
+		}, false, false, "r1: no name; see lookupctl doctor"},
+		{"a warning about an address, before TLS is required", func(s *api.Status, _ *api.Member) {
+			s.Findings = uncovered
+		}, true, true, "It is safe to require TLS."},
+		{"a warning about an address, with nsqds exempt", func(s *api.Status, m *api.Member) {
+			s.Findings, m.ClientTLS.Required, m.ClientTLS.NsqdExempt = uncovered, true, true
+		}, true, true, "It is safe to require TLS."},
+		{"a balancer's certificate has it", func(s *api.Status, m *api.Member) {
+			s.Findings, m.ClientTLS.NsqdAddress = uncovered, serveHTTPS(t, fromNSQ(405), signed(t, "127.0.0.1", root))
+			m.ClientTLS.Required = true
+		}, true, true, "It is safe to require TLS."},
+		{"another finding", func(s *api.Status, m *api.Member) {
+			m.ClientTLS.Required = true
+			s.Findings = []api.Finding{
+				{Kind: findings.Versions, Severity: api.Warning, Where: []string{"r1"}, What: "versions"},
+				{Kind: findings.Address, Severity: api.Problem, Where: []string{"r1"}, What: "duplicate"},
+				{Kind: findings.Address, Severity: api.Warning, Where: []string{"r2"}, What: "no name"},
+			}
 		}, true, true, "It is safe to require TLS."},
 		{"no mTLS", func(_ *api.Status, m *api.Member) {
 			m.ClusterTLS = withoutMTLS
@@ -316,7 +337,7 @@ func TestTLSStatusJudgesNsqdsAndHTTPS(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := readyForTLS()
 			c.change(&s, &s.Members[0])
-			text, status := tlsStatusOf(t, s)
+			text, status := tlsStatusOf(t, s, "--cacert", caFileOf(t, root))
 			if status.Safe != c.safe || status.HTTPSSafe != c.httpsSafe || !strings.Contains(text, c.want) {
 				t.Errorf("got %+v, and\n%s", status, text)
 			}

@@ -121,7 +121,7 @@ func assessTLS(s *api.Status, targets []RedirectTarget, window time.Duration, no
 	for _, m := range s.Members {
 		lacks := clusterTLSProblem(m, withoutTLS, now)
 		status.ClusterSafe = status.ClusterSafe && lacks == ""
-		httpsLacks := httpsProblem(m, s.Findings, window)
+		httpsLacks := httpsProblem(m, s.Findings, targets, window)
 		status.HTTPSSafe = status.HTTPSSafe && httpsLacks == ""
 		if offersHTTPS {
 			lacks = cmp.Or(lacks, httpsLacks)
@@ -167,9 +167,10 @@ func clusterTLSProblem(m api.Member, withoutTLS int, now time.Time) string {
 
 // httpsProblem returns what must be fixed on a replica before setting -tls-required, or why its list of
 // plain HTTP clients may be incomplete. The result is "" if there is no such problem.
-func httpsProblem(m api.Member, found []api.Finding, window time.Duration) string {
+func httpsProblem(m api.Member, found []api.Finding, targets []RedirectTarget, window time.Duration) string {
 	c := m.ClientTLS
 	missing := min(window, consumerPollTime) - millis(c.ObservedMS)
+	warning := addressWarning(m, found, targets)
 	switch {
 	case !m.Alive:
 		return "bring it back up: " + output.OrDash(m.Health)
@@ -179,6 +180,8 @@ func httpsProblem(m api.Member, found []api.Finding, window time.Duration) strin
 		return "it does not report its clients: start it with -tls-cert, or upgrade it"
 	case hasFailedFetch(m, found):
 		return "an nsqd could not fetch the channels of its last new topic: see lookupctl doctor"
+	case warning != "":
+		return warning + "; see lookupctl doctor"
 	case !c.Required && c.CertificateRequired && !hostaddr.IsLoopback(nsqdAddressOf(m)):
 		return "it requires a client certificate, which nsqd cannot present: " +
 			"change -tls-client-auth-policy, or broadcast the loopback address of a sidecar that presents it"
@@ -194,6 +197,22 @@ func hasFailedFetch(m api.Member, found []api.Finding) bool {
 	return slices.ContainsFunc(found, func(f api.Finding) bool {
 		return f.Kind == findings.NsqdChannels && slices.Contains(f.Where, m.Name)
 	})
+}
+
+// addressWarning returns the warning of a replica that redirects nsqds about its own address, such as that its
+// certificate lacks it, or "". A successful probe overrules the warning, because a load balancer at that
+// address may present another certificate.
+func addressWarning(m api.Member, found []api.Finding, targets []RedirectTarget) string {
+	works := slices.Contains(targets, RedirectTarget{Address: nsqdAddressOf(m), Result: probeOK})
+	if works || !m.ClientTLS.Required || m.ClientTLS.NsqdExempt {
+		return ""
+	}
+	for _, f := range found {
+		if f.Kind == findings.Address && f.Severity == api.Warning && slices.Contains(f.Where, m.Name) {
+			return f.What
+		}
+	}
+	return ""
 }
 
 func httpsMode(c api.ClientTLS) string {
