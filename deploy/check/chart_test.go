@@ -279,6 +279,35 @@ func TestPreStopSleep(t *testing.T) {
 	}
 }
 
+func TestNsqdExemption(t *testing.T) {
+	enabled := func() chartutil.Values { return set("nsqlookupd.tls.enabled", true) }
+	secure := func() chartutil.Values { return valuesFiles(t)["secure"] }
+	older := set("nsqlookupd.tls", map[string]any{"enabled": true, "exemptNsqd": nil})
+	for name, c := range map[string]struct {
+		values    chartutil.Values
+		extraArgs []any
+		want      bool
+	}{
+		"the default":                      {enabled(), []any{}, false},
+		"reuse-values from an older chart": {older, []any{}, false},
+		"the flag alone":                   {enabled(), []any{"-tls-exempt-nsqd"}, true},
+		"the value without TLS":            {set("nsqlookupd.tls.exemptNsqd", true), []any{}, false},
+		"secure, with other flags":         {secure(), []any{"-tombstone-lifetime=1m"}, true},
+		"secure, with the flag off":        {secure(), []any{"-tls-exempt-nsqd=false"}, false},
+		"secure, with a stricter flag":     {secure(), []any{"-tls-required=all"}, false},
+	} {
+		c.values["nsqlookupd"].(map[string]any)["extraArgs"] = c.extraArgs
+		m, err := manifestsOf(c.values)
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		if program, err := parsed(m.commandLine(0)); err != nil || program.Security.ExemptsNsqd() != c.want {
+			t.Errorf("%s: %+v, %v; want the exemption to be %v", name, program.Security, err, c.want)
+		}
+	}
+}
+
 // TestNotes checks that the notes give clients the addresses that the pods are configured for.
 func TestNotes(t *testing.T) {
 	for name, values := range valuesFiles(t) {

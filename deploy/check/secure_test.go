@@ -156,7 +156,7 @@ func TestSecuredVariants(t *testing.T) {
 		{"secure/systemd.conf", "MAX_TOPICS=10000", "MAX_TOPICS=1000", "other limits"},
 		{"secure/docker-compose.yml", `RAFTLOOKUPD_TLS_REQUIRED: "true"`, `RAFTLOOKUPD_TLS_REQUIRED: "false"`,
 			"compose: want TLS"},
-		{"secure/kubernetes.yaml", "-tls-exempt-nsqd=auto", "-tls-exempt-nsqd=false", "Kubernetes: want TLS"},
+		{"secure/kubernetes.yaml", "EXEMPT_NSQD, value: auto", `EXEMPT_NSQD, value: "false"`, "Kubernetes: want TLS"},
 		// With true, a replica whose operator has overridden the file with -tls-required=all would not start.
 		{"secure/systemd.conf", "EXEMPT_NSQD=auto", "EXEMPT_NSQD=true", "want TLS"},
 		{"secure/kubernetes.yaml", "mountPath: /certs", "mountPath: /other", "/certs/tls.crt is in no volume"},

@@ -289,7 +289,6 @@ spec:
         # address of a restarted pod.
         - -cluster-advertise-address=$(POD_IP)
         - -gossip-advertise-address=$(POD_IP)
-        - "-tls-exempt-nsqd=auto"
         - "-max-connections=10000"
         - "-max-connections-per-address=5000"
         - "-max-watches=5000"
@@ -314,6 +313,8 @@ spec:
         - {name: RAFTLOOKUPD_TLS_KEY, value: /certs/tls.key}
         - {name: RAFTLOOKUPD_TLS_ROOT_CA_FILE, value: /certs/ca.crt}
         - {name: RAFTLOOKUPD_TLS_REQUIRED, value: "true"}
+        # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
+        - {name: RAFTLOOKUPD_TLS_EXEMPT_NSQD, value: auto}
         # For lookupctl in this container.
         - {name: LOOKUPCTL_CACERT, value: /certs/ca.crt}
         # The ports for other replicas (4162 and 4163). With require, gossip is encrypted too.

@@ -3,9 +3,10 @@
 nsqlookupd:
   tls:
     enabled: true
+    # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
+    exemptNsqd: true
+  # Helm does not merge lists. If your own values have extraArgs, copy these limits into them.
   extraArgs:
-  # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
-  - -tls-exempt-nsqd=auto
   - -max-connections=10000
   - -max-connections-per-address=5000
   - -max-watches=5000

@@ -120,6 +120,10 @@ spec:
         - {name: RAFTLOOKUPD_TLS_KEY, value: /certs/tls.key}
         - {name: RAFTLOOKUPD_TLS_ROOT_CA_FILE, value: /certs/ca.crt}
         - {name: RAFTLOOKUPD_TLS_REQUIRED, value: {{ $v.tls.required | quote }}}
+        {{- if $v.tls.exemptNsqd }}
+        # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
+        - {name: RAFTLOOKUPD_TLS_EXEMPT_NSQD, value: auto}
+        {{- end }}
         # For lookupctl in this container.
         - {name: LOOKUPCTL_CACERT, value: /certs/ca.crt}
         {{- with $v.tls.cluster }}
