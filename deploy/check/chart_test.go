@@ -308,6 +308,37 @@ func TestNsqdExemption(t *testing.T) {
 	}
 }
 
+func TestMonitorUsesHTTPSOnceItCan(t *testing.T) {
+	for _, c := range []struct {
+		enabled, required bool
+		namespace         string
+		extraArgs         any
+		want              bool
+	}{
+		{false, true, "", nil, false},
+		{true, false, "", nil, true},
+		{true, false, "nsq", nil, true},
+		{true, false, "monitoring", nil, false},
+		{true, true, "monitoring", nil, true},
+		{true, false, "", []any{"-tls-client-auth-policy=request"}, true},
+		{true, false, "", []any{"-tls-client-auth-policy=require-verify"}, false},
+		{true, false, "", []any{"--tls-client-auth-policy", "require"}, false},
+	} {
+		values := set("metrics.serviceMonitor", map[string]any{"enabled": true, "namespace": c.namespace})
+		values["nsqlookupd"] = map[string]any{
+			"tls":       map[string]any{"enabled": c.enabled, "required": c.required},
+			"extraArgs": c.extraArgs,
+		}
+		m, err := manifestsOf(values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := m.monitor.Spec.Endpoints[0].TLSConfig != nil; got != c.want {
+			t.Errorf("%+v: HTTPS is %v", c, got)
+		}
+	}
+}
+
 // TestNotes checks that the notes give clients the addresses that the pods are configured for.
 func TestNotes(t *testing.T) {
 	for name, values := range valuesFiles(t) {

@@ -188,7 +188,8 @@ metrics:
   # For the Prometheus Operator, instead of the annotations.
   serviceMonitor:
     enabled: false
-    # Default: the release's namespace. With TLS it must be that one, because the CA's Secret is there.
+    # Default: the release's namespace. With TLS, a monitor in another namespace needs a copy of the CA: see
+    # https://github.com/raftlookupd/raftlookupd/blob/main/docs/kubernetes.md#scraping-metrics-over-tls
     namespace: ""
     # Labels by which your Prometheus finds it.
     labels: {}

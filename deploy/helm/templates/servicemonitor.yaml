@@ -29,7 +29,13 @@ spec:
     {{- toYaml (dict $key .) | nindent 4 }}
     {{- end }}
     {{- end }}
-    {{- if include "raftlookupd.https" . }}
+    {{- /*
+    While TLS is optional, a plain scrape of a pod's IP address keeps `lookupctl tls status` from saying "safe". But a
+    monitor reads Secrets only in its own namespace, and this one has no client certificate.
+    */}}
+    {{- $readsCA := eq ($m.namespace | default .Release.Namespace) .Release.Namespace }}
+    {{- $needsCertificate := join " " .Values.nsqlookupd.extraArgs | regexMatch "-tls-client-auth-policy[= ]require" }}
+    {{- if or (include "raftlookupd.https" .) (and .Values.nsqlookupd.tls.enabled $readsCA (not $needsCertificate)) }}
     scheme: https
     tlsConfig:
       serverName: {{ include "raftlookupd.fullname" . }}
