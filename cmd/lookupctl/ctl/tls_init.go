@@ -33,7 +33,8 @@ replica, for -cluster-tls. If an existing certificate lacks one of the names,
 init reissues it with both the old and the new names.
 
 For each replica, init also writes a bundle named REPLICA.tar. Unpack it as root
-in /etc on that machine. It contains the replica's certificate and key, ca.pem,
+in /etc on that machine, with tar's --keep-directory-symlink if /etc/raftlookupd
+is a symbolic link. It contains the replica's certificate and key, ca.pem,
 settings to first accept and then require TLS (accept-tls.env and
 require-tls.env), and an example auth file (auth.example.toml).
 

@@ -137,7 +137,7 @@ func writeTLSNotes(pg *output.Page, status TLSStatus, members []api.Member) {
 		}
 	}
 	if slices.ContainsFunc(status.Replicas, func(r ReplicaTLS) bool { return r.HTTPS == httpsOptional }) {
-		pg.Paragraph("Before you set -tls-required, make sure that go-nsq consumers (SSL_CERT_FILE), " +
+		pg.Paragraph("Before you set -tls-required, make sure that go-nsq consumers (SSL_CERT_FILE on Linux), " +
 			"nsqadmin (-http-client-tls-root-ca-file) and Prometheus (ca_file) trust the CA. They can keep their " +
 			"addresses, because they follow the redirect to HTTPS.")
 		if slices.ContainsFunc(members, func(m api.Member) bool { return !m.ClientTLS.NsqdExempt }) {
