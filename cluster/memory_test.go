@@ -76,6 +76,9 @@ func awaitMemoryFinding(t *testing.T, r *cluster.Replica, replicas int, want api
 	eventually.True(t, eventually.Soon, "the finding", func() error {
 		reported := 0
 		for _, f := range r.Status(t.Context()).Findings {
+			if f.Kind == findings.RegistrationLimit {
+				t.Fatalf("one cause has a second finding: %+v", f)
+			}
 			if f.Kind != findings.MemoryLimit {
 				continue
 			}

@@ -44,12 +44,16 @@ groups:
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdregistrydiverged
   - alert: RaftlookupdFinding
     # The excluded kinds have their own rules. topic_without_nsqd is a note, which has the value 0, except in 0.3.0.
+    # registration_limit alerts here only if Prometheus has missed the rejection itself.
     expr: |
       max by (job, kind, replica) (raftlookupd_finding{
         kind!~"replica_down|replica_missing|not_ready|no_leader|certificate|registry_differs|behind|stuck_changes",
         kind!~"uncommitted_lookups|backup_overdue|nsqd_gone|nsqd_address|topic_without_nsqd",
         kind!~"different_versions|different_auth|number_of_voters|not_enrolled"
       }) > 0
+        unless on (job, kind) (
+          raftlookupd_finding{kind="registration_limit"} and on (job) ALERTS{alertname="RaftlookupdLimitsHit"}
+        )
         unless on (job) ALERTS{alertname="RaftlookupdNoLeader"}
     for: 1m
     labels: {severity: warning}
@@ -288,8 +292,17 @@ groups:
       description: Consumers reach only one of those nsqds and miss the messages on the others.
       runbook_url: https://github.com/raftlookupd/raftlookupd/blob/main/docs/emergencies.md#raftlookupdproduceraddressconflict
   - alert: RaftlookupdLimitsHit
-    # The memory limit has a finding, which comes first.
-    expr: sum by (job, instance, limit) (increase(raftlookupd_limit_rejections_total{limit!="memory"}[10m])) > 0
+    # The memory limit has a finding, which comes first. An nsqd does not repeat a rejected registration, so the second
+    # part keeps the alert firing while one is missing.
+    expr: |
+      sum by (job, instance, limit) (increase(raftlookupd_limit_rejections_total{limit!="memory"}[10m])) > 0
+      or (
+        sum by (job, instance, limit) (
+          raftlookupd_limit_rejections_total{limit=~"max-topics|max-channels-per-topic|max-registrations-per-nsqd"}
+        ) > 0
+          and on (job, instance, limit) ALERTS{alertname="RaftlookupdLimitsHit"}
+          and on (job) raftlookupd_finding{kind="registration_limit"} > 0
+      )
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: {{ $labels.limit }} was exceeded {{ $value | humanize }} times"

@@ -445,6 +445,41 @@ tests:
   - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
     eval_time: 18m
     exp_samples: []
+- name: a rejected registration is one alert for as long as it is missing
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_limit_rejections_total{job="a",instance="r1",limit="max-topics"}', values: '0x5 3x54'}
+  - {series: 'raftlookupd_limit_rejections_total{job="a",instance="r1",limit="max-channels-per-topic"}', values: '7x60'}
+  - {series: 'raftlookupd_limit_rejections_total{job="a",instance="r1",limit="max-watches"}', values: '0x11 1x48'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="registration_limit",replica="r1"}', values: '0x5 1x34 0x19'}
+  promql_expr_test:
+  - expr: count by (alertname, instance, limit) (ALERTS{alertstate="firing"})
+    eval_time: 6m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdLimitsHit",instance="r1",limit="max-topics"}', value: 1}
+  - expr: count by (alertname, instance, limit) (ALERTS{alertstate="firing"})
+    eval_time: 7m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdLimitsHit",instance="r1",limit="max-topics"}', value: 1}
+  - expr: count by (alertname, instance, limit) (ALERTS{alertstate="firing"})
+    eval_time: 40m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdLimitsHit",instance="r1",limit="max-topics"}', value: 1}
+  - expr: count by (alertname, instance, limit) (ALERTS{alertstate="firing"})
+    eval_time: 41m
+    exp_samples: []
+- name: a registration was rejected before the first scrape
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_limit_rejections_total{job="a",instance="r1",limit="max-topics"}', values: '3x60'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="registration_limit",replica="r1"}', values: '1x60'}
+  promql_expr_test:
+  - expr: count by (alertname, instance, limit) (ALERTS{alertstate="firing"})
+    eval_time: 5m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdFinding"}', value: 1}
 - name: the log grows
   interval: 1m
   input_series:

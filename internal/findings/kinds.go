@@ -53,4 +53,5 @@ const (
 	RestartBlocked     = "restart_blocked"
 	RepeatedErrors     = "repeated_errors"
 	MemoryLimit        = "memory_limit"
+	RegistrationLimit  = "registration_limit"
 )

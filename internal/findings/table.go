@@ -65,6 +65,7 @@ var kinds = []kind{
 	{RestartBlocked, api.Problem, topicReaders, CheckMembers, staysDown, quiet},
 	{RepeatedErrors, varies, topicReaders, CheckMembers, noEffect, quiet},
 	{MemoryLimit, varies, everyone, CheckMembers, noEffect, quiet},
+	{RegistrationLimit, api.Warning, everyone, CheckRegistry, noEffect, quiet},
 	{BackupOverdue, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{Unauthorized, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},
 	{NsqdDenied, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},

@@ -32,7 +32,9 @@ func (f *Facts) rename(form string) {
 
 func TestHeadlinesFitOnOneLine(t *testing.T) {
 	// The packages that raise these kinds own their text; TestLongNamesMoveToTheDetails covers the names.
-	seen := []string{DiskFailed, CorruptEntry, ReplicationStalled, CopyFailed, RestartBlocked, MemoryLimit}
+	seen := []string{
+		DiskFailed, CorruptEntry, ReplicationStalled, CopyFailed, RestartBlocked, MemoryLimit, RegistrationLimit,
+	}
 	faults := []func(*Facts){
 		func(f *Facts) {
 			f.report(0, func(r *Report) {

@@ -13,5 +13,5 @@
 // to a full replica.
 //
 // An nsqd registers each name once per connection, and ignores the response. The Limiter therefore closes
-// the connection of a rejected nsqd as soon as there is room.
+// the connection of a rejected nsqd as soon as there is room, and raises a finding until then.
 package limits

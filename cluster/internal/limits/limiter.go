@@ -32,10 +32,13 @@ const (
 // checkInterval is how often Run looks for room.
 const checkInterval = time.Second
 
-// memoryError is a rejection because of the memory limit.
-type memoryError struct{ error }
+// limitError is a rejection because of a limit.
+type limitError struct {
+	error
+	flag limitFlag
+}
 
-func (e memoryError) Unwrap() error { return e.error }
+func (e limitError) Unwrap() error { return e.error }
 
 func exceeds(count, limit int) bool { return limit > 0 && count > limit }
 
@@ -56,7 +59,7 @@ type Config struct {
 	Max Max
 	// Counters counts rejected changes. It may be nil.
 	Counters *counters.Set
-	// Conditions receives the finding about the memory limit. It may be nil.
+	// Conditions receives the findings about the limits. It may be nil.
 	Conditions *findings.Conditions
 	// Withholds reports whether acknowledged names are missing from both the journal and the registry.
 	Withholds func() bool
@@ -116,7 +119,7 @@ func (l *Limiter) current() Max {
 	return limits
 }
 
-// Run keeps the finding about the memory limit current, and makes rejected nsqds register again once there
+// Run keeps the findings about the limits current, and makes rejected nsqds register again once there
 // is room. It returns nil when ctx is canceled.
 func (l *Limiter) Run(ctx context.Context) error {
 	if l.Max == (Max{}) {
@@ -126,7 +129,9 @@ func (l *Limiter) Run(ctx context.Context) error {
 		if l.Max.Memory.limit > 0 {
 			l.measure()
 		}
-		waiting := l.retry()
+		outstanding := l.retry()
+		l.reportRejections(outstanding)
+		waiting := outstanding[maxMemory]
 		limits := l.current()
 		full := l.isMemoryTight() && !l.ledger.hasRoom(l.position, limits.Memory, 0)
 		limits.Memory.report(l.Conditions, l.Registry.Head(), full, waiting)
@@ -214,10 +219,14 @@ func (l *Limiter) reject(c fsm.Change, flag limitFlag) error {
 		listener = "tcp"
 	}
 	l.Counters.Add(counters.Limits, listener, string(flag))
+	return limitError{l.explain(c, flag), flag}
+}
+
+func (l *Limiter) explain(c fsm.Change, flag limitFlag) error {
 	switch flag {
 	case maxMemory:
-		return memoryError{api.Errorf(api.ErrLimit, "the registry is as large as this replica's memory limit of "+
-			"%d MiB allows: delete unused topics, or raise the limit", l.Max.Memory.limit>>20)}
+		return api.Errorf(api.ErrLimit, "the registry is as large as this replica's memory limit of "+
+			"%d MiB allows: delete unused topics, or raise the limit", l.Max.Memory.limit>>20)
 	case maxTopics:
 		return api.Errorf(api.ErrLimit, "there are %d topics already, and -%s allows no more", l.Max.Topics, flag)
 	case maxChannelsPerTopic:

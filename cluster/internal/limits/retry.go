@@ -2,11 +2,13 @@ package limits
 
 import (
 	"errors"
+	"maps"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 const (
@@ -35,8 +37,8 @@ type rejection struct {
 	// name is the last rejected name, and earlier counts those before it, up to maxAwaited.
 	name    registryName
 	earlier int
-	// memory is set if the memory limit has rejected any of them.
-	memory bool
+	// exceeded holds the limits that have rejected any of them.
+	exceeded map[limitFlag]bool
 	// The session is not evicted until pause has passed since its first rejection.
 	since time.Time
 	pause time.Duration
@@ -64,7 +66,13 @@ func (l *Limiter) Rejected(s Session, nsqd fsm.ProducerKey, c fsm.Change, err er
 		r.earlier = min(r.earlier+1, maxAwaited)
 	}
 	r.name = registryName{Topic: strings.Clone(c.Topic), Channel: strings.Clone(c.Channel)}
-	r.memory = r.memory || errors.As(err, new(memoryError))
+	if r.exceeded == nil {
+		r.exceeded = make(map[limitFlag]bool)
+	}
+	var limit limitError
+	if errors.As(err, &limit) {
+		r.exceeded[limit.flag] = true
+	}
 	if l.retries.byNsqd == nil {
 		l.retries.byNsqd = make(map[fsm.ProducerKey]*rejection)
 	}
@@ -72,8 +80,9 @@ func (l *Limiter) Rejected(s Session, nsqd fsm.ProducerKey, c fsm.Change, err er
 }
 
 // retry evicts the rejected nsqds for which there is room now, and forgets those that have registered again
-// or have stopped. It reports whether the memory limit has rejected any of the remaining ones.
-func (l *Limiter) retry() (waiting bool) {
+// or have stopped. It returns the limits that have rejected the remaining ones.
+func (l *Limiter) retry() map[limitFlag]bool {
+	outstanding := make(map[limitFlag]bool)
 	l.retries.mu.Lock()
 	defer l.retries.mu.Unlock()
 	for nsqd, r := range l.retries.byNsqd {
@@ -92,9 +101,29 @@ func (l *Limiter) retry() (waiting bool) {
 			r.session.Evict()
 			r.endedAt = time.Now()
 		}
-		waiting = waiting || r.memory
+		maps.Copy(outstanding, r.exceeded)
 	}
-	return waiting
+	return outstanding
+}
+
+// reportRejections sets or clears the finding about each flag. The memory limit has a finding of its own.
+func (l *Limiter) reportRejections(outstanding map[limitFlag]bool) {
+	for _, flag := range []limitFlag{maxTopics, maxChannelsPerTopic, maxRegistrations} {
+		if !outstanding[flag] {
+			l.Conditions.Clear(findings.RegistrationLimit, string(flag))
+			continue
+		}
+		l.Conditions.Set(findings.Condition{
+			Kind:    findings.RegistrationLimit,
+			Subject: string(flag),
+			What:    findings.Replica + " has rejected an nsqd's topics or channels: they exceed -" + string(flag),
+			Why: "lookups omit what was rejected, so consumers may not find that nsqd; " +
+				"the nsqd is made to register again once there is room",
+			Do: "delete unused topics or channels, or raise -" + string(flag) + " on every replica and restart " +
+				"them one at a time; to find the nsqd, search the log on " + findings.Replica + ": " +
+				"`journalctl -u raftlookupd | grep " + string(flag) + "`",
+		})
+	}
 }
 
 // hasRoomFor reports whether the rejected names of a session with that many registrations would be admitted.
@@ -102,7 +131,7 @@ func (l *Limiter) hasRoomFor(r *rejection, registrations int) bool {
 	limits := l.current()
 	return !exceeds(registrations+r.earlier+1, limits.Registrations) &&
 		l.ledger.admits(l.position, limits, r.name) &&
-		(!r.memory || r.earlier == 0 || l.ledger.hasRoom(l.position, limits.Memory, r.earlier))
+		(!r.exceeded[maxMemory] || r.earlier == 0 || l.ledger.hasRoom(l.position, limits.Memory, r.earlier))
 }
 
 // isSettled reports whether an nsqd is listed for a name, or has left the registry.
