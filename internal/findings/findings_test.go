@@ -620,6 +620,10 @@ var causes = map[string]struct {
 	"an old backup, with the check turned off": {func(f *Facts) {
 		f.Status.LastBackup = now.Add(-27 * time.Hour)
 	}, nil, "All is well"},
+	"a reader that nsqds do not know": {func(f *Facts) {
+		f.join("r4", "reader")
+		f.Registry.Unused = []string{"r4"}
+	}, nil, "All is well"},
 	"a replica that nsqds do not know": {func(f *Facts) {
 		f.Registry.Unused = []string{"r3", "r9"}
 	}, []string{"warning|not_enrolled|r3|`lookupctl enroll --all --keep`"}, "Operational"},

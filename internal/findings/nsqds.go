@@ -187,11 +187,12 @@ func (c *checker) checkUncoveredAddresses() {
 	}
 }
 
-// checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds.
+// checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds. A reader
+// needs no nsqds, and the enroll timer gives it none.
 func (c *checker) checkEnrollment() {
 	for _, name := range c.Registry.Unused {
 		i := slices.IndexFunc(c.members, func(m api.Member) bool { return m.Name == name })
-		if i < 0 || !c.members[i].Alive || c.explained[c.members[i].ID] {
+		if i < 0 || !c.members[i].Alive || c.members[i].Role == api.RoleReader || c.explained[c.members[i].ID] {
 			continue
 		}
 		c.add(api.Finding{
