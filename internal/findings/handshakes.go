@@ -14,7 +14,8 @@ const minFailedHandshakes = 3
 var handshakeCauses = map[string]struct{ what, do string }{
 	"distrusted": {
 		what: "do not trust the replica's certificate",
-		do: "give the clients the CA certificate (the NSQ tools read SSL_CERT_FILE); " +
+		do: "give the clients the CA certificate (the NSQ tools read SSL_CERT_FILE, or on macOS and Windows " +
+			"the system's trust store); " +
 			"make sure that they connect to a name or IP address that the replica's certificate lists",
 	},
 	"no_certificate": {
