@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 )
 
 // patience is the number of consecutive polls in which a difference must appear before it is
@@ -39,6 +41,11 @@ func (f Fact) String() string {
 		text += " (" + f.Detail + ")"
 	}
 	return text
+}
+
+// isEphemeralName reports whether the fact says only that an ephemeral topic or channel exists.
+func (f Fact) isEphemeralName() bool {
+	return f.Nsqd == "" && (topology.IsEphemeral(f.Topic) || topology.IsEphemeral(f.Channel))
 }
 
 // Tombstoned is the Detail of an nsqd that is tombstoned for a topic. Tombstones are short-lived
@@ -106,6 +113,10 @@ func (c *Comparison) Add(nsqlookupds, cluster Responses, at time.Time) (begun, o
 	see := func(from, other Responses, only string) {
 		for fact := range from {
 			if other[fact] || fact.Nsqd != "" && hidden[Fact{Topic: fact.Topic, Nsqd: fact.Nsqd}] {
+				continue
+			}
+			// nsqlookupd keeps such a name after its last nsqd has died, and import does not copy it.
+			if only == Nsqlookupd && fact.isEphemeralName() {
 				continue
 			}
 			k := key{fact, only}

@@ -97,3 +97,22 @@ func TestTombstonesAreNotCompared(t *testing.T) {
 		t.Error(all)
 	}
 }
+
+func TestStaleEphemeralNamesAreNotCompared(t *testing.T) {
+	for fact, counts := range map[Fact]bool{
+		{Path: "/topics", Topic: "t#ephemeral"}:                  false,
+		{Path: "/channels", Topic: "t#ephemeral", Channel: "c"}:  false,
+		{Path: "/lookup", Topic: "t", Channel: "c#ephemeral"}:    false,
+		{Path: "/lookup", Topic: "t", Channel: "c"}:              true,
+		{Path: "/lookup", Topic: "t#ephemeral", Nsqd: "n1:4151"}: true,
+		{Path: "/nodes", Topic: "t#ephemeral", Nsqd: "n1:4151"}:  true,
+	} {
+		var c Comparison
+		if c.Add(Responses{fact: true}, nil, at(0)); c.Undecided() != counts {
+			t.Errorf("only nsqlookupd has %s: %v", fact, c.Differences())
+		}
+		if c.Add(nil, Responses{fact: true}, at(1)); !c.Undecided() {
+			t.Errorf("only the cluster has %s, which was ignored", fact)
+		}
+	}
+}
