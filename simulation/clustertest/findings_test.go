@@ -55,6 +55,32 @@ func TestRecoverOnTwoSurvivorsIsASplitBrain(t *testing.T) {
 	})
 }
 
+// Three empty replicas that cannot find the survivor would form a cluster of their own.
+func TestRecoverFromASurvivorOutsideJoin(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		survivor := w.startJoining("r4", "-reader")
+		w.awaitReady(survivor)
+		w.create(survivor, "orders")
+		w.stop(c...)
+		w.stop(survivor)
+		advice, err := survivor.Recover(true)
+		w.Must(err)
+		if !strings.Contains(advice, "-join lists r4") {
+			w.Errorf("recover advises: %s", advice)
+		}
+		w.start(survivor)
+		for _, r := range c {
+			r.Wipe()
+			r.Flags = []string{"-bootstrap-expect=3", "-join=r1,r2,r3,r4"}
+		}
+		w.start(c...)
+		for _, r := range c {
+			w.checkTopics(r, "orders")
+		}
+	})
+}
+
 func TestTwoEmptyVolumes(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.stoppedCluster()

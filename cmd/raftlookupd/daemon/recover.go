@@ -32,7 +32,9 @@ const recoveredText = `Replica %s is now the only member of a new cluster. Next:
   1. Make sure that no other replica of the old cluster is running. A majority
      of them would keep that cluster alive.
   2. Start %[1]s as usual.
-  3. On each other machine, move the files out of the data path and start the
+  3. Make sure that every other replica's -join lists %[1]s's address.
+     Otherwise they can form a separate, empty cluster.
+  4. On each other machine, move the files out of the data path and start the
      replica as usual. It joins as a new member. Move only these files:
        ` + findings.DataFiles + `
 `
