@@ -1,9 +1,11 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -63,17 +65,22 @@ func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 	checks := []Check{{stepReplicas, nonBlocking(func() []Finding { return known })}}
 	look, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var outside string
-	if c.isOutside(look) {
-		outside = "the replicas' advertised addresses, because this machine seems to be outside their network " +
-			"(a container network, for example)"
-	} else {
+	var skipped string
+	switch {
+	case !c.reachesNone(look):
 		checks = append(checks, Check{stepReach, c.checkReachability}, Check{stepNames, c.checkDNS})
+	case slices.ContainsFunc(c.Given, func(g Given) bool { return c.isDirect(look, g) }):
+		checks = append(checks, Check{stepNames, c.checkDNS})
+		skipped = "the replicas' clocks and certificates as this machine sees them, because it reaches no replica " +
+			"at its broadcast address"
+	default:
+		skipped = "the replicas' advertised addresses, because this machine seems to be outside their network " +
+			"(a container network, for example)"
 	}
 	r := Examine(ctx, limit, checks)
 	r.classify()
-	if outside != "" {
-		r.NotChecked = append(r.NotChecked, outside)
+	if skipped != "" {
+		r.NotChecked = append(r.NotChecked, skipped)
 	}
 	for _, g := range c.Given {
 		if g.Err != nil {
@@ -83,12 +90,26 @@ func (c *Cluster) Examine(ctx context.Context, limit time.Duration) Report {
 	return r
 }
 
-// isOutside reports whether this machine appears to be outside the cluster's network: several
-// replicas are alive, but none is reachable at its advertised address.
-func (c *Cluster) isOutside(ctx context.Context) bool {
+// reachesNone reports whether several replicas are alive, but none is reachable at its broadcast address.
+func (c *Cluster) reachesNone(ctx context.Context) bool {
 	members := c.liveMembers()
 	lost := await.Map(members, func(m api.Member) bool { return c.Probe(ctx, m).Err != nil })
 	return len(members) > 1 && !slices.Contains(lost, false)
+}
+
+// isDirect reports whether a replica has responded on its own HTTP port, at the IP address that its
+// peers use. A tunnel or a published port has another address.
+func (c *Cluster) isDirect(ctx context.Context, g Given) bool {
+	u, err := url.Parse(g.Address)
+	if err != nil || g.Err != nil {
+		return false
+	}
+	own := g.Status.Addresses
+	if hostaddr.IsLoopback(own.Gossip) || !strings.HasSuffix(own.HTTP, ":"+cmp.Or(u.Port(), client.DefaultPort)) {
+		return false
+	}
+	ips, _ := c.Resolve(ctx, u.Hostname())
+	return slices.Contains(ips, hostaddr.HostOf(own.Gossip))
 }
 
 // liveMembers returns the members that are alive and have no reported problem. Probing any other
@@ -182,9 +203,12 @@ func (c *Cluster) checkDNS(ctx context.Context) (found []Finding) {
 		users[n.BroadcastAddress] = "an nsqd"
 		nsqds[n.BroadcastAddress] = append(nsqds[n.BroadcastAddress], n)
 	}
+	var replicas []string
 	for _, m := range c.liveMembers() {
-		users[hostaddr.HostOf(m.Addresses.HTTP)] = m.Name
+		host := hostaddr.HostOf(m.Addresses.HTTP)
+		users[host], replicas = m.Name, append(replicas, host)
 	}
+	var ofReplicas []Finding // about their names that do not resolve
 	var mu sync.Mutex
 	var lookups errgroup.Group
 	lookups.SetLimit(maxConcurrentLookups)
@@ -199,7 +223,8 @@ func (c *Cluster) checkDNS(ctx context.Context) (found []Finding) {
 				Why:      "consumers and nsqds cannot connect to " + host + " unless they can resolve the name",
 				Do:       "correct " + host + " in DNS or /etc/hosts, or set a -broadcast-address that they can reach",
 			}
-			if ips, err := c.Resolve(ctx, host); err == nil {
+			ips, err := c.Resolve(ctx, host)
+			if err == nil {
 				// Many machines resolve their own name to loopback, which does no harm.
 				if !slices.ContainsFunc(ips, hostaddr.IsLoopback) || !slices.ContainsFunc(nsqds[host], c.isRemote) {
 					return nil
@@ -212,11 +237,27 @@ func (c *Cluster) checkDNS(ctx context.Context) (found []Finding) {
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			found = append(found, f)
+			if err != nil && slices.Contains(replicas, host) {
+				ofReplicas = append(ofReplicas, f)
+			} else {
+				found = append(found, f)
+			}
 			return nil
 		})
 	}
 	_ = lookups.Wait()
+	hosts := slices.Compact(slices.Sorted(slices.Values(replicas)))
+	if len(replicas) > 1 && len(ofReplicas) == len(hosts) {
+		ofReplicas = []Finding{{
+			Severity: api.Warning,
+			What:     "no replica's broadcast address resolves on this machine: " + joinNames(hosts),
+			Why: "nsqds fetch a new topic's channels from these addresses; " +
+				"if nsqds cannot resolve them either, those channels may miss messages",
+			Do: "set each replica's -broadcast-address to the name by which nsqds know its machine, " +
+				"or add these names to DNS",
+		}}
+	}
+	found = append(found, ofReplicas...)
 	slices.SortFunc(found, func(a, b Finding) int { return strings.Compare(a.What, b.What) })
 	return found
 }

@@ -52,6 +52,34 @@ var clusters = map[string]struct {
 		c.unreachable("r1", "r2", "r3")
 		c.Nodes = []client.Node{listed("unknown", "10.0.0.9")}
 	}, nil},
+	"direct, and no replica's name resolves": {func(c *Cluster) {
+		c.onlyThrough("http://lookup1:4161")
+		c.Nodes = []client.Node{listed("unknown", "10.0.0.9")}
+	}, []string{"warning an nsqd's hostname does not resolve", noneResolves + "unknown-r1, unknown-r2, unknown-r3"}},
+	"direct, without a port": {func(c *Cluster) { c.onlyThrough("http://lookup1") }, []string{noneResolves}},
+	"direct, and the replicas share a name": {func(c *Cluster) {
+		c.onlyThrough("http://lookup1:4161")
+		for i := range c.Status.Members {
+			c.Status.Members[i].Addresses.HTTP = "unknown:4161"
+		}
+	}, []string{noneResolves}},
+	// The certificates may lack these names, which nsqds do not mind.
+	"direct, and the names resolve": {func(c *Cluster) {
+		c.onlyThrough("https://lookup1:4161")
+		c.Status = threeVoters()
+	}, nil},
+	"outside, through a port on the replica's host": {func(c *Cluster) { c.onlyThrough("http://lookup1:14161") }, nil},
+	"outside, through another machine": {func(c *Cluster) {
+		c.onlyThrough("http://gateway:4161").Gossip = "172.18.0.2:4163"
+	}, nil},
+	"outside, through a tunnel": {func(c *Cluster) { c.onlyThrough("http://loop:4161") }, nil},
+	"outside, through a tunnel to replicas on loopback": {func(c *Cluster) {
+		c.onlyThrough("http://loop:4161").Gossip = "127.0.1.1:4163"
+	}, nil},
+	"outside, and the replica's own address fails": {func(c *Cluster) {
+		c.onlyThrough("http://loop:4161")
+		c.Given = append(c.Given, Given{Address: "http://lookup1:4161", Err: errors.New("refused")})
+	}, nil},
 	"a clock and a certificate": {func(c *Cluster) {
 		c.Probe = func(_ context.Context, m api.Member) Response {
 			return map[string]Response{"r1": {Ahead: -time.Hour}, "r2": {Until: now.Add(-day)}}[m.Name]
@@ -91,6 +119,8 @@ var clusters = map[string]struct {
 	}, nil},
 }
 
+const noneResolves = "warning no replica's broadcast address resolves on this machine: "
+
 // here is the IP address of the machine on which doctor runs.
 const here = "10.0.0.100"
 
@@ -119,7 +149,9 @@ func TestCluster(t *testing.T) {
 		c.change(cluster)
 		r := cluster.Examine(t.Context(), time.Minute)
 		expect(t, name, r, c.want)
-		if isOutside := strings.Contains(name, "outside"); isOutside != (len(r.NotChecked) > 0) {
+		isOutside, skipped := strings.Contains(name, "outside"), strings.Join(r.NotChecked, "; ")
+		if isOutside != strings.Contains(skipped, "outside") ||
+			(isOutside || strings.HasPrefix(name, "direct")) != (skipped != "") {
 			t.Errorf("%s: not checked: %q", name, r.NotChecked)
 		}
 	}
@@ -133,6 +165,18 @@ func (c *Cluster) unreachable(names ...string) {
 		}
 		return Response{}
 	}
+}
+
+// onlyThrough gives the replicas names that do not resolve, and lets r1 respond at a URL. It returns the
+// addresses that r1 reports there.
+func (c *Cluster) onlyThrough(url string) *api.Addresses {
+	c.unreachable("r1", "r2", "r3")
+	for i, m := range c.Status.Members {
+		c.Status.Members[i].Addresses.HTTP = "unknown-" + m.Addresses.HTTP
+	}
+	s := &api.Status{Addresses: c.Status.Members[0].Addresses}
+	c.Given = []Given{{Address: url, Status: s}}
+	return &s.Addresses
 }
 
 // expect compares the severity and the beginning of the text of each finding. Every finding must
