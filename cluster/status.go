@@ -38,7 +38,7 @@ func (n *Node) Status(ctx context.Context) api.Status {
 	}
 	s.Members = r.reporter.MemberStatus(seen, r.raft.CommitIndex())
 	s.WaitingFor = r.membership.WaitingFor()
-	s.Replaces = r.Migration().Replaces()
+	s.Replaces, s.ReplacesAlternates = r.Migration().Replaces()
 	n.addLeader(&s)
 	r.watcher.Diagnose(&s, state, seen)
 	r.cfg.Errors.Discount(s.Findings)

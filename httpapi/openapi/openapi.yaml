@@ -2061,6 +2061,10 @@ components:
           description: HTTP addresses of the nsqlookupds that a migration has yet to replace; omitted if none
           type: array
           items: {type: string}
+        replaces_alternates:
+          description: for each dual-stack nsqlookupd in `replaces`, its address in the other IP family; omitted if none
+          type: object
+          additionalProperties: {type: string}
         last_backup:
           description: when a client last reported that it had saved a snapshot; omitted if none has
           type: string

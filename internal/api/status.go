@@ -58,6 +58,8 @@ type Status struct {
 	// Replaces lists the HTTP addresses of the nsqlookupds that still have to be replaced by
 	// replicas. Each runs on a machine that is named in -join but has not joined the cluster yet.
 	Replaces []string `json:"replaces,omitempty"`
+	// ReplacesAlternates maps an address in Replaces to that nsqlookupd's address in the other IP family.
+	ReplacesAlternates map[string]string `json:"replaces_alternates,omitempty"`
 	// LastBackup is when a client last reported that it had saved a snapshot, or zero if none has.
 	LastBackup time.Time `json:"last_backup,omitzero"`
 	Verdict

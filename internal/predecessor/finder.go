@@ -64,6 +64,8 @@ type machine struct {
 	runs program
 	// address is where an nsqlookupd or a replica responded.
 	address netip.AddrPort
+	// alternate is where it also responded in the other address family, if it did.
+	alternate netip.AddrPort
 }
 
 // probe returns what runs on each of the other machines, in the order of f.Hosts. It skips the
@@ -79,7 +81,7 @@ func (f Finder) probe(ctx context.Context, members []netip.Addr) []machine {
 		m.ips = f.LookUp(lookup, m.host)
 		isMember := overlap(m.ips, members)
 		if !isMember || slices.ContainsFunc(m.ips, f.listensAt) {
-			m.runs, m.address = f.identify(ctx, client, m.ips)
+			f.identify(ctx, client, &m)
 		}
 		if isMember && m.runs != self {
 			m.runs = member
@@ -101,20 +103,26 @@ func overlap(a, b []netip.Addr) bool {
 	return slices.ContainsFunc(a, func(ip netip.Addr) bool { return slices.Contains(b, ip) })
 }
 
-// identify returns the first lookupd that responds at a machine's addresses, or this replica if it is
+// identify records the first lookupd that responds at a machine's addresses, or this replica if it is
 // at any of them. A lookupd may listen on only one address family.
-func (f Finder) identify(ctx context.Context, client *http.Client, ips []netip.Addr) (program, netip.AddrPort) {
-	found := await.Map(ips, func(ip netip.Addr) program {
+func (f Finder) identify(ctx context.Context, client *http.Client, m *machine) {
+	found := await.Map(m.ips, func(ip netip.Addr) program {
 		return f.programAt(ctx, client, netip.AddrPortFrom(ip, uint16(f.Port)))
 	})
 	if slices.Contains(found, self) {
-		return self, netip.AddrPort{}
+		m.runs = self
+		return
 	}
-	i := slices.IndexFunc(found, func(p program) bool { return p != unknown })
-	if i < 0 {
-		return unknown, netip.AddrPort{}
+	for i, ip := range m.ips {
+		switch at := netip.AddrPortFrom(ip, uint16(f.Port)); {
+		case found[i] == unknown:
+		case m.runs == unknown:
+			m.runs, m.address = found[i], at
+		case found[i] == m.runs && ip.Is4() != m.address.Addr().Is4():
+			m.alternate = at
+			return
+		}
 	}
-	return found[i], netip.AddrPortFrom(ips[i], uint16(f.Port))
 }
 
 func (f Finder) programAt(ctx context.Context, client *http.Client, address netip.AddrPort) program {

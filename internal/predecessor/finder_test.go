@@ -70,8 +70,9 @@ func TestFirstReplica(t *testing.T) {
 		finder := finderFor(serve(t, map[string]string{"/info": c.info}), c.hosts)
 		m := NewMigration(finder, 2, discard, nil)
 		m.record(finder.probe(t.Context(), nil))
-		if n, first := m.Nsqlookupds(t.Context()); n != c.want || first != c.first || len(m.Replaces()) != n {
-			t.Errorf("%s: found %d, first %v, replaces %q", name, n, first, m.Replaces())
+		replaces, _ := m.Replaces()
+		if n, first := m.Nsqlookupds(t.Context()); n != c.want || first != c.first || len(replaces) != n {
+			t.Errorf("%s: found %d, first %v, replaces %q", name, n, first, replaces)
 		}
 		if (m.Replicas() == 1) != (name == "a replica") {
 			t.Errorf("%s: found %d replicas", name, m.Replicas())

@@ -67,8 +67,8 @@ type Migration struct {
 	probedOnce sync.Once
 
 	mu sync.Mutex
-	// pending holds the result of the Replaces method, keyed by host.
-	pending map[string]netip.AddrPort
+	// pending holds the machines for the Replaces method, keyed by host.
+	pending map[string]machine
 	// running is the number of nsqlookupds that the last probe found.
 	running int
 	// replicas is the result of the Replicas method.
@@ -88,24 +88,28 @@ func NewMigration(finder Finder, expect int, log *slog.Logger, conditions *findi
 		log:        log,
 		conditions: conditions,
 		probed:     make(chan struct{}),
-		pending:    make(map[string]netip.AddrPort),
+		pending:    make(map[string]machine),
 	}
 }
 
 // Replaces returns the addresses of the nsqlookupds that are still to be replaced. An address is
 // added when this process sees an nsqlookupd there, and removed when that machine joins this
-// replica's cluster.
-func (m *Migration) Replaces() []string {
+// replica's cluster. alternates maps that of a dual-stack nsqlookupd to its other address.
+func (m *Migration) Replaces() (addresses []string, alternates map[string]string) {
 	if m == nil {
-		return nil
+		return nil, nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var addresses []string
-	for _, address := range slices.SortedFunc(maps.Values(m.pending), netip.AddrPort.Compare) {
-		addresses = append(addresses, address.String())
+	alternates = make(map[string]string)
+	byAddress := func(a, b machine) int { return a.address.Compare(b.address) }
+	for _, at := range slices.SortedFunc(maps.Values(m.pending), byAddress) {
+		addresses = append(addresses, at.address.String())
+		if at.alternate.IsValid() {
+			alternates[at.address.String()] = at.alternate.String()
+		}
 	}
-	return addresses
+	return addresses, alternates
 }
 
 // Nsqlookupds returns how many nsqlookupds responded to the last probe. The second result reports
@@ -253,7 +257,7 @@ func (m *Migration) record(machines []machine) (all bool) {
 			m.silent = append(m.silent, net.JoinHostPort(at.host, strconv.Itoa(m.finder.Port)))
 		case nsqlookupd:
 			m.running++
-			m.pending[at.host] = at.address
+			m.pending[at.host] = at
 		case replica:
 			m.replicas++
 		case member:
@@ -268,7 +272,7 @@ func (m *Migration) record(machines []machine) (all bool) {
 func (m *Migration) isPending(host string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.pending[host].IsValid()
+	return m.pending[host].address.IsValid()
 }
 
 // isStranded reports whether the other voters were rolled back to nsqlookupd, so that this replica

@@ -19,8 +19,12 @@ import (
 
 // startNsqlookupd serves what a migration reads from an nsqlookupd with one topic, until stop is called.
 func (w *world) startNsqlookupd(r replica, port int) (stop func()) {
-	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"version":"1.3.0","topics":["orders"],"channels":[]}`)
+	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		body := `{"version":"1.3.0","channels":[],"producers":[]}`
+		if req.URL.Path == "/topics" {
+			body = `{"topics":["orders"]}`
+		}
+		_, _ = io.WriteString(w, body)
 	})}
 	listener := w.listen(r.Machine, port)
 	go func() { _ = s.Serve(listener) }()
@@ -62,6 +66,44 @@ func TestFirstReplicaRecognizesItselfByItsID(t *testing.T) {
 		w.Must(c[0].Start())
 		w.awaitLine(c[0], "finished copying", "1 of 1 topics")
 	})
+}
+
+func TestMigrationFromAWorkstationWithOneAddressFamily(t *testing.T) {
+	const v4, v6 = "192.0.2.N", "2001:db8::N"
+	for name, c := range map[string]struct{ machines, workstation, asked, want string }{
+		"IPv4 workstation":     {v6 + " " + v4, v4, "r2", "r2 is safe"},
+		"IPv6 workstation":     {v6 + " " + v4, v6, "r2", "r2 is safe"},
+		"DNS lists IPv4 first": {v4 + " " + v6, v6, "r2", "r2 is safe"},
+		"only an A record":     {v6 + " " + v4, v4, "192.0.2.2", "2 is safe"},
+		"IPv6-only machines":   {v6, v6, "r2", "r2 is safe"},
+		"split DNS":            {v4, v4, "public", "run this command on a replica"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				addresses := func(pattern string, n int) []string {
+					return strings.Fields(strings.ReplaceAll(pattern, "N", fmt.Sprint(n)))
+				}
+				all := w.AddCluster("r", 3)
+				for i, r := range all {
+					r.Machine.SetAddrs(addresses(c.machines, i+1)...)
+					w.Net.SetName(r.Name(), addresses(c.machines, i+1)...)
+				}
+				w.Net.SetName("public", "198.51.100.2")
+				w.startNsqlookupd(all[1], 4161)
+				stop := w.startNsqlookupd(all[2], 4161)
+				w.launch(all[0])
+				w.awaitLine(all[0], "finished copying")
+				workstation := w.Net.Add("workstation", addresses(c.workstation, 9)...)
+				out, err := w.Lookupctl(workstation, "--addr=r1", "can-restart", "--wait=10s", c.asked)
+				if !strings.Contains(fmt.Sprint(out, err), c.want) {
+					w.Errorf("output %q, error %v", out, err)
+				}
+				stop()
+				_, err = w.Lookupctl(workstation, "--addr=r1", "can-restart", "r2")
+				w.checkError(err, "no nsqlookupd responds", "run this command on a replica")
+			})
+		})
+	}
 }
 
 func TestMigrationWithLoopbackBroadcastAddress(t *testing.T) {

@@ -144,7 +144,7 @@ func (p *program) checkRestart(ctx context.Context, check restartCheck) (doctor.
 	}
 	r, err := doctor.CanRestart(s, nsqds, check.name, check.single)
 	if err != nil && len(s.Replaces) > 0 {
-		err = fmt.Errorf("%w; nsqlookupds: %s", err, strings.Join(s.Replaces, ", "))
+		err = fmt.Errorf("%w; nsqlookupds: %s; %s", err, strings.Join(s.Replaces, ", "), otherAddressesAdvice)
 	}
 	for _, m := range s.Members {
 		if m.Name != r.Name && hasFailedFetch(m, s.Findings) {

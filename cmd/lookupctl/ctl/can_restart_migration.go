@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -14,6 +15,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
+
+// otherAddressesAdvice is for a workstation behind split DNS or a NAT.
+const otherAddressesAdvice = "if this machine knows the nsqlookupds by other addresses, run this command on a replica"
+
+// addressesOf returns an address in s.Replaces, and its alternate. This machine may reach only one of them.
+func addressesOf(s *api.Status, address string) []string {
+	if alternate := s.ReplacesAlternates[address]; alternate != "" {
+		return []string{address, alternate}
+	}
+	return []string{address}
+}
 
 // findNsqlookupd returns the HTTP address of the nsqlookupd on the named machine, if an in-place
 // migration is about to replace that nsqlookupd. If there is no such nsqlookupd, the result is "".
@@ -24,8 +36,10 @@ func (p *program) findNsqlookupd(ctx context.Context, s *api.Status, name string
 	}
 	ips, _ := hostaddr.Resolve(ctx, p.host, name) // The caller reports an unknown name.
 	for _, address := range s.Replaces {
-		if at, err := netip.ParseAddrPort(address); err == nil && slices.Contains(ips, at.Addr()) {
-			return address
+		for _, known := range addressesOf(s, address) {
+			if at, err := netip.ParseAddrPort(known); err == nil && slices.Contains(ips, at.Addr()) {
+				return address
+			}
 		}
 	}
 	return ""
@@ -42,9 +56,14 @@ func (p *program) checkReplacement(ctx context.Context, s *api.Status, address s
 	all := p.newClient(nil, client.Credentials{}) // The token is for replicas only.
 	defer all.Close()
 	for _, other := range s.Replaces {
-		if !all.IsNsqlookupd(ctx, "http://"+other) {
-			reason := "no nsqlookupd responds at " + other + ", and its machine has not joined the cluster yet"
-			return []string{reason}, nil
+		known := addressesOf(s, other)
+		i := slices.IndexFunc(known, func(at string) bool { return all.IsNsqlookupd(ctx, "http://"+at) })
+		if i < 0 {
+			return []string{"no nsqlookupd responds at " + strings.Join(known, " or ") +
+				", and its machine has not joined the cluster yet; " + otherAddressesAdvice}, nil
+		}
+		if other == address {
+			address = known[i]
 		}
 	}
 	old := all.WithAddrs(p.client.Timeout, "http://"+address)
