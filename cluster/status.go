@@ -132,6 +132,7 @@ func (r *Replica) stats() peers.Stats {
 	s.CommitMS = float64(r.measures.Commits.Median().Microseconds()) / 1000
 	s.Report = r.reporter.Report()
 	s.Report.Fault = fault
+	s.Report.FoundLeader = r.membership.FoundLeader()
 	s.Report.Conditions = append(r.cfg.Conditions.Active(), r.cfg.Errors.Repeated()...)
 	s.Report.Conditions = append(report.DiskConditions(r.stores.Space, r.directory.Role(s.ID)), s.Report.Conditions...)
 	s.Report.WithoutQuorum = cmp.Or(r.cfg.Mode, api.WithoutQuorumServe)

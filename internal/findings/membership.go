@@ -39,9 +39,14 @@ func (c *checker) checkNoCluster() {
 	switch {
 	case s.WaitingFor != "":
 		f.What += ": " + s.WaitingFor
-		if c.Reports[s.ID].Fault == NoCluster {
+		if own := c.Reports[s.ID]; own.Fault == NoCluster {
 			f.Do = "waiting will not help; fix the cause of the rejection, then restart " + s.Name +
 				": `sudo systemctl restart raftlookupd`"
+		} else if own.FoundLeader {
+			f.Do = fmt.Sprintf("check that the leader can reach %[1]s at the addresses that %[1]s advertises, "+
+				"%[2]s and %[3]s; if they lead to another machine, restart %[1]s with its own IP address: "+
+				"`-cluster-advertise-address IP -gossip-advertise-address IP`",
+				s.Name, s.Addresses.Cluster, s.Addresses.Gossip)
 		}
 	case s.ClusterID != "":
 		f.What = Replica + noLeaderContact

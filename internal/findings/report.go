@@ -53,6 +53,9 @@ type Report struct {
 	// empty if gossip is not encrypted, and nil before release 1.0.1.
 	GossipKeys []string `json:"gossip_keys,omitzero"`
 
+	// FoundLeader reports that the replica is waiting to join a cluster whose leader it has reached. Only
+	// the replica itself uses it.
+	FoundLeader bool `json:"-"`
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 	// WithoutQuorum is the replica's -without-quorum. It is empty before release 0.4.0.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -153,6 +154,51 @@ func TestJoinAtAWrongPort(t *testing.T) {
 			w.Must(newcomer.Stop())
 			w.Must(newcomer.Start("-join=" + address))
 			w.awaitWaitingFor(newcomer, want)
+		}
+	})
+}
+
+// A replacement starts while the name that it broadcasts still leads to the old machine.
+func TestNewcomerAdvertisesAnotherMachine(t *testing.T) {
+	for name, old := range map[string]func(*world, cluster) *simnet.Machine{
+		"a replica":     func(_ *world, c cluster) *simnet.Machine { return c[2].Machine },
+		"a closed port": func(w *world, _ cluster) *simnet.Machine { return w.AddMachine("old") },
+		"no response": func(w *world, _ cluster) *simnet.Machine {
+			m := w.AddMachine("old")
+			m.PowerOff()
+			return m
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.startCluster(3)
+				wrong := old(w, c).Addr().String()
+				w.Net.SetName("fixed", wrong)
+				r := w.startJoining("r4", "-broadcast-address=fixed")
+				for range 3 {
+					time.Sleep(20 * time.Second)
+					out, _ := w.Lookupctl(w.Operator, "--addr=r1,r4", "doctor")
+					if !containsAll(out, wrong+":4163", "-cluster-advertise-address", "-gossip-advertise-address") ||
+						strings.Contains(out, "join ADDRESS") {
+						w.Fatalf("doctor prints: %s", out)
+					}
+				}
+				own := r.Machine.Addr().String()
+				w.restart(r, "-cluster-advertise-address="+own, "-gossip-advertise-address="+own)
+			})
+		})
+	}
+}
+
+func TestJoinIsAdvisedWhereItHelps(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.startOne()
+		w.start(w.AddReplica("other"))
+		for name, join := range map[string]string{"no-cluster": "r1:1", "two-clusters": "r1,other"} {
+			r := w.AddReplica(name, "-join="+join)
+			w.launch(r)
+			time.Sleep(20 * time.Second)
+			w.awaitReport(r, "`lookupctl join ADDRESS`")
 		}
 	})
 }

@@ -20,6 +20,8 @@ type waitReason struct {
 	reason string
 	// rejected is true if a leader has rejected the replica, so that waiting will not help.
 	rejected bool
+	// foundLeader is true if the leader of a cluster that the replica may join has responded.
+	foundLeader bool
 }
 
 // level returns the level at which the reason is logged.
@@ -77,7 +79,9 @@ func (m *Membership) askAdmission(ctx context.Context, members []gossip.Member, 
 			a, err = m.admissionAt(ctx, a.Leader)
 		}
 		if err == nil {
-			return admissionReason(a, member.Cluster, fallback)
+			why := admissionReason(a, member.Cluster, fallback)
+			why.foundLeader = a.Leader != "" && m.MayJoin(ctx, member.Cluster) == nil
+			return why
 		}
 		failed = err
 	}
@@ -97,8 +101,11 @@ func admissionReason(a rpc.AdmissionResponse, cluster, fallback string) waitReas
 				cluster),
 		}
 	case a.Rejected != "":
-		return waitReason{fmt.Sprintf("%s, the leader of cluster %.8s…, rejects this replica: %s",
-			a.Name, cluster, a.Rejected), true}
+		return waitReason{
+			reason: fmt.Sprintf("%s, the leader of cluster %.8s…, rejects this replica: %s",
+				a.Name, cluster, a.Rejected),
+			rejected: true,
+		}
 	case a.Delayed != "":
 		return waitReason{
 			reason: fmt.Sprintf("%s, the leader of cluster %.8s…, has not added this replica yet: %s",

@@ -89,6 +89,9 @@ func (m *Membership) JoinsOtherCluster() string {
 // join.
 func (m *Membership) Rejected() bool { return m.Data.Cluster() == "" && m.waiting.Load().rejected }
 
+// FoundLeader reports whether this replica is waiting to join a cluster whose leader it has reached.
+func (m *Membership) FoundLeader() bool { return m.waiting.Load().foundLeader }
+
 // wrongCluster explains that this replica is not in the cluster at its -join addresses, and what to
 // do.
 func (m *Membership) wrongCluster() string {
