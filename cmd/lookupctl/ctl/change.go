@@ -142,7 +142,7 @@ func (p *program) findToTombstone(ctx context.Context, topic, name string) (*nsq
 	if topic != "*" {
 		having = nsqds.WithTopic(d.Listed, topic)
 	}
-	n, err := d.ToTombstone(name, having)
+	n, err := d.ToTombstone(ctx, name, having)
 	switch {
 	case err != nil:
 		return nil, err

@@ -42,7 +42,8 @@ drained. --offline retires all the nsqds that 'lookupctl nodes --offline' lists.
 NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
 host with the TCP or HTTP port, or its URL. drain refuses an nsqd that
 announces the same HTTP address as another, because the API would change both.
-Give each its own -broadcast-http-port.
+Give each its own -broadcast-http-port. A loopback address means an nsqd on this
+machine, unless an nsqd announces such an address.
 
 If an nsqd once announced its IP address and now announces a hostname, the IP
 address means the old name while that is drained, so undo that drain first.
@@ -122,7 +123,7 @@ func (p *program) findToDrain(ctx context.Context, name string, wait, undo bool)
 	if err != nil {
 		return nsqds.TargetWithoutDirectory(name, err)
 	}
-	switch n, err := d.ToDrain(name, undo); {
+	switch n, err := d.ToDrain(ctx, name, undo); {
 	case err != nil:
 		return nil, err
 	case n != nil:

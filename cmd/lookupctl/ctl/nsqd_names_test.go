@@ -147,3 +147,51 @@ func TestSilentNsqdThatSharesANode(t *testing.T) {
 		}
 	}
 }
+
+// The listed nsqd shares a machine with a replica, and connects from 127.0.0.1. lookupctl runs on "local", 10.0.0.1.
+func TestLoopbackMeansThisMachine(t *testing.T) {
+	for name, c := range map[string]struct {
+		arg, listed, announced, hostname string
+		responding                       string // the broadcast address in the /info at 127.0.0.1:4151, if any
+		isMeant                          bool
+	}{
+		"it responds":              {"127.0.0.1:4151", "n", "n", "h", "n", true},
+		"a networks file":          {"127.0.0.1:4150", "outer", "n", "h", "n", true},
+		"another responds":         {"127.0.0.1:4151", "n", "n", "h", "another", false},
+		"a clone responds":         {"http://127.0.0.1:4151", "n", "n", "local", "another", false},
+		"none responds":            {"127.0.0.1", "n", "n", "h", "", false},
+		"a machine without a name": {"localhost:4151", "n", "n", "localhost", "", false},
+		"this hostname":            {"127.0.0.1:4151", "n", "n", "local", "", true},
+		"this IP address":          {"127.0.0.1:4151", "10.0.0.1", "10.0.0.1", "h", "", true},
+		"listed at loopback":       {"127.0.0.2:4150", "127.0.0.2", "n", "h", "", true},
+		"no loopback name":         {"h", "n", "n", "h", "another", true},
+	} {
+		inBubble(t, func(t *testing.T) {
+			if c.responding != "" {
+				l, err := hostOf(t).Listen("tcp", "127.0.0.1:4151")
+				if err != nil {
+					t.Fatal(err)
+				}
+				serveAt(t, l, routes{"GET /info": ok(`{"broadcast_address":"` + c.responding + `"}`)})
+			}
+			from := fmt.Sprintf(`"hostname":%q,"remote_address":"127.0.0.1:1"`, c.hostname)
+			const row = `{%q:[{"broadcast_address":%q,"tcp_port":4150,"http_port":4151,"topics":["t"],%s}]}`
+			a := serve(t, routes{
+				"GET /nodes":            ok(fmt.Sprintf(row, "producers", c.listed, from)),
+				"GET /cluster/nsqds":    ok(fmt.Sprintf(row, "nsqds", c.announced, `"sessions":[{`+from+`}]`)),
+				"GET /cluster/status":   ok(statusJSON),
+				"POST /producer/drain":  ok(""),
+				"POST /topic/tombstone": ok(""),
+			})
+			for _, command := range []string{"drain ", "drain --undo ", "topic tombstone t ", "enroll "} {
+				before := len(a.asked(http.MethodPost))
+				r := lookupctl(t, a, strings.Fields(command+c.arg)...)
+				// enroll fails, and names the address that it has tried.
+				isTried := strings.Contains(r.stderr.String(), "nsqd "+c.listed+":4151")
+				if (isTried || len(a.asked(http.MethodPost)) > before) != c.isMeant {
+					t.Errorf("%s: %s: %s%s", name, command, &r.stdout, &r.stderr)
+				}
+			}
+		})
+	}
+}

@@ -21,6 +21,7 @@ type Directory struct {
 	// knowsSilent is set if the lookupd has said which nsqds are registered.
 	knowsSilent bool
 	drained     []api.Drained
+	fleet       *Fleet
 }
 
 // Target is an nsqd, and the value of the node parameter that selects no other.
@@ -40,7 +41,7 @@ func (f *Fleet) ReadDirectory(ctx context.Context) (Directory, error) {
 	if err = f.Lookupd.Get(ctx, client.NsqdsPath, nil, &registered); client.CanRetry(err) {
 		return Directory{}, err
 	}
-	d := Directory{Listed: listed, knowsSilent: err == nil, drained: registered.Drained}
+	d := Directory{Listed: listed, knowsSilent: err == nil, drained: registered.Drained, fleet: f}
 	isListed := make(map[key]bool)
 	for i, n := range listed {
 		listed[i].announced = Announced(n.Producer, registered.Nsqds)
@@ -106,24 +107,24 @@ func (d Directory) Drainable() []Nsqd {
 }
 
 // ToDrain returns the nsqd to drain, or to put back into service, or nil if the name fits none.
-func (d Directory) ToDrain(name string, undo bool) (*Target, error) {
+func (d Directory) ToDrain(ctx context.Context, name string, undo bool) (*Target, error) {
 	candidates := d.Drainable()
 	changeable := slices.DeleteFunc(slices.Concat(candidates, d.silent), func(n Nsqd) bool {
 		isItsDrain := func(drain api.Drained) bool { return drain.Producer == n.announced.DisplayName() }
 		return slices.ContainsFunc(d.drained, isItsDrain) != undo
 	})
-	return d.target(candidates, changeable, name)
+	return d.target(ctx, candidates, changeable, name)
 }
 
 // ToTombstone returns the nsqd to tombstone among those that have the topic, or nil if the name fits none.
-func (d Directory) ToTombstone(name string, having []Nsqd) (*Target, error) {
-	return d.target(having, slices.Concat(having, d.silent), name)
+func (d Directory) ToTombstone(ctx context.Context, name string, having []Nsqd) (*Target, error) {
+	return d.target(ctx, having, slices.Concat(having, d.silent), name)
 }
 
 // target finds a name among the candidates. changeable holds the nsqds on which the request would
 // have an effect.
-func (d Directory) target(candidates, changeable []Nsqd, name string) (*Target, error) {
-	n, err := find(candidates, name)
+func (d Directory) target(ctx context.Context, candidates, changeable []Nsqd, name string) (*Target, error) {
+	n, err := d.fleet.findFromHere(ctx, candidates, name)
 	if n == nil {
 		return nil, err
 	}

@@ -132,7 +132,7 @@ func (f *Fleet) enrollTargets(ctx context.Context, names []string) (targets []Ns
 		address, _, port := splitNsqdName(name)
 		isHTTPAddress := !slices.Contains(Names(listed), address) &&
 			slices.ContainsFunc(listed, func(n Nsqd) bool { return n.HTTPAddress() == address })
-		switch n, err := find(listed, name); {
+		switch n, err := f.findFromHere(ctx, listed, name); {
 		case isHTTPAddress, n == nil && err == nil && port != "":
 			targets = append(targets, typedAddress(address))
 		case n != nil:

@@ -28,6 +28,33 @@ func Names(all []Nsqd) (names []string) {
 	return names
 }
 
+// findFromHere is like find, but a loopback name means only an nsqd that runs on this machine or
+// announces a loopback address. An nsqd on any replica's machine may connect from such an address.
+func (f *Fleet) findFromHere(ctx context.Context, all []Nsqd, name string) (*Nsqd, error) {
+	if _, host, _ := splitNsqdName(name); hostaddr.IsLoopback(host) {
+		all = slices.DeleteFunc(slices.Clone(all), func(n Nsqd) bool { return n.Fits(name) && !f.isHere(ctx, n, host) })
+	}
+	return find(all, name)
+}
+
+// isHere reports whether a loopback host means n on this machine.
+func (f *Fleet) isHere(ctx context.Context, n Nsqd, host string) bool {
+	if hostaddr.IsLoopback(n.BroadcastAddress) || hostaddr.IsLoopback(n.announced.BroadcastAddress) {
+		return true
+	}
+	if n.announced.BroadcastAddress == "" {
+		registered, _ := f.Lookupd.Nsqds(ctx) // Without them, the listed address must do.
+		n.announced = Announced(n.Producer, registered)
+	}
+	if info, err := f.API.Info(ctx, net.JoinHostPort(host, strconv.Itoa(n.announced.HTTPPort))); err == nil {
+		return info.BroadcastAddress == n.announced.BroadcastAddress
+	}
+	// The nsqd may listen on another address of this machine, or require a certificate.
+	isOwn := func(ip netip.Addr) bool { return hostaddr.IsOwn(f.Host, ip) }
+	return (n.Hostname == f.Host.Hostname() && !hostaddr.IsLoopback(n.Hostname)) ||
+		slices.ContainsFunc(hostaddr.LookUp(ctx, f.Host, n.announced.BroadcastAddress), isOwn)
+}
+
 // find returns the nsqd that a name means, or nil if there is none. A name that fits several is an
 // error. The name may be a URL, host:port or host. A display name or a node wins. Otherwise the
 // host may be an nsqd's broadcast address, hostname or remote IP, and the port may be its HTTP or
