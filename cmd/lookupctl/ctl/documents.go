@@ -171,7 +171,7 @@ type Applied struct {
 // Enrolled is what `enroll` prints.
 type Enrolled struct {
 	Nsqds []enroll.Nsqd `json:"nsqds"`
-	Flags []string      `json:"flags"` // nsqd flags that make the change permanent
+	Flags []string      `json:"flags"` // nsqd flags that make the change permanent, unless they may not work
 }
 
 // Shadowed is what `shadow` prints.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"math"
 	"strings"
 
@@ -24,8 +25,11 @@ func (p *program) enrollCommand() *cobra.Command {
 		Long: `enroll reconfigures running nsqds to register with every replica, so an nsqd can
 be started with a single address. It updates the lookupd addresses of each NODE,
 or of every registered nsqd with --all, through the nsqd's HTTP API. The old
-addresses are removed only after the nsqd has connected to every replica, so it
-never drops out of lookups.
+addresses are removed only after the nsqd has connected to every live replica at
+that replica's -broadcast-address, so it never drops out of lookups. To test an
+address, enroll may briefly add a second spelling of it, such as lookup1:04160.
+If a removal still costs a connection, or is interrupted, enroll puts the old
+addresses back and fails.
 
 Without --keep, every other address is removed, including the lookupds of other
 clusters. enroll warns about each one that may still be running, and prints the
@@ -91,6 +95,11 @@ func (p *program) enroll(ctx context.Context, o nsqds.EnrollOptions) error {
 		}
 	}
 	if ctx.Err() != nil {
+		for _, failure := range e.Failures {
+			if errors.Is(failure, enroll.ErrNotRestored) {
+				p.out.Note("%v", failure)
+			}
+		}
 		return ctx.Err()
 	}
 	if len(e.Nsqds) > 0 || len(e.Failures) == 0 {
@@ -119,6 +128,9 @@ func writeEnrolled(pg *output.Page, enrolled []nsqds.Enrolled, flags []string, o
 		rows = append(rows, output.Cells(n.Name, output.OrDash(before), output.OrDash(after)))
 	}
 	pg.Table(rows)
+	if len(flags) == 0 {
+		return
+	}
 	pg.Line("")
 	where := "instead of its current ones"
 	if o.Keep {

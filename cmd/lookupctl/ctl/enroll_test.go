@@ -74,6 +74,7 @@ func TestEnrollWarnsAboutRunningLookupds(t *testing.T) {
 	running, own := serve(t, routes{}).host(), serve(t, routes{}).host()
 	stopped := strings.TrimPrefix(dead(t), "http://")
 	alias := strings.Replace(own, "127.0.0.1", "[::ffff:127.0.0.1]", 1)
+	probe := strings.Replace(own, ":", ":0", 1)
 	replica := serve(t, routes{
 		"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","members":[` +
 			`{"name":"r1","role":"leader","alive":true,"addresses":{"tcp":"` + own + `"}}]}`),
@@ -91,7 +92,7 @@ func TestEnrollWarnsAboutRunningLookupds(t *testing.T) {
 	} {
 		nsqd := serve(t, routes{
 			"GET /info":                            ok(`{"broadcast_address":"n1","tcp_port":4150}`),
-			"GET /config/nsqlookupd_tcp_addresses": ok(fmt.Sprintf("[%q,%q,%q]", running, stopped, alias)),
+			"GET /config/nsqlookupd_tcp_addresses": ok(fmt.Sprintf("[%q,%q,%q,%q]", running, stopped, alias, probe)),
 			"PUT /config/nsqlookupd_tcp_addresses": ok(`[]`),
 		})
 		r := &run{}

@@ -1,6 +1,6 @@
 // Package enroll reconfigures a running nsqd to register with every replica of a cluster. The
-// nsqd's old lookupd addresses are removed only after the nsqd has connected to every replica, so
-// the nsqd never drops out of lookups.
+// nsqd's old lookupd addresses are removed only after the nsqd has connected to every live replica
+// at that replica's own address, so the nsqd never drops out of lookups.
 //
 // This package is not a stable API and may change in any release. Only package discovery is stable.
 package enroll
@@ -8,6 +8,7 @@ package enroll
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -20,6 +21,17 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
+
+var (
+	// ErrNotConnected reports that an nsqd may not reach a replica at that replica's own address.
+	ErrNotConnected = errors.New("check that it can reach each replica's -broadcast-address, or change that setting")
+	// ErrNotRestored reports that a failed enrollment may have left an nsqd without its old addresses.
+	ErrNotRestored = errors.New("cannot make sure that it has its old addresses")
+)
+
+// closeTime is how long an nsqd may take to close the connections to removed addresses. Each
+// unreachable lookupd can delay that by a second.
+const closeTime = 10 * time.Second
 
 // Replica is a replica that nsqds can register with.
 type Replica struct {
@@ -71,8 +83,8 @@ type Nsqd struct {
 }
 
 // Enroll reconfigures the nsqd at the given HTTP address. If the nsqd does not connect to every
-// live replica in time, Enroll leaves both the old and the new addresses in place and returns an
-// error.
+// live replica in time, or if ctx ends, Enroll leaves both the old and the new addresses in place
+// and returns an error.
 func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	n := Nsqd{Node: node, Before: []string{}, After: []string{}}
 	if err := c.checkDistinct(); err != nil {
@@ -90,27 +102,72 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	if c.SkipUnchanged && slices.Equal(last, n.Before) {
 		return n, nil
 	}
-	if err := c.set(ctx, &n, all, info); err != nil || slices.Equal(all, last) {
+	sessions, err := c.set(ctx, &n, all, info, goal{})
+	if err != nil || slices.Equal(all, last) {
 		return n, err
 	}
-	// The wait may have been long, so keep what another run has added in the meantime.
-	current, err := c.Nsqds.Lookupds(ctx, node)
-	if err != nil {
-		return n, err
+	probes := c.probes(all, sessions)
+	if len(probes) > 0 {
+		_, err = c.set(ctx, &n, slices.Concat(all, probes), info, goal{besides: sessions})
 	}
-	err = c.set(ctx, &n, append(last, Without(current, all)...), info)
+	// The waits may have been long, so keep what another run has added in the meantime.
+	current, readErr := c.Nsqds.Lookupds(context.WithoutCancel(ctx), node)
+	added := Without(current, slices.Concat(all, probes))
+	if err = cmp.Or(err, readErr); err == nil {
+		_, err = c.set(ctx, &n, slices.Concat(last, added), info, goal{afterRemoval: true})
+	}
+	if err != nil { // Even a request that has failed may have changed the list.
+		all = slices.Concat(all, added)
+		if err := c.Nsqds.SetLookupds(context.WithoutCancel(ctx), node, all); err != nil {
+			return n, fmt.Errorf("%w; %w %v; restart it if it is missing from lookups", err, ErrNotRestored, n.Before)
+		}
+		n.After = all
+	}
 	return n, err
 }
 
-// set gives the nsqd these addresses, and waits until it is connected to every live replica.
-func (c Cluster) set(ctx context.Context, n *Nsqd, addresses []string, info nsqdapi.Info) error {
-	if !slices.Equal(addresses, n.After) {
-		if err := c.Nsqds.SetLookupds(ctx, n.Node, addresses); err != nil {
-			return err
-		}
-		n.After = addresses
+// probes returns another spelling of each live replica's address, such as lookup1:04160, if the
+// nsqd's sessions leave in doubt which of its addresses work. A session does not say which address
+// was dialed, but nsqd dials every new spelling, and so tries an address without closing anything.
+func (c Cluster) probes(addresses []string, sessions []api.Session) (probes []string) {
+	// Only its remote address tells a new session from an old one.
+	canTell := slices.ContainsFunc(sessions, func(s api.Session) bool { return s.RemoteAddress != "" })
+	if c.Keep || len(sessions) == len(addresses) || !canTell {
+		return nil
 	}
-	return c.wait(ctx, n.Node, info)
+	for _, r := range c.Replicas {
+		probe, port := r.TCP, strings.LastIndex(r.TCP, ":")+1
+		for slices.Contains(addresses, probe) { // A run that was killed leaves its probes behind.
+			probe = probe[:port] + "0" + probe[port:]
+		}
+		if r.Alive {
+			probes = append(probes, probe)
+		}
+	}
+	return probes
+}
+
+// goal refines the wait for a connection to every live replica.
+type goal struct {
+	// besides holds the sessions that do not count.
+	besides []api.Session
+	// afterRemoval also waits for the spare connections to close, and fails as soon as one is missing.
+	afterRemoval bool
+}
+
+// set gives the nsqd these addresses, and returns its sessions once it is connected to every live replica.
+func (c Cluster) set(ctx context.Context, n *Nsqd, list []string, info nsqdapi.Info, g goal) ([]api.Session, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	if !slices.Equal(list, n.After) {
+		// A canceled request could take effect after the one that undoes it.
+		if err := c.Nsqds.SetLookupds(context.WithoutCancel(ctx), n.Node, list); err != nil {
+			return nil, err
+		}
+		n.After = list
+	}
+	return c.wait(ctx, n.Node, info, g)
 }
 
 // Without returns the addresses that are not among the omitted ones.
@@ -165,35 +222,52 @@ func (c Cluster) Dropped(ctx context.Context, node string) ([]string, error) {
 }
 
 // wait blocks until the nsqd is connected to every live replica, for at most c.Patience.
-func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info) error {
-	limit := time.Now().Add(c.Patience)
+func (c Cluster) wait(ctx context.Context, node string, info nsqdapi.Info, g goal) ([]api.Session, error) {
+	began := time.Now()
 	for {
 		nsqds, err := c.Connected(ctx)
 		own, isShared := c.registrations(ctx, nsqds, node, info)
 		if c.Identified != nil && len(own) > 0 {
 			c.Identified(node, own[0])
 		}
-		lacking := c.lacking(own)
+		lacking, isLate := strings.Join(c.lacking(own, g.besides), ", "), time.Since(began) > c.Patience
+		sessions, hasSpare := liveSessions(own)
+		isClosing := g.afterRemoval && !c.Keep && hasSpare && !isLate && time.Since(began) < closeTime
 		switch {
-		case err == nil && len(lacking) == 0:
-			return nil
-		case time.Now().After(limit) && err != nil:
-			return fmt.Errorf("cannot determine which replicas nsqd %s is connected to: %w", node, err)
-		case time.Now().After(limit) && isShared:
-			return fmt.Errorf(
+		case err == nil && lacking == "" && !isClosing:
+			return sessions, nil
+		case err == nil && lacking != "" && g.afterRemoval:
+			return nil, fmt.Errorf(
+				"nsqd %s was not connected to %s without its old addresses, so they were put back; "+
+					"try again in 30s, and if that fails, %w",
+				node, lacking, ErrNotConnected)
+		case isLate && err != nil:
+			return nil, fmt.Errorf("cannot determine which replicas nsqd %s is connected to: %w", node, err)
+		case isLate && isShared:
+			return nil, fmt.Errorf(
 				"cannot confirm that nsqd %s has connected to %s, because another nsqd announces the same address; "+
-					"its old addresses were kept; give each its own -broadcast-address or broadcast ports, "+
-					"and then check that it can reach the replicas",
-				node, strings.Join(lacking, ", "))
-		case time.Now().After(limit):
-			return fmt.Errorf(
-				"nsqd %s did not connect to %s within %s, so its old addresses were kept; check that it can reach "+
-					"that address",
-				node, strings.Join(lacking, ", "), c.Patience)
+					"its old addresses were kept; give each its own -broadcast-address or broadcast ports, and then %w",
+				node, lacking, ErrNotConnected)
+		case isLate:
+			return nil, fmt.Errorf("nsqd %s did not connect to %s within %s, so its old addresses were kept; %w",
+				node, lacking, c.Patience, ErrNotConnected)
 		case !await.Sleep(ctx, c.PollEvery):
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
+}
+
+// liveSessions returns the sessions that are not orphans, and whether a replica has several of them.
+func liveSessions(own []api.Nsqd) (live []api.Session, hasSpare bool) {
+	replicas := make(map[string]bool)
+	for _, n := range own {
+		for _, s := range n.Sessions {
+			if !s.Orphan {
+				live, replicas[s.Replica] = append(live, s), true
+			}
+		}
+	}
+	return live, len(live) > len(replicas)
 }
 
 // registrations returns the registered nsqds that may be the one at node. There is at most one, unless
@@ -256,9 +330,11 @@ func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd) bool {
 }
 
 // lacking returns the live replicas to which the nsqd with these registrations may not be connected.
-func (c Cluster) lacking(own []api.Nsqd) (lacking []string) {
+func (c Cluster) lacking(own []api.Nsqd, besides []api.Session) (lacking []string) {
 	for _, r := range c.Replicas {
-		isConnected := func(s api.Session) bool { return s.Replica == r.Name && !s.Orphan }
+		isConnected := func(s api.Session) bool {
+			return s.Replica == r.Name && !s.Orphan && !slices.Contains(besides, s)
+		}
 		lacks := func(n api.Nsqd) bool { return !slices.ContainsFunc(n.Sessions, isConnected) }
 		if r.Alive && (len(own) == 0 || slices.ContainsFunc(own, lacks)) {
 			lacking = append(lacking, r.Name+" at "+r.TCP)

@@ -29,7 +29,7 @@ type EnrollOptions struct {
 
 // Enrollment is the result of Enroll.
 type Enrollment struct {
-	// Addresses holds the distinct addresses of the replicas.
+	// Addresses holds the distinct addresses of the replicas, unless an nsqd may not reach them.
 	Addresses []string
 	// Nsqds is sorted. After an unattended run, it holds only the nsqds that have changed.
 	Nsqds    []Enrolled
@@ -159,6 +159,9 @@ func (f *Fleet) enrollEach(
 		mu.Lock()
 		defer mu.Unlock()
 		e.addFailure(n, err)
+		if errors.Is(err, enroll.ErrNotConnected) || (err != nil && result.Changed()) {
+			e.Addresses = nil
+		}
 		if result.Changed() || (err == nil && !onlyChanges) {
 			e.Nsqds = append(e.Nsqds, result)
 		}

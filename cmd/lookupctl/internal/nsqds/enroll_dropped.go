@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
@@ -77,8 +78,9 @@ func (f *Fleet) describeLookupd(ctx context.Context, address string, own []strin
 	return "is running"
 }
 
-// resolve returns the ip:port addresses for a host:port, or nil if the host is unknown.
+// resolve returns the ip:port addresses for a host:port, or nil if the host is unknown. The port
+// loses the leading zeros that enroll adds to test an address.
 func (f *Fleet) resolve(ctx context.Context, address string) []string {
 	name, port, _ := net.SplitHostPort(address) // A malformed address has no host.
-	return hostaddr.WithPort(hostaddr.LookUp(ctx, f.Host, name), port)
+	return hostaddr.WithPort(hostaddr.LookUp(ctx, f.Host, name), strings.TrimLeft(port, "0"))
 }

@@ -1,0 +1,192 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+)
+
+const (
+	ownAddresses   = "r1:1 r2:1"
+	aliasAddresses = "a1:1 a2:1"
+	bothAddresses  = aliasAddresses + " " + ownAddresses
+)
+
+// aliasSite has two replicas, each with an alias. Its nsqd takes three seconds to act on a new list, as when it
+// dials unreachable lookupds.
+type aliasSite struct {
+	*enrollSite
+	broken    []string // hosts or addresses to which the nsqd does not connect
+	dialed    []string
+	changedAt time.Time
+	puts      int
+	onPut     func() (status int) // called after a list has been stored
+	lostAlias bool                // whether any list has lacked a2:1
+}
+
+func newAliasSite(t *testing.T, before, broken, dead string) *aliasSite {
+	s := &aliasSite{
+		enrollSite: newEnrollSite(t, strings.Fields(before)...),
+		broken:     strings.Fields(broken),
+		onPut:      func() int { return http.StatusOK },
+	}
+	status := api.Status{ClusterID: "c1"}
+	for _, name := range []string{"r1", "r2"} {
+		m := api.Member{Name: name, Role: api.RoleVoter, Alive: name != dead}
+		m.Addresses.TCP = name + ":1"
+		status.Members = append(status.Members, m)
+	}
+	s.dialed = slices.Clone(s.addresses)
+	s.replica.set("GET /cluster/status", okJSON(status))
+	s.replica.set("GET /cluster/nsqds", s.serveSessions)
+	s.nsqd.set("PUT /config/nsqlookupd_tcp_addresses", func(w http.ResponseWriter, r *http.Request) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		json.NewDecoder(r.Body).Decode(&s.addresses)
+		s.puts, s.changedAt = s.puts+1, time.Now()
+		s.lostAlias = s.lostAlias || !slices.Contains(s.addresses, "a2:1")
+		w.WriteHeader(s.onPut())
+	})
+	return s
+}
+
+func (s *aliasSite) serveSessions(w http.ResponseWriter, r *http.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.changedAt) >= 3*time.Second {
+		s.dialed = slices.Clone(s.addresses)
+	}
+	n := api.Nsqd{BroadcastAddress: "n1", TCPPort: 4150}
+	for _, address := range enroll.Without(s.dialed, s.broken) {
+		if !slices.Contains(s.broken, address[:2]) {
+			n.Sessions = append(n.Sessions, api.Session{Replica: "r" + address[1:2], RemoteAddress: address})
+		}
+	}
+	okJSON(api.Nsqds{Nsqds: []api.Nsqd{n}})(w, r)
+}
+
+func (s *aliasSite) enrollAll(ctx context.Context) *run {
+	r := &run{ctx: ctx, settings: func(s *settings) { s.pollEvery = time.Second }}
+	return r.do(s.t, "--addr", s.replica.URL, "enroll", "--all")
+}
+
+func TestEnrollRemovesOnlyWhatItHasReplaced(t *testing.T) {
+	const (
+		kept    = "r2 at r2:1 within 1m0s, so its old addresses were kept"
+		putBack = "to r2 at r2:1 without its old addresses, so they were put back"
+	)
+	for name, c := range map[string]struct {
+		before, broken, dead string
+		after, fails         string
+		puts                 int
+	}{
+		"aliases":                    {aliasAddresses, "", "", ownAddresses, "", 3},
+		"every address is connected": {bothAddresses, "", "", ownAddresses, "", 1},
+		"dead or foreign lookupds":   {bothAddresses, "a1 a2", "", ownAddresses, "", 2},
+		"a dead replica":             {aliasAddresses, "a2 r2", "r2", ownAddresses, "", 3},
+		"after a killed run":         {bothAddresses + " r1:01 r2:01", "a1", "", ownAddresses, "", 2},
+		"no name works":              {aliasAddresses, "r1 r2", "", bothAddresses, kept, 3},
+		"one name is broken":         {aliasAddresses, "r2", "", bothAddresses, "connect to " + kept, 3},
+		"after an earlier run":       {bothAddresses, "r1 r2", "", bothAddresses, kept, 2},
+		"two aliases":                {bothAddresses + " b2:1", "r2", "", bothAddresses + " b2:1", kept, 2},
+		"not dialed again yet":       {bothAddresses, "r2:1", "", bothAddresses, putBack, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := newAliasSite(t, c.before, c.broken, c.dead)
+				r := s.enrollAll(t.Context())
+				s.wantAddresses(c.after)
+				out, works := r.stdout.String()+r.stderr.String(), c.fails == ""
+				if (r.code == 0) != works || !strings.Contains(out, c.fails) || s.puts != c.puts ||
+					strings.Contains(out, "permanent") != works ||
+					strings.Contains(out, "-broadcast-address") == works {
+					t.Errorf("exit code %d after %d changes:\n%s", r.code, s.puts, out)
+				}
+				if s.lostAlias && strings.HasSuffix(c.fails, kept) {
+					t.Error("the alias was removed")
+				}
+			})
+		})
+	}
+}
+
+// The three changes add the replicas, probe them, and remove the rest.
+func TestEnrollIsStoppedAtEachChange(t *testing.T) {
+	const notRestored = "cannot make sure that it has its old addresses [a1:1 a2:1]"
+	for _, c := range []struct {
+		interrupted int
+		failing     []int // These changes take effect nevertheless.
+		says        string
+	}{
+		{1, nil, ""},
+		{2, nil, ""},
+		{3, nil, ""},
+		{0, []int{2}, "returned 500"},
+		{0, []int{3}, "returned 500"},
+		{0, []int{3, 4}, notRestored},
+		{3, []int{4}, notRestored},
+	} {
+		inBubble(t, func(t *testing.T) {
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			s := newAliasSite(t, aliasAddresses, "", "")
+			s.onPut = func() int {
+				if s.puts == c.interrupted {
+					interrupt()
+				}
+				if slices.Contains(c.failing, s.puts) {
+					return http.StatusInternalServerError
+				}
+				return http.StatusOK
+			}
+			r := s.enrollAll(ctx)
+			if r.code != 1 || !strings.Contains(r.stderr.String(), cmp.Or(c.says, "interrupted")) ||
+				strings.Contains(r.stdout.String(), "permanent") {
+				t.Errorf("%+v: exit code %d: %s%s", c, r.code, &r.stdout, &r.stderr)
+			}
+			s.wantAddresses(bothAddresses)
+		})
+	}
+}
+
+// Another run adds an alias during the probe, so one replica keeps two connections.
+func TestEnrollToleratesASpareConnection(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, began := newAliasSite(t, aliasAddresses, "", ""), time.Now()
+		s.onPut = func() int {
+			if s.puts == 2 {
+				s.addresses = append(s.addresses, "b2:1")
+			}
+			return http.StatusOK
+		}
+		if r := s.enrollAll(t.Context()); r.code != 0 || time.Since(began) > time.Minute {
+			t.Errorf("exit code %d after %s: %s", r.code, time.Since(began), &r.stderr)
+		}
+		s.wantAddresses(ownAddresses + " b2:1")
+	})
+}
+
+// The timer keeps the aliases, so it needs no proof that the replicas' own addresses work.
+func TestTimerDoesNotProbe(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newAliasSite(t, aliasAddresses+" b2:1", "r1 r2 r3", "")
+		current := s.replica.routes["GET /cluster/status"]
+		former := api.Member{Name: "r3", Role: api.RoleVoter, Addresses: api.Addresses{TCP: "r3:1"}}
+		s.replica.set("GET /cluster/status", okJSON(api.Status{ClusterID: "c1", Members: []api.Member{former}}))
+		s.enroll()
+		s.replica.set("GET /cluster/status", current)
+		began := time.Now()
+		s.enroll().want(t, 0, "nsqd 127.0.0.1:4150: added [r1:1 r2:1], removed [r3:1]\n", "")
+		if took := time.Since(began); took >= 10*time.Second {
+			t.Errorf("it waited %s for the aliases' connections to close", took)
+		}
+	})
+}
