@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -38,7 +37,7 @@ func (f *Fleet) AwaitEmpty(ctx context.Context, n Nsqd) error {
 			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w", name, err)
 		case err != nil && time.Since(responded) >= f.Lookupd.Timeout:
 			return fmt.Errorf("%s is drained, but its remaining messages cannot be counted: %w%s", name, err,
-				cmp.Or(client.AdviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
+				cmp.Or(adviceOnTLS(err), "; run this from a machine that can reach its HTTP port"))
 		case err != nil:
 			now = fmt.Sprintf("%v; retrying", err)
 		case watch.Busy(left) && left.Messages() > 0:

@@ -175,7 +175,7 @@ func (e *Enrollment) addFailure(n Nsqd, err error) {
 			err)
 	}
 	if err != nil {
-		e.Failures = append(e.Failures, fmt.Errorf("%w%s", err, client.AdviceOnTLS(err)))
+		e.Failures = append(e.Failures, fmt.Errorf("%w%s", err, adviceOnTLS(err)))
 	}
 }
 

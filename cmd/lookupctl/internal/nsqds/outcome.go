@@ -2,6 +2,7 @@ package nsqds
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -69,5 +70,14 @@ func (o Outcome) Advice() string {
 	case errors.As(o.Err, new(*nsqdapi.Error)):
 		return "; check the nsqd's log"
 	}
-	return cmp.Or(client.AdviceOnTLS(o.Err), "; make its HTTP port reachable from this machine")
+	return cmp.Or(adviceOnTLS(o.Err), "; make its HTTP port reachable from this machine")
+}
+
+// adviceOnTLS is like client.AdviceOnTLS, for a request to an nsqd. A timer's --cacert is the file with which
+// the replica verifies clients, so the nsqds' CA must stay out of it.
+func adviceOnTLS(err error) string {
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return "; name the CA that signed its certificate in SSL_CERT_FILE, or on macOS and Windows with --cacert"
+	}
+	return client.AdviceOnTLS(err)
 }
