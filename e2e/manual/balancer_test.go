@@ -123,6 +123,12 @@ func (s *balancedSite) awaitDelivery(when string) {
 			return nil
 		})
 	}
+	// These consumers poll so often that they can subscribe before a fetch times out, which hides the loss.
+	for _, nsqd := range balancedNsqds {
+		if strings.Contains(s.on(nsqd).read("/var/log/nsqd.log"), "failed to query nsqlookupd") {
+			s.t.Fatalf("%s, %s failed to fetch a topic's channels", when, nsqd)
+		}
+	}
 }
 
 // cutOff drops all packets between lookup3 and the other machines.
