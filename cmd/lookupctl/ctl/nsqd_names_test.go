@@ -157,6 +157,8 @@ func TestLoopbackMeansThisMachine(t *testing.T) {
 	}{
 		"it responds":              {"127.0.0.1:4151", "n", "n", "h", "n", true},
 		"a networks file":          {"127.0.0.1:4150", "outer", "n", "h", "n", true},
+		"mapped ports":             {"127.0.0.1", "mapped", "mapped", "h", "mapped", true},
+		"mapped ports elsewhere":   {"127.0.0.1", "mapped", "mapped", "h", "another", false},
 		"another responds":         {"127.0.0.1:4151", "n", "n", "h", "another", false},
 		"a clone responds":         {"http://127.0.0.1:4151", "n", "n", "local", "another", false},
 		"none responds":            {"127.0.0.1", "n", "n", "h", "", false},
@@ -175,7 +177,11 @@ func TestLoopbackMeansThisMachine(t *testing.T) {
 				serveAt(t, l, routes{"GET /info": ok(`{"broadcast_address":"` + c.responding + `"}`)})
 			}
 			from := fmt.Sprintf(`"hostname":%q,"remote_address":"127.0.0.1:1"`, c.hostname)
-			const row = `{%q:[{"broadcast_address":%q,"tcp_port":4150,"http_port":4151,"topics":["t"],%s}]}`
+			port := "4151"
+			if c.announced == "mapped" {
+				port = "14151"
+			}
+			row := `{%q:[{"broadcast_address":%q,"tcp_port":4150,"http_port":` + port + `,"topics":["t"],%s}]}`
 			a := serve(t, routes{
 				"GET /nodes":            ok(fmt.Sprintf(row, "producers", c.listed, from)),
 				"GET /cluster/nsqds":    ok(fmt.Sprintf(row, "nsqds", c.announced, `"sessions":[{`+from+`}]`)),
@@ -187,8 +193,8 @@ func TestLoopbackMeansThisMachine(t *testing.T) {
 				before := len(a.asked(http.MethodPost))
 				r := lookupctl(t, a, strings.Fields(command+c.arg)...)
 				// enroll fails, and names the address that it has tried.
-				isTried := strings.Contains(r.stderr.String(), "nsqd "+c.listed+":4151")
-				if (isTried || len(a.asked(http.MethodPost)) > before) != c.isMeant {
+				isTried := strings.Contains(r.stderr.String(), "nsqd "+c.listed+":"+port)
+				if (isTried || len(a.asked(http.MethodPost)) > before) != c.isMeant || (!c.isMeant && r.code == 0) {
 					t.Errorf("%s: %s: %s%s", name, command, &r.stdout, &r.stderr)
 				}
 			}

@@ -49,6 +49,11 @@ func (f *Fleet) isHere(ctx context.Context, n Nsqd, host string) bool {
 	if info, err := f.API.Info(ctx, net.JoinHostPort(host, strconv.Itoa(n.announced.HTTPPort))); err == nil {
 		return info.BroadcastAddress == n.announced.BroadcastAddress
 	}
+	// An nsqd in a container may announce a mapped port, and listen on its default one.
+	if info, err := f.API.Info(ctx, net.JoinHostPort(host, "4151")); err == nil &&
+		info.BroadcastAddress == n.announced.BroadcastAddress {
+		return true
+	}
 	// The nsqd may listen on another address of this machine, or require a certificate.
 	isOwn := func(ip netip.Addr) bool { return hostaddr.IsOwn(f.Host, ip) }
 	return (n.Hostname == f.Host.Hostname() && !hostaddr.IsLoopback(n.Hostname)) ||
