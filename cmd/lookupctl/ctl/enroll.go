@@ -29,7 +29,8 @@ addresses are removed only after the nsqd has connected to every live replica at
 that replica's -broadcast-address, so it never drops out of lookups. To test an
 address, enroll may briefly add a second spelling of it, such as lookup1:04160.
 If a removal still costs a connection, or is interrupted, enroll puts the old
-addresses back and fails.
+addresses back and fails. It cannot test the address of a replica that is down,
+and with --keep it tests none.
 
 Without --keep, every other address is removed, including the lookupds of other
 clusters. enroll warns about each one that may still be running, and prints the

@@ -26,6 +26,7 @@ type aliasSite struct {
 	*enrollSite
 	broken    []string // hosts or addresses to which the nsqd does not connect
 	dialed    []string
+	halfOpen  []api.Session // left behind by a crash of the nsqd's machine
 	changedAt time.Time
 	puts      int
 	onPut     func() (status int) // called after a list has been stored
@@ -64,7 +65,7 @@ func (s *aliasSite) serveSessions(w http.ResponseWriter, r *http.Request) {
 	if time.Since(s.changedAt) >= 3*time.Second {
 		s.dialed = slices.Clone(s.addresses)
 	}
-	n := api.Nsqd{BroadcastAddress: "n1", TCPPort: 4150}
+	n := api.Nsqd{BroadcastAddress: "n1", TCPPort: 4150, Sessions: slices.Clone(s.halfOpen)}
 	for _, address := range enroll.Without(s.dialed, s.broken) {
 		if !slices.Contains(s.broken, address[:2]) {
 			n.Sessions = append(n.Sessions, api.Session{Replica: "r" + address[1:2], RemoteAddress: address})
@@ -89,7 +90,7 @@ func TestEnrollRemovesOnlyWhatItHasReplaced(t *testing.T) {
 		puts                 int
 	}{
 		"aliases":                    {aliasAddresses, "", "", ownAddresses, "", 3},
-		"every address is connected": {bothAddresses, "", "", ownAddresses, "", 1},
+		"every address is connected": {bothAddresses, "", "", ownAddresses, "", 2},
 		"dead or foreign lookupds":   {bothAddresses, "a1 a2", "", ownAddresses, "", 2},
 		"a dead replica":             {aliasAddresses, "a2 r2", "r2", ownAddresses, "", 3},
 		"after a killed run":         {bothAddresses + " r1:01 r2:01", "a1", "", ownAddresses, "", 2},
@@ -116,6 +117,17 @@ func TestEnrollRemovesOnlyWhatItHasReplaced(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The nsqd has as many sessions as addresses, although only the aliases work.
+func TestEnrollIsNotMisledByHalfOpenSessions(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newAliasSite(t, aliasAddresses, "r1 r2", "")
+		s.halfOpen = []api.Session{{Replica: "r1", RemoteAddress: "old:1"}, {Replica: "r2", RemoteAddress: "old:2"}}
+		if r := s.enrollAll(t.Context()); r.code != 1 || s.lostAlias {
+			t.Errorf("exit code %d, removed the aliases: %t", r.code, s.lostAlias)
+		}
+	})
 }
 
 // The three changes add the replicas, probe them, and remove the rest.

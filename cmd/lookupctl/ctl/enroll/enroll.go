@@ -24,7 +24,8 @@ import (
 
 var (
 	// ErrNotConnected reports that an nsqd may not reach a replica at that replica's own address.
-	ErrNotConnected = errors.New("check that it can reach each replica's -broadcast-address, or change that setting")
+	ErrNotConnected = errors.New("check that it can reach each replica's -broadcast-address, or change that setting; " +
+		"a replica with connection limits needs room for one more")
 	// ErrNotRestored reports that a failed enrollment may have left an nsqd without its old addresses.
 	ErrNotRestored = errors.New("cannot make sure that it has its old addresses")
 )
@@ -126,13 +127,13 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	return n, err
 }
 
-// probes returns another spelling of each live replica's address, such as lookup1:04160, if the
-// nsqd's sessions leave in doubt which of its addresses work. A session does not say which address
-// was dialed, but nsqd dials every new spelling, and so tries an address without closing anything.
+// probes returns another spelling of each live replica's address, such as lookup1:04160. A session
+// does not say which address was dialed, and may be half-open. But nsqd dials every new spelling, and
+// so tries an address without closing anything.
 func (c Cluster) probes(addresses []string, sessions []api.Session) (probes []string) {
 	// Only its remote address tells a new session from an old one.
 	canTell := slices.ContainsFunc(sessions, func(s api.Session) bool { return s.RemoteAddress != "" })
-	if c.Keep || len(sessions) == len(addresses) || !canTell {
+	if c.Keep || !canTell {
 		return nil
 	}
 	for _, r := range c.Replicas {
