@@ -163,7 +163,7 @@ func (p *program) probeTLS(ctx context.Context, raw net.Conn, address string) (r
 	name := hostaddr.HostOf(address)
 	conn := tls.Client(raw, &tls.Config{ServerName: name, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12})
 	if err := conn.HandshakeContext(ctx); errors.As(err, new(tls.RecordHeaderError)) {
-		return probeFailed, "it does not speak TLS; a load balancer there must pass TCP through"
+		return probeFailed, "it does not speak TLS; a load balancer there must pass TLS through or terminate it"
 	} else if err != nil {
 		return probeFailed, "the TLS handshake failed: " + api.OneLine(err)
 	}
