@@ -85,8 +85,9 @@ func newBalancedSite(t *testing.T, secured bool) *balancedSite {
 func (s *balancedSite) declare() (topics []string) {
 	s.t.Helper()
 	topics, s.unused = s.unused[:len(replicas)], s.unused[len(replicas):]
+	channels := strings.Join(balancedChannels, " ")
 	for _, topic := range topics {
-		s.admin.eventually("lookupctl --addr lookup1 channel create " + topic + " " + strings.Join(balancedChannels, " "))
+		s.admin.eventually("lookupctl --addr lookup1 channel create " + topic + " " + channels)
 	}
 	return topics
 }
@@ -150,7 +151,7 @@ func (s *balancedSite) cutOff(others ...string) (heal func()) {
 func (s *balancedSite) awaitRotation() {
 	s.t.Helper()
 	s.awaitVoters(replicas...)
-	s.on(balancer).prints("for i in 1 2 3 4 5 6; do curl -fsSLk "+balancerName+":4161/info; done | jq -r .name | sort -u",
+	s.on(balancer).prints("for i in {1..6}; do curl -fsSLk "+balancerName+":4161/info; done | jq -r .name | sort -u",
 		strings.Join(replicas, " "))
 }
 

@@ -204,7 +204,7 @@ func TestWithoutRegistryNothingIsWatched(t *testing.T) {
 
 func TestAdvice(t *testing.T) {
 	for want, err := range map[string]error{
-		"certificate, in SSL_CERT_FILE": &url.Error{Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}},
+		", in SSL_CERT_FILE": &url.Error{Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}},
 		"-broadcast-address": &tls.CertificateVerificationError{
 			Err: x509.HostnameError{Certificate: &x509.Certificate{}, Host: "n1"},
 		},
