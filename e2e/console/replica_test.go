@@ -62,6 +62,8 @@ func (r *replica) ReadFresh(context.Context, consistency.Level, string) (*fsm.St
 	return r.Applied(), nil
 }
 
+func (r *replica) ReadyForLookups() (ok bool, reason string) { return true, "" }
+
 func (r *replica) Position() (applied uint64, cluster, leader string, lastContact time.Duration) {
 	return r.Applied().Index(), "", "", 0
 }
