@@ -160,11 +160,13 @@ func TestEnroll(t *testing.T) {
 		return c.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("seen", n.TCP) })
 	})
 	out := c.Replicas[1].Lookupctl(t, "enroll", "--all")
-	// The nsqd closes its connection to the proxy only after it has opened the new ones.
+	// The nsqd closes its connection to the proxy only after it has opened the new ones. It also
+	// closes those with which enroll has tested the replicas' addresses.
+	closed := 1 + len(c.Replicas)
 	harness.Eventually(t, harness.Timeout, func() error {
 		ends, err := c.Replicas[1].TryLookupctl(t, "-o", "json", "history", "--kind", "nsqd_disconnected")
-		if err == nil && (strings.Count(ends, "\n") != 1 || !strings.Contains(ends, `"unlisted":false`)) {
-			err = fmt.Errorf("the disconnects are %q, want one that leaves the nsqd listed", ends)
+		if err == nil && (strings.Count(ends, "\n") != closed || strings.Count(ends, `"unlisted":false`) != closed) {
+			err = fmt.Errorf("the disconnects are %q, want %d that leave the nsqd listed", ends, closed)
 		}
 		return err
 	})
