@@ -47,6 +47,7 @@ func TestGrowth(t *testing.T) {
 	stop := watched.WatchLookups(t, "kept", producers...)
 	grow := startTopicCreator(t, all[0])
 	for n := 1; n < 5; n++ {
+		harness.Eventually(t, harness.Timeout, func() error { return all[n].Get("/ping", nil) })
 		all[n].Lookupctl(t, "join", all[0].Gossip)
 		c.Replicas = all[:n+1]
 		w.WaitForVoters(t, n+1)
