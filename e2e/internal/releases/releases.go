@@ -35,8 +35,10 @@ const (
 	Tenth = "v1.0.3"
 	// Eleventh is the last release without -tls-exempt-nsqd.
 	Eleventh = "v1.0.4"
+	// Twelfth is the last release whose enroll does not test addresses.
+	Twelfth = "v1.1.0"
 	// Last is the newest release.
-	Last = "v1.1.0"
+	Last = "v1.1.1"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -46,7 +48,7 @@ const (
 
 // All returns the tags of all releases, oldest first.
 func All() []string {
-	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Last}
+	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Last}
 }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
