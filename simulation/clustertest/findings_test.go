@@ -81,6 +81,25 @@ func TestRecoverFromASurvivorOutsideJoin(t *testing.T) {
 	})
 }
 
+// The leader keeps calling a dead reader until it removes that reader, which takes an hour.
+func TestReplacedReaderRaisesNoWarning(t *testing.T) {
+	simulate(t, func(w *world) {
+		leader := w.startOne()
+		old := w.startJoining("r2", "-reader")
+		w.awaitReady(old)
+		w.stop(old)
+		w.awaitReport(leader, "replica_down")
+		w.awaitReady(w.startJoining("r3", "-reader"))
+		w.create(leader, "orders")
+		time.Sleep(90 * time.Second)
+		for _, f := range w.status(leader).Findings {
+			if f.Severity != api.Note {
+				w.Errorf("%s: %s", f.Kind, f.What)
+			}
+		}
+	})
+}
+
 func TestTwoEmptyVolumes(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.stoppedCluster()
