@@ -168,6 +168,32 @@ func TestMigrationNamesTheAddressesThatItTried(t *testing.T) {
 	}
 }
 
+func TestMigrationNamesAReaderThatStallsIt(t *testing.T) {
+	for want, runs := range map[string]bool{"no lookupd responds at r4:4161": false, "the reader r4 is running": true} {
+		t.Run(want, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.AddCluster("r", 3)
+				reader := w.AddReplica("r4", "-reader", "-join=r1")
+				w.startNsqlookupd(c[1], 4161)
+				w.startNsqlookupd(c[2], 4161)
+				if runs {
+					w.Must(reader.Start())
+				}
+				w.Must(c[0].Start("-join=r4"))
+				w.awaitWaitingFor(c[0], want, "add readers after the migration")
+				out, err := c[0].Lookupctl("can-restart", "r2")
+				if err == nil || !strings.Contains(fmt.Sprint(out, err), want) {
+					w.Errorf("can-restart: output %q, error %v", out, err)
+				}
+
+				w.stop(w.Running()...)
+				w.start(c[0])
+				w.awaitCopy(c[0])
+			})
+		})
+	}
+}
+
 // Replicas that wait for each other keep probing for nsqlookupds, and have no token to send.
 func TestProbesAreNotReportedAsUnauthorizedClients(t *testing.T) {
 	simulate(t, func(w *world) {
