@@ -97,7 +97,7 @@ func TestAgeIsSampledBeforeEachState(t *testing.T) {
 				f.apply(t, fsm.CreateChannel("u", "c"))
 				f.apply(t, fsm.CreateChannel("t", "d"))
 			}
-			g := await(t, responses, c.target)
+			g := receive(t, responses, c.target)
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if strings.Contains(f.calls, "RR") || strings.Contains(f.calls, "CR") || !strings.HasSuffix(f.calls, "FR") {
@@ -117,13 +117,13 @@ func TestStaleReadThatWaits(t *testing.T) {
 	f := newAging(t)
 	s := start(t, Config{Replica: f})
 	stale := `{"message":"STALE"}`
-	await(t, later(t, s, "/topics?index=2&wait=10m&max_stale=1h"), "the response").expect(t,
+	receive(t, later(t, s, "/topics?index=2&wait=10m&max_stale=1h"), "the response").expect(t,
 		"from the beginning", 503, stale)
 	responses := later(t, s, "/topics?index=2&wait=10m&max_stale=99h59m")
 	waits(t, f.fakeReplica, responses, 1)
 	f.lose()
 	f.apply(t, fsm.CreateTopic("u"))
-	await(t, responses, "the response").expect(t, "since", 503, stale)
+	receive(t, responses, "the response").expect(t, "since", 503, stale)
 }
 
 // A long poll of /channels that could not be confirmed at first tries again after its wait.
@@ -143,7 +143,7 @@ func TestReadIsConfirmedAfterItsWait(t *testing.T) {
 	err = nil
 	mu.Unlock()
 	f.apply(t, fsm.CreateChannel("t", "d"))
-	g := await(t, responses, "the response")
+	g := receive(t, responses, "the response")
 	if g.code != 200 || g.header.Get(headerConsistency) != "linearizable" || g.header.Get(headerUnconfirmed) != "" {
 		t.Errorf("%d %v", g.code, g.header)
 	}
@@ -158,7 +158,7 @@ func TestNoChangeIsLostBetweenCheckAndWait(t *testing.T) {
 		}
 	}
 	s := start(t, Config{Replica: f})
-	await(t, later(t, s, "/topics?index=2&wait=10m"), "the change").expect(t, "topics", 200, `{"topics":["t","u"]}`)
+	receive(t, later(t, s, "/topics?index=2&wait=10m"), "the change").expect(t, "topics", 200, `{"topics":["t","u"]}`)
 }
 
 // A read at the leader level reads the state again if the first one is too old.

@@ -214,7 +214,7 @@ func TestRestore(t *testing.T) {
 			if got := exchange(t, s.addr, "POST /cluster/restore"+query, chunked(large)); got != okJSON(restored) {
 				t.Fatalf("%q: got %q", query, got)
 			}
-			if got := await(t, f.got, "the body"); got != large || f.foreign != foreign {
+			if got := receive(t, f.got, "the body"); got != large || f.foreign != foreign {
 				t.Errorf("%q: %d bytes, foreign %v", query, len(got), f.foreign)
 			}
 		}
@@ -233,7 +233,7 @@ func TestRestoreWithoutABody(t *testing.T) {
 	if got := exchange(t, s.addr, "POST /cluster/restore", ""); got != okJSON(restored) {
 		t.Errorf("got %q", got)
 	}
-	if got := await(t, f.got, "the body"); got != "" {
+	if got := receive(t, f.got, "the body"); got != "" {
 		t.Errorf("body %q", got)
 	}
 }
@@ -320,7 +320,7 @@ func TestRestoreWithSlowClient(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 		_ = slow.Close()
-		await(t, stopped, "the writer")
+		receive(t, stopped, "the writer")
 	})
 }
 

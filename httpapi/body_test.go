@@ -131,7 +131,7 @@ func TestLingeringDoesNotDelayClose(t *testing.T) {
 		}
 		closed := make(chan error, 1)
 		go func() { closed <- s.Close(t.Context()) }()
-		if err := await(t, closed, "Close"); err != nil {
+		if err := receive(t, closed, "Close"); err != nil {
 			t.Error(err)
 		}
 	})

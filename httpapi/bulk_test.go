@@ -132,6 +132,6 @@ func TestTopicsWithTheirChannels(t *testing.T) {
 	responses := later(t, s, "/topics?channels=true&index=4&wait=10m")
 	waits(t, f, responses, 1)
 	f.apply(t, fsm.CreateChannel("b", "z")) // leaves the list of topics unchanged
-	await(t, responses, "the change").expect(t, "after a change", http.StatusOK,
+	receive(t, responses, "the change").expect(t, "after a change", http.StatusOK,
 		`{"topics":["a","b"],"channels":{"a":["x","y"],"b":["z"]}}`)
 }

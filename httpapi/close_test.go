@@ -22,8 +22,8 @@ func (s *running) close(t *testing.T, bound time.Duration) error {
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { result <- s.Close(ctx) }()
-	err := await(t, result, "Close")
-	if served := await(t, s.served, "Serve"); served != nil {
+	err := receive(t, result, "Close")
+	if served := receive(t, s.served, "Serve"); served != nil {
 		t.Errorf("Serve returned %v", served)
 	}
 	return err
@@ -106,10 +106,10 @@ func TestCloseLetsRequestsFinish(t *testing.T) {
 	s := start(t, Config{Replica: replica})
 	c := dial(t, s.addr)
 	c.send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
-	await(t, entered, "the change")
+	receive(t, entered, "the change")
 	closed := make(chan error, 1)
 	go func() { closed <- s.Close(context.Background()) }()
-	await(t, s.served, "Serve") // the listener is closed
+	receive(t, s.served, "Serve") // the listener is closed
 	select {
 	case err := <-closed:
 		t.Fatalf("Close returned %v before the request was done", err)
@@ -119,7 +119,7 @@ func TestCloseLetsRequestsFinish(t *testing.T) {
 	if got := ownLines.ReplaceAllString(c.receive(), ""); got != done {
 		t.Errorf("got %q", got)
 	}
-	if err := await(t, closed, "Close"); err != nil {
+	if err := receive(t, closed, "Close"); err != nil {
 		t.Error(err)
 	}
 }
@@ -137,10 +137,10 @@ func TestCloseCancelsHandlers(t *testing.T) {
 		log, logged := newLog(slog.LevelError)
 		s := start(t, Config{Replica: replica, Logger: log})
 		dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
-		await(t, entered, "the change")
+		receive(t, entered, "the change")
 		// net/http does not notice a closed connection while there is an unread body.
 		dial(t, s.addr).send("GET /topics HTTP/1.1\r\nHost: h\r\nContent-Length: 10\r\n\r\n")
-		await(t, entered, "the read")
+		receive(t, entered, "the read")
 		if err := s.close(t, short); err != nil {
 			t.Error(err)
 		}
@@ -161,7 +161,7 @@ func TestCloseReportsStuckHandlers(t *testing.T) {
 		}
 		s := start(t, Config{Replica: replica, StopTimeout: short})
 		dial(t, s.addr).send("POST /topic/create?topic=t HTTP/1.1\r\nHost: h\r\n\r\n")
-		await(t, entered, "the change")
+		receive(t, entered, "the change")
 		if err := s.close(t, short); !errors.Is(err, ErrStuck) {
 			t.Errorf("got %v", err)
 		}

@@ -89,7 +89,7 @@ func TestPublishersWait(t *testing.T) {
 		case <-time.After(50 * time.Millisecond):
 		}
 		f.apply(t, fsm.Drain("two:4151", ""))
-		got := await(t, responses, "the response")
+		got := receive(t, responses, "the response")
 		if strings.Contains(got, `"two"`) || !strings.Contains(got, `"one"`) {
 			t.Errorf("unexpected response %s", got)
 		}

@@ -251,7 +251,7 @@ func TestBlockingQueryKeepsItsConsistency(t *testing.T) {
 			responses := later(t, s, c.target+"&index=2&wait=200ms")
 			waits(t, f, responses, 1)
 			fail.Store(true)
-			if g := await(t, responses, c.target); g.code != c.code || g.header.Get(headerConsistency) != c.level ||
+			if g := receive(t, responses, c.target); g.code != c.code || g.header.Get(headerConsistency) != c.level ||
 				g.header.Get(headerUnconfirmed) != c.unconfirmed {
 				t.Errorf("%s: %d %s %v", c.target, g.code, g.body, g.header)
 			}
@@ -347,7 +347,7 @@ func TestBlockingQueries(t *testing.T) {
 		f.apply(t, c.nothing)
 		waits(t, f, responses, 1)
 		f.apply(t, c.it)
-		g := await(t, responses, c.target)
+		g := receive(t, responses, c.target)
 		if g.code != 200 || g.body != c.want || number(t, g.header.Get(headerIndex)) <= number(t, index) {
 			t.Errorf("%s after %s: %d %s at %s", c.target, index, g.code, g.body, g.header.Get(headerIndex))
 		}
@@ -373,7 +373,7 @@ func TestBlockingQueryEnds(t *testing.T) {
 		if err := s.Close(ctx); err != nil {
 			t.Error(err)
 		}
-		await(t, responses, "the response").expect(t, "while the server closes", 200, `{"topics":["t"]}`)
+		receive(t, responses, "the response").expect(t, "while the server closes", 200, `{"topics":["t"]}`)
 		if n := f.registry.Watchers(); n != 0 {
 			t.Errorf("%d watchers remain, want 0", n)
 		}

@@ -299,8 +299,8 @@ func bodyOf(t testing.TB, response string) string {
 	return body
 }
 
-// await returns the next value from c, and fails the test if none arrives in time.
-func await[T any](t testing.TB, c <-chan T, what string) T {
+// receive returns the next value from c, and fails the test if none arrives in time.
+func receive[T any](t testing.TB, c <-chan T, what string) T {
 	t.Helper()
 	select {
 	case v := <-c:

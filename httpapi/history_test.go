@@ -68,7 +68,7 @@ func TestHistoryWaits(t *testing.T) {
 	}
 	replica.apply(t, fsm.CreateTopic("a"))
 	replica.apply(t, fsm.CreateTopic("b"))
-	if h := await(t, reply, "the response"); len(h.Records) != 1 || h.Records[0].Index != 3 || h.Index != 3 {
+	if h := receive(t, reply, "the response"); len(h.Records) != 1 || h.Records[0].Index != 3 || h.Index != 3 {
 		t.Errorf("unexpected response %+v", h)
 	}
 }

@@ -160,7 +160,7 @@ func TestWaitingClientsSeeTheirNetwork(t *testing.T) {
 		return nil
 	})
 	replica.apply(t, fsm.CreateChannel("t", "c"))
-	got := []string{hostsIn(t, await(t, responses, "a response")), hostsIn(t, await(t, responses, "a response"))}
+	got := []string{hostsIn(t, receive(t, responses, "a response")), hostsIn(t, receive(t, responses, "a response"))}
 	slices.Sort(got)
 	if want := []string{"10.1.0.1,nsq.example.com", "nsq.example.com"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)

@@ -106,9 +106,9 @@ func TestStatusEndsWhenTheClientLeaves(t *testing.T) {
 	}
 	c := dial(t, start(t, Config{Replica: replica}).addr)
 	c.send("GET /cluster/status HTTP/1.1\r\nHost: h\r\n\r\n")
-	await(t, asked, "the request")
+	receive(t, asked, "the request")
 	_ = c.Close()
-	await(t, ended, "the end of the request")
+	receive(t, ended, "the end of the request")
 }
 
 func TestFingerprint(t *testing.T) {

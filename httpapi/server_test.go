@@ -56,7 +56,7 @@ func TestSlowHeaderIsClosed(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 		_ = c.Close()
-		await(t, stopped, "the writer")
+		receive(t, stopped, "the writer")
 	})
 }
 

@@ -48,7 +48,7 @@ func TestBlockingQueryAfterRevertedChange(t *testing.T) {
 	responses := later(t, s, "/lookup?topic=t&index=3&wait=10m")
 	waits(t, f, responses, 1)
 	f.stage(t, fsm.CreateChannel("t", "c"), fsm.DeleteChannel("t", "c"))
-	g := await(t, responses, "the response")
+	g := receive(t, responses, "the response")
 	g.expect(t, "lookup", 200, `{"channels":[],"producers":[]}`)
 	if index := g.header.Get(headerIndex); index != "4" {
 		t.Errorf("index %s", index)
@@ -98,7 +98,7 @@ func TestBlockingQueryFromAnotherHistory(t *testing.T) {
 	responses := later(t, s, "/topics?index=3&wait=10m&cluster="+cluster)
 	waits(t, f, responses, 1)
 	f.apply(t, fsm.CreateTopic("v"))
-	await(t, responses, "the change").expect(t, "topics", 200, `{"topics":["t","u","v"]}`)
+	receive(t, responses, "the change").expect(t, "topics", 200, `{"topics":["t","u","v"]}`)
 }
 
 // A client that passes back the index of a response blocks, even in an empty cluster.
@@ -130,7 +130,7 @@ func TestBlockingQueryEndsWhenItsReplicaIsCutOff(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeReplica(t)
 		s := start(t, Config{Replica: cutOff{f, time.Now()}})
-		await(t, later(t, s, "/topics?index=1&wait=10m&max_stale=1s"), "the end of the wait").
+		receive(t, later(t, s, "/topics?index=1&wait=10m&max_stale=1s"), "the end of the wait").
 			expect(t, "topics", 503, `{"message":"STALE"}`)
 	})
 }

@@ -216,7 +216,7 @@ func TestCloseEndsWatches(t *testing.T) {
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- s.Close(context.Background()) }()
-	if err := await(t, closed, "Close"); err != nil {
+	if err := receive(t, closed, "Close"); err != nil {
 		t.Error(err)
 	}
 	for _, c := range clients {
