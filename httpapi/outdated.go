@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
 // outdatedPeriod is how often a server checks whether its replica is out of date. It is shorter than
@@ -37,17 +40,13 @@ func (o *outdatedState) load() (outdated bool, signal chan struct{}) {
 // startOutdatedChecks calls checkOutdated now, and then periodically until stop is called.
 func (s *Server) startOutdatedChecks() (stop func()) {
 	s.checkOutdated()
-	done := make(chan struct{})
-	go func() {
-		for tick := time.Tick(outdatedPeriod); ; s.checkOutdated() {
-			select {
-			case <-tick:
-			case <-done:
-				return
-			}
-		}
-	}()
-	return func() { done <- struct{}{} }
+	ctx, cancel := context.WithCancel(context.Background())
+	var checks sync.WaitGroup
+	checks.Go(func() { await.Tick(ctx, outdatedPeriod, func(time.Duration) { s.checkOutdated() }) })
+	return func() {
+		cancel()
+		checks.Wait()
+	}
 }
 
 // checkOutdated turns keep-alives off while the replica is out of date. A TCP load balancer chooses a
