@@ -64,7 +64,8 @@ type Config struct {
 	// findings. Errors may be nil.
 	Errors *findings.ErrorLog
 	// ReadsNeedLeader is true if the default consistency level of lookups is stricter than "local",
-	// which makes lookups fail without a leader. The field is used for status reporting.
+	// which makes lookups fail without a leader. The replica then reports that its lookups fail, and
+	// ReadyForLookups returns false.
 	ReadsNeedLeader bool
 	// Paused reports whether this process was suspended at any point since the given time. If
 	// Paused is nil, the process is assumed never to have been suspended.
