@@ -53,6 +53,18 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// An nsqd can announce any address, and operators paste the suggested command into a shell.
+func TestDrainQuotesTheSuggestedAddress(t *testing.T) {
+	a := serve(t, routes{
+		"GET /nodes": ok(`{"producers":[` +
+			`{"broadcast_address":"$(hostname)","hostname":"n1","tcp_port":4150,"http_port":4151}]}`),
+		"POST /producer/drain": ok(""),
+	})
+	if r := lookupctl(t, a, "drain", "n1"); !strings.Contains(r.stdout.String(), "drain '$(hostname):4150' --wait") {
+		t.Errorf("output: %s%s", &r.stdout, &r.stderr)
+	}
+}
+
 // Exit code 141 promises that nothing was changed.
 func TestDrainIntoAClosedPipe(t *testing.T) {
 	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "POST /producer/drain": ok("")})
