@@ -46,6 +46,8 @@ func testRemoteIPYields(t *testing.T) {
 			{"broadcast_address":"b","hostname":"renamed","remote_address":"10.0.0.5:1","topics":["t"],` + ports + `},
 			{"broadcast_address":"c","remote_address":"10.0.0.6:1","topics":["t"],` + ports + `},
 			{"broadcast_address":"d","remote_address":"10.0.0.7:1","topics":["t"],` + ports + `},
+			{"broadcast_address":"e","hostname":"local","remote_address":"127.0.0.1:1","topics":["t"],` + ports + `},
+			{"broadcast_address":"127.0.0.1","remote_address":"10.0.0.9:1",` + ports + `},
 			{"broadcast_address":"10.0.0.6","remote_address":"10.0.0.8:1",` + ports + `}]}`),
 		"GET /cluster/nsqds":    ok(`{"nsqds":[{"broadcast_address":"10.0.0.7",` + ports + `,"sessions":[{}]}]}`),
 		"GET /cluster/history":  ok(`{"records":[{"producer":"10.0.0.5:4150"},{"producer":"renamed:4150"}]}`),
@@ -62,6 +64,7 @@ func testRemoteIPYields(t *testing.T) {
 		"drain 10.0.0.5":                  {1, "", "choose one of: b:4150, 10.0.0.5:4150"},
 		"topic tombstone t 10.0.0.5:4150": {0, "", "is not connected"},
 		"topic tombstone t 10.0.0.6:4150": {0, "", "does not have topic t"},
+		"topic tombstone t 127.0.0.1":     {0, "", "does not have topic t"},
 		"drain 10.0.0.7:4150":             {1, "", "unknown nsqd"}, // It is silent.
 		"drain 10.0.0.8:4150":             {0, "10.0.0.6%3A4151", "drained 10.0.0.6:4150"},
 		"drain renamed:4150":              {0, "b%3A4151", "drained b:4150"},

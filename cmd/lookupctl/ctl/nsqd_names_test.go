@@ -197,6 +197,11 @@ func TestLoopbackMeansThisMachine(t *testing.T) {
 				if (isTried || len(a.asked(http.MethodPost)) > before) != c.isMeant || (!c.isMeant && r.code == 0) {
 					t.Errorf("%s: %s: %s%s", name, command, &r.stdout, &r.stderr)
 				}
+				// enroll takes an address with a port as given.
+				explains := !c.isMeant && (command != "enroll " || !strings.Contains(c.arg, ":"))
+				if strings.Contains(r.stderr.String(), "does not seem to run on this machine") != explains {
+					t.Errorf("%s: %s: wrong reason: %s", name, command, &r.stderr)
+				}
 			}
 		})
 	}

@@ -2,6 +2,7 @@ package nsqds
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -28,13 +29,20 @@ func Names(all []Nsqd) (names []string) {
 	return names
 }
 
+// ErrNotHere means that a loopback name fits only nsqds on other machines.
+var ErrNotHere = errors.New("fits only an nsqd that does not seem to run on this machine")
+
 // findFromHere is like find, but a loopback name means only an nsqd that runs on this machine or
 // announces a loopback address. An nsqd on any replica's machine may connect from such an address.
 func (f *Fleet) findFromHere(ctx context.Context, all []Nsqd, name string) (*Nsqd, error) {
-	if _, host, _ := splitNsqdName(name); hostaddr.IsLoopback(host) {
-		all = slices.DeleteFunc(slices.Clone(all), func(n Nsqd) bool { return n.Fits(name) && !f.isHere(ctx, n, host) })
+	_, host, _ := splitNsqdName(name)
+	isElsewhere := func(n Nsqd) bool { return hostaddr.IsLoopback(host) && n.Fits(name) && !f.isHere(ctx, n, host) }
+	candidates := slices.DeleteFunc(slices.Clone(all), isElsewhere)
+	n, err := find(candidates, name)
+	if n == nil && err == nil && len(candidates) < len(all) {
+		return nil, fmt.Errorf("%s %w; use a name from 'lookupctl nodes'", name, ErrNotHere)
 	}
-	return find(all, name)
+	return n, err
 }
 
 // isHere reports whether a loopback host means n on this machine.
