@@ -40,6 +40,12 @@ func Run(t *testing.T, seed uint64, body func(*World)) {
 // schedule.
 func Try(t *testing.T, seed uint64, body func(*World)) Result {
 	t.Helper()
+	return try(t, seed, blockedChecks, body)
+}
+
+// try is Try with a watchdog that gives up on a blocked bubble after the given number of checks.
+func try(t *testing.T, seed uint64, patience int, body func(*World)) Result {
+	t.Helper()
 	dir, err := tempDir()
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +72,7 @@ func Try(t *testing.T, seed uint64, body func(*World)) Result {
 			w.call(w.close)
 		})
 	}()
-	if err := watchdog.watch(done); err != nil {
+	if err := watchdog.watch(done, patience); err != nil {
 		// The goroutines of a synctest bubble cannot be killed, so they are leaked.
 		log.fail(err.Error())
 	}

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -15,6 +16,8 @@ func TestFailuresAreReported(t *testing.T) {
 		body func(*World)
 		// want lists what the failure must mention.
 		want []string
+		// patience overrides blockedChecks.
+		patience int
 	}{
 		"fatal": {
 			body: func(w *World) {
@@ -38,7 +41,8 @@ func TestFailuresAreReported(t *testing.T) {
 				time.AfterFunc(time.Second, mu.Unlock)
 				mu.Lock()
 			},
-			want: []string{"virtual time has stopped", "[sync.Mutex.Lock", "run_test.go"},
+			want:     []string{"virtual time has stopped", "[sync.Mutex.Lock", "run_test.go"},
+			patience: 3,
 		},
 		"panic in an HTTP handler": {
 			body: panicInHandler,
@@ -47,7 +51,7 @@ func TestFailuresAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			failures := Try(t, 1, c.body).Failures
+			failures := try(t, 1, cmp.Or(c.patience, blockedChecks), c.body).Failures
 			if len(failures) != 1 {
 				t.Fatalf("failures: %q", failures)
 			}

@@ -16,9 +16,10 @@ const (
 	// checkInterval is how often, in real time, the watchdog checks the bubble.
 	checkInterval = time.Second
 	// blockedChecks is how many consecutive checks must find every goroutine in the synctest bubble
-	// blocked before the watchdog gives up. One check is not enough, because the bubble may be
-	// waiting for a global lock that another test holds.
-	blockedChecks = 3
+	// blocked before the watchdog gives up. A lock's holder can be at work without being seen: it may
+	// belong to another test, and the runtime takes a goroutine out of its bubble while it starts or
+	// assists a garbage collection. On a busy machine, that can last for several checks.
+	blockedChecks = 30
 	// busyChecks is how many consecutive checks may find that virtual time has not advanced before
 	// the watchdog assumes an endless loop.
 	busyChecks = 60
@@ -58,8 +59,8 @@ func (d *watchdog) beat() (stop func()) {
 }
 
 // watch must be called outside the bubble. It returns nil when the done channel is closed, or an error when the
-// clock has stopped.
-func (d *watchdog) watch(done <-chan struct{}) error {
+// clock has stopped. patience is blockedChecks, unless a test stops the clock on purpose.
+func (d *watchdog) watch(done <-chan struct{}, patience int) error {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	var last uint64
@@ -79,7 +80,7 @@ func (d *watchdog) watch(done <-chan struct{}) error {
 			blocked = 0
 		}
 		switch {
-		case blocked >= blockedChecks:
+		case blocked >= patience:
 			return fmt.Errorf("virtual time has stopped: a goroutine waits for a sync.Mutex (use await.Mutex for a "+
 				"lock that is held across a wait) or for something outside the bubble\n\n%s", d.describeGoroutines())
 		case still >= busyChecks:
