@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,6 +97,31 @@ func TestResizing(t *testing.T) {
 	s.admin.follow(remove[1])
 	s.on("lookup5").fails(1, "systemctl is-active raftlookupd")
 	s.admin.run(replace(t, remove[0]+remove[1], "lookup5", "lookup4"))
+	s.awaitVoters(replicas...)
+}
+
+func TestRunningAReader(t *testing.T) {
+	readers := []string{"lookup4", "lookup5"}
+	s := newCluster(t, readers...)
+	s.configure(readers...)
+	for _, name := range readers {
+		s.on(name).addSettings(settingsAt(t, "docs/operations.md#running-a-reader"))
+	}
+	all := slices.Concat(replicas, readers)
+	s.setting("RAFTLOOKUPD_JOIN", strings.Join(all, ","), all...)
+	s.start(readers...)
+	s.awaitAll(readers, "status", ".ready, .role, .voting.able", "true reader 3")
+	s.awaitOrders(readers, "nsqd1")
+
+	s.on("lookup1").run("systemctl start raftlookupd-enroll")
+	s.awaitLookupds(replicas...)
+	s.admin.run("lookupctl enroll --all")
+	s.awaitLookupds(all...)
+
+	remove := steps(t, "docs/operations.md#removing-a-replica", 2)
+	s.admin.run(remove[0] + remove[1])
+	s.on("lookup4").run("systemctl stop raftlookupd")
+	s.admin.eventually("lookupctl remove lookup4")
 	s.awaitVoters(replicas...)
 }
 
