@@ -2,6 +2,7 @@ package features
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
@@ -62,6 +63,18 @@ func TestNginxWithTLS(t *testing.T) {
 			_ = response.Body.Close()
 			if response.StatusCode != http.StatusOK || response.Request.URL.Scheme != scheme {
 				t.Errorf("%s from %s", response.Status, response.Request.URL)
+			}
+
+			// With the example's alternative line, access rules apply to plain requests too.
+			config, _, address = balancerOf(t, "nginx", upstream, upstream)
+			redirect := regexp.MustCompile(`error_page 497 =308 .*`).FindString(config)
+			const plain, rule = "error_page 497 = @plain;", "location /topic/ { deny all; }"
+			runBalancer(t, "nginx", strings.Replace(withTLSLines(config, dir), plain, cmp.Or(redirect, plain)+rule, 1))
+			balanced.HTTP = address
+			harness.Eventually(t, harness.Timeout, func() error { return servesAll(balanced) })
+			write, err := harness.Request(client, http.MethodPost, "http://"+address+"/topic/create?topic=t", "")
+			if err != nil || write.Status != http.StatusForbidden {
+				t.Errorf("a denied write returned %d, error %v", write.Status, err)
 			}
 		})
 	}
