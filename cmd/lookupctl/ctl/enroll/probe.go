@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -18,9 +19,18 @@ func (e *enrollment) test(ctx context.Context, probes []string, before []api.Ses
 		return err
 	}
 	isNew := func(s api.Session) bool { return !slices.Contains(before, s) }
-	hasProbe := func(live []api.Session) bool { return slices.ContainsFunc(live, isNew) }
+	// A probe adds a session. A new one that is alone is a reconnect, perhaps through an old address.
+	hasProbe := func(live []api.Session) bool { return len(live) > 1 && slices.ContainsFunc(live, isNew) }
 	return e.wait(ctx, func(c connections) (bool, error) {
-		err := e.checkConnected(c, hasProbe)
+		info, err := e.Nsqds.Info(ctx, e.Node)
+		switch {
+		case err != nil:
+			return false, err
+		case info.StartTime != e.info.StartTime: // All its sessions are new, so they prove nothing.
+			return true, fmt.Errorf("nsqd %s has restarted, so its old addresses were kept; "+
+				"try again, and if that fails, %w", e.Node, ErrNotConnected)
+		}
+		err = e.checkConnected(c, hasProbe)
 		return err == nil, err
 	})
 }
