@@ -256,6 +256,31 @@ func TestEnrollStopsAtAFailedRequest(t *testing.T) {
 	}
 }
 
+// A run without Keep is testing r1, and changes the list while this one waits.
+func TestEnrollWithKeepRemovesOnlyFormerReplicas(t *testing.T) {
+	for _, c := range []struct{ meanwhile, after string }{
+		{"r1:1", "r1:1"},
+		{"old former r1:1 r1:01 r1:001", "old r1:1 r1:01 r1:001"},
+	} {
+		f := &fakeNsqd{addresses: strings.Fields("old former r1:1 r1:01")}
+		cluster := Cluster{
+			Replicas: []Replica{{"r1:1", "r1:1", true}},
+			Nsqds:    nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(f.ServeHTTP)}},
+			Connected: func(ctx context.Context) ([]api.Nsqd, error) {
+				if len(f.lists) == 0 {
+					f.addresses = strings.Fields(c.meanwhile)
+				}
+				return f.connected(ctx)
+			},
+			Keep:   true,
+			Former: []string{"former"},
+		}
+		if _, err := cluster.Enroll(t.Context(), "n1:4151"); err != nil || strings.Join(f.addresses, " ") != c.after {
+			t.Errorf("%+v: the nsqd has %q: %v", c, f.addresses, err)
+		}
+	}
+}
+
 // The cluster first fails to respond, and then does not list the nsqd. The dead replica is never connected.
 func TestEnrollWaitsForTheLiveReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

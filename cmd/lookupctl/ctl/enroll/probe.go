@@ -11,17 +11,18 @@ import (
 
 // test proves that the nsqd reaches every live replica at that replica's own address. The sessions that
 // it had before do not, because a session does not say which address was dialed, and may be half-open.
-func (e *enrollment) test(ctx context.Context, probes []string, before []api.Session) error {
+func (e *enrollment) test(ctx context.Context, before []api.Session) error {
+	probes := e.probes(before)
 	if len(probes) == 0 {
 		return nil
-	}
-	if err := e.set(ctx, slices.Concat(e.all, probes)); err != nil {
-		return err
 	}
 	isNew := func(s api.Session) bool { return !slices.Contains(before, s) }
 	// A probe adds a session. A new one that is alone is a reconnect, perhaps through an old address.
 	hasProbe := func(live []api.Session) bool { return len(live) > 1 && slices.ContainsFunc(live, isNew) }
 	return e.wait(ctx, func(c connections) (bool, error) {
+		if err := e.refresh(ctx); err != nil {
+			return false, err
+		}
 		info, err := e.Nsqds.Info(ctx, e.Node)
 		switch {
 		case err != nil:
@@ -29,6 +30,12 @@ func (e *enrollment) test(ctx context.Context, probes []string, before []api.Ses
 		case info.StartTime != e.info.StartTime: // All its sessions are new, so they prove nothing.
 			return true, fmt.Errorf("nsqd %s has restarted, so its old addresses were kept; "+
 				"try again, and if that fails, %w", e.Node, ErrNotConnected)
+		case slices.Equal(Without(e.After, e.unwanted), e.After): // Another run has done the removal.
+			return true, nil
+		}
+		// A run that fails removes everyone's probes, so they may have to be added more than once.
+		if err := e.set(ctx, union(e.After, probes)); err != nil {
+			return true, err
 		}
 		err = e.checkConnected(c, hasProbe)
 		return err == nil, err
@@ -44,13 +51,30 @@ func (e *enrollment) probes(sessions []api.Session) (probes []string) {
 		return nil
 	}
 	for _, r := range e.Replicas {
-		probe, port := r.TCP, strings.LastIndex(r.TCP, ":")+1
-		for slices.Contains(e.all, probe) { // A run that was killed leaves its probes behind.
-			probe = probe[:port] + "0" + probe[port:]
+		// Another run's probe may be connected already, even if it is no longer listed. Its session raises
+		// this count, and so changes the spelling.
+		zeros := len(sessionsAt(r.Name, sessions))
+		for slices.Contains(e.all, withZeros(r.TCP, zeros)) {
+			zeros++
 		}
 		if r.Alive {
-			probes = append(probes, probe)
+			probes = append(probes, withZeros(r.TCP, zeros))
 		}
 	}
 	return probes
+}
+
+// withoutProbes omits the probes of all runs. Unlike an address that the user wrote with a leading zero,
+// a probe is listed beside its plain spelling.
+func withoutProbes(addresses []string) []string {
+	return slices.DeleteFunc(slices.Clone(addresses), func(address string) bool {
+		plain := withZeros(address, 0)
+		return address != plain && slices.Contains(addresses, plain)
+	})
+}
+
+// withZeros spells the port of an address with that many leading zeros.
+func withZeros(address string, zeros int) string {
+	port := strings.LastIndex(address, ":") + 1
+	return address[:port] + strings.Repeat("0", zeros) + strings.TrimLeft(address[port:], "0")
 }
