@@ -37,6 +37,29 @@ func TestRejectedRegistrationIsRepeated(t *testing.T) {
 	}
 }
 
+// For a moment, the nsqd knows the replica by a second spelling, as when enroll tests an address.
+func TestRejectionOutlastsASecondConnection(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(1, "-max-topics=1")
+		w.Must(c[0].Post("/topic/create?topic=old"))
+		address := c.TCPAddresses()[0]
+		nsqd := w.StartNsqd(w.AddMachine("n1"), address)
+		nsqd.Create("new", "")
+		w.Await("the topic is rejected", warnsOfLimit(c[0], "-max-topics", 1))
+		nsqd.SetLookupds(address, strings.Replace(address, ":", ":0", 1))
+		time.Sleep(5 * time.Second)
+		nsqd.SetLookupds(address)
+		time.Sleep(2 * time.Minute)
+		w.Must(warnsOfLimit(c[0], "-max-topics", 1)())
+
+		w.Must(c[0].Post("/topic/delete?topic=old"))
+		time.Sleep(35 * time.Second)
+		w.Must(lists(c, "new", "n1")())
+		w.Await("the warning clears", warnsOfLimit(c[0], "", 0))
+	})
+}
+
 // warnsOfLimit checks that a replica has that many findings about limits, all of them warnings about the flag.
 func warnsOfLimit(r *simulation.Replica, flag string, want int) func() error {
 	return func() error {
