@@ -55,7 +55,7 @@ func readIndexes(s *fsm.State) map[string]any {
 	}
 	// Snapshots do not store when a vacancy began.
 	for v := range s.Vacancies {
-		reads["the vacancy of "+entry{Topic: v.Topic, Channel: v.Channel}.String()] = true
+		reads["the vacancy of "+entry{Topic: v.Topic, Channel: v.Channel}.String()] = v.MayReturn
 	}
 	for session := range s.Sessions {
 		reads["the sessions of "+session.Producer.Address], _ = s.Producer(session.Producer)
