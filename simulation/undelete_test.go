@@ -85,6 +85,8 @@ func TestUndeleteAfterNsqadmin(t *testing.T) {
 		n.Create("orders", "billing")
 		w.Await("the channel is registered", exports(c, "orders=billing"))
 		for _, r := range c {
+			n.Create("orders", r.Name()+"#ephemeral") // A consumer arrives, so the history records each request.
+			w.Await("the topic is registered", lists(c, "orders", "n1"))
 			w.Must(r.Post("/topic/delete?topic=orders"))
 		}
 		n.Delete("orders", "")

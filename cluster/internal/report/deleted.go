@@ -113,7 +113,7 @@ func bareTopics(state *fsm.State, now time.Time) (found []findings.BareTopic) {
 		if !bare[r.Topic] || now.Sub(r.Time) >= findings.GoneFor || len(found) == maxReportedTopics {
 			continue
 		}
-		// nsqadmin sends a deletion to every replica, so the newest one may have removed no channel.
+		// A bare topic may have been deleted again, so the newest deletion may have removed no channel.
 		removal, _ := state.LastRemoval(fsm.Name{Topic: r.Topic, Channel: r.Channel}, r.Index)
 		if slices.ContainsFunc(removal.Names, func(n fsm.RemovedName) bool { return n.Held }) {
 			found = append(found, findings.BareTopic{Topic: r.Topic, Channel: r.Channel, Index: r.Index, At: r.Time})
