@@ -59,7 +59,7 @@ func (ss *Sessions) keepQueued(c *fsm.Change, number uint64) {
 // repeatQueuedNames creates in the view the queued names that its base lacks, unless they have been deleted
 // through this replica since. The caller must hold s.mu.
 func (s *State) repeatQueuedNames() {
-	ss, writes := s.cfg.Sessions, s.selectWrites(func(*write) bool { return true })
+	ss, writes := s.cfg.Sessions, s.allWrites()
 	me, _ := s.view.base.Replica(ss.journal.ID())
 	ss.mu.Lock()
 	defer ss.mu.Unlock()

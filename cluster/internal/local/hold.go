@@ -59,6 +59,12 @@ func (ss *Sessions) Withholds() bool {
 func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
 	probe = ss.journal.Probe()
 	ss.enter(alone, probe)
+	ss.holdQueued(writes)
+	return probe
+}
+
+// holdQueued takes the sessions' additions out of the journal, and holds them back.
+func (ss *Sessions) holdQueued(writes pendingWrites) {
 	for _, w := range ss.withdrawAdditions(writes) {
 		n := w.name
 		if s := w.session; s != nil {
@@ -76,7 +82,6 @@ func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
 		s.withdrawOpening()
 		s.mu.Unlock()
 	}
-	return probe
 }
 
 // withdrawnAddition is a change that withdrawAdditions has withdrawn.
@@ -88,7 +93,7 @@ type withdrawnAddition struct {
 
 // withdrawAdditions withdraws and returns the queued changes that add a name on behalf of an nsqd. It
 // also withdraws each Settle, which would drop the orphans that still have those names. What a
-// pending write needs stays queued. The durable names are kept either way.
+// pending write needs stays queued, unless it has been deleted. The durable names are kept either way.
 func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdrawnAddition) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -99,10 +104,11 @@ func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdra
 			continue
 		}
 		n := nameIn(q)
-		if kept := writes.surviving(n, q.Number).durablePart(); kept.topic != "" {
+		surviving := writes.surviving(n, q.Number)
+		if kept := surviving.durablePart(); kept.topic != "" {
 			ss.durable.add(kept, ss.queuedBy(q.Number))
 		}
-		if s == nil || !writes.needs(s) {
+		if s == nil || !writes.needs(s) || surviving != n {
 			withdrawn = append(withdrawn, withdrawnAddition{s, n})
 			ss.journal.Withdraw(q.Number)
 		}

@@ -96,7 +96,7 @@ func (s *State) step(elapsed time.Duration) {
 // goAlone makes the sessions hold their additions back, and switches reads to the view. The caller must
 // hold s.stepping.
 func (s *State) goAlone() {
-	hold := func() { s.progress.awaited = s.cfg.Sessions.Hold(s.pendingWrites()) }
+	hold := func() { s.progress.awaited = s.cfg.Sessions.Hold(s.allWrites()) }
 	if s.UsesView() {
 		s.mu.Lock()
 		defer s.mu.Unlock()

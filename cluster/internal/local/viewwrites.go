@@ -95,7 +95,7 @@ func (s *State) end(w *write) {
 type pendingWrites struct {
 	// deletions maps each deletion to the newest change that precedes it.
 	deletions map[fsm.Deletion]uint64
-	// nsqds holds the addresses that the writes name; see namesNsqd.
+	// nsqds holds the addresses that the pending writes name; see namesNsqd.
 	nsqds map[string]bool
 }
 
@@ -104,13 +104,16 @@ func (s *State) pendingWrites() pendingWrites {
 	return s.selectWrites(func(w *write) bool { return w.pending })
 }
 
+// allWrites is like pendingWrites, but includes the deletions that the view has shown.
+func (s *State) allWrites() pendingWrites { return s.selectWrites(func(*write) bool { return true }) }
+
 // selectWrites describes the writes for which chosen returns true. The caller must hold s.mu.
 func (s *State) selectWrites(chosen func(*write) bool) pendingWrites {
 	all := pendingWrites{deletions: make(map[fsm.Deletion]uint64), nsqds: make(map[string]bool)}
 	for _, w := range s.writes {
 		if d, ok := deletionOf(w.Change); ok && chosen(w) {
 			all.deletions[d] = w.follows
-		} else if namesNsqd(w.Change) && chosen(w) {
+		} else if namesNsqd(w.Change) && w.pending {
 			all.nsqds[w.Name] = true
 		}
 	}
@@ -149,10 +152,14 @@ func (s *State) showLocally(w *write) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.view != nil {
-		s.show(w)
+	if s.view == nil {
+		return false
 	}
-	return s.view != nil
+	if _, deletes := deletionOf(w.Change); deletes && len(s.pendingWrites().nsqds) > 0 {
+		s.cfg.Sessions.holdQueued(s.allWrites()) // Those nsqds still have their REGISTERs queued.
+	}
+	s.show(w)
+	return true
 }
 
 // noteApplied records that the registry has applied a write. If the write has succeeded, the view shows it.

@@ -223,6 +223,33 @@ func TestQueuedRegisterDoesNotUndoADeletion(t *testing.T) {
 	}
 }
 
+// A tombstone keeps its nsqd's REGISTERs queued, and may outlast a deletion that was to follow them.
+func TestPendingTombstoneDoesNotUndoADeletion(t *testing.T) {
+	for _, deletion := range []fsm.Change{fsm.DeleteTopic("orders"), fsm.DeleteChannel("orders", "billing")} {
+		for _, delay := range []time.Duration{0, After + 3*period} {
+			for outage := delay + period; outage < 6*time.Second; outage += 3 * period {
+				run(t, func(r *replica) {
+					s := r.connect(1)
+					time.Sleep(period)
+					r.setConnected(false)
+					r.register(s, "orders", "billing")
+					r.register(s, "other", "billing")
+					time.AfterFunc(delay, func() { _ = r.Write(r.t.Context(), deletion) })
+					time.AfterFunc(After/2, func() { _ = r.Write(r.t.Context(), fsm.Tombstone("other", nodeOf(1))) })
+					time.Sleep(outage)
+					r.setConnected(true)
+					time.Sleep(5 * time.Second)
+					if (name{"orders", "billing"}).existsIn(r.cfg.Registry.State()) {
+						t.Errorf("the channel is back: %v after %s, in an outage of %s", deletion.Kind, delay, outage)
+					}
+					r.expectRegistered(s, name{"other", "billing"}, true)
+					r.expectRegistered(s, name{topic: "orders"}, deletion.Channel != "")
+				})
+			}
+		}
+	}
+}
+
 func TestCommitState(t *testing.T) {
 	run(t, func(r *replica) {
 		expect := func(after time.Duration, state api.CommitState, cause api.CommitCause) {
