@@ -116,3 +116,33 @@ func TestStaleEphemeralNamesAreNotCompared(t *testing.T) {
 		}
 	}
 }
+
+func TestKeptEphemeralTopicIsNotCompared(t *testing.T) {
+	const topic = "t#ephemeral"
+	listing := func(topic string, channels ...string) Responses {
+		facts := Responses{{Path: "/topics", Topic: topic}: true}
+		for _, channel := range channels {
+			facts[Fact{Path: "/channels", Topic: topic, Channel: channel}] = true
+			facts[Fact{Path: "/lookup", Topic: topic, Channel: channel}] = true
+		}
+		return facts
+	}
+	nsqd := Responses{{Path: "/lookup", Topic: topic, Nsqd: "n1:4151"}: true}
+	inUse := listing(topic, "a", "b")
+	inUse.Unite(nsqd)
+	for name, test := range map[string]struct {
+		nsqlookupds, cluster Responses
+		differs              bool
+	}{
+		"kept":                       {nil, listing(topic, "a", "b"), false},
+		"one durable channel":        {nil, listing(topic, "a", "b#ephemeral"), true},
+		"a durable topic":            {nil, listing("t", "a", "b"), true},
+		"in use":                     {nsqd, inUse, true},
+		"the cluster lacks its nsqd": {inUse, listing(topic, "a", "b"), true},
+	} {
+		var c Comparison
+		if c.Add(test.nsqlookupds, test.cluster, at(0)); c.Undecided() != test.differs {
+			t.Errorf("%s: the differences are %v", name, c.Differences())
+		}
+	}
+}
