@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 // Read returns the contents of all files below dir, keyed by path. Entries directly in dir are
@@ -65,4 +66,34 @@ func Copy(t testing.TB, from string) string {
 		t.Fatal(err)
 	}
 	return to
+}
+
+// AddBystanders creates files below dir that the code under test must leave alone, and checks them when
+// the test ends. The names are separated by slashes. The files are old, so that their age does not protect them.
+func AddBystanders(t testing.TB, dir string, names ...string) {
+	t.Helper()
+	old := time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, name := range names {
+		path := filepath.Join(dir, filepath.FromSlash(name))
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(name), 0o644),
+			os.Chtimes(path, old, old))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if got, err := os.ReadFile(path); string(got) != name {
+				t.Errorf("the bystander %s was changed or deleted (%v)", name, err)
+			}
+		})
+	}
+}
+
+// Unchanged checks that f changes nothing below dir. The error starts with what.
+func Unchanged(t testing.TB, dir, what string, f func()) {
+	t.Helper()
+	before := Read(t, dir)
+	f()
+	if path := Difference(before, Read(t, dir)); path != "" {
+		t.Errorf("%s has changed %s", what, path)
+	}
 }
