@@ -43,6 +43,8 @@ func TestRecoverKeepsTheDataOfAReplicaThatLeft(t *testing.T) {
 func TestRecoverForgetsTheOldCluster(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := storagetest.New(t)
+		storagetest.AddBystanders(t, dir)
+		storagetest.AddSnapshotBystanders(t, dir)
 		old := identityOf(t, dir)
 		old.Peers, old.Phase = []string{"10.0.0.1:4163"}, storage.Forming
 		writeIdentity(t, dir, old)
@@ -125,6 +127,7 @@ func TestRecoverRejectsUnusableDataPaths(t *testing.T) {
 func TestRecoverFromASnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
+		storagetest.AddBystanders(t, cfg.DataPath)
 		r := openReady(t, cfg)
 		change(t, r, fsm.CreateTopic("before"))
 		if err := r.raft.Snapshot().Error(); err != nil {

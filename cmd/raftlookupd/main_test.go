@@ -4,10 +4,13 @@ import (
 	"io"
 	"io/fs"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/logging"
+	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
 func TestRecoverTakesOneDataPath(t *testing.T) {
@@ -43,6 +46,31 @@ func TestSettingsExitCodeIsForLastingFaults(t *testing.T) {
 		if got := run(append(args, flag, "-data-path="+t.TempDir(), "-tcp-address=127.0.0.1:0",
 			"-http-address=127.0.0.1:0"), stderr); got != want {
 			t.Errorf("%s: exit code %d, want %d", flag, got, want)
+		}
+	}
+}
+
+func TestRecoverWritesOnlyWithYes(t *testing.T) {
+	var dir string
+	simulation.Run(t, 1, func(w *simulation.World) {
+		r := w.StartCluster(1)[0]
+		w.Must(r.Stop())
+		dir = trees.Copy(t, r.DataPath())
+	})
+	t.Chdir(dir)
+	for args, writes := range map[string]bool{
+		"-data-path .":               false,
+		"-data-path . -yes=false":    false,
+		"-data-path . -yes false":    false,
+		"-data-path . -yes -help":    false,
+		"-data-path . -yes -dry-run": false,
+		"-yes":                       false,
+		"-data-path . -yes":          true,
+	} {
+		before := trees.Read(t, dir)
+		err := recoverCluster(strings.Fields(args), io.Discard, io.Discard)
+		if changed := trees.Difference(before, trees.Read(t, dir)); (changed != "") != writes {
+			t.Errorf("%s: changed %q, error %v", args, changed, err)
 		}
 	}
 }

@@ -180,3 +180,34 @@ func TestOnlyTheFirstReplicaRecovers(t *testing.T) {
 		}
 	}
 }
+
+// leaderless is a cluster that has lost one voter. It ends the migration after the first probe.
+type leaderless struct {
+	*fakeCluster
+	lost Voter
+	stop func()
+}
+
+func (l leaderless) LostVoters() []Voter {
+	l.stop()
+	return []Voter{l.lost}
+}
+
+// A voter that has merely moved to other ports needs time to make contact.
+func TestOneProbeIsNotEnoughToRecover(t *testing.T) {
+	other := serve(t, map[string]string{"/info": `{"version":"1.3.0"}`})
+	m := NewMigration(finderFor(other, "lookup2"), 2, discard, nil)
+	ctx, cancel := context.WithCancel(t.Context())
+	if m.Run(ctx, leaderless{new(fakeCluster), Voter{IP: otherIP, HTTP: other.String()}, cancel}) {
+		t.Errorf("verdict %v", m.TakeVerdict())
+	}
+}
+
+// A verdict that stayed would wipe the replica again at its next restart.
+func TestVerdictAppliesOnce(t *testing.T) {
+	m := NewMigration(Finder{}, 2, discard, nil)
+	m.conclude(Abandon, "")
+	if first, second := m.TakeVerdict(), m.TakeVerdict(); first != Abandon || second != Keep {
+		t.Errorf("%v, then %v", first, second)
+	}
+}

@@ -17,6 +17,7 @@ import (
 
 func TestShrink(t *testing.T) {
 	dir := storagetest.New(t)
+	storagetest.AddBystanders(t, dir)
 	storagetest.Append(t, dir, fsm.CreateTopic("kept"))
 	entries := storagetest.Entries(t, dir)
 	storagetest.WithLog(t, dir, func(store *raftboltdb.BoltStore) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -171,6 +172,12 @@ func TestHalfWrittenIdentityIsIgnored(t *testing.T) {
 // A successful start deletes an incomplete snapshot, but a rejected start leaves it.
 func TestLeftoversOfSnapshotsAreRemoved(t *testing.T) {
 	dir := storagetest.New(t)
+	storagetest.AddBystanders(t, dir)
+	storagetest.AddSnapshotBystanders(t, dir)
+	for _, topic := range []string{"a", "b", "c"} {
+		storagetest.Append(t, dir, fsm.CreateTopic(topic))
+		storagetest.Snapshot(t, dir, 1)
+	}
 	left := filepath.Join(dir, storage.SnapshotDir, "2-9-1234.tmp")
 	if err := os.MkdirAll(left, 0o755); err != nil {
 		t.Fatal(err)
@@ -191,5 +198,31 @@ func TestLeftoversOfSnapshotsAreRemoved(t *testing.T) {
 	}
 	if _, err := os.Stat(left); !os.IsNotExist(err) {
 		t.Errorf("%s is still there: %v", left, err)
+	}
+	if kept, _ := filepath.Glob(filepath.Join(dir, storage.SnapshotDir, "*", "meta.json")); len(kept) != 2 {
+		t.Errorf("the snapshots are %q, want the newest two", kept)
+	}
+}
+
+// A snapshot that is still being written, or whose metadata is out of reach, is no leftover.
+func TestSnapshotSparesOtherSnapshots(t *testing.T) {
+	dir := storagetest.New(t)
+	storagetest.Snapshot(t, dir, 1)
+	snapshots := filepath.Join(dir, storage.SnapshotDir)
+	trees.AddBystanders(t, snapshots, "2-99-1.tmp/state.bin", "1-1-1/meta.json")
+	loop := filepath.Join(snapshots, "1-1-2", "meta.json")
+	if os.Mkdir(filepath.Dir(loop), 0o700) == nil && storage.TrySymlink(t, loop, loop) {
+		trees.AddBystanders(t, filepath.Dir(loop), "state.bin")
+	}
+	storagetest.Append(t, dir, fsm.CreateTopic("a"))
+	storagetest.Snapshot(t, dir, 1)
+}
+
+func TestReplaceDoesNotWriteThroughALeftoverLink(t *testing.T) {
+	dir := t.TempDir()
+	storagetest.AddBystanders(t, dir)
+	storage.TrySymlink(t, "nsqd.dat", filepath.Join(dir, storage.IdentityFile+".tmp"))
+	if err := start(dir); err != nil {
+		t.Error(err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
 // Without -data-path, the first replica in a working directory keeps its data there. A second one
@@ -19,6 +20,7 @@ import (
 func TestNoDataPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	temporary := t.TempDir()
+	trees.AddBystanders(t, temporary, "raftlookupd-other/raft.db", ".raftlookupd-other")
 	t.Setenv("TMPDIR", temporary)
 	t.Setenv("TMP", temporary) // Windows uses this variable.
 	t.Setenv(datapath.Variable, "")
@@ -30,9 +32,6 @@ func TestNoDataPath(t *testing.T) {
 	first := start(t, without("r1"))
 	if found := first.findings(); len(found) > 0 {
 		t.Errorf("findings %v", found)
-	}
-	if _, err := os.Stat(filepath.Join("raftlookupd.data", "replica.json")); err != nil {
-		t.Error(err)
 	}
 	second := start(t, without("r2"))
 	if found := second.findings(); len(found) != 1 || found[0].Kind != findings.TempDataPath ||
@@ -51,11 +50,15 @@ func TestNoDataPath(t *testing.T) {
 	if err := run(t, together); err == nil || !strings.Contains(err.Error(), "in use by another process") {
 		t.Errorf("with -join: got %v, want a data path in use", err)
 	}
+	first.stopped()
+	if _, err := os.Stat(filepath.Join("raftlookupd.data", "replica.json")); err != nil {
+		t.Error(err)
+	}
 }
 
 func temporaryDirs(t *testing.T) int {
 	t.Helper()
-	all, err := filepath.Glob(filepath.Join(os.TempDir(), "raftlookupd-*"))
+	all, err := filepath.Glob(filepath.Join(os.TempDir(), "raftlookupd-[0-9]*"))
 	if err != nil {
 		t.Fatal(err)
 	}
