@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/proposals"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
@@ -145,4 +146,46 @@ func TestEstablish(t *testing.T) {
 			t.Error("the term is still established after leadership was lost")
 		}
 	})
+}
+
+// electedAt is a fake Raft that has no leader until "me" is elected at this time.
+type electedAt time.Time
+
+func (electedAt) CurrentTerm() uint64 { return 1 }
+
+func (e electedAt) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
+	if time.Now().Before(time.Time(e)) {
+		return "", ""
+	}
+	return "me", "me"
+}
+
+// No nsqd can register without a leader, so an outage does not use up the grace period, in either mode.
+func TestNothingExpiresDuringAnOutage(t *testing.T) {
+	for _, overlay := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			l, r, j := leads(t), newScriptedRegistry(t), journal.New("me", 1)
+			s := r.connect("a", 4150)
+			r.send(fsm.Register(s, "t#ephemeral", ""), fsm.CloseSession(s))
+			r.send(fsm.Detach(r.connect("b", 4150)))
+			outage := 2 * l.ReplicaGrace
+			l.Overlay, l.Leader.Registry = overlay, r.Registry
+			l.Leadership = servers.NewLeadership("me", electedAt(time.Now().Add(outage)))
+			if err := l.Proposer.ProposeUnchecked(fsm.EncodeCommands(fsm.RaiseFormat(1)))(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			before := l.Raft.LastIndex()
+			expect := func(after time.Duration, want bool) {
+				time.Sleep(after)
+				if names, orphans := j.Newest() > 0, l.Raft.LastIndex() > before; names != want || orphans != want {
+					t.Errorf("overlay = %t: names expire = %t, orphans = %t, want %t", overlay, names, orphans, want)
+				}
+			}
+			go func() { _ = l.ForgetUnused(t.Context(), j) }()
+			leadertest.During(t, func(ctx context.Context) { _ = l.WatchOrphans(ctx) }, func() {
+				expect(outage+l.ReplicaGrace*9/10, false)
+				expect(l.ReplicaGrace*2/10, true)
+			})
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 // otherCluster starts gossip for a member of the cluster "theirs".
@@ -46,5 +47,15 @@ func TestJoinAsBlankLosesNothing(t *testing.T) {
 	_, err := r.Join(t.Context(), there.Address)
 	if err == nil || !strings.Contains(err.Error(), "registry of 1 topics") || r.restarts() || r.Left.Load() {
 		t.Errorf("error %v, restarts %v, leaves %v", err, r.restarts(), r.Left.Load())
+	}
+}
+
+func TestJoinAsBlankKeepsAcknowledgedChanges(t *testing.T) {
+	r := newReplica(t, nil, own)
+	there, _ := otherCluster(t)
+	number, _ := r.Journal.Append(fsm.CreateTopic("topic"), nil)
+	r.Journal.Ack(number)
+	if _, err := r.Join(t.Context(), there.Address); err == nil || r.restarts() {
+		t.Errorf("error %v, restarts %v", err, r.restarts())
 	}
 }

@@ -61,6 +61,22 @@ func TestLeave(t *testing.T) {
 		"the only voter":        {voters: []raft.ServerID{own}, err: "is the only voter"},
 		"a full disk":           {voters: both(), disk: storage.ErrDiskFull, err: api.ErrDiskFull.Error()},
 		"leaving already":       {voters: []raft.ServerID{own, "z"}, left: true, err: "is already leaving"},
+
+		"the only voter, by force": {voters: []raft.ServerID{own}, force: true, err: "is the only voter"},
+		"a full disk, by force":    {voters: both(), force: true, disk: storage.ErrDiskFull, err: "disk"},
+		"no leader, by force": {
+			voters:  both(),
+			force:   true,
+			removal: api.ErrNoLeader,
+			did:     "remove true",
+			err:     api.ErrNoLeader.Error(),
+		},
+		"an unknown outcome": {
+			voters:  both(),
+			removal: api.ErrNotCommitted,
+			did:     "remove false",
+			err:     api.ErrNotCommitted.Error(),
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplica(t, nil, c.voters...)
@@ -115,6 +131,9 @@ func TestRememberPeers(t *testing.T) {
 	r.sees(gossip.Meta{ID: "y"})
 	r.sees(gossip.Meta{ID: "stranger"})
 	r.RememberPeers()
+	restarted := New(r.Config)
+	restarted.Members = gossip.NewMembers() // Gossip has not found the others yet.
+	restarted.RememberPeers()
 	if is := r.Data.Identity(); !slices.Equal(is.Peers, []string{"y:4163", "z:4163"}) {
 		t.Errorf("%v", is.Peers)
 	}

@@ -58,6 +58,9 @@ func TestRequestsToTheLeader(t *testing.T) {
 					{Verb: verbRemove, ID: "me", Leaving: true, Force: true}: func() error {
 						return l.RemoveSelf(t.Context(), true)
 					},
+					{Verb: verbRemove, ID: "me", Leaving: true}: func() error {
+						return l.RemoveSelf(t.Context(), false)
+					},
 					{Verb: verbKeyring, Action: "use", Key: "k"}: func() error {
 						k, err := l.Keyring(t.Context(), "use", "k")
 						if err == nil && !k.Replacing {

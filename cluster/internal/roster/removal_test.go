@@ -63,6 +63,8 @@ func TestRemove(t *testing.T) {
 			},
 			Request{ID: "z", Leaving: true, Force: true}, "[u v w x y z]", "would leave 6 voters",
 		},
+		"force removes no more than it must": {all, dead("x", "y"), Request{ID: "z", Leaving: true, Force: true},
+			"[w y]", ""},
 		"force removes no others for a dead one": {
 			all,
 			func(t *testing.T, l *leading) {
@@ -181,6 +183,8 @@ func TestNoRemovalWithoutAMajority(t *testing.T) {
 			delete(l.Others, id) // RPCs fail, but Raft still reaches it.
 		}
 		l.RemoveDeadServer(t.Context(), "z")
+		l.DeadAfter = 0
+		_ = l.resign(t.Context(), "z")
 		if servers := l.Servers.OtherServers(); len(servers) != 3 {
 			t.Errorf("left are %v", servers)
 		}

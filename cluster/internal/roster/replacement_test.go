@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 func (l *leading) addsNonvoter(t *testing.T, id string) {
@@ -69,18 +70,68 @@ func TestCleanupKeepsFaultTolerance(t *testing.T) {
 	}
 }
 
+// A dead non-voter stays for an hour, or for -dead-after if that is longer.
 func TestDeadNonvoterIsRemoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := leads(t)
-		l.DeadAfter = time.Minute
-		l.addsNonvoter(t, "reader")
-		l.Kills(t, "reader")
-		leadertest.During(t, func(ctx context.Context) { _ = l.CleanUpDeadServers(ctx) }, func() {
-			time.Sleep(nonvoterDeadAfter - time.Minute)
-			l.wantServers(t, "[reader]")
-			time.Sleep(2 * time.Minute)
-			l.wantServers(t, "[]")
+	for _, deadAfter := range []time.Duration{time.Minute, 65 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			l := leads(t)
+			l.DeadAfter = deadAfter
+			l.addsNonvoter(t, "reader")
+			l.Kills(t, "reader")
+			leadertest.During(t, func(ctx context.Context) { _ = l.CleanUpDeadServers(ctx) }, func() {
+				time.Sleep(max(time.Hour, deadAfter) - time.Minute)
+				l.wantServers(t, "[reader]")
+				time.Sleep(2 * time.Minute)
+				l.wantServers(t, "[]")
+			})
 		})
+	}
+}
+
+// Every way to remove a dead server checks at the last moment that it is dead.
+func TestOnlyDeadServersAreRemoved(t *testing.T) {
+	for _, id := range []string{"z", "reader"} {
+		for _, paused := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				l := leads(t, "x", "y", "z")
+				l.addsNonvoter(t, "reader")
+				if paused {
+					l.Cuts(id)
+				}
+				l.RemoveDeadServer(t.Context(), id)
+				_, _ = l.handle(t.Context(), Request{Verb: verbRemove, ID: id, Force: true})
+				_ = l.prepareAdmission(t.Context(), l.Member("new", id), []string{id})
+				l.newcomers.add(id, time.Now().Add(-newcomerTime))
+				l.settleNewcomers(t.Context())
+				l.wantServers(t, "[reader x y z]")
+				if dead := append(l.deadVoters(t.Context()), l.deadNonvoters()...); len(dead) > 0 {
+					t.Errorf("%q count as dead", dead)
+				}
+			})
+		}
+	}
+}
+
+// A dead voter is not removed in the place of a replica with a similar name, or of a newcomer or reader.
+func TestDeadVoterIsNotMistakenForAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y", "z.east")
+		l.Kills(t, "z.east")
+		for _, name := range []string{"z", "z.east2", "z.west", "Z.EAST", "east"} {
+			for _, target := range [][2]string{{name, ""}, {"", name}, {name, "z.east"}} {
+				if _, err := l.Remove(t.Context(), target[0], target[1]); !errors.Is(err, api.ErrNoSuchReplica) {
+					t.Errorf("name and ID %q: error %v", target, err)
+				}
+			}
+			if dead, _ := l.deadNamesakes(t.Context(), l.Member("new", name)); len(dead) > 0 {
+				t.Errorf("%s replaces %q", name, dead)
+			}
+		}
+		l.addsNonvoter(t, "reader")
+		l.newcomers.add("z.east", time.Now().Add(-newcomerTime))
+		l.settleNewcomers(t.Context())
+		l.RemoveDeadServer(t.Context(), "z.east")
+		l.wantServers(t, "[reader y z.east]")
 	})
 }
 

@@ -16,6 +16,7 @@ func TestDecideTakeover(t *testing.T) {
 	}{
 		"alive":              {peers.Alive, 0, false, true},
 		"paused":             {peers.Unreachable, time.Minute, false, false},
+		"a quick restart":    {peers.Dead, 2 * time.Second, false, false},
 		"may be restarting":  {peers.Dead, takeoverAfter - 1, false, false},
 		"dead for some time": {peers.Dead, takeoverAfter, true, false},
 	} {
