@@ -85,6 +85,22 @@ func TestRestoreThroughAnotherReplica(t *testing.T) {
 	})
 }
 
+// A restore of chosen topics deletes nothing, and brings no other topic back, not even from an nsqd.
+func TestRestoreOfChosenTopicsLeavesTheRestAlone(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne()
+		w.connect(r, 1, "REGISTER orders2 c")
+		w.create(r, "orders/lost")
+		file := w.backup(r)
+		w.delete(r, "orders/lost", "orders2")
+		w.create(r, "orders/newer", "newer/c")
+		w.restore(r, "/cluster/restore/topics?topic=orders&force=true", file)
+		w.checkContents(r, "newer[c] orders[lost newer]")
+		w.restore(r, "/cluster/restore/topics?topic=*", file)
+		w.checkContents(r, "newer[c] orders[lost newer] orders2[c]")
+	})
+}
+
 // A restore ignores the producers, orphans and tombstones in the file.
 func TestRestoreLeavesSessionsAlone(t *testing.T) {
 	simulate(t, func(w *world) {
@@ -240,7 +256,10 @@ func TestPreviewPredictsTheRestore(t *testing.T) {
 		w.create(r, "live/free", "typo/c")
 		var preview api.RestoreReport
 		w.checkUnchanged(r, func() {
-			w.checkError(tryRestore(r, "/cluster/restore/preview", file), "FOREIGN_SNAPSHOT")
+			for _, route := range []string{"", "?force=false", "/preview", "/topics?topic=a"} {
+				w.checkError(tryRestore(r, "/cluster/restore"+route, file), "FOREIGN_SNAPSHOT")
+			}
+			w.restore(r, "/cluster/restore/topics?topic=a&force=true&dry_run=true", file)
 			preview = w.restore(r, "/cluster/restore/preview?force=true", file)
 		})
 

@@ -11,10 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/limits"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
 // A restore returns the first error, even that of its last change, and does not count the failed change.
@@ -126,5 +131,88 @@ func TestReplicaThatHasLeftRestoresNothing(t *testing.T) {
 	_, err := r.Restore(t.Context(), nil, fsm.Requester{}, strings.NewReader(""), api.RestoreOptions{})
 	if !errors.Is(err, api.ErrNotReady) {
 		t.Errorf("error %v", err)
+	}
+}
+
+// stalledReplica commits a restore's barrier, and nothing after it.
+type stalledReplica struct {
+	Replica
+	barrier  error
+	recalled bool
+}
+
+func (s *stalledReplica) Change(context.Context, fsm.Change) error { return s.barrier }
+func (s *stalledReplica) Recall()                                  { s.recalled = true }
+func (*stalledReplica) CurrentTerm() uint64                        { return 1 }
+
+func (*stalledReplica) LeaderWithID() (raft.ServerAddress, raft.ServerID) { return "", "" }
+
+// However a restore fails, what it has queued must not commit later.
+func TestFailedRestoreLeavesNothingQueued(t *testing.T) {
+	state, err := simulate(fsm.New().State(), slices.Values([]fsm.Change{fsm.CreateTopic("a"), fsm.CreateTopic("b")}),
+		func(c restoredChange) error { return c.err })
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file strings.Builder
+	h := snapfile.Header{Index: state.Index(), Fingerprint: state.Fingerprint().String(), Topics: 2}
+	if err := Write(&file, h, state); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		timeout time.Duration
+		topics  []string
+		barrier error
+	}{
+		"the client gives up":  {timeout: time.Second},
+		"the restore gives up": {timeout: time.Hour},
+		"chosen topics":        {timeout: time.Hour, topics: []string{"a"}},
+		"the barrier fails":    {timeout: time.Hour, barrier: api.ErrNoLeader},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			j, replica := journal.New("id", 1), &stalledReplica{barrier: c.barrier}
+			j.Identify("id", "r1", 1)
+			j.Applied.Set(1)
+			r := NewRestorer(Config{
+				Left:       new(atomic.Bool),
+				Data:       new(storage.DataPath),
+				Journal:    j,
+				Registry:   fsm.New(),
+				Leadership: servers.NewLeadership("id", replica),
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
+			defer cancel()
+			o := api.RestoreOptions{Topics: c.topics}
+			_, err := r.Restore(ctx, replica, fsm.Requester{}, strings.NewReader(file.String()), o)
+			if !errors.Is(err, api.ErrNoLeader) || replica.recalled != (c.barrier == nil) {
+				t.Errorf("%s: error %v, recalled = %t", name, err, replica.recalled)
+			}
+			sent := make(sentEntries)
+			go journal.NewSender(j, sent, func() journal.FormatAt { return journal.FormatAt{} }, nil).Send(t.Context())
+			if _, err := r.Registry.Apply(1, <-sent); err != nil || len(r.Registry.State().TopicNames()) > 0 {
+				t.Errorf("%s: created %q, error %v", name, r.Registry.State().TopicNames(), err)
+			}
+		})
+	}
+}
+
+func TestMatching(t *testing.T) {
+	for patterns, want := range map[string]string{
+		"orders":       "orders",
+		"order?":       "orders",
+		"orders.*":     "orders.eu",
+		"*.eu orders":  "orders orders.eu",
+		"order":        "",
+		"ORDERS":       "",
+		"eu":           "",
+		"[":            "",
+		"orders typo":  "",
+		"order? typo*": "",
+	} {
+		o := api.RestoreOptions{Topics: strings.Fields(patterns)}
+		chosen, err := matching(topicsOf("Orders; backorders; orders; orders.eu; orders2"), o.Topics)
+		if got := strings.Join(chosenTopics(o, chosen), " "); got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: chose %q, want %q; error %v", patterns, got, want, err)
+		}
 	}
 }
