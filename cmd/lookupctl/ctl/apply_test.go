@@ -183,3 +183,20 @@ func TestApplyErrors(t *testing.T) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
+
+// If --prune cannot find out what the nsqds have, it must not conclude that they have nothing.
+func TestPruneDeletesNothingHeldAfterAFailedRead(t *testing.T) {
+	for _, route := range []string{"GET /nodes", "GET /cluster/nsqds", "GET /debug", missingRoute} {
+		for _, code := range []int{http.StatusForbidden, http.StatusNotFound, http.StatusInternalServerError} {
+			a := declaring(t)
+			a.set(missingRoute, ok(`{"nsqds":[]}`))
+			a.set(route, reply(code, `{"message":"FAILED"}`))
+			for _, skip := range []string{"--skip-nsqds=false", "--skip-nsqds"} {
+				lookupctl(t, a, "apply", "--prune", skip, "-f", writeFile(t, declaredTopics))
+			}
+			if slices.Contains(a.asked("POST"), "/channel/delete?channel=used&topic=changed") {
+				t.Errorf("%d for %s: a channel of an nsqd was deleted", code, route)
+			}
+		}
+	}
+}

@@ -14,7 +14,8 @@ func TestRestoreOfChosenTopicsIsNeverWhole(t *testing.T) {
 			t.Errorf("--topic %q: exit code %d, want %d: %s", topic, r.code, code, r.stderr.String())
 		}
 	}
-	const want = "/cluster/restore/topics?dry_run=false&topic=a&topic=b"
+	lookupctl(t, a, "snapshot", "restore", "--topic", "*", "--dry-run", path)
+	const want = "/cluster/restore/topics?dry_run=false&topic=a&topic=b /cluster/restore/topics?dry_run=true&topic=%2A"
 	if got := strings.Join(a.asked("POST"), " "); got != want {
 		t.Errorf("posted %q, want %q", got, want)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
 // saves serves a snapshot.
@@ -102,6 +103,8 @@ func TestSaveErrors(t *testing.T) {
 				if got := files(t, dir); got != "" {
 					t.Errorf("the directory has %s", got)
 				}
+				trees.AddBystanders(t, dir, "x.snap", ".x.snap.1")
+				lookupctl(t, saves(t, c.h), "--timeout", "500ms", "snapshot", "save", "--force", dir+"/x.snap")
 			})
 		})
 	}
@@ -168,6 +171,14 @@ func TestSaveOverwritesThroughALink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	trees.Unchanged(t, filepath.Dir(target), "a save without --force", func() {
+		if err := os.Symlink(target+"2", link+"2"); err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{target, link, link + "2"} {
+			lookupctl(t, a, "snapshot", "save", path)
+		}
+	})
 	if r := lookupctl(t, a, "snapshot", "save", "--force", link); r.code != 0 {
 		t.Fatal(r.stderr.String())
 	}

@@ -4,13 +4,17 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
 // secureServer serves /topics over TLS with a replica's certificate from dir, and requires a client
@@ -56,8 +60,10 @@ func TestTLS(t *testing.T) {
 			t.Fatalf("exit code %d, %s, lacks %q:\n%s", r.code, r.stderr.String(), want, r.stdout.String())
 		}
 	}
-	if info, err := os.Stat(filepath.Join(dir, "lookup1-key.pem")); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the key's file: %v, %v", info.Mode(), err)
+	for _, key := range []string{caKeyFile, "lookup1-key.pem", "admin-key.pem"} {
+		if info, err := os.Stat(filepath.Join(dir, key)); err != nil || info.Mode().Perm() != 0o600 {
+			t.Errorf("%s: %v, %v", key, info, err)
+		}
 	}
 	if r := today().do(t, "tls", "init", "--client", "ci", "--dir", dir); r.code != 0 ||
 		!strings.Contains(r.stdout.String(), "ci.pem") {
@@ -144,6 +150,78 @@ func TestCertificatesAreReissued(t *testing.T) {
 		!strings.Contains(r.stdout.String(), "expired") {
 		t.Errorf("a year later: exit code %d, %s\n%s", r.code, r.stderr.String(), r.stdout.String())
 	}
+}
+
+// A key that is overwritten is lost, so each command must change exactly the files that it is asked to.
+func TestWhichFilesTLSCommandsChange(t *testing.T) {
+	base := t.TempDir()
+	new(run).do(t, "tls", "init", "r1,10.0.0.1,fd00::1", "r10", "--client", "ci", "--dir", base)
+	trees.AddBystanders(t, base, "r1.pem.bak", "old/r1.pem")
+	const r1 = "r1-key.pem r1.pem r1.tar"
+	for _, c := range []struct {
+		command, missing, damaged string
+		code                      int
+		changed                   string
+	}{
+		{command: "init r1 --client ci"},
+		{command: "init r1,FD00:0::1"},
+		{command: "init r1,10.0.0.2", changed: r1},
+		{command: "init --client r", changed: "r-key.pem r.pem"},
+		{command: "renew r1", changed: r1},
+		{command: "renew", changed: "ci-key.pem ci.pem " + r1 + " r10-key.pem r10.pem r10.tar"},
+		{command: "init r2", missing: caKeyFile, code: 1},
+		{command: "init r2", damaged: caKeyFile, code: 1},
+		{command: "init r2", damaged: caFile, code: 1},
+		{command: "init r1", damaged: "r1.pem", code: 1},
+		{command: "init --client ci", damaged: "ci.pem", code: 1},
+		{command: "renew", missing: caFile, code: 1},
+		{command: "renew", missing: caKeyFile, code: 1},
+		{command: "renew r1", missing: "r1.pem", code: 1},
+		{command: "renew r1", damaged: "r1.pem", code: 1},
+		{command: "init --client r1", code: 2},
+		{command: "init ca", code: 2},
+		{command: "init --client ca", code: 2},
+		{command: "init r2-key", code: 2},
+		{command: "init old/../ca", code: 2},
+		{command: "init .r2", code: 2},
+		{command: "init ,r2", code: 2},
+		{command: "renew ca", code: 2},
+		{command: "renew ca-key", code: 2},
+		{command: "renew old/../ca", code: 2},
+	} {
+		dir := trees.Copy(t, base)
+		if c.missing != "" {
+			os.Remove(filepath.Join(dir, c.missing))
+		}
+		if c.damaged != "" {
+			os.WriteFile(filepath.Join(dir, c.damaged), []byte("damaged"), 0o600)
+		}
+		before := trees.Read(t, dir)
+		r := new(run).do(t, append(strings.Fields("tls "+c.command), "--dir", dir)...)
+		after, changed := trees.Read(t, dir), map[string]bool{}
+		for _, path := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
+			if before[path] != after[path] {
+				changed[filepath.Base(path)] = true
+			}
+		}
+		if got := strings.Join(slices.Sorted(maps.Keys(changed)), " "); got != c.changed || r.code != c.code {
+			t.Errorf("%+v: changed %q, exit code %d: %s", c, got, r.code, &r.stderr)
+		}
+		if leaf, err := readLeaf(dir, "r1"); err == nil && !slices.Contains(leaf.Hosts, "10.0.0.1") {
+			t.Errorf("%+v: r1 covers only %q", c, leaf.Hosts)
+		}
+		if leaf, _ := readLeaf(dir, "ci"); len(leaf.Hosts) > 0 {
+			t.Errorf("%+v: the client covers %q", c, leaf.Hosts)
+		}
+	}
+}
+
+// The old certificate must stay with the old key.
+func TestRenewThatCannotWriteTheKey(t *testing.T) {
+	dir := t.TempDir()
+	new(run).do(t, "tls", "init", "r1", "--dir", dir)
+	trees.AddBystanders(t, dir, "r1-key.pem.new/in the way")
+	trees.Unchanged(t, dir, "a failed renewal", func() { new(run).do(t, "tls", "renew", "--dir", dir) })
 }
 
 // A certificate from an old CA lasts only as long as that CA.

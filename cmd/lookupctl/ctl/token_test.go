@@ -32,3 +32,18 @@ func TestTokenForListsOfPatterns(t *testing.T) {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
+
+func TestTokenGrantsOnlyWhatWasAskedFor(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                        `may = ["read"]`,
+		"--may write":             `may = ["write"]`,
+		"--topics a --expires 1m": "may = [\"read\"]\ntopics = [\"a\"]\nnot_after = 2024-02-29T12:01:00Z",
+		"--expires -1h":           "",
+		"--may admin --topics a":  "",
+	} {
+		r := new(run).do(t, strings.Fields("token create ci "+flags)...)
+		if (r.code != 0) != (want == "") || !strings.HasSuffix(strings.TrimSpace(r.stdout.String()), want) {
+			t.Errorf("%q: exit code %d\n%s", flags, r.code, &r.stdout)
+		}
+	}
+}
