@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -64,14 +66,23 @@ func TestPeerWithoutKeysIsRejected(t *testing.T) {
 		caller := cluster.OpenPort(t, cluster.FixedPeer{ID: "stranger"}, new(keys.Store), table)
 		table.AddAddress(victim.ID(), victim.Port().Addr().String())
 		client := rpc.NewClient(caller, table)
-		if _, err := client.Stats(t.Context(), victim.ID()); err != nil {
+		if s, err := client.Stats(t.Context(), victim.ID()); err != nil {
 			t.Errorf("a new replica cannot ask how the cluster is: %v", err)
+		} else if !reflect.ValueOf(s.Report).IsZero() {
+			t.Errorf("a stranger gets the report %+v", s.Report)
 		}
 		if _, err := client.Post(t.Context(), victim.ID(), "/orders", []byte(`{"verb":"remove"}`)); err == nil {
 			t.Error("a stranger may remove replicas")
 		}
 		if _, err := client.Get(t.Context(), victim.ID(), rpc.KeysPath); err == nil {
 			t.Error("a stranger gets the keys")
+		}
+		for _, path := range strings.Fields("/reach /ended /access /probe /grants /channels /term /read-index") {
+			_, get := client.Get(t.Context(), victim.ID(), path)
+			_, post := client.Post(t.Context(), victim.ID(), path, nil)
+			if strings.Count(fmt.Sprint(get, post), "403 Forbidden") != 2 {
+				t.Errorf("%s for a stranger: %v, %v", path, get, post)
+			}
 		}
 		client.Close()
 		if now := victim.Raft().CurrentTerm(); now != term {

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -28,13 +29,15 @@ import (
 
 // authFile contains one token per permission, named after it, one token for a team that is limited
 // to its own topics, and the token "any", whose pattern matches all topics. The certificate for
-// admin has every permission.
+// admin has every permission, and a token such as "not-read" has all but one.
 func authFile(t *testing.T) *auth.File {
 	t.Helper()
 	var text strings.Builder
 	for _, name := range []string{"read", "write", "admin", "debug"} {
 		fmt.Fprintf(&text, "[[entry]]\nname = %q\ntoken_sha256 = \"%x\"\nmay = [%q]\n",
 			name, sha256.Sum256([]byte(name)), name)
+		fmt.Fprintf(&text, "[[entry]]\nname = 'not-%s'\ntoken_sha256 = '%x'\nmay = [%q]\n",
+			name, sha256.Sum256([]byte("not-"+name)), strings.Replace("read write admin debug", name, "", 1))
 	}
 	fmt.Fprintf(&text,
 		"[[entry]]\nname = \"team\"\ntoken_sha256 = \"%x\"\nmay = [\"read\", \"write\"]\ntopics = [\"team-*\"]\n",
@@ -74,7 +77,7 @@ func TestEveryRouteRequiresItsPermission(t *testing.T) {
 	f.status = func(context.Context) api.Status { return api.Status{} }
 	s := New(Config{Replica: f, Auth: authFile(t)})
 	defer func() { _ = s.Close(t.Context()) }()
-	for _, route := range Routes() {
+	for _, route := range append(Routes(), Route{"HEAD", "/metrics", Read}, Route{"OPTIONS", "/metrics", Read}) {
 		// A CPU profile takes at least a second.
 		if route.Path == "/debug/pprof/profile" {
 			continue
@@ -88,10 +91,17 @@ func TestEveryRouteRequiresItsPermission(t *testing.T) {
 			"token in the query": {func(r *http.Request) {
 				r.URL.RawQuery += "&access_token=" + route.Kind.String()
 			}, 0},
-			"token as a user name": {func(r *http.Request) { r.SetBasicAuth(route.Kind.String(), "") }, 0},
-			"token":                {withToken(route.Kind.String()), 0},
-			"token for another kind": {withToken(map[bool]string{true: "debug", false: "read"}[route.Kind == Read]),
-				http.StatusForbidden},
+			"token as a user name":   {func(r *http.Request) { r.SetBasicAuth(route.Kind.String(), "") }, 0},
+			"token":                  {withToken(route.Kind.String()), 0},
+			"every other permission": {withToken("not-" + route.Kind.String()), http.StatusForbidden},
+			"lookupctl on loopback": {func(r *http.Request) {
+				r.RemoteAddr = "127.0.0.1:1"
+				r.Header.Set("User-Agent", "lookupctl/1.0.0")
+			}, http.StatusUnauthorized},
+			"certificate from a CA named admin": {func(r *http.Request) {
+				withCertificate("admin", true)(r)
+				r.TLS.VerifiedChains[0] = append([]*x509.Certificate{{}}, r.TLS.VerifiedChains[0]...)
+			}, http.StatusUnauthorized},
 			"certificate":             {withCertificate("admin", true), 0},
 			"unknown certificate":     {withCertificate("other", true), http.StatusUnauthorized},
 			"certificate, unverified": {withCertificate("admin", false), http.StatusUnauthorized},
@@ -110,7 +120,96 @@ func TestEveryRouteRequiresItsPermission(t *testing.T) {
 			if c.want != 0 && w.Code != c.want || c.want == 0 && rejected {
 				t.Errorf("%s %s, %s: %d %s, want %d", route.Method, route.Path, name, w.Code, w.Body, c.want)
 			}
+			if changes := f.takeProposed(); rejected && len(changes) > 0 {
+				t.Errorf("%s %s, %s: proposed %+v", route.Method, route.Path, name, changes)
+			}
 		}
+	}
+}
+
+// A client with topic patterns cannot reach another topic on any route, however it names that topic.
+func TestEveryRouteChecksEveryTopic(t *testing.T) {
+	f := newFakeReplica(t)
+	s := New(Config{Replica: f, Auth: authFile(t)})
+	defer func() { _ = s.Close(t.Context()) }()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, route := range slices.DeleteFunc(Routes(), func(r Route) bool { return openToAll[r.Path] }) {
+		for _, topics := range []string{"other", "*", "team-a&topic=other", "other&topic=team-a"} {
+			r := httptest.NewRequestWithContext(ended, route.Method, route.Path+"?channel=c&topic="+topics, nil)
+			withToken("team")(r)
+			w := httptest.NewRecorder()
+			if s.handler.ServeHTTP(w, r); w.Code != http.StatusForbidden || len(f.takeProposed()) > 0 {
+				t.Errorf("%s %s: %d %s", r.Method, r.URL, w.Code, w.Body)
+			}
+		}
+	}
+}
+
+// writeRules writes the given entries to an auth file, and opens it.
+func writeRules(t *testing.T, path, entries string) *auth.File {
+	t.Helper()
+	if err := os.WriteFile(path, []byte("entry = ["+entries+"]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	rules, err := auth.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rules
+}
+
+// The client may read every topic and write one, and claims an address that may write all of them.
+func TestReadingATopicIsNotEnoughToChangeIt(t *testing.T) {
+	f := newFakeReplica(t)
+	s := New(Config{Replica: f, Auth: writeRules(t, filepath.Join(t.TempDir(), "auth.toml"),
+		"{name='anonymous', may=['read']}, {name='own', network='192.0.2.0/24', may=['write'], topics=['own']}, "+
+			"{name='office', network='10.0.0.0/8', may=['write']}")})
+	defer func() { _ = s.Close(t.Context()) }()
+	for _, c := range []struct{ target, body string }{
+		{"/topic/delete?topic=other", ""},
+		{"/producer/drain?node=n:1&topic=own", ""},
+		{"/producer/drain?node=n:1&undo=true", ""},
+		{"/topics/apply?topic=own", `{"action":"create","topic":"other"}`},
+		{"/topics/apply", `{"action":"delete","topic":"other"}`},
+		{"/topics/apply", `{"action":"delete","topic":"own"}{"action":"delete","topic":"other","channel":"own"}`},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", c.target, strings.NewReader(c.body))
+		r.Header.Set("X-Forwarded-For", "10.0.0.1")
+		r.Header.Set("X-Real-IP", "10.0.0.1")
+		if s.handler.ServeHTTP(w, r); w.Code != http.StatusUnauthorized || len(f.takeProposed()) > 0 {
+			t.Errorf("%+v: %d %s", c, w.Code, w.Body)
+		}
+	}
+}
+
+// An open stream loses the topics that its client loses.
+func TestStreamFollowsNarrowedPermissions(t *testing.T) {
+	for target, wantsKept := range map[string]bool{"/watch": true, "/watch?topic=kept&topic=lost": false} {
+		synctest.Test(t, func(t *testing.T) {
+			f, path := newFakeReplica(t), filepath.Join(t.TempDir(), "auth.toml")
+			rules := writeRules(t, path, "{name='anonymous', may=['read']}")
+			s := New(Config{Replica: f, Auth: rules, Watch: WatchConfig{Heartbeat: time.Second}})
+			defer func() { _ = s.Close(t.Context()) }()
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			w := httptest.NewRecorder()
+			go s.handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", target, nil))
+			synctest.Wait()
+			writeRules(t, path, "{name='anonymous', may=['read'], topics=['kept']}")
+			if _, err := rules.Reload(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Second)
+			f.apply(t, fsm.CreateChannel("kept", "public"))
+			f.apply(t, fsm.CreateChannel("lost", "secret"))
+			<-ctx.Done()
+			synctest.Wait()
+			body := w.Body.String()
+			if strings.Contains(body, "secret") || strings.Contains(body, "public") != wantsKept {
+				t.Errorf("%s:\n%s", target, body)
+			}
+		})
 	}
 }
 
@@ -140,6 +239,7 @@ func TestLookupIgnoresAnUnknownTokenWhereNoneIsNeeded(t *testing.T) {
 		{"GET", "/lookup?topic=closed", "s3cret", http.StatusUnauthorized, 1},
 		{"GET", "/lookup?topic=open", "old", http.StatusUnauthorized, 1},
 		{"POST", "/topic/create?topic=open", "s3cret", http.StatusUnauthorized, 1},
+		{"GET", "/channels?topic=open", "s3cret", http.StatusUnauthorized, 1},
 		{"GET", overviewPath, "s3cret", http.StatusUnauthorized, 0},
 	} {
 		reported = 0

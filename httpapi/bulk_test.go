@@ -55,6 +55,7 @@ func TestInvalidBulkChanges(t *testing.T) {
 		for bad, want := range map[string]string{
 			`{"action":"create","topic":"*"}`:                 "400 INVALID_ARG_TOPIC",
 			`{"action":"delete","topic":"t","channel":"a b"}`: "400 INVALID_ARG_CHANNEL",
+			`{"action":"delete","topic":"*"}`:                 "400 INVALID_ARG_TOPIC",
 			`{"action":"held","topic":"t"}`:                   "400 INVALID_ARG_ACTION",
 			`{"action":"create","top`:                         "400 INVALID_REQUEST",
 			`[]`:                                              "400 INVALID_REQUEST",

@@ -124,6 +124,52 @@ func TestPermissions(t *testing.T) {
 	}
 }
 
+func TestNearMissesGrantNothing(t *testing.T) {
+	f, _ := open(t, rules)
+	digest := (*f.Current())[0].TokenSHA256
+	others := []Credentials{
+		{Certificate: &x509.Certificate{Subject: pkix.Name{CommonName: "ADMIN", Organization: []string{"admin"}}}},
+		{Certificate: &x509.Certificate{Issuer: pkix.Name{CommonName: "admin"}}},
+		{Address: netip.MustParseAddr("127.0.0.1")},
+		{Address: netip.MustParseAddr("::10.1.2.3")},
+	}
+	for _, token := range []string{"secre", "secret2", "SECRET", "ci", "admin", digest} {
+		others = append(others, Credentials{Token: token})
+	}
+	for _, name := range []string{"admi", "admin2", "sysadmin", "admin.example", "x.admin", "*", "operators", "ci"} {
+		certificate := &x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}}
+		others = append(others, Credentials{Certificate: certificate})
+	}
+	for i, who := range others {
+		if caller, _ := f.Identify(who, time.Now()); caller.Name() != Anonymous {
+			t.Errorf("client %d passes for %s", i, caller)
+		}
+	}
+	ci, _ := f.Identify(Credentials{Token: "secret"}, time.Now())
+	for _, topic := range []string{"", "*", "ci", "CI-1", "xci-1", "share", "share?", "shared2", "shared#ephemeral"} {
+		if ci.May(Read, topic) == nil || ci.May(Write, topic, "shared") == nil {
+			t.Errorf("the token covers topic %q", topic)
+		}
+	}
+	f, _ = open(t, strings.Replace(rules, digest, digest[:63]+"0", 1))
+	if _, err := f.Identify(Credentials{Token: "secret"}, time.Now()); err == nil {
+		t.Error("the end of the hash is ignored")
+	}
+}
+
+func TestEveryKindOfEntryExpires(t *testing.T) {
+	end := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	who := Credentials{Certificate: &x509.Certificate{DNSNames: []string{"a"}}, Address: netip.IPv6Loopback()}
+	for _, entry := range []string{"name='a', certificate='a'", "name='a', network='::/0'", "name='anonymous'"} {
+		f, _ := open(t, "entry = [{may=['read'], not_after=2030-01-01, "+entry+"}]")
+		for now, want := range map[time.Time]bool{end: true, end.Add(1): false} {
+			if caller, _ := f.Identify(who, now); (caller.May(Read) == nil) != want {
+				t.Errorf("%s at %s: allowed = %t", entry, now, !want)
+			}
+		}
+	}
+}
+
 // A script that hashes an unset variable must not grant that entry to everyone.
 func TestHashOfTheEmptyToken(t *testing.T) {
 	f, _ := open(t, fmt.Sprintf("[[entry]]\nname = 'a'\nmay = ['admin']\ntoken_sha256 = '%x'", sha256.Sum256(nil)))
@@ -233,7 +279,9 @@ func TestBadFiles(t *testing.T) {
 			"read and write",
 		"[[entry]]\nname=\"anonymous\"\nmay=[\"read\"]\ntopics=[\"[\"]": "invalid topic pattern",
 
-		"[[entry]]\nname='a\"'": "must not contain quotes",
+		"[[entry]]\nname='a'\ncertificate='a'\nnetwork='::/0'":      "exactly one",
+		"[[entry]]\nmay=['read', 'debug']\ntopics=['a']":            "topics applies only",
+		"[[entry]]\nname='a\"'":                                     "must not contain quotes",
 		"[[entry]]\ntoken_sha256='" + strings.Repeat("a", 65) + "'": "64 hexadecimal digits",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -64,10 +64,23 @@ func TestPeersKeepSettingsAfterFailedReload(t *testing.T) {
 func TestPeersAcceptOnlyReplicas(t *testing.T) {
 	ca := certstest.New(t, "ours")
 	with, _ := ca.Peers(t, true).Server().GetConfigForClient(nil)
-	for host, want := range map[string]bool{certs.RoleOf(certstest.Cluster): true, "lookup1": false} {
+	for host, want := range map[string]bool{
+		certs.RoleOf(certstest.Cluster):        true,
+		certs.RoleOf(certstest.Cluster + "2"):  false,
+		"a." + certs.RoleOf(certstest.Cluster): false,
+		"lookup1":                              false,
+	} {
 		shown, _ := certs.Parse(ca.Issue(t, time.Now(), host).Cert)
 		if err := with.VerifyConnection(tls.ConnectionState{PeerCertificates: shown}); (err == nil) != want {
 			t.Errorf("%s: %v", host, err)
 		}
+	}
+	client, _ := ca.Authority.Issue(certs.Leaf{Name: certs.RoleOf(certstest.Cluster)}, time.Now())
+	shown, _ := certs.Parse(client.Cert)
+	if with.VerifyConnection(tls.ConnectionState{PeerCertificates: shown}) == nil || shown[0].IsCA {
+		t.Error("a client that is named after the role can pass for a replica")
+	}
+	if with.ClientAuth != tls.RequireAndVerifyClientCert || ca.Peers(t, false).Client().InsecureSkipVerify {
+		t.Error("one side does not verify the other")
 	}
 }

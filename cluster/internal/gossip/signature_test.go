@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"net/netip"
@@ -62,6 +63,7 @@ func TestUnsignedAnnouncements(t *testing.T) {
 	at, elsewhere := netip.MustParseAddrPort("10.0.0.1:4163"), netip.MustParseAddrPort("10.0.0.2:4163")
 	announce := func(k keys.Keys, m Meta, at netip.AddrPort) []byte { return signedMeta(t, k, m, at) }
 	server, newcomer := Meta{ID: "server", Name: "r1", Cluster: "c"}, Meta{ID: "new", Name: "r4"}
+	altered := bytes.Replace(announce(k, server, at), []byte(`"r1"`), []byte(`"r2"`), 1)
 	for name, c := range map[string]struct {
 		m       Meta
 		raw     []byte
@@ -71,6 +73,7 @@ func TestUnsignedAnnouncements(t *testing.T) {
 		"one without a signature":         {server, announce(keys.Keys{}, server, at), false},
 		"one with another key":            {server, announce(keys.First("c"), server, at), false},
 		"one that was recorded elsewhere": {server, announce(k, server, elsewhere), false},
+		"one that was altered":            {server, altered, false},
 		"a newcomer":                      {newcomer, announce(keys.Keys{}, newcomer, at), true},
 		"a server that claims to be blank": {Meta{ID: "server", Name: "r1"},
 			announce(keys.Keys{}, Meta{ID: "server", Name: "r1"}, at), false},
@@ -102,6 +105,11 @@ func TestClaimsAboutAListedMember(t *testing.T) {
 		if err := g.verify(listed.Node, at, listed.Meta, nil); !errors.Is(err, want) {
 			t.Errorf("at %s: %v", at, err)
 		}
+	}
+	left := listed.Meta
+	left.Left = true
+	if err := g.verify(listed.Node, contacted, left, nil); !errors.Is(err, errUnsigned) {
+		t.Errorf("as having left: %v", err)
 	}
 	err := g.checkCluster(listed.Node, Meta{ID: "new", Cluster: "d"})
 	if blocked := g.foreign.clusterOf(listed.Node); err == nil || blocked != "" {

@@ -57,6 +57,13 @@ func TestSignature(t *testing.T) {
 			t.Errorf("the signature is also valid for %q", other)
 		}
 	}
+	k.Gossip = k.Gossip.With(New())
+	for _, wrong := range []string{"", signature[:19], signature[:19] + "!", signature + "A",
+		Keys{Members: k.Gossip}.Sign("ab", "c"), Keys{Members: Ring{}.With(nil)}.Sign("ab", "c")} {
+		if k.Verify(wrong, "ab", "c") {
+			t.Errorf("%q passes for %q", wrong, signature)
+		}
+	}
 }
 
 func TestKeysAreNotPrinted(t *testing.T) {

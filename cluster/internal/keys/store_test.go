@@ -92,4 +92,11 @@ func TestReplacedKeyFileIsLogged(t *testing.T) {
 			t.Errorf("step %d: changed %v, %v, log %q", i, changed, err, log.String())
 		}
 	}
+	s.SetFile(Ring{}.With(replaced))
+	if _, err := s.ReadFile(t.TempDir()+"/missing", nil); err == nil || s.File().Primary() != replaced.Fingerprint() {
+		t.Errorf("a missing file has changed the keys to %v, error %v", s.File(), err)
+	}
+	if got := s.Gossip(); !got.equal(Ring{}.With(used)) {
+		t.Errorf("gossip accepts %v, want only %v", got, used)
+	}
 }

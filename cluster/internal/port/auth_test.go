@@ -45,6 +45,55 @@ func TestAuthentication(t *testing.T) {
 	}
 }
 
+// Without the keys, a certificate is good only for the calls that fetch them. The test asks each side
+// directly, because in a handshake either side's refusal would hide that the other accepts.
+func TestTrustWithoutASignature(t *testing.T) {
+	for name, c := range map[string]struct {
+		cluster             string
+		isServer, encrypted bool
+		call                trust
+	}{
+		"a server":                        {"c", true, false, unauthorized},
+		"a server with a certificate":     {"c", true, true, trusted},
+		"a removed member":                {"c", false, false, unauthorized},
+		"a server that claims no cluster": {"", true, false, unauthorized},
+		"a newcomer":                      {"", false, false, stranger},
+		"a newcomer with a certificate":   {"", false, true, stranger},
+	} {
+		simulateCase(t, name, func(t *testing.T, n *testNetwork) {
+			p := n.start(replica{id: "a", cluster: "c", keys: newKeys(true), noServers: !c.isServer})
+			levels := map[byte]trust{KindCall: c.call, KindRaft: unauthorized, KindJournal: unauthorized}
+			for kind, want := range levels {
+				if got := p.trustOf(Peer{"b", c.cluster}, kind, c.encrypted, false); got != want {
+					t.Errorf("kind %c: got level %d, want %d", kind, got, want)
+				}
+			}
+			if p.Trusts(Remote{ID: "b", Encrypted: c.encrypted}) {
+				t.Error("it may act as a member")
+			}
+		})
+	}
+}
+
+// Both sides contribute a fresh challenge to what they sign, so that no signature can be replayed.
+func TestChallengesAreFresh(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		from, to := n.start(replica{id: "a", cluster: "c"}), n.start(replica{id: "b", cluster: "c"})
+		seen := make(map[string]bool)
+		for range 2 {
+			c, err := from.connect(t.Context(), "b", to.address, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			other, _ := from.beginHandshake(c, KindRaft, "b")
+			seen[other.claim.dialerChallenge], seen[other.claim.accepterChallenge] = true, true
+		}
+		if len(seen) != 4 {
+			t.Errorf("the challenges of two handshakes are %v", seen)
+		}
+	})
+}
+
 // A signature is valid for only one connection, one direction and one pair of replicas.
 func TestClaimIsUnique(t *testing.T) {
 	claims := []claim{
@@ -54,6 +103,9 @@ func TestClaimIsUnique(t *testing.T) {
 		{'R', "c", "b", "a", "x", "y"},
 		{'R', "c", "a", "b", "y", "x"},
 		{'R', "c", "a", "b", "x", "z"},
+		{'R', "c", "a", "b", "z", "y"},
+		{'R', "c", "z", "b", "x", "y"},
+		{'R', "c", "a", "z", "x", "y"},
 	}
 	seen := make(map[string]bool)
 	for _, c := range claims {

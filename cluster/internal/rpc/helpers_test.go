@@ -19,9 +19,9 @@ var errInjected = errors.New("injected failure")
 // local is a replica that has just enough identity for a handshake.
 type local port.Peer
 
-func (l local) Self() port.Peer   { return port.Peer(l) }
-func (local) Hello() peers.Hello  { return peers.Hello{} }
-func (local) DataRejected(string) {}
+func (l local) Self() port.Peer    { return port.Peer(l) }
+func (l local) Hello() peers.Hello { return peers.Hello{Replica: peers.Replica{ID: l.ID}} }
+func (local) DataRejected(string)  {}
 
 // startPort opens a cluster port on a simulated machine. It is closed when the test ends.
 func startPort(t *testing.T, m *simnet.Machine, self port.Peer, table *peers.Table, store *keys.Store) *port.Port {

@@ -1,9 +1,11 @@
 package rpc
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -51,6 +53,80 @@ func TestKeysOfTwoClusters(t *testing.T) {
 			if has := store.Get(c.cluster).Cluster == c.cluster; has != (c.rejection == "") {
 				t.Errorf("keys of %s stored: %v", c.cluster, has)
 			}
+		}
+	})
+}
+
+func TestWhoMayReadAndReplaceAMembersKeys(t *testing.T) {
+	anyone, member := port.Remote{ID: "a"}, port.Remote{ID: "a", Authenticated: true}
+	certified := port.Remote{ID: "a", Encrypted: true}
+	keysOf := func(cluster string, step uint64) *keys.Keys {
+		k := keys.First(cluster)
+		k.Step = step
+		return &k
+	}
+	older, newer := keysOf("c", 4), keysOf("c", 6)
+	for name, c := range map[string]struct {
+		from          port.Remote
+		sends         *keys.Keys // nil for a GET
+		leader        string
+		gossip        bool
+		stored, shown bool
+	}{
+		"the leader":                 {from: member, sends: newer, leader: "a", stored: true},
+		"a member, with no leader":   {from: member, sends: newer, stored: true},
+		"a certificate":              {from: certified, sends: newer, leader: "a", stored: true},
+		"a deposed leader":           {from: member, sends: newer, leader: "b"},
+		"a deposed leader, with TLS": {from: certified, sends: newer, leader: "b"},
+		"only the leader's ID":       {from: anyone, sends: newer, leader: "a"},
+		"anyone, with no leader":     {from: anyone, sends: newer},
+		"another cluster":            {from: certified, sends: keysOf("d", 6)},
+		"no keys":                    {from: member, sends: &keys.Keys{Cluster: "c", Step: 6}},
+		"older keys":                 {from: member, sends: older, leader: "a", shown: true},
+		"older keys from anyone":     {from: anyone, sends: older},
+		"gossip keys without TLS":    {from: member, sends: older, gossip: true},
+		"anyone asks":                {from: anyone},
+		"a member asks without TLS":  {from: member},
+		"a certificate asks":         {from: certified, gossip: true, shown: true},
+	} {
+		own := *keysOf("c", 5)
+		own.Required = true
+		if c.gossip {
+			own.Gossip = own.Gossip.With(keys.New())
+		}
+		s := &keyServer{keys: new(keys.Store), self: local{ID: "me", Cluster: "c"}.Self}
+		s.leader = func() string { return c.leader }
+		s.keys.Update(func(keys.Keys) (keys.Keys, error) { return own, nil })
+		handle, method := s.receive, http.MethodPost
+		if c.sends == nil {
+			handle, method = s.serve, http.MethodGet
+		}
+		body, _ := json.Marshal(c.sends)
+		w, ctx := httptest.NewRecorder(), context.WithValue(t.Context(), callerKey{}, c.from)
+		handle(w, httptest.NewRequestWithContext(ctx, method, KeysPath, bytes.NewReader(body)))
+		stored, shown := !s.keys.Get("c").Equal(own), strings.Contains(w.Body.String(), `"members"`)
+		if stored != c.stored || shown != c.shown {
+			t.Errorf("%s: stored %t, shown %t, status %d", name, stored, shown, w.Code)
+		}
+	}
+}
+
+func TestNoGossipKeysAreExchangedWithoutTLS(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, table := simnet.New(1), peers.NewTable()
+		from := startPort(t, n.Add("a", "10.0.0.1"), port.Peer{ID: "a", Cluster: "c"}, table, new(keys.Store))
+		to := startPort(t, n.Add("b", "10.0.0.2"), port.Peer{ID: "b"}, peers.NewTable(), new(keys.Store))
+		to.Serve(port.Handlers{Call: func(c net.Conn, _ port.Peer) { _ = c.Close() }})
+		table.AddAddress("b", to.Addr().String())
+		client := NewClient(from, table)
+		defer client.Close()
+		k := keys.First("c")
+		k.Gossip = k.Gossip.With(keys.New())
+		if _, err := client.GiveKeys(t.Context(), "b", k); !errors.Is(err, keys.ErrPlain) {
+			t.Errorf("GiveKeys: %v", err)
+		}
+		if _, _, err := client.AskKeys(t.Context(), to.Addr().String()); !errors.Is(err, keys.ErrPlain) {
+			t.Errorf("AskKeys: %v", err)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package startfiles
 
 import (
+	"crypto/tls"
 	"io"
 	"os"
 	"strings"
@@ -34,6 +35,21 @@ func TestErrorNamesTheFlagOfItsFile(t *testing.T) {
 		}
 		if _, errs := Load(cfg); len(errs) != 1 || !strings.HasSuffix(errs[0].Error(), "("+flag+")") {
 			t.Errorf("%s: %v", flag, errs)
+		}
+	}
+}
+
+func TestClientAuth(t *testing.T) {
+	for policy, want := range map[string][2]tls.ClientAuthType{ // without and with a CA
+		"":               {tls.NoClientCert, tls.VerifyClientCertIfGiven},
+		"request":        {tls.RequestClientCert, tls.VerifyClientCertIfGiven},
+		"require":        {tls.RequireAnyClientCert, tls.RequireAndVerifyClientCert},
+		"require-verify": {tls.RequireAndVerifyClientCert, tls.RequireAndVerifyClientCert},
+	} {
+		for i, ca := range []string{"", "ca.pem"} {
+			if got := clientAuth(config.Security{ClientAuth: policy, CA: ca}); got != want[i] {
+				t.Errorf("policy %q, CA %q: got %v, want %v", policy, ca, got, want[i])
+			}
 		}
 	}
 }
