@@ -7,7 +7,9 @@ export E2E_PROGRAMS=$PWD/bin/e2e
 cd e2e
 go run ./cmd/prepare "$E2E_PROGRAMS"
 
-run() { go test -count=1 -vet=off -timeout 30m "$@"; }
+timeout=30m
+[[ ${E2E_LONG:-} != 1 ]] || timeout=60m
+run() { go test -count=1 -vet=off -timeout $timeout "$@"; }
 
 if [[ -n ${E2ESUITES:-} ]]; then
 	read -ra suites <<<"$E2ESUITES"
