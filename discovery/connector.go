@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 )
 
@@ -128,7 +129,9 @@ func (c *connector) update(v listing, now time.Time) {
 	for _, address := range v.listedEarlier {
 		listed[address] = true
 	}
-	for _, address := range v.producers {
+	// Listings are sorted, and a consumer with a low MaxInFlight reads only from its first connection.
+	for _, i := range rand.Perm(len(v.producers)) {
+		address := v.producers[i]
 		listed[address] = true
 		p := c.producers[address]
 		if p == nil || (p.missing() && !p.connecting && !p.queued) {

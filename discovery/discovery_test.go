@@ -40,6 +40,19 @@ func TestConnectsImmediately(t *testing.T) {
 	})
 }
 
+// A consumer with a low MaxInFlight reads from the nsqd that it reaches first, so each must get that chance.
+func TestConnectsInRandomOrder(t *testing.T) {
+	first := make(map[string]bool)
+	for range 100 {
+		connector := newConnector(nil, nil)
+		connector.update(listing{producers: []string{a, b, c}}, time.Now())
+		first[connector.queue[0]] = true
+	}
+	if len(first) != 3 {
+		t.Errorf("100 consumers began with only %v", first)
+	}
+}
+
 func TestTopicCreatedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
