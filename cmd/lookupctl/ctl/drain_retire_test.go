@@ -64,7 +64,7 @@ func testRemoteIPYields(t *testing.T) {
 		"drain 10.0.0.5":                  {1, "", "choose one of: b:4150, 10.0.0.5:4150"},
 		"topic tombstone t 10.0.0.5:4150": {0, "", "is not connected"},
 		"topic tombstone t 10.0.0.6:4150": {0, "", "does not have topic t"},
-		"topic tombstone t 127.0.0.1":     {0, "", "does not have topic t"},
+		"topic tombstone t 127.0.0.1":     {1, "", "another nsqd announces it"},
 		"drain 10.0.0.7:4150":             {1, "", "unknown nsqd"}, // It is silent.
 		"drain 10.0.0.8:4150":             {0, "10.0.0.6%3A4151", "drained 10.0.0.6:4150"},
 		"drain renamed:4150":              {0, "b%3A4151", "drained b:4150"},

@@ -133,7 +133,7 @@ func (f *Fleet) enrollTargets(ctx context.Context, names []string) (targets []Ns
 		isHTTPAddress := !slices.Contains(Names(listed), address) &&
 			slices.ContainsFunc(listed, func(n Nsqd) bool { return n.HTTPAddress() == address })
 		switch n, err := f.findFromHere(ctx, listed, name); {
-		case isHTTPAddress, n == nil && (err == nil || errors.Is(err, ErrNotHere)) && port != "":
+		case isHTTPAddress, n == nil && (err == nil || errors.Is(err, ErrLoopbackName)) && port != "":
 			targets = append(targets, typedAddress(address))
 		case n != nil:
 			targets = append(targets, *n)

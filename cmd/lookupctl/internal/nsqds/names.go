@@ -29,8 +29,8 @@ func Names(all []Nsqd) (names []string) {
 	return names
 }
 
-// ErrNotHere means that a loopback name fits only nsqds on other machines.
-var ErrNotHere = errors.New("fits only an nsqd that does not seem to run on this machine")
+// ErrLoopbackName means that an nsqd connects from a loopback address, but that this name may not mean it.
+var ErrLoopbackName = errors.New("use a name from 'lookupctl nodes'")
 
 // findFromHere is like find, but a loopback name means only an nsqd that runs on this machine or
 // announces a loopback address. An nsqd on any replica's machine may connect from such an address.
@@ -40,7 +40,8 @@ func (f *Fleet) findFromHere(ctx context.Context, all []Nsqd, name string) (*Nsq
 	candidates := slices.DeleteFunc(slices.Clone(all), isElsewhere)
 	n, err := find(candidates, name)
 	if n == nil && err == nil && len(candidates) < len(all) {
-		return nil, fmt.Errorf("%s %w; use a name from 'lookupctl nodes'", name, ErrNotHere)
+		return nil, fmt.Errorf("%s fits only an nsqd that does not seem to run on this machine; %w",
+			name, ErrLoopbackName)
 	}
 	return n, err
 }
