@@ -189,3 +189,24 @@ func TestNothingExpiresDuringAnOutage(t *testing.T) {
 		})
 	}
 }
+
+// Tombstones and drains last their full time, even if nothing records when they began.
+func TestUnknownAgeCountsAsNew(t *testing.T) {
+	r := newScriptedRegistry(t)
+	if now := time.Now(); TombstoneSetAt(r.State(), fsm.Event{Topic: "t"}).Before(now) {
+		t.Error("a tombstone without a record counts as old")
+	}
+	s := r.connect("a", 4150)
+	r.send(fsm.Drain("a:4151", ""), fsm.CloseSession(s))
+	const nearlyADay = 24*time.Hour - time.Second
+	ages := absenceAges(nil).advance(r.State(), nearlyADay).advance(r.State(), nearlyADay)
+	if due := ages.due(r.State()); len(due) > 0 {
+		t.Errorf("due: %+v", due)
+	}
+	s = r.connect("a", 4150)
+	ages = ages.advance(r.State(), time.Second)
+	r.send(fsm.CloseSession(s))
+	if due := ages.advance(r.State(), time.Hour).due(r.State()); len(due) > 0 {
+		t.Errorf("due after the nsqd was back: %+v", due)
+	}
+}

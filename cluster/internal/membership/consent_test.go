@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 )
@@ -46,6 +47,24 @@ func TestMayJoin(t *testing.T) {
 				t.Errorf("%s: cluster %s: %v", name, cluster, err)
 			}
 		}
+	}
+}
+
+// An address about which too little is known may lead to the right cluster.
+func TestNoConsentInDoubt(t *testing.T) {
+	r, locked := newReplica(t, nil), newReplica(t, nil)
+	locked.gets(t, encryptedKeys("b"))
+	for name, other := range map[string]gossip.Contact{
+		"a cluster that gossip does not list": {State: gossip.Responded, Cluster: "b"},
+		"encrypted gossip":                    r.Gossip.Peek(t.Context(), locked.Gossip.Address, keys.Ring{})[0],
+	} {
+		r.contacts = []gossip.Contact{other}
+		if r.reaches("a"); r.MayJoin(t.Context(), "a") == nil {
+			t.Errorf("it joins despite %s", name)
+		}
+	}
+	if clusterMayExist(gossip.Survey{}) == "" {
+		t.Error("it would found a cluster before it has checked its -join addresses")
 	}
 }
 

@@ -44,6 +44,22 @@ func TestMisdirectedHandshakesAreRejected(t *testing.T) {
 	}
 }
 
+// Only Raft makes a newcomer join the dialer's cluster, and only if the newcomer agrees.
+func TestWhichConnectionsInvite(t *testing.T) {
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p, declined := n.start(replica{id: "a", starting: true}), errors.New("declined")
+		p.Serve(Handlers{Invited: func(string) error { return declined }})
+		for _, kind := range []byte{KindRaft, KindJournal, KindCall, kindProbe} {
+			for _, target := range []string{"a", "x"} {
+				err := p.admit(request{kind: kind, from: Peer{"b", "c"}, target: target})
+				if errors.Is(err, declined) != (kind == KindRaft && target == "a") {
+					t.Errorf("kind %c for %s: got error %v", kind, target, err)
+				}
+			}
+		}
+	})
+}
+
 // A process on a copy of this replica's data path may probe it, but not connect to it.
 func TestCopyOfThisReplica(t *testing.T) {
 	simulate(t, func(t *testing.T, n *testNetwork) {
@@ -91,6 +107,7 @@ func TestHandshakesBeforeServe(t *testing.T) {
 	}{
 		"a member's call":   {KindCall, "c", false},
 		"Raft":              {KindRaft, "c", true},
+		"a journal":         {KindJournal, "c", true},
 		"a newcomer's call": {KindCall, "", true},
 	} {
 		simulateCase(t, name, func(t *testing.T, n *testNetwork) {

@@ -100,6 +100,13 @@ func TestNewReplicas(t *testing.T) {
 			},
 			delayed: "it has not accepted the cluster's keys",
 		},
+		"while the leader's data path has a copy": {
+			arrives: func(t *testing.T, l *leading) {
+				l.Newcomer(t, "new")
+				l.Membership = copied{}
+			},
+			delayed: "copied",
+		},
 		"too old": {
 			arrives:  saying(func(m *gossip.Member) { m.Format = 0 }),
 			rejected: "upgrade it to 0.2.0 first",

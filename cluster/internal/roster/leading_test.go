@@ -83,6 +83,11 @@ func (j joinAdvice) JoinsOtherCluster() string { return string(j) }
 
 func (joinAdvice) Copied() string { return "" }
 
+// copied implements Membership for a replica whose data path runs on another machine too.
+type copied struct{ joinAdvice }
+
+func (copied) Copied() string { return "copied" }
+
 // hasKeys gives the cluster an ID and keys.
 func (l *leading) hasKeys(t *testing.T) {
 	t.Helper()

@@ -100,7 +100,9 @@ func TestOnlyDeadServersAreRemoved(t *testing.T) {
 				}
 				l.RemoveDeadServer(t.Context(), id)
 				_, _ = l.handle(t.Context(), Request{Verb: verbRemove, ID: id, Force: true})
-				_ = l.prepareAdmission(t.Context(), l.Member("new", id), []string{id})
+				if l.prepareAdmission(t.Context(), l.Member("new", id), []string{id}) == nil {
+					t.Errorf("a second %s may be added", id)
+				}
 				l.newcomers.add(id, time.Now().Add(-newcomerTime))
 				l.settleNewcomers(t.Context())
 				l.wantServers(t, "[reader x y z]")
@@ -131,6 +133,9 @@ func TestDeadVoterIsNotMistakenForAnother(t *testing.T) {
 		l.newcomers.add("z.east", time.Now().Add(-newcomerTime))
 		l.settleNewcomers(t.Context())
 		l.RemoveDeadServer(t.Context(), "z.east")
+		l.DeadAfter = 0
+		l.Cuts("reader")
+		_ = l.promote(t.Context(), "reader") // A promotion that fails replaces nobody.
 		l.wantServers(t, "[reader y z.east]")
 	})
 }
@@ -202,19 +207,21 @@ func TestWhichVoterMakesRoom(t *testing.T) {
 	}
 }
 
-// A leader never removes itself. If its request to resign reaches it, it hands over instead.
+// A leader never removes itself. If its request to resign or leave reaches it, it hands over instead.
 func TestLeaderDoesNotResign(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := leads(t, "x", "y", "z")
-		l.DeadAfter = 0
-		if l.GiveUpSurplusVote(); !l.Terms.Term().Own {
-			t.Error("the leader tried to give up its vote")
-		}
-		_, err := l.handle(t.Context(), Request{Verb: verbResign, ID: "me"})
-		if !errors.Is(err, raft.ErrNotLeader) || l.Terms.Term().Own || !l.Servers.Voters()["me"] {
-			t.Errorf("error %v, leader %q, voters %v", err, l.Terms.Term().Leader, l.Servers.Voters())
-		}
-	})
+	for _, request := range []Request{{Verb: verbResign, ID: "me"}, {Verb: verbRemove, ID: "me", Leaving: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			l := leads(t, "x", "y", "z")
+			l.DeadAfter = 0
+			if l.GiveUpSurplusVote(); !l.Terms.Term().Own {
+				t.Error("the leader tried to give up its vote")
+			}
+			_, err := l.handle(t.Context(), request)
+			if !errors.Is(err, raft.ErrNotLeader) || l.Terms.Term().Own || !l.Servers.Voters()["me"] {
+				t.Errorf("error %v, leader %q, voters %v", err, l.Terms.Term().Leader, l.Servers.Voters())
+			}
+		})
+	}
 }
 
 // When all replicas stop at once, only the first gives up its vote.

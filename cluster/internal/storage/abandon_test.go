@@ -43,13 +43,23 @@ func TestAbandonKeepsACopy(t *testing.T) {
 }
 
 func TestNothingIsAbandonedWithoutACopy(t *testing.T) {
-	dir := storagetest.New(t)
-	if err := os.Mkdir(filepath.Join(dir, storage.KeysFile), 0o700); err != nil { // It cannot be copied.
-		t.Fatal(err)
-	}
-	trees.Unchanged(t, filepath.Join(dir, storage.IdentityFile), "a failed copy", func() {
-		if _, err := storage.Abandon(dir); err == nil {
-			t.Error("got no error")
+	for name, spoil := range map[string]func(dir string) bool{
+		"a file that cannot be read": func(dir string) bool {
+			return os.Mkdir(filepath.Join(dir, storage.KeysFile), 0o700) == nil
+		},
+		"a file that cannot be opened": func(dir string) bool {
+			return storage.TrySymlink(t, storage.KeysFile, filepath.Join(dir, storage.KeysFile))
+		},
+		"a damaged snapshot": func(dir string) bool {
+			return os.Mkdir(filepath.Join(dir, storage.SnapshotDir, "2-9-1"), 0o700) == nil
+		},
+	} {
+		if dir := storagetest.New(t); spoil(dir) {
+			trees.Unchanged(t, filepath.Join(dir, storage.IdentityFile), name, func() {
+				if _, err := storage.Abandon(dir); err == nil {
+					t.Errorf("%s: got no error", name)
+				}
+			})
 		}
-	})
+	}
 }

@@ -90,6 +90,30 @@ func TestIdentityThatCannotBeWritten(t *testing.T) {
 	}
 }
 
+// Neither a copy nor a deletion counts until it is synced.
+func TestCopyAndResetNeedTheirSyncs(t *testing.T) {
+	d, err := OpenDataPath(t.TempDir(), "r1", false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	id := d.ID
+	for _, failing := range []string{"copy", filepath.Join("copy", IdentityFile), "."} {
+		d.fsync = func(f *os.File) error {
+			if f.Name() == d.Path(failing) {
+				return errors.New("the disk is broken")
+			}
+			return nil
+		}
+		if failing != "." && d.copyTo("copy") == nil {
+			t.Errorf("the copy succeeded without a sync of %s", failing)
+		}
+	}
+	if err := d.reset(); err == nil || readIdentity(t, d.Dir).ID != id {
+		t.Errorf("the replica has a new ID before its old data is gone; error %v", err)
+	}
+}
+
 // Files of earlier releases have no checksum, so only their fields show that they are damaged.
 func TestMissingFields(t *testing.T) {
 	for _, c := range []struct {

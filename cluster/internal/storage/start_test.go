@@ -129,6 +129,7 @@ func TestDamagedIdentity(t *testing.T) {
 		"no object": {"[]", "move the files out of the data path"},
 		"no id":     {strings.Replace(string(whole), `"id"`, `"ID2"`, 1), "move the files out of the data path"},
 		"no name":   {strings.Replace(string(whole), `"name"`, `"name2"`, 1), "move the files out of the data path"},
+		"to reset":  {strings.Replace(string(whole), `"id"`, `"reset": true, "id"`, 1), "corrupt"},
 		"newer":     {strings.Replace(string(whole), `"format": 1`, `"format": 2`, 1), "upgrade"},
 		"far newer": {`{"format": 9, "id": {"all": "else"}, "name": ["differs"]}`, "upgrade"},
 	} {

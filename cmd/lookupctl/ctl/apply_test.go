@@ -199,4 +199,12 @@ func TestPruneDeletesNothingHeldAfterAFailedRead(t *testing.T) {
 			}
 		}
 	}
+	for _, route := range []string{"GET /nodes", "GET /cluster/nsqds", missingRoute} {
+		a := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
+		a.set(route, reply(http.StatusInternalServerError, `{"message":"FAILED"}`))
+		r := lookupctl(t, a, "apply", "--prune", "--skip-nsqds", "-f", writeFile(t, "[topics]\nt = []"))
+		if posted := a.asked("POST"); len(posted) > 0 || !strings.Contains(r.stderr.String(), "nothing was changed") {
+			t.Errorf("%s fails: posted %q: %s", route, posted, &r.stderr)
+		}
+	}
 }

@@ -244,3 +244,25 @@ func TestMembershipChangeThroughANameWithSeveralAddresses(t *testing.T) {
 		}
 	}
 }
+
+// The name may lead to several replicas, so leave must not go ahead without the check.
+func TestLeaveWhenTheNameStopsResolving(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1)
+		simulatedHosts.Store(t, network.Add("operator", "10.0.0.1").Host())
+		defer simulatedHosts.Delete(t)
+		network.SetName("lookup", "10.0.0.4")
+		l, err := network.Add("r4", "10.0.0.4").Host().Listen("tcp", ":4161")
+		if err != nil {
+			t.Fatal(err)
+		}
+		r4 := serveAt(t, l, routes{"GET /cluster/status": func(w http.ResponseWriter, r *http.Request) {
+			network.SetName("lookup")
+			statusOfR4("4", "c1", "voter", "")(w, r)
+		}})
+		r := new(run).do(t, "--addr", "lookup", "leave", "--force")
+		if posted := r4.asked("POST"); len(posted) > 0 || !strings.Contains(r.stderr.String(), "leads to one replica") {
+			t.Errorf("posted %q: %s", posted, &r.stderr)
+		}
+	})
+}

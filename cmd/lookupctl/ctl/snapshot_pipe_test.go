@@ -83,6 +83,10 @@ func TestSaveToStandardOutputByName(t *testing.T) {
 	defer func() { _ = stdout.Close() }()
 	args := []string{"--addr", saves(t, ok(string(whole))).URL, "snapshot", "save", stdout.Name()}
 	code := Run(t.Context(), args, nil, nil, stdout, io.Discard)
+	args[len(args)-1] = snapshotFile(t)
+	if Run(t.Context(), args, nil, nil, stdout, io.Discard) == 0 {
+		t.Error("another file was taken for standard output")
+	}
 	if got, err := os.ReadFile(stdout.Name()); code != 0 || !bytes.Equal(got, whole) {
 		t.Errorf("exit code %d, output %q, %v", code, got, err)
 	}

@@ -221,7 +221,11 @@ func TestRenewThatCannotWriteTheKey(t *testing.T) {
 	dir := t.TempDir()
 	new(run).do(t, "tls", "init", "r1", "--dir", dir)
 	trees.AddBystanders(t, dir, "r1-key.pem.new/in the way")
-	trees.Unchanged(t, dir, "a failed renewal", func() { new(run).do(t, "tls", "renew", "--dir", dir) })
+	trees.Unchanged(t, dir, "a failed renewal", func() {
+		if r := new(run).do(t, "tls", "renew", "--dir", dir); r.code != 1 {
+			t.Errorf("exit code %d", r.code)
+		}
+	})
 }
 
 // A certificate from an old CA lasts only as long as that CA.
