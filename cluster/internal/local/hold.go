@@ -93,7 +93,8 @@ type withdrawnAddition struct {
 
 // withdrawAdditions withdraws and returns the queued changes that add a name on behalf of an nsqd. It
 // also withdraws each Settle, which would drop the orphans that still have those names. What a
-// pending write needs stays queued, unless it has been deleted. The durable names are kept either way.
+// pending write needs stays queued, unless it could outlast a deletion that the view has shown. The
+// durable names are kept either way.
 func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdrawnAddition) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -104,11 +105,10 @@ func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdra
 			continue
 		}
 		n := nameIn(q)
-		surviving := writes.surviving(n, q.Number)
-		if kept := surviving.durablePart(); kept.topic != "" {
+		if kept := writes.surviving(n, q.Number).durablePart(); kept.topic != "" {
 			ss.durable.add(kept, ss.queuedBy(q.Number))
 		}
-		if s == nil || !writes.needs(s) || surviving != n {
+		if s == nil || !writes.needs(s) || writes.shownOnly().surviving(n, q.Number) != n {
 			withdrawn = append(withdrawn, withdrawnAddition{s, n})
 			ss.journal.Withdraw(q.Number)
 		}

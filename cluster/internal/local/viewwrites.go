@@ -95,6 +95,8 @@ func (s *State) end(w *write) {
 type pendingWrites struct {
 	// deletions maps each deletion to the newest change that precedes it.
 	deletions map[fsm.Deletion]uint64
+	// shown holds those of the deletions that the view has shown, and that may never commit.
+	shown map[fsm.Deletion]uint64
 	// nsqds holds the addresses that the pending writes name; see namesNsqd.
 	nsqds map[string]bool
 }
@@ -109,16 +111,25 @@ func (s *State) allWrites() pendingWrites { return s.selectWrites(func(*write) b
 
 // selectWrites describes the writes for which chosen returns true. The caller must hold s.mu.
 func (s *State) selectWrites(chosen func(*write) bool) pendingWrites {
-	all := pendingWrites{deletions: make(map[fsm.Deletion]uint64), nsqds: make(map[string]bool)}
+	all := pendingWrites{
+		deletions: make(map[fsm.Deletion]uint64),
+		shown:     make(map[fsm.Deletion]uint64),
+		nsqds:     make(map[string]bool),
+	}
 	for _, w := range s.writes {
 		if d, ok := deletionOf(w.Change); ok && chosen(w) {
 			all.deletions[d] = w.follows
+			if !w.shownAt.IsZero() {
+				all.shown[d] = w.follows
+			}
 		} else if namesNsqd(w.Change) && w.pending {
 			all.nsqds[w.Name] = true
 		}
 	}
 	return all
 }
+
+func (all pendingWrites) shownOnly() pendingWrites { return pendingWrites{deletions: all.shown} }
 
 // needs reports whether a write depends on the registrations of a session.
 func (all pendingWrites) needs(s *Session) bool {
@@ -155,10 +166,10 @@ func (s *State) showLocally(w *write) bool {
 	if s.view == nil {
 		return false
 	}
+	s.show(w)
 	if _, deletes := deletionOf(w.Change); deletes && len(s.pendingWrites().nsqds) > 0 {
 		s.cfg.Sessions.holdQueued(s.allWrites()) // Those nsqds still have their REGISTERs queued.
 	}
-	s.show(w)
 	return true
 }
 

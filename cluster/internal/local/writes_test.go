@@ -250,6 +250,25 @@ func TestPendingTombstoneDoesNotUndoADeletion(t *testing.T) {
 	}
 }
 
+// A deletion that commits in time follows the REGISTER, which the tombstone needs for its topic.
+func TestPendingDeletionLeavesATombstoneItsTopic(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		time.Sleep(period)
+		r.setConnected(false)
+		r.register(s, "orders", "billing")
+		time.AfterFunc(After/2, func() { _ = r.Write(r.t.Context(), fsm.Tombstone("orders", nodeOf(1))) })
+		time.AfterFunc(After+5*period, func() { r.setConnected(true) })
+		if err := r.Write(r.t.Context(), fsm.DeleteChannel("orders", "billing")); err != nil {
+			t.Errorf("the deletion: %v", err)
+		}
+		time.Sleep(time.Second)
+		if got := r.cfg.Registry.State().Counts(); got.Tombstones != 1 || got.Channels != 0 {
+			t.Errorf("got %+v, want a tombstone and no channel", got)
+		}
+	})
+}
+
 func TestCommitState(t *testing.T) {
 	run(t, func(r *replica) {
 		expect := func(after time.Duration, state api.CommitState, cause api.CommitCause) {
