@@ -16,6 +16,7 @@ func (e *enrollment) test(ctx context.Context, before []api.Session) error {
 	if len(probes) == 0 {
 		return nil
 	}
+	isUnwanted := func(address string) bool { return slices.Contains(e.unwanted, address) }
 	isNew := func(s api.Session) bool { return !slices.Contains(before, s) }
 	// A probe adds a session. A new one that is alone is a reconnect, perhaps through an old address.
 	hasProbe := func(live []api.Session) bool { return len(live) > 1 && slices.ContainsFunc(live, isNew) }
@@ -28,12 +29,12 @@ func (e *enrollment) test(ctx context.Context, before []api.Session) error {
 		case err != nil:
 			return false, err
 		case info.StartTime != e.info.StartTime: // All its sessions are new, so they prove nothing.
-			return true, fmt.Errorf("nsqd %s has restarted, so its old addresses were kept; "+
-				"try again, and if that fails, %w", e.Node, ErrNotConnected)
-		case slices.Equal(Without(e.After, e.unwanted), e.After): // Another run has done the removal.
+			return true, fmt.Errorf("nsqd %s %w, so nothing was removed; try again, and if that fails, %w",
+				e.Node, errRestarted, ErrNotConnected)
+		case !slices.ContainsFunc(e.After, isUnwanted): // Another run has done the removal.
 			return true, nil
 		}
-		// A run that fails removes everyone's probes, so they may have to be added more than once.
+		// Each poll adds any missing probes for the next, because a run that fails removes everyone's.
 		if err := e.set(ctx, union(e.After, probes)); err != nil {
 			return true, err
 		}
