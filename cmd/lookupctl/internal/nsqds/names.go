@@ -29,7 +29,7 @@ func Names(all []Nsqd) (names []string) {
 	return names
 }
 
-// ErrLoopbackName means that an nsqd connects from a loopback address, but that this name may not mean it.
+// ErrLoopbackName means that a loopback name was refused because it could select the wrong nsqd.
 var ErrLoopbackName = errors.New("use a name from 'lookupctl nodes'")
 
 // findFromHere is like find, but a loopback name means only an nsqd that runs on this machine or
