@@ -106,6 +106,7 @@ func TestParametersThatWouldNarrowARequest(t *testing.T) {
 		{"/cluster/leave?force=true&name=r1&id=2", "", true},
 		{"/cluster/leave?force=true&name=r2&id=1", "", true},
 		{"/cluster/leave?force=true&id=10", "", true},
+		{"/cluster/leave?force=true&name=*.example.com", "", true},
 		{"/cluster/leave?force=true&id=2", "", true},
 		{"/cluster/leave?force=true&dry_run=true", "", true},
 		{"/cluster/leave?force=true&name=r1.example.com&id=1&dry_run=false&other=x", "", false},

@@ -157,6 +157,23 @@ func TestNearMissesGrantNothing(t *testing.T) {
 	}
 }
 
+// A certificate's name is compared as a whole, and neither side is a pattern.
+func TestCertificateNamesHaveNoWildcards(t *testing.T) {
+	names := strings.Fields("ops.example.com *.example.com * ops example.com a.ops.example.com ops.example.org")
+	for _, listed := range names {
+		f, _ := open(t, fmt.Sprintf("entry = [{name='a', may=['read'], certificate=%q}]", listed))
+		for _, shown := range names {
+			subject := pkix.Name{CommonName: shown}
+			for _, c := range []*x509.Certificate{{DNSNames: []string{shown}}, {Subject: subject}} {
+				caller, _ := f.Identify(Credentials{Certificate: c}, time.Now())
+				if allowed := caller.May(Read) == nil; allowed != (shown == listed) {
+					t.Errorf("%s passes for %s: %t", shown, listed, allowed)
+				}
+			}
+		}
+	}
+}
+
 func TestEveryKindOfEntryExpires(t *testing.T) {
 	end := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	who := Credentials{Certificate: &x509.Certificate{DNSNames: []string{"a"}}, Address: netip.IPv6Loopback()}

@@ -119,7 +119,7 @@ func TestDeadVoterIsNotMistakenForAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z.east")
 		l.Kills(t, "z.east")
-		for _, name := range []string{"z", "z.east2", "z.west", "Z.EAST", "east"} {
+		for _, name := range []string{"z", "z.east2", "z.west", "Z.EAST", "east", "*.east"} {
 			for _, target := range [][2]string{{name, ""}, {"", name}, {name, "z.east"}} {
 				if _, err := l.Remove(t.Context(), target[0], target[1]); !errors.Is(err, api.ErrNoSuchReplica) {
 					t.Errorf("name and ID %q: error %v", target, err)
