@@ -30,7 +30,8 @@ func earlierCopies(deletion history.Record, records []history.Record) (copies []
 	return copies
 }
 
-// isNextCopy reports whether r repeats a request at a further replica.
+// isNextCopy reports whether r repeats a request at a further replica, or at an nsqd, which then
+// unregisters an ephemeral topic.
 func isNextCopy(r history.Record, copies []history.Record) bool {
 	if len(copies) == 0 {
 		return false
@@ -38,7 +39,8 @@ func isNextCopy(r history.Record, copies []history.Record) bool {
 	last := copies[len(copies)-1]
 	sameReplica := func(c history.Record) bool { return c.Replica == r.Replica }
 	return r.Kind == last.Kind && r.Topic == last.Topic && !r.Pruned && !last.Pruned &&
-		r.Time.Sub(last.Time).Abs().Seconds() <= maxCopyGapSeconds && !slices.ContainsFunc(copies, sameReplica)
+		r.Time.Sub(last.Time).Abs().Seconds() <= maxCopyGapSeconds &&
+		(r.Producer != (history.Producer{}) || !slices.ContainsFunc(copies, sameReplica))
 }
 
 // merge adds what another copy of the deletion removed.

@@ -26,8 +26,7 @@ func TestLastRemovalJoinsOnlyCopies(t *testing.T) {
 		"t create prune +new b":           "t t/new(held)",
 		"t +old b +new - prune":           "t t/new",
 		"e#ephemeral +old a b c + -":      "e#ephemeral/old(held)",
-		"e#ephemeral +old a + - + -":      "e#ephemeral/old(held)",
-		"e#ephemeral +old - prune + -":    "e#ephemeral/old",
+		"e#ephemeral +old - prune + -":    "",
 		"e#ephemeral +old a + - +new b c": "e#ephemeral/new(held) e#ephemeral/old(held)",
 	} {
 		l := newTape(t)
