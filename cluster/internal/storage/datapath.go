@@ -169,7 +169,8 @@ func (d *DataPath) RemoveLeftovers() error {
 	}
 	for _, name := range dirs {
 		path := filepath.Join(d.Path(SnapshotDir), name)
-		if strings.HasSuffix(name, tempSuffix) || isRemains(path) {
+		id, isTemporary := strings.CutSuffix(name, tempSuffix)
+		if _, isSnapshot := parseSnapshotName(id); (isSnapshot && isTemporary) || isRemains(path) {
 			if err := os.RemoveAll(path); err != nil {
 				return DataError(d.Dir, "cannot remove an unfinished snapshot: %w: %s", err, CheckDisk)
 			}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -110,6 +111,9 @@ type snapshotName struct{ term, index, made uint64 }
 func parseSnapshotName(dir string) (n snapshotName, ok bool) {
 	parts := strings.Split(dir, "-")
 	if len(parts) != 3 {
+		return n, false
+	}
+	if _, err := time.Parse(time.DateOnly, dir); err == nil { // Operators name their directories by date.
 		return n, false
 	}
 	for i, to := range []*uint64{&n.term, &n.index, &n.made} {

@@ -22,5 +22,5 @@ func AddSnapshotBystanders(t testing.TB, dir string) {
 	t.Helper()
 	trees.AddBystanders(t, filepath.Join(dir, storage.SnapshotDir), "registry.snap", "notes.tmp", "0-0-1",
 		"foreign/notes", "before-upgrade-2/notes", "1-1/notes", "1-1-1-1/notes", "1-1-1.bak/state.bin",
-		"1-1-1.tmp.bak/state.bin")
+		"1-1-1.tmp.bak/state.bin", "work.tmp/notes", "2024-12-31/notes")
 }
