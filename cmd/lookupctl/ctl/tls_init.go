@@ -95,6 +95,10 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 	if _, err := os.Stat(filepath.Join(dir, caFile)); err == nil {
 		return nil, fmt.Errorf("%s contains %s but not its key %s", dir, caFile, caKeyFile)
 	}
+	if _, err := os.Stat(filepath.Join(dir, caKeyFile)); err == nil {
+		return nil, fmt.Errorf("%s contains %s but not %s; copy that from a replica, or remove the key to start over",
+			dir, caKeyFile, caFile)
+	}
 	ca, pair, err := certs.NewAuthority("raftlookupd CA "+now.UTC().Format(time.DateOnly), now)
 	if err != nil {
 		return nil, err

@@ -157,6 +157,10 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 	base := t.TempDir()
 	new(run).do(t, "tls", "init", "r1,10.0.0.1,fd00::1", "r10", "--client", "ci", "--dir", base)
 	trees.AddBystanders(t, base, "r1.pem.bak", "old/r1.pem")
+	ca := trees.Read(t, base)[filepath.Join(base, caFile)]
+	if err := os.WriteFile(filepath.Join(base, "old-ca.pem"), []byte(ca), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	const r1 = "r1-key.pem r1.pem r1.tar"
 	for _, c := range []struct {
 		command, missing, damaged string
@@ -170,6 +174,7 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		{command: "renew r1", changed: r1},
 		{command: "renew", changed: "ci-key.pem ci.pem " + r1 + " r10-key.pem r10.pem r10.tar"},
 		{command: "init r2", missing: caKeyFile, code: 1},
+		{command: "init r2", missing: caFile, code: 1},
 		{command: "init r2", damaged: caKeyFile, code: 1},
 		{command: "init r2", damaged: caFile, code: 1},
 		{command: "init r1", damaged: "r1.pem", code: 1},
