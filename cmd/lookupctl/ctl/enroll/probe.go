@@ -29,8 +29,8 @@ func (e *enrollment) test(ctx context.Context, before []api.Session) error {
 		case err != nil:
 			return false, err
 		case info.StartTime != e.info.StartTime: // All its sessions are new, so they prove nothing.
-			return true, fmt.Errorf("nsqd %s %w, so nothing was removed; try again, and if that fails, %w",
-				e.Node, errRestarted, ErrNotConnected)
+			return true, fmt.Errorf("nsqd %s %w, and has the addresses of its flags; "+
+				"try again, and if that fails, %w", e.Node, errRestarted, ErrNotConnected)
 		case !slices.ContainsFunc(e.After, isUnwanted): // Another run has done the removal.
 			return true, nil
 		}
