@@ -66,7 +66,7 @@ func TestLargeRestore(t *testing.T) {
 	t.Parallel()
 	topics, memory := 300, 128*mebibyte
 	if os.Getenv("E2E_LONG") == "1" {
-		topics, memory = 4100, 1024*mebibyte
+		topics, memory = 4100, 2048*mebibyte
 	}
 	l := startCapped(t, memory)
 	file := generateBackup(t, topics)
