@@ -35,6 +35,8 @@ func readAuthority(dir string) (*certs.Authority, error) {
 	return ca, nil
 }
 
+var errIsAuthority = errors.New("is the certificate of a CA, and was left alone")
+
 // readLeaf returns the name and hosts of a certificate in dir.
 func readLeaf(dir, name string) (certs.Leaf, error) {
 	file, err := pemfile.Read(filepath.Join(dir, name+".pem"))
@@ -44,6 +46,9 @@ func readLeaf(dir, name string) (certs.Leaf, error) {
 	all, err := certs.Parse([]byte(file.Text))
 	if err != nil {
 		return certs.Leaf{}, fmt.Errorf("read %s: %w", name+".pem", err)
+	}
+	if all[0].IsCA {
+		return certs.Leaf{}, fmt.Errorf("%s.pem %w", name, errIsAuthority)
 	}
 	return certs.Leaf{Name: all[0].Subject.CommonName, Hosts: certs.Hosts(all[0])}, nil
 }

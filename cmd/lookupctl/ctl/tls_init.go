@@ -96,7 +96,7 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 		return nil, fmt.Errorf("%s contains %s but not its key %s", dir, caFile, caKeyFile)
 	}
 	if _, err := os.Stat(filepath.Join(dir, caKeyFile)); err == nil {
-		return nil, fmt.Errorf("%s contains %s but not %s; copy that from a replica, or remove the key to start over",
+		return nil, fmt.Errorf("%s contains %s but not %s; copy that from a replica, or use an empty directory",
 			dir, caKeyFile, caFile)
 	}
 	ca, pair, err := certs.NewAuthority("raftlookupd CA "+now.UTC().Format(time.DateOnly), now)

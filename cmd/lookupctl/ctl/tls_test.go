@@ -183,6 +183,8 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		{command: "renew", missing: caKeyFile, code: 1},
 		{command: "renew r1", missing: "r1.pem", code: 1},
 		{command: "renew r1", damaged: "r1.pem", code: 1},
+		{command: "renew old-ca", code: 1},
+		{command: "init old-ca", code: 1},
 		{command: "renew r*", code: 1},
 		{command: "init --client r1", code: 2},
 		{command: "init ca", code: 2},
