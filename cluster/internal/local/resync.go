@@ -1,6 +1,7 @@
 package local
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -54,7 +55,7 @@ func (ss *Sessions) repair(state *fsm.State, restored func(*inspected, name) boo
 	for _, session := range ss.All() {
 		s := &inspected{Session: session}
 		s.mu.Lock()
-		marks := len(s.deleted)
+		marked := maps.Clone(s.deleted)
 		for n := range s.deleted {
 			if restored(s, n) && n.existsIn(state) {
 				delete(s.deleted, n)
@@ -62,8 +63,10 @@ func (ss *Sessions) repair(state *fsm.State, restored func(*inspected, name) boo
 		}
 		var err error
 		// A session that the state lacks is yet to be applied, with all its names that had no mark.
-		if (known[s.number] || len(s.deleted) < marks) && !s.closed {
-			err = s.repair(state, restored)
+		if (known[s.number] || len(s.deleted) < len(marked)) && !s.closed {
+			err = s.repair(state, func(s *inspected, n name) bool {
+				return (known[s.number] || marked[n]) && restored(s, n)
+			})
 		}
 		s.mu.Unlock()
 		if err != nil {

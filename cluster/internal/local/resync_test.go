@@ -184,6 +184,28 @@ func TestSnapshotCoversTheUndeleteOfAnOnlySession(t *testing.T) {
 	}
 }
 
+// The registry has dropped the session, and so lacks all its topics. Only one of them has been undeleted.
+func TestSnapshotCoversTheUndeleteOfADroppedSession(t *testing.T) {
+	for _, deletion := range []fsm.Change{fsm.DeleteTopic("mistake"), fsm.DeleteChannel("mistake", "billing")} {
+		run(t, func(r *replica) {
+			s := r.connect(1)
+			r.register(s, "orders", "retired")
+			r.register(s, "mistake", "billing")
+			time.Sleep(period)
+			r.atPeerTogether(fsm.DeleteChannel("orders", "retired"), deletion)
+			r.isolate()
+			r.command(fsm.LoseReplica(r.cfg.Journal.ID(), r.cfg.Journal.Incarnation()))
+			r.command(fsm.ExpireReplica(r.cfg.Journal.ID(), r.cfg.Journal.Incarnation()))
+			r.undeleteChannel("mistake", "billing")
+			r.installSnapshot()
+			r.setConnected(true)
+			r.expectRegistered(s, name{"mistake", "billing"}, true)
+			r.expectRegistered(s, name{topic: "orders"}, true)
+			r.expectChannels("orders")
+		})
+	}
+}
+
 // A deletion that is the very next change of the journal is later than a resync that is applied now.
 func TestResyncKeepsTheMarkOfTheNextDeletion(t *testing.T) {
 	run(t, func(r *replica) {
