@@ -35,7 +35,7 @@ func readAuthority(dir string) (*certs.Authority, error) {
 	return ca, nil
 }
 
-var errIsAuthority = errors.New("is the certificate of a CA, and was left alone")
+var errIsAuthority = errors.New("is the certificate of a CA; move it away to reuse its name")
 
 // readLeaf returns the name and hosts of a certificate in dir.
 func readLeaf(dir, name string) (certs.Leaf, error) {
