@@ -64,7 +64,7 @@ func (ss *Sessions) repair(state *fsm.State, restored func(*inspected, name) boo
 		var err error
 		// A session that the state lacks is yet to be applied, with all its names that had no mark.
 		if (known[s.number] || len(s.deleted) < len(marked)) && !s.closed {
-			err = s.repair(state, func(s *inspected, n name) bool {
+			err = s.repair(state, known[s.number], func(s *inspected, n name) bool {
 				return (known[s.number] || marked[n]) && restored(s, n)
 			})
 		}
@@ -75,7 +75,7 @@ func (ss *Sessions) repair(state *fsm.State, restored func(*inspected, name) boo
 	}
 }
 
-func (s *inspected) repair(state *fsm.State, restored func(*inspected, name) bool) (err error) {
+func (s *inspected) repair(state *fsm.State, isKnown bool, restored func(*inspected, name) bool) (err error) {
 	register := func(n name) {
 		if err == nil {
 			err = s.appendAcked(fsm.Register(0, n.topic, n.channel))
@@ -87,7 +87,7 @@ func (s *inspected) repair(state *fsm.State, restored func(*inspected, name) boo
 		rejoins := missing(t) && (t.existsIn(state) || fsm.IsEphemeral(topic))
 		if rejoins {
 			register(t)
-		} else if s.deleted[t] || s.hasLost(state, t) {
+		} else if s.deleted[t] || (isKnown && s.hasLost(state, t)) {
 			continue
 		}
 		for _, channel := range channels {

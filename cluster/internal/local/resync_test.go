@@ -206,6 +206,25 @@ func TestSnapshotCoversTheUndeleteOfADroppedSession(t *testing.T) {
 	}
 }
 
+// A dropped session has not lost its topic to a deletion, so a resync still covers that topic's channels.
+func TestResyncOfADroppedSession(t *testing.T) {
+	run(t, func(r *replica) {
+		s := r.connect(1)
+		for _, channel := range []string{"billing", "retired", "tail#ephemeral"} {
+			r.register(s, "orders", channel)
+			time.Sleep(period)
+			r.atPeer(fsm.DeleteChannel("orders", channel))
+		}
+		r.isolate()
+		r.command(fsm.LoseReplica(r.cfg.Journal.ID(), r.cfg.Journal.Incarnation()))
+		r.command(fsm.ExpireReplica(r.cfg.Journal.ID(), r.cfg.Journal.Incarnation()))
+		r.undeleteChannel("orders", "billing")
+		r.setConnected(true)
+		r.expectRegistered(s, name{"orders", "billing"}, true)
+		r.expectChannels("orders", "billing", "tail#ephemeral")
+	})
+}
+
 // A deletion that is the very next change of the journal is later than a resync that is applied now.
 func TestResyncKeepsTheMarkOfTheNextDeletion(t *testing.T) {
 	run(t, func(r *replica) {
