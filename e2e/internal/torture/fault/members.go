@@ -81,7 +81,8 @@ func (s *Scene) join(ctx context.Context) (err error) {
 	return err
 }
 
-// leave makes the spare replica leave the cluster, and stops it.
+// leave makes the spare replica leave the cluster, and stops it. Every replica must confirm that, so
+// leave restarts any that another fault has ended.
 func (s *Scene) leave() error {
 	ctx := context.Background()
 	_, err := fleet.Until(ctx, s.Longest+changeTimeout, func() error {
@@ -89,7 +90,7 @@ func (s *Scene) leave() error {
 			return nil
 		}
 		_, err := s.spare.Lookupctl(ctx, "leave", "--timeout", "20s")
-		return errors.Join(errors.New("some replicas still list the spare one"), err)
+		return errors.Join(errors.New("some replicas still list the spare one"), err, s.Revive())
 	})
 	s.spare.Process.Kill()
 	return err
@@ -113,6 +114,9 @@ func (s *Scene) remove(ctx context.Context, dead *fleet.Replica) error {
 		}
 		tries++
 		_, err := others[tries%len(others)].Lookupctl(ctx, "remove", dead.Name())
+		if err != nil { // Another fault may have ended a replica that must confirm the removal.
+			err = errors.Join(err, s.Revive())
+		}
 		return err
 	})
 	return err
