@@ -112,10 +112,11 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 // issueNew issues a certificate, unless a certificate with that name exists and already covers all
 // of the hosts. A reissued certificate also keeps its previous hosts.
 func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
-	if err := checkFileName(l.Name); err != nil {
+	fileName := l.Name // An existing file may hold a certificate with another name.
+	if err := checkFileName(fileName); err != nil {
 		return err
 	}
-	switch old, err := readLeaf(dir, l.Name); {
+	switch old, err := readLeaf(dir, fileName); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return err
@@ -140,5 +141,5 @@ func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) erro
 	if err != nil {
 		return err
 	}
-	return writePair(dir, l.Name, pair)
+	return writePair(dir, fileName, pair)
 }

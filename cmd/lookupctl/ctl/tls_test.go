@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -220,6 +221,32 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		}
 		if leaf, _ := readLeaf(dir, "ci"); len(leaf.Hosts) > 0 {
 			t.Errorf("%+v: the client covers %q", c, leaf.Hosts)
+		}
+	}
+}
+
+// A file's name can differ from the name in its certificate, as a bundle's replica.pem does.
+func TestReissueOfACopyLeavesTheOriginal(t *testing.T) {
+	for _, command := range []string{"init copy,10.0.0.2", "renew copy"} {
+		dir := t.TempDir()
+		new(run).do(t, "tls", "init", "r1", "--dir", dir)
+		original := trees.Read(t, dir)
+		cert, key := original[filepath.Join(dir, "r1.pem")], original[filepath.Join(dir, "r1-key.pem")]
+		if err := writePair(dir, "copy", certs.Pair{Cert: []byte(cert), Key: []byte(key)}); err != nil {
+			t.Fatal(err)
+		}
+		r := new(run).do(t, append(strings.Fields("tls "+command), "--dir", dir)...)
+		after := trees.Read(t, dir)
+		if r.code != 0 || after[filepath.Join(dir, "copy.pem")] == cert {
+			t.Errorf("%s did not reissue the copy: exit code %d: %s", command, r.code, &r.stderr)
+		}
+		if leaf, err := readLeaf(dir, "copy"); err != nil || leaf.Name != "r1" {
+			t.Errorf("%s: the copy is for %q, want r1: %v", command, leaf.Name, err)
+		}
+		for path, content := range original {
+			if after[path] != content {
+				t.Errorf("%s changed %s", command, filepath.Base(path))
+			}
 		}
 	}
 }
