@@ -112,11 +112,10 @@ func openAuthority(dir string, now time.Time) (*certs.Authority, error) {
 // issueNew issues a certificate, unless a certificate with that name exists and already covers all
 // of the hosts. A reissued certificate also keeps its previous hosts.
 func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) error {
-	fileName := l.Name // An existing file may hold a certificate with another name.
-	if err := checkFileName(fileName); err != nil {
+	if err := checkFileName(l.Name); err != nil {
 		return err
 	}
-	switch old, err := readLeaf(dir, fileName); {
+	switch old, err := readLeaf(dir, l.Name); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return err
@@ -135,11 +134,15 @@ func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) erro
 		if len(old.Hosts) == had {
 			return nil
 		}
+		if old.Name != l.Name {
+			return fmt.Errorf("%s.pem lacks %s, but was issued to %q; move it and its key away to get a new one",
+				l.Name, strings.Join(old.Hosts[had:], ", "), old.Name)
+		}
 		l = old
 	}
 	pair, err := ca.Issue(l, now)
 	if err != nil {
 		return err
 	}
-	return writePair(dir, fileName, pair)
+	return writePair(dir, l.Name, pair)
 }

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -158,11 +157,13 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 	base := t.TempDir()
 	new(run).do(t, "tls", "init", "r1,10.0.0.1,fd00::1", "r10", "--client", "ci", "--dir", base)
 	trees.AddBystanders(t, base, "r1.pem.bak", "old/r1.pem")
-	ca := trees.Read(t, base)[filepath.Join(base, caFile)]
-	if err := os.WriteFile(filepath.Join(base, "old-ca.pem"), []byte(ca), 0o644); err != nil {
-		t.Fatal(err)
+	files := trees.Read(t, base)
+	for from, to := range map[string]string{caFile: "old-ca.pem", "r1.pem": "copy.pem", "r1-key.pem": "copy-key.pem"} {
+		if err := os.WriteFile(filepath.Join(base, to), []byte(files[filepath.Join(base, from)]), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	const r1 = "r1-key.pem r1.pem r1.tar"
+	const r1, copied = "r1-key.pem r1.pem r1.tar", "copy-key.pem copy.pem copy.tar"
 	for _, c := range []struct {
 		command, missing, damaged string
 		code                      int
@@ -173,7 +174,8 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		{command: "init r1,10.0.0.2", changed: r1},
 		{command: "init --client r", changed: "r-key.pem r.pem"},
 		{command: "renew r1", changed: r1},
-		{command: "renew", changed: "ci-key.pem ci.pem " + r1 + " r10-key.pem r10.pem r10.tar"},
+		{command: "renew copy", changed: copied},
+		{command: "renew", changed: "ci-key.pem ci.pem " + copied + " " + r1 + " r10-key.pem r10.pem r10.tar"},
 		{command: "init r2", missing: caKeyFile, code: 1},
 		{command: "init r2", missing: caFile, code: 1},
 		{command: "init r2", damaged: caKeyFile, code: 1},
@@ -186,6 +188,7 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		{command: "renew r1", damaged: "r1.pem", code: 1},
 		{command: "renew old-ca", code: 1},
 		{command: "init old-ca", code: 1},
+		{command: "init copy,10.0.0.2", code: 1},
 		{command: "renew r*", code: 1},
 		{command: "init --client r1", code: 2},
 		{command: "init ca", code: 2},
@@ -221,32 +224,6 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		}
 		if leaf, _ := readLeaf(dir, "ci"); len(leaf.Hosts) > 0 {
 			t.Errorf("%+v: the client covers %q", c, leaf.Hosts)
-		}
-	}
-}
-
-// A file's name can differ from the name in its certificate, as a bundle's replica.pem does.
-func TestReissueOfACopyLeavesTheOriginal(t *testing.T) {
-	for _, command := range []string{"init copy,10.0.0.2", "renew copy"} {
-		dir := t.TempDir()
-		new(run).do(t, "tls", "init", "r1", "--dir", dir)
-		original := trees.Read(t, dir)
-		cert, key := original[filepath.Join(dir, "r1.pem")], original[filepath.Join(dir, "r1-key.pem")]
-		if err := writePair(dir, "copy", certs.Pair{Cert: []byte(cert), Key: []byte(key)}); err != nil {
-			t.Fatal(err)
-		}
-		r := new(run).do(t, append(strings.Fields("tls "+command), "--dir", dir)...)
-		after := trees.Read(t, dir)
-		if r.code != 0 || after[filepath.Join(dir, "copy.pem")] == cert {
-			t.Errorf("%s did not reissue the copy: exit code %d: %s", command, r.code, &r.stderr)
-		}
-		if leaf, err := readLeaf(dir, "copy"); err != nil || leaf.Name != "r1" {
-			t.Errorf("%s: the copy is for %q, want r1: %v", command, leaf.Name, err)
-		}
-		for path, content := range original {
-			if after[path] != content {
-				t.Errorf("%s changed %s", command, filepath.Base(path))
-			}
 		}
 	}
 }
