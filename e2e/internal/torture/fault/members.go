@@ -34,7 +34,7 @@ func enlarge(s *Scene, r *rand.Rand) Fault {
 		What:     what,
 		Replicas: []string{s.SpareName()},
 		Joins:    true,
-		Begin:    func(ctx context.Context) (func() error, error) { return end, s.join(ctx) },
+		Begin:    func(ctx context.Context) (func() error, error) { return end, s.join(ctx, s.Replicas) },
 	}
 }
 
@@ -48,7 +48,7 @@ func replace(s *Scene, r *rand.Rand) Fault {
 		Replicas: []string{victim.Name()},
 		Begin: func(ctx context.Context) (func() error, error) {
 			s.kill(victim)
-			err := s.join(ctx)
+			err := s.join(ctx, s.Others(victim))
 			if err == nil {
 				err = s.remove(ctx, victim)
 			}
@@ -57,8 +57,9 @@ func replace(s *Scene, r *rand.Rand) Fault {
 	}
 }
 
-// join starts the spare replica without data and waits until it is a voter.
-func (s *Scene) join(ctx context.Context) (err error) {
+// join starts the spare replica without data and waits until it is a voter. That needs a quorum, so
+// join restarts any of the survivors that another fault has ended.
+func (s *Scene) join(ctx context.Context, survivors []*fleet.Replica) (err error) {
 	if s.spare == nil {
 		s.spare, err = s.Spare()
 	}
@@ -76,6 +77,9 @@ func (s *Scene) join(ctx context.Context) (err error) {
 		}
 		tries++
 		_, err = s.spare.Lookupctl(ctx, "join", "--timeout", "20s", s.Replicas[tries%len(s.Replicas)].IP)
+		if err != nil {
+			err = errors.Join(err, s.reviveAmong(survivors))
+		}
 		return errors.Join(errors.New("the spare replica is not a voter"), err)
 	})
 	return err
@@ -115,7 +119,7 @@ func (s *Scene) remove(ctx context.Context, dead *fleet.Replica) error {
 		tries++
 		_, err := others[tries%len(others)].Lookupctl(ctx, "remove", dead.Name())
 		if err != nil { // Another fault may have ended a replica that must confirm the removal.
-			err = errors.Join(err, s.Revive())
+			err = errors.Join(err, s.reviveAmong(others))
 		}
 		return err
 	})

@@ -70,8 +70,10 @@ func (s *Scene) exitsOnItsOwn(ctx context.Context, r *fleet.Replica) bool {
 }
 
 // Revive restarts the replicas that have exited because of a fault, as a service manager would.
-func (s *Scene) Revive() error {
-	return start(s, slices.DeleteFunc(slices.Clone(s.Replicas), func(r *fleet.Replica) bool {
+func (s *Scene) Revive() error { return s.reviveAmong(s.Replicas) }
+
+func (s *Scene) reviveAmong(replicas []*fleet.Replica) error {
+	return start(s, slices.DeleteFunc(slices.Clone(replicas), func(r *fleet.Replica) bool {
 		return !s.MayEnd(r.Name())
 	}))
 }
