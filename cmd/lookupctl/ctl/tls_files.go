@@ -61,6 +61,25 @@ func checkFileName(name string) error {
 	return nil
 }
 
+// isSamePair reports whether symbolic links lead both names to the same certificate and key.
+func isSamePair(dir, a, b string) bool {
+	resolve := func(file string) (string, error) {
+		path, err := filepath.Abs(filepath.Join(dir, file))
+		if err != nil {
+			return "", err
+		}
+		return filepath.EvalSymlinks(path)
+	}
+	for _, suffix := range []string{".pem", "-key.pem"} {
+		pathA, errA := resolve(a + suffix)
+		pathB, errB := resolve(b + suffix)
+		if errA != nil || errB != nil || pathA != pathB {
+			return false
+		}
+	}
+	return true
+}
+
 // writePair atomically replaces the key and then the certificate. A replica that reloads between
 // the two writes sees a mismatched pair and keeps using the old pair.
 func writePair(dir, name string, pair certs.Pair) error {

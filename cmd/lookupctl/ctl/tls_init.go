@@ -30,7 +30,8 @@ and the CA for ten.
 A replica's certificate covers its name, any host names and IP addresses that
 follow it after commas, and localhost. It also identifies its holder as a
 replica, for -cluster-tls. If an existing certificate lacks one of the names,
-init reissues it with both the old and the new names.
+init reissues it with both the old and the new names. It refuses to do so for a
+copied or renamed certificate.
 
 For each replica, init also writes a bundle named REPLICA.tar. Unpack it as root
 in /etc on that machine, with tar's --keep-directory-symlink if /etc/raftlookupd
@@ -134,8 +135,8 @@ func issueNew(ca *certs.Authority, dir string, l certs.Leaf, now time.Time) erro
 		if len(old.Hosts) == had {
 			return nil
 		}
-		if old.Name != l.Name {
-			return fmt.Errorf("%s.pem lacks %s, but was issued to %q; move it and its key away to get a new one",
+		if old.Name != l.Name && !isSamePair(dir, old.Name, l.Name) {
+			return fmt.Errorf("%s.pem lacks %s, but was issued to %q; move it and its key away, and list all hosts",
 				l.Name, strings.Join(old.Hosts[had:], ", "), old.Name)
 		}
 		l = old

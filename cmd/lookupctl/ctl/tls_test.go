@@ -228,6 +228,24 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 	}
 }
 
+func TestInitAddsHostsThroughLinks(t *testing.T) {
+	dir := t.TempDir()
+	new(run).do(t, "tls", "init", "r1", "--dir", dir)
+	for _, step := range []struct {
+		suffix string
+		code   int
+	}{{".pem", 1}, {"-key.pem", 0}} {
+		if err := os.Symlink("r1"+step.suffix, filepath.Join(dir, "link"+step.suffix)); err != nil {
+			t.Skip(err)
+		}
+		r := new(run).do(t, "tls", "init", "link,10.0.0.2", "--dir", dir)
+		leaf, err := readLeaf(dir, "r1")
+		if err != nil || r.code != step.code || slices.Contains(leaf.Hosts, "10.0.0.2") != (step.code == 0) {
+			t.Errorf("with link%s: exit code %d, hosts %q, %v: %s", step.suffix, r.code, leaf.Hosts, err, &r.stderr)
+		}
+	}
+}
+
 // The old certificate must stay with the old key.
 func TestRenewThatCannotWriteTheKey(t *testing.T) {
 	dir := t.TempDir()
