@@ -63,21 +63,20 @@ func checkFileName(name string) error {
 
 // isSamePair reports whether symbolic links lead both names to the same certificate and key.
 func isSamePair(dir, a, b string) bool {
-	resolve := func(file string) (string, error) {
-		path, err := filepath.Abs(filepath.Join(dir, file))
-		if err != nil {
-			return "", err
-		}
-		return filepath.EvalSymlinks(path)
+	a, b = filepath.Join(dir, a), filepath.Join(dir, b)
+	return isSameTarget(a+".pem", b+".pem") && isSameTarget(a+"-key.pem", b+"-key.pem")
+}
+
+// isSameTarget reports whether replaceFile would write the same file for both paths. That file need not exist.
+func isSameTarget(a, b string) bool {
+	a, errA := platform.FollowLinks(a)
+	b, errB := platform.FollowLinks(b)
+	if errA != nil || errB != nil || filepath.Base(a) != filepath.Base(b) {
+		return false
 	}
-	for _, suffix := range []string{".pem", "-key.pem"} {
-		pathA, errA := resolve(a + suffix)
-		pathB, errB := resolve(b + suffix)
-		if errA != nil || errB != nil || pathA != pathB {
-			return false
-		}
-	}
-	return true
+	dirA, errA := os.Stat(filepath.Dir(a))
+	dirB, errB := os.Stat(filepath.Dir(b))
+	return errA == nil && errB == nil && os.SameFile(dirA, dirB)
 }
 
 // writePair atomically replaces the key and then the certificate. A replica that reloads between

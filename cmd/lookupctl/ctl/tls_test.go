@@ -231,6 +231,7 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 func TestInitAddsHostsThroughLinks(t *testing.T) {
 	dir := t.TempDir()
 	new(run).do(t, "tls", "init", "r1", "--dir", dir)
+	os.Remove(filepath.Join(dir, "r1-key.pem")) // Operators may delete a key once it is installed.
 	for _, step := range []struct {
 		suffix string
 		code   int
