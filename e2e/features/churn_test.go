@@ -1,6 +1,7 @@
 package features
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,10 +11,20 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // churnTimes let ephemeral names and orphans expire within a round.
 var churnTimes = []string{"-replica-grace", "3s", "-isolation-timeout", "2s"}
+
+// On a busy machine, some nsqds end as orphans and expire, instead of disconnecting. The history keeps
+// such records separately, so they fill up at a rate that depends on the machine's load.
+const (
+	// maxOffline counts both kinds of record, and the last nsqd of the durable topic.
+	maxOffline = 2*history.Kept + 1
+	// expiryBytes is the room for one expired nsqd's records in a snapshot.
+	expiryBytes = 160
+)
 
 // TestChurnStaysFlat replaces nsqds, ephemeral names and replicas in rounds, and never reuses a name
 // or an address. After each round, every replica must return to the footprint of the first round.
@@ -44,12 +55,13 @@ func TestChurnStaysFlat(t *testing.T) {
 		if round == 0 || (long && round == 1) {
 			first = now
 		}
-		if now.series > first.series+10 || now.statusBytes > first.statusBytes+4096 {
+		if now.series > first.series+10 || now.statusBytes > first.statusBytes+4096 || now.offline > maxOffline {
 			t.Errorf("round %d: %s; at first: %s", round, now, first)
 		}
 		// The history varies in its mix of kinds and the width of its indexes, and a replaced replica
 		// leaves a record. Leaking one name per nsqd would exceed the margin within three rounds.
-		if long && now.snapshotBytes > first.snapshotBytes*11/10 {
+		expired := max(0, now.offline-first.offline)
+		if long && now.snapshotBytes > first.snapshotBytes*11/10+expired*expiryBytes {
 			t.Errorf("round %d: the snapshot grew from %d to %d bytes", round, first.snapshotBytes, now.snapshotBytes)
 		}
 	}
@@ -101,14 +113,16 @@ func replaceReplica(t *testing.T, c *harness.Cluster, round int) {
 type footprint struct {
 	members       int
 	series        int
-	statusBytes   int
+	offline       int // nsqds that the status lists as offline
+	statusBytes   int // without that list
 	snapshotBytes int
 	metrics       map[string]float64
 }
 
 func (f footprint) String() string {
-	return fmt.Sprintf("%d series, status %d B, snapshot %d B, %.0f goroutines, heap %.0f MiB", f.series,
-		f.statusBytes, f.snapshotBytes, f.metrics["go_goroutines"], f.metrics["go_memstats_heap_inuse_bytes"]/(1<<20))
+	return fmt.Sprintf("%d series, %d offline nsqds, status %d B, snapshot %d B, %.0f goroutines, heap %.0f MiB",
+		f.series, f.offline, f.statusBytes, f.snapshotBytes,
+		f.metrics["go_goroutines"], f.metrics["go_memstats_heap_inuse_bytes"]/(1<<20))
 }
 
 // checkIdle returns an error unless only the three replicas and the durable names remain.
@@ -137,8 +151,11 @@ func footprintOf(l *harness.Lookupd) (footprint, error) {
 		}
 		bodies[path] = string(a.Body)
 	}
-	var s harness.Status
-	if err := l.Get("/cluster/status", &s); err != nil {
+	var s struct {
+		Members  []harness.Member
+		Findings []struct{ Offline []json.RawMessage }
+	}
+	if err := json.Unmarshal([]byte(bodies["/cluster/status"]), &s); err != nil {
 		return footprint{}, err
 	}
 	f := footprint{
@@ -146,6 +163,12 @@ func footprintOf(l *harness.Lookupd) (footprint, error) {
 		statusBytes:   len(bodies["/cluster/status"]),
 		snapshotBytes: len(bodies["/cluster/snapshot"]),
 		metrics:       make(map[string]float64),
+	}
+	for _, finding := range s.Findings {
+		for _, nsqd := range finding.Offline {
+			f.offline++
+			f.statusBytes -= len(nsqd) + len(",")
+		}
 	}
 	for line := range strings.Lines(bodies["/metrics"]) {
 		space := strings.LastIndexByte(line, ' ')
