@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // deadAfterSilence is how long a replica must be silent before it can count as dead instead of
@@ -25,8 +26,10 @@ type callResults struct {
 	// absent is true if, at the latest failure, nothing was listening at any of the replica's
 	// addresses.
 	absent bool
-	// failureKind classifies the latest failure, as in findings.Report.ConnectFailures.
+	// failureKind classifies the latest failures, as in findings.Report.ConnectFailures.
 	failureKind string
+	// kindRepeated is when a further call last failed with failureKind, or zero if none has.
+	kindRepeated time.Time
 	// pingFailed is the time of the last failed gossip ping. It is zero if none has failed since
 	// the last response.
 	pingFailed time.Time
@@ -57,7 +60,14 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 		r.failingSince = now
 	}
 	r.absent = f.Absent
-	r.failureKind = f.Why
+	switch {
+	case f.Why == r.failureKind:
+		r.kindRepeated = now
+	case f.Why == findings.Silent && !f.Absent && now.Sub(r.kindRepeated) < statsMaxAge:
+		// The next rejection may just be late, so the last one stays current for as long as a response would.
+	default:
+		r.failureKind, r.kindRepeated = f.Why, time.Time{}
+	}
 	return r
 }
 

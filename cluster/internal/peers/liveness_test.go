@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 func TestDecideLiveness(t *testing.T) {
@@ -140,6 +142,34 @@ func TestMayBeDead(t *testing.T) {
 	} {
 		if got := c.calls.mayBeDead(now); got != c.want {
 			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestLateResponseDoesNotHideARejection(t *testing.T) {
+	expired, keys := Failure{Why: findings.Expired}, Failure{Why: findings.KeyMismatch}
+	silent, absent := Failure{Why: findings.Silent}, Failure{Why: findings.Silent, Absent: true}
+	for name, c := range map[string]struct {
+		calls []Failure // one per second
+		want  string
+	}{
+		"a timeout after an expiry":  {[]Failure{expired, expired, silent}, findings.Expired},
+		"a timeout after other keys": {[]Failure{keys, keys, silent}, findings.KeyMismatch},
+		"lasting silence":            {[]Failure{keys, keys, silent, silent, silent, silent}, findings.Silent},
+		"one broken handshake":       {[]Failure{{Why: findings.Certificate}, silent}, findings.Silent},
+		"a rejection after silence":  {[]Failure{silent, silent, expired}, findings.Expired},
+		"another rejection":          {[]Failure{expired, expired, keys}, findings.KeyMismatch},
+		"the replica stops":          {[]Failure{expired, expired, absent}, ""},
+		"and then its machine":       {[]Failure{expired, expired, absent, silent}, findings.Silent},
+	} {
+		var results callResults
+		now := time.Now()
+		for _, f := range c.calls {
+			now = now.Add(time.Second)
+			results = results.failed(now, f)
+		}
+		if got := results.failureReason(now); got != c.want {
+			t.Errorf("%s: the reason is %q, want %q", name, got, c.want)
 		}
 	}
 }
