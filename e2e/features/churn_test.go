@@ -59,7 +59,7 @@ func TestChurnStaysFlat(t *testing.T) {
 			t.Errorf("round %d: %s; at first: %s", round, now, first)
 		}
 		// The history varies in its mix of kinds and the width of its indexes, and a replaced replica
-		// leaves a record. Leaking one name per nsqd would exceed the margin within three rounds.
+		// leaves a record. Leaking one name per nsqd would exceed the margin before the last round.
 		expired := max(0, now.offline-first.offline)
 		if long && now.snapshotBytes > first.snapshotBytes*11/10+expired*expiryBytes {
 			t.Errorf("round %d: the snapshot grew from %d to %d bytes", round, first.snapshotBytes, now.snapshotBytes)
