@@ -118,12 +118,12 @@ func (s *Session) undelete(topic, channel string) {
 
 // ClearUncommittedMarks clears the marks of the names that the registry still has for their sessions,
 // because the deletion was never committed. A pending deletion keeps its marks.
-func (ss *Sessions) ClearUncommittedMarks(registry *fsm.Registry, writes pendingWrites) {
+func (ss *Sessions) ClearUncommittedMarks(registry *fsm.Registry, pending deletionSet) {
 	for _, s := range ss.All() {
 		s.mu.Lock()
 		// Read the state under the lock, so that it includes every committed deletion that has left a mark.
 		maps.DeleteFunc(s.deleted, func(n name, _ bool) bool {
-			return !writes.deletes(n) && s.isRegistered(registry.State(), n)
+			return !pending.covers(n) && s.isRegistered(registry.State(), n)
 		})
 		s.mu.Unlock()
 	}

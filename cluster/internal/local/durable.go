@@ -59,13 +59,13 @@ func (ss *Sessions) keepQueued(c *fsm.Change, number uint64) {
 // repeatQueuedNames creates in the view the queued names that its base lacks, unless they have been deleted
 // through this replica since. The caller must hold s.mu.
 func (s *State) repeatQueuedNames() {
-	ss, writes := s.cfg.Sessions, s.allWrites()
+	ss, deletions := s.cfg.Sessions, s.deletionsWhere(func(*write) bool { return true })
 	me, _ := s.view.base.Replica(ss.journal.ID())
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	ss.queuedNames = slices.DeleteFunc(ss.queuedNames, func(q queuedName) bool { return q.number <= me.Last })
 	for _, q := range ss.queuedNames {
-		if n := writes.surviving(q.name, q.number); n.channel != "" {
+		if n := deletions.surviving(q.name, q.number); n.channel != "" {
 			s.view.feed.Add(fsm.CreateChannel(n.topic, n.channel))
 		} else if n.topic != "" {
 			s.view.feed.Add(fsm.CreateTopic(n.topic))

@@ -56,7 +56,7 @@ func (ss *Sessions) Withholds() bool {
 
 // Hold enters the phase alone: it makes the sessions hold their additions back, including those that are
 // already queued. It returns the number of a probe; see journal.Journal.Probe.
-func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
+func (ss *Sessions) Hold(writes writeSummary) (probe uint64) {
 	probe = ss.journal.Probe()
 	ss.enter(alone, probe)
 	ss.holdQueued(writes)
@@ -64,7 +64,7 @@ func (ss *Sessions) Hold(writes pendingWrites) (probe uint64) {
 }
 
 // holdQueued takes the sessions' additions out of the journal, and holds them back.
-func (ss *Sessions) holdQueued(writes pendingWrites) {
+func (ss *Sessions) holdQueued(writes writeSummary) {
 	for _, w := range ss.withdrawAdditions(writes) {
 		n := w.name
 		if s := w.session; s != nil {
@@ -95,7 +95,7 @@ type withdrawnAddition struct {
 // also withdraws each Settle, which would drop the orphans that still have those names. What a
 // pending write needs stays queued, unless it could outlast a deletion that the view has shown. The
 // durable names are kept either way.
-func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdrawnAddition) {
+func (ss *Sessions) withdrawAdditions(writes writeSummary) (withdrawn []withdrawnAddition) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	ss.queuedNames = nil
@@ -105,10 +105,10 @@ func (ss *Sessions) withdrawAdditions(writes pendingWrites) (withdrawn []withdra
 			continue
 		}
 		n := nameIn(q)
-		if kept := writes.surviving(n, q.Number).durablePart(); kept.topic != "" {
+		if kept := writes.deletions.surviving(n, q.Number).durablePart(); kept.topic != "" {
 			ss.durable.add(kept, ss.queuedBy(q.Number))
 		}
-		if s == nil || !writes.needs(s) || writes.shownOnly().surviving(n, q.Number) != n {
+		if s == nil || !writes.needs(s) || writes.shownDeletions.surviving(n, q.Number) != n {
 			withdrawn = append(withdrawn, withdrawnAddition{s, n})
 			ss.journal.Withdraw(q.Number)
 		}

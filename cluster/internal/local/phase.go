@@ -96,7 +96,7 @@ func (s *State) step(elapsed time.Duration) {
 // goAlone makes the sessions hold their additions back, and switches reads to the view. The caller must
 // hold s.stepping.
 func (s *State) goAlone() {
-	hold := func() { s.progress.awaited = s.cfg.Sessions.Hold(s.allWrites()) }
+	hold := func() { s.progress.awaited = s.cfg.Sessions.Hold(s.summarizeWrites()) }
 	if s.UsesView() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -150,7 +150,7 @@ func (s *State) dropView() {
 	s.origin.Store(nil)
 	s.view = nil
 	s.secondHandFor.Store(0)
-	s.cfg.Sessions.ClearUncommittedMarks(s.cfg.Registry, s.pendingWrites())
+	s.cfg.Sessions.ClearUncommittedMarks(s.cfg.Registry, s.deletionsWhere(func(w *write) bool { return w.pending }))
 	if lost := s.discardWrites(); lost > 0 {
 		s.cfg.Log.Warn("discarded HTTP writes that were applied only to this replica, without a quorum; "+
 			"repeat them to make them last", "writes", lost)

@@ -42,11 +42,11 @@ func (s *State) resyncSnapshot(state *fsm.State) {
 func (s *State) repair(state *fsm.State, restored func(*inspected, name) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	later := s.selectWrites(func(w *write) bool {
+	later := s.deletionsWhere(func(w *write) bool {
 		return (w.pending && w.follows >= s.cfg.Journal.Applied.Load()) || (w.applied && w.isMissingFrom(state))
 	})
 	s.cfg.Sessions.repair(state, func(session *inspected, n name) bool {
-		return (!session.deleted[n] || !later.deletes(n)) && restored(session, n)
+		return (!session.deleted[n] || !later.covers(n)) && restored(session, n)
 	})
 }
 

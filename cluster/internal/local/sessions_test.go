@@ -143,7 +143,7 @@ func TestReleaseSkipsAnEndedSession(t *testing.T) {
 func TestFailedReleaseEvicts(t *testing.T) {
 	evicted := false
 	s, j := loneSession(t, testConfig(), func() { evicted = true })
-	s.sessions.Hold(pendingWrites{})
+	s.sessions.Hold(writeSummary{})
 	register(t, s, strings.Repeat("t", fsm.MaxNameLength+1), "")
 	s.Ping()
 	before := j.Newest()

@@ -46,6 +46,8 @@ func (w *write) isMissingFrom(base *fsm.State) bool {
 	return (!exists && w.Topic != fsm.AllTopics) || base.Modified(fsm.WatchKey{Topic: w.Topic}) <= w.knownIndex
 }
 
+func (w *write) needsNsqd() bool { return w.pending && namesNsqd(w.Change) }
+
 // deletionOf returns what a write deletes, and whether it is a deletion.
 func deletionOf(c fsm.Change) (fsm.Deletion, bool) {
 	deletes := c.Kind == fsm.KindDeleteTopic || c.Kind == fsm.KindDeleteChannel
@@ -91,63 +93,61 @@ func (s *State) end(w *write) {
 	s.writes = slices.DeleteFunc(s.writes, func(other *write) bool { return other == w && w.shownAt.IsZero() })
 }
 
-// pendingWrites holds what Sessions.Hold must know of the pending writes.
-type pendingWrites struct {
-	// deletions maps each deletion to the newest change that precedes it.
-	deletions map[fsm.Deletion]uint64
-	// shown holds those of the deletions that the view has shown, and that may never commit.
-	shown map[fsm.Deletion]uint64
-	// nsqds holds the addresses that the pending writes name; see namesNsqd.
-	nsqds map[string]bool
-}
+// deletionSet maps deletions through this replica to the newest change that precedes each.
+type deletionSet map[fsm.Deletion]uint64
 
-// pendingWrites describes the writes that are pending. The caller must hold s.mu.
-func (s *State) pendingWrites() pendingWrites {
-	return s.selectWrites(func(w *write) bool { return w.pending })
-}
-
-// allWrites is like pendingWrites, but includes the deletions that the view has shown.
-func (s *State) allWrites() pendingWrites { return s.selectWrites(func(*write) bool { return true }) }
-
-// selectWrites describes the writes for which chosen returns true. The caller must hold s.mu.
-func (s *State) selectWrites(chosen func(*write) bool) pendingWrites {
-	all := pendingWrites{
-		deletions: make(map[fsm.Deletion]uint64),
-		shown:     make(map[fsm.Deletion]uint64),
-		nsqds:     make(map[string]bool),
-	}
+// deletionsWhere returns the deletions among the chosen writes. The caller must hold s.mu.
+func (s *State) deletionsWhere(chosen func(*write) bool) deletionSet {
+	set := make(deletionSet)
 	for _, w := range s.writes {
 		if d, ok := deletionOf(w.Change); ok && chosen(w) {
-			all.deletions[d] = w.follows
-			if !w.shownAt.IsZero() {
-				all.shown[d] = w.follows
-			}
-		} else if namesNsqd(w.Change) && w.pending {
-			all.nsqds[w.Name] = true
+			set[d] = w.follows
 		}
 	}
-	return all
+	return set
 }
 
-func (all pendingWrites) shownOnly() pendingWrites { return pendingWrites{deletions: all.shown} }
-
-// needs reports whether a write depends on the registrations of a session.
-func (all pendingWrites) needs(s *Session) bool {
-	return len(all.nsqds) > 0 && all.nsqds[s.info.Node()]
-}
-
-// deletes reports whether a pending deletion covers a name. Every deletion follows the first change.
-func (all pendingWrites) deletes(n name) bool { return all.surviving(n, 1) != n }
+// covers reports whether one of the deletions covers a name. Every deletion follows the first change.
+func (set deletionSet) covers(n name) bool { return set.surviving(n, 1) != n }
 
 // surviving returns what the deletions have left of a name that the change with this number adds.
-func (all pendingWrites) surviving(n name, number uint64) name {
+func (set deletionSet) surviving(n name, number uint64) name {
 	switch {
-	case max(all.deletions[fsm.Deletion{Topic: fsm.AllTopics}], all.deletions[fsm.Deletion{Topic: n.topic}]) >= number:
+	case max(set[fsm.Deletion{Topic: fsm.AllTopics}], set[fsm.Deletion{Topic: n.topic}]) >= number:
 		return name{}
-	case all.deletions[fsm.Deletion{Topic: n.topic, Channel: n.channel}] >= number:
+	case set[fsm.Deletion{Topic: n.topic, Channel: n.channel}] >= number:
 		return name{topic: n.topic}
 	}
 	return n
+}
+
+// writeSummary holds what Sessions.Hold must know of the writes that are pending, or that the view has shown.
+type writeSummary struct {
+	deletions deletionSet
+	// shownDeletions holds those of the deletions that the view has shown, and that may never commit.
+	shownDeletions deletionSet
+	// neededNsqds holds the addresses that the pending writes name; see namesNsqd.
+	neededNsqds map[string]bool
+}
+
+// summarizeWrites describes all of s.writes. The caller must hold s.mu.
+func (s *State) summarizeWrites() writeSummary {
+	summary := writeSummary{
+		deletions:      s.deletionsWhere(func(*write) bool { return true }),
+		shownDeletions: s.deletionsWhere(func(w *write) bool { return !w.shownAt.IsZero() }),
+		neededNsqds:    make(map[string]bool),
+	}
+	for _, w := range s.writes {
+		if w.needsNsqd() {
+			summary.neededNsqds[w.Name] = true
+		}
+	}
+	return summary
+}
+
+// needs reports whether a pending write depends on the registrations of a session.
+func (summary writeSummary) needs(s *Session) bool {
+	return len(summary.neededNsqds) > 0 && summary.neededNsqds[s.info.Node()]
 }
 
 // showLocally applies a write that has not been committed to the view, as an nsqlookupd would, and reports
@@ -167,8 +167,8 @@ func (s *State) showLocally(w *write) bool {
 		return false
 	}
 	s.show(w)
-	if _, deletes := deletionOf(w.Change); deletes && len(s.pendingWrites().nsqds) > 0 {
-		s.cfg.Sessions.holdQueued(s.allWrites()) // Those nsqds still have their REGISTERs queued.
+	if _, deletes := deletionOf(w.Change); deletes && slices.ContainsFunc(s.writes, (*write).needsNsqd) {
+		s.cfg.Sessions.holdQueued(s.summarizeWrites()) // Those nsqds still have their REGISTERs queued.
 	}
 	return true
 }

@@ -109,7 +109,7 @@ func TestFirstHandOverdrawsItsShare(t *testing.T) {
 		if !s.sessions.Overrun() {
 			t.Error("the sessions report no overrun")
 		}
-		if s.sessions.Hold(pendingWrites{}); s.sessions.Overrun() {
+		if s.sessions.Hold(writeSummary{}); s.sessions.Overrun() {
 			t.Error("the sessions report an overrun although they are holding")
 		}
 	})
@@ -302,6 +302,6 @@ func TestHeldRegisterDoesNotWait(t *testing.T) {
 	cfg := testConfig()
 	cfg.RegisterWindow, cfg.CommitTimeout, cfg.Mode = 0, 0, api.WithoutQuorumOverlay
 	s, _ := loneSession(t, cfg, func() {})
-	s.sessions.Hold(pendingWrites{})
+	s.sessions.Hold(writeSummary{})
 	register(t, s, "topic", "")
 }
