@@ -1,30 +1,29 @@
 package local
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// resync repairs the registrations of connected nsqds for one topic, or for fsm.AllTopics. If an
-// nsqd has announced a topic or channel that the given state lacks, resync registers that name again.
-// A name goes missing when it is deleted in the registry but not on the nsqd. The nsqd does not
-// repair that itself, because it announces each name only once per connection. resync does not wait
-// for the changes to be committed.
-//
-// resync does not recreate a topic or channel that no longer exists in the state, unless it is
-// ephemeral. There is one exception: when resync registers a topic again for an nsqd, it also
-// registers all of that nsqd's channels in the topic. Those channels were deleted along with the
-// topic, and may be too new to be in any backup.
+// A name goes missing when it is deleted in the registry but not on the nsqd, which announces each name only once
+// per connection. After an undelete or a restore, the sessions therefore register such names again.
+// registerMissing has the rules.
+
+// resyncScope reports whether an undelete or a restore may have brought back a name of a session.
+type resyncScope func(*inspected, name) bool
+
+// resync registers the missing names of one topic, or of fsm.AllTopics. It does not wait for the commit.
 func (s *State) resync(state *fsm.State, only string) {
-	s.repair(state, func(_ *inspected, n name) bool { return only == fsm.AllTopics || n.topic == only })
+	s.resyncSessions(state, func(_ *inspected, n name) bool { return only == fsm.AllTopics || n.topic == only })
 }
 
 // resyncSnapshot is like resync for a snapshot, which may or may not cover a restore. A name that is marked as
 // deleted stays so, unless it has come back for the nsqd's other sessions, or the nsqd has none that could tell.
 func (s *State) resyncSnapshot(state *fsm.State) {
-	s.repair(state, func(session *inspected, n name) bool {
+	s.resyncSessions(state, func(session *inspected, n name) bool {
 		if !session.deleted[n] {
 			return true
 		}
@@ -37,61 +36,61 @@ func (s *State) resyncSnapshot(state *fsm.State) {
 	})
 }
 
-// repair repairs the names for which restored returns true, unless a deletion through this replica is later than
-// the state.
-func (s *State) repair(state *fsm.State, restored func(*inspected, name) bool) {
+func (s *State) resyncSessions(state *fsm.State, inScope resyncScope) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	j := s.cfg.Journal
 	later := s.deletionsWhere(func(w *write) bool {
-		return (w.pending && w.follows >= s.cfg.Journal.Applied.Load()) || (w.applied && w.isMissingFrom(state))
+		return (w.pending && w.follows >= j.Applied.Load()) || (w.applied && w.isMissingFrom(state))
 	})
-	s.cfg.Sessions.repair(state, func(session *inspected, n name) bool {
-		return (!session.deleted[n] || !later.covers(n)) && restored(session, n)
-	})
-}
-
-func (ss *Sessions) repair(state *fsm.State, restored func(*inspected, name) bool) {
-	known := state.SessionsOf(ss.journal.ID(), ss.journal.Incarnation())
-	for _, session := range ss.All() {
-		s := &inspected{Session: session}
-		s.mu.Lock()
-		marked := maps.Clone(s.deleted)
-		for n := range s.deleted {
-			if restored(s, n) && n.existsIn(state) {
-				delete(s.deleted, n)
-			}
-		}
-		var err error
-		// A session that the state lacks is yet to be applied, with all its names that had no mark.
-		if (known[s.number] || len(s.deleted) < len(marked)) && !s.closed {
-			err = s.repair(state, known[s.number], func(s *inspected, n name) bool {
-				return (known[s.number] || marked[n]) && restored(s, n)
-			})
-		}
-		s.mu.Unlock()
+	known := state.SessionsOf(j.ID(), j.Incarnation())
+	for _, session := range s.cfg.Sessions.All() {
+		session.mu.Lock()
+		err := (&inspected{Session: session}).registerMissing(state, known[session.number], inScope, later)
+		session.mu.Unlock()
 		if err != nil {
-			s.evict() // The nsqd registers everything when it reconnects.
+			session.evict() // The nsqd registers everything when it reconnects.
 		}
 	}
 }
 
-func (s *inspected) repair(state *fsm.State, isKnown bool, restored func(*inspected, name) bool) (err error) {
+// registerMissing clears the marks of the names that have come back, and registers those that the state lacks for
+// the session. isKnown is true if the state has the session. later holds the deletions through this replica that
+// the state does not include yet.
+func (s *inspected) registerMissing(state *fsm.State, isKnown bool, inScope resyncScope, later deletionSet) error {
+	// A later deletion keeps its marks.
+	mayReturn := func(n name) bool { return (!s.deleted[n] || !later.covers(n)) && inScope(s, n) }
+	wasMarked := maps.Clone(s.deleted)
+	maps.DeleteFunc(s.deleted, func(n name, _ bool) bool { return mayReturn(n) && n.existsIn(state) })
+	if clearedAny := len(s.deleted) < len(wasMarked); s.closed || (!isKnown && !clearedAny) {
+		return nil
+	}
+	isMissing := func(n name) bool {
+		// A session that the state lacks is yet to be applied, with all its names that had no mark.
+		if !isKnown && !wasMarked[n] {
+			return false
+		}
+		// A name that the state does not have at all is created again only if it is ephemeral itself.
+		isEphemeral := fsm.IsEphemeral(cmp.Or(n.channel, n.topic))
+		return mayReturn(n) && s.hasLost(state, n) && (n.existsIn(state) || isEphemeral)
+	}
+	var err error
 	register := func(n name) {
 		if err == nil {
 			err = s.appendAcked(fsm.Register(0, n.topic, n.channel))
 		}
 	}
-	missing := func(n name) bool { return restored(s, n) && s.hasLost(state, n) }
 	for topic, channels := range s.names.all() {
 		t := name{topic: topic}
-		rejoins := missing(t) && (t.existsIn(state) || fsm.IsEphemeral(topic))
-		if rejoins {
+		topicReturns := isMissing(t)
+		if topicReturns {
 			register(t)
 		} else if s.deleted[t] || (isKnown && s.hasLost(state, t)) {
-			continue
+			continue // The REGISTER of a channel would bring the topic back too.
 		}
+		// A topic returns with all its channels. They were deleted with it, and may be too new for any backup.
 		for _, channel := range channels {
-			if n := (name{topic, channel}); rejoins || (missing(n) && (n.existsIn(state) || fsm.IsEphemeral(channel))) {
+			if n := (name{topic, channel}); topicReturns || isMissing(n) {
 				register(n)
 			}
 		}
