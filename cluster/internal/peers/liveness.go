@@ -28,8 +28,8 @@ type callResults struct {
 	absent bool
 	// failureKind classifies the latest failures, as in findings.Report.ConnectFailures.
 	failureKind string
-	// kindRepeated is when a further call last failed with failureKind, or zero if none has.
-	kindRepeated time.Time
+	// failureRepeatedAt is when a further call last failed with failureKind, or zero if none has.
+	failureRepeatedAt time.Time
 	// pingFailed is the time of the last failed gossip ping. It is zero if none has failed since
 	// the last response.
 	pingFailed time.Time
@@ -62,11 +62,11 @@ func (r callResults) failed(now time.Time, f Failure) callResults {
 	r.absent = f.Absent
 	switch {
 	case f.Why == r.failureKind:
-		r.kindRepeated = now
-	case f.Why == findings.Silent && !f.Absent && now.Sub(r.kindRepeated) < statsMaxAge:
+		r.failureRepeatedAt = now
+	case f.Why == findings.Silent && !f.Absent && now.Sub(r.failureRepeatedAt) < statsMaxAge:
 		// The next rejection may just be late, so the last one stays current for as long as a response would.
 	default:
-		r.failureKind, r.kindRepeated = f.Why, time.Time{}
+		r.failureKind, r.failureRepeatedAt = f.Why, time.Time{}
 	}
 	return r
 }
