@@ -24,6 +24,19 @@ func runWithMocks(t *testing.T, mocks map[string]string, args ...string) (string
 	return string(out), err
 }
 
+func TestBuildCountsPackagesAndPrintsErrors(t *testing.T) {
+	const (
+		packages = "net/http\ngithub.com/BurntSushi/toml\nexample.com/~a/b+c_d-e.v2\n"
+		failure  = "# example.com/a\na.go:1:1: undefined: b\n"
+	)
+	mock := `printf '` + packages + `'; [ "$1" = list ] || { printf '` + failure + `'; exit 1; }`
+	// The wc of macOS pads its count.
+	out, err := runWithMocks(t, map[string]string{"go": mock, "wc": "grep -c ."}, root+"/scripts/build.sh")
+	if want := "compiled 1 of up to 3 packages\n" + failure; err == nil || out != want {
+		t.Errorf("got %q (%v), want %q and an error", out, err, want)
+	}
+}
+
 // macOS and FreeBSD have another tar, and install GNU's as gtar.
 func TestChartNeedsGNUTar(t *testing.T) {
 	const (
