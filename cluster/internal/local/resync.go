@@ -8,9 +8,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// A name goes missing when it is deleted in the registry but not on the nsqd, which announces each name only once
-// per connection. After an undelete or a restore, the sessions therefore register such names again.
-// registerMissing has the rules.
+// A name goes missing when it is deleted in the registry but not on the nsqd, which announces each name only
+// once per connection. After an undelete or a restore, the sessions register such names again (registerMissing).
 
 // resyncScope reports whether an undelete or a restore may have brought back a name of a session.
 type resyncScope func(*inspected, name) bool
@@ -58,21 +57,22 @@ func (s *State) resyncSessions(state *fsm.State, inScope resyncScope) {
 // the session. isKnown is true if the state has the session. later holds the deletions through this replica that
 // the state does not include yet.
 func (s *inspected) registerMissing(state *fsm.State, isKnown bool, inScope resyncScope, later deletionSet) error {
-	// A later deletion keeps its marks.
-	mayReturn := func(n name) bool { return (!s.deleted[n] || !later.covers(n)) && inScope(s, n) }
+	// A later deletion keeps its marks. Both this rule and inScope read the marks as they are at the call.
+	mayComeBack := func(n name) bool { return (!s.deleted[n] || !later.covers(n)) && inScope(s, n) }
 	wasMarked := maps.Clone(s.deleted)
-	maps.DeleteFunc(s.deleted, func(n name, _ bool) bool { return mayReturn(n) && n.existsIn(state) })
+	maps.DeleteFunc(s.deleted, func(n name, _ bool) bool { return mayComeBack(n) && n.existsIn(state) })
+	// A session that the state lacks will be applied or reopened with all its names that had no mark. It
+	// registers only the others here, and not even an ephemeral one unless some name has come back.
 	if clearedAny := len(s.deleted) < len(wasMarked); s.closed || (!isKnown && !clearedAny) {
 		return nil
 	}
 	isMissing := func(n name) bool {
-		// A session that the state lacks is yet to be applied, with all its names that had no mark.
 		if !isKnown && !wasMarked[n] {
 			return false
 		}
 		// A name that the state does not have at all is created again only if it is ephemeral itself.
 		isEphemeral := fsm.IsEphemeral(cmp.Or(n.channel, n.topic))
-		return mayReturn(n) && s.hasLost(state, n) && (n.existsIn(state) || isEphemeral)
+		return mayComeBack(n) && s.hasLost(state, n) && (n.existsIn(state) || isEphemeral)
 	}
 	var err error
 	register := func(n name) {
@@ -82,15 +82,16 @@ func (s *inspected) registerMissing(state *fsm.State, isKnown bool, inScope resy
 	}
 	for topic, channels := range s.names.all() {
 		t := name{topic: topic}
-		topicReturns := isMissing(t)
-		if topicReturns {
+		topicComesBack := isMissing(t)
+		if topicComesBack {
 			register(t)
 		} else if s.deleted[t] || (isKnown && s.hasLost(state, t)) {
 			continue // The REGISTER of a channel would bring the topic back too.
 		}
-		// A topic returns with all its channels. They were deleted with it, and may be too new for any backup.
+		// As an exception to these rules, a topic comes back with all its channels. They were deleted
+		// along with it, and may be too new to be in any backup.
 		for _, channel := range channels {
-			if n := (name{topic, channel}); topicReturns || isMissing(n) {
+			if n := (name{topic, channel}); topicComesBack || isMissing(n) {
 				register(n)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// test checks that the nsqd opens a further session at each live replica's own address. An earlier session does
-// not say which address was dialed, and may be half-open. A network outage meanwhile can let a bad address pass.
+// test has the nsqd dial each live replica's own address, and waits for a further session. Existing sessions
+// may use another address, or be half-open. A network outage during the test can let a bad address pass.
 func (e *enrollment) test(ctx context.Context, before []api.Session) error {
 	probes := e.probes(before)
 	if len(probes) == 0 {
