@@ -167,7 +167,7 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 	for _, c := range []struct {
 		command, missing, damaged string
 		code                      int
-		changed                   string
+		changed, says             string
 	}{
 		{command: "init r1 --client ci"},
 		{command: "init r1,FD00:0::1"},
@@ -182,8 +182,8 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		{command: "init r2", damaged: caFile, code: 1},
 		{command: "init r1", damaged: "r1.pem", code: 1},
 		{command: "init --client ci", damaged: "ci.pem", code: 1},
-		{command: "renew", missing: caFile, code: 1},
-		{command: "renew", missing: caKeyFile, code: 1},
+		{command: "renew", missing: caFile, code: 1, says: "the cluster's CA"},
+		{command: "renew", missing: caKeyFile, code: 1, says: "the cluster's CA"},
 		{command: "renew r1", missing: "r1.pem", code: 1},
 		{command: "renew r1", damaged: "r1.pem", code: 1},
 		{command: "renew old-ca", code: 1},
@@ -218,6 +218,9 @@ func TestWhichFilesTLSCommandsChange(t *testing.T) {
 		}
 		if got := strings.Join(slices.Sorted(maps.Keys(changed)), " "); got != c.changed || r.code != c.code {
 			t.Errorf("%+v: changed %q, exit code %d: %s", c, got, r.code, &r.stderr)
+		}
+		if !strings.Contains(r.stderr.String(), c.says) {
+			t.Errorf("%+v: printed %s", c, &r.stderr)
 		}
 		if leaf, err := readLeaf(dir, "r1"); err == nil && !slices.Contains(leaf.Hosts, "10.0.0.1") {
 			t.Errorf("%+v: r1 covers only %q", c, leaf.Hosts)
