@@ -37,8 +37,10 @@ const (
 	Eleventh = "v1.0.4"
 	// Twelfth is the last release whose enroll does not test addresses.
 	Twelfth = "v1.1.0"
+	// Thirteenth is the last release that removes every unused ephemeral topic after the grace period.
+	Thirteenth = "v1.1.1"
 	// Last is the newest release.
-	Last = "v1.1.1"
+	Last = "v1.1.2"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -48,7 +50,9 @@ const (
 
 // All returns the tags of all releases, oldest first.
 func All() []string {
-	return []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Last}
+	return []string{
+		First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth, Last,
+	}
 }
 
 // ErrNoHistory means that the checkout lacks the commit of a release.
