@@ -159,6 +159,18 @@ func (l *ledger) entriesAfter(cluster string, from, to uint64) (entries []raft.L
 	return entries
 }
 
+// committedEntries returns all of a cluster's entries for the registry. AppendedAt is when each was first applied.
+func (l *ledger) committedEntries(cluster string) (entries []raft.Log) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.commits[cluster] {
+		entry := l.entries[position{cluster, c.index}]
+		entry.AppendedAt = c.at
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
 // findCommit returns the position of an entry in l.commits. The caller must hold l.mu.
 func (l *ledger) findCommit(cluster string, index uint64) (int, bool) {
 	return slices.BinarySearchFunc(l.commits[cluster], index, func(c commit, index uint64) int {
