@@ -197,9 +197,33 @@ func (d *nsqd) noteLastPings() {
 			d.heldUp.Before(c.lastPing.Add(-soon)) {
 			continue
 		}
-		g.lastValid[entry{Nsqd: d.name()}] = time.Now()
-		for topic := range c.registered {
-			g.lastValid[entry{Topic: topic, Nsqd: d.name()}] = time.Now()
+		d.noteListed(c)
+	}
+}
+
+// noteListed records that a lookupd may list the nsqd with the topics of one connection.
+func (d *nsqd) noteListed(c *contact) {
+	d.group.lastValid[entry{Nsqd: d.name()}] = time.Now()
+	for topic := range c.registered {
+		d.group.lastValid[entry{Topic: topic, Nsqd: d.name()}] = time.Now()
+	}
+}
+
+// keepAliveInterval is how often an nsqlookupd probes an idle connection.
+const keepAliveInterval = 15 * time.Second
+
+// noteHalfOpen records that a lookupd may list an nsqd that lost power, until the rebooted machine has refused a
+// keepalive probe. A reference learns of the loss sooner than its replica if only it had a response to retransmit, or
+// if only its probe came just after the reboot.
+func (d *nsqd) noteHalfOpen() {
+	g := d.group
+	if d.process != nil || time.Since(d.regainedPower) > keepAliveInterval {
+		return
+	}
+	for _, n := range g.nodes {
+		c := d.contact(n)
+		if time.Since(c.lastPing) < g.setup.inactiveTimeout() && g.Net.HalfOpen(n.Machine, tcpPort, d.machine) {
+			d.noteListed(c)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 )
 
 const (
+	tcpPort     = 4160
 	clusterPort = 4162
 	gossipPort  = 4163
 )

@@ -75,7 +75,7 @@ func (t *task) cutNsqdPower() {
 	t.outlastInactivity()
 	t.Logf("power %s on", d.name())
 	d.machine.PowerOn()
-	d.vanished = false
+	d.vanished, d.regainedPower = false, time.Now()
 	d.troubled = time.Now()
 	if t.Variant != "for good" {
 		d.start()

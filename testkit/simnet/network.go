@@ -182,6 +182,16 @@ func (n *Network) Retransmitting(from, to *Machine) bool {
 	return slices.ContainsFunc(from.streams(), func(c *conn) bool { return c.peer.process.machine == to && c.stalled })
 }
 
+// HalfOpen reports whether a port of one machine has a stream that the other machine has forgotten, as after a power
+// cut.
+func (n *Network) HalfOpen(from *Machine, port uint16, to *Machine) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.ContainsFunc(from.streams(), func(c *conn) bool {
+		return c.local.Port() == port && c.peer.process.machine == to && c.peer.err != nil
+	})
+}
+
 // packet describes one IP packet, or a burst of packets that is delivered as a unit.
 type packet struct {
 	from, to netip.AddrPort
