@@ -32,14 +32,15 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestSavedPlans runs the plans in testdata. Each reaches a rare case that a check must not take for a fault.
+// Each plan in testdata reaches a rare case that a check must not take for a fault. A plan in planted must pass
+// without its bug, or its failure would not show that the search finds the bug.
 func TestSavedPlans(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.json")
+	files, err := filepath.Glob("*/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no plans: %v", err)
 	}
 	for _, file := range files {
-		t.Run(filepath.Base(file), func(t *testing.T) {
+		t.Run(file, func(t *testing.T) {
 			t.Parallel()
 			var plan Plan
 			content, err := os.ReadFile(file)
