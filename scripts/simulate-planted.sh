@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Plants each bug of simulation/search/planted in a copy of HEAD, and reports whether the search finds it, as in
+# Plants each bug of simulation/search/planted in a copy of HEAD, and fails unless the search finds them all, as in
 # SEEDS=300 scripts/simulate-planted.sh. The same seeds must pass without a bug. BUGS selects patches by a glob.
 # A bug that random plans seldom reach has a plan beside its patch.
 source "$(dirname "$0")/common.bash"
@@ -11,6 +11,7 @@ git archive HEAD | tar -x -C "$copy"
 found=0 planted=0
 for patch in "$PWD"/simulation/search/planted/${BUGS:-*}.patch; do
 	name=$(basename "$patch" .patch)
+	planted=$((planted + 1))
 	if ! git -C "$copy" apply "$patch" 2>/dev/null; then
 		echo "$name: the patch no longer applies"
 		continue
@@ -21,8 +22,8 @@ for patch in "$PWD"/simulation/search/planted/${BUGS:-*}.patch; do
 	[[ -f $plan ]] || plan=
 	failure=$("$copy/simulate" -seed "${SEED:-1}" -seeds "${SEEDS:-300}" ${WORKERS:+-workers "$WORKERS"} \
 		${plan:+-plan "$plan"} -shrink 0 -reruns 0 -dir "$copy/failures" | grep -m 1 FAILED || true)
-	planted=$((planted + 1))
 	[[ -z $failure ]] || found=$((found + 1))
 	echo "$name: ${failure:-not found}"
 done
 echo "The search found $found of $planted bugs."
+((found == planted))

@@ -37,6 +37,25 @@ func TestBuildCountsPackagesAndPrintsErrors(t *testing.T) {
 	}
 }
 
+func TestEveryPlantedBugMustBeFound(t *testing.T) {
+	// The mocks treat the bug alone-never-lost as each case says, and all others as found.
+	for _, c := range []struct{ apply, simulate, complaint string }{
+		{"true", "echo Seed 1 FAILED", ""},
+		{"true", "echo 300 seeds passed", "alone-never-lost: not found"},
+		{"false", "echo Seed 1 FAILED", "alone-never-lost: the patch no longer applies"},
+	} {
+		out, err := runWithMocks(t, map[string]string{
+			"git":      `case "$*" in *alone-never-lost*) ` + c.apply + `; esac`,
+			"tar":      "",
+			"go":       `cp "$TMPDIR/simulate" "$3"`,
+			"simulate": `case "$*" in *alone-never-lost*) ` + c.simulate + ` ;; *) echo Seed 1 FAILED; esac`,
+		}, root+"/scripts/simulate-planted.sh")
+		if (err == nil) != (c.complaint == "") || !strings.Contains(out, c.complaint) {
+			t.Errorf("%+v: %v, %s", c, err, out)
+		}
+	}
+}
+
 // macOS and FreeBSD have another tar, and install GNU's as gtar.
 func TestChartNeedsGNUTar(t *testing.T) {
 	const (
