@@ -23,6 +23,7 @@ func (n *node) instruments() cluster.Instruments {
 			n.life.Store(g.lives.Add(1))
 		}
 		applied.Store(0)
+		n.inFirstStart.Store(false)
 		if checkStored != nil {
 			checkStored(opened)
 		}

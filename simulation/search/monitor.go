@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -156,11 +154,7 @@ func (n *node) checkExit() {
 // rejectsReadOnlyPath reports whether the daemon has exited because its data path is read-only at its first
 // start. The daemon treats that as a misconfiguration.
 func (n *node) rejectsReadOnlyPath() bool {
-	if !errors.Is(n.Err(), syscall.EROFS) {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(n.DataPath(), "replica.json"))
-	return err != nil
+	return n.inFirstStart.Load() && errors.Is(n.Err(), syscall.EROFS)
 }
 
 // shutdownTimedOutInPause reports whether the daemon's shutdown ran into its time limit because of a pause that has

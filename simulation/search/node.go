@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -38,6 +40,8 @@ type node struct {
 	// starts identifies the current or last process of the daemon, and startedAt is when that process began.
 	starts    int
 	startedAt time.Time
+	// inFirstStart is true if that process found no identity in its data path, and has not opened the replica yet.
+	inFirstStart atomic.Bool
 	// life is like starts, but also changes when the daemon restarts within its process, as it does after leaving.
 	life atomic.Int64
 	// mayLeave is true once the replica has been told to leave.
@@ -126,6 +130,8 @@ func (n *node) start() {
 	n.starts = n.group.starts
 	n.life.Store(g.lives.Add(1))
 	n.startedAt = time.Now()
+	_, err := os.Stat(filepath.Join(n.DataPath(), "replica.json"))
+	n.inFirstStart.Store(err != nil)
 	n.isOpen = false
 	n.orphanAges = nil
 	n.exited = time.Time{}
