@@ -38,17 +38,20 @@ func TestBuildCountsPackagesAndPrintsErrors(t *testing.T) {
 }
 
 func TestEveryPlantedBugMustBeFound(t *testing.T) {
-	// The mocks treat the bug alone-never-lost as each case says, and all others as found.
-	for _, c := range []struct{ apply, simulate, complaint string }{
-		{"true", "echo Seed 1 FAILED", ""},
-		{"true", "echo 300 seeds passed", "alone-never-lost: not found"},
-		{"false", "echo Seed 1 FAILED", "alone-never-lost: the patch no longer applies"},
+	// The mocks treat the first search, which has no bug, and the bug alone-never-lost as each case says.
+	const passes, fails = "echo 300 seeds passed", "echo Seed 1 FAILED; exit 1"
+	for _, c := range []struct{ withoutBug, apply, withBug, complaint string }{
+		{passes, "true", fails, ""},
+		{fails, "true", fails, "without a bug.\nSeed 1 FAILED"},
+		{passes, "true", passes, "alone-never-lost: not found"},
+		{passes, "false", fails, "alone-never-lost: the patch no longer applies"},
 	} {
 		out, err := runWithMocks(t, map[string]string{
-			"git":      `case "$*" in *alone-never-lost*) ` + c.apply + `; esac`,
-			"tar":      "",
-			"go":       `cp "$TMPDIR/simulate" "$3"`,
-			"simulate": `case "$*" in *alone-never-lost*) ` + c.simulate + ` ;; *) echo Seed 1 FAILED; esac`,
+			"git": `case "$*" in *alone-never-lost*) ` + c.apply + `; esac`,
+			"tar": "",
+			"go":  `cp "$TMPDIR/simulate" "$3"`,
+			"simulate": `[ -e "$0.ran" ] || { touch "$0.ran"; ` + c.withoutBug + `; exit; }
+				case "$*" in *alone-never-lost*) ` + c.withBug + ` ;; *) ` + fails + `; esac`,
 		}, root+"/scripts/simulate-planted.sh")
 		if (err == nil) != (c.complaint == "") || !strings.Contains(out, c.complaint) {
 			t.Errorf("%+v: %v, %s", c, err, out)
