@@ -2,38 +2,45 @@ package search
 
 import (
 	"slices"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// wasHeldThrough reports whether a node lists a deleted name because of a limit that cluster/DESIGN.md states: the
+// wasHeldThrough reports whether a sighting shows a deleted name because of a limit that cluster/DESIGN.md states: the
 // deletion found nothing in the registry, and a replica that held the durable name back missed the request.
 //
 // It replays the committed log, which shows what the deletion found and whose entry created the name afterwards.
-// Until there is such an entry, only the replica that holds the name may list it.
-func (g *group) wasHeldThrough(deletion *order, name entry, listedBy *node) bool {
+// Until there is such an entry, only the view of the replica that holds the name may list it.
+func (g *group) wasHeldThrough(deletion *order, name entry, s *sighting) bool {
 	covers := func(d fsm.Deletion) bool {
 		return d.Topic == name.Topic && (d.Channel == "" || d.Channel == name.Channel)
 	}
 	registry := fsm.New()
 	var holder string
+	var lastInRegistry time.Time
 	for _, e := range g.ledger.committedEntries(g.id) {
 		existed := hasName(registry.State(), name)
 		outcome, err := registry.Apply(e.Index, e.Data)
 		g.Must(err)
 		switch {
+		case g.ledger.contradicts(g.id, registry.State()):
+			return false // The log of a recovered cluster does not begin with an empty registry.
 		case e.AppendedAt.Before(deletion.began):
+			if existed {
+				lastInRegistry = e.AppendedAt
+			}
 		case slices.ContainsFunc(outcome.Requested, covers):
 			return false
 		case !existed && hasName(registry.State(), name):
 			holder = outcome.Replica
 		}
 	}
-	if !hasName(registry.State(), name) {
-		holder = listedBy.inspection.ID
+	if !hasName(registry.State(), name) && s.response.Header.Get("X-Raftlookup-Overlay") != "" {
+		holder = s.node.inspection.ID
 	}
-	_, hadAccepted := deletion.missedBy[holder][name]
-	return hadAccepted && !isEphemeral(name)
+	acceptedAt := deletion.missedBy[holder][name]
+	return holder != "" && acceptedAt.After(lastInRegistry) && !isEphemeral(name)
 }
 
 func hasName(state *fsm.State, name entry) bool {

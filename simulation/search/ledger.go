@@ -171,6 +171,14 @@ func (l *ledger) committedEntries(cluster string) (entries []raft.Log) {
 	return entries
 }
 
+// contradicts reports whether a replica was seen with another registry at the index of a state.
+func (l *ledger) contradicts(cluster string, state *fsm.State) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	seen, known := l.fingerprints[position{cluster, state.Index()}]
+	return known && seen != state.Fingerprint()
+}
+
 // findCommit returns the position of an entry in l.commits. The caller must hold l.mu.
 func (l *ledger) findCommit(cluster string, index uint64) (int, bool) {
 	return slices.BinarySearchFunc(l.commits[cluster], index, func(c commit, index uint64) int {
