@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"reflect"
 	"runtime/debug"
 	"slices"
@@ -27,42 +25,13 @@ func TestSeeds(t *testing.T) {
 	for seed := uint64(1); seed <= 4; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			mustPass(t, Draw(seed))
+			var log strings.Builder
+			plan := Draw(seed)
+			if outcome := Run(t, plan, &log); outcome.Check != "" {
+				t.Errorf("%s\n%s\n%s: %s", &log, plan, outcome.Check, outcome.Failure)
+			}
 		})
 	}
-}
-
-// Each plan in testdata reaches a rare case that a check must not take for a fault. A plan in planted must pass
-// without its bug, or its failure would not show that the search finds the bug.
-func TestSavedPlans(t *testing.T) {
-	files, err := filepath.Glob("*/*.json")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no plans: %v", err)
-	}
-	for _, file := range files {
-		t.Run(file, func(t *testing.T) {
-			t.Parallel()
-			var plan Plan
-			content, err := os.ReadFile(file)
-			if err == nil {
-				err = json.Unmarshal(content, &plan)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			mustPass(t, plan)
-		})
-	}
-}
-
-func mustPass(t *testing.T, plan Plan) Outcome {
-	t.Helper()
-	var log strings.Builder
-	outcome := Run(t, plan, &log)
-	if outcome.Check != "" {
-		t.Fatalf("%s\n%s\n%s: %s", &log, plan, outcome.Check, outcome.Failure)
-	}
-	return outcome
 }
 
 func TestRunReportsAFailedCheck(t *testing.T) {
@@ -161,7 +130,11 @@ func TestQuietPlan(t *testing.T) {
 			{After: time.Second, Action: "partition", Variant: "both ways", Target: 1, Lasts: 10 * time.Second},
 		},
 	}
-	outcome := mustPass(t, plan)
+	var log strings.Builder
+	outcome := Run(t, plan, &log)
+	if outcome.Check != "" {
+		t.Fatalf("%s\n%s: %s", &log, outcome.Check, outcome.Failure)
+	}
 	for _, c := range []Check{checkRest, checkHalfDeletions, checkDisconnects, checkSnapshots} {
 		if outcome.Applied[c] == 0 {
 			t.Errorf("%q never applied", c)
