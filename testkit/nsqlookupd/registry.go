@@ -115,10 +115,18 @@ func (r *registry) entries() []Entry {
 			all = append(all, Entry{Nsqd: p.BroadcastAddress})
 		}
 	}
-	for name, held := range r.names {
+	for name := range r.names {
 		all = append(all, name)
+	}
+	return append(all, r.producers(false)...)
+}
+
+// producers returns the active producers of all topics: either those that a tombstone hides, or the others.
+func (r *registry) producers(hidden bool) []Entry {
+	var all []Entry
+	for name, held := range r.names {
 		for p, tombstoned := range held {
-			if name.Channel == "" && r.isActive(p) && time.Since(tombstoned) >= r.tombstoneLifetime {
+			if name.Channel == "" && r.isActive(p) && (time.Since(tombstoned) < r.tombstoneLifetime) == hidden {
 				all = append(all, Entry{Topic: name.Topic, Nsqd: p.BroadcastAddress})
 			}
 		}

@@ -37,6 +37,13 @@ func (s *Server) Entries() []Entry {
 	return s.registry.entries()
 }
 
+// Tombstoned returns the producers that the server would list but for a tombstone.
+func (s *Server) Tombstoned() []Entry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.registry.producers(true)
+}
+
 // Serve serves nsqds and HTTP clients until ctx is canceled. It then closes the listeners and all connections.
 func (s *Server) Serve(ctx context.Context, nsqds, clients net.Listener) {
 	var goroutines sync.WaitGroup
