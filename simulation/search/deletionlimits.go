@@ -2,6 +2,7 @@ package search
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -41,6 +42,20 @@ func (g *group) wasHeldThrough(deletion *order, name entry, s *sighting) bool {
 	}
 	acceptedAt := deletion.missedBy[holder][name]
 	return holder != "" && acceptedAt.After(lastInRegistry) && !isEphemeral(name)
+}
+
+// yieldsToSnapshot reports whether a sighting shows a deleted name because of a limit that cluster/DESIGN.md states:
+// the replica had applied the deletion only to its view, and still serves that view after it has installed an older
+// snapshot in which the topic has changed.
+func (o *order) yieldsToSnapshot(name entry, s *sighting) bool {
+	knownIndex, uncommitted := o.uncommittedAt[s.node]
+	snapshot := s.node.lastSnapshot.Load()
+	if !o.lookupdsOnly || !uncommitted || snapshot == nil || !s.predates(o.ended) {
+		return false
+	}
+	applied, _ := strconv.ParseUint(s.response.Header.Get("X-Raftlookup-Applied-Index"), 10, 64)
+	return snapshot.Index() <= applied && snapshot.Index() < o.index && hasName(snapshot, name) &&
+		snapshot.Modified(fsm.WatchKey{Topic: name.Topic}) > knownIndex
 }
 
 func hasName(state *fsm.State, name entry) bool {
