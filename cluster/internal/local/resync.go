@@ -57,7 +57,7 @@ func (s *State) resyncSessions(state *fsm.State, inScope resyncScope) {
 // the session. isKnown is true if the state has the session. later holds the deletions through this replica that
 // the state does not include yet.
 func (s *inspected) registerMissing(state *fsm.State, isKnown bool, inScope resyncScope, later deletionSet) error {
-	// A later deletion keeps its marks. Both this rule and inScope read the marks as they are at the call.
+	// A later deletion keeps its marks. Once a mark is cleared below, mayComeBack and inScope no longer see it.
 	mayComeBack := func(n name) bool { return (!s.deleted[n] || !later.covers(n)) && inScope(s, n) }
 	wasMarked := maps.Clone(s.deleted)
 	maps.DeleteFunc(s.deleted, func(n name, _ bool) bool { return mayComeBack(n) && n.existsIn(state) })
