@@ -11,7 +11,7 @@ git archive HEAD | tar -x -C "$copy"
 build() { go build -C "$copy" -o simulate ./simulation/cmd/simulate; }
 search() {
 	"$copy/simulate" -seed "${SEED:-1}" -seeds "${SEEDS:-300}" ${WORKERS:+-workers "$WORKERS"} \
-		-shrink 0 -reruns 0 -dir "$copy/failures" "$@"
+		-shrink 0 -reruns 0 "$@"
 }
 
 # A seed that fails anyway would seem to find every bug. TestSavedPlans checks the plans in the same way.
@@ -31,7 +31,7 @@ for patch in "$PWD"/simulation/search/planted/${BUGS:-*}.patch; do
 	git -C "$copy" apply --reverse "$patch"
 	plan=${patch%.patch}.json
 	[[ -f $plan ]] || plan=
-	failure=$(search ${plan:+-plan "$plan"} | grep -m 1 FAILED || true)
+	failure=$(search -dir "$copy/failures" ${plan:+-plan "$plan"} | grep -m 1 FAILED || true)
 	[[ -z $failure ]] || found=$((found + 1))
 	echo "$name: ${failure:-not found}"
 done

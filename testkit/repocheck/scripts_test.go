@@ -43,6 +43,7 @@ func TestEveryPlantedBugMustBeFound(t *testing.T) {
 	for _, c := range []struct{ withoutBug, apply, withBug, complaint string }{
 		{passes, "true", fails, ""},
 		{fails, "true", fails, "without a bug.\nSeed 1 FAILED"},
+		{`echo "$*."; exit 1`, "true", fails, "-reruns 0."}, // Without -dir, the failure outlasts the copy.
 		{passes, "true", passes, "alone-never-lost: not found"},
 		{passes, "false", fails, "alone-never-lost: the patch no longer applies"},
 	} {
