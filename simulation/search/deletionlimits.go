@@ -46,15 +46,19 @@ func (g *group) wasHeldThrough(deletion *order, name entry, s *sighting) bool {
 
 // yieldsToSnapshot reports whether a sighting shows a deleted name because of a limit that cluster/DESIGN.md states:
 // the replica had applied the deletion only to its view, and still serves that view after it has installed an older
-// snapshot in which the topic has changed.
-func (o *order) yieldsToSnapshot(name entry, s *sighting) bool {
-	knownIndex, uncommitted := o.uncommittedAt[s.node]
+// snapshot in which the topic has changed. It must have replaced the view once the last fault's aftermath is over.
+func (g *group) yieldsToSnapshot(deletion *order, name entry, s *sighting) bool {
+	knownIndex, uncommitted := deletion.uncommittedAt[s.node]
 	snapshot := s.node.lastSnapshot.Load()
-	if !o.lookupdsOnly || !uncommitted || snapshot == nil || !s.predates(o.ended) {
+	hasOldView := s.predates(deletion.ended)
+	if !deletion.lookupdsOnly || !uncommitted || snapshot == nil || !hasOldView || g.undisturbed(s.began, nil) {
 		return false
 	}
+	if deletion == g.orders[entry{Topic: name.Topic}] {
+		name.Channel = "" // A topic comes back with all the channels that its nsqd has.
+	}
 	applied, _ := strconv.ParseUint(s.response.Header.Get("X-Raftlookup-Applied-Index"), 10, 64)
-	return snapshot.Index() <= applied && snapshot.Index() < o.index && hasName(snapshot, name) &&
+	return snapshot.Index() <= applied && snapshot.Index() < deletion.index && hasName(snapshot, name) &&
 		snapshot.Modified(fsm.WatchKey{Topic: name.Topic}) > knownIndex
 }
 

@@ -79,3 +79,65 @@ func TestOnlyAHeldNameMayOutlastItsDeletion(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAnOlderSnapshotMayShowADeletedName(t *testing.T) {
+	const appliedIndex = "X-Raftlookup-Applied-Index"
+	// The replica was cut off at index 1. The snapshot has index 2, and the deletion has index 3.
+	snapshot := fsm.New()
+	for i, change := range []fsm.Change{fsm.OpenReplica("other"), fsm.CreateChannel("t", "c")} {
+		header := fsm.Header{Replica: "other", Incarnation: 1, First: uint64(i + 1)}
+		data := header.AppendEntry(nil, 1, fsm.AppendChange(nil, &change))
+		if _, err := snapshot.Apply(header.First, data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var (
+		outage   *fault
+		deletion *order
+		name     entry
+		s        *sighting
+	)
+	for difference, apply := range map[string]func(){
+		"the nsqds have deleted the name too":  func() { deletion.lookupdsOnly = false },
+		"the replica did not respond with 503": func() { clear(deletion.uncommittedAt) },
+		"the topic has not changed":            func() { deletion.uncommittedAt[s.node] = 2 },
+		"there is no snapshot":                 func() { s.node.lastSnapshot.Store(nil) },
+		"the snapshot includes the deletion":   func() { deletion.index = 2 },
+		"the snapshot lacks the name":          func() { name.Channel = "d" },
+		"the response precedes the snapshot":   func() { s.response.Header.Set(appliedIndex, "1") },
+		"the response is not from a view":      func() { s.response.Header.Del("X-Raftlookup-Overlay") },
+		"the view is newer than the deletion":  func() { s.response.Header.Set("X-Raftlookup-Last-Contact", "0") },
+		"the view has outlasted the outage":    func() { outage.ended = outage.ended.Add(-aftermath) },
+	} {
+		now := time.Now()
+		g := &group{run: new(run)}
+		outage = &fault{group: g, ended: now.Add(-time.Second)}
+		g.faults = []*fault{outage}
+		name = entry{Topic: "t", Channel: "c"}
+		s = &sighting{node: new(node), began: now, ended: now}
+		s.node.lastSnapshot.Store(snapshot.State())
+		s.response.Header = http.Header{
+			appliedIndex:                {"2"},
+			"X-Raftlookup-Overlay":      {"true"},
+			"X-Raftlookup-Last-Contact": {"60000"},
+		}
+		deletion = &order{
+			ended:         now.Add(-30 * time.Second),
+			index:         3,
+			uncommittedAt: map[*node]uint64{s.node: 1},
+			lookupdsOnly:  true,
+		}
+		if !g.yieldsToSnapshot(deletion, name, s) {
+			t.Fatal("the stated limit is not excused")
+		}
+		g.orders = map[entry]*order{{Topic: "t"}: deletion}
+		if !g.yieldsToSnapshot(deletion, entry{Topic: "t", Channel: "d"}, s) {
+			t.Fatal("a newer channel of a deleted topic is not excused")
+		}
+		g.orders = map[entry]*order{name: deletion}
+		apply()
+		if g.yieldsToSnapshot(deletion, name, s) {
+			t.Errorf("excused, although %s", difference)
+		}
+	}
+}

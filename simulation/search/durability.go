@@ -35,7 +35,7 @@ func (n *node) instruments() cluster.Instruments {
 			g.checkExpiry(cluster, r.Inspect().Registry, entry)
 		}
 		previous := applied.Swap(entry.Index)
-		if r := replica.Load(); r != nil && previous > 0 && entry.Index > previous+1 {
+		if r := replica.Load(); r != nil && entry.Index > previous+1 {
 			if state := r.Inspect().Registry; state.Index() > previous {
 				n.lastSnapshot.Store(state)
 			}

@@ -42,7 +42,8 @@ type node struct {
 	startedAt time.Time
 	// inFirstStart is true if that process found no identity in its data path, and has not opened the replica yet.
 	inFirstStart atomic.Bool
-	// lastSnapshot is the state of the last snapshot from a leader that the replica has applied entries to, or nil.
+	// lastSnapshot is the state of the last snapshot that the replica has applied entries to, or nil. It lacks a
+	// snapshot that no entry has followed yet.
 	lastSnapshot atomic.Pointer[fsm.State]
 	// life is like starts, but also changes when the daemon restarts within its process, as it does after leaving.
 	life atomic.Int64
