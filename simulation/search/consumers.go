@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqlookupd"
 )
@@ -20,9 +21,9 @@ type sighting struct {
 	request nsqlookupd.Listing
 	began   time.Time
 	ended   time.Time
-	// reference is the node's reference when the request began, and index is the index of the node's registry then.
+	// reference is the node's reference when the request began, and registry is its registry then, or nil.
 	reference *reference
-	index     uint64
+	registry  *fsm.State
 	starts    int
 
 	response simulation.Response
@@ -48,7 +49,7 @@ func (s *sighting) predates(t time.Time) bool {
 func (g *group) consume(n *node, request nsqlookupd.Listing) *sighting {
 	s := &sighting{node: n, request: request, began: time.Now(), reference: n.reference, starts: n.starts}
 	if n.isOpen && n.isMember() {
-		s.index = n.inspection.Registry.Index()
+		s.registry = n.inspection.Registry
 	}
 	g.block(func() {
 		s.response, s.err = simulation.Request(g.ctx, g.consumer.NewProcess(), http.MethodGet,

@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestOnlyAHeldNameMayOutlastItsDeletion(t *testing.T) {
@@ -83,14 +85,7 @@ func TestOnlyAHeldNameMayOutlastItsDeletion(t *testing.T) {
 func TestOnlyAnOlderSnapshotMayShowADeletedName(t *testing.T) {
 	const appliedIndex = "X-Raftlookup-Applied-Index"
 	// The replica was cut off at index 1. The snapshot has index 2, and the deletion has index 3.
-	snapshot := fsm.New()
-	for i, change := range []fsm.Change{fsm.OpenReplica("other"), fsm.CreateChannel("t", "c")} {
-		header := fsm.Header{Replica: "other", Incarnation: 1, First: uint64(i + 1)}
-		data := header.AppendEntry(nil, 1, fsm.AppendChange(nil, &change))
-		if _, err := snapshot.Apply(header.First, data); err != nil {
-			t.Fatal(err)
-		}
-	}
+	snapshot := registryWithChannel(t)
 	var (
 		outage   *fault
 		deletion *order
@@ -115,7 +110,7 @@ func TestOnlyAnOlderSnapshotMayShowADeletedName(t *testing.T) {
 		g.faults = []*fault{outage}
 		name = entry{Topic: "t", Channel: "c"}
 		s = &sighting{node: new(node), began: now, ended: now}
-		s.node.lastSnapshot.Store(snapshot.State())
+		s.node.lastSnapshot.Store(snapshot)
 		s.response.Header = http.Header{
 			appliedIndex:                {"2"},
 			"X-Raftlookup-Overlay":      {"true"},
@@ -140,4 +135,61 @@ func TestOnlyAnOlderSnapshotMayShowADeletedName(t *testing.T) {
 			t.Errorf("excused, although %s", difference)
 		}
 	}
+}
+
+func TestOnlyAnUncommittedDeletionMayHideAnUnusedName(t *testing.T) {
+	var (
+		g        *group
+		deletion *order
+		name     entry
+		s        *sighting
+	)
+	for difference, apply := range map[string]func(){
+		"a producer is missing":                func() { name = entry{Topic: "t", Nsqd: "d"} },
+		"the registry lacks the name":          func() { name.Channel = "d" },
+		"the registry is unknown":              func() { s.registry = nil },
+		"another replica has committed it":     func() { deletion.acknowledgedBy = map[*node]bool{new(node): true} },
+		"nothing was deleted":                  func() { clear(g.orders) },
+		"the replica did not respond with 503": func() { clear(deletion.uncommittedAt) },
+		"the topic has changed":                func() { deletion.uncommittedAt[s.node] = 1 },
+		"the replica has restarted":            func() { s.starts++ },
+		"the response is not from a view":      func() { s.response.Header.Del("X-Raftlookup-Overlay") },
+		"the outage goes on":                   func() { s.response.Header.Set("X-Raftlookup-Last-Contact", "60000") },
+		"an nsqd has the name": func() {
+			s.node.Replica = &simulation.Replica{Machine: new(simnet.Machine)}
+			g.nsqds = []*nsqd{{
+				process:  new(simulation.Nsqd),
+				names:    map[entry]time.Time{name: deletion.ended},
+				contacts: map[string]*contact{s.node.Name(): {}},
+			}}
+		},
+	} {
+		now := time.Now()
+		name = entry{Topic: "t", Channel: "c"}
+		s = &sighting{node: new(node), began: now, ended: now, registry: registryWithChannel(t)}
+		s.response.Header = http.Header{"X-Raftlookup-Overlay": {"true"}, "X-Raftlookup-Last-Contact": {"0"}}
+		deletion = &order{ended: now.Add(-30 * time.Second), uncommittedAt: map[*node]uint64{s.node: 2}}
+		g = &group{orders: map[entry]*order{{Topic: "t"}: deletion}}
+		if !g.repeatsDeletion(name, s) {
+			t.Fatal("the stated limit is not excused")
+		}
+		apply()
+		if g.repeatsDeletion(name, s) {
+			t.Errorf("excused, although %s", difference)
+		}
+	}
+}
+
+// registryWithChannel returns a registry whose last entry, at index 2, has created the channel c of the topic t.
+func registryWithChannel(t *testing.T) *fsm.State {
+	t.Helper()
+	registry := fsm.New()
+	for i, change := range []fsm.Change{fsm.OpenReplica("other"), fsm.CreateChannel("t", "c")} {
+		header := fsm.Header{Replica: "other", Incarnation: 1, First: uint64(i + 1)}
+		data := header.AppendEntry(nil, 1, fsm.AppendChange(nil, &change))
+		if _, err := registry.Apply(header.First, data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return registry.State()
 }
