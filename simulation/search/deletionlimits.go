@@ -62,6 +62,12 @@ func (g *group) yieldsToSnapshot(deletion *order, name entry, s *sighting) bool 
 		snapshot.Modified(fsm.WatchKey{Topic: name.Topic}) > knownIndex
 }
 
+// precedesOpening reports whether a deletion reached a node while it was opening its data. cluster/DESIGN.md states
+// this limit: the stored registry then replaces the view, as if the node had missed the request.
+func (o *order) precedesOpening(n *node) bool {
+	return o.unopened[n] && n.isOpen && n.upSince.Sub(o.ended) <= soon
+}
+
 // repeatsDeletion reports whether a sighting lacks a name because of a limit that cluster/DESIGN.md states: a view
 // that was built after the outage repeats a deletion that never committed, although the name was created again. The
 // registry must still have the name, and no nsqd of this replica may have it.
