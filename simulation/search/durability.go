@@ -19,7 +19,8 @@ func (n *node) instruments() cluster.Instruments {
 	var applied atomic.Uint64
 	var replica atomic.Pointer[cluster.Replica]
 	i.Opened = func(opened *cluster.Replica) {
-		if replica.Swap(opened) != nil {
+		if previous := replica.Swap(opened); previous != nil {
+			n.restartedUnjoined.Store(previous.Inspect().Cluster == "")
 			n.life.Store(g.lives.Add(1))
 		}
 		applied.Store(0)

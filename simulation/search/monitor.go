@@ -65,6 +65,7 @@ func (n *node) observe() {
 	}
 	n.inspection = state
 	n.isOpen = open
+	n.noteDiscardedKeys()
 	if open {
 		n.group.ledger.compare(n.Name(), state)
 	}

@@ -47,6 +47,8 @@ type node struct {
 	lastSnapshot atomic.Pointer[fsm.State]
 	// life is like starts, but also changes when the daemon restarts within its process, as it does after leaving.
 	life atomic.Int64
+	// restartedUnjoined is true from such a restart of a replica without a cluster until the node is next observed.
+	restartedUnjoined atomic.Bool
 	// mayLeave is true once the replica has been told to leave.
 	mayLeave bool
 	// recovered is true after "raftlookupd recover" has run on the node, until the resulting
