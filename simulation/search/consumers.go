@@ -37,6 +37,12 @@ func (s *sighting) served() bool { return s.shows != nil }
 
 func (s *sighting) took() time.Duration { return s.ended.Sub(s.began) }
 
+// appliedIndex returns the log index that the response reflects, or 0.
+func (s *sighting) appliedIndex() uint64 {
+	index, _ := strconv.ParseUint(s.response.Header.Get("X-Raftlookup-Applied-Index"), 10, 64)
+	return index
+}
+
 // predates reports whether the response comes from a view that was not up to date at the given time or since. A
 // replica keeps its view until it has caught up completely.
 func (s *sighting) predates(t time.Time) bool {

@@ -2,7 +2,6 @@ package search
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -57,8 +56,7 @@ func (g *group) yieldsToSnapshot(deletion *order, name entry, s *sighting) bool 
 	if deletion == g.orders[entry{Topic: name.Topic}] {
 		name.Channel = "" // A topic comes back with all the channels that its nsqd has.
 	}
-	applied, _ := strconv.ParseUint(s.response.Header.Get("X-Raftlookup-Applied-Index"), 10, 64)
-	return snapshot.Index() <= applied && snapshot.Index() < deletion.index && hasName(snapshot, name) &&
+	return snapshot.Index() <= s.appliedIndex() && snapshot.Index() < deletion.index && hasName(snapshot, name) &&
 		snapshot.Modified(fsm.WatchKey{Topic: name.Topic}) > knownIndex
 }
 
