@@ -180,6 +180,39 @@ func TestOnlyAnUncommittedDeletionMayHideAnUnusedName(t *testing.T) {
 	}
 }
 
+func TestWhichReplicasMustKnowOfADeletion(t *testing.T) {
+	now := time.Now()
+	for _, c := range []struct {
+		name string
+		node *node
+		// Both unopened and uncommitted mean that the replica responded with 503.
+		unopened, uncommitted, known bool
+	}{
+		{"a member could not commit", &node{clusterID: "a", isOpen: true, upSince: now}, false, true, true},
+		{"it has no cluster yet", new(node), false, true, true},
+		{"another cluster has committed", &node{clusterID: "b"}, false, false, true},
+		{"another cluster could not commit", &node{clusterID: "b"}, false, true, false},
+		{"it was opening its data", &node{isOpen: true, upSince: now}, true, false, false},
+		{"it opened its data much later", &node{isOpen: true, upSince: now.Add(time.Minute)}, true, false, true},
+		{"it has not opened its data", new(node), true, false, true},
+	} {
+		deletion := &order{
+			began:          now,
+			ended:          now,
+			receivedBy:     map[*node]int{c.node: 0},
+			acknowledgedBy: map[*node]bool{new(node): true},
+			unopened:       map[*node]bool{c.node: c.unopened},
+		}
+		if c.uncommitted {
+			deletion.uncommittedAt = map[*node]uint64{c.node: 1}
+		}
+		g := &group{id: "a"}
+		if got := g.isKnown(deletion, &sighting{node: c.node}); got != c.known {
+			t.Errorf("%s: known is %v, want %v", c.name, got, c.known)
+		}
+	}
+}
+
 // registryWithChannel returns a registry whose last entry, at index 2, has created the channel c of the topic t.
 func registryWithChannel(t *testing.T) *fsm.State {
 	t.Helper()
