@@ -10,8 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/simulation"
-	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestOnlyAHeldNameMayOutlastItsDeletion(t *testing.T) {
@@ -155,14 +153,7 @@ func TestOnlyAnUncommittedDeletionMayHideAnUnusedName(t *testing.T) {
 		"the replica has restarted":            func() { s.starts++ },
 		"the response is not from a view":      func() { s.response.Header.Del("X-Raftlookup-Overlay") },
 		"the outage goes on":                   func() { s.response.Header.Set("X-Raftlookup-Last-Contact", "60000") },
-		"an nsqd has the name": func() {
-			s.node.Replica = &simulation.Replica{Machine: new(simnet.Machine)}
-			g.nsqds = []*nsqd{{
-				process:  new(simulation.Nsqd),
-				names:    map[entry]time.Time{name: deletion.ended},
-				contacts: map[string]*contact{s.node.Name(): {}},
-			}}
-		},
+		"an nsqd has the name":                 func() { g.nsqds = []*nsqd{nsqdThatOffers(s.node, name)} },
 	} {
 		now := time.Now()
 		name = entry{Topic: "t", Channel: "c"}
