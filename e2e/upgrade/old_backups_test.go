@@ -53,7 +53,7 @@ func TestBackupTokenWithEarlierReleases(t *testing.T) {
 	t.Parallel()
 	tags := []string{
 		releases.Fifth, releases.Sixth, releases.Seventh, releases.Eighth, releases.Ninth, releases.Tenth,
-		releases.Eleventh, releases.Twelfth, releases.Thirteenth, releases.Last,
+		releases.Eleventh, releases.Twelfth, releases.Thirteenth, releases.Fourteenth, releases.Last,
 	}
 	forReleases(t, tags, func(t *testing.T, tag string) {
 		dir := t.TempDir()

@@ -39,8 +39,10 @@ const (
 	Twelfth = "v1.1.0"
 	// Thirteenth is the last release that removes every unused ephemeral topic after the grace period.
 	Thirteenth = "v1.1.1"
+	// Fourteenth is the last release whose tls renew advises creating a CA that is missing.
+	Fourteenth = "v1.1.2"
 	// Last is the newest release.
-	Last = "v1.1.2"
+	Last = "v1.1.3"
 
 	// Format1 is not a release, but can be built like one. It names the last commit that supports
 	// only log format 1.
@@ -51,7 +53,8 @@ const (
 // All returns the tags of all releases, oldest first.
 func All() []string {
 	return []string{
-		First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth, Last,
+		First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth,
+		Fourteenth, Last,
 	}
 }
 
