@@ -85,6 +85,9 @@ var ErrKeyFile = keys.ErrFile
 // data path was changed.
 var ErrData = storage.ErrData
 
+// ErrNoRoom is the error of CheckDataPath if the data path is intact, but its disk takes no new file.
+var ErrNoRoom = storage.ErrNoRoom
+
 // Restart returns a channel that is closed when this replica must be closed and opened again. That
 // happens when the replica has left its cluster, or is about to join another cluster with empty
 // state.
