@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/url"
 	"time"
@@ -33,9 +34,16 @@ func withPortsOf(ctx context.Context, base string) context.Context {
 	return context.WithValue(ctx, portsKey{}, []string{DefaultPort, standard})
 }
 
+// dialShare returns how much of a request's timeout may be spent on connecting. The dial must time out
+// first, because only a dial error proves that nothing was sent.
+func dialShare(request time.Duration) time.Duration { return request * 2 / 3 }
+
 // dial connects to an address, or to the first of the context's ports that accepts the connection.
-// The attempts share the timeout. If all of them fail, dial returns the first error.
-func dial(ctx context.Context, h host.Host, timeout time.Duration, network, address string) (net.Conn, error) {
+// The attempts share the request's DialTimeout. If all of them fail, dial returns the first error.
+// A name that takes longer than that to resolve gets the rest of the request's dialShare.
+func dial(ctx context.Context, h host.Host, request time.Duration, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialShare(request))
+	defer cancel()
 	addresses := []string{address}
 	if ports, found := ctx.Value(portsKey{}).([]string); found {
 		name, _, _ := net.SplitHostPort(address)
@@ -46,9 +54,13 @@ func dial(ctx context.Context, h host.Host, timeout time.Duration, network, addr
 	}
 	var first error
 	for _, address := range addresses {
-		ctx, cancel := context.WithTimeout(ctx, timeout/time.Duration(len(addresses)))
-		conn, err := h.DialContext(ctx, network, address)
+		attempt, cancel := context.WithTimeout(ctx, DialTimeout(request)/time.Duration(len(addresses)))
+		conn, err := h.DialContext(attempt, network, address)
+		wasCutShort := attempt.Err() != nil && ctx.Err() == nil
 		cancel()
+		if wasCutShort && errors.As(err, new(*net.DNSError)) {
+			conn, err = h.DialContext(ctx, network, address)
+		}
 		if err == nil {
 			return conn, nil
 		}
