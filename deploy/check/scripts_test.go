@@ -21,7 +21,8 @@ import (
 
 // mockKubectl reads objects from files named KIND.NAME in its directory. It appends the commands that
 // change something to the file changes, and saves the pod or job that it is asked to create. If there
-// is a file hung.POD, that pod never terminates, so a wait for its deletion or its claim's times out.
+// is a file hung.POD, that pod never terminates, so a wait for its deletion or its claim's times out. If
+// there is a file log, the job fails, and that log can be read only until then.
 const mockKubectl = `#!/bin/bash
 cd "$(dirname "$0")"
 [[ $1 == -n ]] && shift 2
@@ -51,7 +52,13 @@ run*)
 	for arg; do [[ $arg != --overrides=* ]] || echo "${arg#*=}" >created; done ;;
 "create job"*--dry-run=client*) jq .spec.jobTemplate cronjob.raftlookupd-backup ;;
 "create -f -") cat >created ;;
-wait* | logs* | exec*) ;;
+"logs job/"*) [[ ! -e log ]] || { cat log; echo >>reads; } ;;
+"wait --for=condition=complete"*)
+	[[ -e log ]] || exit 0
+	timeout 60 sh -c 'until [ "$(cat reads 2>/dev/null | wc -l)" -ge 2 ]; do sleep 0.1; done'
+	rm log
+	exit 1 ;;
+wait* | exec*) ;;
 *) echo "$*" >>changes ;;
 esac
 `
@@ -257,5 +264,17 @@ func TestRestorePassesItsFlags(t *testing.T) {
 		if !slices.Equal(args, strings.Fields(want)) || (got.err == nil) != (want != "") {
 			t.Errorf("%s: runs %q (%v), want %q:\n%s", given, args, got.err, want, got.output)
 		}
+	}
+}
+
+func TestFailedRestoreShowsTheLogOfADeletedPod(t *testing.T) {
+	m, err := manifestsOf(withPolicy(map[string]any{"allowExternal": false}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const log = "the backup is from another cluster"
+	got := objects{"cronjob.raftlookupd-backup": m.backup, "log": log}.run(t, "backups.sh", "restore", "a.snap")
+	if got.err == nil || !strings.Contains(got.output, log) {
+		t.Errorf("%v, want an error and the log:\n%s", got.err, got.output)
 	}
 }

@@ -34,6 +34,16 @@ job=$(kubectl -n "$namespace" create job "$name" --from=cronjob/raftlookupd-back
 job=$(jq ".spec.template.spec.containers[0] += $changes" <<<"$job")
 kubectl -n "$namespace" create -f - <<<"$job"
 echo "Waiting for job/$name. If it fails, read its log and then delete it." >&2
+if [[ $job == *'"OnFailure"'* ]]; then
+	# When a job that retries in the same pod gives up, Kubernetes deletes the pod together with its log.
+	saved=$(mktemp)
+	while sleep 1; do
+		if log=$(kubectl -n "$namespace" logs "job/$name") && [[ $log ]]; then
+			echo "$log" >"$saved"
+		fi
+	done &>/dev/null &
+	trap '(($? == 0)) || cat "$saved" >&2; kill $!; rm "$saved"' EXIT
+fi
 kubectl -n "$namespace" wait --for=condition=complete --timeout=5m "job/$name"
 kubectl -n "$namespace" logs "job/$name"
 kubectl -n "$namespace" delete job "$name"

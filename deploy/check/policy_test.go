@@ -1,0 +1,69 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"helm.sh/helm/v3/pkg/chartutil"
+	corev1 "k8s.io/api/core/v1"
+)
+
+// withPolicy returns the values of a release with both jobs, and with these settings of the NetworkPolicy.
+func withPolicy(settings map[string]any) chartutil.Values {
+	return chartutil.Values{"nsqlookupd": map[string]any{
+		"backup":        map[string]any{"enabled": true},
+		"upgradeCheck":  map[string]any{"enabled": true},
+		"networkPolicy": settings,
+	}}
+}
+
+func TestClosedClientPortsAdmitOnlyOurPods(t *testing.T) {
+	// The names of the jobs are shortened to fit.
+	for _, name := range []string{"raftlookupd", strings.Repeat("x", 50)} {
+		values := withPolicy(map[string]any{"allowExternal": false})
+		m, err := manifestsOf(chartutil.MergeTables(values, set("nsqlookupd.fullnameOverride", name)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var want []string
+		for _, pod := range []corev1.PodTemplateSpec{
+			m.set.Spec.Template, m.backup.Spec.JobTemplate.Spec.Template, m.upgradeCheck.Spec.Template,
+		} {
+			want = append(want, pod.Labels["app.kubernetes.io/name"])
+		}
+		from := m.network.Spec.Ingress[0].From
+		if len(from) != 1 || !slices.Equal(from[0].PodSelector.MatchExpressions[0].Values, want) {
+			t.Errorf("the client ports admit %v, want %v", from, want)
+		}
+	}
+}
+
+// A network plugin may refuse each new pod at first, so a backup behind closed ports must retry in the same pod.
+func TestAllowExternal(t *testing.T) {
+	const opens, closes = "opens ports 4160 and 4161 to everybody", "admits no clients"
+	for name, c := range map[string]struct {
+		value   any
+		note    string
+		restart corev1.RestartPolicy
+	}{
+		"true":                            {true, opens, corev1.RestartPolicyNever},
+		"absent, as after --reuse-values": {nil, opens, corev1.RestartPolicyNever},
+		"false":                           {false, closes, corev1.RestartPolicyOnFailure},
+	} {
+		m, err := manifestsOf(withPolicy(map[string]any{"allowExternal": c.value}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if from := m.network.Spec.Ingress[0].From; (len(from) == 0) != (c.note == opens) {
+			t.Errorf("%s: the client ports admit %v", name, from)
+		}
+		if got := m.backup.Spec.JobTemplate.Spec.Template.Spec.RestartPolicy; got != c.restart {
+			t.Errorf("%s: backups have the restartPolicy %s, want %s", name, got, c.restart)
+		}
+		files, err := render(withPolicy(map[string]any{"allowExternal": c.value}))
+		if notes := files["NOTES.txt"]; err != nil || !strings.Contains(notes, c.note) {
+			t.Errorf("%s: the notes lack %q (%v):\n%s", name, c.note, err, notes)
+		}
+	}
+}
