@@ -27,6 +27,8 @@ type Plan struct {
 	Steps []Step
 	// Ignore lists the checks whose failures are only recorded.
 	Ignore []Check
+	// If NoExcuses is true, the two stated limits of deletions fail their checks like any other difference.
+	NoExcuses bool
 }
 
 // Cluster describes a cluster as the operator first installs it.

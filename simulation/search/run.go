@@ -31,7 +31,7 @@ type Outcome struct {
 	ClusterTime time.Duration
 	// Applied counts how often each check has applied.
 	Applied map[Check]int
-	// Ignored holds the first failure of each check in Plan.Ignore.
+	// Ignored holds the first failure of each check in Plan.Ignore, and the first use of each excuse.
 	Ignored map[Check]string
 }
 

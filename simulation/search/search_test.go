@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
 func TestMain(m *testing.M) {
@@ -108,6 +110,21 @@ func TestComparisonFindsAWorseDeployment(t *testing.T) {
 		if outcome.Ignored[c] == "" {
 			t.Errorf("%q applied %d times and did not fail; the outcome is %+v", c, outcome.Applied[c], outcome)
 		}
+	}
+}
+
+func TestEachUseOfAnExcuseIsRecorded(t *testing.T) {
+	for _, c := range []struct{ applies, noExcuses, excused bool }{
+		{applies: true, excused: true},
+		{applies: true, noExcuses: true},
+		{},
+	} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			r := &run{World: w, plan: Plan{NoExcuses: c.noExcuses}, tally: tally{ignored: make(map[Check]string)}}
+			if got := r.excuse("limit", c.applies); got != c.excused || (len(r.tally.ignored) > 0) != c.excused {
+				w.Errorf("%+v: got %t, and recorded %q", c, got, r.tally.ignored)
+			}
+		})
 	}
 }
 

@@ -17,7 +17,8 @@ func TestMain(m *testing.M) {
 }
 
 // Each plan in search/testdata reaches a rare case that a check must not take for a fault. A plan in
-// search/planted must pass without its bug, or its failure would not show that the search finds the bug.
+// search/planted must pass without its bug and without excuses, or its failure would not show that the search
+// finds the bug.
 //
 // The plans run in workers, because they seldom take the same course without seedLibraries.
 func TestSavedPlans(t *testing.T) {
@@ -36,6 +37,7 @@ func TestSavedPlans(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			plan.NoExcuses = filepath.Base(filepath.Dir(file)) == "planted"
 			var w worker
 			logFile := filepath.Join(t.TempDir(), "log")
 			if outcome := w.run(plan, logFile); outcome.Check != "" || outcome.Waived != "" {
