@@ -2,6 +2,7 @@
 # Plants each bug of simulation/search/planted in a copy of HEAD, and fails unless the search finds them all, as in
 # SEEDS=300 scripts/simulate-planted.sh. BUGS selects patches by a glob.
 # A bug that random plans seldom reach has a plan beside its patch.
+# No excuse applies, because a bug can look like a limit.
 source "$(dirname "$0")/common.bash"
 
 copy=$(mktemp -d)
@@ -11,7 +12,7 @@ git archive HEAD | tar -x -C "$copy"
 build() { go build -C "$copy" -o simulate ./simulation/cmd/simulate; }
 search() {
 	"$copy/simulate" -seed "${SEED:-1}" -seeds "${SEEDS:-300}" ${WORKERS:+-workers "$WORKERS"} \
-		-shrink 0 -reruns 0 "$@"
+		-no-excuses -shrink 0 -reruns 0 "$@"
 }
 
 # A seed that fails anyway would seem to find every bug. TestSavedPlans checks the plans in the same way.
