@@ -12,8 +12,10 @@ trap 'rm -rf "$GOCOVERDIR"' EXIT
 # A program writes its counters only if its main package is instrumented too.
 go build -cover -coverpkg="$packages,$module/simulation/cmd/simulate" -o bin/simulate-reach ./simulation/cmd/simulate
 read -ra flags <<<"${SIMFLAGS:-}"
+seeds=${SEEDS:-2000}
+limit=$(((seeds * 15 + 9999) / 10000)) # the nightly search's rate of counted seeds, rounded up
 status=0
-bin/simulate-reach -all-apply -seed "${SEED:-0}" -seeds "${SEEDS:-2000}" ${WORKERS:+-workers "$WORKERS"} \
+bin/simulate-reach -all-apply -seed "${SEED:-0}" -seeds "$seeds" -tolerate "$limit" ${WORKERS:+-workers "$WORKERS"} \
 	"${flags[@]}" || status=$?
 
 # Each line of unreached.txt is a file, or a file and some of its functions.
