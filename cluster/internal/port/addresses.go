@@ -12,7 +12,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
-	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 const (
@@ -21,8 +20,6 @@ const (
 	// probeTimeout bounds the probe that checks whether a replica's previous process is still
 	// running.
 	probeTimeout = 500 * time.Millisecond
-	// maxConnectTest bounds IsBlocked, so that a long -raft-timeout does not delay the report of a firewall.
-	maxConnectTest = 4 * time.Second
 )
 
 // Dial connects to the replica with the given ID. Dial tries every address in the peer table, and
@@ -32,7 +29,9 @@ const (
 // If an address is a host name, Dial first tries the IP addresses cached for that name, so that
 // dialing works during a DNS outage.
 func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error) {
-	addresses, good := p.addressesOf(id)
+	addresses := p.Peers.Addresses(id)
+	good := p.Peers.LastIPs(addresses)
+	addresses = append(good, addresses...)
 	if len(addresses) == 0 {
 		return nil, fmt.Errorf("no known address for replica %.8s…", id)
 	}
@@ -60,28 +59,6 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 	p.Peers.NoteIP(address, flow.Socket(c).RemoteAddr())
 	p.noteConnection(id)
 	return c, nil
-}
-
-// addressesOf returns the addresses of a replica in the order to try them. The cached IP addresses of its
-// host names come first, and are also returned by themselves.
-func (p *Port) addressesOf(id string) (all, cached []string) {
-	known := p.Peers.Addresses(id)
-	cached = p.Peers.LastIPs(known)
-	return slices.Concat(cached, known), cached
-}
-
-// IsBlocked reports whether a new TCP connection to a replica fails at all its addresses. It sends nothing,
-// so neither side takes it for a sign of life, and it costs no TLS handshake. It blocks for at most maxConnectTest.
-func (p *Port) IsBlocked(ctx context.Context, id string) bool {
-	ctx, cancel := context.WithTimeout(ctx, min(p.Peers.ScaleTimeout(HandshakeTimeout), maxConnectTest))
-	defer cancel()
-	addresses, _ := p.addressesOf(id)
-	c, _, err := race(ctx, addresses, p.dialHost)
-	if c != nil {
-		_ = c.Close()
-	}
-	// A name that does not resolve, or a shortage of descriptors, says nothing about the network.
-	return errors.As(err, new(*net.OpError)) && !platform.IsShortage(err)
 }
 
 // race dials the addresses in order, starting each one dialStagger after the previous one, or as

@@ -17,6 +17,8 @@ type trackedConn struct {
 	// can block for 5 s if the peer is paused.
 	socket net.Conn
 	port   *Port
+	// dialed is true if this side has opened the connection.
+	dialed bool
 	// id and start describe the peer, and are zero until the handshake has identified it. Port.mu
 	// guards them and key.
 	id    string
@@ -27,8 +29,8 @@ type trackedConn struct {
 
 // track registers a connection so that Port.Close closes it. If the port is already closed, track
 // closes the connection and returns false.
-func (p *Port) track(raw net.Conn) (*trackedConn, bool) {
-	c := &trackedConn{Conn: raw, socket: flow.Socket(raw), port: p}
+func (p *Port) track(raw net.Conn, dialed bool) (*trackedConn, bool) {
+	c := &trackedConn{Conn: raw, socket: flow.Socket(raw), port: p, dialed: dialed}
 	setKeepAlive(c.socket)
 	if !p.open.Add(c) {
 		_ = c.socket.Close()

@@ -47,7 +47,7 @@ func (p *Port) connect(ctx context.Context, id, address string, secure bool) (*t
 	if err != nil {
 		return nil, fmt.Errorf("dial replica %.8s…: %w", id, err)
 	}
-	c, ok := p.track(raw)
+	c, ok := p.track(raw, true)
 	if !ok {
 		return nil, net.ErrClosed
 	}

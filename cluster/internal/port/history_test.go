@@ -226,7 +226,7 @@ func TestNewStartClosesConnectionsThatAreBeingSaved(t *testing.T) {
 		var p *testPort
 		handshake := func(starts storage.Starts, address string) net.Conn {
 			near, far := net.Pipe()
-			c, _ := p.track(near)
+			c, _ := p.track(near, false)
 			hello := peers.Hello{Replica: peers.Replica{Name: "b"}, Starts: starts, Address: address}
 			if err := p.checkHistory(c, "b", hello); err != nil {
 				t.Error(err)

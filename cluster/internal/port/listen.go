@@ -71,7 +71,7 @@ var errTooManyPending = errors.New("too many pending handshakes")
 // accept runs the handshake and then the handler of an inbound connection.
 func (p *Port) accept(raw net.Conn) {
 	pending, _ := layerOf[*flow.LimitedConn](raw)
-	c, ok := p.track(raw)
+	c, ok := p.track(raw, false)
 	if !ok {
 		pending.Release()
 		return

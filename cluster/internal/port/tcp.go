@@ -3,10 +3,12 @@ package port
 import (
 	"context"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
 // redialInterval is the time between two connection attempts. TCP retransmits a lost SYN only after
@@ -18,6 +20,35 @@ func (p *Port) dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return redial(ctx, &p.wg, func(ctx context.Context) (net.Conn, error) {
 		return p.Host.DialContext(ctx, "tcp", address)
 	})
+}
+
+// maxConnectTest bounds IsBlocked, so that a long -raft-timeout does not delay the report of a firewall.
+const maxConnectTest = 4 * time.Second
+
+// IsBlocked reports whether a new TCP connection fails at the address of an established one to a replica. The
+// replica's other addresses prove nothing, because they may have been reused. The test sends no data, so neither
+// side takes it for a sign of life, and it costs no TLS handshake.
+func (p *Port) IsBlocked(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(p.Peers.ScaleTimeout(HandshakeTimeout), maxConnectTest))
+	defer cancel()
+	c, _, err := race(ctx, p.dialedAddresses(id), p.dialTCP)
+	if c != nil {
+		_ = c.Close()
+	}
+	return err != nil && !platform.IsShortage(err)
+}
+
+// dialedAddresses returns the addresses of this side's open connections to a replica.
+func (p *Port) dialedAddresses(id string) (addresses []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.open.All() {
+		if c.dialed && c.id == id {
+			addresses = append(addresses, c.socket.RemoteAddr().String())
+		}
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
 }
 
 // dialHost resolves host:port and connects to it. If the name has resolved before, dialHost waits
