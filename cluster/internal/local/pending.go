@@ -71,7 +71,7 @@ func (s *Session) appendUncommitted(to []fsm.Uncommitted, key fsm.SessionKey, n 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key.Number = s.number
-	listed := !s.closed || s.detached // The registry keeps a detached session as an orphan.
+	listed := s.active && (!s.closed || s.detached) // The registry keeps a detached session as an orphan.
 	holds := func(n name) bool { return listed && (n.topic == "" || s.names.contains(n)) }
 	whole := holds(n)
 	if !whole {
