@@ -13,7 +13,8 @@ trap 'rm -rf "$GOCOVERDIR"' EXIT
 go build -cover -coverpkg="$packages,$module/simulation/cmd/simulate" -o bin/simulate-reach ./simulation/cmd/simulate
 read -ra flags <<<"${SIMFLAGS:-}"
 seeds=${SEEDS:-2000}
-limit=$(((seeds * 15 + 9999) / 10000)) # the nightly search's rate of counted seeds, rounded up
+# This is the nightly search's rate of counted seeds, plus two, because a smaller sample varies more.
+limit=$((seeds * 15 / 10000 + 2))
 status=0
 bin/simulate-reach -all-apply -seed "${SEED:-0}" -seeds "$seeds" -tolerate "$limit" ${WORKERS:+-workers "$WORKERS"} \
 	"${flags[@]}" || status=$?

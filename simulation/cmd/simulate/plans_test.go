@@ -37,6 +37,7 @@ func TestSavedPlans(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			plan.Ignore = nil // A nightly run saves its plans with the tolerable checks ignored.
 			plan.NoExcuses = filepath.Base(filepath.Dir(file)) == "planted"
 			var w worker
 			logFile := filepath.Join(t.TempDir(), "log")
