@@ -71,7 +71,7 @@ func (s *Session) appendUncommitted(to []fsm.Uncommitted, key fsm.SessionKey, n 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key.Number = s.number
-	listed := s.active && (!s.closed || s.detached) // The registry keeps a detached session as an orphan.
+	listed := !s.closed || s.detached // The registry keeps a detached session as an orphan.
 	holds := func(n name) bool { return listed && (n.topic == "" || s.names.contains(n)) }
 	whole := holds(n)
 	if !whole {
@@ -80,7 +80,11 @@ func (s *Session) appendUncommitted(to []fsm.Uncommitted, key fsm.SessionKey, n 
 		n.channel = ""
 	}
 	if whole || holds(n) {
-		to = append(to, fsm.Uncommitted{Session: key, Info: &s.info, Topic: n.topic, Channel: n.channel})
+		registration := fsm.Uncommitted{Session: key, Topic: n.topic, Channel: n.channel}
+		if s.active { // Of an inactive nsqd, only the names are listed.
+			registration.Info = &s.info
+		}
+		to = append(to, registration)
 	}
 	return to, whole
 }
