@@ -2,8 +2,8 @@
 // that the tests miss. Run it in the root of the module.
 //
 // Each bug is a small mistake, such as a dropped operand of && or ||, an inverted condition, an
-// off-by-one bound, a missing call or an ignored error. All bugs are compiled into the tests at once,
-// and an environment variable activates one of them. The source files are never modified, because
+// off-by-one bound, a missing call or field, or an ignored error. All bugs are compiled into the tests at
+// once, and an environment variable activates one of them. The source files are never modified, because
 // the mutated files are passed to the compiler with -overlay. Only the tests in which a bug would
 // have an effect are run, fastest first.
 package main

@@ -104,3 +104,46 @@ func TestSurvivors(t *testing.T) {
 		}
 	}
 }
+
+// The code that connects packages consists mostly of struct literals, and of calls whose errors do not matter.
+func TestFieldsAndUncheckedCalls(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{
+		"go.mod": "module example.com/m\n\ngo 1.26\n",
+		"p.go": `package p
+
+import "io"
+
+type Config struct{ Tested, Untested, Constant int }
+
+func New(n int, c io.Closer) Config {
+	_ = c.Close()
+	return Config{Tested: n, Untested: n, Constant: 1}
+}
+`,
+		"p_test.go": `package p
+
+import ("io"; "testing")
+
+func TestNew(t *testing.T) {
+	if New(2, io.NopCloser(nil)).Tested != 2 {
+		t.Fail()
+	}
+}
+`,
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o := options{pkg: ".", tests: ".", limit: time.Minute, budget: time.Hour, parallelism: 2}
+	var out strings.Builder
+	if err := o.run(t.Context(), &out); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"SURVIVES p.go:8:2: an unchecked call", "SURVIVES p.go:9:37: field Untested", "1 of 3 bugs"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the report lacks %q:\n%s", want, &out)
+		}
+	}
+}
