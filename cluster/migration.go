@@ -31,10 +31,10 @@ func (r *Replica) runMigration(ctx context.Context) error {
 func (r *Replica) PrepareRestart() error {
 	switch r.Migration().TakeVerdict() {
 	case predecessor.Recover:
-		_, err := recovery.Recover(r.cfg.DataPath, false, r.log)
+		_, err := recovery.RecoverOn(r.cfg.Host, r.cfg.DataPath, false, r.log)
 		return err
 	case predecessor.Abandon:
-		kept, err := storage.Abandon(r.cfg.DataPath)
+		kept, err := storage.Abandon(r.cfg.Host, r.cfg.DataPath)
 		if err == nil {
 			r.log.Info("kept a copy of the old data; delete it when the migration is complete", "path", kept)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
 // Survivor describes the contents of a data path whose replica is not running.
@@ -51,11 +52,16 @@ type Server struct {
 // Recover reads the whole log, and may block for seconds. An error that wraps cluster.ErrData describes
 // what is wrong with the data path.
 func Recover(dir string, dry bool, log *slog.Logger) (*Survivor, error) {
+	return RecoverOn(host.Host{}, dir, dry, log)
+}
+
+// RecoverOn is like Recover, but every sync goes through h.
+func RecoverOn(h host.Host, dir string, dry bool, log *slog.Logger) (*Survivor, error) {
 	survivor, err := inspect(dir)
 	if err != nil || dry {
 		return survivor, err
 	}
-	data, err := storage.OpenDataPath(dir, "", false)
+	data, err := storage.OpenDataPathOn(h, dir, "", false)
 	if err != nil {
 		return nil, err
 	}

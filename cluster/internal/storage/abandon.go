@@ -7,13 +7,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 )
 
 // Abandon marks a closed data path so that the replica starts with no data next time. Abandon first
 // copies the data to a subdirectory, and returns that subdirectory. The copy is itself a valid data
 // path.
-func Abandon(dir string) (kept string, err error) {
-	d, err := OpenDataPath(dir, "", false)
+func Abandon(h host.Host, dir string) (kept string, err error) {
+	d, err := OpenDataPathOn(h, dir, "", false)
 	if err != nil {
 		return "", err
 	}

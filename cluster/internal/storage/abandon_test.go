@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -22,7 +23,7 @@ func TestAbandonKeepsACopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept, err := storage.Abandon(dir)
+	kept, err := storage.Abandon(host.Host{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +57,7 @@ func TestNothingIsAbandonedWithoutACopy(t *testing.T) {
 	} {
 		if dir := storagetest.New(t); spoil(dir) {
 			trees.Unchanged(t, filepath.Join(dir, storage.IdentityFile), name, func() {
-				if _, err := storage.Abandon(dir); err == nil {
+				if _, err := storage.Abandon(host.Host{}, dir); err == nil {
 					t.Errorf("%s: got no error", name)
 				}
 			})
