@@ -1,17 +1,21 @@
 package clustertest
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
@@ -197,5 +201,60 @@ func TestWaitingReplicaDoesNotRewriteItsKeys(t *testing.T) {
 		}
 		sick.Disk.Repair()
 		w.Await("the cluster is healthy", c.Healthy)
+	})
+}
+
+// The simulated nsqd does not fetch the channels of a new topic, like one whose request has failed.
+func TestMissingChannelsAreCreatedOnlyWithTheFlag(t *testing.T) {
+	for flag, want := range map[string][]string{
+		"-create-missing-channels":       {"jobs", "jobs work"},
+		"-create-missing-channels=false": {"jobs"},
+	} {
+		t.Run(flag, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				r := w.startOne(flag)
+				w.create(r, "jobs/work", "jobs/tail#ephemeral", "jobs2/other")
+				nsqd := w.StartNsqd(w.AddMachine("nsqd"), r.TCPAddress())
+				nsqd.Create("jobs", "")
+				time.Sleep(5 * time.Second)
+				if got := nsqd.Registrations(); !slices.Equal(got, want) {
+					w.Errorf("the nsqd has %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+// The replica trusts the nsqd because of -tls-root-ca-file, and presents -tls-cert to it.
+func TestMissingChannelIsCreatedOnAnNsqdThatRequiresTLS(t *testing.T) {
+	simulate(t, func(w *world) {
+		ours, theirs := w.issueFor("r1"), w.issueFor("nsqd-1")
+		r := w.startOne("-create-missing-channels", "-tls-root-ca-file="+theirs.CA,
+			"-tls-cert="+ours.Cert, "-tls-key="+ours.Key)
+		w.create(r, "jobs/work")
+		w.connect(r, 1, "REGISTER jobs")
+
+		settings := w.clientTLS(certs.Files{Cert: theirs.Cert, Key: theirs.Key, CA: ours.CA})
+		settings.ClientAuth, settings.ClientCAs = tls.RequireAndVerifyClientCert, settings.RootCAs
+		var request atomic.Value
+		server := &http.Server{Handler: http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+			if r.TLS == nil {
+				http.Error(rw, `{"message":"TLS_REQUIRED","https_port":4152}`, http.StatusForbidden)
+				return
+			}
+			request.Store(r.URL.Path + "?" + r.URL.Query().Encode())
+		})}
+		defer func() { _ = server.Close() }()
+		plain, err := w.nsqds[1].Host().Listen("tcp", ":4151")
+		w.Must(err)
+		secure, err := w.nsqds[1].Host().Listen("tcp", ":4152")
+		w.Must(err)
+		go func() { _ = server.Serve(plain) }()
+		go func() { _ = server.Serve(tls.NewListener(secure, settings)) }()
+
+		time.Sleep(5 * time.Second)
+		if got, want := request.Load(), changePath("create", "jobs/work"); got != want {
+			w.Errorf("the nsqd got the request %v, want %s", got, want)
+		}
 	})
 }
