@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -207,6 +208,41 @@ func TestFingerprintWaitsBriefly(t *testing.T) {
 		w.create(r, "topic")
 		if err := wait(); err != nil || got != w.position(r) {
 			w.Errorf("got %+v (error %v), want %+v", got, err, w.position(r))
+		}
+	})
+}
+
+// In overlay mode, only -read-consistency keeps a replica without a leader from serving lookups.
+func TestDefaultConsistencyLevel(t *testing.T) {
+	simulate(t, func(w *world) {
+		levels := []string{"local", "leader", "linearizable"}
+		c := w.AddCluster("r", len(levels), overlayFlag)
+		for i, r := range c {
+			r.Flags = append(r.Flags, "-read-consistency="+levels[i])
+		}
+		w.form(c)
+		w.create(c[0], "jobs")
+		w.agree(c)
+		check := func(r replica, target string, wantServed bool) {
+			want := http.StatusServiceUnavailable
+			if wantServed {
+				want = http.StatusOK
+			}
+			if got, err := r.Get(target); got.Code != want {
+				w.Errorf("GET %s at %s: status %d, error %v, want %d", target, r, got.Code, err, want)
+			}
+		}
+		for _, r := range c {
+			check(r, "/lookup?topic=jobs", true)
+			check(r, "/readyz?for=lookups", true)
+		}
+		w.Partition(c[0])
+		w.Partition(c[1])
+		time.Sleep(5 * time.Second)
+		for i, r := range c {
+			check(r, "/lookup?topic=jobs", levels[i] == "local")
+			check(r, "/readyz?for=lookups", levels[i] == "local")
+			check(r, "/lookup?topic=jobs&consistency=local", true)
 		}
 	})
 }
