@@ -108,3 +108,14 @@ func TestHalfOpenHandshakesBehindAProxyCount(t *testing.T) {
 		w.stop(r)
 	})
 }
+
+func TestOnlyNsqdsOfTheAllowedNetworksConnect(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.nsqds[1], w.nsqds[2] = w.AddMachine("nsqd-1"), w.AddMachine("nsqd-2")
+		r := w.startOne(fmt.Sprintf("-allow-nsqd=%s/32,%s/32", w.nsqds[1].Addr(), w.nsqds[2].Addr()))
+		w.connect(r, 1, "REGISTER jobs")
+		w.connect(r, 2, "REGISTER other")
+		w.checkRejectsNsqds(r)
+		w.checkTopics(r, "jobs", "other") // The rejected machine may still use HTTP.
+	})
+}
