@@ -34,12 +34,13 @@ func inZone(t *testing.T, text string) string {
 func TestHistory(t *testing.T) {
 	f := serve(t, routes{"GET /cluster/history": ok(`{"index":9,"records":[` + deletedByAdmin + `,` + nsqdGone + `]}`)})
 	r := &run{}
-	r.do(t, "--addr", f.URL, "history", "orders", "--producer", "h1", "--kind", "topic_deleted").want(t, 0,
+	r.do(t, "--addr", f.URL, "history", "orders", "--producer", "h1", "--kind", "topic_deleted",
+		"--limit", "2").want(t, 0,
 		inZone(t, "2026-01-02T03:04:05Z")+"  topic orders deleted by 10.0.0.9 (ci) via r2; to undo: "+
 			"lookupctl --addr "+f.URL+" topic undelete orders --index 7\n"+
 			inZone(t, "2026-01-02T03:04:06Z")+"  nsqd h1:4150 disconnected from r1; no longer listed\n", "")
 	if got := f.asked(http.MethodGet); len(got) != 1 ||
-		got[0] != "/cluster/history?kind=topic_deleted&limit=50&producer=h1&topic=orders" {
+		got[0] != "/cluster/history?kind=topic_deleted&limit=2&producer=h1&topic=orders" {
 		t.Errorf("asked %q", got)
 	}
 	(&run{}).do(t, "--addr", f.URL, "-o", "json", "history").want(t, 0, deletedByAdmin+"\n"+nsqdGone+"\n", "")

@@ -268,3 +268,26 @@ func TestWatchExitsWhenOutputFails(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, stderr.String())
 	}
 }
+
+func TestFlagsSetThePollInterval(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for polled, command := range map[string]string{
+			"/watch": "watch --interval 20s",
+			"/nodes": "shadow --every 20s --from " + shadowed(t, "r:2", `"x"`).URL,
+		} {
+			a := shadowed(t, "r:1", `"x"`)
+			if polled == "/watch" {
+				a.show(world{index: 1})
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 70*time.Second)
+			r := (&run{ctx: ctx}).do(t, strings.Fields("--addr "+a.URL+" "+command)...)
+			cancel()
+			polls := slices.DeleteFunc(a.asked(http.MethodGet), func(target string) bool {
+				return !strings.HasPrefix(target, polled)
+			})
+			if len(polls) != 4 {
+				t.Errorf("%s: %d polls in 70 s, want 4\n%s", command, len(polls), r.stderr.String())
+			}
+		}
+	})
+}
