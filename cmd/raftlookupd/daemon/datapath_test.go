@@ -56,6 +56,23 @@ func TestNoDataPath(t *testing.T) {
 	}
 }
 
+// systemd lists a service's state directories in a variable. The first one replaces the default, but not -data-path.
+func TestStateDirectory(t *testing.T) {
+	working, state, second := t.TempDir(), t.TempDir(), t.TempDir()
+	t.Chdir(working)
+	t.Setenv(datapath.Variable, state+string(filepath.ListSeparator)+second)
+	c := testConfig(t, "r1")
+	trees.Unchanged(t, state, "with -data-path", func() { start(t, c).stopped() })
+
+	c.DataPath = config.Default("").DataPath
+	start(t, c).stopped()
+	for dir, want := range map[string]bool{state: true, second: false, filepath.Join(working, c.DataPath): false} {
+		if _, err := os.Stat(filepath.Join(dir, "replica.json")); (err == nil) != want {
+			t.Errorf("%s must hold the data: %t, but the error is %v", dir, want, err)
+		}
+	}
+}
+
 func temporaryDirs(t *testing.T) int {
 	t.Helper()
 	all, err := filepath.Glob(filepath.Join(os.TempDir(), "raftlookupd-[0-9]*"))
