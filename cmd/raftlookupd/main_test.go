@@ -3,6 +3,9 @@ package main
 import (
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"syscall"
@@ -10,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -47,6 +51,42 @@ func TestSettingsExitCodeIsForLastingFaults(t *testing.T) {
 			"-http-address=127.0.0.1:0"), stderr); got != want {
 			t.Errorf("%s: exit code %d, want %d", flag, got, want)
 		}
+	}
+}
+
+// Each start logs the version and a warning about an unknown key, and then fails because a file is missing.
+func TestLogSettings(t *testing.T) {
+	const failure = `raftlookupd: .*\n$`
+	for _, c := range []struct{ name, flag, variable, key, want string }{
+		{name: "default", want: `^\[nsqlookupd\] .* WARNING: .*\n(\[nsqlookupd\] .* INFO: .*\n)+`},
+		{name: "prefix", flag: "-log-prefix=east ", want: `^(east \d.*\n){2,}`},
+		{name: "format", flag: "-log-format=json", want: `^(\{".*\}\n){2,}`},
+		{name: "level", flag: "-log-level=warn", want: `^.* WARNING: .*\n`},
+		{name: "level in a variable", variable: "fatal", want: `^`},
+		{name: "level in the file", key: `log_level = "error"`, want: `^`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Setenv("RAFTLOOKUPD_LOG_LEVEL", c.variable)
+			dir := t.TempDir()
+			file := filepath.Join(dir, "raftlookupd.toml")
+			if err := os.WriteFile(file, []byte("colour = 1\n"+c.key), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			args := []string{"-config=" + file, "-auth-file=" + filepath.Join(dir, "none"), "-data-path=" + dir,
+				"-tcp-address=127.0.0.1:0", "-http-address=127.0.0.1:0", "-broadcast-address=127.0.0.1"}
+			if c.flag != "" {
+				args = append(args, c.flag)
+			}
+			var log strings.Builder
+			stderr := logging.NewBuffer(&log, logBufferBytes)
+			run(args, stderr)
+			if err := stderr.Close(eventually.Soon); err != nil {
+				t.Fatal(err)
+			}
+			if !regexp.MustCompile(c.want + failure).MatchString(log.String()) {
+				t.Errorf("the log does not match %s:\n%s", c.want+failure, &log)
+			}
+		})
 	}
 }
 

@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,7 +26,11 @@ type programs struct {
 // linux/arm64 under QEMU, which takes minutes to compile them once.
 func TestPrograms(t *testing.T) {
 	const qemu = "qemu-aarch64-static"
-	t.Run("native", func(t *testing.T) { build(t, runtime.GOOS, runtime.GOARCH).walk(t) })
+	t.Run("native", func(t *testing.T) {
+		p := build(t, runtime.GOOS, runtime.GOARCH)
+		p.walk(t)
+		p.checkGOGC(t)
+	})
 	t.Run("arm64", func(t *testing.T) {
 		if os.Getenv("SMOKE") == "" {
 			t.Skip("only with SMOKE=1, as `make smoke` has it")
@@ -117,5 +123,26 @@ func (p programs) walk(t *testing.T) {
 			return nil
 		})
 		replica.Kill()
+	}
+}
+
+// checkGOGC checks that a replica keeps an operator's GOGC. By itself, it would collect at a heap of about 8 MB.
+func (p programs) checkGOGC(t *testing.T) {
+	t.Setenv("GOGC", "10000")
+	t.Setenv("GOMEMLIMIT", "off")
+	_, address := p.start(t, t.TempDir())
+	var profile []byte
+	eventually.True(t, eventually.Soon, "the replica serves its heap profile", func() error {
+		resp, err := http.Get("http://" + address + "/debug/pprof/heap?debug=1")
+		if err != nil {
+			return err
+		}
+		profile, err = io.ReadAll(resp.Body)
+		return errors.Join(err, resp.Body.Close())
+	})
+	_, rest, _ := strings.Cut(string(profile), "# NextGC = ")
+	var goal int64
+	if _, err := fmt.Sscan(rest, &goal); err != nil || goal < 100<<20 {
+		t.Errorf("with GOGC=10000, the next collection is at %d bytes, error %v", goal, err)
 	}
 }
