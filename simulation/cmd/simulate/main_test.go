@@ -27,7 +27,8 @@ func TestTolerate(t *testing.T) {
 			{After: time.Second, Action: "start nsqds", Variant: "for good", Count: 1},
 		},
 	}
-	strict := slices.DeleteFunc(search.Checks(), func(c search.Check) bool { return slices.Contains(search.Tolerable(), c) })
+	isTolerable := func(c search.Check) bool { return slices.Contains(search.Tolerable(), c) }
+	strict := slices.DeleteFunc(search.Checks(), isTolerable)
 	for name, c := range map[string]struct {
 		ignore          []search.Check
 		tolerate        int
@@ -51,7 +52,8 @@ func TestTolerate(t *testing.T) {
 			if kept, _ := filepath.Glob(filepath.Join(r.dir, "7.*")); len(kept) != 2 {
 				t.Errorf("kept %q, want the log and the plan", kept)
 			}
-			if summary, _ := os.ReadFile(filepath.Join(r.dir, "summary.md")); !strings.Contains(string(summary), c.summary) {
+			summary, _ := os.ReadFile(filepath.Join(r.dir, "summary.md"))
+			if !strings.Contains(string(summary), c.summary) {
 				t.Errorf("the summary is %q, want %q", summary, c.summary)
 			}
 		})

@@ -141,7 +141,9 @@ func TestNew(t *testing.T) {
 	if err := o.run(t.Context(), &out); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"SURVIVES p.go:8:2: an unchecked call", "SURVIVES p.go:9:37: field Untested", "1 of 3 bugs"} {
+	for _, want := range []string{
+		"SURVIVES p.go:8:2: an unchecked call", "SURVIVES p.go:9:37: field Untested", "1 of 3 bugs",
+	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, &out)
 		}
