@@ -119,3 +119,17 @@ func TestOnlyNsqdsOfTheAllowedNetworksConnect(t *testing.T) {
 		w.checkTopics(r, "jobs", "other") // The rejected machine may still use HTTP.
 	})
 }
+
+// A load balancer's TCP check sends nothing, so a replica that rejects nsqds must not wait for an IDENTIFY.
+func TestReplicaWithoutAClusterClosesNewConnections(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.AddCluster("r", 3, "-isolation-timeout=2s")[0]
+		w.Must(r.Start())
+		time.Sleep(5 * time.Second)
+		c := w.dial(w.Operator, r.TCPAddress()).Conn
+		w.Must(c.SetReadDeadline(time.Now().Add(time.Second)))
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			w.Errorf("the client got %v, want EOF", err)
+		}
+	})
+}

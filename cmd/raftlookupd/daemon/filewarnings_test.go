@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
+	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
 
 func TestFileWarningsAreLoggedOnce(t *testing.T) {
@@ -33,5 +34,23 @@ func TestFileWarningsAreLoggedOnce(t *testing.T) {
 	}
 	if strings.Count(log.String(), "{first}") != 1 || strings.Count(log.String(), "{second}") != 1 {
 		t.Errorf("want one warning for each pattern:\n%s", log.String())
+	}
+}
+
+func TestDamagedPartsOfTheClusterCertificatesAreWarnedOf(t *testing.T) {
+	c, files := testConfig(t, "r1"), certstest.New(t, "CA").Replica(t)
+	c.ClusterTLS.Cert, c.ClusterTLS.Key, c.ClusterTLS.CA = files.Cert, files.Key, files.CA
+	for _, file := range []string{files.Cert, files.CA} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"...)
+		if err := os.WriteFile(file, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if warnings := strings.Join(FileWarnings(c), "\n"); !strings.Contains(warnings, file) {
+			t.Errorf("no warning names %s: %s", file, warnings)
+		}
 	}
 }

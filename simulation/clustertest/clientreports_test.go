@@ -1,0 +1,130 @@
+package clustertest
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
+)
+
+// `lookupctl tls status` decides from these fields whether requiring TLS would cut off a client.
+func TestStatusNamesTheClientsThatLackTLS(t *testing.T) {
+	simulate(t, func(w *world) {
+		files := w.issueFor("r1")
+		r := w.startHTTPS(files, "-tls-required=false")
+		plain, distrustful := w.AddMachine("plain"), w.AddMachine("distrustful")
+		_, err := w.NewClient(plain, r).Topics()
+		w.Must(err)
+		client := w.NewClient(distrustful, r)
+		client.TLS = w.clientTLS(certs.Files{CA: w.issueFor("other").CA})
+		_, err = client.Topics()
+		w.checkError(err, "certificate")
+		time.Sleep(10 * time.Second)
+
+		got := w.status(r).Members[0].ClientTLS
+		if got.Required || got.ObservedMS < 10_000 ||
+			len(got.Plain) != 1 || got.Plain[0].Address != plain.Addr().String() ||
+			len(got.Failed) != 1 || got.Failed[0].Address != distrustful.Addr().String() {
+			w.Errorf("the status has %+v", got)
+		}
+		w.restart(r, "-tls-required=true", "-tls-cert="+files.Cert, "-tls-key="+files.Key)
+		if got := w.status(r).Members[0].ClientTLS; !got.Required {
+			w.Errorf("with -tls-required, the status has %+v", got)
+		}
+	})
+}
+
+// startWithToken starts replicas whose auth file admits only the operator.
+func (w *world) startWithToken(size int, flags ...string) cluster {
+	c := w.AddCluster("r", size, append(flags, w.requireToken("operator"))...)
+	for _, r := range c {
+		r.Token = "operator"
+		r.Flags = append(r.Flags, "-cluster-advertise-address="+r.Name(), "-gossip-advertise-address="+r.Name())
+	}
+	return w.form(c)
+}
+
+// An nsqd sends no token, so its new topics lose messages. That is reported before the first topic, and after it.
+func TestNsqdThatMayNotReadIsReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startWithToken(1)[0]
+		nsqd := w.StartNsqd(w.AddMachine("nsqd"), r.TCPAddress())
+		w.awaitReport(r, "nsqd:4150 (connected from "+nsqd.Machine.Addr().String())
+
+		for range 3 {
+			nsqd.FetchChannels(w.Context(), "jobs")
+		}
+		w.awaitReport(r, "401 Unauthorized: their addresses are "+nsqd.Machine.Addr().String())
+		w.awaitStatus(r, "an nsqd lacks channels", func(s api.Status) bool { return s.Registry.WithoutChannels == 1 })
+		for _, series := range []string{"raftlookupd_nsqds_without_channels_total{", "raftlookupd_auth_requests_total{"} {
+			isCounted := false
+			for line := range strings.Lines(w.metrics(r)) {
+				isCounted = isCounted || (strings.HasPrefix(line, series) && !strings.HasSuffix(line, " 0\n"))
+			}
+			if !isCounted {
+				w.Errorf("%s} has counted nothing", series)
+			}
+		}
+	})
+}
+
+// Behind a proxy, an nsqd's HTTP requests may come from an address that may read.
+func TestNsqdsBehindAProxyAreNotReportedAsDenied(t *testing.T) {
+	for name, test := range map[string]struct {
+		flags, hostnames []string
+		isReported       bool
+	}{
+		"no proxy":                      {nil, []string{"a", "a"}, true},
+		"two machines at one address":   {nil, []string{"a", "b"}, false},
+		"one address for both replicas": {[]string{"-broadcast-address=r1"}, []string{"a", "a"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				r, from := w.startWithToken(2, test.flags...)[0], w.AddMachine("proxy")
+				for i, hostname := range test.hostnames {
+					c := w.dial(from, r.TCPAddress())
+					w.Must(c.Send("  V1"))
+					_, err := c.Identify(nsqdconn.Identity(hostname, 4150+2*i, 4151+2*i))
+					w.Must(err)
+				}
+				time.Sleep(10 * time.Second)
+				found := fmt.Sprint(w.status(r).Findings)
+				if strings.Contains(found, "connected from") != test.isReported {
+					w.Errorf("the findings are %s", found)
+				}
+			})
+		})
+	}
+}
+
+func TestSavedSnapshotCountsAsABackup(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne()
+		began := time.Now().Truncate(time.Second)
+		_, err := r.Lookupctl("snapshot", "save", filepath.Join(w.TempDir(), "backup"))
+		w.Must(err)
+		w.awaitStatus(r, "the status has the backup", func(s api.Status) bool { return !s.LastBackup.Before(began) })
+	})
+}
+
+// Both servers write to the replica's log, in which an error that repeats becomes a finding.
+func TestRepeatedErrorsOfAClientAreReported(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne()
+		for range 4 {
+			w.Must(w.dial(w.Operator, r.TCPAddress()).Send("  V1NONSENSE\n"))
+			time.Sleep(5 * time.Second)
+		}
+		w.awaitReport(r, "repeated_errors")
+		if response, _ := r.Get("/lookup?topic=unheard-of"); response.Code != http.StatusNotFound {
+			w.Errorf("the lookup got status %d", response.Code)
+		}
+		w.awaitLine(r, "unheard-of")
+	})
+}
