@@ -137,6 +137,26 @@ func TestLingeringDoesNotDelayClose(t *testing.T) {
 	})
 }
 
+func TestRejectedClientThatStaysConnectedIsDropped(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{
+			Replica:           newFakeReplica(t),
+			MaxHeaderBytes:    1 << 10,
+			ReadHeaderTimeout: time.Hour,
+			LingerTimeout:     time.Second,
+		})
+		c := dial(t, s.addr)
+		c.send("GET /ping HTTP/1.1\r\nX: " + strings.Repeat("x", 16<<10))
+		c.receive()
+		time.Sleep(time.Minute)
+		_, _ = io.WriteString(c, "x") // A closed connection responds with a reset.
+		time.Sleep(time.Second)
+		if _, err := io.WriteString(c, "x"); err == nil {
+			t.Error("the server still reads from the connection")
+		}
+	})
+}
+
 func TestWatchOfTheMostAndLongestTopics(t *testing.T) {
 	s := start(t, quick(newFakeReplica(t)))
 	var query strings.Builder

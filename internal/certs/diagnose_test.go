@@ -1,16 +1,20 @@
 package certs_test
 
 import (
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // serve accepts and drains connections until the test ends. If with is nil, the port does not use
@@ -105,4 +109,31 @@ func serverOf(t *testing.T, ca certstest.Authority) *tls.Config {
 		t.Fatal(err)
 	}
 	return s.Config()
+}
+
+// The other replica hangs after the handshake, so it neither sends an alert nor closes the connection.
+func TestDiagnoseEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, peers := simnet.New(1).Add("machine", "10.0.0.1").Host(), certstest.New(t, "CA").Peers(t, true)
+		l, err := h.Listen("tcp", ":4162")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var server sync.WaitGroup
+		defer server.Wait()
+		defer func() { _ = l.Close() }()
+		server.Go(func() {
+			if c, err := l.Accept(); err == nil {
+				_ = tls.Server(c, peers.Server()).Handshake()
+				time.Sleep(time.Hour)
+				_ = c.Close()
+			}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		if peers.Diagnose(ctx, h, "10.0.0.1:4162"); time.Since(began) > time.Second {
+			t.Errorf("the diagnosis took %s", time.Since(began))
+		}
+	})
 }

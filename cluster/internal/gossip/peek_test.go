@@ -2,11 +2,13 @@ package gossip
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
@@ -80,4 +82,17 @@ func TestResponsesToAPeek(t *testing.T) {
 		}
 		_ = conn.Conn.Close()
 	}
+}
+
+// A replica that stops does not wait for a silent seed.
+func TestPullEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, _ := net.Pipe()
+		ctx, cancel := context.WithTimeout(t.Context(), seedTimeout/2)
+		defer cancel()
+		began := time.Now()
+		if _, err := pullMembers(ctx, near, keys.Ring{}); err == nil || time.Since(began) >= seedTimeout {
+			t.Errorf("got %v after %s", err, time.Since(began))
+		}
+	})
 }

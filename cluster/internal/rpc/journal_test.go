@@ -100,3 +100,16 @@ func (*replayConn) Write(b []byte) (int, error)      { return len(b), nil }
 func (*replayConn) Close() error                     { return nil }
 func (*replayConn) SetReadDeadline(time.Time) error  { return nil }
 func (*replayConn) SetWriteDeadline(time.Time) error { return nil }
+
+func TestFollowerThatReadsNoResultsIsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer func() { _ = far.Close() }()
+		go ServeJournal(near, port.Peer{}, nil)
+		_, _ = far.Write([]byte{0, 0, 0, 1, 0}) // The result is a rejection.
+		time.Sleep(2 * forwardTimeout)
+		if _, err := far.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("the follower got %v, want EOF", err)
+		}
+	})
+}

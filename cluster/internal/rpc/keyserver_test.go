@@ -130,3 +130,16 @@ func TestNoGossipKeysAreExchangedWithoutTLS(t *testing.T) {
 		}
 	})
 }
+
+func TestKeyExchangeEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, silent := net.Pipe()
+		defer time.AfterFunc(time.Hour, func() { _ = silent.Close() }).Stop()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		if _, err := exchange(ctx, near, http.MethodGet, nil); err == nil || time.Since(began) != time.Second {
+			t.Errorf("got %v after %s, want an error after 1s", err, time.Since(began))
+		}
+	})
+}

@@ -12,11 +12,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/output"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // listen returns a Listener on loopback, and what it logs.
@@ -216,4 +218,32 @@ func TestProxyProtocol(t *testing.T) {
 			_, _ = accepted.Close(), nc.Close()
 		}
 	}
+}
+
+// The timeout ends with the first byte. An nsqd is silent for 15 s at a time.
+func TestAcceptedConnectionMayBeIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
+		below, err := h.Listen("tcp", ":4160")
+		if err != nil {
+			t.Fatal(err)
+		}
+		l := New(below, Config{Timeout: time.Second, Logger: slog.New(slog.DiscardHandler)})
+		defer func() { _ = l.Close() }()
+		client, err := h.DialContext(t.Context(), "tcp", "10.0.0.1:4160")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.WriteString(client, "a")
+		c, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _, _ = c.Close(), client.Close() }()
+		time.Sleep(time.Minute)
+		_, _ = io.WriteString(client, "b")
+		if _, err := io.ReadFull(c, make([]byte, 2)); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -2,6 +2,7 @@ package wrongport
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,9 +11,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestHTTP(t *testing.T) {
@@ -58,4 +61,31 @@ func TestHTTP(t *testing.T) {
 		}
 		_ = resp.Body.Close()
 	}
+}
+
+func TestNsqdThatStaysConnectedIsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
+		l, err := h.Listen("tcp", ":4161")
+		if err != nil {
+			t.Fatal(err)
+		}
+		l = HTTP(l, []byte("response"), "reason", gate.NewRejections("HTTP", slog.New(slog.DiscardHandler), nil, nil))
+		defer func() { _ = l.Close() }()
+		nsqd, err := h.DialContext(t.Context(), "tcp", "10.0.0.1:4161")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.WriteString(nsqd, "  V1")
+		defer time.AfterFunc(time.Hour, func() { _ = nsqd.Close() }).Stop()
+		c, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _, _ = c.Close(), nsqd.Close() }()
+		began := time.Now()
+		if _, err := c.Read(make([]byte, 4)); !errors.Is(err, io.EOF) || time.Since(began) > time.Second {
+			t.Errorf("the server got %v after %s, want EOF at once", err, time.Since(began))
+		}
+	})
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 var everything = Options{Write: true, Slow: true}
@@ -182,6 +184,26 @@ func TestNoResponse(t *testing.T) {
 		none.HTTP = "http://127.0.0.1:1"
 		if _, err := Run(t.Context(), none, everything); err == nil || !strings.Contains(err.Error(), "over HTTP") {
 			t.Errorf("no HTTP: %v", err)
+		}
+	})
+}
+
+func TestHangUpDoesNotWaitForTheServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
+		l, err := h.Listen("tcp", ":4160")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = l.Close() }()
+		defer time.AfterFunc(time.Hour, func() { _ = l.Close() }).Stop()
+		c, err := Target{Host: h, TCP: "10.0.0.1:4160", Timeout: time.Minute}.dial(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		if c.hangUp(); time.Since(began) > time.Second {
+			t.Errorf("hanging up took %s", time.Since(began))
 		}
 	})
 }
