@@ -62,7 +62,8 @@ func TestNsqdThatMayNotReadIsReported(t *testing.T) {
 		}
 		w.awaitReport(r, "401 Unauthorized: their addresses are "+nsqd.Machine.Addr().String())
 		w.awaitStatus(r, "an nsqd lacks channels", func(s api.Status) bool { return s.Registry.WithoutChannels == 1 })
-		for _, series := range []string{"raftlookupd_nsqds_without_channels_total{", "raftlookupd_auth_requests_total{"} {
+		for _, name := range []string{"nsqds_without_channels_total", "auth_requests_total"} {
+			series := "raftlookupd_" + name + "{"
 			isCounted := false
 			for line := range strings.Lines(w.metrics(r)) {
 				isCounted = isCounted || (strings.HasPrefix(line, series) && !strings.HasSuffix(line, " 0\n"))
