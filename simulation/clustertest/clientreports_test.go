@@ -28,7 +28,7 @@ func TestStatusNamesTheClientsThatLackTLS(t *testing.T) {
 		time.Sleep(10 * time.Second)
 
 		got := w.status(r).Members[0].ClientTLS
-		if got.Required || got.ObservedMS < 10_000 ||
+		if got.Required || got.ObservedMS < 10_000 || got.ObservedMS > w.Elapsed().Milliseconds() ||
 			len(got.Plain) != 1 || got.Plain[0].Address != plain.Addr().String() ||
 			len(got.Failed) != 1 || got.Failed[0].Address != distrustful.Addr().String() {
 			w.Errorf("the status has %+v", got)

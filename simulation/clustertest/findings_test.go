@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // awaitReport waits until the replica's summary and findings contain all parts, and returns their text.
@@ -196,4 +199,27 @@ func TestOverdueBackup(t *testing.T) {
 		}
 		w.stop(c[:2]...)
 	})
+}
+
+// The cluster works through both faults while it is idle, so only a finding warns of them.
+func TestLatentNetworkFaultsAreReported(t *testing.T) {
+	for kind, inject := range map[string]func(w *world, faulty replica, others cluster){
+		findings.DNSFailure: func(_ *world, faulty replica, _ cluster) { faulty.Machine.SetDNS(simnet.DNSSilent) },
+		findings.ReplicationStalled: func(w *world, faulty replica, others cluster) {
+			for _, r := range others {
+				w.Net.SetOneWay(r.Machine, faulty.Machine, simnet.Link{MTU: 1400})
+			}
+		},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.startCluster(3)
+				leader, faulty := c.AwaitLeader(), follower(c)
+				inject(w, faulty, c.Without(faulty))
+				w.awaitStatusWithin(2*time.Minute, leader, "the status has "+kind, func(s api.Status) bool {
+					return slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Kind == kind })
+				})
+			})
+		})
+	}
 }
