@@ -44,7 +44,6 @@ func (s *Server) startLongPoll(w http.ResponseWriter, r *http.Request, read *wai
 	if err != nil {
 		return false
 	}
-	_ = conn.SetDeadline(time.Time{})
 	p.conn = conn
 	go p.run()
 	return true
