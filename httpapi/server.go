@@ -139,8 +139,6 @@ func (s *Server) stop(ctx context.Context) error {
 	s.cancel()
 	if err != nil {
 		s.log.Warn("HTTP: aborting unfinished requests", "reason", err)
-		// Close can fail only while closing the listeners, and they are already closed.
-		_ = s.http.Close()
 	}
 	if n := s.conns.forceClose(s.cfg.StopTimeout); n > 0 {
 		return fmt.Errorf("close HTTP server: %d connections: %w", n, ErrStuck)
