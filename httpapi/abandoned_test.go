@@ -246,3 +246,21 @@ func TestAbandonedWriteWithoutTheKernelsHelp(t *testing.T) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
+
+// The probe of a half-closed client has a write deadline of its own, because that of net/http may have passed.
+func TestClientHalfClosesAfterTheWriteTimeout(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		replica := newFakeReplica(t)
+		replica.onChange = func(ctx context.Context) error {
+			time.Sleep(4 * ample)
+			return ctx.Err()
+		}
+		c := dial(t, start(t, Config{Replica: replica, Overlay: true, WriteTimeout: ample}).addr)
+		c.send(postRequest("/topic/delete?topic=t", "HTTP/1.1", ""))
+		time.Sleep(2 * ample)
+		c.closeWrite()
+		if got := c.receive(); !strings.HasPrefix(got, "HTTP/1.1 200 OK\r\n") {
+			t.Errorf("got %q", got)
+		}
+	})
+}

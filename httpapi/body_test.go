@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -119,6 +120,42 @@ func TestDeclaredSizeIsRejectedImmediately(t *testing.T) {
 	if got := c.receive(); !strings.HasPrefix(got, "HTTP/1.1 413 ") || !strings.Contains(got, "limit of 32 MiB") {
 		t.Errorf("got %q", got)
 	}
+}
+
+// Many clients read only after they have sent everything. A reset would hide the reason for the rejection from them.
+func TestRejectedClientMayFinishSending(t *testing.T) {
+	padding := strings.Repeat("x", 20*bodyChunk)
+	for name, c := range map[string]struct{ request, status string }{
+		"body":   {postRequest("/topic/create?topic=t", "HTTP/1.1", padding), "400"},
+		"header": {"GET /ping HTTP/1.1\r\nX: " + padding, "431"},
+	} {
+		inVirtualTime(t, func(t *testing.T) {
+			s := start(t, Config{Replica: newFakeReplica(t), MaxBodyBytes: 4, MaxHeaderBytes: 1 << 10})
+			client := dial(t, s.addr)
+			for part := range slices.Chunk([]byte(c.request), bodyChunk) {
+				client.send(string(part))
+				time.Sleep(100 * time.Millisecond)
+			}
+			if got := client.receive(); !strings.HasPrefix(got, "HTTP/1.1 "+c.status) {
+				t.Errorf("oversized %s: got %q", name, got)
+			}
+		})
+	}
+}
+
+// A client can fill the send buffer with pipelined requests, which a pipe imitates by having no buffer.
+func TestRejectionThatIsNeverRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer func() { _, _ = ours.Close(), theirs.Close() }()
+		c := &clientConn{Conn: ours, server: New(Config{Replica: newFakeReplica(t), WriteTimeout: ample})}
+		defer time.AfterFunc(time.Hour, func() { _ = theirs.Close() }).Stop()
+		began := time.Now()
+		c.reject(http.StatusRequestTimeout, "REQUEST_TIMEOUT", "too slow")
+		if took := time.Since(began); took != ample {
+			t.Errorf("the write took %s, want %s", took, ample)
+		}
+	})
 }
 
 func TestLingeringDoesNotDelayClose(t *testing.T) {
