@@ -248,3 +248,12 @@ func TestDrainAtAReplicaThatIsCatchingUp(t *testing.T) {
 	s := start(t, Config{Replica: catchingUp{withTwoNsqds(t)}})
 	expectResponse(t, s, "POST /producer/drain?node=two:4151", "200", `{"message":"DRAINED"}`)
 }
+
+// A script that iterates over the lists must not meet null.
+func TestNsqdsOfAnEmptyRegistry(t *testing.T) {
+	s := start(t, Config{Replica: newFakeReplica(t)})
+	got := unchunk(t, exchange(t, s.addr, "GET /cluster/nsqds", ""))
+	if !strings.Contains(got, `"nsqds":[]`) || strings.Contains(got, "null") {
+		t.Errorf("got %s", got)
+	}
+}

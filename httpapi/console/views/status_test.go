@@ -47,6 +47,7 @@ func TestOfflineNsqdsAreThoseOfTheFinding(t *testing.T) {
 func TestCountsFromAFullHistoryAreLowerBounds(t *testing.T) {
 	s := newSite(t)
 	for i := range history.Kept + 100 {
+		s.Time = s.Time.Add(time.Second)
 		s.Request("ci", fsm.CreateTopic(fmt.Sprint("t", i)))
 	}
 	s.Time = s.Time.Add(time.Hour)

@@ -165,7 +165,8 @@ func TestNsqds(t *testing.T) {
 	}
 	for _, port := range []string{"4150", "4151"} {
 		fine := s.get("view=nsqd&nsqd=fine:" + port).Nsqd
-		if fine.Nsqd.Name != "fine:4150" || fine.Nsqd.Drain.Cause.Caller != "ops" || len(fine.Sessions) != 3 {
+		if fine.Nsqd.Name != "fine:4150" || len(fine.Sessions) != 3 ||
+			fine.Nsqd.Drain.Cause.Caller != "ops" || fine.Nsqd.Drain.Reason != "new disk" {
 			t.Errorf("port %s: %+v", port, fine)
 		}
 		wantRows(t, s.get("view=nsqd&nsqd=gone:"+port).Nsqd.Topics.Rows, whyTopic, "clicks gone", "orders gone")
@@ -211,6 +212,19 @@ func TestTopicFiltersAndPages(t *testing.T) {
 	want := TopicCounts{All: 26, Idle: 24, Tombstoned: 1, Deleted: 1}
 	if got := s.get("view=topics").TopicList.Counts; got != want {
 		t.Errorf("counts: %+v, want %+v", got, want)
+	}
+}
+
+func TestPageStatesItsPosition(t *testing.T) {
+	s := newSite(t)
+	for i := range fullPage + 2 {
+		s.Connect(fmt.Sprintf("n%02d", i), "orders")
+	}
+	for _, from := range []int{fullPage, 1000} {
+		page := s.get(fmt.Sprint("view=nsqds&from=", from)).NsqdList.Nsqds
+		if page.From != fullPage || page.Size != fullPage || page.Found != fullPage+2 || len(page.Rows) != 2 {
+			t.Errorf("from %d: %+v", from, page)
+		}
 	}
 }
 
