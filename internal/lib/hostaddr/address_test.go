@@ -162,3 +162,15 @@ func TestShortageMakesNoAddressForeign(t *testing.T) {
 		}
 	}
 }
+
+// Behind a NAT, the hostname resolves to an outer address, which is the one that other machines can reach.
+func TestAddressOfAMachineBehindANAT(t *testing.T) {
+	h := simnet.New(1).Add("lookup1", "10.0.0.1").Host()
+	for resolved, translated := range map[string]bool{"203.0.113.1": true, "10.0.0.1": false} {
+		f := GatherFacts(t.Context(), h, []string{"10.0.0.2:4163"}, "0.0.0.0:4163",
+			func(context.Context, string) []netip.Addr { return ips(resolved) })
+		if f.Choose().String() != resolved || f.Translated() != translated {
+			t.Errorf("the hostname resolves to %s: chose %s from %+v", resolved, f.Choose(), f)
+		}
+	}
+}
