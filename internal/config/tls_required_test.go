@@ -38,6 +38,15 @@ func TestTLSRequired(t *testing.T) {
 	}
 }
 
+func TestVerifyingClientsNeedsACA(t *testing.T) {
+	for policy, rejected := range map[string]bool{"require-verify": true, "require": false} {
+		_, err := Parse([]string{"-tls-cert=c", "-tls-key=k", "-tls-client-auth-policy=" + policy}, nil, io.Discard)
+		if (err != nil) != rejected || (rejected && !strings.Contains(err.Error(), "needs -tls-root-ca-file")) {
+			t.Errorf("%s: %v", policy, err)
+		}
+	}
+}
+
 func TestTLSExemptNsqd(t *testing.T) {
 	for args, conflict := range map[string]string{
 		"":                                "",

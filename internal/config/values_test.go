@@ -48,6 +48,7 @@ func TestValuesAreCleanedOrRejected(t *testing.T) {
 		{"join", "[::1]", `["[::1]"]`},
 		{"join", "[fe80::1],[::1]", `["[fe80::1]", "[::1]"]`},
 		{"join", "http://a:4163", "write a:4163"},
+		{"join", "http://a", "write a"},
 		{"join", "“a”,‘b’", `["a", "b"]`},
 		{"join", "a,b # the old ones", `["a", "b"]`},
 		{"join", "„a,b“", `["a", "b"]`},

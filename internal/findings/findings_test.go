@@ -207,6 +207,14 @@ var causes = map[string]struct {
 		f.Status.Role, f.Status.WaitingFor = "none", "for 2 more replicas"
 	}, []string{"problem|no_cluster|r1|r1 has not joined a cluster: for 2 more replicas|`lookupctl join"},
 		"r1 has not joined a cluster|For 2 more replicas."},
+	"not in a cluster, with the overlay": {func(f *Facts) {
+		f.Status.Role = "none"
+		f.report(0, func(r *Report) { r.WithoutQuorum = api.WithoutQuorumOverlay })
+	}, []string{"problem|no_cluster|r1|lists only the nsqds that are connected"}, "r1 has not joined a cluster"},
+	"not in a cluster, with an overlay that fails": {func(f *Facts) {
+		f.Status.Role = "none"
+		f.report(0, func(r *Report) { r.WithoutQuorum, r.LookupsFail = api.WithoutQuorumOverlay, true })
+	}, []string{"problem|no_cluster|r1|cannot serve lookups"}, "r1 has not joined a cluster"},
 	"admitted, but the links are too slow": {func(f *Facts) {
 		f.Status.Role, f.Status.ClusterID = "none", "d88c"
 		f.Links = []Link{{
@@ -502,6 +510,9 @@ var causes = map[string]struct {
 	"the same address": {func(f *Facts) {
 		f.Status.Members[1].Addresses.HTTP = "r1:4161"
 	}, []string{"problem|wrong_address|r1, r2|r1 and r2 advertise the same address: r1:4161"}, "same address"},
+	"a reader with the same address": {func(f *Facts) {
+		f.join("r4", "reader").Addresses.HTTP = "r1:4161"
+	}, []string{"problem|wrong_address|r1, r4|r1 and r4 advertise the same address: r1:4161"}, "same address"},
 	"all on one machine": {change: func(f *Facts) {
 		for i, port := range []string{"1", "2", "3"} {
 			f.Status.Members[i].Addresses = api.Addresses{
@@ -567,6 +578,12 @@ var causes = map[string]struct {
 			[]string{"clicks", "orders"}
 	}, []string{"problem|nsqd_gone||no nsqd is left for the topic orders",
 		"note|topic_without_nsqd||1 topic has channels, but no nsqd: clicks"}, "1 nsqd is offline"},
+	"with the last two copies of a topic": {func(f *Facts) {
+		for _, name := range []string{"n1:4150", "n2:4150"} {
+			f.Registry.Gone = append(f.Registry.Gone, GoneNsqd{name, now.Add(-time.Hour), []string{"orders"}})
+		}
+		f.Registry.Idle = []string{"orders"}
+	}, []string{"problem|nsqd_gone||no nsqd is left for the topic orders;"}, "2 nsqds are offline"},
 	"all replicas have just started": {change: func(f *Facts) {
 		f.Registry.Idle = []string{"orders"}
 		for i := range f.Status.Members {

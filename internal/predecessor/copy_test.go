@@ -50,6 +50,7 @@ func (c *fakeCluster) Create(_ context.Context, topic, channel string) error {
 type copyTest struct {
 	cluster    fakeCluster
 	conditions findings.Conditions
+	optional   bool
 	down       atomic.Bool
 	replace    func()
 	done       chan struct{}
@@ -70,7 +71,7 @@ func (c *copyTest) start(t *testing.T) {
 	c.replace = func() { stop(errReplaced) }
 	c.done = make(chan struct{})
 	copier := &copier{
-		essential: true,
+		essential: !c.optional,
 		read: func(_ context.Context, _ string, into any) error {
 			if await.Sleep(t.Context(), time.Second); c.down.Load() {
 				return errors.New("connection refused")
@@ -92,7 +93,7 @@ func (c *copyTest) wantFinding(t *testing.T, text string) {
 	t.Helper()
 	switch active := c.conditions.Active(); {
 	case text == "" && len(active) == 0:
-	case text == "" || len(active) != 1 || !strings.Contains(active[0].What, text):
+	case text == "" || len(active) != 1 || !strings.Contains(active[0].What, text) || active[0].Do == "":
 		t.Errorf("findings %+v, want %q", active, text)
 	}
 }
@@ -149,6 +150,13 @@ func TestIncompleteCopyIsAFinding(t *testing.T) {
 		replaced.replace()
 		replaced.wantCopied(t, parallelReads)
 		replaced.wantFinding(t, "replaced before the copy finished")
+
+		later := copyTest{optional: true} // The first replica has made the copy that counts.
+		later.start(t)
+		time.Sleep(1500 * time.Millisecond)
+		later.replace()
+		later.wantCopied(t, parallelReads)
+		later.wantFinding(t, "")
 
 		var limited copyTest
 		limited.cluster.accept = func(topic string) error {

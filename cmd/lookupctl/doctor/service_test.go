@@ -73,3 +73,16 @@ func TestArgumentsThatDescribeTheService(t *testing.T) {
 		}
 	}
 }
+
+// `doctor FILE` passes the service's environment file as -config, although it is no TOML. No other flag is dropped.
+func TestOnlyTheEnvironmentFileIsDroppedFromTheArguments(t *testing.T) {
+	layout := installService(t, "", "")
+	for args, want := range map[string]string{
+		"-config " + layout.Defaults + " -name a": "-name a",
+		"-name a -config " + layout.Defaults:      "-name a -config " + layout.Defaults,
+	} {
+		if got := strings.Join(config.FindSource(layout, strings.Fields(args), nil).Args, " "); got != want {
+			t.Errorf("%s: got %q, want %q", args, got, want)
+		}
+	}
+}

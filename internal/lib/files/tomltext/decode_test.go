@@ -18,6 +18,7 @@ func TestNestedKeys(t *testing.T) {
 		"inline tables":         {strings.Repeat("a={", n), "line 1:"},
 		"lists":                 {"a=" + strings.Repeat("[", n), "line 1:"},
 		"a long name of many":   {"[" + strings.Repeat("a", n) + "]\n" + many(n, "a%d=1\n"), "line "},
+		"after a backslash":     {`a = ['C:\', ` + strings.Repeat("[", n), "line 1:"},
 		"a long name in quotes": {"a = [{'" + strings.Repeat("a", n) + "' = {" + many(n, "a%d=1,"), "line 1:"},
 		"after a text of lines": {"a = \"\"\"\n\\\"\"\"\n\"\"\"\"\n" + strings.Repeat("a.", n) + "a = 1", "line 4:"},
 	} {
