@@ -63,26 +63,51 @@ func TestHTTP(t *testing.T) {
 	}
 }
 
+// connectNsqd returns both ends of a simulated connection to the HTTP port, on which the nsqd has sent its magic.
+func connectNsqd(t *testing.T) (nsqd, server net.Conn) {
+	t.Helper()
+	h := simnet.New(1).Add("machine", "10.0.0.1").Host()
+	l, err := h.Listen("tcp", ":4161")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l = HTTP(l, []byte("response"), "reason", gate.NewRejections("HTTP", slog.New(slog.DiscardHandler), nil, nil))
+	t.Cleanup(func() { _ = l.Close() })
+	if nsqd, err = h.DialContext(t.Context(), "tcp", "10.0.0.1:4161"); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.WriteString(nsqd, "  V1")
+	if server, err = l.Accept(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = server.Close(), nsqd.Close() })
+	return nsqd, server
+}
+
+// An nsqd sends its IDENTIFY in several writes before it reads. A reset would hide the response from it.
+func TestNsqdMayFinishItsCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nsqd, c := connectNsqd(t)
+		go func() {
+			_, _ = c.Read(make([]byte, 4))
+			_ = c.Close()
+		}()
+		for _, part := range []string{"IDENTIFY\n", "\x00\x00\x00\x02", "{}"} {
+			time.Sleep(10 * time.Millisecond)
+			if _, err := io.WriteString(nsqd, part); err != nil {
+				t.Errorf("send %q: %v", part, err)
+			}
+		}
+		if got, err := io.ReadAll(nsqd); string(got) != "response" || err != nil {
+			t.Errorf("the nsqd reads %q, %v", got, err)
+		}
+	})
+}
+
 func TestNsqdThatStaysConnectedIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
-		l, err := h.Listen("tcp", ":4161")
-		if err != nil {
-			t.Fatal(err)
-		}
-		l = HTTP(l, []byte("response"), "reason", gate.NewRejections("HTTP", slog.New(slog.DiscardHandler), nil, nil))
-		defer func() { _ = l.Close() }()
-		nsqd, err := h.DialContext(t.Context(), "tcp", "10.0.0.1:4161")
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = io.WriteString(nsqd, "  V1")
+		nsqd, c := connectNsqd(t)
 		defer time.AfterFunc(time.Hour, func() { _ = nsqd.Close() }).Stop()
-		c, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _, _ = c.Close(), nsqd.Close() }()
 		began := time.Now()
 		if _, err := c.Read(make([]byte, 4)); !errors.Is(err, io.EOF) || time.Since(began) > time.Second {
 			t.Errorf("the server got %v after %s, want EOF at once", err, time.Since(began))
