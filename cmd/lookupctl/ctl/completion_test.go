@@ -27,6 +27,8 @@ func TestCompletion(t *testing.T) {
 		"watch a":          "a\nb\n:4\n",
 		"drain":            "n1:4150\nn2:4150\n:4\n",
 		"remove":           "r1\nr2\nr3\n:4\n",
+		"status --addr":    ":4\n",
+		"apply -f":         "toml\n:8\n",
 		"status -o":        "table\njson\n:4\n",
 	} {
 		line := append([]string{"__complete", "--addr", a.URL}, append(strings.Fields(args), "")...)

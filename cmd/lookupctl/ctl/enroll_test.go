@@ -42,6 +42,9 @@ This change is lost when an nsqd restarts. To make it permanent, use these flags
 			t.Errorf("%s: stderr %q", arg, r.stderr.String())
 		}
 	}
+	if r := lookupctl(t, a, "enroll", "--keep", "--all"); !strings.Contains(r.stdout.String(), "in addition to") {
+		t.Errorf("with --keep, the advice is\n%s", &r.stdout)
+	}
 	if r := lookupctl(t, a, "enroll", "n7"); r.code != 1 ||
 		!strings.Contains(r.stderr.String(),
 			"nsqd n7 is not registered; specify its HTTP address, such as nsqd1:4151") {

@@ -103,3 +103,19 @@ func TestDescribeRecord(t *testing.T) {
 		seen[text] = true
 	}
 }
+
+func TestHistoryFollowPausesAfterAFailure(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := serve(t, routes{
+			"GET /cluster/history?limit=50": ok(`{"index":7,"records":[]}`),
+			"GET /cluster/history":          reply(http.StatusServiceUnavailable, `{"message":"NOT_READY"}`),
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		r := &run{ctx: ctx, settings: func(s *settings) { s.pollEvery = 100 * time.Millisecond }}
+		r.do(t, "--addr", f.URL, "history", "-f")
+		if n := len(f.asked(http.MethodGet)); n < 2 || n > 50 {
+			t.Errorf("%d requests in a second", n)
+		}
+	})
+}

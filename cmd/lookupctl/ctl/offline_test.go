@@ -38,6 +38,19 @@ func TestRetireOfflineSparesAnNsqdThatIsBack(t *testing.T) {
 	}
 }
 
+func TestRetireOfflineSparesTheOnlyNsqdIfItIsBack(t *testing.T) {
+	a := serve(t, routes{
+		"GET /cluster/status":  offlineStatus(`,"offline":[{"producer":"n2:4150"}]`),
+		"GET /cluster/nsqds":   ok(drainedJSON),
+		"POST /producer/drain": ok(""),
+	})
+	r := lookupctl(t, a, "drain", "--offline")
+	want := []string{"/producer/drain?node=n2%3A4150", "/producer/drain?node=n2%3A4151&undo=true"}
+	if got := a.asked(http.MethodPost); r.code != 0 || !slices.Equal(got, want) {
+		t.Errorf("exit code %d, posted %q", r.code, got)
+	}
+}
+
 func TestOfflineErrors(t *testing.T) {
 	a := serve(t, routes{"GET /cluster/status": offlineStatus("")})
 	for args, want := range map[string]string{

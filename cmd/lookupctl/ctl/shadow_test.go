@@ -96,6 +96,7 @@ func TestShadowWithFailedPolls(t *testing.T) {
 		b.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), hangUp))
 		r := compare(t, a, b.URL)
 		if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||
+			strings.Contains(r.stderr.String(), "responding again") ||
 			strings.Count(r.stderr.String(), "retrying") != 1 || !strings.Contains(r.stderr.String(), "polls failed") {
 			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 		}

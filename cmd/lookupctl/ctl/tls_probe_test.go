@@ -480,3 +480,20 @@ func TestTLSStatusWithASilentAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestTLSStatusWithAServerThatStallsAfterTheHandshake(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		ca := signed(t, "ca", nil)
+		l := tls.NewListener(listen(t), &tls.Config{Certificates: []tls.Certificate{*signed(t, "127.0.0.1", ca)}})
+		server := &http.Server{Handler: http.HandlerFunc(hang)}
+		go func() { _ = server.Serve(l) }()
+		defer server.Close()
+		s := readyForTLS()
+		s.Members[0].ClientTLS.NsqdAddress = l.Addr().String()
+		began := time.Now()
+		text, status := tlsStatusOf(t, s, "--cacert", caFileOf(t, ca))
+		if status.RedirectTargets[0].Result == probeOK || time.Since(began) > 5*time.Minute {
+			t.Errorf("after %s, the text is\n%s", time.Since(began), text)
+		}
+	})
+}

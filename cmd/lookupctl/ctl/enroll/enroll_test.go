@@ -356,3 +356,22 @@ func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
 		}
 	}
 }
+
+// The undo puts the old address back without dropping one that another run has added in the meantime.
+func TestUndoKeepsWhatAnotherRunHasAdded(t *testing.T) {
+	f := &fakeNsqd{addresses: []string{"old"}}
+	c := Cluster{
+		Replicas: []Replica{{"r1", "r1", true}},
+		Nsqds:    nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(f.ServeHTTP)}},
+		Connected: func(ctx context.Context) ([]api.Nsqd, error) {
+			if !slices.Contains(f.addresses, "old") {
+				f.addresses, f.unreachable = []string{"r1", "other"}, "r1"
+			}
+			return f.connected(ctx)
+		},
+	}
+	_, err := c.Enroll(t.Context(), "n1:4151")
+	if got := strings.Join(f.addresses, " "); !errors.Is(err, ErrNotConnected) || got != "old r1 other" {
+		t.Errorf("the nsqd has %q: %v", got, err)
+	}
+}
