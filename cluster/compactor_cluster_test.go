@@ -1,14 +1,18 @@
 package cluster_test
 
 import (
+	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestFollowersCatchUpAfterCompactionBySize(t *testing.T) {
@@ -61,5 +65,28 @@ func TestFollowersCatchUpAfterCompactionBySize(t *testing.T) {
 		if sent == 0 {
 			t.Error("the log reached back far enough for every follower")
 		}
+	})
+}
+
+// The temporary directory of a container is often small or read-only.
+func TestIncomingSnapshotIsSpooledInTheDataPath(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		leader := w.startCluster(1)[0]
+		if _, err := leader.OpenSession(cluster.LargeNsqd(1), func() {}); err != nil {
+			t.Fatal(err)
+		}
+		cluster.MustChange(t, leader, fsm.CreateTopic("topic"))
+		cluster.Compact(t, leader)
+		newcomer := w.AddReplica("r2", withoutOverlay, "-join=r1")
+		w.Net.SetLink(w.daemon(leader).Machine, newcomer.Machine, simnet.Link{Bandwidth: 200 << 10})
+		w.start(newcomer)
+		eventually.True(t, eventually.Soon, "the snapshot arrives", func() error {
+			files, err := filepath.Glob(filepath.Join(newcomer.DataPath(), storage.IncomingPattern))
+			if len(files) == 0 {
+				return errors.Join(errors.New("the data path has no part of it"), err)
+			}
+			return nil
+		})
+		w.ready()
 	})
 }

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,6 +115,37 @@ func TestOnlyAppliedEntriesAreReplacedByASnapshot(t *testing.T) {
 			if want := index == applied; replaced != want || reported != want {
 				t.Errorf("entry %d, with %d applied: replaced %v, reported %v", index, applied, replaced, reported)
 			}
+		}
+	})
+}
+
+func TestCompactionIsRetriedAfterAFailedSnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		var failNext atomic.Bool
+		cfg.Host.SyncHook = func(path string) error {
+			if strings.Contains(path, storage.SnapshotDir) && failNext.Swap(false) {
+				return errors.New("injected")
+			}
+			return nil
+		}
+		r := openReady(t, cfg)
+		failNext.Store(true)
+		limitLog(r, storage.LogLimits{Snapshot: 64 << 10, Trailing: 64 << 10})
+		nsqds := 0
+		eventually.True(t, time.Minute, "the log is compacted", func() error {
+			nsqds++
+			if s, err := r.OpenSession(largeNsqd(nsqds), func() {}); err == nil {
+				endSession(s)
+			}
+			time.Sleep(time.Second)
+			if first, err := r.stores.Log.FirstIndex(); first <= 1 {
+				return errors.Join(errors.New("it still has its first entry"), err)
+			}
+			return nil
+		})
+		if failNext.Load() {
+			t.Error("no snapshot has failed")
 		}
 	})
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
@@ -208,6 +209,44 @@ func TestUnsignedGossipCannotMoveAMember(t *testing.T) {
 		if known := leading.Peers().Get(victim.ID()); known.Reader ||
 			known.Incarnation != victim.Meta().Incarnation || strings.HasSuffix(known.Hint, ":1") {
 			t.Errorf("the peer table has %+v", known)
+		}
+	})
+}
+
+// A server that claimed to have no cluster would look wiped to the leader.
+func TestUnsignedGossipCannotResetAMember(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.startCluster(3)
+		w.sharesKeys()
+		w.checkGossip()
+		forged := w.follower().Meta()
+		forged.Cluster = ""
+		forged.Incarnation++
+		alive := announcementOf(t, forged)
+		node := &memberlist.Node{Name: alive.Node, Addr: alive.Addr, Port: alive.Port, Meta: alive.Meta}
+		node.PMin, node.PMax, node.PCur = 1, 5, 2
+		if err := w.leader().Gossip().NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "signature") {
+			t.Errorf("the announcement is not rejected: %v", err)
+		}
+	})
+}
+
+// Gossip tells an older version which log format it would need, and lets the leader recognize a copied data path.
+// The handshake tells a replica that gossip does not reach who is a reader.
+func TestWhatAReplicaAnnounces(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		voter := w.startCluster(1)[0]
+		reader := w.start(w.AddReplica("r2", withoutOverlay, "-join=r1", "-reader"))
+		w.ready()
+		cluster.AwaitFormat(t, reader)
+		w.checkGossip()
+		m, _ := voter.Members().Get(reader.ID())
+		hello := reader.Local().Hello()
+		if m.InForce != fsm.MaxFormat || hello.NewestStart() != (storage.Start{Number: m.Start, Nonce: m.Nonce}) {
+			t.Errorf("gossip has %+v, and the handshake %+v", m, hello)
+		}
+		if hello.Reader == nil || !*hello.Reader {
+			t.Errorf("the handshake has %+v", hello)
 		}
 	})
 }

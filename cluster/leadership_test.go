@@ -155,6 +155,9 @@ func TestLeaderThatCannotCommitStepsAside(t *testing.T) {
 		if w.leader() == stalled {
 			t.Error("the stalled replica still leads")
 		}
+		if found := fmt.Sprint(stalled.Status(t.Context()).Findings); !strings.Contains(found, "gave up leadership") {
+			t.Errorf("the findings are %s", found)
+		}
 		w.checkSameState()
 	})
 }
@@ -286,5 +289,19 @@ func TestVoterDoesNotCampaignAgainstACandidate(t *testing.T) {
 		if strings.Contains(w.log(), "starting an election") {
 			t.Error("a second voter has started an election")
 		}
+	})
+}
+
+// hashicorp/raft can reject every entry forever after a transfer; see leadership.transferWatch.
+func TestLeaderWithAStuckTransferExits(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		r := w.startCluster(1)[0]
+		w.Await("the replica exits", func() error {
+			r.Coordinator().ObserveProposal(raft.ErrLeadershipTransferInProgress)
+			if err := w.daemon(r).Err(); err == nil || !strings.Contains(err.Error(), "transfer has been stuck") {
+				return fmt.Errorf("its error is %w", err)
+			}
+			return nil
+		})
 	})
 }

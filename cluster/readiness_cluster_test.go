@@ -28,6 +28,12 @@ func TestFollowerWithoutResponsesIsIsolated(t *testing.T) {
 			}
 			return nil
 		})
+		w.Await("nsqds learn that the leader is silent", func() error {
+			if _, reason := f.Ready(); !strings.Contains(reason, "no response from the leader") {
+				return fmt.Errorf("the reason is %q", reason)
+			}
+			return nil
+		})
 	})
 }
 

@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -83,45 +85,68 @@ func checkTermSurvivesACrash(t *testing.T, w *world, fill func(request *raft.App
 	}
 }
 
+// failAfterTruncation makes a deposed leader truncate its log, and fails its later writes with the given error.
+func (w *world) failAfterTruncation(fault error) (old *cluster.Replica) {
+	t := w.T
+	var own uint64
+	eventually.True(t, 2*eventually.Soon, "a leader that is cut off writes an entry", func() error {
+		w.heal()
+		old = w.leader()
+		own = old.Raft().LastIndex() + 1
+		w.cutOff(old)
+		if err := old.Raft().Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.Raft().LastIndex() < own {
+			return fmt.Errorf("it was deposed before: %w", err)
+		}
+		return nil
+	})
+	next := w.daemons().Without(w.daemon(old)).AwaitLeader().Opened()
+	cluster.MustChange(t, next, fsm.CreateTopic("instead"))
+	eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
+		if at := next.Raft().LastIndex(); at >= own {
+			return nil
+		}
+		return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))
+	})
+	var syncs atomic.Int32
+	w.onLogSync(old, func() error {
+		if syncs.Add(1) == 1 { // The truncation succeeds.
+			return nil
+		}
+		return fault
+	})
+	w.heal()
+	return old
+}
+
+// With the overlay, the replica keeps its nsqds, and writes the entries once the disk has room.
+func TestOverlayOutlivesAFullDiskAfterATruncation(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.startCluster(3, "-without-quorum=overlay")
+		old := w.failAfterTruncation(cluster.DiskError("write", syscall.ENOSPC))
+		time.Sleep(10 * time.Second)
+		if ready, reason := old.Ready(); ready || !strings.Contains(reason, "full") {
+			t.Errorf("ready: %t, reason %q", ready, reason)
+		}
+		w.repairDisk(old)
+		w.checkNoneFailed()
+		w.ready()
+		w.checkSameState()
+	})
+}
+
 // A leader that was cut off has uncommitted entries. Its disk fails while the new leader replaces them.
 func TestReplicaShutsDownIfAWriteFailsAfterATruncation(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.startCluster(3)
-		var old *cluster.Replica
-		var own uint64
-		eventually.True(t, 2*eventually.Soon, "a leader that is cut off writes an entry", func() error {
-			w.heal()
-			old = w.leader()
-			own = old.Raft().LastIndex() + 1
-			w.cutOff(old)
-			if err := old.Raft().Apply(fsm.EncodeCommands(), eventually.Soon).Error(); old.Raft().LastIndex() < own {
-				return fmt.Errorf("it was deposed before: %w", err)
-			}
-			return nil
-		})
-		next := w.daemons().Without(w.daemon(old)).AwaitLeader().Opened()
-		cluster.MustChange(t, next, fsm.CreateTopic("instead"))
-		eventually.True(t, eventually.Soon, "the others' log is longer", func() error {
-			if at := next.Raft().LastIndex(); at >= own {
-				return nil
-			}
-			return errors.Join(errors.New("it is not"), next.Change(t.Context(), fsm.CreateTopic("instead")))
-		})
-		var syncs atomic.Int32
-		w.onLogSync(old, func() error {
-			if syncs.Add(1) == 1 { // The truncation succeeds.
-				return nil
-			}
-			return plainraft.ErrInjected
-		})
-		w.heal()
+		old := w.failAfterTruncation(plainraft.ErrInjected)
 		eventually.True(t, eventually.Soon, "it ends", func() error {
 			if w.daemon(old).Running() {
 				return errors.New("it is running")
 			}
 			return nil
 		})
-		if err := w.daemon(old).Err(); err == nil || !strings.Contains(err.Error(), "truncated entries") {
+		if err := w.daemon(old).Err(); err == nil || !strings.Contains(err.Error(), "truncated entries") ||
+			!strings.Contains(err.Error(), old.Config().DataPath) {
 			t.Errorf("it ends with %v", err)
 		}
 	})
