@@ -42,6 +42,16 @@ func TestReplicaWithoutClusterPortsServesAlone(t *testing.T) {
 	})
 }
 
+// Without gossip the cluster port is of no use, and another replica on the machine may need it.
+func TestReplicaWithoutItsGossipPortReleasesTheClusterPort(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.AddReplica("r1")
+		w.listen(r.Machine, gossipPort)
+		w.start(r)
+		w.listen(r.Machine, clusterPort)
+	})
+}
+
 func TestReplicaWithPeersNeedsItsClusterPorts(t *testing.T) {
 	simulate(t, func(w *world) {
 		r := w.startOne()

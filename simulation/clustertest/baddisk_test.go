@@ -28,9 +28,11 @@ type diskFault struct {
 	reason, kind string
 }
 
+var fullDisk = diskFault{"full", syscall.ENOSPC, "its disk is full", findings.DiskFull}
+
 var diskFaults = []diskFault{
 	{"hung", nil, "its disk hangs", findings.SlowDisk},
-	{"full", syscall.ENOSPC, "its disk is full", findings.DiskFull},
+	fullDisk,
 	{"failing", syscall.EIO, "its disk has failed (input/output error)", findings.DiskFailed},
 	{"corrupt", syscall.EBADMSG, "its disk has failed (" + syscall.EBADMSG.Error() + ")", findings.DiskFailed},
 	{"read-only", syscall.EROFS, "its disk has failed (read-only file system)", findings.DiskFailed},
@@ -473,5 +475,37 @@ func TestOperationsWithoutADiskFindNoLeader(t *testing.T) {
 			w.Errorf("got %v", err)
 		}
 		r.Disk.Repair()
+	})
+}
+
+// A replica that waits for its disk knows no other member, but describes itself as it did before.
+func TestStatusOfAReplicaThatWaitsForItsDisk(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne(overlayFlag)
+		before := w.status(r).Members[0]
+		w.restartOnBadDisk(fullDisk, r)
+		s := w.status(r)
+		got := s.Members[0]
+		if len(s.Members) != 1 || got.Name != before.Name || got.ID != before.ID || got.Version != before.Version ||
+			got.Addresses.TCP != before.Addresses.TCP || got.Addresses.HTTP != before.Addresses.HTTP ||
+			got.Role != api.RoleNone || got.Health != api.Health(fullDisk.reason) ||
+			got.WithoutQuorum != api.WithoutQuorumOverlay {
+			w.Errorf("the members are %+v, and were %+v", s.Members, before)
+		}
+	})
+}
+
+// Its pending changes cannot commit, so waiting for them would only delay the restart.
+func TestReplicaWithAFullDiskStopsAtOnce(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.startOne(overlayFlag)
+		fullDisk.inject(r)
+		w.connect(r, 1, "REGISTER orders")
+		w.awaitUnready(r, fullDisk)
+		began := time.Now()
+		w.stop(r)
+		if took := time.Since(began); took >= time.Second {
+			w.Errorf("stopping took %s", took)
+		}
 	})
 }

@@ -25,6 +25,9 @@ func TestStatusNamesTheClientsThatLackTLS(t *testing.T) {
 		client.TLS = w.clientTLS(certs.Files{CA: w.issueFor("other").CA})
 		_, err = client.Topics()
 		w.checkError(err, "certificate")
+		impatient := w.dial(w.AddMachine("impatient"), r.HTTPAddress()) // Hanging up is no failure of TLS.
+		w.Must(impatient.Send(partialHandshake))
+		w.Must(impatient.Close())
 		time.Sleep(10 * time.Second)
 
 		got := w.status(r).Members[0].ClientTLS
@@ -127,5 +130,23 @@ func TestRepeatedErrorsOfAClientAreReported(t *testing.T) {
 			w.Errorf("the lookup got status %d", response.Code)
 		}
 		w.awaitLine(r, "unheard-of")
+	})
+}
+
+// Calls to a replica are expected to fail while it restarts, so a restart discards the errors so far.
+func TestRestartOfAPeerDiscardsRepeatedErrors(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		r, peer := c.AwaitLeader(), follower(c)
+		for range 4 {
+			w.Must(w.dial(w.Operator, r.TCPAddress()).Send("  V1NONSENSE\n"))
+			time.Sleep(5 * time.Second)
+		}
+		w.awaitReport(r, "repeated_errors")
+		peer.Kill()
+		w.start(peer)
+		w.awaitStatusWithin(5*time.Second, r, "no error is reported", func(s api.Status) bool {
+			return !strings.Contains(fmt.Sprint(s.Findings), "repeated_errors")
+		})
 	})
 }

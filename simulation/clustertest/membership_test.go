@@ -1,11 +1,13 @@
 package clustertest
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
 func TestForeignReplicaIsRejected(t *testing.T) {
@@ -77,5 +79,36 @@ func TestStatusAfterLeaving(t *testing.T) {
 		r.Flags = nil
 		w.Must(r.Start())
 		check()
+	})
+}
+
+// A rolling update stops the next replica as soon as the new one is ready.
+func TestNewReplicaIsNotReadyBeforeItVotes(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(2)
+		r := w.startJoining("r3")
+		for began := time.Now(); time.Since(began) < simulation.Patience; time.Sleep(time.Millisecond) {
+			if state, _ := r.Inspect(); state.Ready {
+				if !state.Servers[state.ID] {
+					w.Errorf("it is ready, but the servers are %v", state.Servers)
+				}
+				break
+			}
+		}
+		w.awaitVoter(r, c[0])
+	})
+}
+
+func TestLeaderReportsTheLagOfTheOthers(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		leader := c.AwaitLeader()
+		metrics := w.metrics(leader)
+		for _, r := range c {
+			sample := regexp.MustCompile(`\nraftlookupd_replica_lag_entries{\w+="` + r.Name() + `"}`)
+			if sample.MatchString(metrics) == (r == leader) {
+				w.Errorf("%s leads, and its metrics are wrong about %s", leader, r)
+			}
+		}
 	})
 }

@@ -169,3 +169,22 @@ func TestLongPartitionWithOverlay(t *testing.T) {
 		w.awaitEndOfOverlay(c, far, check)
 	})
 }
+
+func TestSlowCommitsAreNotReportedAsFailing(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(2, overlayFlag, "-raft-timeout=10s")
+		r := follower(c)
+		w.Net.SetLink(c[0].Machine, c[1].Machine, simnet.Link{Delay: time.Second})
+		s := w.connect(r, 1)
+		topics := 0
+		w.AwaitWithin(time.Minute, "the finding says that commits are slow", func() error {
+			topics++
+			w.send(s, fmt.Sprint("REGISTER t", topics))
+			if found := fmt.Sprint(w.status(r).Findings); !strings.Contains(found, "commits slowly") {
+				return fmt.Errorf("the findings are %s", found)
+			}
+			return nil
+		})
+		w.Heal()
+	})
+}
