@@ -34,6 +34,7 @@ func TestUndeleteNamesTheListedNsqdsThatLackTheChannel(t *testing.T) {
 		w := httptest.NewRecorder()
 		s.handler.ServeHTTP(w, r)
 		for _, want := range []string{
+			`"created":[]`, // The nsqd has brought the channel back already.
 			`"nsqds":["holder:1"]`,
 			`"missing":[{"topic":"t","channel":"c","nodes":["nsq.example.com:14151"]}]`,
 		} {

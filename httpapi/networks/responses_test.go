@@ -85,6 +85,17 @@ func TestResponses(t *testing.T) {
 	}
 }
 
+// The tag is part of the ETag, so a cache must not serve one client's addresses to another.
+func TestTagOfPublishers(t *testing.T) {
+	f, _ := open(t, example)
+	state := newState(t)
+	inside := f.PublishersIn(Client{Remote: "10.7.0.1:1"}, state, state.Publishers("t"))
+	outside := f.PublishersIn(Client{Remote: "192.0.2.1:1"}, state, state.Publishers("t"))
+	if inside.Tag != "" || outside.Tag == "" {
+		t.Errorf("the tags are %q inside the NAT, and %q outside", inside.Tag, outside.Tag)
+	}
+}
+
 func TestCacheIsBounded(t *testing.T) {
 	var c cache
 	body := make([]byte, maxCacheBytes/8)

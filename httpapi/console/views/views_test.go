@@ -169,6 +169,9 @@ func TestNsqds(t *testing.T) {
 			fine.Nsqd.Drain.Cause.Caller != "ops" || fine.Nsqd.Drain.Reason != "new disk" {
 			t.Errorf("port %s: %+v", port, fine)
 		}
+		if !slices.ContainsFunc(fine.Sessions, func(s Session) bool { return !s.LastContact.IsZero() }) {
+			t.Errorf("no session has a last contact: %+v", fine.Sessions)
+		}
 		wantRows(t, s.get("view=nsqd&nsqd=gone:"+port).Nsqd.Topics.Rows, whyTopic, "clicks gone", "orders gone")
 	}
 	for _, name := range []string{"fine", "fine:1", "fine:x", ":0"} {
