@@ -165,8 +165,10 @@ func TestCanRestartNsqlookupd(t *testing.T) {
 	if got := lookupctl(t, a, "can-restart", "127.0.0.1"); got.code != exitDone {
 		t.Errorf("exit code %d: %s", got.code, got.stderr.String())
 	}
-	old.set("GET /topics", inOrder(reply(http.StatusInternalServerError, ""), old.routes["GET /topics"]))
-	if got := lookupctl(t, a, "can-restart", "127.0.0.1"); got.code != exitFailed {
-		t.Errorf("without the topics of the nsqlookupd: exit code %d: %s", got.code, &got.stdout)
+	for _, route := range []string{"GET /topics", "GET /nodes"} {
+		old.set(route, inOrder(reply(http.StatusInternalServerError, ""), old.routes[route]))
+		if got := lookupctl(t, a, "can-restart", "127.0.0.1"); got.code != exitFailed {
+			t.Errorf("%s fails at the nsqlookupd: exit code %d: %s", route, got.code, &got.stdout)
+		}
 	}
 }

@@ -180,6 +180,8 @@ func TestUnavailableErrorsIncludeTheCause(t *testing.T) {
 	}{
 		"majority lost": {"NO_LEADER", `"role":"voter"` + members,
 			"r2 and r3 are not responding; 'lookupctl doctor' shows the impact and the fix\n"},
+		"a member that waits for something else": {"NO_LEADER", `"role":"voter","waiting_for":"others"` + members,
+			"r2 and r3 are not responding; 'lookupctl doctor' shows the impact and the fix\n"},
 		"left": {"NOT_READY", `"role":"none","waiting_for":"it has left its cluster"`,
 			"r1 is not in a cluster: it has left its cluster\n"},
 	} {

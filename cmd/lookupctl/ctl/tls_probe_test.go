@@ -497,3 +497,17 @@ func TestTLSStatusWithAServerThatStallsAfterTheHandshake(t *testing.T) {
 		}
 	})
 }
+
+// Each attempt waits for the whole timeout, so an address that takes no connection is not tried again.
+func TestTLSStatusTriesAnUnreachableAddressOnce(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := readyForTLS()
+		s.Members[0].ClientTLS.NsqdAddress = "192.0.2.1:4161"
+		replica := serve(t, routes{"GET /cluster/status": okJSON(s)})
+		began := time.Now()
+		if out := lookupctl(t, replica, "tls", "status").stdout.String(); !strings.Contains(out, "cannot connect") ||
+			time.Since(began) > defaultTimeout {
+			t.Errorf("after %s, the text is\n%s", time.Since(began), out)
+		}
+	})
+}

@@ -32,6 +32,14 @@ func TestLongNameInATable(t *testing.T) {
 	}
 }
 
+func TestLongestNameThatLinesUp(t *testing.T) {
+	var pg Page
+	pg.Table([][]Cell{Head("NODE", "PORT"), Cells(strings.Repeat("x", maxColumn), "1")})
+	if got := strings.Index(pg.String(), "PORT"); got != maxColumn+2 {
+		t.Errorf("the second column starts at %d:\n%s", got, pg.String())
+	}
+}
+
 func TestTableFitsTheTerminal(t *testing.T) {
 	rows := [][]Cell{
 		Head("NODE", "ZONE", "VERSION", "TOPICS"),
