@@ -407,6 +407,12 @@ var causes = map[string]struct {
 		f.report(2, func(r *Report) { *r = Report{DataPath: "/data"} })
 	}, []string{"problem|other_keys|r3|r3 has different cluster keys|cd /data && " + moveFiles},
 		"r3 has different cluster keys"},
+	"other keys on a replica that is down": {func(f *Facts) {
+		for i, key := range []string{"aa", "aa", "bb"} {
+			f.Status.Members[i].Key = key
+		}
+		f.lose(2, "gone")
+	}, []string{"problem|replica_down|r3|r3 is down"}, "r3 is down"},
 	"our own keys": {func(f *Facts) {
 		for i, key := range []string{"bb", "aa", "aa"} {
 			f.Status.Members[i].Key = key

@@ -117,6 +117,14 @@ func TestReplicaOfAClusterWarnsOfWiderPorts(t *testing.T) {
 	}
 }
 
+func TestClusterTLSKeepsTheClusterPortsOpen(t *testing.T) {
+	simulate(t, func(w *world) {
+		r := w.AddReplica("r1", append(w.requireTLS(), loopbackOnly...)...)
+		w.startPrivate(r)
+		w.checkClusterPorts(r.Machine.Addr(), true)
+	})
+}
+
 // The first replica of a cluster needs no cluster settings, so only its data path knows of the others.
 func TestStoredPeersKeepTheClusterPortsOpen(t *testing.T) {
 	for _, wait := range []time.Duration{0, 2 * announceTime} {

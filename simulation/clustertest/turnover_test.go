@@ -124,3 +124,17 @@ func TestReplacedVotersAreNotMissed(t *testing.T) {
 		w.awaitMissing(c, 3)
 	})
 }
+
+// Two of four voters are no quorum, so the first to stop gives up its vote before it exits.
+func TestTwoOfFourVotersStopInQuickSuccession(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(4)
+		leader := c.AwaitLeader()
+		followers := c.Without(leader)
+		stopped := inBackground(followers[0].Stop)
+		time.Sleep(20 * time.Millisecond)
+		leader.Kill()
+		w.Must(stopped())
+		w.create(followers[1], "orders")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,4 +107,31 @@ func TestUnresponsiveSeedsAreAWarningOnlyAfterStartup(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		check(1)
 	})
+}
+
+// A replica without a cluster needs recent results to decide whether to bootstrap. A member can afford to wait.
+func TestReplicaWithoutAClusterRetriesMoreOften(t *testing.T) {
+	for cluster, pause := range map[string]time.Duration{"": blankPauseMax, "ours": joinPauseMax} {
+		simulate(t, func(t *testing.T, h host.Host) {
+			g := startNode(t, h, "a", func(c *Callbacks) {
+				describe := c.Describe
+				c.Describe = func() Meta { m := describe(); m.Cluster = cluster; return m }
+				c.Diagnose = func(context.Context, []string) string { return "" }
+			})
+			g.AddSeeds("127.0.0.1:1")
+			var attempts atomic.Int64
+			go func() {
+				_ = g.KeepJoining(t.Context(), func(context.Context, []string) (bool, string) {
+					attempts.Add(1)
+					return false, ""
+				})
+			}()
+			time.Sleep(time.Minute)
+			attempts.Store(0)
+			time.Sleep(10 * pause)
+			if n := attempts.Load(); n < 9 || n > 11 {
+				t.Errorf("cluster %q: %d attempts in %s", cluster, n, 10*pause)
+			}
+		})
+	}
 }

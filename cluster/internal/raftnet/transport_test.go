@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/testkit/raftleader"
 )
 
@@ -80,6 +81,35 @@ func TestResponseIsASignOfLife(t *testing.T) {
 		case <-alive:
 		default:
 			t.Error("no sign of life after a response")
+		}
+	})
+}
+
+// The leader finds a silent follower through Raft's own requests, without waiting for a probe.
+func TestFailedRequestsAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestTransport(t, Config{})
+		for range 10 {
+			time.Sleep(time.Second)
+			_ = w.callReplica("a", func() error { return errInjected })
+		}
+		if got := peers.NewFailureDetector(peers.DetectorConfig{Table: w.Peers}).FailureReason("a"); got == "" {
+			t.Error("the failure detector knows of no failure")
+		}
+	})
+}
+
+// A leader whose entries do not commit stays as long as their bytes keep arriving.
+func TestAnsweredRequestCountsAsDelivered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 10_000
+		w, to := scripted(t, success(true, true))
+		err := w.AppendEntries(raft.ServerID(to), to, entriesOf(3, 1, size), new(raft.AppendEntriesResponse))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := w.Delivered(string(to)); got < size {
+			t.Errorf("%d bytes count as delivered, want at least %d", got, size)
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
@@ -173,4 +175,19 @@ func TestAddressOfAMachineBehindANAT(t *testing.T) {
 			t.Errorf("the hostname resolves to %s: chose %s from %+v", resolved, f.Choose(), f)
 		}
 	}
+}
+
+// If -join lists one of this machine's addresses, the hostname does not matter, and DNS must not delay the start.
+func TestOwnAddressInJoinNeedsNoDNS(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, began := simnet.New(1).Add("lookup1", "10.0.0.1").Host(), time.Now()
+		f := GatherFacts(t.Context(), h, []string{"10.0.0.1:4163", "10.0.0.2:4163"}, "10.0.0.1:4163",
+			func(ctx context.Context, _ string) []netip.Addr {
+				<-ctx.Done()
+				return ips("203.0.113.1")
+			})
+		if f.Choose().String() != "10.0.0.1" || time.Since(began) > 0 {
+			t.Errorf("after %s, chose %s from %+v", time.Since(began), f.Choose(), f)
+		}
+	})
 }
