@@ -66,8 +66,10 @@ func TestConnectionsOfAVanishedPeerAreClosed(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(3)
 		w.commitAtEach(c)
-		time.Sleep(time.Second) // The leader has nothing left to retransmit.
 		leader, vanished := c.AwaitLeader(), follower(c)
+		// TCP sends no keepalives while it retransmits, so no response may be on its way at the power cut.
+		vanished.Pause()
+		time.Sleep(time.Second)
 		vanished.PowerCut()
 		if !w.Net.HalfOpen(leader.Machine, clusterPort, vanished.Machine) {
 			w.Fatalf("the leader has no connection from %s", vanished)
