@@ -51,26 +51,27 @@ func TestUnacked(t *testing.T) {
 
 // A container may get a new UID, and share its volume with the previous one through a group.
 func TestCopyOwnerAndModeKeepsTheGroupOfAnotherUser(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
 	const previous, current, group = 1234, 1235, 5678
 	t.Chdir(t.TempDir())
 	f, err := os.Create("new")
-	if err = errors.Join(err, os.Chmod(".", 0o755), os.Chown("new", current, 0),
-		os.WriteFile("old", nil, 0o600), os.Chown("old", previous, group)); err != nil {
+	if err = errors.Join(err, os.Chmod(".", 0o755), os.WriteFile("old", nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	copied := make(chan error)
+	ready, copied := make(chan bool, 1), make(chan error, 1)
 	go func() {
 		// The changes apply only to this thread, which ends with the goroutine.
 		runtime.LockOSThread()
-		if err := errors.Join(unix.Setgroups([]int{group}), unix.Setfsuid(current)); err != nil {
-			t.Error(err)
-		}
+		err := errors.Join(os.Chown("new", current, 0), os.Chown("old", previous, group),
+			unix.Setgroups([]int{group}), unix.Setfsuid(current))
+		uid, _ := unix.SetfsuidRetUid(-1) // Setfsuid does not report a refusal.
+		ready <- err == nil && uid == current
 		copied <- CopyOwnerAndMode(f, "old")
 	}()
+	if !<-ready {
+		<-copied
+		t.Skip("needs the privileges of root")
+	}
 	if err := <-copied; !errors.Is(err, fs.ErrPermission) {
 		t.Errorf("got %v, want a permission error", err)
 	}
