@@ -232,7 +232,7 @@ func TestUnsignedGossipCannotResetAMember(t *testing.T) {
 }
 
 // Gossip tells an older version which log format it would need, and lets the leader recognize a copied data path.
-// The handshake tells a replica that gossip does not reach who is a reader.
+// The handshake says whether a replica is a reader, for peers that gossip does not reach.
 func TestWhatAReplicaAnnounces(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		voter := w.startCluster(1)[0]

@@ -85,7 +85,7 @@ func TestResponses(t *testing.T) {
 	}
 }
 
-// The tag is part of the ETag, so a cache must not serve one client's addresses to another.
+// The tag is part of the ETag, so that a cache does not serve one client's addresses to another.
 func TestTagOfPublishers(t *testing.T) {
 	f, _ := open(t, example)
 	state := newState(t)

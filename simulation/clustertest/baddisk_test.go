@@ -495,7 +495,7 @@ func TestStatusOfAReplicaThatWaitsForItsDisk(t *testing.T) {
 	})
 }
 
-// Its pending changes cannot commit, so waiting for them would only delay the restart.
+// With a full disk, pending changes cannot commit, so waiting for them would only delay the restart.
 func TestReplicaWithAFullDiskStopsAtOnce(t *testing.T) {
 	simulate(t, func(w *world) {
 		r := w.startOne(overlayFlag)

@@ -223,22 +223,3 @@ func TestLatentNetworkFaultsAreReported(t *testing.T) {
 		})
 	}
 }
-
-// After a recovery, the survivor stops probing a former peer once another replica has taken its address.
-func TestRecoveredReplicaForgetsReplacedPeers(t *testing.T) {
-	simulate(t, func(w *world) {
-		c := w.stoppedCluster()
-		_, err := c[0].Recover(true)
-		w.Must(err)
-		c[1].Wipe()
-		c[2].Wipe()
-		w.start(c...)
-		w.Await("the cluster is healthy", c.Healthy)
-		time.Sleep(70 * time.Second) // Repeated rejections are logged once a minute.
-		before := countLines(c[1], "meant for replica")
-		time.Sleep(70 * time.Second)
-		if now := countLines(c[1], "meant for replica"); before == 0 || now > before {
-			w.Errorf("%s has logged %d rejected probes, and a minute earlier %d", c[1], now, before)
-		}
-	})
-}

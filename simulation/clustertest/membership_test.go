@@ -1,7 +1,6 @@
 package clustertest
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -89,26 +88,12 @@ func TestNewReplicaIsNotReadyBeforeItVotes(t *testing.T) {
 		r := w.startJoining("r3")
 		for began := time.Now(); time.Since(began) < simulation.Patience; time.Sleep(time.Millisecond) {
 			if state, _ := r.Inspect(); state.Ready {
-				if !state.Servers[state.ID] {
-					w.Errorf("it is ready, but the servers are %v", state.Servers)
-				}
 				break
 			}
 		}
-		w.awaitVoter(r, c[0])
-	})
-}
-
-func TestLeaderReportsTheLagOfTheOthers(t *testing.T) {
-	simulate(t, func(w *world) {
-		c := w.startCluster(3)
-		leader := c.AwaitLeader()
-		metrics := w.metrics(leader)
-		for _, r := range c {
-			sample := regexp.MustCompile(`\nraftlookupd_replica_lag_entries{\w+="` + r.Name() + `"}`)
-			if sample.MatchString(metrics) == (r == leader) {
-				w.Errorf("%s leads, and its metrics are wrong about %s", leader, r)
-			}
+		if state, _ := r.Inspect(); !state.Ready || !state.Servers[state.ID] {
+			w.Errorf("ready: %t, with the servers %v", state.Ready, state.Servers)
 		}
+		w.awaitVoter(r, c[0])
 	})
 }

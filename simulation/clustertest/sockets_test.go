@@ -58,6 +58,7 @@ func TestFailedHandshakesLeakNoSockets(t *testing.T) {
 		w.stop(stranger)
 		w.Must(stranger.Start(tlsFlags(api.TLSRequire, certstest.New(w.T, "another").Replica(w.T))...))
 		w.checkNoSocketLeak(c.Without(stranger).AwaitLeader(), "handshakes", func() { time.Sleep(time.Second) })
+		w.awaitReport(c.Without(stranger)[0], "certificate")
 	})
 }
 

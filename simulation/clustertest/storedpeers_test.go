@@ -29,7 +29,7 @@ func TestWaitingReplicaWithDamagedKeys(t *testing.T) {
 	})
 }
 
-// A replica that waits for its disk calls its peers in plaintext if they reject its certificate, as it would later.
+// A replica that waits for its disk calls its peers in plaintext if they reject its certificate, as a running one does.
 func TestWaitingReplicaWithAnUntrustedCertificate(t *testing.T) {
 	simulate(t, func(w *world) {
 		files := certstest.New(w.T, "ours").Replica(w.T)

@@ -125,7 +125,7 @@ func TestReplacedVotersAreNotMissed(t *testing.T) {
 	})
 }
 
-// Two of four voters are no quorum, so the first to stop gives up its vote before it exits.
+// A stopping follower gives up its vote, so the two survivors keep a quorum when the leader then crashes.
 func TestTwoOfFourVotersStopInQuickSuccession(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(4)
@@ -136,5 +136,24 @@ func TestTwoOfFourVotersStopInQuickSuccession(t *testing.T) {
 		leader.Kill()
 		w.Must(stopped())
 		w.create(followers[1], "orders")
+	})
+}
+
+// After a recovery, the survivor stops probing a former peer once another replica has taken its address.
+func TestRecoveredReplicaForgetsReplacedPeers(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.stoppedCluster()
+		_, err := c[0].Recover(true)
+		w.Must(err)
+		c[1].Wipe()
+		c[2].Wipe()
+		w.start(c...)
+		w.Await("the cluster is healthy", c.Healthy)
+		time.Sleep(70 * time.Second) // Repeated rejections are logged once a minute.
+		before := countLines(c[1], "meant for replica")
+		time.Sleep(70 * time.Second)
+		if now := countLines(c[1], "meant for replica"); before == 0 || now > before {
+			w.Errorf("%s has logged %d rejected probes, and earlier %d", c[1], now, before)
+		}
 	})
 }

@@ -99,7 +99,7 @@ func TestFailedRequestsAreReported(t *testing.T) {
 	})
 }
 
-// A leader whose entries do not commit stays as long as their bytes keep arriving.
+// A leader whose entries do not commit keeps leading as long as its followers keep receiving their bytes.
 func TestAnsweredRequestCountsAsDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 10_000

@@ -498,7 +498,7 @@ func TestTLSStatusWithAServerThatStallsAfterTheHandshake(t *testing.T) {
 	})
 }
 
-// Each attempt waits for the whole timeout, so an address that takes no connection is not tried again.
+// Each attempt waits for the whole timeout, so an address that accepts no connection is not tried again.
 func TestTLSStatusTriesAnUnreachableAddressOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := readyForTLS()

@@ -74,7 +74,7 @@ func TestArgumentsThatDescribeTheService(t *testing.T) {
 	}
 }
 
-// `doctor FILE` passes the service's environment file as -config, although it is no TOML. No other flag is dropped.
+// `doctor FILE` passes the service's environment file as -config, although it is not TOML. No other flag is dropped.
 func TestOnlyTheEnvironmentFileIsDroppedFromTheArguments(t *testing.T) {
 	layout := installService(t, "", "")
 	for args, want := range map[string]string{
