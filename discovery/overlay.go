@@ -19,6 +19,9 @@ func isOverlay(h http.Header) bool { return h.Get("X-Raftlookup-Overlay") == "tr
 
 func clusterOf(h http.Header) string { return h.Get("X-Raftlookup-Cluster") }
 
+// clustersDiffer reports whether two cluster IDs are both known, and differ.
+func clustersDiffer(a, b string) bool { return a != b && a != "" && b != "" }
+
 // pollOthers polls every server but the followed one at each PollInterval, until ctx is canceled.
 // A sole address is polled too, because it may belong to a load balancer.
 func (s *source) pollOthers(ctx context.Context, followed *server, results chan<- result) {
@@ -72,7 +75,7 @@ func (m *merger) addStreamed(v listing, now time.Time) listing {
 // addPolled records a server's response, and returns the combined listing. changed is false if that
 // server has added nothing to the stream, either now or in its previous response.
 func (m *merger) addPolled(from *server, response listing, now time.Time) (v listing, changed bool) {
-	if !response.overlay && (response.cluster == m.cluster || response.cluster == "" || m.cluster == "") {
+	if !response.overlay && !clustersDiffer(response.cluster, m.cluster) {
 		response = listing{}
 	}
 	previous := m.polled[from]

@@ -46,6 +46,42 @@ func TestStreamFromAnotherClusterHidesNoProducer(t *testing.T) {
 	})
 }
 
+// The other cluster lacks the topic, which is no deletion, and the next regular poll may be far off.
+func TestFailoverToAnotherClusterHidesNoProducer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2", "r3")
+		net.set("r1", func(r *fakeReplica) { r.cluster, r.producers = "own", []string{a} })
+		net.set("r2", func(r *fakeReplica) { r.cluster, r.down = "other", true })
+		net.set("r3", func(r *fakeReplica) { r.overlay, r.producers = true, []string{a} })
+		consumer, _ := net.begin(t, nil)
+		time.Sleep(3 * time.Second)
+		consumer.expect("+" + a)
+		net.set("r2", func(r *fakeReplica) { r.down = false })
+		net.set("r1", func(r *fakeReplica) { r.down = true })
+		time.Sleep(time.Hour)
+		consumer.expect()
+	})
+}
+
+// Until the failover, the polls of the own cluster added nothing to the stream, so they must be repeated at once.
+func TestFailoverToAnotherClusterPollsAtOnce(t *testing.T) {
+	for range 20 { // The servers are shuffled, and the failover may poll r3 before it reaches r2.
+		synctest.Test(t, func(t *testing.T) {
+			net := newNet(t, "r1", "r2", "r3")
+			net.set("r1", func(r *fakeReplica) { r.cluster = "own" })
+			net.set("r2", func(r *fakeReplica) { r.cluster, r.down = "other", true })
+			net.set("r3", func(r *fakeReplica) { r.cluster, r.stock = "own", true })
+			consumer, _ := net.begin(t, nil)
+			time.Sleep(3 * time.Second)
+			net.set("r2", func(r *fakeReplica) { r.down = false })
+			net.set("r3", func(r *fakeReplica) { r.producers = []string{a} })
+			net.set("r1", func(r *fakeReplica) { r.down = true })
+			time.Sleep(3 * time.Second)
+			consumer.expect("+" + a)
+		})
+	}
+}
+
 // A replica that missed the deletion lists the producer for the grace period.
 func TestOverlayDoesNotRecreateDeletedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -123,6 +123,14 @@ func (s *source) follow(ctx context.Context, t *stream) error {
 	defer all.Wait()
 	defer stop()
 	m := &s.merger
+	if clustersDiffer(m.cluster, t.cluster) {
+		// That this cluster lacks the topic is no deletion. Only polls list the previous cluster's producers
+		// from now on, so they cannot wait for their next turn.
+		m.streamed = listing{}
+		for _, srv := range s.order {
+			srv.nextPoll = time.Time{}
+		}
+	}
 	m.cluster = t.cluster
 	if len(s.order) > 1 {
 		delete(m.polled, t.from) // pollOthers does not update it.
