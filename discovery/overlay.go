@@ -51,7 +51,7 @@ func (s *source) pollOthers(ctx context.Context, followed *server, results chan<
 // responses, and those of another cluster. The stream itself may be the one that has reached the wrong
 // cluster, through an IP address that was reused.
 type merger struct {
-	// cluster is the ID of the stream's cluster, or "".
+	// cluster is the last cluster ID that a stream has reported, or "".
 	cluster  string
 	streamed listing
 	polled   pollResults

@@ -46,7 +46,7 @@ func TestStreamFromAnotherClusterHidesNoProducer(t *testing.T) {
 	})
 }
 
-// The other cluster lacks the topic, which is no deletion, and the next regular poll may be far off.
+// The other cluster lacks the topic, which does not mean that it was deleted.
 func TestFailoverToAnotherClusterHidesNoProducer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
@@ -56,6 +56,9 @@ func TestFailoverToAnotherClusterHidesNoProducer(t *testing.T) {
 		consumer, _ := net.begin(t, nil)
 		time.Sleep(3 * time.Second)
 		consumer.expect("+" + a)
+		net.set("r1", func(r *fakeReplica) { r.down = true })
+		net.set("r1", func(r *fakeReplica) { r.down, r.cluster = false, "" }) // An old release names no cluster.
+		time.Sleep(3 * time.Second)
 		net.set("r2", func(r *fakeReplica) { r.down = false })
 		net.set("r1", func(r *fakeReplica) { r.down = true })
 		time.Sleep(time.Hour)
@@ -63,7 +66,7 @@ func TestFailoverToAnotherClusterHidesNoProducer(t *testing.T) {
 	})
 }
 
-// Until the failover, the polls of the own cluster added nothing to the stream, so they must be repeated at once.
+// Until the failover, the polls of the consumer's cluster added nothing to the stream, so they must be repeated at once.
 func TestFailoverToAnotherClusterPollsAtOnce(t *testing.T) {
 	for range 20 { // The servers are shuffled, and the failover may poll r3 before it reaches r2.
 		synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"mime"
@@ -124,14 +125,14 @@ func (s *source) follow(ctx context.Context, t *stream) error {
 	defer stop()
 	m := &s.merger
 	if clustersDiffer(m.cluster, t.cluster) {
-		// That this cluster lacks the topic is no deletion. Only polls list the previous cluster's producers
-		// from now on, so they cannot wait for their next turn.
+		// A topic that is missing from another cluster was not deleted. Only polls can now list the
+		// previous cluster's producers, so poll at once.
 		m.streamed = listing{}
 		for _, srv := range s.order {
 			srv.nextPoll = time.Time{}
 		}
 	}
-	m.cluster = t.cluster
+	m.cluster = cmp.Or(t.cluster, m.cluster)
 	if len(s.order) > 1 {
 		delete(m.polled, t.from) // pollOthers does not update it.
 	}
