@@ -22,13 +22,17 @@
 //     seconds, which restores lost connections.
 //   - A producer that only a replica without a quorum knows (-without-quorum=overlay) is found
 //     within [Config.PollInterval]. So are the producers of all clusters, if the addresses lead to
-//     several. [Publishers] follows one address, and cannot tell if that leads to the wrong cluster.
+//     several. If the only address that responds leads to the wrong cluster, that cluster's list
+//     counts as complete. [Publishers] follows one address, and cannot tell if that leads to the
+//     wrong cluster.
 //   - The consumer is told to disconnect from a producer once that producer has been unlisted for
 //     [Config.Linger]. Time during which the list may be incomplete is not counted. Connections
 //     therefore stay open when a replica restarts, when all replicas are lost, and when an nsqd has
 //     to register again.
 //   - A topic that is deleted or tombstoned in nsqadmin is not recreated, provided that Linger
-//     elapses before the consumer's LookupdPollInterval, as it does with the defaults.
+//     elapses before the consumer's LookupdPollInterval, as it does with the defaults. The
+//     exception is a failover while a replica without a quorum has missed the deletion, and still
+//     lists the producer.
 //   - The consumer's methods are never called concurrently for the same address.
 //   - A response is limited to 16 MiB, or about 60,000 producers. A larger one is discarded as an
 //     error.
