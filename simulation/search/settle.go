@@ -165,7 +165,7 @@ func (g *group) followAdvice() bool {
 			}
 		}
 	}
-	return g.removeReplacedReader()
+	return g.removeReplacedReader() || g.keepWorkingSide()
 }
 
 // removeReplacedReader removes a retired reader that has a successor, and reports whether there was one. No finding
@@ -200,6 +200,17 @@ func (g *group) keepLargestSide() bool {
 		}
 	}
 	return false
+}
+
+// keepWorkingSide is like keepLargestSide for an operator whose side has lost its majority for good, and who was
+// not advised to recover it because a smaller side works.
+func (g *group) keepWorkingSide() bool {
+	working := g.nodesWhere(func(n *node) bool { return n.isObsolete() && n.isOpen && n.inspection.Leads })
+	if !g.doomed || g.leader() != nil || len(working) == 0 {
+		return false
+	}
+	g.adopt(working[0].inspection.Cluster)
+	return true
 }
 
 // actionFor returns the action that a node's finding recommends, or nil if the finding recommends
