@@ -66,7 +66,7 @@ func TestFailoverToAnotherClusterHidesNoProducer(t *testing.T) {
 	})
 }
 
-// Until the failover, the polls of the consumer's cluster added nothing to the stream, so they must be repeated at once.
+// The polls of the consumer's cluster added nothing to its stream, so they must be repeated after the failover.
 func TestFailoverToAnotherClusterPollsAtOnce(t *testing.T) {
 	for range 20 { // The servers are shuffled, and the failover may poll r3 before it reaches r2.
 		synctest.Test(t, func(t *testing.T) {
