@@ -62,6 +62,21 @@ func announcementOf(t testing.TB, m gossip.Meta) aliveNode {
 	}
 }
 
+// nodeOf returns the node that memberlist would make of announcementOf.
+func nodeOf(t testing.TB, m gossip.Meta) *memberlist.Node {
+	t.Helper()
+	alive := announcementOf(t, m)
+	return &memberlist.Node{
+		Name: alive.Node,
+		Addr: alive.Addr,
+		Port: alive.Port,
+		Meta: alive.Meta,
+		PMin: 1,
+		PMax: 5,
+		PCur: 2,
+	}
+}
+
 // gossipBomb returns a compressed message of a few KiB that inflates to 40 MB.
 func gossipBomb(t testing.TB) []byte {
 	t.Helper()
@@ -190,16 +205,7 @@ func TestUnsignedGossipCannotMoveAMember(t *testing.T) {
 		victim, leading := w.follower(), w.leader()
 		stats := victim.Meta()
 		stats.Cluster, stats.Incarnation, stats.Reader, stats.ClusterPort = "other", math.MaxUint64, true, 1
-		alive := announcementOf(t, stats)
-		node := &memberlist.Node{
-			Name: alive.Node,
-			Addr: alive.Addr,
-			Port: alive.Port,
-			Meta: alive.Meta,
-			PMin: 1,
-			PMax: 5,
-			PCur: 2,
-		}
+		node := nodeOf(t, stats)
 		if err := leading.Gossip().NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "another cluster") {
 			t.Errorf("the announcement is not rejected: %v", err)
 		}
@@ -222,9 +228,7 @@ func TestUnsignedGossipCannotResetAMember(t *testing.T) {
 		forged := w.follower().Meta()
 		forged.Cluster = ""
 		forged.Incarnation++
-		alive := announcementOf(t, forged)
-		node := &memberlist.Node{Name: alive.Node, Addr: alive.Addr, Port: alive.Port, Meta: alive.Meta}
-		node.PMin, node.PMax, node.PCur = 1, 5, 2
+		node := nodeOf(t, forged)
 		if err := w.leader().Gossip().NotifyAlive(node); err == nil || !strings.Contains(err.Error(), "signature") {
 			t.Errorf("the announcement is not rejected: %v", err)
 		}

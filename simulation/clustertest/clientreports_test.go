@@ -25,7 +25,7 @@ func TestStatusNamesTheClientsThatLackTLS(t *testing.T) {
 		client.TLS = w.clientTLS(certs.Files{CA: w.issueFor("other").CA})
 		_, err = client.Topics()
 		w.checkError(err, "certificate")
-		impatient := w.dial(w.AddMachine("impatient"), r.HTTPAddress()) // Hanging up is no failure of TLS.
+		impatient := w.dial(w.AddMachine("impatient"), r.HTTPAddress()) // A disconnect is not a TLS failure.
 		w.Must(impatient.Send(partialHandshake))
 		w.Must(impatient.Close())
 		time.Sleep(10 * time.Second)
@@ -117,15 +117,20 @@ func TestSavedSnapshotCountsAsABackup(t *testing.T) {
 	})
 }
 
+// causeRepeatedErrors sends invalid commands to a replica, and waits until it reports them.
+func (w *world) causeRepeatedErrors(r replica) {
+	for range 4 {
+		w.Must(w.dial(w.Operator, r.TCPAddress()).Send("  V1NONSENSE\n"))
+		time.Sleep(5 * time.Second)
+	}
+	w.awaitReport(r, "repeated_errors")
+}
+
 // Both servers write to the replica's log, in which an error that repeats becomes a finding.
 func TestRepeatedErrorsOfAClientAreReported(t *testing.T) {
 	simulate(t, func(w *world) {
 		r := w.startOne()
-		for range 4 {
-			w.Must(w.dial(w.Operator, r.TCPAddress()).Send("  V1NONSENSE\n"))
-			time.Sleep(5 * time.Second)
-		}
-		w.awaitReport(r, "repeated_errors")
+		w.causeRepeatedErrors(r)
 		if response, _ := r.Get("/lookup?topic=unheard-of"); response.Code != http.StatusNotFound {
 			w.Errorf("the lookup got status %d", response.Code)
 		}
@@ -138,11 +143,7 @@ func TestRestartOfAPeerDiscardsRepeatedErrors(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(3)
 		r, peer := c.AwaitLeader(), follower(c)
-		for range 4 {
-			w.Must(w.dial(w.Operator, r.TCPAddress()).Send("  V1NONSENSE\n"))
-			time.Sleep(5 * time.Second)
-		}
-		w.awaitReport(r, "repeated_errors")
+		w.causeRepeatedErrors(r)
 		peer.Kill()
 		w.start(peer)
 		w.awaitStatusWithin(5*time.Second, r, "no error is reported", func(s api.Status) bool {

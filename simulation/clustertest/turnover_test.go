@@ -126,7 +126,7 @@ func TestReplacedVotersAreNotMissed(t *testing.T) {
 }
 
 // A stopping follower gives up its vote, so the two survivors keep a quorum when the leader then crashes.
-func TestTwoOfFourVotersStopInQuickSuccession(t *testing.T) {
+func TestStoppingSurplusVoterGivesUpItsVote(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(4)
 		leader := c.AwaitLeader()

@@ -194,7 +194,7 @@ func (g *group) keepLargestSide() bool {
 		return len(g.nodesWhere(func(n *node) bool { return n.inspection.Cluster == cluster }))
 	}
 	for _, n := range g.nodes {
-		if n.isObsolete() && n.isOpen && n.inspection.Leads && size(n.inspection.Cluster) > size(g.id) {
+		if n.leadsOtherSide() && size(n.inspection.Cluster) > size(g.id) {
 			g.adopt(n.inspection.Cluster)
 			return true
 		}
@@ -202,16 +202,19 @@ func (g *group) keepLargestSide() bool {
 	return false
 }
 
-// keepWorkingSide is like keepLargestSide for an operator whose side has lost its majority for good, and who was
-// not advised to recover it because a smaller side works.
+// keepWorkingSide switches to a working side of a split brain, however small, if the operator's side has lost its
+// majority for good. It reports whether the choice has changed.
 func (g *group) keepWorkingSide() bool {
-	working := g.nodesWhere(func(n *node) bool { return n.isObsolete() && n.isOpen && n.inspection.Leads })
+	working := g.nodesWhere((*node).leadsOtherSide)
 	if !g.doomed || g.leader() != nil || len(working) == 0 {
 		return false
 	}
 	g.adopt(working[0].inspection.Cluster)
 	return true
 }
+
+// leadsOtherSide reports whether the node leads a side of a split brain that the operator has not chosen.
+func (n *node) leadsOtherSide() bool { return n.isObsolete() && n.isOpen && n.inspection.Leads }
 
 // actionFor returns the action that a node's finding recommends, or nil if the finding recommends
 // nothing that is needed.
