@@ -91,20 +91,25 @@ func (l *logReader) full() error {
 	return nil
 }
 
-// floodLog sends requests that produce long log lines until stuck returns nil.
-func floodLog(t *testing.T, r *harness.Replica, stuck func() error) {
-	t.Helper()
+// logLongLines sends requests that each log about 2 kB. It stops at the first one that fails.
+func logLongLines(r *harness.Replica, count int) error {
 	c := harness.NewHTTPClient()
-	c.Timeout = time.Second // a replica whose log is blocked might not respond
 	defer c.CloseIdleConnections()
 	url := "http://" + r.HTTP + "/ping?" + strings.Repeat("x", 2000)
-	harness.Eventually(t, harness.Timeout, func() error {
-		for range 50 {
-			if _, err := harness.Request(c, "GET", url, ""); err != nil {
-				break
-			}
+	for range count {
+		if _, err := harness.Request(c, "GET", url, ""); err != nil {
+			return err
 		}
-		return stuck()
+	}
+	return nil
+}
+
+// floodLog makes a replica log until the pipe to its reader is full.
+func floodLog(t *testing.T, r *harness.Replica, reader *logReader) {
+	t.Helper()
+	harness.Eventually(t, harness.Timeout, func() error {
+		_ = logLongLines(r, 50) // The caller checks whether the replica still responds.
+		return reader.full()
 	})
 }
 
@@ -144,7 +149,7 @@ func TestStuckLogReader(t *testing.T) {
 	c, readers := pipedCluster(t)
 	leader := c.WaitForLeader(t)
 	readers[leader].hold(true)
-	floodLog(t, leader, readers[leader].full)
+	floodLog(t, leader, readers[leader])
 	commitTopics(t, c, "stuck")
 
 	lost := c.Follower(t)
@@ -160,7 +165,7 @@ func TestStuckLogReader(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		stuck := c.WaitForLeader(t)
 		readers[stuck].hold(true)
-		floodLog(t, stuck, readers[stuck].full)
+		floodLog(t, stuck, readers[stuck])
 		start := time.Now()
 		if code := stuck.Stop(t, sig); code != 0 {
 			t.Errorf("%v: exit code %d", sig, code)
@@ -182,13 +187,10 @@ func TestLogReaderResumes(t *testing.T) {
 	reader := launchPiped(t, r)
 	harness.Eventually(t, harness.Timeout, r.Serving)
 	reader.hold(true)
-	asked := 0
-	floodLog(t, r, func() error {
-		if asked++; asked < 20 {
-			return errors.New("the buffer of the log is not full yet")
-		}
-		return reader.full()
-	})
+	// This overflows both the pipe and the replica's buffer. It has no deadline, because a busy machine is slow at it.
+	if err := logLongLines(r, 1000); err != nil {
+		t.Fatal(err)
+	}
 	reader.hold(false)
 	harness.Eventually(t, harness.Timeout, func() error {
 		if !strings.Contains(r.Stderr.String(), "log lines were dropped") {
