@@ -18,6 +18,10 @@ const (
 	SilentTimeouts = 10
 	// slowDiskPoll is how often the leader checks whether its disk has become slow.
 	slowDiskPoll = 100 * time.Millisecond
+	// minSearchRetry is the minimum time from the start of a search that sent probes and found no candidate
+	// to the start of the next. A saturated link loses probes too, and more of them would crowd out its
+	// log entries.
+	minSearchRetry = time.Second
 	// transferPauseMin and transferPauseMax bound the backoff between transfers by watchPlacement.
 	// The backoff doubles with each transfer, so that flapping links do not keep moving leadership.
 	transferPauseMin = 10 * time.Second
@@ -73,6 +77,8 @@ type placementClock struct {
 	looked time.Time
 	// wasSlow is true if this replica's disk was slow at the last search.
 	wasSlow bool
+	// probed is true if a voter's link was losing probes at the last search, which makes a search send its own.
+	probed bool
 }
 
 // due reports whether to search now. diskIsSlow is true if this replica's disk is slow.
@@ -83,7 +89,11 @@ type placementClock struct {
 // the leader searches again right away to confirm the choice.
 func (c *placementClock) due(now time.Time, silenceLimit time.Duration, diskIsSlow, foundCandidate bool) bool {
 	soon := diskIsSlow && (!c.wasSlow || foundCandidate)
-	if !soon && now.Sub(c.looked) < silenceLimit/3 {
+	interval := silenceLimit / 3
+	if c.probed && !foundCandidate {
+		interval = max(interval, minSearchRetry)
+	}
+	if !soon && now.Sub(c.looked) < interval {
 		return false
 	}
 	c.looked = now
@@ -113,6 +123,7 @@ func (c *Coordinator) watchPlacement(ctx context.Context) {
 			limiter.minTerm = 0
 		}
 		if time.Since(limiter.since) >= limiter.minTerm {
+			clock.probed = slices.ContainsFunc(c.Servers.OtherVoters(), c.dropsLargePackets)
 			choice, why = c.BetterPlaced(ctx, limiter.term, silent)
 		}
 		if !limiter.step(time.Now(), limiter.term, choice) {

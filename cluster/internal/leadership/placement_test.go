@@ -1,8 +1,13 @@
 package leadership
 
 import (
+	"net/http"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 )
 
 func TestTransferLimiter(t *testing.T) {
@@ -67,4 +72,58 @@ func TestPlacementClock(t *testing.T) {
 			t.Errorf("%d: at %d s: %v", i, c.at, got)
 		}
 	}
+}
+
+// Short timeouts make the leader look for a better one more often, unless each search sends probes in vain.
+func TestFruitlessProbesAreRepeatedAtMostOnceASecond(t *testing.T) {
+	for name, c := range map[string]struct {
+		isolationTimeout time.Duration
+		losesProbes      bool
+		wantSearches     int32
+	}{
+		"a voter is down":             {900 * time.Millisecond, false, 120},
+		"a link loses probes":         {900 * time.Millisecond, true, 12},
+		"the same with long timeouts": {13500 * time.Millisecond, true, 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := leads(t, "y", "z")
+				l.IsolationTimeout = c.isolationTimeout
+				if c.losesProbes {
+					l.keepLinks([]string{"z"})
+					l.endProbe("z", true)
+				} else {
+					l.Cuts("z")
+				}
+				var searches atomic.Int32
+				l.Others["y"].Respond = func(*http.Request) any {
+					searches.Add(1)
+					return report{Reached: []string{"me"}, Probed: true}
+				}
+				leadertest.During(t, l.watchPlacement, func() {
+					time.Sleep(10*time.Second + slowDiskPoll/2)
+					searches.Store(0)
+					time.Sleep(12 * time.Second)
+				})
+				if got := searches.Load(); got != c.wantSearches {
+					t.Errorf("%d searches in 12 s, want %d", got, c.wantSearches)
+				}
+			})
+		})
+	}
+}
+
+// The pause after fruitless probes must not delay a hand-over, which has to precede the isolation timeout.
+func TestCandidateIsConfirmedQuicklyWhileProbesAreLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "y", "z")
+		l.IsolationTimeout = 900 * time.Millisecond
+		l.reports("y", report{Reached: []string{"me", "z"}, LastIndex: l.Raft.LastIndex(), Probed: true})
+		l.keepLinks([]string{"z"})
+		l.endProbe("z", true)
+		leadertest.During(t, l.watchPlacement, func() { time.Sleep(l.IsolationTimeout) })
+		if leader := l.Terms.Term().Leader; leader != "y" {
+			t.Errorf("the leader is %q", leader)
+		}
+	})
 }
