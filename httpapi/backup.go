@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -123,7 +124,13 @@ func (s *Server) restore(w http.ResponseWriter, r *http.Request) response {
 	} else {
 		report, err = s.cfg.Replica.RestoreBackup(r.Context(), requesterOf(r), r.Body, o)
 	}
-	return s.adminResponse(w, r, "", restoreError(err), restoreResult{Message: outcome, RestoreReport: report})
+	result := restoreResult{Message: outcome, RestoreReport: report}
+	if err != nil || len(report.Created) == 0 {
+		return s.adminResponse(w, r, "", restoreError(err), result)
+	}
+	// The list can name everything in the file, and encoding it at once takes several times its size.
+	result.Created = []api.RegistryName{}
+	return streamList(s, w, result, "created", slices.Values(report.Created))
 }
 
 // restoreResult is the body of the restore routes.

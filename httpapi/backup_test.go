@@ -25,8 +25,9 @@ type fakeBackups struct {
 	// Set before serving.
 	text                  string
 	backupErr, restoreErr error
-	breaks                error         // returned after writing text
-	lasts                 time.Duration // how long a restore takes after reading the body
+	breaks                error              // returned after writing text
+	lasts                 time.Duration      // how long a restore takes after reading the body
+	created               []api.RegistryName // what a preview lists as missing
 
 	got     chan string // the body of each restore
 	foreign bool        // the argument of the last restore
@@ -84,7 +85,7 @@ func (f *fakeBackups) PreviewRestore(
 ) (api.RestoreReport, error) {
 	b, err := io.ReadAll(body)
 	name := api.RegistryName{Topic: fmt.Sprint(len(b)), Channel: fmt.Sprint(o.Foreign)}
-	return api.RestoreReport{DryRun: true, Removed: []api.RegistryName{name}}, err
+	return api.RestoreReport{DryRun: true, Created: f.created, Removed: []api.RegistryName{name}}, err
 }
 
 func startBackups(t *testing.T, f *fakeBackups, alter func(*Config)) *running {
@@ -394,5 +395,18 @@ func TestRestorePreview(t *testing.T) {
 	want := `"dry_run":true,"removed":[{"topic":"1000","channel":"true"}]`
 	if !strings.Contains(got, `"PREVIEWED"`) || !strings.Contains(got, want) || len(f.got) > 0 {
 		t.Errorf("%d restores, response %s", len(f.got), got)
+	}
+}
+
+// The streamed list takes its usual place in the response.
+func TestRestorePreviewListsWhatIsMissing(t *testing.T) {
+	f := newFakeBackups()
+	f.created = []api.RegistryName{{Topic: "created"}, {Topic: "created", Channel: "c"}}
+	s := startBackups(t, f, nil)
+	got := exchange(t, s.addr, "POST /cluster/restore/preview", chunked("x"))
+	want := `"dry_run":true,"created":[{"topic":"created","channel":""},{"topic":"created","channel":"c"}],` +
+		`"removed":[{"topic":"1","channel":"false"}]}`
+	if !strings.HasSuffix(got, want) {
+		t.Errorf("response %s", got)
 	}
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -118,9 +119,10 @@ func (s *Server) encode(w http.ResponseWriter, v any) response {
 func streamList[T any](s *Server, w http.ResponseWriter, v any, field string, items iter.Seq[T]) response {
 	return response{code: http.StatusOK, form: formJSON, stream: func() {
 		opening := `"` + field + `":[`
-		before, after, _ := strings.Cut(string(encodeKnown(v)), opening)
+		before, after, _ := bytes.Cut(encodeKnown(v), []byte(opening))
 		out := bufio.NewWriterSize(chunkWriter{s, w}, chunkBytes)
-		_, _ = out.WriteString(before + opening) // The writer keeps its first error, which a later Write returns.
+		_, _ = out.Write(before) // The writer keeps its first error, which a later Write returns.
+		_, _ = out.WriteString(opening)
 		separator := ""
 		for item := range items {
 			_, _ = out.WriteString(separator)
@@ -129,7 +131,7 @@ func streamList[T any](s *Server, w http.ResponseWriter, v any, field string, it
 			}
 			separator = ","
 		}
-		_, _ = out.WriteString(after)
+		_, _ = out.Write(after)
 		_ = out.Flush()
 	}}
 }

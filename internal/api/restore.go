@@ -22,8 +22,9 @@ type RestoreReport struct {
 	// restore would do, and Index is the registry index with which the file was compared.
 	DryRun bool `json:"dry_run,omitempty"`
 	// Created lists the topics and channels that were missing, each topic before its channels. It is
-	// set only in a dry run and in a restore of chosen topics.
-	Created []RegistryName `json:"created,omitempty"`
+	// set only in a dry run and in a restore of chosen topics. An empty list that is not nil is
+	// encoded, because the server streams the names into it.
+	Created []RegistryName `json:"created,omitzero"`
 	// Channels lists the durable channels that the file has for the chosen topics, whether or not they
 	// were missing. It is not set in a dry run or a whole restore.
 	Channels []RegistryName `json:"channels,omitempty"`
