@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -204,6 +205,34 @@ func TestHangUpDoesNotWaitForTheServer(t *testing.T) {
 		began := time.Now()
 		if c.hangUp(); time.Since(began) > time.Second {
 			t.Errorf("hanging up took %s", time.Since(began))
+		}
+	})
+}
+
+// A server takes a reset for a failure, and would keep the fake nsqd listed.
+func TestHangUpIsCleanDespiteAnUnreadResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
+		l, err := h.Listen("tcp", ":4160")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = l.Close() }()
+		c, err := Target{Host: h, TCP: "10.0.0.1:4160", Timeout: time.Minute}.dial(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		server, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = server.Close() }()
+		_, _ = io.WriteString(server, "OK")
+		time.Sleep(time.Second)
+		c.hangUp()
+		time.Sleep(time.Second)
+		if _, reset := server.(host.SendQueuer).SendQueue(); reset {
+			t.Error("the connection was reset")
 		}
 	})
 }
