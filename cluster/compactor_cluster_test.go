@@ -4,13 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
@@ -88,5 +94,41 @@ func TestIncomingSnapshotIsSpooledInTheDataPath(t *testing.T) {
 			return nil
 		})
 		w.ready()
+	})
+}
+
+// The disk still takes log entries, so only this finding tells the operator why the replica does not catch up.
+func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		leader := w.startCluster(1)[0]
+		cluster.MustChange(t, leader, fsm.CreateTopic("topic"))
+		cluster.Compact(t, leader)
+		var hasRoom atomic.Bool
+		newcomer := w.AddReplica("r2", withoutOverlay, "-join=r1")
+		newcomer.AlterHost = func(h *host.Host) {
+			h.SyncHook = func(path string) error {
+				if !hasRoom.Load() && strings.HasPrefix(path, filepath.Join(newcomer.DataPath(), "snapshots")) {
+					return platform.FullErrors()[0]
+				}
+				return nil
+			}
+		}
+		w.start(newcomer)
+		isReported := func() bool {
+			return slices.ContainsFunc(leader.Status(t.Context()).Findings, func(f api.Finding) bool {
+				return f.Kind == findings.DiskFull && strings.Contains(f.What, "r2 has no room for the leader's snapshot")
+			})
+		}
+		eventually.True(t, eventually.Soon, "the finding", func() error {
+			if !isReported() {
+				return fmt.Errorf("%+v", leader.Status(t.Context()).Findings)
+			}
+			return nil
+		})
+		hasRoom.Store(true)
+		w.ready()
+		if time.Sleep(5 * time.Second); isReported() {
+			t.Error("the finding outlasts its cause")
+		}
 	})
 }

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/output"
 )
@@ -101,6 +103,39 @@ func TestFullDiskAllowsOnlyCompaction(t *testing.T) {
 		t.Errorf("no entries: error %v", err)
 	}
 	wantEnds(t, log, 9, 9)
+}
+
+// A read waits only for a fault that the replica waits out. Raft must see every other error at once.
+func TestWhichFailedReadsWait(t *testing.T) {
+	for name, c := range map[string]struct {
+		err             error
+		tolerant, waits bool
+	}{
+		"a compacted entry":          {raft.ErrLogNotFound, true, false},
+		"a failed disk":              {syscall.EIO, true, true},
+		"a failure that is fatal":    {syscall.EIO, false, false},
+		"a read behind a hung write": {ErrDiskHangs, false, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			log := &SpaceGuard{failingReads{err: c.err}, NewSpace()}
+			log.Space.Tolerant = c.tolerant
+			result := make(chan error, 1)
+			go func() { result <- log.GetLog(7, new(raft.Log)) }()
+			select {
+			case err := <-result:
+				if c.waits || !errors.Is(err, c.err) || log.Space.Fault() != nil {
+					t.Errorf("%s: error %v, fault %v", name, err, log.Space.Fault())
+				}
+			case <-time.After(time.Minute):
+				// The monitor reads that entry to find out whether the disk has recovered.
+				if retried := log.Space.failedRead.Load(); !c.waits || retried != 7 {
+					t.Errorf("%s: the read waits for entry %d", name, retried)
+				}
+				log.Space.Close()
+				time.Sleep(retryInterval)
+			}
+		})
+	}
 }
 
 // Each of these writes would wait for the disk if the replica were not shutting down.
