@@ -16,8 +16,10 @@ const (
 	// its client has given up, the FIN can be a round trip behind, so the request waits finWait.
 	suspectSilence = time.Second
 	finWait        = 10 * time.Millisecond
-	// probeWait is how long a client that has closed its side may take to acknowledge a probe.
+	// probeWait is how long a client may take to acknowledge a probe.
 	probeWait = time.Second
+	// afterPause is how long the server may take to read the requests that arrived during a pause.
+	afterPause = time.Second
 )
 
 var errAbandoned = api.Errorf(&api.Error{Code: responseCanceled.code, Message: responseCanceled.text},
@@ -50,11 +52,15 @@ func (s *Server) unlessAbandoned(e entry) handlerFunc {
 		if conn == nil || e.onlyCreates() {
 			return e.respond(s, w, detached)
 		}
+		if s.lostClientInPause(r, conn) {
+			s.logAbandoned(r)
+			_ = conn.Close() // A client that is only slow sees a network fault, which it must already handle.
+			return responseCanceled
+		}
 		client := monitorClient(r.Context(), conn, cancel)
 		defer func() {
 			if client.stop() {
-				s.log.Warn("HTTP: canceled a write because its client has gone",
-					"request", loggedURI(r), "from", r.RemoteAddr)
+				s.logAbandoned(r)
 			}
 		}()
 		if client.hasGone() {
@@ -63,6 +69,28 @@ func (s *Server) unlessAbandoned(e entry) handlerFunc {
 		detached.Body = monitoredBody{ReadCloser: r.Body, client: client}
 		return e.respond(s, w, detached)
 	}
+}
+
+// lostClientInPause probes the client of a request that may have waited through a pause, because the FIN of
+// one that gave up may have been lost. It reports whether the client is unreachable, or the server stops first.
+// It skips a request with a body, which a proxy may stop sending once the response has begun.
+func (s *Server) lostClientInPause(r *http.Request, conn *clientConn) bool {
+	if r.ContentLength != 0 || !s.cfg.Paused(time.Now().Add(-afterPause)) {
+		return false
+	}
+	return failsProbe(s.base, conn) || s.base.Err() != nil
+}
+
+func (s *Server) logAbandoned(r *http.Request) {
+	s.log.Warn("HTTP: canceled a write because its client has gone", "request", loggedURI(r), "from", r.RemoteAddr)
+}
+
+// failsProbe sends a byte to the client, and reports whether the client rejects it or does not acknowledge
+// it in time. The result is false if ctx ends first.
+func failsProbe(ctx context.Context, conn *clientConn) bool {
+	err := conn.sendAhead()
+	delivered, known := host.AwaitDelivery(ctx, conn.Conn, probeWait)
+	return ctx.Err() == nil && (err != nil || (known && !delivered))
 }
 
 // clientMonitor finds out whether a client that has closed its sending side still waits for the
@@ -88,9 +116,7 @@ func monitorClient(request context.Context, conn *clientConn, onGone func()) *cl
 	m.closed, m.markClosed = context.WithCancel(request)
 	m.preventProbe = context.AfterFunc(m.closed, func() {
 		defer close(m.probed)
-		err := conn.startResponse()
-		delivered, known := host.AwaitDelivery(probing, conn.Conn, probeWait)
-		if m.gone = probing.Err() == nil && (err != nil || (known && !delivered)); m.gone {
+		if m.gone = failsProbe(probing, conn); m.gone {
 			onGone()
 		}
 	})

@@ -189,7 +189,9 @@ func TestCloseArrivesAfterDelayedWrite(t *testing.T) {
 }
 
 func TestClientClosesDuringWrite(t *testing.T) {
-	for _, halfClose := range []bool{false, true} {
+	// After a pause, the client has already passed one probe when it closes.
+	for _, mode := range []struct{ halfClose, wasPaused bool }{{}, {true, false}, {false, true}, {true, true}} {
+		halfClose, paused := mode.halfClose, func(time.Time) bool { return mode.wasPaused }
 		inVirtualTime(t, func(t *testing.T) {
 			replica, result := newFakeReplica(t), make(chan error, 1)
 			replica.onChange = func(ctx context.Context) error {
@@ -197,7 +199,7 @@ func TestClientClosesDuringWrite(t *testing.T) {
 				result <- ctx.Err()
 				return ctx.Err()
 			}
-			c := dial(t, start(t, Config{Replica: replica, Overlay: true}).addr)
+			c := dial(t, start(t, Config{Replica: replica, Overlay: true, Paused: paused}).addr)
 			c.send(postRequest("/topic/delete?topic=t", "HTTP/1.1", ""))
 			synctest.Wait()
 			time.Sleep(probeWait / 2)
@@ -207,10 +209,42 @@ func TestClientClosesDuringWrite(t *testing.T) {
 				t.Error("the write failed after a half-close")
 			}
 			if err := <-result; (err == nil) != halfClose {
-				t.Errorf("half-close %v: the write's context ended with %v", halfClose, err)
+				t.Errorf("%+v: the write's context ended with %v", mode, err)
 			}
 		})
 	}
+}
+
+// A client that still waits after a pause notices no difference, also when it uses its connection again.
+func TestWritesAfterAPause(t *testing.T) {
+	check := func(t *testing.T) {
+		t.Helper()
+		replica := newFakeReplica(t)
+		paused := func(time.Time) bool { return true }
+		c := dial(t, start(t, Config{Replica: replica, Overlay: true, Paused: paused}).addr)
+		const target = "/topic/delete?topic=t"
+		c.send(strings.Repeat(postRequest(target, "HTTP/1.1", ""), 6) + postRequest(target, "HTTP/1.0", ""))
+		responses := c.receive()
+		if strings.Count(responses, "\r\n\r\nHTTP/1.") != 6 || strings.Count(responses, " 200 OK\r\n") != 7 ||
+			!strings.HasPrefix(responses, "HTTP/1.1 ") || len(replica.takeProposed()) != 7 {
+			t.Errorf("responses %q", responses)
+		}
+	}
+	t.Run("simulated", func(t *testing.T) { inVirtualTime(t, check) })
+	t.Run("real", check)
+}
+
+// A proxy may stop sending a body once the response has begun.
+func TestUploadAfterAPauseIsNotProbed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		paused := func(time.Time) bool { return true }
+		c := dial(t, start(t, Config{Replica: newFakeReplica(t), Overlay: true, Paused: paused}).addr)
+		c.send(strings.TrimSuffix(postRequest(applyPath, "HTTP/1.1", `{"action":"delete","topic":"t"}`), "}"))
+		_ = c.Conn.SetReadDeadline(time.Now().Add(2 * probeWait))
+		if n, err := c.Conn.Read(make([]byte, 1)); n > 0 {
+			t.Errorf("the response began before the body had ended, with error %v", err)
+		}
+	})
 }
 
 // opaqueConn is a socket about which the kernel tells nothing.

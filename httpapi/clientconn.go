@@ -93,8 +93,8 @@ type clientConn struct {
 	// idleSince is when the connection was accepted or finished its last request. It is kept only in
 	// overlay mode.
 	idleSince time.Time
-	// responseStarted is set if startResponse has sent the beginning of the next Write.
-	responseStarted atomic.Bool
+	// sentAhead is how many bytes of the next Write sendAhead has already sent.
+	sentAhead atomic.Int32
 	// inserted holds the header lines for the response that the next Write begins, or nil.
 	inserted atomic.Pointer[[]byte]
 }
@@ -141,9 +141,9 @@ func (c *clientConn) Write(p []byte) (int, error) {
 		defer headerBuffers.Put(lines)
 		return c.writeInserting(p, lines)
 	}
-	if c.responseStarted.Swap(false) {
-		n, err := c.Conn.Write(p[len(responseStart):])
-		return len(responseStart) + n, err
+	if sent := int(c.sentAhead.Swap(0)); sent > 0 {
+		n, err := c.Conn.Write(p[sent:])
+		return sent + n, err
 	}
 	return c.Conn.Write(p)
 }
@@ -171,12 +171,13 @@ func (c *clientConn) writeInserting(p []byte, buffer *[]byte) (int, error) {
 // responseStart is how every response begins.
 const responseStart = "HTTP/"
 
-// startResponse sends responseStart ahead of the response. Unlike an interim response, this probe
-// suits HTTP/1.0, and the client receives the same bytes as without it.
-func (c *clientConn) startResponse() error {
+// sendAhead sends the next byte of responseStart ahead of the response. Unlike an interim response, this
+// probe suits HTTP/1.0, and the client receives the same bytes as without it. A request is probed at most
+// twice, and never concurrently.
+func (c *clientConn) sendAhead() error {
 	_ = c.SetWriteDeadline(time.Now().Add(c.server.cfg.WriteTimeout))
-	c.responseStarted.Store(true)
-	_, err := io.WriteString(c.Conn, responseStart)
+	sent := c.sentAhead.Add(1)
+	_, err := io.WriteString(c.Conn, responseStart[sent-1:sent])
 	return err
 }
 

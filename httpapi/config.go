@@ -77,6 +77,8 @@ type Config struct {
 	Consistency consistency.Level
 	// Overlay is set if the replica runs with -without-quorum=overlay.
 	Overlay bool
+	// Paused, if not nil, reports whether this process was paused at any point since the given time.
+	Paused func(since time.Time) bool
 	// PeerChannels, if not nil, returns the state from which /channels responds while the replica cannot commit.
 	// If the result is nil, the replica responds from its own state.
 	PeerChannels func(ctx context.Context, topic string) *fsm.State
@@ -133,6 +135,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Identity == nil {
 		c.Identity = func() (string, string) { return c.Info.ID, c.Info.Name }
+	}
+	if c.Paused == nil {
+		c.Paused = func(time.Time) bool { return false }
 	}
 	if c.Metrics == nil {
 		c.Metrics = prometheus.NewRegistry()

@@ -15,32 +15,68 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// nsqadmin's deletion waits in a paused replica's socket, while the topic is deleted and used again.
+// nsqadmin's deletion waits in a paused replica's socket, while the topic is deleted and used again. If nsqadmin has
+// been cut off from the replica meanwhile, the replica does not see that it has closed the connection.
 func TestDeletionThatWaitedInAPausedReplica(t *testing.T) {
 	t.Parallel()
-	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
-		leader := c.AwaitLeader()
-		paused := c.Without(leader)[0]
-		w.Must(leader.Post("/topic/create?topic=orders"))
-		w.Await("every replica has the topic", c.Agree)
-		paused.Pause()
-		ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
-		defer cancel()
-		if _, err := paused.Do(ctx, http.MethodPost, "/topic/delete?topic=orders", nil); err == nil {
-			w.Fatalf("the paused replica responded")
-		}
-		w.Must(leader.Post("/topic/delete?topic=orders"))
-		w.Must(leader.Post("/topic/create?topic=orders"))
-		paused.Resume()
-		for began := time.Now(); time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
-			for _, r := range c {
-				if topics, err := r.Topics(); err == nil && !slices.Contains(topics, "orders") {
-					w.Fatalf("the late deletion has hit the new topic on %v", r)
+	for _, isCutOff := range []bool{false, true} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			c := w.StartCluster(3, "-without-quorum=overlay")
+			leader := c.AwaitLeader()
+			paused := c.Without(leader)[0]
+			w.Must(leader.Post("/topic/create?topic=orders"))
+			w.Await("every replica has the topic", c.Agree)
+			paused.Pause()
+			nsqadmin := w.AddMachine("nsqadmin")
+			time.AfterFunc(time.Second, func() { w.Net.SetLink(nsqadmin, paused.Machine, simnet.Link{Down: isCutOff}) })
+			ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
+			defer cancel()
+			_, err := w.NewClient(nsqadmin, paused).Do(ctx, http.MethodPost, "/topic/delete?topic=orders", nil)
+			if err == nil {
+				w.Fatalf("the paused replica responded")
+			}
+			w.Must(leader.Post("/topic/delete?topic=orders"))
+			w.Must(leader.Post("/topic/create?topic=orders"))
+			paused.Resume()
+			for began := time.Now(); time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
+				for _, r := range c {
+					if topics, err := r.Topics(); err == nil && !slices.Contains(topics, "orders") {
+						w.Fatalf("cut off %t: the late deletion has hit the new topic on %v", isCutOff, r)
+					}
 				}
 			}
-		}
-	})
+		})
+	}
+}
+
+// A deletion whose client is only out of reach for a while either takes effect or fails, and never does both.
+func TestDeletionAfterAPauseWhoseClientStillWaits(t *testing.T) {
+	t.Parallel()
+	for _, outage := range []time.Duration{0, 100 * time.Millisecond, 3 * time.Second} {
+		simulation.Run(t, 1, func(w *simulation.World) {
+			c := w.StartCluster(3, "-without-quorum=overlay")
+			leader := c.AwaitLeader()
+			paused := c.Without(leader)[0]
+			w.Must(leader.Post("/topic/create?topic=orders"))
+			w.Await("every replica has the topic", c.Agree)
+			paused.Pause()
+			time.AfterFunc(2*time.Second, func() {
+				w.Net.SetLink(w.Operator, paused.Machine, simnet.Link{Down: outage > 0})
+				paused.Resume()
+				time.Sleep(outage)
+				w.Net.SetLink(w.Operator, paused.Machine, simnet.Link{})
+			})
+			response, err := paused.Do(w.Context(), http.MethodPost, "/topic/delete?topic=orders", nil)
+			succeeds := outage < time.Second
+			if (err == nil) != succeeds || (succeeds && response.Code != http.StatusOK) {
+				w.Errorf("after an outage of %s: status %d, error %v", outage, response.Code, err)
+			}
+			time.Sleep(10 * time.Second)
+			if topics, err := leader.Topics(); err != nil || slices.Contains(topics, "orders") == succeeds {
+				w.Errorf("after an outage of %s: topics %q, error %v", outage, topics, err)
+			}
+		})
+	}
 }
 
 // A write is stuck on its way to the leader until its client has given up. It must not be delivered when the network

@@ -58,6 +58,7 @@ func (d *Daemon) buildServers(hostname string) {
 	d.http = httpapi.New(httpapi.Config{
 		Consistency: level,
 		Overlay:     d.cfg.Reads.WithoutQuorum == api.WithoutQuorumOverlay,
+		Paused:      d.pauses.Since,
 		Auth:        d.auth,
 		Watches:     gate.NewWatches(d.cfg.Security.MaxWatches, d.log, &d.counters),
 		Counters:    &d.counters,
