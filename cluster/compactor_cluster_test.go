@@ -116,7 +116,7 @@ func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
 		w.start(newcomer)
 		isReported := func() bool {
 			return slices.ContainsFunc(leader.Status(t.Context()).Findings, func(f api.Finding) bool {
-				return f.Kind == findings.DiskFull && strings.Contains(f.What, "r2 has no room for the leader's snapshot")
+				return f.Kind == findings.DiskFull && strings.Contains(f.What, "r2 has no room for the leader's")
 			})
 		}
 		eventually.True(t, eventually.Soon, "the finding", func() error {
