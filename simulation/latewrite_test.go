@@ -15,18 +15,24 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
+// startWithPausedFollower starts a cluster that has the topic orders, and pauses one of its followers.
+func startWithPausedFollower(w *simulation.World) (c simulation.Cluster, leader, paused *simulation.Replica) {
+	c = w.StartCluster(3, "-without-quorum=overlay")
+	leader = c.AwaitLeader()
+	paused = c.Without(leader)[0]
+	w.Must(leader.Post("/topic/create?topic=orders"))
+	w.Await("every replica has the topic", c.Agree)
+	paused.Pause()
+	return c, leader, paused
+}
+
 // nsqadmin's deletion waits in a paused replica's socket, while the topic is deleted and used again. If nsqadmin has
 // been cut off from the replica meanwhile, the replica does not see that it has closed the connection.
 func TestDeletionThatWaitedInAPausedReplica(t *testing.T) {
 	t.Parallel()
 	for _, isCutOff := range []bool{false, true} {
 		simulation.Run(t, 1, func(w *simulation.World) {
-			c := w.StartCluster(3, "-without-quorum=overlay")
-			leader := c.AwaitLeader()
-			paused := c.Without(leader)[0]
-			w.Must(leader.Post("/topic/create?topic=orders"))
-			w.Await("every replica has the topic", c.Agree)
-			paused.Pause()
+			c, leader, paused := startWithPausedFollower(w)
 			nsqadmin := w.AddMachine("nsqadmin")
 			time.AfterFunc(time.Second, func() { w.Net.SetLink(nsqadmin, paused.Machine, simnet.Link{Down: isCutOff}) })
 			ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
@@ -54,12 +60,7 @@ func TestDeletionAfterAPauseWhoseClientStillWaits(t *testing.T) {
 	t.Parallel()
 	for _, outage := range []time.Duration{0, 100 * time.Millisecond, 3 * time.Second} {
 		simulation.Run(t, 1, func(w *simulation.World) {
-			c := w.StartCluster(3, "-without-quorum=overlay")
-			leader := c.AwaitLeader()
-			paused := c.Without(leader)[0]
-			w.Must(leader.Post("/topic/create?topic=orders"))
-			w.Await("every replica has the topic", c.Agree)
-			paused.Pause()
+			_, leader, paused := startWithPausedFollower(w)
 			time.AfterFunc(2*time.Second, func() {
 				w.Net.SetLink(w.Operator, paused.Machine, simnet.Link{Down: outage > 0})
 				paused.Resume()

@@ -189,19 +189,26 @@ func TestNoResponse(t *testing.T) {
 	})
 }
 
+// dialListener connects a fake nsqd to a listener on an in-memory network.
+func dialListener(t *testing.T) (*conn, net.Listener) {
+	t.Helper()
+	h := simnet.New(1).Add("machine", "10.0.0.1").Host()
+	l, err := h.Listen("tcp", ":4160")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	c, err := Target{Host: h, TCP: "10.0.0.1:4160", Timeout: time.Minute}.dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c, l
+}
+
 func TestHangUpDoesNotWaitForTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
-		l, err := h.Listen("tcp", ":4160")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }()
+		c, l := dialListener(t)
 		defer time.AfterFunc(time.Hour, func() { _ = l.Close() }).Stop()
-		c, err := Target{Host: h, TCP: "10.0.0.1:4160", Timeout: time.Minute}.dial(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
 		began := time.Now()
 		if c.hangUp(); time.Since(began) > time.Second {
 			t.Errorf("hanging up took %s", time.Since(began))
@@ -212,16 +219,7 @@ func TestHangUpDoesNotWaitForTheServer(t *testing.T) {
 // A server takes a reset for a failure, and would keep the fake nsqd listed.
 func TestHangUpIsCleanDespiteAnUnreadResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
-		l, err := h.Listen("tcp", ":4160")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }()
-		c, err := Target{Host: h, TCP: "10.0.0.1:4160", Timeout: time.Minute}.dial(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		c, l := dialListener(t)
 		server, err := l.Accept()
 		if err != nil {
 			t.Fatal(err)
