@@ -191,6 +191,7 @@ func TestLogReaderResumes(t *testing.T) {
 	if err := logLongLines(r, 1000); err != nil {
 		t.Fatal(err)
 	}
+	floodLog(t, r, reader)
 	reader.hold(false)
 	harness.Eventually(t, harness.Timeout, func() error {
 		if !strings.Contains(r.Stderr.String(), "log lines were dropped") {
