@@ -97,11 +97,11 @@ func TestImageRunsAsNsqlookupd(t *testing.T) {
 
 	const onFolder = "docker run --rm --name $image --network none -v $PWD/folder:/data "
 	if out, err := d.try("mkdir folder; " + onFolder + "$image 2>&1"); err == nil ||
-		!strings.Contains(out, "chown -R 65532") {
+		!strings.Contains(out, "user ID 65532") {
 		t.Errorf("a folder of another user: %v\n%s", err, out)
 	}
 	if os.Geteuid() == 0 {
-		d.run("chown -R 65532 folder; " + onFolder + "-d $image")
+		d.run("chown 65532:65532 folder; " + onFolder + "-d $image")
 		d.eventually("docker exec $image /raftlookupd healthcheck")
 	}
 }

@@ -42,8 +42,8 @@ func (e OperatorError) Unwrap() error { return e.error }
 func DataError(dir, format string, args ...any) error {
 	err := fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
 	if uid := os.Geteuid(); uid >= 0 && errors.Is(err, fs.ErrPermission) { // Windows has no user IDs.
-		err = fmt.Errorf("%w; this process runs as user ID %d: give it the data path with `chown -R %[2]d`, which "+
-			"in a container means the folder that is mounted there; in Kubernetes, set fsGroup", err, uid)
+		err = fmt.Errorf("%w; this process runs as user ID %d: give it a directory or volume that belongs to "+
+			"that user, but never change the owner of one that an nsqd uses; in Kubernetes, set fsGroup", err, uid)
 	}
 	mistakes := []error{fs.ErrPermission, bolterrors.ErrTimeout, fsm.ErrTooNew, ErrIncarnation}
 	if slices.ContainsFunc(mistakes, func(cause error) bool { return errors.Is(err, cause) }) || isMisplaced(dir, err) {
