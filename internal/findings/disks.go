@@ -52,7 +52,7 @@ func (c *checker) checkSlowDisks() {
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", Replica, latency),
 			Do: "check for other disk activity on " + m.Name + ": `iostat -x 5`; " +
-				"if there is none, move the data path to a faster disk",
+				"if there is none, move the files of its data path (only " + DataFiles + ") to a faster disk",
 		}
 		switch {
 		case m.Role == api.RoleLeader:

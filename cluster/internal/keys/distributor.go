@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
@@ -160,7 +161,8 @@ func (d *Distributor) give(ctx context.Context, id string, now Keys) error {
 			has, err = d.replicas.GiveKeys(ctx, id, later)
 		}
 	default:
-		err = errors.New("it has newer keys than the leader: restart it with an empty data path")
+		err = errors.New("it has newer keys than the leader: stop it, " + findings.MoveDataFiles +
+			" and start it again")
 	}
 	d.confirmations.set(id, has, err)
 	return err

@@ -77,7 +77,7 @@ func missingFounder(founder string, awaited []string, members []gossip.Member) s
 		isThere := func(m gossip.Member) bool { return m.Name == name && m.Alive && m.Cluster == "" }
 		if !slices.ContainsFunc(members, isThere) {
 			return fmt.Sprintf("%[1]s may be forming a cluster with %[2]s, and does not respond: start %[1]s; "+
-				"if it is gone for good, restart %[2]s with an empty data path", name, founder)
+				"if it is gone for good, stop %[2]s, %[3]s and start it again", name, founder, findings.MoveDataFiles)
 		}
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 // unauthenticatedText starts the text of every authentication failure. Other replicas, including
@@ -14,12 +15,12 @@ const unauthenticatedText = "it does not prove that it is part of the cluster"
 // ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
 var ErrUnauthenticated = errors.New(unauthenticatedText +
 	", because it lacks the cluster's keys (keys.json in the data path); " +
-	"if it belongs to this cluster, restart it with an empty data path so that it rejoins")
+	"if it belongs to this cluster, stop it, " + findings.MoveDataFiles + " and start it again")
 
 // errKeysDiffer is the dialer's version of ErrUnauthenticated. The dialer cannot tell which side
 // has the outdated keys.
 var errKeysDiffer = errors.New(unauthenticatedText + ", because it and this replica have different keys: " +
-	"the one that missed the key rotation must rejoin with an empty data path")
+	"stop the one that missed the key rotation, " + findings.MoveDataFiles + " and start it again")
 
 // claim is the statement that both sides of a connection sign with the cluster's keys. Its random
 // challenges prevent a recorded signature from being replayed.

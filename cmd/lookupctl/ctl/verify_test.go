@@ -33,10 +33,12 @@ func printed(fp string) http.HandlerFunc {
 	}
 }
 
+const startAnew = "; stop the replica that differs, save its log for a bug report, move the files out of its " +
+	"data path (only raft.db, votes, snapshots, replica.json, lives.json, keys.json, peers.json, backup.json, lock) " +
+	"and start it again\n"
+
 func TestVerify(t *testing.T) {
 	const head = "NAME  INDEX  FINGERPRINT  VERDICT\n"
-	const startAnew = "; stop the replica that differs, save its log for a bug report, and restart it with an empty " +
-		"data path\n"
 	const incomplete = "lookupctl: could not compare all replicas at index "
 	tooOld := reply(410, `{"message":"INDEX_TOO_OLD"}`)
 	for _, c := range []struct {
@@ -150,8 +152,7 @@ func TestVerifyBypassesASharedAddress(t *testing.T) {
 	})
 	lookupctl(t, r1, "verify").want(t, 1,
 		"NAME  INDEX  FINGERPRINT  VERDICT\nr1    7      f            same\nr2    7      x            differs\n",
-		"lookupctl: the registry differs at index 7 on r2; "+
-			"stop the replica that differs, save its log for a bug report, and restart it with an empty data path\n")
+		"lookupctl: the registry differs at index 7 on r2"+startAnew)
 }
 
 // If no replica returns a fingerprint, the empty fingerprints must not count as equal.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 const (
@@ -82,7 +83,8 @@ func CheckTerm(term uint64, s State) error {
 	if term > now && term-now > maxTermJump {
 		return fmt.Errorf(
 			"term %d is too far ahead of %d: either the sender is faulty, "+
-				"or this replica's data path is too old and must be replaced with an empty one", term, now)
+				"or this replica's data is too old; in that case, stop it, %s and start it again",
+			term, now, findings.MoveDataFiles)
 	}
 	return nil
 }
