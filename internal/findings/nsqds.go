@@ -109,6 +109,10 @@ func (c *checker) checkOfflineNsqds() {
 	c.add(f)
 }
 
+// containerWarning follows advice to change the flags of an nsqd that probably has a backlog.
+const containerWarning = "if the nsqd runs in a container without a volume, first connect consumers to it directly " +
+	"until it is empty, because a new container loses its messages"
+
 // checkNsqdAddresses reports nsqds whose broadcast address is unusable or shared with another nsqd.
 func (c *checker) checkNsqdAddresses() {
 	for _, nsqd := range c.Registry.Addresses[:min(len(c.Registry.Addresses), maxNsqdFindings)] {
@@ -119,7 +123,7 @@ func (c *checker) checkNsqdAddresses() {
 				nsqd.Host, nsqd.Name, nsqd.Fault),
 			Why: "consumers cannot connect to this nsqd, so its messages are not delivered",
 			Do: "restart the nsqd with a hostname or IP address that consumers can reach: " +
-				"`nsqd -broadcast-address NAME …`",
+				"`nsqd -broadcast-address NAME …`; " + containerWarning,
 		})
 	}
 	conflicts := c.Status.Registry.Conflicts
@@ -138,7 +142,7 @@ func (c *checker) checkNsqdAddresses() {
 				conflict.Producer, joinNames(hosts)),
 			Why: "consumers reach only one of these nsqds, so messages on the others are not delivered",
 			Do: "if an nsqd has just moved to another machine, wait for its old connection to time out; " +
-				"otherwise, give each nsqd its own address: `nsqd -broadcast-address NAME …`",
+				"otherwise, give each nsqd its own address: `nsqd -broadcast-address NAME …`; " + containerWarning,
 		})
 	}
 }
