@@ -20,14 +20,42 @@ type dashboard struct {
 // panel is a row, a graph or a single value.
 type panel struct {
 	Type, Title string
-	Targets     []struct{ Expr string }
+	Targets     []struct {
+		Expr           string
+		Instant, Range bool
+	}
 
 	// Panels holds the panels of a collapsed row.
 	Panels []panel
 
-	// FieldConfig.Defaults.NoValue is the text that Grafana shows when there is no data.
-	FieldConfig struct{ Defaults struct{ NoValue string } }
+	FieldConfig struct{ Defaults fieldConfig }
 }
+
+// fieldConfig says how a panel displays its values.
+type fieldConfig struct {
+	// NoValue is the text that Grafana shows when there is no data.
+	NoValue string
+
+	// Mappings replace the text and color of a value. The dashboard maps only null and 0.
+	Mappings []struct {
+		Type    string
+		Options struct {
+			Match  string
+			Result display
+			Zero   display `json:"0"`
+		}
+	}
+
+	Thresholds struct {
+		Steps []struct {
+			Color string
+			Value float64
+		}
+	}
+}
+
+// display is how a value appears. Text is empty if the panel shows the number itself.
+type display struct{ Color, Text string }
 
 func readDashboard(t *testing.T) dashboard {
 	t.Helper()
