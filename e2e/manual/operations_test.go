@@ -31,6 +31,14 @@ func TestLocalFailover(t *testing.T) {
 	m := newSite(t).on("lookup1")
 	m.write("/var/home/deploy/cluster.sh", harness.ReadFile(t, repoRoot+"/deploy/cluster.sh"))
 	m.run("ln -s /usr/local/bin bin; ln -s /var/cache/current/raftlookupd bin")
+
+	// The script must start nothing while another replica has r1's ports, even one that is not ready.
+	m.startService("other", "/var/home/bin/raftlookupd -data-path /var/lib/other -join 127.0.0.1:4173")
+	m.eventually("bin/raftlookupd healthcheck http://127.0.0.1:4161/livez")
+	m.fails(1, "bash deploy/cluster.sh 2>refusal")
+	m.run("cat refusal; test ! -e data; grep -q 'in use by another lookupd' refusal")
+	m.run("systemctl stop other")
+
 	m.startService("cluster", "bash /var/home/deploy/cluster.sh -raft-timeout 1s")
 	// Until the script has announced the cluster, it takes an exit for a failed start and stops all replicas.
 	m.prints("grep -c '^Three replicas are running' /var/log/cluster.log", "1")
