@@ -52,7 +52,8 @@ func (c *checker) checkSlowDisks() {
 			Where:    []string{m.Name},
 			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", Replica, latency),
 			Do: "check for other disk activity on " + m.Name + ": `iostat -x 5`; " +
-				"if there is none, move the files of its data path (only " + DataFiles + ") to a faster disk",
+				"if there is none, stop " + m.Name + " while the other voters are healthy, move its files (only " +
+				DataFiles + ") to a faster disk, and start it with -data-path set to their new directory",
 		}
 		switch {
 		case m.Role == api.RoleLeader:

@@ -42,8 +42,10 @@ func (e OperatorError) Unwrap() error { return e.error }
 func DataError(dir, format string, args ...any) error {
 	err := fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
 	if uid := os.Geteuid(); uid >= 0 && errors.Is(err, fs.ErrPermission) { // Windows has no user IDs.
-		err = fmt.Errorf("%w; this process runs as user ID %d: give it a directory or volume that belongs to "+
-			"that user, but never change the owner of one that an nsqd uses; in Kubernetes, set fsGroup", err, uid)
+		err = fmt.Errorf("%w; this process runs as user ID %d, which needs access to the directory and must own "+
+			"the replica's files (%s); if an nsqd uses the directory, keep its owner, give the replica a new "+
+			"directory or volume, and move only those files there; in Kubernetes, set fsGroup",
+			err, uid, findings.DataFiles)
 	}
 	mistakes := []error{fs.ErrPermission, bolterrors.ErrTimeout, fsm.ErrTooNew, ErrIncarnation}
 	if slices.ContainsFunc(mistakes, func(cause error) bool { return errors.Is(err, cause) }) || isMisplaced(dir, err) {
