@@ -110,8 +110,8 @@ func (c *checker) checkOfflineNsqds() {
 }
 
 // containerWarning follows advice to change the flags of an nsqd that probably has a backlog.
-const containerWarning = "if the nsqd runs in a container without a volume, first connect consumers to it directly " +
-	"until it is empty, because a new container loses its messages"
+const containerWarning = "if the nsqd runs in a container without a volume, first stop its publishers and " +
+	"let consumers read all its messages directly, because a new container loses them"
 
 // checkNsqdAddresses reports nsqds whose broadcast address is unusable or shared with another nsqd.
 func (c *checker) checkNsqdAddresses() {
