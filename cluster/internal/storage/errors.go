@@ -43,8 +43,8 @@ func DataError(dir, format string, args ...any) error {
 	err := fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
 	if uid := os.Geteuid(); uid >= 0 && errors.Is(err, fs.ErrPermission) { // Windows has no user IDs.
 		err = fmt.Errorf("%w; this process runs as user ID %d, which needs access to the directory and must own "+
-			"the replica's files (%s); if an nsqd uses the directory, keep its owner, give the replica a new "+
-			"directory or volume, and move only those files there; in Kubernetes, set fsGroup",
+			"the replica's files (%s); if an nsqd uses the directory, keep its owner: stop the replica, move only "+
+			"those files to a new directory or volume, and start it there; in Kubernetes, set fsGroup",
 			err, uid, findings.DataFiles)
 	}
 	mistakes := []error{fs.ErrPermission, bolterrors.ErrTimeout, fsm.ErrTooNew, ErrIncarnation}
