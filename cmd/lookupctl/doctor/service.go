@@ -26,7 +26,7 @@ func (r *Report) AddService(ctx context.Context, source config.Source) {
 		return
 	}
 	r.NoteSource(source)
-	if source.Service.Unsupported != "" {
+	if source.Service.Unsupported != "" && source.Service.Rejected == nil {
 		return
 	}
 	cfg, err := source.Parse(io.Discard)
