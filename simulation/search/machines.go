@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/testkit/history"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -94,9 +95,11 @@ func (t *task) pause() {
 		}
 		// To the other replicas, a pause looks like a partition.
 		f := t.impair([]*node{n}, "", simnet.Link{})
+		pausedAt := t.Elapsed()
 		n.setPaused(true)
 		t.hold(f)
 		n.setPaused(false)
+		t.pauses = append(t.pauses, history.Pause{Replica: n.Name(), Start: pausedAt, End: t.Elapsed()})
 		n.claimed = false
 		// The replica may only now carry out a command that the operator has long given up on.
 		if w := &t.configurations; w.lastCommand.After(f.began.Add(-requestTimeout)) {

@@ -55,6 +55,7 @@ func Run(t *testing.T, plan Plan, log io.Writer) Outcome {
 	// Check the histories outside the synctest bubble, because the linearizability check's timeout
 	// must use real time.
 	for _, records := range r.histories {
+		records.Pauses = r.pauses
 		for promise, cases := range check.Cases(records) {
 			r.tally.add(Check(promise), cases)
 		}
@@ -105,6 +106,7 @@ type run struct {
 	// timelineBegan is when the plan's timeline began, or zero.
 	timelineBegan time.Time
 	histories     []*history.Run
+	pauses        []history.Pause
 	clusterTime   time.Duration
 
 	tally   tally

@@ -30,7 +30,7 @@ func Cases(run *history.Run) map[string]int {
 		"i4 indexes never decrease":         reads(func(history.Operation) bool { return true }),
 		"i4 long polls wake up": reads(func(o history.Operation) bool {
 			news, found := firstNews(o, shown)
-			return found && news.End+wakeupBound < o.Start+o.Wait
+			return found && unpausedTime(run, o.Replica, news.End, o.Start+o.Wait) > wakeupBound
 		}),
 		"i4 local reads include own changes": reads(func(o history.Operation) bool {
 			return o.Action == history.Lookup && o.Response.Level == "local"

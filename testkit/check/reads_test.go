@@ -45,7 +45,28 @@ func plantedReads() []planted {
 			op("a", history.CreateTopic, "", 0, 1, 503), op("a", history.DeleteTopic, "", 2, 3, 503), shown, gone, poll,
 		}}
 	}
+	// The long poll at r1 is overdue from second 4 to second 9.
+	overdue := func(pauses ...history.Pause) history.Run {
+		r := vanished(false)
+		r.Pauses = pauses
+		return r
+	}
+	pause := func(replica string, start, end int) history.Pause {
+		return history.Pause{
+			Replica: replica,
+			Start:   history.Moment(start) * second,
+			End:     history.Moment(end) * second,
+		}
+	}
 	return []planted{
+		{"late long poll while another replica is paused", "i4",
+			overdue(pause("r1", 5, 9)), overdue(pause("r2", 5, 9))},
+		{"long poll that is later than its replica's pauses explain", "i4",
+			overdue(pause("r1", 0, 1), pause("r1", 5, 6), pause("r1", 7, 8)), overdue(pause("r1", 5, 6))},
+		{"late long poll with a pause that began earlier", "i4",
+			overdue(pause("r1", 0, 6)), overdue(pause("r1", 0, 5))},
+		{"late long poll with a pause that ended later", "i4",
+			overdue(pause("r1", 7, 20)), overdue(pause("r1", 8, 20))},
 		{"long poll that misses the deletion of a committed topic", "i4", vanished(true), vanished(false)},
 		{"change that is shown before its commit, without an overlay", "i1", early(true), early(false)},
 		{"linearizable read that is answered by a local one", "i1", asked("linearizable", 0, "linearizable", 0),

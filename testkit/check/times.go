@@ -62,3 +62,14 @@ func touched(run *history.Run, replica string, from, to history.Moment) bool {
 		return touches(f, replica) && f.Start <= to && (f.End == 0 || f.End+shortly >= from)
 	})
 }
+
+// unpausedTime returns the time between two moments for which a replica was not paused.
+func unpausedTime(run *history.Run, replica string, from, to history.Moment) time.Duration {
+	length := to - from
+	for _, p := range run.Pauses {
+		if p.Replica == replica {
+			length -= max(0, min(p.End, to)-max(p.Start, from))
+		}
+	}
+	return length
+}

@@ -9,6 +9,7 @@ import (
 )
 
 // wakeupBound is how long a long poll may keep waiting after its replica has shown a change to another client.
+// The time for which that replica is paused does not count.
 const wakeupBound = 3 * time.Second
 
 // topicAt is a topic at a replica.
@@ -57,7 +58,8 @@ func missedWakeups(run *history.Run) []Violation {
 	var found []Violation
 	for _, o := range run.Operations {
 		news, changed := firstNews(o, reads)
-		if changed && o.Response != nil && o.End-news.End > wakeupBound && !touched(run, o.Replica, news.End, o.End) {
+		if changed && o.Response != nil && unpausedTime(run, o.Replica, news.End, o.End) > wakeupBound &&
+			!touched(run, o.Replica, news.End, o.End) {
 			found = append(found, Violation{"i4", o.End,
 				fmt.Sprintf("%s showed %s index %d of topic %s, but woke %s, waiting after index %d, %.1f s later",
 					o.Replica, news.Client, news.Response.Index, o.Topic, o.Client, o.AfterIndex,

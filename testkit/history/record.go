@@ -254,6 +254,14 @@ type Stall struct {
 	End   Moment `json:"end"`
 }
 
+// Pause is a period in which a replica's process was suspended. Only the simulation records pauses,
+// so a result directory has none. The pauses of one replica do not overlap.
+type Pause struct {
+	Replica string
+	Start   Moment
+	End     Moment
+}
+
 // Run holds all records of a run.
 type Run struct {
 	Seed        int64
@@ -272,4 +280,5 @@ type Run struct {
 	Noises      []Noise
 	Logs        []Log
 	Stalls      []Stall
+	Pauses      []Pause
 }
