@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -42,6 +43,45 @@ func TestDoctor(t *testing.T) {
 		if file := (&run{}).do(t, "doctor", "missing.toml"); !strings.Contains(file.stdout.String(),
 			"read config file missing.toml") {
 			t.Errorf("a file: %s", file.stdout.String())
+		}
+	})
+}
+
+// --strict changes the exit code for a warning, and never the report.
+func TestDoctorExitCodes(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cluster := func(finding string) []string {
+			a := serve(t, routes{
+				"GET /cluster/status": ok(`{"name":"r1","id":"1","role":"leader","summary":{"title":"fine"},` +
+					`"findings":[` + finding + `]}`),
+				"GET /cluster/nsqds": ok(`{"nsqds":[]}`),
+			})
+			return []string{"--addr", a.URL}
+		}
+		machine := func(args ...string) []string {
+			return append([]string{"--", "-data-path", t.TempDir(), "-broadcast-address=127.0.0.1",
+				"-tcp-address=127.0.0.1:0", "-http-address=127.0.0.1:0"}, args...)
+		}
+		for name, c := range map[string]struct {
+			args          []string
+			plain, strict int
+		}{
+			"healthy cluster":        {cluster(""), 0, 0},
+			"cluster with a note":    {cluster(`{"severity":"note"}`), 0, 0},
+			"cluster with a warning": {cluster(`{"severity":"warning"}`), 0, exitFailed},
+			"cluster with a problem": {cluster(`{"severity":"problem"}`), exitFailed, exitFailed},
+			"healthy machine":        {machine(), 0, 0},
+			"machine with a warning": {machine("stray"), 0, exitFailed},
+			"machine with a problem": {machine("-raft-timeout=1ms"), exitFailed, exitFailed},
+		} {
+			for _, format := range []string{"table", "json"} {
+				plain := (&run{}).do(t, slices.Concat([]string{"doctor", "-o", format}, c.args)...)
+				strict := (&run{}).do(t, slices.Concat([]string{"doctor", "-o", format, "--strict"}, c.args)...)
+				if plain.code != c.plain || strict.code != c.strict || plain.stdout.String() != strict.stdout.String() {
+					t.Errorf("%s, as %s: exit code %d, want %d:\n%s\nwith --strict %d, want %d:\n%s",
+						name, format, plain.code, c.plain, &plain.stdout, strict.code, c.strict, &strict.stdout)
+				}
+			}
 		}
 	})
 }
