@@ -90,6 +90,14 @@ func (m *machine) linkCredentials() {
 func newSecureCluster(t *testing.T, others ...string) *site {
 	t.Helper()
 	s := newOrdinarySite(t, others...)
+	s.deploySecurely()
+	return s
+}
+
+// deploySecurely is like deploy, with TLS and an auth file.
+func (s *site) deploySecurely() {
+	t := s.t
+	t.Helper()
 	s.configure(replicas...)
 	s.on("lookup1").linkCredentials()
 	s.installCertificates()
@@ -103,7 +111,6 @@ func newSecureCluster(t *testing.T, others ...string) *site {
 	s.startNsqd("nsqd1")
 	s.awaitOrders(replicas, "nsqd1")
 	s.declareTopics("lookup1")
-	return s
 }
 
 func installAuthFile(t *testing.T) string {
