@@ -183,7 +183,7 @@ func TestUpgradeLeavesOneBehind(t *testing.T) {
 	// r3's data path predates the cluster's keys.
 	r3.Launch(t)
 	harness.Eventually(t, harness.Timeout, func() error {
-		if !strings.Contains(r3.Stderr.String(), "if it belongs to this cluster, stop it, move the files out") {
+		if !strings.Contains(r3.Stderr.String(), "stop this replica, move the files out") {
 			return errors.New("r3 does not say what to do")
 		}
 		return nil

@@ -118,6 +118,23 @@ func TestGossipIsEncryptedWithTLS(t *testing.T) {
 	})
 }
 
+// Without TLS, a member that has lost its keys is rejected. No log may seem to blame a healthy replica.
+func TestLostKeysAreBlamedOnTheRightReplica(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		w.awaitKeys(c)
+		w.Must(c[1].Stop())
+		w.Must(os.Remove(filepath.Join(c[1].DataPath(), keysFile)))
+		w.Must(c[1].Start())
+		const matchedByPeers = "it does not prove that it is part of the cluster"
+		w.awaitLine(c[1], "refused: "+matchedByPeers, "stop this replica")
+		w.awaitLine(c[0], matchedByPeers, "the replica that opened the connection lacks")
+		if countLines(c[0], "stop this replica") > 0 {
+			w.Errorf("a healthy replica advises its own reset")
+		}
+	})
+}
+
 // A replica that has formed its own cluster, or has left one, lacks the gossip key of the cluster
 // that it is told to join.
 func TestJoinAClusterWithADifferentGossipKey(t *testing.T) {

@@ -14,8 +14,14 @@ const unauthenticatedText = "it does not prove that it is part of the cluster"
 
 // ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
 var ErrUnauthenticated = errors.New(unauthenticatedText +
-	", because it lacks the cluster's keys (keys.json in the data path); " +
-	"if it belongs to this cluster, stop it, " + findings.MoveDataFiles + " and start it again")
+	": the replica that opened the connection lacks the cluster's keys (keys.json in the data path); " +
+	"if that replica belongs to this cluster, stop it, " + findings.MoveDataFiles + " and start it again")
+
+// noKeysText is what a dialer without keys reports in place of ErrUnauthenticated, because the dialer's
+// error begins with the address of the healthy peer.
+const noKeysText = unauthenticatedText + ": the replica that logs this lacks the cluster's keys " +
+	"(keys.json in the data path); leave its peers running; if the error persists and they are healthy, " +
+	"stop this replica, " + findings.MoveDataFiles + " and start it again"
 
 // errKeysDiffer is the dialer's version of ErrUnauthenticated. The dialer cannot tell which side
 // has the outdated keys.

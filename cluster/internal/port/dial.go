@@ -137,6 +137,9 @@ func (p *Port) finishHandshake(c *trackedConn, id string, other accepter) error 
 	// it by checking signatures.
 	if strings.Contains(theirs.Reason, unauthenticatedText) {
 		p.keysDiffer.Store(true)
+		if mine.Signature == "" {
+			theirs.Reason = noKeysText
+		}
 	}
 	return p.checkReply(theirs, me.Cluster, other.level)
 }
