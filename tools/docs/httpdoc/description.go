@@ -77,6 +77,7 @@ type operation struct {
 	Summary     string
 	Description string
 	Permission  string `yaml:"x-permission"`
+	Security    []yaml.Node
 	Parameters  []*parameter
 	RequestBody response `yaml:"requestBody"`
 	Responses   ordered[*response]
@@ -87,6 +88,15 @@ type operation struct {
 
 // Name returns the method and the path.
 func (o *operation) Name() string { return o.method + " " + o.path }
+
+// RequiredPermission returns "none" for a route that is open to all, which OpenAPI expresses with an
+// empty list of security requirements.
+func (o *operation) RequiredPermission() string {
+	if o.Security != nil && len(o.Security) == 0 {
+		return "none"
+	}
+	return o.Permission
+}
 
 func (o *operation) success() *response { return o.Responses.get("200") }
 
