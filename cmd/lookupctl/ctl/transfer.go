@@ -16,8 +16,8 @@ func (p *program) transferCommand() *cobra.Command {
 		Use:   "transfer [NAME]",
 		Short: "Transfer leadership to another replica",
 		Long: `transfer hands leadership to the voter NAME, or to the most suitable voter if
-you omit NAME. Run it before you stop the leader, so that the cluster does not
-have to wait for an election. It takes well under a second.`,
+you omit NAME. It takes well under a second. A leader that stops cleanly does
+this by itself.`,
 		Example: `  lookupctl transfer           # to the most suitable voter
   lookupctl transfer lookup2`,
 		RunE: p.online(p.transfer),
