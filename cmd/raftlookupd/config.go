@@ -29,10 +29,11 @@ the files as the service's user. If you give it settings that name neither one
 of the service's files nor its data path, it checks only those settings.
 
 The exit code is 0 if everything is valid, and otherwise the code with which
-the daemon would exit. It is 2 for a second ExecStart, for an encoding that
-systemd rejects, and for a malformed line that would turn on a protection. A
-comment that ends in a backslash causes only a warning, although systemd before
-254 ignores the setting below it. Nothing is started or changed.
+the daemon would exit. It is 2 if an override lacks the empty ExecStart=, if
+systemd drops settings because of a file's encoding, or if a malformed line
+would turn on a protection. A comment that ends in a backslash causes only a
+warning, although systemd before 254 ignores the setting below it. Nothing is
+started or changed.
 `
 
 // showConfig runs "raftlookupd config".
