@@ -53,8 +53,8 @@ func (c *checker) checkSlowDisks() {
 			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", Replica, latency),
 			Do: "check for other disk activity on " + m.Name + ": `iostat -x 5`; " +
 				"if there is none, stop " + m.Name + " while the other voters are healthy, move its files (only " +
-				DataFiles + ") to a new directory on a faster disk, give that directory to its user, " +
-				"name it in -data-path and in the systemd unit's ReadWritePaths=, and start " + m.Name,
+				DataFiles + ") to a new directory on a faster disk, give that directory to the replica's user, " +
+				"name it in -data-path (under systemd, also in ReadWritePaths=), and start " + m.Name,
 		}
 		switch {
 		case m.Role == api.RoleLeader:

@@ -43,8 +43,8 @@ func DataError(dir, format string, args ...any) error {
 	err := fmt.Errorf("%w %s: %w", ErrData, dir, fmt.Errorf(format, args...))
 	if uid := os.Geteuid(); uid >= 0 && errors.Is(err, fs.ErrPermission) { // Windows has no user IDs.
 		err = fmt.Errorf("%w; user ID %d must own the replica's files (%s); "+
-			"if an nsqd uses the directory, keep its owner: stop the replica and move only those files "+
-			"to a new data path; in Kubernetes, set fsGroup",
+			"if an nsqd uses the directory, keep its owner: stop the replica, move only those files "+
+			"to a new data path, and start it there; in Kubernetes, set fsGroup",
 			err, uid, findings.DataFiles)
 	}
 	mistakes := []error{fs.ErrPermission, bolterrors.ErrTimeout, fsm.ErrTooNew, ErrIncarnation}
