@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -49,6 +51,9 @@ func TestDoctor(t *testing.T) {
 
 // --strict changes the exit code for a warning, and never the report.
 func TestDoctorExitCodes(t *testing.T) {
+	if limit, err := platform.OpenFiles(); err == nil && limit < findings.MinOpenFiles {
+		t.Skip("doctor warns about this machine's limit on open files")
+	}
 	inBubble(t, func(t *testing.T) {
 		cluster := func(finding string) []string {
 			a := serve(t, routes{
