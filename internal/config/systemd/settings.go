@@ -1,6 +1,10 @@
 package systemd
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+	"unicode"
+)
 
 const envPrefix = "RAFTLOOKUPD_"
 
@@ -10,6 +14,9 @@ var (
 	attemptedVariable = regexp.MustCompile(`^[^#]*?\b` + envPrefix + `(\w+)[\s\x{a0}:=]*(.*)`)
 	// isSlashComment allows for quotes and invisible characters before the slashes.
 	isSlashComment = regexp.MustCompile(`^[^\w\s]*//`).MatchString
+
+	trailingComment = regexp.MustCompile(`\s#.*`)
+	isSettingName   = regexp.MustCompile(`^(--?[a-z]|` + envPrefix + `)`).MatchString
 )
 
 // Setting is a flag or variable of the replica that appears in an ignored line.
@@ -26,4 +33,39 @@ func settingsInEnvironmentLine(text string) []Setting {
 		return nil
 	}
 	return []Setting{{Name: parts[1], Value: parts[2]}}
+}
+
+// settingsInUnitLine guesses what an ignored line of a unit was meant to set. It does not rely on
+// quotes or on the spaces around an equals sign, because they may be the mistake.
+func settingsInUnitLine(text string) (settings []Setting) {
+	text = trailingComment.ReplaceAllString(text, "")
+	words := strings.FieldsFunc(strings.ReplaceAll(text, "=", " = "), separatesWords)
+	for i, word := range words {
+		if isSettingName(word) {
+			settings = append(settings, Setting{Name: variableName(word), Value: leadingValue(words[i+1:])})
+		}
+	}
+	return settings
+}
+
+func separatesWords(r rune) bool {
+	return unicode.IsSpace(r) || strings.ContainsRune(`\"'“”‘’`, r)
+}
+
+// variableName turns both -auth-file and RAFTLOOKUPD_AUTH_FILE into AUTH_FILE.
+func variableName(word string) string {
+	name := strings.TrimPrefix(strings.TrimLeft(word, "-"), envPrefix)
+	return strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+}
+
+// leadingValue returns a setting's value, given the words after its name. A name alone means true.
+func leadingValue(words []string) string {
+	ifMissing := "true"
+	if len(words) > 0 && words[0] == "=" {
+		words, ifMissing = words[1:], ""
+	}
+	if len(words) == 0 || isSettingName(words[0]) {
+		return ifMissing
+	}
+	return words[0]
 }

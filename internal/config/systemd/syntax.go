@@ -66,7 +66,14 @@ func cutDirective(text string) (key, value string, assigns bool) {
 }
 
 // splitWords splits text at white space, except where that is quoted or follows a backslash.
-func splitWords(text string) (words []string) {
+func splitWords(text string) []string {
+	words, _ := scanWords(text)
+	return words
+}
+
+// scanWords is like splitWords, and also reports whether the last word is complete. A word with an
+// unclosed quote or a final backslash is not, and is left out.
+func scanWords(text string) (words []string, complete bool) {
 	var word []rune // nil between words
 	var quote rune
 	escaped := false
@@ -89,5 +96,5 @@ func splitWords(text string) (words []string) {
 			words, word = append(words, string(word)), nil
 		}
 	}
-	return words
+	return words, word == nil
 }
