@@ -95,6 +95,25 @@ func TestSettingsInUnitLine(t *testing.T) {
 	}
 }
 
+func TestDropInWithoutAnExtension(t *testing.T) {
+	const dropIn = "[Service]\nEnvironment=A=1"
+	for _, c := range []struct {
+		name, text string
+		warnings   int
+	}{
+		{"override", dropIn, 1},
+		{"override", byteOrderMark + dropIn, 1},
+		{"override~", dropIn, 0},
+		{"override.off", dropIn, 0},
+		{"old/override", dropIn, 0},
+		{"README", "Put [Service] first.", 0},
+	} {
+		if s := loadDropIn(t, c.name, c.text); len(s.Warnings) != c.warnings || len(s.Env) > 0 || s.Err != nil {
+			t.Errorf("%s with %q: got %+v, want %d warnings", c.name, c.text, s, c.warnings)
+		}
+	}
+}
+
 func FuzzUnitLines(f *testing.F) {
 	f.Add("\ufeffEnvironment=\"RAFTLOOKUPD_A = \\\r\n# b\nExecStart=c \\ \n -d=\\")
 	f.Fuzz(func(t *testing.T, content string) {
