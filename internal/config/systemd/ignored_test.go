@@ -86,6 +86,8 @@ func TestSettingsInUnitLine(t *testing.T) {
 		`-tls-required=false\`:                       "[{TLS_REQUIRED false}]",
 		`RAFTLOOKUPD_AUTH_FILE="" RAFTLOOKUPD_NAME=`: "[{AUTH_FILE } {NAME }]",
 		"-name=a#1 # -auth-file=/a":                  "[{NAME a#1}]",
+		"-reader ; -auth-file=/a":                    "[{READER true}]",
+		"RAFTLOOKUPD_TLS_CERT= TZ=UTC":               "[{TLS_CERT }]",
 		"OLD_RAFTLOOKUPD_AUTH_FILE=/a":               "[]",
 		"EnvironmentFile=-/auth-file":                "[]",
 	} {

@@ -15,7 +15,7 @@ var (
 	// isSlashComment allows for quotes and invisible characters before the slashes.
 	isSlashComment = regexp.MustCompile(`^[^\w\s]*//`).MatchString
 
-	trailingComment = regexp.MustCompile(`\s#.*`)
+	trailingComment = regexp.MustCompile(`\s[#;].*`)
 	isSettingName   = regexp.MustCompile(`^(--?[a-z]|` + envPrefix + `)`).MatchString
 )
 
@@ -58,14 +58,23 @@ func variableName(word string) string {
 	return strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// leadingValue returns a setting's value, given the words after its name. A name alone means true.
+// leadingValue returns a setting's value, given the words after its name.
 func leadingValue(words []string) string {
-	ifMissing := "true"
-	if len(words) > 0 && words[0] == "=" {
-		words, ifMissing = words[1:], ""
+	hasEquals := len(words) > 0 && words[0] == "="
+	if hasEquals {
+		words = words[1:]
 	}
-	if len(words) == 0 || isSettingName(words[0]) {
-		return ifMissing
+	switch {
+	case startsWithValue(words):
+		return words[0]
+	case hasEquals:
+		return ""
 	}
-	return words[0]
+	return "true" // The name alone is a switch.
+}
+
+// startsWithValue reports whether the first word is a value, as opposed to the next name.
+func startsWithValue(words []string) bool {
+	assigns := len(words) > 1 && words[1] == "="
+	return len(words) > 0 && !assigns && !isSettingName(words[0])
 }
