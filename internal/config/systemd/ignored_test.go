@@ -116,6 +116,14 @@ func TestDropInWithoutAnExtension(t *testing.T) {
 	}
 }
 
+// On most systems, /lib and /usr/lib are the same directory.
+func TestMisnamedDropInIsReportedOnce(t *testing.T) {
+	_, dir := load(t, map[string]string{unitName: plainUnit, unitName + ".d/override": "[Service]"})
+	if s := (Layout{UnitDirs: []string{dir, dir}}).Load(); len(s.Warnings) != 1 {
+		t.Errorf("got the warnings %q, want one", s.Warnings)
+	}
+}
+
 func FuzzUnitLines(f *testing.F) {
 	f.Add("\ufeffEnvironment=\"RAFTLOOKUPD_A = \\\r\n# b\nExecStart=c \\ \n -d=\\")
 	f.Fuzz(func(t *testing.T, content string) {
