@@ -21,8 +21,8 @@ var settingDirectives = []string{"ExecStart", "Environment", "EnvironmentFile"}
 
 var (
 	startsWithArgument = regexp.MustCompile(`^["']?(--?[a-z]|\$)`).MatchString
-	// No directive of a service is written entirely in capitals.
-	startsWithVariable = regexp.MustCompile(`^(export\s+)?["']?(` + envPrefix + `|[A-Z][A-Z\d_]*=)`).MatchString
+	// No directive of a service is written entirely in capitals, or has an underscore.
+	startsWithVariable = regexp.MustCompile(`^(export\s+)?["']?(` + envPrefix + `|[A-Z\d]+=|\w+_\w+=)`).MatchString
 	isAssignment       = regexp.MustCompile(`^[\w%]+=`).MatchString
 )
 
@@ -62,9 +62,15 @@ func (s *Service) checkUnitLine(path, section string, line logicalLine) {
 	if why := whyIgnored(section, line.text()); why != "" {
 		s.ignore(path, line.number(), why, settingsInUnitLine(line.text()))
 	}
+	s.checkSwallowedDirectives(path, line)
+}
+
+// checkSwallowedDirectives records the directives that a surplus backslash joins to the one above.
+// A line that is indented further is meant as a continuation.
+func (s *Service) checkSwallowedDirectives(path string, line logicalLine) {
 	for rest := line[1:]; len(rest) > 0; rest = rest[1:] {
-		// An indented line does not match, because it is meant as a continuation.
-		if key, _, _ := strings.Cut(rest[0].text, "="); slices.Contains(settingDirectives, key) {
+		key, _, _ := cutDirective(rest[0].text)
+		if slices.Contains(settingDirectives, key) && rest[0].indentation() <= line[0].indentation() {
 			const why = "the backslash above makes this line part of the previous directive"
 			s.ignore(path, rest.number(), why, settingsInUnitLine(rest.text()))
 		}
@@ -75,17 +81,24 @@ func (s *Service) checkUnitLine(path, section string, line logicalLine) {
 // common mistakes, and leaves unknown directives alone, because a newer systemd may have them.
 func whyIgnored(section, text string) string {
 	key, value, _ := cutDirective(text)
-	switch meant := guessDirective(key); {
-	case startsWithArgument(text):
+	visible := strings.TrimLeftFunc(text, isInvisible)
+	meant := guessDirective(strings.TrimFunc(key, isInvisible))
+	hasSetting := settingOrFlag.MatchString(text)
+	switch {
+	case startsWithArgument(visible):
 		return ignoredBecause +
 			"it is not part of a command, whose earlier lines must each end in one backslash and no space"
+	case meant != "" && visible != text:
+		return ignoredBecause + "it begins with an invisible character, such as a no-break space"
 	case meant != "" && key != meant:
 		return ignoredBecause + "it does not begin with " + meant + "="
 	case meant != "" && section != "[Service]":
 		return ignoredBecause + "it is not in a [Service] section"
-	case startsWithVariable(text) && settingOrFlag.MatchString(text):
+	case hasSetting && strings.HasPrefix(text, "[Service]"):
+		return ignoredBecause + "[Service] must be on a line of its own"
+	case hasSetting && startsWithVariable(visible):
 		return ignoredBecause + "it does not begin with Environment="
-	case key == "Environment" && settingOrFlag.MatchString(value) && !onlyAssigns(value):
+	case hasSetting && key == "Environment" && !onlyAssigns(value):
 		return `systemd ignores the part of this line that is not of the form "NAME=value": check its spaces and quotes`
 	}
 	return ""

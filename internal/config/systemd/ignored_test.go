@@ -44,6 +44,13 @@ func TestIgnoredUnitLines(t *testing.T) {
 		{header + "Environment=“" + variable + "”", 2, "NAME=value"},
 		{header + "Environment=" + variable + `\ `, 2, "NAME=value"},
 		{header + "Environment=A=1 \\\nEnvironment=" + variable, 3, "backslash above"},
+		{header + "  Nice=1 \\\n  Environment=" + variable, 3, "backslash above"},
+		{header + "Environment=-auth-file=/secret", 2, "NAME=value"},
+		{header + "no_proxy=a " + variable, 2, "begin with Environment="},
+		{header + "\u00a0Environment=" + variable, 2, "invisible character"},
+		{command + "\n\u00a0 -auth-file=/secret", 4, "not part of a command"},
+		{"[Service]\u00a0\nEnvironment=" + variable, 2, "[Service] section"},
+		{`[Service]\nEnvironment=` + variable, 1, "a line of its own"},
 		{header + "Nice=1 \\\n# a note\nEnvironment=A=1 \\\n " + variable, 4, "backslash above"},
 	} {
 		ignored := loadDropIn(t, "a.conf", c.dropIn).Ignored

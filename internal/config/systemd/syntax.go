@@ -14,6 +14,8 @@ type physicalLine struct {
 	text   string
 }
 
+func (l physicalLine) indentation() int { return len(l.text) - len(strings.TrimLeft(l.text, blanks)) }
+
 // logicalLine is a line followed by the lines that continue it. It is never empty.
 type logicalLine []physicalLine
 
@@ -22,9 +24,9 @@ func (l logicalLine) number() int { return l[0].number }
 func (l logicalLine) text() string {
 	var parts []string
 	for _, line := range l {
-		parts = append(parts, strings.TrimLeftFunc(line.text, unicode.IsSpace))
+		parts = append(parts, strings.TrimLeft(line.text, blanks))
 	}
-	return strings.TrimSpace(strings.Join(parts, " "))
+	return strings.Trim(strings.Join(parts, " "), blanks)
 }
 
 // joinLines returns the lines of a unit file, without its comments. It also returns the number of the
@@ -62,7 +64,7 @@ func isComment(line string) bool { return strings.HasPrefix(line, "#") || string
 // cutDirective splits a line of the form Key=value.
 func cutDirective(text string) (key, value string, assigns bool) {
 	key, value, assigns = strings.Cut(text, "=")
-	return strings.TrimSpace(key), strings.TrimSpace(value), assigns
+	return strings.Trim(key, blanks), strings.TrimSpace(value), assigns
 }
 
 // splitWords splits text at white space, except where that is quoted or follows a backslash.
