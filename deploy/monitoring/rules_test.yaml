@@ -429,6 +429,28 @@ tests:
     eval_time: 18m
     exp_samples:
     - {labels: '{alertname="RaftlookupdProducerAddressConflict",severity="warning"}', value: 1}
+- name: an nsqd's address is unreachable (a), shared (b), or both (c)
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="nsqd_address",replica=""}', values: '0x5 2x20 0x5'}
+  - {series: 'raftlookupd_finding{job="a",instance="r2",kind="nsqd_address",replica=""}', values: '0x5 2x20 0x5'}
+  - {series: 'raftlookupd_finding{job="b",instance="r1",kind="nsqd_address",replica="r1"}', values: '0x5 1x20 0x5'}
+  - {series: 'raftlookupd_producer_address_conflicts{job="b",instance="r1"}', values: '0x5 1x20 0x5'}
+  - {series: 'raftlookupd_finding{job="c",instance="r1",kind="nsqd_address",replica=""}', values: '0x5 2x20 0x5'}
+  - {series: 'raftlookupd_finding{job="c",instance="r1",kind="nsqd_address",replica="r1"}', values: '0x5 1x20 0x5'}
+  - {series: 'raftlookupd_producer_address_conflicts{job="c",instance="r1"}', values: '0x5 1x20 0x5'}
+  promql_expr_test:
+  - expr: count by (alertname, job, kind) (ALERTS{alertstate="firing"})
+    eval_time: 18m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdFinding",job="a",kind="nsqd_address"}', value: 1}
+    - {labels: '{alertname="RaftlookupdProducerAddressConflict",job="b"}', value: 1}
+    - {labels: '{alertname="RaftlookupdFinding",job="c",kind="nsqd_address"}', value: 1}
+    - {labels: '{alertname="RaftlookupdProducerAddressConflict",job="c"}', value: 1}
+  - expr: count by (alertname, job) (ALERTS)
+    eval_time: 30m
+    exp_samples: []
 - name: a limit
   interval: 1m
   input_series:
