@@ -12,16 +12,21 @@ import (
 // those of older releases, match on this text, so it must not change.
 const unauthenticatedText = "it does not prove that it is part of the cluster"
 
+// askDoctorText precedes the advice to reset a rejected replica, which may be healthy: it may
+// still be joining, or it may lead a majority that has lost its keys.
+const askDoctorText = "if the error persists, run lookupctl doctor on its machine first; " +
+	"only if doctor advises resetting the same replica, "
+
 // ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
 var ErrUnauthenticated = errors.New(unauthenticatedText +
 	": the replica that opened the connection lacks the cluster's keys (keys.json in the data path); " +
-	"if that replica belongs to this cluster, stop it, " + findings.MoveDataFiles + " and start it again")
+	askDoctorText + "stop it, " + findings.MoveDataFiles + " and start it again")
 
 // noKeysText is what a dialer without keys reports in place of ErrUnauthenticated, because the dialer's
 // error begins with the address of the healthy peer.
 const noKeysText = unauthenticatedText + ": the replica that logs this lacks the cluster's keys " +
-	"(keys.json in the data path); leave its peers running; if the error persists and they are healthy, " +
-	"stop this replica, " + findings.MoveDataFiles + " and start it again"
+	"(keys.json in the data path); " +
+	askDoctorText + "stop this replica, " + findings.MoveDataFiles + " and start it again"
 
 // errKeysDiffer is the dialer's version of ErrUnauthenticated. The dialer cannot tell which side
 // has the outdated keys.

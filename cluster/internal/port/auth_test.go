@@ -45,6 +45,16 @@ func TestAuthentication(t *testing.T) {
 	}
 }
 
+// A healthy replica can be rejected too, so a rejection alone must not lead to a reset.
+func TestRejectionsAdviseDoctorBeforeAReset(t *testing.T) {
+	for _, text := range []string{ErrUnauthenticated.Error(), noKeysText} {
+		beforeReset, _, _ := strings.Cut(text, "stop ")
+		if !strings.Contains(beforeReset, "if the error persists, run lookupctl doctor") {
+			t.Errorf("doctor does not come first in %q", text)
+		}
+	}
+}
+
 // Without the keys, a certificate is good only for the calls that fetch them. The test asks each side
 // directly, because in a handshake either side's refusal would hide that the other accepts.
 func TestTrustWithoutASignature(t *testing.T) {
