@@ -14,8 +14,8 @@ const unauthenticatedText = "it does not prove that it is part of the cluster"
 
 // askDoctorText precedes the advice to reset a rejected replica, which may be healthy: it may
 // still be joining, or it may lead a majority that has lost its keys.
-const askDoctorText = "if the error persists, run lookupctl doctor on its machine first; " +
-	"only if doctor advises resetting the same replica, "
+const askDoctorText = "if the error persists, run lookupctl doctor on that replica's machine first; " +
+	"only if doctor advises resetting that replica, "
 
 // ErrUnauthenticated rejects a replica that does not hold the cluster's keys.
 var ErrUnauthenticated = errors.New(unauthenticatedText +
