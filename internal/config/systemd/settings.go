@@ -12,8 +12,8 @@ var (
 	// attemptedVariable matches the name and the value in a malformed assignment to one of our
 	// variables, unless that is inside a comment or a longer name.
 	attemptedVariable = regexp.MustCompile(`^[^#]*?\b` + envPrefix + `(\w+)[\s\x{a0}:=]*(.*)`)
-	// isSlashComment allows for quotes and invisible characters before the slashes.
-	isSlashComment = regexp.MustCompile(`^[^\w\s]*//`).MatchString
+	// isSlashComment allows for dashes, backslashes, quotes and non-ASCII characters before the slashes.
+	isSlashComment = regexp.MustCompile(`^[-\\'"\x60\x7f-\x{10ffff}]*//`).MatchString
 
 	trailingComment = regexp.MustCompile(`\s[#;].*`)
 	isSettingName   = regexp.MustCompile(`^(--?[a-z]|` + envPrefix + `)`).MatchString
