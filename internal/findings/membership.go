@@ -106,9 +106,9 @@ func (c *checker) checkUnknownReplicas() {
 			" with the address of a member of that cluster: `lookupctl join ADDRESS`"
 		if s.Registry.Topics+s.Registry.Producers > 0 {
 			// A replica with data does not join another cluster.
-			do = fmt.Sprintf("to keep the topics on %[1]s, make the other replicas join %[1]s; "+
-				"only if you would rather keep the other cluster, %[2]s",
-				s.Name, c.resetAdvice(api.Member{ID: s.ID, Name: s.Name}))
+			do = fmt.Sprintf("either cluster may have the only copy of a channel, so %s; "+
+				"only after you have imported the topics of %s into the other cluster, %s",
+				MergeAdvice, s.Name, c.resetAdvice(api.Member{ID: s.ID, Name: s.Name}))
 		}
 		c.add(api.Finding{
 			Severity: api.Problem,

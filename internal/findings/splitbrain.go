@@ -55,9 +55,9 @@ func (c *checker) checkSplitBrain() {
 			What: fmt.Sprintf("%s was left behind in an old cluster: its former %s %s %s moved to a new cluster",
 				Replica, plural(len(names), "peer", "peers"), joinNames(names), plural(len(names), "has", "have")),
 			Why: c.impact(),
-			Do: fmt.Sprintf("%s must discard its old data before it can join the new cluster; %s; "+
-				`only if you created that cluster with "raftlookupd recover" or by migrating again, %s`,
-				self.Name, leaderCheckAdvice, c.resetAdvice(self)),
+			Do: fmt.Sprintf("%[1]s may have the only copy of a channel, so %[2]s; "+
+				"only after you have imported the topics of %[1]s into the new cluster, %[3]s",
+				self.Name, MergeAdvice, c.resetAdvice(self)),
 		})
 		return
 	}
@@ -67,9 +67,8 @@ func (c *checker) checkSplitBrain() {
 		What: "split brain with " + Replica +
 			`: "raftlookupd recover" or a repeated migration has split this cluster`,
 		Why: "the two clusters do not share changes, so a lookup may miss nsqds and topics",
-		Do: fmt.Sprintf("do not run recover again; "+
-			"to decide which cluster to keep, list the topics of each one: `lookupctl topics`; "+
-			"only if you keep the cluster that includes %s, %s",
-			self.Name, c.resetAdvice(api.Member{Name: joinNames(names)})),
+		Do: fmt.Sprintf("do not run recover again; either cluster may have the only copy of a channel, so %s; "+
+			"only after you have imported the topics of %s into the cluster that includes %s, %s",
+			MergeAdvice, joinNames(names), self.Name, c.resetAdvice(api.Member{Name: joinNames(names)})),
 	})
 }

@@ -37,7 +37,9 @@ func TestLeftBehind(t *testing.T) {
 	found := Diagnose(f).Findings
 	if len(found) != 2 ||
 		!strings.Contains(found[0].What, "left behind in an old cluster: its former peer r2 has moved") ||
-		!strings.Contains(found[0].Do, "on r1 to move the data aside") || found[1].What != "r3 is down" {
+		!strings.HasPrefix(found[0].Do, "r1 may have the only copy of a channel, so merge the clusters") ||
+		!strings.Contains(found[0].Do, "the topics of r1 into the new cluster, run this on r1 to move the data") ||
+		found[1].What != "r3 is down" {
 		t.Errorf("%+v", found)
 	}
 }

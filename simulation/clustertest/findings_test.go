@@ -43,7 +43,8 @@ func TestRecoverOnTwoSurvivorsIsASplitBrain(t *testing.T) {
 			r.Flags = []string{"-bootstrap-expect=3"} // Without -join.
 			w.launch(r)
 		}
-		w.awaitReport(survivors[0], "split_brain", "split brain with r2:")
+		w.awaitReport(survivors[0], "split_brain", "split brain with r2:", "so merge the clusters",
+			"imported the topics of r2 into the cluster that includes r1, run this on r2")
 		w.awaitReport(survivors[1], "split_brain", "split brain with r1:")
 
 		// An unrelated cluster at the same address is not a split brain.

@@ -232,13 +232,15 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 			return func() { _ = at.command("/cluster/remove?name=" + name) }
 		}
 	}
+	// A merge ends with the reset of every replica outside the cluster that the operator keeps.
+	offersReset := offers("&& mv ") || offers("move the files out of its data path") || offers(findings.MergeAdvice)
 	for _, n := range g.nodes {
 		// A split brain names the other side, but the operator decides which side to keep.
 		aboutItself := len(f.Where) == 0 || f.Kind == findings.SplitBrain
 		concerned := slices.Contains(f.Where, n.Name()) || (aboutItself && n == at)
 		switch {
 		case !concerned:
-		case n.needsReset() && (offers("&& mv ") || offers("move the files out of its data path")):
+		case n.needsReset() && offersReset:
 			return n.reset
 		case n.needsAddress() && offers("`lookupctl join ADDRESS`") && len(g.members()) > 0:
 			address := pick(g.Rand, g.members()...).GossipAddress()

@@ -64,7 +64,8 @@ func (m *Membership) callerCondition() (condition findings.Condition, ok bool) {
 	address := findings.Quote(cmp.Or(c.hello.Gossip, "ADDRESS"))
 	cure := "run this on " + findings.Replica + ": `lookupctl join " + address + "`"
 	if m.canRestartBlank() != nil {
-		cure = "set its -join to " + address + ", and run this on it to move its data aside: " +
+		cure = findings.MergeAdvice + "; only after you have imported the topics of " + findings.Replica +
+			" into that cluster, set its -join to " + address + ", and run this on it to move its data aside: " +
 			findings.ResetCommand(m.dataPath())
 	}
 	condition = findings.Condition{
@@ -80,10 +81,7 @@ func (m *Membership) callerCondition() (condition findings.Condition, ok bool) {
 	if len(m.JoinAddresses) > 0 && m.canRestartBlank() != nil {
 		condition.Why = "a replica may have started with the data of an earlier cluster, as in a repeated migration, " +
 			"and each cluster lists only its own nsqds and topics"
-		condition.Do = ifInherited + "otherwise compare the web consoles of both replicas to see which cluster " +
-			"has a leader and the current topics; " +
-			"stop each replica of the outdated cluster, " + findings.MoveDataFiles +
-			" and start it again"
+		condition.Do = ifInherited + "otherwise " + findings.MergeAdvice
 	}
 	return condition, true
 }

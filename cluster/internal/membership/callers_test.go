@@ -59,13 +59,15 @@ func TestCallersAreReported(t *testing.T) {
 	}
 }
 
-// In a repeated migration, it is the caller that has the outdated data.
+// A merge always comes first. In a repeated migration, it is the caller that has the outdated data.
 func TestResetIsOfferedOnlyWithoutJoin(t *testing.T) {
 	for _, join := range [][]string{nil, {"x:4163"}} {
 		r := New(newReplica(t, nil, own, "z").Config)
 		r.JoinAddresses = join
 		r.NoteCaller(port.Peer{Cluster: "theirs"}, peers.Hello{Seeks: "me"})
-		if got, ok := r.callerCondition(); !ok || strings.Contains(got.Do, "systemctl stop") != (join == nil) {
+		got, _ := r.callerCondition()
+		_, afterMerge, merges := strings.Cut(got.Do, "merge the clusters")
+		if !merges || strings.Contains(afterMerge, "systemctl stop") != (join == nil) {
 			t.Errorf("-join %q: %s", join, got.Do)
 		}
 	}

@@ -96,7 +96,7 @@ func TestAloneDespiteJoin(t *testing.T) {
 	r.sees(gossip.Meta{ID: "z", Cluster: "theirs"})
 	check("another cluster is seen", "to join that one: lookupctl join ADDRESS")
 	r.hasTopic(t)
-	check("it has a topic", "save it with lookupctl snapshot save")
+	check("it has a topic", "lead to another cluster: correct -join, or merge the clusters")
 	r.JoinAddresses = nil
 	check("without -join", "")
 	if with := newReplica(t, nil, own, "z"); with.JoinsOtherCluster() != "" {

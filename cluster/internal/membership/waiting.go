@@ -63,14 +63,14 @@ func (s situation) waitsFor() string {
 			"a key rotation, " + findings.MoveDataFiles + " and start it again"
 	case s.removed:
 		return "it was removed from its cluster, and is waiting for the leader to add it again; " +
-			"to join another cluster, run lookupctl leave first, or stop it and " + findings.MoveDataFiles
+			"to join another cluster, run lookupctl leave first; if its own cluster is gone, " + findings.MergeAdvice
 	case !s.seesOther:
 		return ""
 	case !s.hasLeader:
 		return fmt.Sprintf(
 			"it has no leader, and the replicas that it sees belong to another cluster; "+
-				"if its own cluster (%.8s…) is gone, %s and start it again",
-			s.cluster, findings.MoveDataFiles)
+				"if its own cluster (%.8s…) is gone, %s",
+			s.cluster, findings.MergeAdvice)
 	}
 	return s.joinsOther
 }
@@ -96,8 +96,8 @@ func (m *Membership) FoundLeader() bool { return m.waiting.Load().foundLeader }
 // do.
 func (m *Membership) wrongCluster() string {
 	how := "to join that one: lookupctl join ADDRESS"
-	if err := m.canRestartBlank(); err != nil {
-		how = err.Error()
+	if m.canRestartBlank() != nil {
+		how = "correct -join, or " + findings.MergeAdvice
 	}
 	return fmt.Sprintf(
 		"it is the only replica of its own cluster, %.8s…, and its -join addresses lead to another cluster: %s",

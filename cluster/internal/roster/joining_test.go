@@ -65,7 +65,7 @@ func TestNewReplicas(t *testing.T) {
 		},
 		"of another cluster": {
 			arrives:  saying(func(m *gossip.Member) { m.Cluster = "theirs" }),
-			rejected: "it belongs to another cluster, theirs…",
+			rejected: "leads to the wrong one, or merge the clusters",
 		},
 		"of the cluster that this one is to join": {
 			arrives: func(t *testing.T, l *leading) {

@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
@@ -103,6 +104,6 @@ func (l *Leader) foreign(m gossip.Member) string {
 	if why := l.Membership.JoinsOtherCluster(); why != "" {
 		return fmt.Sprintf("it belongs to another cluster, %.8s…; this replica is waiting: %s", m.Cluster, why)
 	}
-	return fmt.Sprintf("it belongs to another cluster, %.8s…, not to %.8s…: its -join addresses are wrong, "+
-		"or it needs a new data path", m.Cluster, l.Data.Cluster())
+	return fmt.Sprintf("it belongs to another cluster, %.8s…, not to %.8s…: "+
+		"correct the -join that leads to the wrong one, or %s", m.Cluster, l.Data.Cluster(), findings.MergeAdvice)
 }

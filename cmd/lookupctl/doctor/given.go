@@ -58,6 +58,6 @@ func (c *Cluster) whyOutside(g Given) []Finding {
 		Where:    []string{g.Status.Name},
 		What:     g.Status.Name + " at " + g.Address + " is not in the same cluster as " + c.Status.Name,
 		Why:      "the clusters have separate registries, and a command may reach either one",
-		Do:       "correct --addr, or merge the clusters as docs/emergencies.md describes for a split brain",
+		Do:       "correct --addr, or " + findings.MergeAdvice,
 	}}
 }
