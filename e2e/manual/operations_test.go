@@ -1,6 +1,8 @@
 package manual
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -106,6 +108,40 @@ func TestResizing(t *testing.T) {
 	s.on("lookup5").fails(1, "systemctl is-active raftlookupd")
 	s.admin.run(replace(t, remove[0]+remove[1], "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
+}
+
+// lookup1 has the only copy of the declared topics, and the operator sends join to it instead of the new replica.
+func TestGrowingAfterAReversedJoin(t *testing.T) {
+	s := newSite(t)
+	for _, name := range replicas {
+		s.on(name).run(installSteps(t).install)
+		s.on(name).addSettings("RAFTLOOKUPD_RAFT_TIMEOUT=1s\n")
+		s.start(name)
+		s.awaitVoters(name)
+	}
+	s.on("nsqd1").startService("nsqd", "nsqd -lookupd-tcp-address lookup1:4160")
+	s.createOrders("nsqd1")
+	s.declareTopics("lookup1")
+	declared := strings.Join(s.declared.unused, " ")
+	checkMessages := s.publish("nsqd1")
+
+	// lookup1 refuses first as a standalone replica, and then as one of two.
+	firstCommand := regexp.MustCompile(`JOIN_REFUSED.*?(lookupctl [^;]*)`)
+	for i, name := range replicas[1:] {
+		refusal := s.admin.run("! lookupctl --addr lookup1 join " + name + " 2>&1")
+		advice := firstCommand.FindStringSubmatch(refusal)
+		if advice == nil {
+			t.Fatalf("join advises no command: %s", refusal)
+		}
+		s.admin.run(replace(t, advice[1], "NEW_REPLICA", name))
+		s.awaitVoters(replicas[:i+2]...)
+	}
+
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.prints("for t in "+declared+"; do lookupctl --addr lookup3 channels $t; done | grep -cx kept",
+		fmt.Sprint(len(s.declared.unused)))
+	s.publishFirst()
+	checkMessages()
 }
 
 func TestRunningAReader(t *testing.T) {

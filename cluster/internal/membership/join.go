@@ -150,20 +150,24 @@ type holdings struct {
 
 // check returns a permanent error if there is anything to lose.
 func (h holdings) check() error {
+	// This advice comes first, because the operator may have sent join to the existing cluster by mistake.
+	reverse := "to add a new replica to " + h.name + "'s cluster, reverse the command, " +
+		"as in lookupctl --addr NEW_REPLICA join " + h.name
 	switch {
 	case h.servers > 1:
 		return api.Errorf(api.ErrRejected,
-			"replica %s is part of cluster %.8s… of %d replicas: run lookupctl leave first",
-			h.name, h.cluster, h.servers)
+			"replica %[1]s is part of cluster %.8[2]s… of %[3]d replicas: %[4]s; to combine two clusters, %[5]s; "+
+				"only to take %[1]s out of its cluster and erase its data, run lookupctl leave with the same --addr",
+			h.name, h.cluster, h.servers, reverse, findings.MergeAdvice)
 	case h.servers == 0 && h.cluster != "":
 		return api.Errorf(api.ErrRejected,
 			"replica %s was added to cluster %.8s…, and has not received its log yet: "+
 				"run lookupctl leave first, or stop it and %s", h.name, h.cluster, findings.MoveDataFiles)
 	case h.topics > 0 || h.producers > 0 || h.sessions > 0 || h.unapplied:
 		return api.Errorf(api.ErrRejected,
-			"replica %s would lose its own registry of %d topics and %d producers: "+
-				"save it with lookupctl snapshot save, then stop it, %s, and start it again with -join",
-			h.name, h.topics, h.producers, findings.MoveDataFiles)
+			"replica %[1]s would lose its own registry of %[2]d topics and %[3]d producers: %[4]s; "+
+				"to move %[1]s into the other cluster, %[5]s",
+			h.name, h.topics, h.producers, reverse, findings.MergeAdvice)
 	}
 	return nil
 }

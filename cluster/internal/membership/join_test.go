@@ -36,10 +36,10 @@ func TestHoldings(t *testing.T) {
 		"alone and empty":        {holdings{servers: 1}, ""},
 		"part of nothing":        {holdings{}, ""},
 		"added, with no log yet": {holdings{cluster: "c"}, "has not received its log"},
-		"others are in":          {holdings{servers: 2}, "run lookupctl leave first"},
+		"others are in":          {holdings{servers: 2}, "for a split brain; only to take"},
 		"a topic":                {holdings{servers: 1, topics: 1}, "1 topics and 0 producers"},
 		"a producer":             {holdings{servers: 1, producers: 1}, "0 topics and 1 producers"},
-		"a session":              {holdings{servers: 1, sessions: 1}, "its own registry"},
+		"a session":              {holdings{servers: 1, sessions: 1}, "merge the clusters"},
 		"a change on its way":    {holdings{servers: 1, unapplied: true}, "its own registry"},
 	} {
 		err := c.holdings.check()
