@@ -46,7 +46,8 @@ func (p *program) remove(ctx context.Context, name, id string, force bool) error
 		return err
 	}
 	if nsqds, err := p.client.Nsqds(ctx); err == nil && len(nsqds) > 0 {
-		p.out.Note("nsqds may still list the removed replica as a lookupd; to update them, run: %s",
+		p.out.Note("nsqds may still list the removed replica as a lookupd; only if they use no other cluster, "+
+			"no nsqlookupd and no load balancer, replace all their lookupd addresses: %s",
 			p.pastable("lookupctl enroll --all"))
 	}
 	return p.out.Show(Removed{name, t.ID}, func(pg *output.Page) {
