@@ -127,14 +127,70 @@ func TestRecoveringFromASurvivorOutsideJoin(t *testing.T) {
 	s.publishFirst()
 }
 
+// mergeSteps returns the blocks that list the clusters, and that copy the topics into lookup1's.
+func mergeSteps(t *testing.T) (list, copyTopics string) {
+	t.Helper()
+	blocks := steps(t, "docs/emergencies.md#split-brain-merging-two-clusters", 2)
+	return blocks[0], blocks[1]
+}
+
+// emptyTogether stops the replicas, and then starts each with an empty data path.
+func (s *site) emptyTogether(names ...string) {
+	s.t.Helper()
+	for _, name := range names {
+		s.on(name).run("systemctl stop raftlookupd")
+	}
+	for _, name := range names {
+		s.on(name).run(steps(s.t, "docs/emergencies.md#losing-a-replica", 2)[0])
+	}
+}
+
+// Two machines are reinstalled, and start before they have their settings. lookup3 then has the last copy
+// of the declared topics, but no leader, so the cluster to keep is one that lacks them.
+func TestMergingWithTheLastCopy(t *testing.T) {
+	s := newCluster(t)
+	checkMessages := s.publish("nsqd1")
+	s.admin.run("lookupctl channel create invoices archive billing")
+	s.admin.prints("lookupctl --addr lookup3 channels invoices", "archive billing")
+	reinstalled := []string{"lookup1", "lookup2"}
+	for _, name := range reinstalled {
+		s.on(name).run("cp /etc/default/raftlookupd settings")
+		s.on(name).write("/etc/default/raftlookupd", "RAFTLOOKUPD_RAFT_TIMEOUT=1s\n")
+	}
+	s.emptyTogether(reinstalled...)
+	s.admin.eventually("lookupctl --addr lookup1 channel create refunds audit")
+	s.admin.eventually("lookupctl --addr lookup2 channel create returns ledger")
+	s.admin.eventually(`lookupctl --addr lookup3 -o json status |
+		jq -e '.findings[] | select(.what | contains("left behind")) | .do | split(";")[0] | contains("merge")'`)
+
+	list, copyTopics := mergeSteps(t)
+	s.admin.prints("{\n"+list+`} | jq -s '(map(.cluster_id) | unique | length), .[].leader' -c`,
+		`3 "lookup1" "lookup2" ""`)
+	for _, name := range reinstalled {
+		s.on(name).run("cp settings /etc/default/raftlookupd")
+	}
+	s.on("lookup1").run("systemctl restart raftlookupd")
+	s.admin.eventually("curl -fsS lookup1:4161/readyz")
+	s.admin.follow(copyTopics)
+	s.emptyTogether("lookup2", "lookup3")
+
+	s.awaitVoters(replicas...)
+	s.awaitOrders(replicas, "nsqd1")
+	s.admin.prints("for t in invoices refunds returns; do lookupctl --addr lookup3 channels $t; done",
+		"archive billing audit ledger")
+	s.publishFirst()
+	checkMessages()
+}
+
 // The old majority comes back after a recovery, and both clusters accept a write.
 func TestEndingASplitBrain(t *testing.T) {
 	t.Parallel()
-	copyTopics := step(t, "docs/emergencies.md#split-brain-after-a-recovery")
+	_, copyTopics := mergeSteps(t)
 	t.Run("plain", func(t *testing.T) { testEndingASplitBrain(t, newCluster(t), copyTopics) })
 	t.Run("secured", func(t *testing.T) {
 		harness.Long(t)
-		testEndingASplitBrain(t, newSecureCluster(t), replace(t, copyTopics, "--from ", "--from https://"))
+		overTLS := replace(t, copyTopics, "lookup2", "https://lookup2", "lookup3", "https://lookup3")
+		testEndingASplitBrain(t, newSecureCluster(t), overTLS)
 	})
 }
 
@@ -156,13 +212,7 @@ func testEndingASplitBrain(t *testing.T, s *site, copyTopics string) {
 	s.admin.eventually(findingKinds + " | grep split_brain")
 
 	s.admin.follow(copyTopics)
-	for _, name := range others {
-		s.on(name).run("systemctl stop raftlookupd")
-	}
-	for _, name := range others {
-		s.on(name).run("echo RAFTLOOKUPD_JOIN=lookup1 >>/etc/default/raftlookupd")
-		s.on(name).run(steps(t, "docs/emergencies.md#losing-a-replica", 2)[0])
-	}
+	s.emptyTogether(others...)
 	s.awaitVoters(replicas...)
 	s.awaitOrders(replicas, "nsqd1")
 	s.admin.prints("for t in invoices refunds; do lookupctl --addr lookup3 channels $t; done", "archive audit")
