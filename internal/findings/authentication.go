@@ -111,6 +111,11 @@ func (c *checker) addRejected(kind string, culprits []api.Member) {
 	} else {
 		f.What = Replica + plural(n, " has different cluster keys than its peers", " have different cluster keys")
 		f.Do = c.checkedResetAdvice(toReset)
+		if c.leader == "" {
+			// Without the missing voter's keys to compare, toReset may be the healthy replica.
+			f.Do = "if a voter is down, reset nothing: start that voter and run doctor again, " +
+				"which may then name another replica; otherwise " + f.Do
+		}
 	}
 	c.add(f)
 }

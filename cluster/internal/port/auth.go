@@ -31,7 +31,7 @@ const noKeysText = unauthenticatedText + ": the replica that logs this lacks the
 // errKeysDiffer is the dialer's version of ErrUnauthenticated. The dialer cannot tell which side
 // has the outdated keys.
 var errKeysDiffer = errors.New(unauthenticatedText + ", because it and this replica have different keys: " +
-	"stop the one that missed the key rotation, " + findings.MoveDataFiles + " and start it again")
+	"if the error persists, run lookupctl doctor on both machines, and reset a replica only if doctor advises it")
 
 // claim is the statement that both sides of a connection sign with the cluster's keys. Its random
 // challenges prevent a recorded signature from being replayed.

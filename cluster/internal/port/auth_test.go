@@ -47,7 +47,7 @@ func TestAuthentication(t *testing.T) {
 
 // A healthy replica can be rejected too, so a rejection alone must not lead to a reset.
 func TestRejectionsAdviseDoctorBeforeAReset(t *testing.T) {
-	for _, text := range []string{ErrUnauthenticated.Error(), noKeysText} {
+	for _, text := range []string{ErrUnauthenticated.Error(), noKeysText, errKeysDiffer.Error()} {
 		beforeReset, _, _ := strings.Cut(text, "stop ")
 		if !strings.Contains(beforeReset, "if the error persists, run lookupctl doctor") {
 			t.Errorf("doctor does not come first in %q", text)
