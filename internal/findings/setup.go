@@ -32,9 +32,7 @@ func (c *checker) checkVoterCount() {
 	// but no finding.
 	n := c.voting.Voters
 	if f, wrong := NumberOfVoters(n); wrong && n > 1 {
-		if seed := c.Status.Addresses.Gossip; seed != "" {
-			f.Do += fmt.Sprintf(" by running this on another machine: `raftlookupd -join %s`", seed)
-		}
+		f.Do += ", as docs/operations.md describes"
 		c.add(f)
 	}
 }
