@@ -126,6 +126,13 @@ func (r *Replica) address(field *string) string {
 	return net.JoinHostPort(r.Name(), port)
 }
 
+// RaftTimeout returns the -raft-timeout with which the daemon was last started.
+func (r *Replica) RaftTimeout() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.config.RaftTimeout
+}
+
 // Log returns everything that the replica's daemons have logged.
 func (r *Replica) Log() string {
 	r.mu.Lock()

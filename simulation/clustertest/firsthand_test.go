@@ -186,13 +186,7 @@ func TestReplicaThatCannotSendKeepsNoNsqdListed(t *testing.T) {
 // other replicas become outdated. That is no reason to declare those lost.
 func TestReplicaWithAnOutdatedReportIsNotLost(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.AddCluster("r", 3, recommended, "-raft-timeout=10s")
-		for _, r := range c {
-			w.Must(r.Start())
-		}
-		// The first election alone takes up to two timeouts, which is as long as startCluster waits.
-		w.AwaitWithin(time.Minute, "the cluster forms", c.Healthy)
-		w.awaitKeys(c)
+		c := w.startCluster(3, recommended, "-raft-timeout=10s")
 		w.connectToAll(c, 1, "REGISTER orders")
 		dead := follower(c)
 		dead.PowerCut()

@@ -66,8 +66,14 @@ func (w *world) startCluster(size int, flags ...string) cluster {
 
 // form is like startCluster for replicas that are already installed.
 func (w *world) form(c cluster) cluster {
-	w.start(c...)
-	w.awaitStatus(c[0], "the newest log format is in force", func(s api.Status) bool {
+	var timeout time.Duration
+	for _, r := range c {
+		w.Must(r.Start())
+		timeout = max(timeout, r.RaftTimeout())
+	}
+	// Raft waits for up to twice its timeout before the first election.
+	limit := 2*timeout + simulation.Patience
+	w.awaitStatusWithin(limit, c[0], "the newest log format is in force", func(s api.Status) bool {
 		return s.Registry.EntryFormat == fsm.MaxFormat
 	})
 	w.Await("the cluster forms", c.Healthy)
