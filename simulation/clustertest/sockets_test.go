@@ -68,9 +68,11 @@ func TestConnectionsOfAVanishedPeerAreClosed(t *testing.T) {
 		c := w.startCluster(3)
 		w.commitAtEach(c)
 		leader, vanished := c.AwaitLeader(), follower(c)
-		// TCP sends no keepalives while it retransmits, so no response may be on its way at the power cut.
+		// TCP sends no keepalives while it retransmits, so the leader must have nothing left to send at the
+		// power cut. That includes the FIN for a spare connection on which no request has arrived. The pause
+		// outlasts the timeouts of the leader's RPC server, and the peer's kernel still acknowledges.
 		vanished.Pause()
-		time.Sleep(time.Second)
+		time.Sleep(11 * time.Second)
 		vanished.PowerCut()
 		if !w.Net.HalfOpen(leader.Machine, clusterPort, vanished.Machine) {
 			w.Fatalf("the leader has no connection from %s", vanished)
