@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadership"
@@ -292,16 +293,67 @@ func TestVoterDoesNotCampaignAgainstACandidate(t *testing.T) {
 	})
 }
 
-// hashicorp/raft can reject every entry forever after a transfer; see leadership.transferWatch.
+// The target of a transfer dies while it catches up. That ends the first transfer to it, but a second
+// one never ends; see leadership.transferWatch.
 func TestLeaderWithAStuckTransferExits(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
-		r := w.startCluster(1)[0]
-		w.Await("the replica exits", func() error {
-			r.Coordinator().ObserveProposal(raft.ErrLeadershipTransferInProgress)
-			if err := w.daemon(r).Err(); err == nil || !strings.Contains(err.Error(), "transfer has been stuck") {
-				return fmt.Errorf("its error is %w", err)
-			}
-			return nil
+	for name, test := range map[string]struct {
+		transfers int
+		exits     bool
+	}{
+		"one transfer":  {1, false},
+		"two transfers": {2, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				w.startCluster(3)
+				leader, to := w.leader(), w.follower()
+				w.catchUpSlowly(leader, to)
+				for i := range test.transfers {
+					if i > 0 {
+						time.Sleep(raftnet.Timeout + raftnet.MaxRetryDelay) // The leader refuses an earlier retry.
+					}
+					if err := leader.Coordinator().TransferTo(t.Context(), to.ID()); err == nil {
+						t.Fatal("leadership was handed over")
+					}
+				}
+				w.daemon(to).Kill()
+
+				daemon := w.daemon(leader)
+				_ = daemon.Post("/topic/create?topic=during") // The watch needs a proposal to observe.
+				time.Sleep(10 * time.Second)
+				if test.exits {
+					if err := daemon.Err(); err == nil || !strings.Contains(err.Error(), "transfer has been stuck") {
+						t.Fatalf("the leader's error is %v", err)
+					}
+					w.startAgain(leader)
+				}
+				w.Await("writes resume", func() error { return daemon.Post("/topic/create?topic=after") })
+			})
 		})
+	}
+}
+
+// catchUpSlowly keeps Raft's replication to a follower in one round for three seconds. Each request is
+// small and fast enough that the transport does not report the follower as busy.
+func (w *world) catchUpSlowly(leader, follower *cluster.Replica) {
+	const requests, entriesPerRequest, delay = 5, 256, 600 * time.Millisecond
+	w.starve(follower)
+	var appended errgroup.Group
+	for range requests * entriesPerRequest {
+		appended.Go(func() error { return leader.Raft().Barrier(0).Error() })
+	}
+	w.Must(appended.Wait())
+	w.drop(func(m message) bool {
+		if m.isTo(follower) && m.replicates() {
+			time.Sleep(delay)
+		}
+		return false
 	})
+	w.Await("replication resumes", func() error {
+		if leader.Transport().Busy(follower.ID()) {
+			return errors.New("the follower is busy")
+		}
+		return nil
+	})
+	time.Sleep(delay) // The retried request was the end of the previous round.
 }

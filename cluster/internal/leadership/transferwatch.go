@@ -14,10 +14,12 @@ import (
 // transferWatch shuts this replica down if a leadership transfer never finishes. The watch also
 // remembers the last transfer that failed.
 //
-// The watch works around hashicorp/raft issue 696: if the leader steps down during a transfer, Raft
-// may consider the transfer to be in progress forever. When that replica leads again, it rejects
-// every entry until its process exits. No test reproduces the issue; TestTransferWatch shows when
-// the watch fires.
+// hashicorp/raft hands a transfer to the target's replication goroutine through a channel that holds
+// one request (leadershipTransfer in raft.go). A transfer that times out can leave its request there.
+// The next transfer to that target then blocks on the send, which has no timeout, and Raft rejects
+// every entry until the goroutine reads the channel. That never happens if the target has died,
+// because the transport retries for as long as this replica leads, or if the leader has stepped down
+// (hashicorp/raft issue 696). TestLeaderWithAStuckTransferExits reproduces the first case.
 type transferWatch struct {
 	// call is the timeout of one Raft RPC.
 	call time.Duration
@@ -56,8 +58,9 @@ func (w *transferWatch) noteFailure(id string) {
 }
 
 // retry returns how long to wait before transferring leadership to a replica again after a failed
-// transfer. After that time, Raft's replication goroutine has either handled the failed transfer or
-// is backing off.
+// transfer. After that time, Raft's replication goroutine has usually handled the failed transfer or
+// is backing off. No wait guarantees that: while new entries arrive, the goroutine chooses at random
+// between them and the transfer.
 func (w *transferWatch) retry() time.Duration { return w.call + raftnet.MaxRetryDelay }
 
 // failedRecently reports whether the last failed transfer was to the given replica and happened
