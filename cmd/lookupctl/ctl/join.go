@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -78,6 +79,11 @@ func (p *program) join(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	// The replica recognizes ADDRESS by its list of members, even if another cluster now runs there.
+	if names := outOfContact(s.Members); j.already && len(names) > 0 {
+		p.out.Note("%s has no contact with %s, and join has not changed that; a replica that is running may be in "+
+			"another cluster, so run 'lookupctl doctor' with every replica in --addr", s.Name, strings.Join(names, ", "))
+	}
 	document := Joined{
 		Name:      s.Name,
 		ID:        s.ID,
@@ -95,6 +101,18 @@ func (p *program) join(ctx context.Context, args []string) error {
 		pg.Line("%s %s in cluster %s, which has %s",
 			s.Name, does, output.OrDash(s.ClusterID), findings.Count(s.Voting.Voters, "voter"))
 	})
+}
+
+// outOfContact returns the names of the voters and readers that fail to respond as members of their cluster.
+// It omits those that a starting replica has yet to try.
+func outOfContact(members []api.Member) (names []string) {
+	for _, m := range members {
+		if m.Role != api.RoleNone &&
+			(m.Health == api.HealthUnresponsive || m.Health == api.HealthGone || m.Health == api.HealthOtherCluster) {
+			names = append(names, findings.DisplayName(m))
+		}
+	}
+	return names
 }
 
 // joinRun holds the state of the join command.

@@ -24,6 +24,15 @@ func TestJoin(t *testing.T) {
 			"POST /cluster/join?address=h%3A4163": ok(`{"message":"JOINING"}`),
 		}
 	}
+	// withOthers serves a status whose members are r4 and the others, and responds to the join with message.
+	withOthers := func(message string, others ...string) routes {
+		members := `,"members":[{"name":"r4","role":"voter","health":"healthy"},` + strings.Join(others, ",") + `]`
+		return routes{
+			"GET /cluster/status": inOrder(blank, statusOfR4("4", "c1", "voter", members)),
+			"POST /cluster/join":  ok(`{"message":"` + message + `"}`),
+		}
+	}
+	const gone = `{"name":"r1","role":"voter","health":"gone"}`
 	const nonVoter, votes = "added as non-voter\n", "r4 is a voter in cluster c1, which has 2 voters\n"
 	for _, c := range []struct {
 		name           string
@@ -66,6 +75,18 @@ func TestJoin(t *testing.T) {
 			routes{"GET /cluster/status": inOrder(statusOfR4("4", "c1", "reader", ""),
 				statusOfR4("4", "c1", "voter", votersJSON)),
 				"POST /cluster/join": ok(`{"message":"MEMBER"}`)}, votes, "r4 is already a member\n"},
+		{"already, with members out of contact", withOthers("MEMBER", gone,
+			`{"name":"r2","role":"reader","health":"does not answer"}`,
+			`{"id":"33333333-3","role":"reader","health":"of another cluster"}`),
+			votes, "r4 is already a member\nr4 has no contact with 33333333, r1, r2, and join has not changed that; " +
+				"a replica that is running may be in another cluster, " +
+				"so run 'lookupctl doctor' with every replica in --addr\n"},
+		{"already, beside starting members and a stranger", withOthers("MEMBER",
+			`{"name":"r1","role":"voter","health":"not seen"}`,
+			`{"name":"r2","role":"reader","health":"is catching up"}`,
+			`{"name":"r3","role":"none","health":"of another cluster"}`),
+			votes, "r4 is already a member\n"},
+		{"in place of a dead member", withOthers("JOINING", gone), votes, "contacted h:4163\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			lookupctl(t, serve(t, c.routes), "join", "h:4163").want(t, 0, c.stdout, c.stderr)
