@@ -35,7 +35,7 @@ func (w *world) reset(r replica) {
 
 // checkClones clones three machines from an image in which a replica has run with imageFlags. Each clone
 // must report that, and the advice must work on one machine after the other.
-func (w *world) checkClones(imageFlags, cloneFlags []string) {
+func (w *world) checkClones(imageFlags, cloneFlags []string, advice string) {
 	image := w.AddReplica("image", imageFlags...)
 	w.launch(image)
 	time.Sleep(time.Second)
@@ -48,7 +48,7 @@ func (w *world) checkClones(imageFlags, cloneFlags []string) {
 	}
 	w.launch(c...)
 	for _, r := range c {
-		w.awaitProblem(r, "several machines run the same replica", "cd "+r.DataPath())
+		w.awaitProblem(r, "several machines run the same replica", advice, "cd "+r.DataPath())
 	}
 	w.checkError(join(c[1], "r1"), "copies of the data path")
 	for _, r := range slices.Backward(c) {
@@ -59,12 +59,15 @@ func (w *world) checkClones(imageFlags, cloneFlags []string) {
 }
 
 func TestMachinesClonedFromAnImage(t *testing.T) {
-	inPlainAndTLS(t, func(w *world, flags ...string) { w.checkClones(nil, append(flags, "-join=r1,r2,r3")) })
+	const imports = "as in lookupctl --addr KEPT import --from OTHER1,OTHER2; only once that has succeeded, stop"
+	inPlainAndTLS(t, func(w *world, flags ...string) { w.checkClones(nil, append(flags, "-join=r1,r2,r3"), imports) })
 	t.Run("one join address", func(t *testing.T) {
-		simulate(t, func(w *world) { w.checkClones(nil, []string{"-join=r1"}) })
+		simulate(t, func(w *world) { w.checkClones(nil, []string{"-join=r1"}, imports) })
 	})
 	t.Run("image without a cluster", func(t *testing.T) {
-		simulate(t, func(w *world) { w.checkClones([]string{"-bootstrap-expect=3"}, []string{"-join=r1,r2,r3"}) })
+		simulate(t, func(w *world) {
+			w.checkClones([]string{"-bootstrap-expect=3"}, []string{"-join=r1,r2,r3"}, "as it is; stop every other copy")
+		})
 	})
 }
 

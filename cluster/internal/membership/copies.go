@@ -100,11 +100,18 @@ func (m *Membership) Copied() string {
 	return "copies of the data path of " + m.Data.Name + " are running at " + strings.Join(addresses, ", ")
 }
 
-// copyCure tells the operator how to turn copies into separate replicas.
+// copyCure tells the operator how to turn copies into separate replicas. findings.MergeAdvice does not
+// apply, because its steps tell clusters apart by their IDs, which copies share.
 func (m *Membership) copyCure() string {
-	return "delete the files of the data path from the image (only " + findings.DataFiles + "); " +
-		"to keep the topics of one copy, leave that one as it is; " +
-		"run this on every other copy to move its data aside: " + findings.ResetCommand(m.dataPath())
+	// The command is not in backticks, because the console would put its own --addr first.
+	keep := "choose one copy to keep, and first import the topics of all others, " +
+		"as in lookupctl --addr KEPT import --from OTHER1,OTHER2; only once that has succeeded, "
+	if m.Data.Cluster() == "" { // Such copies have stored no topics, and have no leader for an import.
+		keep = "leave one copy as it is; "
+	}
+	// An emptied replica that meets a remaining copy may keep calling that copy's address, and never join.
+	return keep + "stop every other copy, and then run this on each of those to move its data aside: " +
+		findings.ResetCommand(m.dataPath()) + "; also delete those files, and no others, from the image"
 }
 
 func (m *Membership) copyCondition() (condition findings.Condition, ok bool) {
