@@ -101,8 +101,9 @@ func TestAFailedStepStopsTheProcedure(t *testing.T) {
 			continue
 		}
 		for _, block := range fenced.FindAllStringSubmatch(text, -1) {
-			// A loop that collects the machines that it missed must stop only on the current machine.
-			script := strings.ReplaceAll(block[1], `|| missed="$missed $h"`, "|| break")
+			// A loop that skips or collects the machines that it missed must stop only on the current machine.
+			script := strings.NewReplacer("|| continue", "|| break", `|| missed="$missed $h"`, "|| break").
+				Replace(block[1])
 			isRetry := strings.HasPrefix(strings.TrimSpace(script), "until ")
 			if strings.HasPrefix(strings.TrimSpace(block[0]), "```sh\n") && !isRetry {
 				found++
