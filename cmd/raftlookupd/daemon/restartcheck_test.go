@@ -9,10 +9,8 @@ import (
 )
 
 func TestAdviceForADamagedDataPath(t *testing.T) {
-	// Conditions truncates a text that is too long for a report, so the address is a long one.
-	const address = "raftlookupd-0.raftlookupd-headless.messaging.svc.cluster.local:4161"
-	saves := []string{"`lookupctl --addr https://" + address + " snapshot save FILE`", findings.MoveDataFiles,
-		"snapshot restore --force --topic '*' FILE with the same --addr"}
+	saves := []string{" lookupctl --addr HOST snapshot save FILE", findings.MoveDataFiles,
+		" lookupctl --addr HOST snapshot restore --force --topic '*' FILE, and again 30 s later"}
 	resyncs := []string{"the other replicas are healthy", findings.MoveDataFiles, "and start it again"}
 	for name, c := range map[string]struct {
 		servers map[string]bool
@@ -24,10 +22,10 @@ func TestAdviceForADamagedDataPath(t *testing.T) {
 		"one of two voters":       {map[string]bool{"me": true, "other": true}, resyncs},
 		"without a cluster":       {nil, resyncs},
 	} {
-		var reported findings.Conditions
+		var reported findings.Conditions // It truncates a text that is too long for a report.
 		reported.Set(findings.Condition{
 			Kind: findings.RestartBlocked,
-			Do:   dataPathAdvice(cluster.Inspection{ID: "me", Servers: c.servers}, address, true),
+			Do:   dataPathAdvice(cluster.Inspection{ID: "me", Servers: c.servers}),
 		})
 		advice := reported.Active()[0].Do
 		rest := advice
