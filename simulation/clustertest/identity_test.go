@@ -34,7 +34,7 @@ func (w *world) reset(r replica) {
 }
 
 // checkClones clones three machines from an image in which a replica has run with imageFlags. Each clone
-// must report that, and the advice must work on one machine after the other.
+// must report that with the given advice, and the clones must form a cluster once all have been reset.
 func (w *world) checkClones(imageFlags, cloneFlags []string, advice string) {
 	image := w.AddReplica("image", imageFlags...)
 	w.launch(image)
@@ -59,14 +59,14 @@ func (w *world) checkClones(imageFlags, cloneFlags []string, advice string) {
 }
 
 func TestMachinesClonedFromAnImage(t *testing.T) {
-	const imports = "as in lookupctl --addr KEPT import --from OTHER1,OTHER2; only once that has succeeded, stop"
+	const imports = "run lookupctl --addr KEPT import --from OTHER1,OTHER2, which needs read for all topics; only once"
 	inPlainAndTLS(t, func(w *world, flags ...string) { w.checkClones(nil, append(flags, "-join=r1,r2,r3"), imports) })
 	t.Run("one join address", func(t *testing.T) {
 		simulate(t, func(w *world) { w.checkClones(nil, []string{"-join=r1"}, imports) })
 	})
 	t.Run("image without a cluster", func(t *testing.T) {
 		simulate(t, func(w *world) {
-			w.checkClones([]string{"-bootstrap-expect=3"}, []string{"-join=r1,r2,r3"}, "as it is; stop every other copy")
+			w.checkClones([]string{"-bootstrap-expect=3"}, []string{"-join=r1,r2,r3"}, "the original; stop every")
 		})
 	})
 }

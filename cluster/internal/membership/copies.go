@@ -103,14 +103,15 @@ func (m *Membership) Copied() string {
 // copyCure tells the operator how to turn copies into separate replicas. findings.MergeAdvice does not
 // apply, because its steps tell clusters apart by their IDs, which copies share.
 func (m *Membership) copyCure() string {
-	// The command is not in backticks, because the console would put its own --addr first.
-	keep := "choose one copy to keep, and first import the topics of all others, " +
-		"as in lookupctl --addr KEPT import --from OTHER1,OTHER2; only once that has succeeded, "
-	if m.Data.Cluster() == "" { // Such copies have stored no topics, and have no leader for an import.
-		keep = "leave one copy as it is; "
+	// Every copy has the original's name, so the original could not rejoin a copy once it is emptied.
+	cure := "keep one copy, preferably the original; "
+	if m.Data.Cluster() != "" { // Otherwise the copies have stored no topics, and have no leader for an import.
+		// The command is not in backticks, because the console would put its own --addr first.
+		cure += "first run lookupctl --addr KEPT import --from OTHER1,OTHER2, which needs read for all topics; " +
+			"only once that has succeeded, "
 	}
 	// An emptied replica that meets a remaining copy may keep calling that copy's address, and never join.
-	return keep + "stop every other copy, and then run this on each of those to move its data aside: " +
+	return cure + "stop every other copy, and then run this on each of those to move its data aside: " +
 		findings.ResetCommand(m.dataPath()) + "; also delete those files, and no others, from the image"
 }
 
