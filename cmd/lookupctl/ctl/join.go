@@ -81,8 +81,9 @@ func (p *program) join(ctx context.Context, args []string) error {
 	}
 	// The replica recognizes ADDRESS by its list of members, even if another cluster now runs there.
 	if names := outOfContact(s.Members); j.already && len(names) > 0 {
-		p.out.Note("%s has no contact with %s, and join has not changed that; a replica that is running may be in "+
-			"another cluster, so run 'lookupctl doctor' with every replica in --addr", s.Name, strings.Join(names, ", "))
+		p.out.Note("%s has no contact with %s, and join has not changed that; "+
+			"if such a replica is running, it may be in another cluster, "+
+			"so run 'lookupctl doctor' with every replica in --addr", s.Name, strings.Join(names, ", "))
 	}
 	document := Joined{
 		Name:      s.Name,

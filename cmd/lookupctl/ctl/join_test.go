@@ -79,7 +79,7 @@ func TestJoin(t *testing.T) {
 			`{"name":"r2","role":"reader","health":"does not answer"}`,
 			`{"id":"33333333-3","role":"reader","health":"of another cluster"}`),
 			votes, "r4 is already a member\nr4 has no contact with 33333333, r1, r2, and join has not changed that; " +
-				"a replica that is running may be in another cluster, " +
+				"if such a replica is running, it may be in another cluster, " +
 				"so run 'lookupctl doctor' with every replica in --addr\n"},
 		{"already, beside starting members and a stranger", withOthers("MEMBER",
 			`{"name":"r1","role":"voter","health":"not seen"}`,
