@@ -141,16 +141,32 @@ func TestServeAfterClose(t *testing.T) {
 	}
 }
 
-// smallBuffers makes writes block after a few bytes if the peer does not read.
-type smallBuffers struct{ net.Listener }
+// pingListener accepts connections that write to a socket with a small buffer, but read a handshake and endless
+// PINGs from memory. The client cannot be relied on to send them: with a shrunken receive buffer, its kernel
+// drops the server's packets and the acknowledgments in them, which can leave the server waiting in a read.
+type pingListener struct{ net.Listener }
 
-func (l smallBuffers) Accept() (net.Conn, error) {
+func (l pingListener) Accept() (net.Conn, error) {
 	nc, err := l.Listener.Accept()
-	if tc, ok := nc.(*net.TCPConn); ok {
-		_ = tc.SetWriteBuffer(4096)
-		_ = tc.SetReadBuffer(4096)
+	if err != nil {
+		return nil, err
 	}
-	return nc, err
+	_ = nc.(*net.TCPConn).SetWriteBuffer(4096)
+	return &pingConn{Conn: nc, unread: magicV1 + identify(identifyBody)}, nil
+}
+
+type pingConn struct {
+	net.Conn
+	unread string
+}
+
+func (c *pingConn) Read(p []byte) (int, error) {
+	if c.unread == "" {
+		c.unread = "PING\n"
+	}
+	n := copy(p, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
 }
 
 func TestPeerThatStopsReadingOverTCP(t *testing.T) {
@@ -159,21 +175,9 @@ func TestPeerThatStopsReadingOverTCP(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &fakeReplica{opened: make(chan *fakeSession, 1)}
-	serve(t, Config{Open: r.open, writeTimeout: 50 * time.Millisecond}, smallBuffers{l})
-	nc := dialIdentified(t, l.Addr().String())
-	_ = nc.SetReadBuffer(4096)
-	session := <-r.opened
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() {
-		pings := []byte(strings.Repeat("PING\n", 1000))
-		for {
-			if _, err := nc.Write(pings); err != nil {
-				return
-			}
-		}
-	})
-	ends(t, session, "DETACH")
+	serve(t, Config{Open: r.open, writeTimeout: 50 * time.Millisecond}, pingListener{l})
+	_ = dial(t, l.Addr().String()).SetReadBuffer(4096)
+	ends(t, <-r.opened, "DETACH")
 }
 
 // A client that keeps sending after a fatal error is disconnected before lingerTimeout.
