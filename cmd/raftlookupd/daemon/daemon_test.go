@@ -18,7 +18,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/ports"
 )
 
-// What an nsqd registers over TCP is immediately visible over HTTP.
+// What an nsqd registers over TCP is visible over HTTP. TestReadYourWrites checks, in simulated
+// time, that a client need not wait for it.
 func TestRoundTrip(t *testing.T) {
 	r := start(t, testConfig(t, "r1"))
 	n, greeting := r.identified(4150)
@@ -27,6 +28,7 @@ func TestRoundTrip(t *testing.T) {
 	n.ok("REGISTER topic other")
 	n.ok("REGISTER second")
 	n.ok("PING")
+	r.awaitApplied()
 	for path, want := range map[string]string{
 		"/topics":               `{"topics":["second","topic"]}`,
 		"/channels?topic=topic": `{"channels":["channel","other"]}`,
@@ -41,6 +43,7 @@ func TestRoundTrip(t *testing.T) {
 		t.Error("the producer is not listed")
 	}
 	n.ok("UNREGISTER second")
+	r.awaitApplied()
 	if r.lists("second", 4150) {
 		t.Error("listed after UNREGISTER")
 	}
@@ -127,11 +130,14 @@ func TestTwoDaemons(t *testing.T) {
 	two, _ := b.identified(5150)
 	one.ok("REGISTER topic")
 	two.ok("REGISTER topic")
+	a.awaitApplied()
+	b.awaitApplied()
 	if !a.lists("topic", 4150) || a.lists("topic", 5150) || !b.lists("topic", 5150) || b.lists("topic", 4150) {
 		t.Error("the two daemons share a registry")
 	}
 	a.stopped()
 	two.ok("REGISTER more")
+	b.awaitApplied()
 	if !b.lists("more", 5150) {
 		t.Error("stopping the first daemon broke the second")
 	}
@@ -151,6 +157,7 @@ func TestRestartKeepsRegistrations(t *testing.T) {
 	n, _ = again.identified(4150)
 	n.ok("REGISTER other")
 	n.ok("PING")
+	again.awaitApplied()
 	if again.lists("topic", 4150) || !again.lists("other", 4150) {
 		t.Error("the nsqd's new session did not replace its old one")
 	}

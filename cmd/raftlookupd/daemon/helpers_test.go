@@ -88,6 +88,15 @@ func (r *running) await(what string, condition func() error) {
 	})
 }
 
+// awaitApplied waits until the nsqds' commands have been applied. A local read waits for them only
+// for 250 ms, which a commit can exceed on a busy machine.
+func (r *running) awaitApplied() {
+	r.t.Helper()
+	r.await("no change is pending", func() error {
+		return missing(r.scrape(), map[string]string{"raftlookupd_changes_pending": "0"})
+	})
+}
+
 // stopped stops the daemon, and fails the test unless it exits in time and without an error. It may
 // be called more than once.
 func (r *running) stopped() {

@@ -88,6 +88,7 @@ func TestMetrics(t *testing.T) {
 	n, _ := r.identified(4150)
 	n.ok("REGISTER greetings archive")
 	_ = n.say("REGISTER 1nval!d\n")
+	r.awaitApplied()
 	if code, _ := r.get("/lookup?topic=greetings"); code != http.StatusOK {
 		t.Errorf("lookup: %d", code)
 	}

@@ -31,6 +31,7 @@ func TestNetworksFile(t *testing.T) {
 	r := start(t, c)
 	n, _ := r.identified(4150)
 	n.ok("REGISTER t")
+	r.awaitApplied()
 	if _, body := r.get("/lookup?topic=t"); !strings.Contains(body, `"broadcast_address":"one","tcp_port":14150`) {
 		t.Errorf("lookup: %s", body)
 	}
