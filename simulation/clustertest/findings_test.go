@@ -144,7 +144,7 @@ func TestFilesThatWouldStopARestart(t *testing.T) {
 		w.awaitReport(r, "All is well")
 
 		w.write(filepath.Join(r.DataPath(), "replica.json"), "{")
-		w.awaitReport(r, "restart_blocked", "replica.json", "snapshot save FILE, where HOST is r1")
+		w.awaitReport(r, "restart_blocked", "replica.json", "snapshot save FILE, where URL is", "address of r1")
 
 		// Permissions do not apply to root, so make the directory unwritable by removing it.
 		w.Must(os.RemoveAll(filepath.Join(r.DataPath(), "snapshots")))

@@ -9,8 +9,8 @@ import (
 )
 
 func TestAdviceForADamagedDataPath(t *testing.T) {
-	saves := []string{" lookupctl --addr HOST snapshot save FILE", findings.MoveDataFiles,
-		" lookupctl --addr HOST snapshot restore --force --topic '*' FILE, and again 30 s later"}
+	saves := []string{" lookupctl --addr URL snapshot save FILE", findings.MoveDataFiles,
+		" lookupctl --addr URL snapshot restore --force --topic '*' FILE, and again 30 s later"}
 	resyncs := []string{"the other replicas are healthy", findings.MoveDataFiles, "and start it again"}
 	for name, c := range map[string]struct {
 		servers map[string]bool
