@@ -104,15 +104,15 @@ func (m *Membership) Copied() string {
 // apply, because its steps tell clusters apart by their IDs, which copies share.
 func (m *Membership) copyCure() string {
 	// Every copy has the original's name, so the original could not rejoin a copy once it is emptied.
-	cure := "keep one copy, preferably the original; "
+	cure := "keep one copy, preferably the original machine; "
 	if m.Data.Cluster() != "" { // Otherwise the copies have stored no topics, and have no leader for an import.
 		// The command is not in backticks, because the console would put its own --addr first.
-		cure += "first run lookupctl --addr KEPT import --from OTHER1,OTHER2, which needs read for all topics; " +
-			"only once that has succeeded, "
+		cure += "first run lookupctl --addr KEPT import --from OTHER1,OTHER2, " +
+			"which skips topics that it may not read without a token; only if that succeeds, "
 	}
 	// An emptied replica that meets a remaining copy may keep calling that copy's address, and never join.
-	return cure + "stop every other copy, and then run this on each of those to move its data aside: " +
-		findings.ResetCommand(m.dataPath()) + "; also delete those files, and no others, from the image"
+	return cure + "stop every other copy, and then run this on each to move its data aside: " +
+		findings.ResetCommand(m.dataPath()) + "; also delete only those files from the image"
 }
 
 func (m *Membership) copyCondition() (condition findings.Condition, ok bool) {
