@@ -17,9 +17,9 @@ import (
 // hashicorp/raft hands a transfer to the target's replication goroutine through a channel that holds
 // one request (leadershipTransfer in raft.go). A transfer that times out can leave its request there.
 // The next transfer to that target then blocks on the send, which has no timeout, and Raft rejects
-// every entry until the goroutine reads the channel. That never happens if the leader has stepped
-// down (hashicorp/raft issue 696). Nor does it if the target has died, because the transport keeps
-// retrying; TestLeaderWithAStuckTransferExits reproduces that.
+// every entry until the goroutine reads the channel. The goroutine never does so if the leader has
+// stepped down (hashicorp/raft issue 696). Nor does it if the target has died, because the transport
+// keeps retrying; TestLeaderWithAStuckTransferExits reproduces that.
 type transferWatch struct {
 	// call is the timeout of one Raft RPC.
 	call time.Duration
