@@ -177,7 +177,12 @@ func TestPeerThatStopsReadingOverTCP(t *testing.T) {
 	r := &fakeReplica{opened: make(chan *fakeSession, 1)}
 	serve(t, Config{Open: r.open, writeTimeout: 50 * time.Millisecond}, pingListener{l})
 	_ = dial(t, l.Addr().String()).SetReadBuffer(4096)
-	ends(t, <-r.opened, "DETACH")
+	select {
+	case session := <-r.opened:
+		ends(t, session, "DETACH")
+	case <-time.After(testTimeout):
+		t.Fatal("no session was opened")
+	}
 }
 
 // A client that keeps sending after a fatal error is disconnected before lingerTimeout.
