@@ -338,6 +338,14 @@ func TestLeaderWithAStuckTransferExits(t *testing.T) {
 func (w *world) catchUpSlowly(leader, follower *cluster.Replica) {
 	const requests, entriesPerRequest, delay = 5, 256, 600 * time.Millisecond
 	w.starve(follower)
+	// A round covers the entries that exist when it begins, so the current one must be held up first.
+	w.Must(leader.Raft().Barrier(0).Error())
+	w.Await("replication is held up", func() error {
+		if !leader.Transport().Busy(follower.ID()) {
+			return errors.New("no request is being retried")
+		}
+		return nil
+	})
 	var appended errgroup.Group
 	for range requests * entriesPerRequest {
 		appended.Go(func() error { return leader.Raft().Barrier(0).Error() })
