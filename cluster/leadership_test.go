@@ -312,8 +312,9 @@ func TestLeaderWithAStuckTransferExits(t *testing.T) {
 					if i > 0 {
 						time.Sleep(raftnet.Timeout + raftnet.MaxRetryDelay) // The leader refuses an earlier retry.
 					}
-					if err := leader.Coordinator().TransferTo(t.Context(), to.ID()); err == nil {
-						t.Fatal("leadership was handed over")
+					err := leader.Coordinator().TransferTo(t.Context(), to.ID())
+					if err == nil || !strings.Contains(err.Error(), "leadership transfer timeout") {
+						t.Fatalf("the transfer's error is %v, want a timeout", err)
 					}
 				}
 				w.daemon(to).Kill()

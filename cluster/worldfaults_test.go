@@ -92,8 +92,15 @@ type tappedConn struct {
 }
 
 func (conn tappedConn) Write(p []byte) (int, error) {
-	if drops := conn.world.drops.Load(); drops != nil && (*drops)(message{conn.from, conn.to, p}) {
-		return 0, errDropped
+	if drops := conn.world.drops.Load(); drops != nil {
+		// A write to a closed connection must fail at once, even if the test delays messages: the transport
+		// relies on that to get through the closed connections in Raft's pool.
+		if _, err := conn.TCPConn.Write(nil); errors.Is(err, net.ErrClosed) {
+			return 0, err
+		}
+		if (*drops)(message{conn.from, conn.to, p}) {
+			return 0, errDropped
+		}
 	}
 	return conn.TCPConn.Write(p)
 }
