@@ -60,7 +60,7 @@ func (w *world) checkClones(imageFlags, cloneFlags []string, advice string) {
 
 func TestMachinesClonedFromAnImage(t *testing.T) {
 	const imports = "run lookupctl --addr KEPT import --from OTHER1,OTHER2, " +
-		"which skips topics that it may not read without a token; only once it has copied all"
+		"which omits topics that it may not read without a token; only once KEPT has all topics"
 	inPlainAndTLS(t, func(w *world, flags ...string) { w.checkClones(nil, append(flags, "-join=r1,r2,r3"), imports) })
 	t.Run("one join address", func(t *testing.T) {
 		simulate(t, func(w *world) { w.checkClones(nil, []string{"-join=r1"}, imports) })

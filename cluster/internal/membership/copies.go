@@ -108,7 +108,7 @@ func (m *Membership) copyCure() string {
 	if m.Data.Cluster() != "" { // Otherwise the copies have stored no topics, and have no leader for an import.
 		// The command is not in backticks, because the console would put its own --addr first.
 		cure += "first run lookupctl --addr KEPT import --from OTHER1,OTHER2, " +
-			"which skips topics that it may not read without a token; only once it has copied all, "
+			"which omits topics that it may not read without a token; only once KEPT has all topics, "
 	}
 	// An emptied replica that meets a remaining copy may keep calling that copy's address, and never join.
 	return cure + "stop every other copy, and then run this on each to move its data aside: " +
