@@ -12,25 +12,12 @@ import (
 // every 15 s.
 const connectedBy = time.Minute
 
-// endedDrainShown is how long a drain that the leader has ended is reported.
-const endedDrainShown = 24 * time.Hour
-
 // SoleNsqd is an nsqd that is connected to only one of several replicas.
 type SoleNsqd struct {
 	Name    string // broadcast_address:tcp_port
 	Replica string
 	// Since is when the nsqd's connections or the set of running replicas last changed.
 	Since time.Time
-}
-
-// UnclearDrain is a drain that may or may not be meant for a connected nsqd.
-type UnclearDrain struct {
-	Name string // broadcast_address:tcp_port
-	// Moved is false if an nsqd has connected from the drained address after the drained nsqd had
-	// stopped. It is true if an nsqd with the same hostname has connected from another address.
-	Moved bool
-	// EndedAt is when the leader ended the drain, or zero if the drain is in force.
-	EndedAt time.Time
 }
 
 // checkOverlayIsSafe reports replicas in overlay mode that have nsqds which know no other replica.
@@ -62,30 +49,21 @@ func (c *checker) checkOverlayIsSafe() {
 	})
 }
 
-// checkDrains notes the nsqds that cannot be told from a drained one.
-func (c *checker) checkDrains() {
-	drains := slices.DeleteFunc(slices.Clone(c.Registry.Drains), func(d UnclearDrain) bool {
-		return !d.EndedAt.IsZero() && c.Now.Sub(d.EndedAt) >= endedDrainShown
-	})
-	for _, d := range drains[:min(len(drains), maxNsqdFindings)] {
-		f := api.Finding{
-			Kind: DrainUnclear,
-			What: "an nsqd has started at a drained address: " + d.Name,
-			Why:  "it cannot be told from the nsqd that was drained there, so /publishers leaves it out",
-			Do:   "if it should get new messages: `lookupctl drain --undo " + Quote(d.Name) + "`",
+// checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds. A reader
+// needs no nsqds, and the enroll timer gives it none.
+func (c *checker) checkEnrollment() {
+	for _, name := range c.Registry.Unused {
+		i := slices.IndexFunc(c.members, func(m api.Member) bool { return m.Name == name })
+		if i < 0 || !c.members[i].Alive || c.members[i].Role == api.RoleReader || c.explained[c.members[i].ID] {
+			continue
 		}
-		switch {
-		case !d.EndedAt.IsZero():
-			f.What = "a drain has ended by itself, and the nsqd at its address gets new messages: " + d.Name
-			f.Why = "a drain ends when an nsqd with another hostname takes the address, as a re-created container " +
-				"does, or after a day without the nsqd; this note goes away a day later"
-			f.Do = "if it should get no new messages: `lookupctl drain " + Quote(d.Name) + "`"
-		case d.Moved:
-			f.What = "a drained nsqd may be back at another address: " + d.Name
-			f.Why = "an nsqd with the same hostname has connected; it may be a replacement, so /publishers lists it"
-			f.Do = "if it should get no new messages, drain it too; " +
-				"to end the old drain: `lookupctl drain --undo " + Quote(d.Name) + "`"
-		}
-		c.add(f)
+		c.add(api.Finding{
+			Kind:  NotEnrolled,
+			Where: []string{name},
+			What:  "no nsqd is connected to " + Replica,
+			Why: name + " is missing from the nsqds' -lookupd-tcp-address lists, which are probably out of date; " +
+				"an nsqd disappears from lookups if all the replicas on its list fail",
+			Do: "give every nsqd the current list of replicas: `lookupctl enroll --all --keep`",
+		})
 	}
 }

@@ -190,22 +190,3 @@ func (c *checker) checkUncoveredAddresses() {
 		}
 	}
 }
-
-// checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds. A reader
-// needs no nsqds, and the enroll timer gives it none.
-func (c *checker) checkEnrollment() {
-	for _, name := range c.Registry.Unused {
-		i := slices.IndexFunc(c.members, func(m api.Member) bool { return m.Name == name })
-		if i < 0 || !c.members[i].Alive || c.members[i].Role == api.RoleReader || c.explained[c.members[i].ID] {
-			continue
-		}
-		c.add(api.Finding{
-			Kind:  NotEnrolled,
-			Where: []string{name},
-			What:  "no nsqd is connected to " + Replica,
-			Why: name + " is missing from the nsqds' -lookupd-tcp-address lists, which are probably out of date; " +
-				"an nsqd disappears from lookups if all the replicas on its list fail",
-			Do: "give every nsqd the current list of replicas: `lookupctl enroll --all --keep`",
-		})
-	}
-}
