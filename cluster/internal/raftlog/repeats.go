@@ -1,11 +1,13 @@
 package raftlog
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
@@ -61,8 +63,13 @@ func (l *repeatLogger) Error(msg string, args ...any) {
 // shouldLog reports whether to write a log line, and returns the line's arguments.
 func (l *repeatLogger) shouldLog(msg string, args []any) ([]any, bool) {
 	for _, arg := range args {
-		if err, is := arg.(error); is && storage.IsRejection(err) {
+		switch err, _ := arg.(error); {
+		case storage.IsRejection(err):
 			// Drop the line, because the replica already reports the fault of its disk elsewhere.
+			return args, false
+		case errors.Is(err, raft.ErrLeadershipLost):
+			// The transport has withheld a request of a term that is over. That is no fault, but it
+			// can go on for long enough to be reported as a repeated error.
 			return args, false
 		}
 	}

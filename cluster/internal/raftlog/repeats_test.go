@@ -2,11 +2,13 @@ package raftlog
 
 import (
 	"bytes"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 func TestRepeatLogger(t *testing.T) {
@@ -45,6 +47,17 @@ func TestRepeatLoggerAndMissingEntries(t *testing.T) {
 	q.Warn("failed to get previous log", "previous-index", 2, "last-index", 1, "error", "log not found")
 	if out.Len() > 0 {
 		t.Error(out.String())
+	}
+}
+
+// A former leader's transport withholds heartbeats for as long as its last snapshot is under way.
+func TestRepeatLoggerDropsRequestsOfAnEndedTerm(t *testing.T) {
+	var out bytes.Buffer
+	q := newRepeatLogger(hclog.New(&hclog.LoggerOptions{Output: &out}))
+	q.Error("failed to heartbeat to", "peer", "a", "error", raft.ErrLeadershipLost)
+	q.Error("failed to heartbeat to", "peer", "a", "error", io.EOF)
+	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "EOF") {
+		t.Error(s)
 	}
 }
 
