@@ -19,6 +19,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 func TestReplicaThatCannotReachTheLeaderIsNotReady(t *testing.T) {
@@ -290,6 +291,44 @@ func TestVoterDoesNotCampaignAgainstACandidate(t *testing.T) {
 		if strings.Contains(w.log(), "starting an election") {
 			t.Error("a second voter has started an election")
 		}
+	})
+}
+
+// A leader steps down for a full disk while it sends a snapshot over a slow link, and cannot reach the
+// third voter. The snapshot's recipient must be free to vote for that one.
+func TestFormerLeaderDoesNotHoldUpAnElection(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.startCluster(3, keepDeadVoters)
+		leader, behind := w.leader(), w.follower()
+		third := w.others(leader, behind)[0]
+		w.stop(behind)
+		for i := range 20 { // The snapshot will need 30 s.
+			_, err := leader.OpenSession(cluster.LargeNsqd(i), func() {})
+			w.Must(err)
+			cluster.MustChange(t, leader, cluster.TopicChange(i))
+		}
+		cluster.Compact(t, leader)
+		w.Net.SetLink(w.daemon(leader).Machine, w.daemon(behind).Machine, simnet.Link{Bandwidth: 40 << 10})
+		behind = w.startAgain(behind)
+		w.Await("the snapshot is under way", func() error {
+			if n := leader.Transport().Delivered(behind.ID()); n < 100<<10 {
+				return fmt.Errorf("%d bytes have arrived", n)
+			}
+			return nil
+		})
+
+		w.cutLink(leader, third)
+		w.fillDisk(leader)
+		last := leader.Raft().LastIndex()
+		if err := leader.Raft().Barrier(0).Error(); err == nil {
+			t.Fatal("the leader has written to a full disk")
+		}
+		w.AwaitWithin(15*time.Second, "the other voters commit", func() error {
+			if index := third.Raft().CommitIndex(); index <= last {
+				return fmt.Errorf("the commit index is still %d", index)
+			}
+			return nil
+		})
 	})
 }
 

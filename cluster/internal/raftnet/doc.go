@@ -9,6 +9,7 @@
 //   - Large requests are split, and time out only when no data moves.
 //   - Pipelining and the heartbeat fast path are disabled, and commit indexes are capped, to avoid bugs
 //     that the librarybugs package demonstrates.
+//   - A leader's heartbeats end as soon as it steps down.
 //   - Each result is recorded, for failure detection (peers.Table) and for leader leases (LastContacts).
 //
 // DESIGN.md explains the trade-offs.

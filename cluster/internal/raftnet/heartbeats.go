@@ -24,6 +24,19 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.PrevLogTerm == 0 && req.LeaderCommitIndex == 0
 }
 
+// sendHeartbeat sends a heartbeat, unless this replica has stopped leading the heartbeat's term.
+//
+// hashicorp/raft sends heartbeats until the follower's replication goroutine ends, which a snapshot
+// on a slow link delays by minutes. The follower would keep its former leader for that long, and
+// reject every candidate. A withheld heartbeat is not recorded as a failure of the follower.
+func (t *Transport) sendHeartbeat(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
+	if server := t.Raft(); server != nil && !leads(server, req.Term) {
+		return raft.ErrLeadershipLost
+	}
+	return t.AppendOnce(id, to, req, resp)
+}
+
 // whileWriting responds to a heartbeat on behalf of Raft's main loop while that loop is writing
 // entries. Otherwise a leader would lose its lease whenever its followers needed longer than
 // -raft-timeout for a write.

@@ -1,6 +1,8 @@
 package raftnet
 
 import (
+	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +30,36 @@ func TestIsHeartbeat(t *testing.T) {
 			t.Errorf("%+v: %v", c.req, got)
 		}
 	}
+}
+
+// A heartbeat is sent only by the leader of its term.
+func TestOnlyTheLeaderOfATermSendsHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, follower := leadingRaft(t), raftleader.Follower(t, "me", "me", "a")
+		var received atomic.Int32
+		w, to := scripted(t, func(rpc raft.RPC) {
+			received.Add(1)
+			success(true, false)(rpc)
+		})
+		for _, c := range []struct {
+			when   string
+			server *raft.Raft
+			term   uint64
+			want   error
+		}{
+			{"Raft is starting", nil, 1, nil},
+			{"the leader", leader, leader.CurrentTerm(), nil},
+			{"the leader of a later term", leader, leader.CurrentTerm() - 1, raft.ErrLeadershipLost},
+			{"a follower in the same term", follower, follower.CurrentTerm(), raft.ErrLeadershipLost},
+		} {
+			w.attach(c.server)
+			beat := &raft.AppendEntriesRequest{RPCHeader: headerOf(leadingID), Term: c.term}
+			err := w.AppendEntries("a", to, beat, new(raft.AppendEntriesResponse))
+			if sent := received.Swap(0) > 0; !errors.Is(err, c.want) || sent != (c.want == nil) {
+				t.Errorf("%s: sent = %v, error %v; want %v", c.when, sent, err, c.want)
+			}
+		}
+	})
 }
 
 // slowLog is a log whose writes take a second.

@@ -124,7 +124,13 @@ func (t *Transport) Busy(id string) bool {
 // still in the configuration.
 func (t *Transport) stillValid(id raft.ServerID, term uint64) bool {
 	r := t.Raft()
-	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && t.IsServer(string(id))
+	return r != nil && leads(r, term) && t.IsServer(string(id))
+}
+
+// leads reports whether a server is the leader of a term that it has won. The two reads need no lock:
+// terms only grow, and a server that has stepped down never leads the same term again.
+func leads(server *raft.Raft, term uint64) bool {
+	return server.State() == raft.Leader && server.CurrentTerm() == term
 }
 
 // AppendEntries implements raft.Transport. Every request except a heartbeat is retried, so the call
@@ -132,7 +138,7 @@ func (t *Transport) stillValid(id raft.ServerID, term uint64) bool {
 func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(req) {
-		return t.AppendOnce(id, to, req, resp)
+		return t.sendHeartbeat(id, to, req, resp)
 	}
 	err := t.appendInPieces(id, to, req, resp)
 	if err == nil && resp.Success {
