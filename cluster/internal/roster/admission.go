@@ -94,6 +94,11 @@ func (l *Leader) prepareAdmission(ctx context.Context, m gossip.Member, namesake
 		return errors.New("it has asked to leave in the meantime")
 	}
 	for _, id := range namesakes {
+		// A namesake that was removed in the meantime is already in the turnover. Replacing it again
+		// would let the new replica fill two places.
+		if !l.Servers.ServerIDs()[id] {
+			continue
+		}
 		err := l.Detector.CheckDead(ctx, id)
 		if err == nil {
 			err = l.removeLocked(id)

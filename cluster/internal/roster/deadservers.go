@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -129,13 +131,7 @@ func (l *Leader) deadNonvoters() []string {
 
 // RemoveDeadServer removes a server if it is still dead and the cluster can do without it.
 func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
-	err := l.removeServer(id, func() error {
-		if err := l.checkRemovable(ctx, id); err != nil {
-			return err
-		}
-		return l.Servers.CheckQuorumWithout(ctx, id)
-	})
-	if err != nil {
+	if err := l.removeServer(id, func() error { return l.checkRemovable(ctx, id) }); err != nil {
 		l.Log.Debug("not removing a dead replica yet", "name", l.Directory.NameOf(id), "error", err)
 		return
 	}
@@ -143,19 +139,30 @@ func (l *Leader) RemoveDeadServer(ctx context.Context, id string) {
 	l.Log.Warn("removed a dead replica; it rejoins if it comes back", "name", l.Directory.NameOf(id), "id", id)
 }
 
-// checkRemovable returns nil if the server may be removed. The server must still be dead, and if it
-// is a voter, the cluster must have a surplus.
+// checkRemovable returns nil if the server may be removed. The server must still be dead and a
+// member, and the rest must have a quorum. If it is a voter, the cluster must have a surplus.
 func (l *Leader) checkRemovable(ctx context.Context, id string) error {
 	if err := l.Detector.CheckDead(ctx, id); err != nil {
 		return err
 	}
-	if l.Servers.Voters()[id] && !l.hasSurplusVoter() {
+	if err := l.Servers.CheckQuorumWithout(ctx, id); err != nil {
+		return err
+	}
+	// Read the configuration after all probes. Raft would accept the removal of a non-member, and a
+	// replica that an operator has just removed would then be reported as missing.
+	switch server, in := l.Servers.All()[id]; {
+	case !in:
+		return errNotMember
+	case server.Suffrage == raft.Voter && !l.hasSurplusVoter():
 		return errNoReplacement
 	}
 	return nil
 }
 
-var errNoReplacement = errors.New("no other voter has replaced it")
+var (
+	errNotMember     = errors.New("it is no longer a member")
+	errNoReplacement = errors.New("no other voter has replaced it")
+)
 
 // makeRoomFor removes one unresponsive voter, if there is any, before the replica with the given ID
 // is promoted. The new voter then replaces the unresponsive one instead of enlarging the quorum, so

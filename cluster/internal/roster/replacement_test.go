@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,8 +13,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
+	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/testkit/raftleader"
 )
 
 func (l *leading) addsNonvoter(t *testing.T, id string) {
@@ -111,6 +115,64 @@ func TestOnlyDeadServersAreRemoved(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// probeHook is a peers.Asker that calls a function during one probe of one replica.
+type probeHook struct {
+	peers.Asker
+	id     string
+	during func()
+	// left counts down the probes until that one.
+	left atomic.Int32
+}
+
+func (h *probeHook) Stats(ctx context.Context, id string, relayIDs ...string) (peers.Stats, error) {
+	if id == h.id && h.left.Add(-1) == 0 {
+		h.during()
+	}
+	return h.Asker.Stats(ctx, id, relayIDs...)
+}
+
+// duringProbe calls f during the nth probe of a replica from now on.
+func (l *leading) duringProbe(nth int32, id string, f func()) {
+	hook := &probeHook{Asker: l.Client, id: id, during: f}
+	hook.left.Store(nth)
+	l.Detector.Asker = hook
+}
+
+// A dead voter that somebody else removes while the cleanup probes is not reported as missing.
+func TestCleanupSkipsAServerThatWasRemovedMeanwhile(t *testing.T) {
+	for name, run := range map[string]func(*testing.T, *leading){
+		"by an operator, during the search": func(t *testing.T, l *leading) {
+			// The first round removes nothing. The second picks y, which it has probed before z.
+			l.duringProbe(2, "z", func() {
+				if err := l.RemoveReplica(t.Context(), Request{Verb: verbRemove, ID: "y"}); err != nil {
+					t.Error(err)
+				}
+			})
+			leadertest.During(t, func(ctx context.Context) { _ = l.CleanUpDeadServers(ctx) }, func() {
+				time.Sleep(2*cleanupPeriod + cleanupPeriod/2)
+			})
+		},
+		"by an interim leader, during the last check": func(t *testing.T, l *leading) {
+			l.duringProbe(1, "y", func() { _ = l.Raft.RemoveServer("y", 0, 0).Error() })
+			l.RemoveDeadServer(t.Context(), "y")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := leads(t, "w", "x", "y", "z")
+				l.DeadAfter = 0
+				l.Kills(t, "y")
+				l.Kills(t, "z")
+				run(t, l)
+				l.wantServers(t, "[w x z]")
+				if missed := idsOf(l.Peers.Turnover().Missed); len(missed) > 0 {
+					t.Errorf("%v are missed", missed)
+				}
+			})
+		})
 	}
 }
 
@@ -290,6 +352,25 @@ func TestRemovingAFormerMemberSucceeds(t *testing.T) {
 			if removed, err := l.Remove(t.Context(), name, id); removed != "z" || err != nil {
 				t.Errorf("name %q, id %q: removed %q, error %v", name, id, removed, err)
 			}
+		}
+	})
+}
+
+// A newcomer fills one place, even if the cleanup removes its dead namesake while it is being admitted.
+func TestNamesakeThatWasRemovedMeanwhileCountsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := leads(t, "x", "y", "z")
+		l.Peers.UpdateTurnover(func(t *findings.Turnover) { t.Missed = []findings.Transition{{ID: "w", Name: "w"}} })
+		l.Kills(t, "z")
+		time.Sleep(takeoverAfter)
+		l.Adds("new", "z", raftleader.Newcomer(t, "new", l.Cluster.Raft))
+		l.duringProbe(1, "z", func() { l.RemoveDeadServer(t.Context(), "z") })
+		if waits := l.ReconcileMember(t.Context(), l.Member("new", "z")); waits != (Admission{}) {
+			t.Errorf("admission: %+v", waits)
+		}
+		l.wantServers(t, "[new x y]")
+		if missed := idsOf(l.Peers.Turnover().Missed); fmt.Sprint(missed) != "[w]" {
+			t.Errorf("%v are missed, want [w]", missed)
 		}
 	})
 }
