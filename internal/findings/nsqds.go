@@ -36,9 +36,10 @@ type Registry struct {
 	Addresses []WrongNsqd
 	// Unused names the replicas that have had no nsqd for a while, although nsqds are connected to
 	// several other replicas.
-	Unused []string
-	Sole   []SoleNsqd
-	Drains []UnclearDrain
+	Unused     []string
+	Sole       []SoleNsqd
+	Drains     []UnclearDrain
+	AllDrained AllDrained
 }
 
 // GoneNsqd is an nsqd that disconnected without being drained first, and has not reconnected.

@@ -70,7 +70,8 @@ var kinds = []kind{
 	{Unauthorized, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},
 	{NsqdDenied, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
 	{OverlayUnsafe, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
-	{DrainUnclear, api.Note, topicReaders, CheckNsqds, noEffect, quiet},
+	{DrainUnclear, varies, topicReaders, CheckNsqds, noEffect, quiet},
+	{AllNsqdsDrained, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
 }
 
 var (

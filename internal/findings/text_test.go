@@ -51,6 +51,7 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 			})
 			f.Registry.Drains = []UnclearDrain{{Name: "n1:4150"}, {Name: "n2:4150", Moved: true}}
 			for range 1200 {
+				f.Registry.AllDrained.Nsqds = append(f.Registry.AllDrained.Nsqds, "n1:4150")
 				f.Registry.Unheld = append(f.Registry.Unheld, UnheldChannel{Deleted: true}, UnheldChannel{})
 				f.Registry.Partial = append(f.Registry.Partial, PartialChannel{})
 			}

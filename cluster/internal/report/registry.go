@@ -52,6 +52,7 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 	found.Gone, found.MoreGone = goneNsqds(state, nsqds, idle, now)
 	found.Sole = soleNsqds(state, nsqds)
 	found.Drains = unclearDrains(state, nsqds)
+	found.AllDrained = allDrained(state, nsqds)
 	deleted := deletedChannels(state, now)
 	found.Unheld = unheldChannels(state, deleted, now)
 	found.Partial = partialChannels(state, deleted)

@@ -149,6 +149,8 @@ func (w *Watcher) registryOf(state *fsm.State) findings.Registry {
 		previous := w.registry
 		w.registry = registryOf(state, now)
 		datePartial(w.registry.Partial, previous.Partial, now)
+		drained := &w.registry.AllDrained
+		drained.Since = sinceWhen(previous.AllDrained.Since, now, len(drained.Nsqds) > 0)
 		w.index = state.Index()
 		w.computedAt = now
 		w.computeTime = time.Since(now)
