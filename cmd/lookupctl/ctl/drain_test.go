@@ -53,6 +53,32 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+func TestDrainWarnsIfNoNsqdIsLeft(t *testing.T) {
+	const none = `{"publishers":[]}`
+	for name, c := range map[string]struct {
+		publishers http.HandlerFunc
+		flag       string
+		warns      bool
+	}{
+		"none is left":            {ok(none), "--reason=x", true},
+		"one is left":             {ok(`{"publishers":[{"broadcast_address":"n2"}]}`), "--reason=x", false},
+		"the drain ends":          {ok(none), "--undo", false},
+		"the list is forbidden":   {reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), "--reason=x", false},
+		"the response is no list": {ok(`{"message":"OK"}`), "--reason=x", false},
+	} {
+		a := serve(t, routes{
+			"GET /nodes":           ok(nodesJSON),
+			"GET /publishers":      c.publishers,
+			"POST /producer/drain": ok(""),
+		})
+		r := lookupctl(t, a, "drain", "n1", c.flag)
+		stderr := r.stderr.String()
+		if r.code != 0 || strings.Contains(stderr, "warning: no nsqd is left") != c.warns || (stderr != "") != c.warns {
+			t.Errorf("%s: exit code %d, stderr %q", name, r.code, stderr)
+		}
+	}
+}
+
 // An nsqd can announce any address, and operators paste the suggested command into a shell.
 func TestDrainQuotesTheSuggestedAddress(t *testing.T) {
 	a := serve(t, routes{

@@ -22,14 +22,15 @@ import (
 
 // These are the routes that several commands use.
 const (
-	StatusPath   = "/cluster/status"
-	HistoryPath  = "/cluster/history"
-	NsqdsPath    = "/cluster/nsqds"
-	keyringPath  = "/cluster/keyring"
-	SnapshotPath = "/cluster/snapshot"
-	DebugPath    = "/debug"
-	ApplyPath    = "/topics/apply"
-	DrainPath    = "/producer/drain"
+	StatusPath     = "/cluster/status"
+	HistoryPath    = "/cluster/history"
+	NsqdsPath      = "/cluster/nsqds"
+	keyringPath    = "/cluster/keyring"
+	SnapshotPath   = "/cluster/snapshot"
+	DebugPath      = "/debug"
+	ApplyPath      = "/topics/apply"
+	DrainPath      = "/producer/drain"
+	publishersPath = "/publishers"
 )
 
 // Linearizable is the consistency level of a read that sees every committed change.
@@ -223,4 +224,13 @@ func (c *Client) Keyring(ctx context.Context, method string, queryPairs ...strin
 	var k api.Keyring
 	err := c.Do(ctx, method, keyringPath, Params(queryPairs...), &k)
 	return k, err
+}
+
+// CountPublishers returns how many nsqds would take the messages of a new topic.
+func (c *Client) CountPublishers(ctx context.Context) (int, error) {
+	// Without a topic, a client that may read only some topics would get a partial list instead of an error.
+	query := Params("topic", "lookupctl.any-new-topic", "consistency", Linearizable)
+	var list struct{ Publishers []struct{} }
+	err := c.Get(ctx, publishersPath, query, &list)
+	return len(list.Publishers), err
 }
