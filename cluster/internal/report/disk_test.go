@@ -7,9 +7,12 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 func TestAdviceForADiskFault(t *testing.T) {
+	const reset = storage.RestoreAdvice + "; otherwise, once the other voters are healthy and have a quorum " +
+		"without it, stop " + findings.Replica + ", " + findings.MoveDataFiles + " and start it again"
 	for _, c := range []struct {
 		err      error
 		tolerant bool
@@ -18,8 +21,8 @@ func TestAdviceForADiskFault(t *testing.T) {
 	}{
 		{nil, true, api.RoleVoter, ""},
 		{syscall.EIO, true, api.RoleVoter, "once the disk takes writes"},
-		{storage.ErrCorruptEntry, true, api.RoleVoter, "empty data path"},
-		{storage.ErrUnreadablePage, true, api.RoleVoter, "empty data path"},
+		{storage.ErrCorruptEntry, true, api.RoleVoter, reset},
+		{storage.ErrUnreadablePage, true, api.RoleVoter, reset},
 		{storage.ErrDiskFull, true, api.RoleVoter, ""},
 		{storage.ErrDiskFull, true, api.RoleNone, "free some space"},
 		{storage.ErrDiskFull, false, api.RoleNone, ""},
@@ -27,7 +30,11 @@ func TestAdviceForADiskFault(t *testing.T) {
 		space := storage.NewSpace()
 		space.Tolerant = c.tolerant
 		space.Note(c.err)
-		got := DiskConditions(space, c.role)
+		var reported findings.Conditions // It truncates a text that is too long for a report.
+		for _, condition := range DiskConditions(space, c.role) {
+			reported.Set(condition)
+		}
+		got := reported.Active()
 		if (len(got) == 0) != (c.advice == "") || (len(got) > 0 && !strings.Contains(got[0].Do, c.advice)) {
 			t.Errorf("%v: conditions %+v", c, got)
 		}

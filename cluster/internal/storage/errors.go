@@ -18,8 +18,11 @@ import (
 // moveAway is the advice that is appended to an error about corrupt data. It names the files,
 // because the data path may be a mount point, which cannot be renamed, or be shared with an nsqd.
 const moveAway = "move the files out of the data path (only " + findings.DataFiles + ") and restart; " +
-	"a cluster member recovers its data from the other replicas, and a standalone replica starts empty " +
-	"until its nsqds register again"
+	"a cluster member recovers its data from the other replicas, but for a standalone replica, " + RestoreAdvice
+
+// RestoreAdvice is the advice for a standalone replica whose data is damaged. An empty data path alone
+// would lose its declared channels, and with them the first messages of their topics.
+const RestoreAdvice = "follow 'Losing a replica' in docs/emergencies.md, which restores its topics"
 
 // CheckDisk is the advice that is appended to an error about data that is inaccessible but may be
 // intact.
