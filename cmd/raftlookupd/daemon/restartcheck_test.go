@@ -11,7 +11,8 @@ import (
 func TestAdviceForADamagedDataPath(t *testing.T) {
 	saves := []string{" lookupctl --addr URL snapshot save FILE", findings.MoveDataFiles,
 		" lookupctl --addr URL snapshot restore --force --topic '*' FILE, and again 30 s later"}
-	resyncs := []string{"the other replicas are healthy", findings.MoveDataFiles, "and start it again"}
+	resyncs := []string{"the other voters are healthy and have a quorum without it", findings.MoveDataFiles,
+		"and start it again"}
 	for name, c := range map[string]struct {
 		servers map[string]bool
 		steps   []string
