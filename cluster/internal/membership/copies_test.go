@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -55,6 +56,27 @@ func TestFindCopies(t *testing.T) {
 	member := newReplica(t, nil, own, "z")
 	if member.NoteCopy(helloOfCopy(member.Data.ID, 1)); member.Copied() != "" {
 		t.Error("a copy blocks a replica whose peers reject it")
+	}
+}
+
+// The advice includes the data path, and ends with a command that must not be cut.
+func TestAdviceForCopiesFitsInAReport(t *testing.T) {
+	data, err := storage.OpenDataPath(t.TempDir(), "me", false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(data.Close)
+	// The advice is longest for a replica that has a cluster.
+	if err := data.Enter(storage.Admitted, func(me *storage.Identity) { me.Cluster = "mine" }); err != nil {
+		t.Fatal(err)
+	}
+	data.Dir = "/var/lib/raftlookupd" // The packages' data path. Nothing is written from here on.
+	advice := (&Membership{Config: Config{Data: data}}).copyCure()
+
+	var reported findings.Conditions
+	reported.Set(findings.Condition{Kind: findings.NoCluster, Do: advice})
+	if got := reported.Active()[0].Do; got != advice {
+		t.Errorf("a report cuts the advice of %d bytes to %q", len(advice), got)
 	}
 }
 
