@@ -35,7 +35,8 @@ nsqd has them. Connected nsqds that still have a restored topic reappear in its
 lookups without a restart.
 
 With --topic, restore creates only the chosen topics and their channels, and
-deletes nothing. --dry-run names what a restore would create and delete.
+deletes nothing. --dry-run names what a restore would create and delete. The
+KEPT column counts only the names that would be deleted if no nsqd had them.
 
 A whole restore only names the channels that nsqds lack, because old channels
 would fill up unread. The next two paragraphs apply with --topic.` + nsqdChannelsHelp +
