@@ -205,8 +205,10 @@ func (p *program) fetch(ctx context.Context, path string, w io.Writer) (Saved, e
 		if copied.Err != nil {
 			return copied.Err // The snapshot itself may be intact.
 		}
-		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) ||
-			errors.Is(err, snapfile.ErrTooNew) {
+		if errors.Is(err, snapfile.ErrTooNew) { // The error itself says to upgrade.
+			return fmt.Errorf("the downloaded file is not a valid snapshot: %w", err)
+		}
+		if errors.Is(err, snapfile.ErrDamaged) || errors.Is(err, snapfile.ErrNotSnapshot) {
 			return fmt.Errorf(
 				"the downloaded file is not a valid snapshot: %w; try again, or choose another replica with --addr",
 				err)

@@ -85,7 +85,7 @@ func TestSaveErrors(t *testing.T) {
 			bad + "the file is not a raftlookupd snapshot" + again},
 		"newer": {ok("raftlookupd-snapshot 2\n"),
 			bad + "the file was written by a newer version of raftlookupd (upgrade to read it): it uses format 2, " +
-				"and this version supports up to 1" + again},
+				"and this version supports up to 1\n"},
 		"cut": {cutAfter(whole, 100),
 			"lookupctl: save snapshot: no response: http://a: connection closed before the response was complete" +
 				nobody + "\n"},
