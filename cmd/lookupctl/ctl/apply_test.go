@@ -179,7 +179,7 @@ func TestApplyErrors(t *testing.T) {
 	}
 	a.set("POST /channel/create", reply(http.StatusForbidden, `{"message":"FORBIDDEN","reason":"no"}`))
 	if r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", file); r.code != 1 ||
-		!strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no; run the command again to resume\n") {
+		!strings.HasSuffix(r.stderr.String(), "FORBIDDEN: no\n") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }

@@ -31,10 +31,16 @@ func (p *program) applyChanges(ctx context.Context, changes []topology.Change) e
 	if isApplyUnsupported(err) {
 		err = p.applyOneByOne(ctx, changes)
 	}
-	if err != nil {
-		return fmt.Errorf("%w; run the command again to resume", err)
+	return adviseToResume(err)
+}
+
+// adviseToResume adds advice to the error of a command that is safe to repeat, unless a repeat would
+// fail in the same way. It returns nil if err is nil.
+func adviseToResume(err error) error {
+	if err == nil || client.IsPermanent(err) {
+		return err
 	}
-	return nil
+	return fmt.Errorf("%w; run the command again to resume", err)
 }
 
 // applyOneByOne sends one request per change.

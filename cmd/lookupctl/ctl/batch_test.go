@@ -49,6 +49,40 @@ func TestApplyDoesNotFallBackAfterARejection(t *testing.T) {
 	}
 }
 
+// A command advises a repeat only if the next run may get another response.
+func TestAdviceToResume(t *testing.T) {
+	file := writeFile(t, declaredTopics)
+	for _, c := range []struct {
+		status  int
+		code    string
+		resumes bool
+	}{
+		{http.StatusBadRequest, "INVALID_ARG_REASON", false},
+		{http.StatusUnauthorized, "UNAUTHORIZED", false},
+		{http.StatusForbidden, "FORBIDDEN", false},
+		{http.StatusRequestEntityTooLarge, "", false},
+		{http.StatusTooManyRequests, "LIMIT_REACHED", false},
+		{http.StatusTooManyRequests, "", true}, // a proxy's rate limit
+		{http.StatusRequestTimeout, "REQUEST_TIMEOUT", true},
+		{http.StatusBadGateway, "", true},
+		{http.StatusServiceUnavailable, "NOT_COMMITTED", true},
+	} {
+		inBubble(t, func(t *testing.T) {
+			check := func(a *fake, path string, args ...string) {
+				a.set("POST "+path, reply(c.status, fmt.Sprintf(`{"message":%q}`, c.code)))
+				r := lookupctl(t, a, append(args, "--timeout", "1ms")...)
+				if out := r.stderr.String(); r.code != 1 || strings.Contains(out, "again") != c.resumes {
+					t.Errorf("%s, %d %s: exit code %d, %s", args[0], c.status, c.code, r.code, out)
+				}
+			}
+			check(declaring(t), client.ApplyPath, "apply", "-f", file)
+			check(cluster(t), client.ApplyPath, "import", "--from", newLookupd(t).URL)
+			offline := serve(t, routes{"GET /cluster/status": offlineStatus(`,"offline":[{"producer":"n1:4150"}]`)})
+			check(offline, client.DrainPath, "drain", "--offline")
+		})
+	}
+}
+
 func TestApplySendsBatches(t *testing.T) {
 	const topics = 20_000
 	var file strings.Builder

@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -59,9 +60,11 @@ channel already exists.` + nsqdChannelsHelp + warnsOfNsqdsHelp,
 				channels = channels[i : i+1]
 			}
 			var registered []api.RegistryName
-			for _, channel := range channels {
+			for i, channel := range channels {
 				if err := p.change(ctx, "/channel/create", "create", []string{topic, channel}); err != nil {
-					p.warnUnfinished(nsqds.ChannelsOf(registered))
+					accepted := strings.Join(args[:1+i], " ") // A valid name needs no quotes.
+					p.warnUnfinished(nsqds.ChannelsOf(registered), err,
+						"; to finish, run: lookupctl channel create "+accepted)
 					return err
 				}
 				registered = append(registered, api.RegistryName{Topic: topic, Channel: channel})

@@ -82,10 +82,9 @@ func (p *program) importFrom(ctx context.Context, sources []string, dry bool) er
 		if dry {
 			k.counts.Created = len(missing)
 		} else if err := p.create(ctx, k.name, k.path, missing, k.counts); err != nil {
-			return fmt.Errorf(
-				"create %s: %w; at least %s and %s were created; run the command again to resume",
+			return adviseToResume(fmt.Errorf("create %s: %w; at least %s and %s were created",
 				k.name, err, findings.Count(result.Topics.Created, "topic"),
-				findings.Count(result.Channels.Created, "channel"))
+				findings.Count(result.Channels.Created, "channel")))
 		}
 	}
 	if !dry {

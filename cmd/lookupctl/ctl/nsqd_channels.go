@@ -57,7 +57,7 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 		return err
 	})
 	if err != nil {
-		p.warnUnfinished(want.Channels)
+		p.warnUnfinished(want.Channels, err, "")
 		err = fmt.Errorf("the registry is changed, but the nsqds could not be listed: %w", err)
 		if policy == failIfLacking && len(want.Seen) > 0 {
 			return nil, err
@@ -68,7 +68,7 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 	p.warnOffline(ctx, plan, want.Channels)
 	outcomes := p.fleet.CarryOut(ctx, plan, p.reportOutcome)
 	if ctx.Err() != nil {
-		p.warnUnfinished(want.Channels)
+		p.warnUnfinished(want.Channels, ctx.Err(), "")
 	}
 	return outcomes, cmp.Or(ctx.Err(), errorOf(outcomes, policy))
 }

@@ -344,9 +344,25 @@ func TestRejectedChannelNamesThoseThatWereOnlyRegistered(t *testing.T) {
 	a := replicaOf(t, nsqd.host(), lacksAll)
 	a.set("POST /channel/create", inOrder(ok(""), reply(http.StatusBadRequest, `{"message":"TOO_MANY_CHANNELS"}`)))
 	r := lookupctl(t, a, "channel", "create", "t", "a", "b")
-	if r.code != 1 || len(nsqd.calls) > 0 || !strings.Contains(r.stderr.String(), "nsqds may still lack t/a;") {
+	const want = "nsqds may still lack t/a; to finish, run: lookupctl channel create t a\n"
+	if r.code != 1 || len(nsqd.calls) > 0 || !strings.Contains(r.stderr.String(), want) {
 		t.Errorf("exit code %d, and the nsqd got %q\n%s", r.code, nsqd.calls, &r.stderr)
 	}
+}
+
+func TestDeniedListOfNsqdsAdvisesNoRepeat(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		a := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
+		for route := range a.routes {
+			if strings.HasPrefix(route, "GET ") {
+				a.set(route, reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+			}
+		}
+		r := lookupctl(t, a, "channel", "create", "t", "a")
+		if out := r.stderr.String(); r.code != 0 || !strings.Contains(out, "nsqds may still lack t/a\n") {
+			t.Errorf("exit code %d\n%s", r.code, out)
+		}
+	})
 }
 
 func TestCopyingARegistryOnlyNamesMissingChannels(t *testing.T) {

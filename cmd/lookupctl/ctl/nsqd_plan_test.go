@@ -97,7 +97,7 @@ func TestSkippedTopicsAreNamed(t *testing.T) {
 		ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"},{"topic":"u","channel":"a"}]}`))
 	r := lookupctl(t, a, "snapshot", "restore", "--topic", "t,u", snapshotFile(t))
 	if out := r.stderr.String(); r.code != 0 || !strings.Contains(out, "topic t on 127.0.0.1:4150 lacks a: ") ||
-		!strings.Contains(out, "topic u on 127.0.0.1:4150 lacks a, and was skipped") {
+		!strings.Contains(out, "topic u on 127.0.0.1:4150 lacks a, and was skipped; fix that nsqd's error") {
 		t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), out)
 	}
 }
@@ -323,7 +323,7 @@ func testInterruptCausesOneWarning(t *testing.T) {
 	r := (&run{ctx: ctx}).do(t, "--addr", a.URL, "apply", "-f", writeFile(t, "[topics]\nt = ['a', 'b']\nu = ['a']"))
 	if out := r.stderr.String(); r.code != 1 || strings.Count(out, "warning") != 1 ||
 		!strings.Contains(out, "may stay paused until you run: curl") ||
-		!strings.Contains(out, "nsqds may still lack t/a, t/b, u/a") {
+		!strings.Contains(out, "nsqds may still lack t/a, t/b, u/a; run the command again") {
 		t.Errorf("exit code %d\n%s", r.code, out)
 	}
 }

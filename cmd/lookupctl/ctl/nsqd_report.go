@@ -31,7 +31,7 @@ func (p *program) reportOutcome(o nsqds.Outcome) {
 		return
 	case errors.Is(o.Err, context.Canceled): // One warning covers all that an interrupt leaves undone.
 	case o.Result == nsqds.Skipped:
-		p.out.Warn(left + ", and was skipped; run the command again")
+		p.out.Warn(left + ", and was skipped; fix that nsqd's error, then run the command again")
 	case o.Result == nsqds.Failed:
 		p.out.Warn(fmt.Sprintf("%s: %v; a missing channel will not receive that nsqd's messages%s, "+
 			"then run the command again", left, o.Err, o.Advice()))
@@ -92,10 +92,15 @@ func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, wanted topol
 	}
 }
 
-// warnUnfinished names the channels that a command has registered before it stopped early.
-func (p *program) warnUnfinished(wanted topology.Topics) {
+// warnUnfinished names the channels that a command has registered before it stopped early. If a
+// repeat would stop for the same cause, the warning ends with otherAdvice, which may be empty.
+func (p *program) warnUnfinished(wanted topology.Topics, cause error, otherAdvice string) {
+	advice := "; run the command again"
+	if client.IsPermanent(cause) {
+		advice = otherAdvice
+	}
 	if len(wanted) > 0 && !p.flags.skipNsqds {
-		p.out.Warn("nsqds may still lack " + listChannels(wanted) + "; run the command again")
+		p.out.Warn("nsqds may still lack " + listChannels(wanted) + advice)
 	}
 }
 

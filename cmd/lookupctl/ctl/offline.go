@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -63,7 +62,7 @@ func (p *program) retireOffline(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w; run the command again to resume", err)
+		return adviseToResume(err)
 	}
 	return p.out.Show(OfflineNsqds{Offline: offline, Retired: true}, func(pg *output.Page) {
 		if len(offline) == 0 {

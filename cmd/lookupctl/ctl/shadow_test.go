@@ -97,8 +97,14 @@ func TestShadowWithFailedPolls(t *testing.T) {
 		r := compare(t, a, b.URL)
 		if r.code != 1 || strings.Contains(r.stdout.String(), "safe") ||
 			strings.Contains(r.stderr.String(), "responding again") ||
-			strings.Count(r.stderr.String(), "retrying") != 1 || !strings.Contains(r.stderr.String(), "polls failed") {
+			strings.Count(r.stderr.String(), "retrying") != 1 || !strings.Contains(r.stderr.String(), "run it again") {
 			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
+		}
+		expired := reply(http.StatusUnauthorized, `{"message":"UNAUTHORIZED"}`)
+		a.set("GET /topics", inOrder(ok(`{"topics":["t"]}`), expired))
+		r = compare(t, a, shadowed(t, "r:2", `"x"`).URL)
+		if r.code != 1 || !strings.Contains(r.stderr.String(), "incomplete: "+a.URL+" returned UNAUTHORIZED") {
+			t.Errorf("exit code %d, %s%s", r.code, &r.stdout, &r.stderr)
 		}
 	})
 }

@@ -179,7 +179,7 @@ func (v *Verified) err(failures []error) error {
 			differing = append(differing, f.Name)
 		case f.down:
 			down = append(down, described)
-		case client.IsDenied(failures[i]):
+		case client.IsPermanent(failures[i]):
 			causes = append(causes, failures[i].Error())
 		case isDialFailure(failures[i]):
 			unreachable = append(unreachable, f.Name)

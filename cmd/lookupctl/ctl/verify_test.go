@@ -76,6 +76,10 @@ func TestVerify(t *testing.T) {
 			head + "r1    7      f            same\nr2    7      f            same\n" +
 				"r3    -      -            answers for index 6\n",
 			incomplete + "7: could not get a fingerprint from r3 (answers for index 6), so try again\n"},
+		{"one rejects the request", printed("f"), printed("f"), reply(400, `{"message":"BAD","reason":"no"}`), false, 1,
+			head + "r1    7      f            same\nr2    7      f            same\n" +
+				"r3    -      -            no answer: BAD\n",
+			incomplete + "7: http://c returned BAD: no\n"},
 		{"too old once", printed("f"), inOrder(tooOld, printed("f")), printed("f"), false, 0,
 			head + "r1    9      f            same\nr2    9      f            same\nr3    9      f            same\n",
 			""},
@@ -85,8 +89,9 @@ func TestVerify(t *testing.T) {
 			incomplete + "9: could not get a fingerprint from r2 (no answer: INDEX_TOO_OLD), so try again\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a, _, _ := threeReplicas(t, c.r1, c.r2, c.r3, !c.dead)
-			lookupctl(t, a, "verify").want(t, c.code, c.stdout, c.stderr)
+			a, _, third := threeReplicas(t, c.r1, c.r2, c.r3, !c.dead)
+			r := &run{names: []string{third.host(), "c"}}
+			r.do(t, "--addr", a.URL, "verify").want(t, c.code, c.stdout, c.stderr)
 		})
 	}
 	a, b, c := threeReplicas(t, printed("f"), printed("f"), printed("f"), true)

@@ -249,6 +249,20 @@ func IsDenied(err error) bool {
 	return ok && (r.status == http.StatusUnauthorized || r.status == http.StatusForbidden)
 }
 
+// IsPermanent reports whether err is a response that the same request would get again, until somebody
+// changes the request, the credentials or a limit. It is narrower than !CanRetry: a proxy's 502 or an
+// interrupt is not retried, but the next command may well succeed.
+func IsPermanent(err error) bool {
+	switch status := StatusOf(err); status {
+	case 0, http.StatusGone: // The next command asks for a newer index.
+		return false
+	case http.StatusTooManyRequests: // A proxy's rate limit passes by itself.
+		return HasCode(err, api.ErrLimit.Message)
+	default:
+		return status < http.StatusInternalServerError && !CanRetry(err)
+	}
+}
+
 // IsUnavailableRoute reports whether a server lacks a route, as nsqlookupd and earlier releases may, or
 // denies it to this client.
 func IsUnavailableRoute(err error) bool {
