@@ -211,7 +211,7 @@ func TestRotatingCredentials(t *testing.T) {
 		s.awaitServed("certs")
 	}
 
-	ca := steps(t, "docs/rotation.md#replacing-the-ca", 4)
+	ca := steps(t, "docs/rotation.md#replacing-the-ca", 5)
 	// Unlike nsqd, lookupctl verify needs the hostnames in the certificates.
 	ca[0] = replicaNames.ReplaceAllString(ca[0], "$0,${1}"+domain)
 	s.makeCertificates(ca[0])
@@ -225,12 +225,14 @@ func TestRotatingCredentials(t *testing.T) {
 	s.admin.refuses(ca[0])
 	s.awaitServed("certs")
 	tr.use(s.newAdminClient("https", "both.pem"))
+	s.admin.run(ca[4])
 	s.admin.follow(ca[3])
 	s.consumeThroughBalancer("certs/ca.pem")
 	s.admin.refuses(ca[0])
 	for _, name := range replicas {
 		s.admin.eventually("! lookupctl --addr " + name + " --cert old/admin.pem --key old/admin-key.pem topics")
 	}
+	s.admin.fails(1, ca[4])
 	// A late repetition must not move the only CA into the directory that the last step deletes.
 	s.admin.run("rm -r old")
 	s.admin.refuses(ca[2])
