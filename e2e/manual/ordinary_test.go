@@ -65,6 +65,15 @@ func haproxyExample(t *testing.T) string {
 	return harness.ReadFile(t, repoRoot+"/examples/balancers/haproxy.cfg")
 }
 
+var lastServer = regexp.MustCompile(`(?m)^ *server lookup3 .*\n`)
+
+// withServer adds a replica to every list of servers in the HAProxy example.
+func (s *site) withServer(config, name string) string {
+	return lastServer.ReplaceAllStringFunc(config, func(line string) string {
+		return line + replace(s.t, line, "lookup3", name, "10.0.0.3:", s.on(name).node.IP+":")
+	})
+}
+
 // startBalancer starts or restarts HAProxy, with the replicas' addresses filled in.
 func (s *site) startBalancer(config string) {
 	s.t.Helper()

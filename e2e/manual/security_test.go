@@ -307,7 +307,8 @@ func TestTokens(t *testing.T) {
 }
 
 func TestAddingASecureReplica(t *testing.T) {
-	s := newSecureCluster(t, "lookup4")
+	s := newSecureCluster(t, "lookup4", balancer)
+	s.startBalancer(haproxyExample(t))
 	s.configure("lookup4")
 	s.on("lookup4").linkCredentials()
 	add := steps(t, "docs/tls.md#adding-a-replica", 3)
@@ -318,6 +319,12 @@ func TestAddingASecureReplica(t *testing.T) {
 	s.admin.followAgain(add[1])
 	s.on("lookup4").follow(add[2])
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
+
+	balanced := step(t, "docs/load-balancers.md#adding-or-replacing-a-replica")
+	s.admin.prints(balanced, "lookup1 lookup2 lookup3")
+	s.startBalancer(s.withServer(haproxyExample(t), "lookup4"))
+	s.admin.prints(balanced, "lookup1 lookup2 lookup3 lookup4")
+
 	remove := steps(t, "docs/operations.md#removing-a-replica", 2)
 	s.admin.run(replace(t, remove[0]+remove[1], "lookup5", "lookup4"))
 	s.awaitVoters(replicas...)
