@@ -20,16 +20,36 @@ type SoleNsqd struct {
 	Since time.Time
 }
 
+const (
+	// overlayBehindBalancer is the cure for nsqds that cannot connect to every replica.
+	overlayBehindBalancer = "if the nsqds connect through a load balancer or a Service, " +
+		"restart the replicas with: `-without-quorum=serve`"
+	enrollAll = "`lookupctl enroll --all --keep`"
+)
+
+// soleNsqds returns the nsqds that are connected to only one replica, although they have had the time to
+// connect to all voters, and all voters are available.
+func (c *checker) soleNsqds() []SoleNsqd {
+	if c.voting.Voters < 2 || c.voting.Able < c.voting.Voters || len(c.Status.Replaces) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Registry.Sole), func(nsqd SoleNsqd) bool {
+		return c.Now.Sub(nsqd.Since) < connectedBy
+	})
+}
+
+// overlays reports whether the member with a name is in overlay mode.
+func (c *checker) overlays(name string) bool {
+	return slices.ContainsFunc(c.members, func(m api.Member) bool {
+		return m.Name == name && c.Reports[m.ID].WithoutQuorum == api.WithoutQuorumOverlay
+	})
+}
+
 // checkOverlayIsSafe reports replicas in overlay mode that have nsqds which know no other replica.
 func (c *checker) checkOverlayIsSafe() {
-	if c.voting.Voters < 2 || c.voting.Able < c.voting.Voters || len(c.Status.Replaces) > 0 {
-		return
-	}
 	var replicas, nsqds []string
-	for _, nsqd := range c.Registry.Sole {
-		if c.Now.Sub(nsqd.Since) >= connectedBy && slices.ContainsFunc(c.members, func(m api.Member) bool {
-			return m.Name == nsqd.Replica && c.Reports[m.ID].WithoutQuorum == api.WithoutQuorumOverlay
-		}) {
+	for _, nsqd := range c.soleNsqds() {
+		if c.overlays(nsqd.Replica) {
 			replicas = append(replicas, nsqd.Replica)
 			nsqds = append(nsqds, nsqd.Name)
 		}
@@ -44,26 +64,38 @@ func (c *checker) checkOverlayIsSafe() {
 			Count(len(nsqds), "nsqd"), isOrAre(len(nsqds)), joinNames(nsqds)),
 		Why: "with -without-quorum=overlay, a partitioned replica keeps its nsqd connections open; " +
 			"an nsqd that is connected only to that replica disappears from lookups on the other replicas",
-		Do: "connect every nsqd to all replicas: `lookupctl enroll --all --keep`; if the nsqds connect through " +
-			"a load balancer or a Service, restart the replicas with: `-without-quorum=serve`",
+		Do: "connect every nsqd to all replicas: " + enrollAll + "; " + overlayBehindBalancer,
 	})
 }
 
 // checkEnrollment reports healthy replicas that are missing from the nsqds' lists of lookupds. A reader
 // needs no nsqds, and the enroll timer gives it none.
 func (c *checker) checkEnrollment() {
-	for _, name := range c.Registry.Unused {
-		i := slices.IndexFunc(c.members, func(m api.Member) bool { return m.Name == name })
-		if i < 0 || !c.members[i].Alive || c.members[i].Role == api.RoleReader || c.explained[c.members[i].ID] {
+	// Where each nsqd has one connection, as behind a load balancer, a replica may have none by chance.
+	// A voter in overlay mode is meant to have them all. If such a replica has the only connection of an
+	// nsqd, checkOverlayIsSafe gives the same advice.
+	sole := c.soleNsqds()
+	checksOverlays := len(sole) > 0 &&
+		!slices.ContainsFunc(sole, func(nsqd SoleNsqd) bool { return c.overlays(nsqd.Replica) })
+	for _, m := range c.members {
+		if !m.Alive || m.Role == api.RoleReader || c.explained[m.ID] {
 			continue
 		}
-		c.add(api.Finding{
+		f := api.Finding{
 			Kind:  NotEnrolled,
-			Where: []string{name},
+			Where: []string{m.Name},
 			What:  "no nsqd is connected to " + Replica,
-			Why: name + " is missing from the nsqds' -lookupd-tcp-address lists, which are probably out of date; " +
+			Why: m.Name + " is missing from the nsqds' -lookupd-tcp-address lists, which are probably out of date; " +
 				"an nsqd disappears from lookups if all the replicas on its list fail",
-			Do: "give every nsqd the current list of replicas: `lookupctl enroll --all --keep`",
-		})
+			Do: "give every nsqd the current list of replicas: " + enrollAll + "; an nsqd forgets that list when " +
+				"it restarts, so also update its flags, as docs/operations.md describes",
+		}
+		switch {
+		case slices.Contains(c.Registry.Unused, m.Name):
+			c.add(f)
+		case checksOverlays && m.Role.Votes() && c.overlays(m.Name) && slices.Contains(c.Registry.Vacant, m.Name):
+			f.Do += "; " + overlayBehindBalancer
+			c.add(f)
+		}
 	}
 }

@@ -23,6 +23,48 @@ func TestOverlayWithNsqdsThatKnowOneReplica(t *testing.T) {
 	wantFindings(t, f, "replica_down")
 }
 
+// The cluster has grown from r1, which is still in serve mode and has the only nsqd.
+func TestVotersInOverlayModeWithoutNsqds(t *testing.T) {
+	const r2, r3 = "warning not_enrolled r2|`lookupctl enroll --all --keep`|flags|=serve", "warning not_enrolled r3"
+	setMode := func(f *Facts, mode api.WithoutQuorum, members ...int) {
+		for _, i := range members {
+			f.report(i, func(r *Report) { r.WithoutQuorum = mode })
+		}
+	}
+	nsqdOnR2 := func(f *Facts) {
+		f.Registry.Sole = append(f.Registry.Sole, SoleNsqd{Name: "n2:4150", Replica: "r2"})
+		f.Registry.Vacant = []string{"r3"}
+	}
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   []string
+	}{
+		"nothing else":          {func(*Facts) {}, []string{r2, r3}},
+		"no nsqds":              {func(f *Facts) { f.Registry.Sole = nil }, nil},
+		"a recent start":        {func(f *Facts) { f.Registry.Sole[0].Since = now.Add(-59 * time.Second) }, nil},
+		"behind a balancer":     {func(f *Facts) { setMode(f, api.WithoutQuorumServe, 1, 2) }, nil},
+		"r2 has another nsqd":   {func(f *Facts) { f.Registry.Vacant = []string{"r3"} }, []string{r3}},
+		"a migration":           {func(f *Facts) { f.Status.Replaces = []string{"old:4161"} }, []string{"note"}},
+		"a voter is down":       {func(f *Facts) { f.lose(2, "gone") }, []string{"replica_down"}},
+		"the overlay is unsafe": {nsqdOnR2, []string{"overlay_unsafe"}},
+		"a reader and a replica that is catching up": {func(f *Facts) {
+			f.join("r4", "reader")
+			f.join("r5", string(api.RoleJoining))
+			setMode(f, api.WithoutQuorumOverlay, 3, 4)
+			f.Registry.Vacant = []string{"r4", "r5"}
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := threeVoters()
+			setMode(&f, api.WithoutQuorumOverlay, 1, 2)
+			f.Registry.Sole = []SoleNsqd{{Name: "n1:4150", Replica: "r1", Since: now.Add(-time.Minute)}}
+			f.Registry.Vacant = []string{"r2", "r3"}
+			c.change(&f)
+			wantFindings(t, f, c.want...)
+		})
+	}
+}
+
 func TestClientsThatKeepGetting401(t *testing.T) {
 	f := threeVoters()
 	for i := range 3 {

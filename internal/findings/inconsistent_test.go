@@ -161,7 +161,7 @@ func (g *generator) text(field string) string {
 	switch field {
 	case "ID":
 		return pick(g, "1", "2", "3", "4")
-	case "Name", "Leader", "Replica", "Where", "Subject", "Unused", "From", "To", "Critical":
+	case "Name", "Leader", "Replica", "Where", "Subject", "Unused", "Vacant", "From", "To", "Critical":
 		return pick(g, "r1", "r2", "r3", "r4")
 	case "TCP", "HTTP", "Cluster", "Gossip", "RemoteAddress", "Producer", "Replaces", "NsqdAddress":
 		return pick(g, "a.test:1", "a.test:2", "b.test:1", "127.0.0.1:1", "[::]:1", ":1")

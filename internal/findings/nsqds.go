@@ -34,7 +34,9 @@ type Registry struct {
 	Partial   []PartialChannel
 	Bare      []BareTopic
 	Addresses []WrongNsqd
-	// Unused names the replicas that have had no nsqd for a while, although nsqds are connected to
+	// Vacant names the running replicas that have no nsqd now.
+	Vacant []string
+	// Unused names the replicas that have had no nsqd for a while, although some nsqd is connected to
 	// several other replicas.
 	Unused     []string
 	Sole       []SoleNsqd

@@ -24,4 +24,7 @@ func TestSoleNsqds(t *testing.T) {
 	if got := registryOf(tp.State(), tp.now).Sole; len(got) != 1 || !got[0].Since.Equal(tp.now) {
 		t.Errorf("the nsqd has no time to connect to a new replica: %+v", got)
 	}
+	if got := registryOf(tp.State(), tp.now).Vacant; !slices.Equal(got, []string{"c"}) {
+		t.Errorf("the vacant replicas are %q, want only the new one", got)
+	}
 }

@@ -34,12 +34,13 @@ func registryOf(state *fsm.State, now time.Time) findings.Registry {
 			found.Addresses = append(found.Addresses, findings.WrongNsqd{Name: name, Host: n.Hostname, Fault: fault})
 		}
 	}
-	if several {
-		for _, rep := range state.Replicas() {
-			if !rep.Lost && !replicasInUse[rep.Name] {
-				found.Unused = append(found.Unused, rep.Name)
-			}
+	for _, rep := range state.Replicas() {
+		if !rep.Lost && !replicasInUse[rep.Name] {
+			found.Vacant = append(found.Vacant, rep.Name)
 		}
+	}
+	if several {
+		found.Unused = found.Vacant
 	}
 	idle := make(map[string]bool)
 	topics, _ := state.FindTopics(fsm.Search{Limit: math.MaxInt}, true)

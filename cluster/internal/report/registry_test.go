@@ -208,7 +208,7 @@ func TestRegistryOf(t *testing.T) {
 				}
 				got.Addresses[i].Fault = ""
 			}
-			got.Sole = nil                         // TestSoleNsqds covers it.
+			got.Sole, got.Vacant = nil, nil        // TestSoleNsqds covers them.
 			got.AllDrained = findings.AllDrained{} // TestAllDrained covers it.
 			if !reflect.DeepEqual(got, c.want) {
 				t.Errorf("%+v, want %+v", got, c.want)
