@@ -97,10 +97,12 @@ func (c *checker) checkOfflineNsqds() {
 	f.Why = "any messages queued on an offline nsqd are not delivered until that nsqd is back; " +
 		"raftlookupd cannot tell how many messages are queued"
 	f.Do = "start the nsqd again: `sudo systemctl start nsqd`; " +
+		"if it is running, check that its -lookupd-tcp-address flags lead to the current replicas; " +
 		"if you stopped the nsqd on purpose, retire it to clear this finding: " +
 		"`lookupctl drain " + Quote(f.Offline[0].Producer) + "`"
 	if n > 1 {
 		f.Do = "list the nsqds: `lookupctl nodes --offline`; start each nsqd again: `sudo systemctl start nsqd`; " +
+			"if one is running, check that its -lookupd-tcp-address flags lead to the current replicas; " +
 			"if you stopped all of them on purpose, retire them to clear this finding: `lookupctl drain --offline`"
 	}
 	if len(f.Topics) > 0 {
