@@ -60,6 +60,8 @@ type Report struct {
 	LookupsFail bool `json:"lookups_fail,omitempty"`
 	// WithoutQuorum is the replica's -without-quorum. It is empty before release 0.4.0.
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
+	// BootstrapExpect is the replica's -bootstrap-expect. It is zero before release 1.4.0.
+	BootstrapExpect int `json:"bootstrap_expect,omitempty"`
 	// RestartLoops holds, by ID, the peers that this replica has observed restarting repeatedly.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`

@@ -7,12 +7,17 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/hostaddr"
 )
 
-// checkVoterCount reports an even number of voters, unless the cluster is still growing.
+// soleVoterGrace is how long a cluster that is meant to be larger may have one voter, as it does while it
+// forms.
+const soleVoterGrace = time.Minute
+
+// checkVoterCount reports a poor number of voters, unless the cluster is still growing.
 func (c *checker) checkVoterCount() {
 	if slices.ContainsFunc(c.members, func(m api.Member) bool { return m.Role == api.RoleJoining }) {
 		return
@@ -28,12 +33,35 @@ func (c *checker) checkVoterCount() {
 		})
 		return
 	}
-	// A single replica is no worse than a single nsqlookupd, so it gets a mention in the summary
-	// but no finding.
-	n := c.voting.Voters
-	if f, wrong := NumberOfVoters(n); wrong && n > 1 {
+	if c.voting.Voters == 1 {
+		c.checkSoleVoter()
+	} else if f, wrong := NumberOfVoters(c.voting.Voters); wrong {
 		f.Do += ", as docs/operations.md describes"
 		c.add(f)
+	}
+}
+
+// checkSoleVoter reports a sole voter whose settings expect more. Any other is no worse than a single
+// nsqlookupd, so it gets a mention in the summary but no finding.
+func (c *checker) checkSoleVoter() {
+	// After a split brain, the missing voters must come from the merge.
+	if c.SoleVoterSince.IsZero() || c.Now.Sub(c.SoleVoterSince) < soleVoterGrace || len(c.strays()) > 0 {
+		return
+	}
+	for _, m := range c.members {
+		if expected := c.Reports[m.ID].BootstrapExpect; m.Role.Votes() && expected > 1 {
+			c.add(api.Finding{
+				Severity: api.Warning,
+				Kind:     Voters,
+				What:     fmt.Sprintf("the cluster has only one voter: %s has -bootstrap-expect=%d", m.Name, expected),
+				Why: "while " + m.Name + " is down or restarting, no changes can be committed, " +
+					"and a new topic may miss its channels",
+				Do: fmt.Sprintf("after a recovery, continue with its step 5 in docs/emergencies.md; "+
+					"otherwise, add replicas as docs/operations.md describes; "+
+					"if one voter is intended, remove -join from the settings of %[1]s, "+
+					"choose a time at which no topic is created, and restart %[1]s with: `-bootstrap-expect=1`", m.Name),
+			})
+		}
 	}
 }
 

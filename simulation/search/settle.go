@@ -335,7 +335,8 @@ func (g *group) green() error {
 func (g *group) isTrue(f api.Finding) bool {
 	switch f.Kind {
 	case findings.Voters:
-		return len(g.voters())%2 == 0
+		voters := g.voters()
+		return len(voters)%2 == 0 || (len(voters) == 1 && voters[0].bootstrapExpect > 1)
 	case findings.Missing:
 		// The named machine was retired, and the operator has not confirmed its removal.
 		return !slices.ContainsFunc(g.nodes, func(n *node) bool { return slices.Contains(f.Where, n.Name()) })

@@ -50,6 +50,8 @@ type Watcher struct {
 	// voting and lastBackup are results of the last call of Diagnose.
 	voting     api.Voting
 	lastBackup time.Time
+	// soleVoterSince is the findings.Facts.SoleVoterSince for the next call of Diagnose.
+	soleVoterSince time.Time
 
 	registry findings.Registry
 	// index is the log index of the state from which the registry field was computed.
@@ -92,6 +94,9 @@ func (w *Watcher) Diagnose(s *api.Status, state *fsm.State, probes map[string]pe
 			f.Reports[id] = p.Stats.Report
 		}
 	}
+	w.mu.Lock()
+	f.SoleVoterSince = w.soleVoterSince
+	w.mu.Unlock()
 	f.Status.LastBackup = findings.LastBackupOf(f)
 	*s = findings.Diagnose(f)
 	w.tracker.Date(f.Now, s.Findings)
@@ -99,6 +104,7 @@ func (w *Watcher) Diagnose(s *api.Status, state *fsm.State, probes map[string]pe
 	defer w.mu.Unlock()
 	w.voting = s.Voting
 	w.lastBackup = s.LastBackup
+	w.soleVoterSince = sinceWhen(w.soleVoterSince, f.Now, s.Voting.Voters == 1 && len(s.Replaces) == 0)
 }
 
 // Findings returns the findings that have not been resolved.
