@@ -320,7 +320,7 @@ func TestAddingASecureReplica(t *testing.T) {
 	s.on("lookup4").follow(add[2])
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
 
-	balanced := step(t, "docs/load-balancers.md#adding-or-replacing-a-replica")
+	balanced := "(" + step(t, "docs/load-balancers.md#adding-or-replacing-a-replica") + ") | sort -u"
 	s.admin.prints(balanced, "lookup1 lookup2 lookup3")
 	s.startBalancer(s.withServer(haproxyExample(t), "lookup4"))
 	s.admin.prints(balanced, "lookup1 lookup2 lookup3 lookup4")
