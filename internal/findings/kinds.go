@@ -55,4 +55,5 @@ const (
 	RepeatedErrors     = "repeated_errors"
 	MemoryLimit        = "memory_limit"
 	RegistrationLimit  = "registration_limit"
+	StaleMount         = "stale_mount"
 )

@@ -63,6 +63,7 @@ var kinds = []kind{
 	{ReplicationStalled, varies, everyone, CheckMembers, unfit, logsErrors},
 	{CopyFailed, api.Problem, everyone, CheckRegistry, noEffect, logsErrors},
 	{RestartBlocked, api.Problem, topicReaders, CheckMembers, staysDown, quiet},
+	{StaleMount, api.Warning, topicReaders, CheckMembers, noEffect, quiet},
 	{RepeatedErrors, varies, topicReaders, CheckMembers, noEffect, quiet},
 	{MemoryLimit, varies, everyone, CheckMembers, noEffect, quiet},
 	{RegistrationLimit, api.Warning, everyone, CheckRegistry, noEffect, quiet},

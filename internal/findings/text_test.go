@@ -34,6 +34,7 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 	// The packages that raise these kinds own their text; TestLongNamesMoveToTheDetails covers the names.
 	seen := []string{
 		DiskFailed, CorruptEntry, ReplicationStalled, CopyFailed, RestartBlocked, MemoryLimit, RegistrationLimit,
+		StaleMount,
 	}
 	faults := []func(*Facts){
 		func(f *Facts) {

@@ -72,6 +72,7 @@ type Daemon struct {
 	// unauthorized counts each 401 response as a failure of its client.
 	unauthorized tlsclients.Tracker
 	lastBackup   lastBackup
+	mounts       mountCheck
 
 	listeners
 

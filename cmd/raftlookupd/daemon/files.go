@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"os"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
@@ -16,6 +17,7 @@ import (
 
 // loadFiles reads the files that the configuration names, and returns the first error.
 func (d *Daemon) loadFiles() error {
+	d.mounts = newMountCheck(d.cfg, os.Stat)
 	files, errs := startfiles.Load(d.cfg)
 	if len(errs) > 0 {
 		return errs[0]

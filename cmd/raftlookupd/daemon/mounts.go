@@ -1,0 +1,75 @@
+package daemon
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/config"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
+)
+
+// mountCheck finds the reloaded files whose changes can no longer arrive. A mount of a single file, as in a
+// container, keeps the old file when the host replaces it, and that file's link count drops to 0.
+type mountCheck struct {
+	paths []string
+	stat  func(path string) (fs.FileInfo, error)
+}
+
+// newMountCheck returns a check of the files that the daemon reloads. It omits a file whose link count is
+// already 0, because its file system may not count links.
+func newMountCheck(cfg config.Config, stat func(string) (fs.FileInfo, error)) mountCheck {
+	clients, peers := cfg.Security, cfg.ClusterTLS
+	paths := []string{clients.AuthFile, clients.NetworksFile, peers.GossipKeys}
+	if clients.Cert != "" {
+		paths = append(paths, clients.Cert, clients.Key, clients.CA)
+	}
+	if peers.Mode.Enabled() {
+		paths = append(paths, peers.Cert, peers.Key, peers.CA)
+	}
+	slices.Sort(paths)
+	m := mountCheck{stat: stat}
+	m.paths = slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return path == "" || m.isStale(path) })
+	return m
+}
+
+// isStale looks twice, because a lookup that races with an ordinary rename can also find the old file.
+func (m mountCheck) isStale(path string) bool {
+	first, err := m.stat(path)
+	if err != nil || !platform.IsUnlinked(first) {
+		return false
+	}
+	second, err := m.stat(path)
+	return err == nil && os.SameFile(first, second)
+}
+
+// report raises or clears the condition.
+func (m mountCheck) report(conditions *findings.Conditions) {
+	stale := slices.DeleteFunc(slices.Clone(m.paths), func(path string) bool { return !m.isStale(path) })
+	if len(stale) == 0 {
+		conditions.Clear(findings.StaleMount, "")
+		return
+	}
+	conditions.Set(findings.Condition{
+		Kind: findings.StaleMount,
+		What: findings.Replica + " still uses a file that was replaced or deleted: " + strings.Join(stale, ", "),
+		Why: "a mount of a single file keeps the old file, so changes on the host do not reach " + findings.Replica +
+			"; for example, a revoked token still works there, and a renewed certificate is not loaded",
+		Do: "check the new file on the host, because a replica does not start with an invalid one; " +
+			"then restart the container of " + findings.Replica + ", one replica at a time; " +
+			"to prevent this, mount the file's directory instead of the file, " +
+			"and keep the data volume when you re-create the container",
+	})
+}
+
+// watch reports periodically until ctx is canceled.
+func (m mountCheck) watch(ctx context.Context, conditions *findings.Conditions) {
+	for len(m.paths) > 0 && await.Sleep(ctx, reload.Every) {
+		m.report(conditions)
+	}
+}

@@ -1,0 +1,41 @@
+package clustertest
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/findings"
+)
+
+// Like a mount of a single file, a path in /proc keeps leading to the same inode.
+func TestStaleMountIsCuredByARestart(t *testing.T) {
+	simulate(t, func(w *world) {
+		onHost := filepath.Join(w.TempDir(), "auth.toml")
+		install := func() {
+			w.write(onHost+".new", "[[entry]]\nname = 'anonymous'\nmay = ['read', 'write', 'admin']\n")
+			w.Must(os.Rename(onHost+".new", onHost))
+		}
+		mount := func() (flag string) {
+			f, err := os.Open(onHost)
+			w.Must(err)
+			w.T.Cleanup(func() { _ = f.Close() })
+			return fmt.Sprint("-auth-file=/proc/self/fd/", f.Fd())
+		}
+		install()
+		c := w.AddCluster("r", 3, "-auth-file="+onHost)
+		c[0].Flags = append(c[0].Flags, mount())
+		w.form(c)
+		w.checkNoWarning(6*time.Second, c...)
+
+		install()
+		w.awaitWarning(10*time.Second, c[1], findings.StaleMount, "r1")
+		if out, err := c[0].Lookupctl("can-restart", "r1"); err != nil {
+			w.Errorf("can-restart forbids the cure: %v: %s", err, out)
+		}
+		w.restart(c[0], mount())
+		w.awaitNoWarning(c[1])
+	})
+}
