@@ -707,6 +707,27 @@ tests:
     eval_time: 37m
     exp_samples:
     - {labels: '{alertname="RaftlookupdUnfinishedOperation",severity="warning"}', value: 1}
+- name: steps are forgotten
+  interval: 1m
+  input_series:
+  - {series: 'raftlookupd_build_info{job="a",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="a",instance="r1",kind="all_nsqds_drained",replica=""}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="b",instance="r1",kind="drain_unclear",replica=""}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="c",instance="r1",kind="stale_mount",replica="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="d",instance="r1",kind="not_enrolled",replica="r2"}', values: '1x60'}
+  - {series: 'raftlookupd_finding{job="e",instance="r1",kind="number_of_voters",replica=""}', values: '1x60'}
+  - {series: 'raftlookupd_voters{job="e",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_voters_alive{job="e",instance="r1"}', values: '1x60'}
+  - {series: 'raftlookupd_failure_tolerance{job="e",instance="r1"}', values: '0x60'}
+  promql_expr_test:
+  - expr: count by (alertname, kind) (ALERTS{alertstate="firing"})
+    eval_time: 35m
+    exp_samples:
+    - {labels: '{alertname="RaftlookupdFinding",kind="all_nsqds_drained"}', value: 1}
+    - {labels: '{alertname="RaftlookupdFinding",kind="drain_unclear"}', value: 1}
+    - {labels: '{alertname="RaftlookupdFinding",kind="stale_mount"}', value: 1}
+    - {labels: '{alertname="RaftlookupdUnfinishedOperation",kind="not_enrolled"}', value: 1}
+    - {labels: '{alertname="RaftlookupdUnfinishedOperation",kind="number_of_voters"}', value: 1}
 # Documented procedures raise no alert.
 - name: two rolling restarts, each of which restarts the leader three times
   interval: 1m
