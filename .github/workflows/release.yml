@@ -18,7 +18,7 @@ jobs:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-      with: {go-version: "1.26", check-latest: true, cache: false} # a release must not use other jobs' caches
+      with: {go-version: "1.27", check-latest: true, cache: false} # a release must not use other jobs' caches
     - run: make dist
     - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with: {name: dist, path: dist/, if-no-files-found: error}
@@ -34,7 +34,7 @@ jobs:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       with: {persist-credentials: false}
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-      with: {go-version: "1.26", check-latest: true, cache: false}
+      with: {go-version: "1.27", check-latest: true, cache: false}
     - run: make publish-image
       env:
         TAG: ${{ github.ref_name }}
