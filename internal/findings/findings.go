@@ -31,8 +31,7 @@ type Facts struct {
 	// HasLeader records, by replica ID, whether each replica has a leader. It omits replicas that do
 	// not belong to a cluster.
 	HasLeader map[string]bool
-	// SoleVoterSince is when this replica first saw that its cluster has one voter, and no nsqlookupd left
-	// to replace. It is zero if that is not the case.
+	// SoleVoterSince is when this replica first saw that its cluster has only one voter, or zero.
 	SoleVoterSince time.Time
 }
 

@@ -147,7 +147,7 @@ func TestRecoveryEndsWithOneVoter(t *testing.T) {
 	})
 }
 
-// The first replica of a migration is a sole voter, whose grace period begins when the migration ends.
+// The first replica of a migration is a sole voter, even while a swap leaves no nsqlookupd running.
 func TestMigrationDoesNotWarnOfItsSoleVoter(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.AddCluster("r", 3)

@@ -104,7 +104,7 @@ func (w *Watcher) Diagnose(s *api.Status, state *fsm.State, probes map[string]pe
 	defer w.mu.Unlock()
 	w.voting = s.Voting
 	w.lastBackup = s.LastBackup
-	w.soleVoterSince = sinceWhen(w.soleVoterSince, f.Now, s.Voting.Voters == 1 && len(s.Replaces) == 0)
+	w.soleVoterSince = sinceWhen(w.soleVoterSince, f.Now, s.Voting.Voters == 1)
 }
 
 // Findings returns the findings that have not been resolved.
