@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -30,6 +31,10 @@ func (p *program) applyChanges(ctx context.Context, changes []topology.Change) e
 	_, err := p.applyInBatches(ctx, changes)
 	if isApplyUnsupported(err) {
 		err = p.applyOneByOne(ctx, changes)
+	}
+	if client.HasCode(err, api.ErrLimit.Message) { // A limit rejects only the changes that exceed it.
+		return fmt.Errorf("%w; other changes may have been made, and nsqds may lack their channels, "+
+			"so raise the limit and repeat the command", err)
 	}
 	return adviseToResume(err)
 }

@@ -83,6 +83,15 @@ func TestAdviceToResume(t *testing.T) {
 	}
 }
 
+func TestApplySaysThatALimitLeavesItHalfDone(t *testing.T) {
+	a := declaring(t)
+	a.set("POST "+client.ApplyPath, reply(http.StatusTooManyRequests, `{"message":"LIMIT_REACHED"}`))
+	r := lookupctl(t, a, "apply", "-f", writeFile(t, declaredTopics))
+	if out := r.stderr.String(); r.code != 1 || !strings.Contains(out, "other changes may have been made") {
+		t.Errorf("exit code %d, %s", r.code, out)
+	}
+}
+
 func TestApplySendsBatches(t *testing.T) {
 	const topics = 20_000
 	var file strings.Builder
