@@ -63,6 +63,9 @@ channel already exists.` + nsqdChannelsHelp + warnsOfNsqdsHelp,
 			for i, channel := range channels {
 				if err := p.change(ctx, "/channel/create", "create", []string{topic, channel}); err != nil {
 					accepted := strings.Join(args[:1+i], " ") // A valid name needs no quotes.
+					if strings.Contains(" "+accepted, " -") {
+						accepted = "-- " + accepted
+					}
 					p.warnUnfinished(nsqds.ChannelsOf(registered), err,
 						"; to finish, run: lookupctl channel create "+accepted)
 					return err

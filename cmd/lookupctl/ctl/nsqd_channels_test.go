@@ -348,6 +348,12 @@ func TestRejectedChannelNamesThoseThatWereOnlyRegistered(t *testing.T) {
 	if r.code != 1 || len(nsqd.calls) > 0 || !strings.Contains(r.stderr.String(), want) {
 		t.Errorf("exit code %d, and the nsqd got %q\n%s", r.code, nsqd.calls, &r.stderr)
 	}
+
+	a.set("POST /channel/create", inOrder(ok(""), reply(http.StatusBadRequest, `{"message":"TOO_MANY_CHANNELS"}`)))
+	r = lookupctl(t, a, "channel", "create", "--", "t", "-a", "b")
+	if !strings.Contains(r.stderr.String(), "lookupctl channel create -- t -a\n") {
+		t.Errorf("the advice passes a name as a flag: %s", &r.stderr)
+	}
 }
 
 func TestDeniedListOfNsqdsAdvisesNoRepeat(t *testing.T) {
