@@ -11,8 +11,8 @@ import (
 )
 
 func TestAdviceForADiskFault(t *testing.T) {
-	const reset = storage.RestoreAdvice + "; otherwise, once the other voters are healthy and have a quorum " +
-		"without it, stop " + findings.Replica + ", " + findings.MoveDataFiles + " and start it again"
+	const reset = "if other voters are healthy and have a quorum without it, stop " + findings.Replica + ", " +
+		findings.MoveDataFiles + " and start it again; otherwise, " + storage.RestoreAdvice
 	for _, c := range []struct {
 		err      error
 		tolerant bool
