@@ -59,7 +59,8 @@ func (c *checker) checkSoleVoter() {
 				Do: fmt.Sprintf("after a recovery, continue with its step 5 in docs/emergencies.md; "+
 					"otherwise, add replicas as docs/operations.md describes; "+
 					"if one voter is intended, remove -join from the settings of %[1]s, "+
-					"choose a time at which no topic is created, and restart %[1]s with: `-bootstrap-expect=1`", m.Name),
+					"choose a time at which no topic is created, and restart %[1]s with: `-bootstrap-expect=1`",
+					m.Name),
 			})
 		}
 	}
