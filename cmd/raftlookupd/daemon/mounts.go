@@ -60,7 +60,8 @@ func (m mountCheck) report(conditions *findings.Conditions) {
 		What: findings.Replica + " still uses a file that was replaced or deleted: " + strings.Join(stale, ", "),
 		Why: "a mount of a single file keeps the old file, so changes on the host do not reach " + findings.Replica +
 			"; for example, a revoked token still works there, and a renewed certificate is not loaded",
-		Do: "check the new file on the host, because a replica does not start with an invalid one; " +
+		Do: "check that the file on the host exists, is valid and is readable by the container's user, " +
+			"because can-restart cannot see it, and a replica does not start otherwise; " +
 			"then restart the container of " + findings.Replica + ", one replica at a time; " +
 			"to prevent this, mount the file's directory instead of the file, " +
 			"and keep the data volume when you re-create the container",

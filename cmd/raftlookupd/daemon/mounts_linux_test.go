@@ -64,7 +64,8 @@ func TestReplacedMountsAreReported(t *testing.T) {
 			t.Errorf("%s is unchanged, but reported: %+v", name, got)
 		}
 		replaceFile(t, onHost)
-		if got := reported(m); len(got) != 1 || !strings.HasSuffix(got[0].What, ": "+mounted) {
+		if got := reported(m); len(got) != 1 || !strings.HasSuffix(got[0].What, ": "+mounted) ||
+			!strings.HasSuffix(got[0].Do, "re-create the container") {
 			t.Errorf("%s was replaced, but the conditions are %+v", name, got)
 		}
 	}
