@@ -146,6 +146,7 @@ func (c *checker) checkCluster() {
 	c.checkAddresses()
 	c.checkRaftTimeout()
 	c.checkUnknownReplicas()
+	c.checkSoleVoter()
 }
 
 // add records a finding, with the severity of its kind unless it has one. It replaces the Replica

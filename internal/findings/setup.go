@@ -17,9 +17,13 @@ import (
 // forms.
 const soleVoterGrace = time.Minute
 
-// checkVoterCount reports a poor number of voters, unless the cluster is still growing.
+func (c *checker) isGrowing() bool {
+	return slices.ContainsFunc(c.members, func(m api.Member) bool { return m.Role == api.RoleJoining })
+}
+
+// checkVoterCount reports an even number of voters, unless the cluster is still growing.
 func (c *checker) checkVoterCount() {
-	if slices.ContainsFunc(c.members, func(m api.Member) bool { return m.Role == api.RoleJoining }) {
+	if c.isGrowing() {
 		return
 	}
 	if left := c.Status.Replaces; len(left) > 0 {
@@ -33,9 +37,8 @@ func (c *checker) checkVoterCount() {
 		})
 		return
 	}
-	if c.voting.Voters == 1 {
-		c.checkSoleVoter()
-	} else if f, wrong := NumberOfVoters(c.voting.Voters); wrong {
+	n := c.voting.Voters
+	if f, wrong := NumberOfVoters(n); wrong && n > 1 {
 		f.Do += ", as docs/operations.md describes"
 		c.add(f)
 	}
@@ -44,8 +47,14 @@ func (c *checker) checkVoterCount() {
 // checkSoleVoter reports a sole voter whose settings expect more. Any other is no worse than a single
 // nsqlookupd, so it gets a mention in the summary but no finding.
 func (c *checker) checkSoleVoter() {
-	// After a split brain, the missing voters must come from the merge.
-	if c.SoleVoterSince.IsZero() || c.Now.Sub(c.SoleVoterSince) < soleVoterGrace || len(c.strays()) > 0 {
+	if c.voting.Voters != 1 || c.SoleVoterSince.IsZero() || c.Now.Sub(c.SoleVoterSince) < soleVoterGrace ||
+		c.isGrowing() || len(c.Status.Replaces) > 0 {
+		return
+	}
+	// The missing voters may run in another cluster. They must then be merged, and not emptied.
+	if slices.ContainsFunc(c.found, func(f api.Finding) bool {
+		return f.Kind == SplitBrain || (f.Kind == NoCluster && f.Severity == api.Problem)
+	}) {
 		return
 	}
 	for _, m := range c.members {

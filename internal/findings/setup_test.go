@@ -26,6 +26,17 @@ func TestSoleVoter(t *testing.T) {
 			expect(f, 0, 1)
 			expect(f, 1, 3)
 		}, nil},
+		"it has just got two more": {func(f *Facts) {
+			f.join("r2", "voter")
+			f.join("r3", "voter")
+		}, nil},
+		"it has formed a separate cluster": {func(f *Facts) {
+			f.join("r2", string(api.RoleNone)).Health = api.HealthOtherCluster
+			f.Status.WaitingFor = "r2 is in another cluster"
+		}, []string{"problem no_cluster"}},
+		"an unrelated cluster has an address in -join": {func(f *Facts) {
+			f.join("r2", string(api.RoleNone)).Health = api.HealthOtherCluster
+		}, []string{"warning number_of_voters", "note no_cluster"}},
 		"the brain is split": {func(f *Facts) {
 			f.report(0, func(r *Report) { r.Strays = []Stray{{ID: "2", Name: "r2"}} })
 		}, []string{"split_brain"}},
