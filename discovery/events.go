@@ -4,12 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"net"
-	"strconv"
 )
 
 // maxResponse limits the size of an event or a response, in bytes. 10,000 producers take about 2.5
@@ -67,20 +63,15 @@ func (r *eventReader) next() (event, error) {
 // addressesIn returns the producers' TCP addresses from a /lookup response or a topic event.
 // Invalid addresses are skipped.
 func addressesIn(data []byte) ([]string, error) {
-	var response struct {
-		Producers []struct {
-			Address string `json:"broadcast_address"`
-			Port    int    `json:"tcp_port"`
-		} `json:"producers"`
-	}
-	if err := json.Unmarshal(data, &response); err != nil {
-		return nil, fmt.Errorf("read producers: %w", err)
+	producers, err := decodeNsqds(data, "producers")
+	if err != nil {
+		return nil, err
 	}
 	const maxPort = 1<<16 - 1
 	var addresses []string
-	for _, p := range response.Producers {
-		if p.Address != "" && p.Port > 0 && p.Port <= maxPort {
-			addresses = append(addresses, net.JoinHostPort(p.Address, strconv.Itoa(p.Port)))
+	for _, p := range producers {
+		if p.Host != "" && p.Port > 0 && p.Port <= maxPort {
+			addresses = append(addresses, p.address())
 		}
 	}
 	return addresses, nil

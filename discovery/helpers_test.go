@@ -149,6 +149,24 @@ type fakeReplica struct {
 	status    int    // forced status for every response, or 0
 	producers []string
 	streams   map[*io.PipeWriter]bool
+	// fallback, if set, responds while the replica is down, as a proxy would.
+	fallback http.RoundTripper
+}
+
+// fixedResponse responds to every request in the same way.
+type fixedResponse struct {
+	status int
+	body   string
+	// header is a line such as "Name: value", or "".
+	header string
+}
+
+func (f fixedResponse) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp := respond(r, f.status, "application/json", io.NopCloser(strings.NewReader(f.body)))
+	if name, value, ok := strings.Cut(f.header, ": "); ok {
+		resp.Header.Set(name, value)
+	}
+	return resp, nil
 }
 
 // newNet returns a network of replicas with these names.
@@ -176,16 +194,18 @@ func (n *fakeNet) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	replica := n.replicas[r.URL.Hostname()]
 	switch {
+	case replica.down && replica.fallback != nil:
+		return replica.fallback.RoundTrip(r)
 	case replica.down:
 		return nil, errRefused
 	case replica.status != 0:
 		return respond(r, replica.status, "text/plain", io.NopCloser(strings.NewReader("sorry"))), nil
 	case replica.overlay:
 		return replica.serveView(r), nil
-	case r.URL.Path == "/lookup" && replica.producers == nil,
-		r.URL.Path == "/watch" && replica.stock:
-		return respond(r, http.StatusNotFound, "application/json",
-			io.NopCloser(strings.NewReader(`{"message":"X"}`))), nil
+	case r.URL.Path == "/lookup" && replica.producers == nil:
+		return fixedResponse{status: http.StatusNotFound, body: `{"message":"TOPIC_NOT_FOUND"}`}.RoundTrip(r)
+	case r.URL.Path == "/watch" && replica.stock:
+		return fixedResponse{status: http.StatusNotFound, body: `{"message":"NOT_FOUND"}`}.RoundTrip(r)
 	case r.URL.Path == "/lookup":
 		resp := respond(r, http.StatusOK, "application/json", io.NopCloser(strings.NewReader(replica.respond("{"))))
 		resp.Header.Set("X-Raftlookup-Cluster", replica.cluster)

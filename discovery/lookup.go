@@ -2,6 +2,8 @@ package discovery
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +12,8 @@ import (
 	"strings"
 	"time"
 )
+
+var errNoLookup = errors.New("server returned 404 without TOPIC_NOT_FOUND; it may be a proxy or another program")
 
 // poll returns one server's /lookup response, or an empty listing on error. Only the first in a series
 // of errors is logged.
@@ -44,7 +48,10 @@ func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 	v := listing{overlay: isOverlay(resp.Header), cluster: clusterOf(resp.Header)}
 	v.complete = v.overlay || isFresh(resp.Header)
 	switch resp.StatusCode {
-	case http.StatusNotFound: // The topic does not exist yet.
+	case http.StatusNotFound:
+		if !isTopicNotFound(resp) {
+			return listing{}, errNoLookup
+		}
 		return v, nil
 	case http.StatusOK:
 	default:
@@ -58,6 +65,42 @@ func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 		return listing{}, err
 	}
 	return v, nil
+}
+
+// isTopicNotFound reports whether a 404 is a lookupd's response about the topic. A proxy can hide the
+// headers or replace the body, so either is enough.
+func isTopicNotFound(resp *http.Response) bool {
+	var failure struct {
+		Code string `json:"message"`
+	}
+	// The code stays empty if the body cannot be read or decoded.
+	body, _ := readResponse(resp)
+	_ = json.Unmarshal(body, &failure)
+	switch failure.Code {
+	case "TOPIC_NOT_FOUND":
+		return true
+	case "NOT_FOUND": // The route is unknown, as at an nsqd, which also sends NSQ's header.
+		return false
+	}
+	return resp.Header.Get("X-NSQ-Content-Type") != "" || clusterOf(resp.Header) != "" || isOverlay(resp.Header)
+}
+
+// decodeNsqds returns the list that a JSON object has under key. A missing key is an error, so that
+// a proxy's status page does not count as an empty list.
+func decodeNsqds(data []byte, key string) ([]nsqd, error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(data, &fields); err != nil {
+		return nil, fmt.Errorf("read %s: %w", key, err)
+	}
+	list, ok := fields[key]
+	if !ok {
+		return nil, fmt.Errorf("response has no %q field; it may come from a proxy or another program", key)
+	}
+	var nsqds []nsqd
+	if err := json.Unmarshal(list, &nsqds); err != nil {
+		return nil, fmt.Errorf("read %s: %w", key, err)
+	}
+	return nsqds, nil
 }
 
 // readResponse reads a body of up to maxResponse bytes.

@@ -1,6 +1,8 @@
 package discovery
 
 import (
+	"fmt"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,4 +90,66 @@ func TestStaleResponseKeepsConnections(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		consumer.expect("-" + b)
 	})
+}
+
+// A proxy's own response is no empty list, but a lookupd's counts even if a proxy has changed it.
+func TestOnlyALookupdUnlistsProducers(t *testing.T) {
+	const nsq = "X-NSQ-Content-Type: nsq; version=1.0"
+	for response, unlists := range map[fixedResponse]bool{
+		{200, `{"producers":[]}`, ""}:                        true,
+		{200, `{"producers":null}`, ""}:                      true,
+		{200, `{"status":"maintenance"}`, ""}:                false,
+		{200, `{"unavailable":"producers"}`, ""}:             false,
+		{200, `{"data":{"producers":[]}}`, ""}:               false,
+		{200, `null`, ""}:                                    false,
+		{404, `{"message":"TOPIC_NOT_FOUND"}`, ""}:           true,
+		{404, `<html>`, nsq}:                                 true,
+		{404, `<html>`, "X-Raftlookup-Cluster: c1"}:          true,
+		{404, `<html>`, "X-Raftlookup-Overlay: true"}:        true,
+		{404, `404 page not found`, ""}:                      false,
+		{404, `{"message":"no route"}`, ""}:                  false,
+		{404, `{"url":"/lookup?topic=TOPIC_NOT_FOUND"}`, ""}: false,
+		{404, `{"message":"NOT_FOUND"}`, nsq}:                false,
+	} {
+		t.Run(fmt.Sprint(response), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				net := newNet(t, "r1")
+				net.lists(a)
+				consumer, _ := net.begin(t, nil)
+				consumer.expect("+" + a)
+				net.set("r1", func(r *fakeReplica) { r.down, r.fallback = true, response })
+				time.Sleep(2 * time.Minute)
+				if unlists {
+					consumer.expect("-" + a)
+				} else {
+					consumer.expect()
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyAReplicaUnlistsPublishers(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"publishers":[]}`:            "",
+		`{"producers":[]}`:             "a",
+		`{"unavailable":"publishers"}`: "a",
+		`null`:                         "a",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			list, err := NewPublishers(Config{
+				Addresses: []string{"r1:4161"},
+				Client:    &http.Client{Transport: fixedResponse{status: http.StatusOK, body: body}},
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			list.take([]nsqd{{Host: "a", Port: 4150}}, "")
+			go list.Run(t.Context())
+			synctest.Wait()
+			if got := sorted(list); got != want {
+				t.Errorf("after %s, the list is %q, want %q", body, got, want)
+			}
+		})
+	}
 }

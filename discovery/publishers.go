@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -135,22 +134,20 @@ func (p *Publishers) ask(ctx context.Context, base, after string) (next string, 
 	if after != "" {
 		timeout += publishersWait
 	}
-	list, err := p.fetch(ctx, base+"/publishers", withinPublishersStale+after, timeout)
+	list, err := p.fetch(ctx, base+"/publishers", withinPublishersStale+after, "publishers", timeout)
 	if err != nil {
 		return "", err
 	}
-	p.take(list.Publishers, base)
+	p.take(list.nsqds, base)
 	index, cluster := list.header.Get("X-Raftlookup-Index"), clusterOf(list.header)
 	return "&index=" + url.QueryEscape(index) + "&cluster=" + url.QueryEscape(cluster) + "&wait=" +
 		publishersWait.String(), nil
 }
 
-// nsqdList is a response from /publishers, which fills Publishers, or from /nodes, which fills
-// Producers.
+// nsqdList is a response from /publishers or /nodes.
 type nsqdList struct {
-	Publishers []nsqd `json:"publishers"`
-	Producers  []nsqd `json:"producers"`
-	header     http.Header
+	nsqds  []nsqd
+	header http.Header
 }
 
 type nsqd struct {
@@ -161,8 +158,9 @@ type nsqd struct {
 
 func (n nsqd) address() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.Port)) }
 
-// fetch requests a list of nsqds. The query is appended to the topic parameter.
-func (p *Publishers) fetch(ctx context.Context, address, query string, timeout time.Duration) (nsqdList, error) {
+// fetch requests the list of nsqds that the response has under key. The query is appended to the
+// topic parameter.
+func (p *Publishers) fetch(ctx context.Context, address, query, key string, timeout time.Duration) (nsqdList, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := p.source.get(ctx, address, query, "application/json")
@@ -180,11 +178,11 @@ func (p *Publishers) fetch(ctx context.Context, address, query string, timeout t
 	if err != nil {
 		return nsqdList{}, err
 	}
-	list := nsqdList{header: resp.Header}
-	if err := json.Unmarshal(body, &list); err != nil {
-		return nsqdList{}, fmt.Errorf("read publishers: %w", err)
+	nsqds, err := decodeNsqds(body, key)
+	if err != nil {
+		return nsqdList{}, err
 	}
-	return list, nil
+	return nsqdList{nsqds: nsqds, header: resp.Header}, nil
 }
 
 // take replaces the list with one from the followed replica.

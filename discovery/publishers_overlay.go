@@ -15,7 +15,7 @@ func (p *Publishers) askOverlays(ctx context.Context, replicas []endpoint) (unio
 		all.Go(func() {
 			p.source.choosePort(ctx, &replicas[i])
 			// Run logs the errors of the replicas that it depends on.
-			lists[i], _ = p.fetch(ctx, replicas[i].base+"/publishers", "", requestTimeout)
+			lists[i], _ = p.fetch(ctx, replicas[i].base+"/publishers", "", "publishers", requestTimeout)
 		})
 	}
 	all.Wait()
@@ -25,7 +25,7 @@ func (p *Publishers) askOverlays(ctx context.Context, replicas []endpoint) (unio
 			continue
 		}
 		found = true
-		for _, n := range list.Publishers {
+		for _, n := range list.nsqds {
 			if i, seen := position[n.address()]; seen {
 				union[i].HasTopic = union[i].HasTopic || n.HasTopic
 				continue
@@ -70,12 +70,12 @@ func (p *Publishers) findUncommitted(ctx context.Context, replicas []endpoint) [
 	if len(listed) == 0 {
 		return nil
 	}
-	nodes, err := p.fetch(ctx, followed+"/nodes", withinPublishersStale, requestTimeout)
+	nodes, err := p.fetch(ctx, followed+"/nodes", withinPublishersStale, "producers", requestTimeout)
 	if err != nil {
 		return nil
 	}
 	registered := make(map[string]bool)
-	for _, n := range nodes.Producers {
+	for _, n := range nodes.nsqds {
 		registered[n.address()] = true
 	}
 	var addresses []string
