@@ -28,6 +28,9 @@ const (
 	// doubles with each failure, up to lastAbsence.
 	firstAbsence = time.Second
 	lastAbsence  = time.Minute
+	// slowFailureFactor makes that period a multiple of the time that the failure took, so that an
+	// nsqd that hangs does not take most of a publisher's time.
+	slowFailureFactor = 4
 )
 
 // ErrNoPublisher is returned by Publish if the replicas list no nsqd that accepts messages.
@@ -237,11 +240,15 @@ func (p *Publishers) Addresses() []string {
 }
 
 // Failed records that publishing to an nsqd failed. Addresses then lists that nsqd last for a
-// second, or for up to a minute after repeated failures. Publish calls Failed automatically.
-func (p *Publishers) Failed(address string) {
+// second, or for up to a minute after repeated failures. Publish records its own failures, and
+// backs off for longer after a slow one.
+func (p *Publishers) Failed(address string) { p.backOff(address, 0) }
+
+// backOff records a failed attempt that took the given time.
+func (p *Publishers) backOff(address string, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	length := min(max(firstAbsence, 2*p.absent[address].length), lastAbsence)
+	length := min(max(firstAbsence, 2*p.absent[address].length, slowFailureFactor*took), lastAbsence)
 	p.absent[address] = absence{length, time.Now().Add(length)}
 }
 
@@ -268,12 +275,13 @@ func (p *Publishers) Publish(ctx context.Context, send func(address string) erro
 	}
 	errs := []error{}
 	for _, address := range p.Addresses() {
+		start := time.Now()
 		err := send(address)
 		if err == nil {
 			p.Worked(address)
 			return nil
 		}
-		p.Failed(address)
+		p.backOff(address, time.Since(start))
 		errs = append(errs, fmt.Errorf("%s: %w", address, err))
 		if ctx.Err() != nil {
 			break

@@ -204,6 +204,33 @@ func TestPublish(t *testing.T) {
 	})
 }
 
+func TestSlowFailureBacksOffLonger(t *testing.T) {
+	for took, backoff := range map[time.Duration]time.Duration{
+		time.Millisecond: time.Second,
+		5 * time.Second:  20 * time.Second,
+		time.Minute:      time.Minute,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPool(t)
+			p.set("a", "b")
+			list := p.begin()
+			err := list.Publish(t.Context(), func(address string) error {
+				if address == b {
+					return nil
+				}
+				time.Sleep(took)
+				return errRefused
+			})
+			time.Sleep(backoff - time.Millisecond)
+			during := list.Addresses()
+			time.Sleep(time.Millisecond)
+			if after := list.Addresses(); err != nil || !slices.Equal(during, []string{b, a}) || after[0] != a {
+				t.Errorf("a failure after %v: %v; %v during the backoff, and then %v", took, err, during, after)
+			}
+		})
+	}
+}
+
 // The list survives an outage of all replicas, and failover to another replica is immediate.
 func TestPublishersWithoutReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
