@@ -201,7 +201,7 @@ func (l *lifecycle) addReplica(name string) {
 	l.on(name).run(add[2])
 	l.members = slices.Sorted(slices.Values(append([]string{name}, l.members...)))
 	l.scheduleBackups(name)
-	l.admin.run(steps(l.t, "docs/operations.md#adding-a-replica", 2)[0])
+	l.admin.run(step(l.t, "docs/operations.md#adding-a-replica"))
 }
 
 // replaceAMachine replaces lookup3 with lookup4.

@@ -86,19 +86,18 @@ func TestRestarts(t *testing.T) {
 
 func TestResizing(t *testing.T) {
 	s := newCluster(t, "lookup4", "lookup5")
-	add := steps(t, "docs/operations.md#adding-a-replica", 2)
 
 	s.configure("lookup4")
 	s.start("lookup4")
 	s.on("lookup4").follow(step(t, "docs/replacing.md#autoscaling-groups"))
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4")
-	s.admin.follow(add[0])
+	s.admin.follow(step(t, "docs/operations.md#adding-a-replica"))
 	s.awaitLookupds("lookup1", "lookup2", "lookup3", "lookup4")
 
 	s.on("lookup5").run("ln -s /var/cache/current/raftlookupd /usr/local/bin")
 	s.start("lookup5")
 	s.awaitVoters("lookup5")
-	s.admin.follow(add[1])
+	s.admin.follow(step(t, "docs/operations.md#joining-a-replica-that-is-already-running"))
 	s.awaitVoters("lookup1", "lookup2", "lookup3", "lookup4", "lookup5")
 	s.awaitOrders([]string{"lookup4", "lookup5"}, "nsqd1")
 
@@ -174,7 +173,7 @@ const publishers = "curl -fsS 'lookup1:4161/publishers?topic=orders' | grep -c n
 
 func TestDrainingAnNsqd(t *testing.T) {
 	s := newCluster(t)
-	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 3)
+	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 2)
 	s.admin.follow(drain[0])
 	s.admin.prints(publishers, "0")
 	s.awaitOrders(replicas, "nsqd1")
@@ -185,7 +184,7 @@ func TestDrainingAnNsqd(t *testing.T) {
 	s.on("nsqd1").run("systemctl stop nsqd")
 	s.admin.prints(offline, "1")
 	s.declared.nsqd = ""
-	s.admin.follow(drain[2])
+	s.admin.follow(step(t, "docs/operations.md#retiring-an-nsqd-that-has-already-stopped"))
 	s.admin.prints(offline, "0")
 }
 
