@@ -173,11 +173,19 @@ const publishers = "curl -fsS 'lookup1:4161/publishers?topic=orders' | grep -c n
 
 func TestDrainingAnNsqd(t *testing.T) {
 	s := newCluster(t)
-	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 2)
+	drain := steps(t, "docs/operations.md#stopping-an-nsqd", 3)
 	s.admin.follow(drain[0])
 	s.admin.prints(publishers, "0")
 	s.awaitOrders(replicas, "nsqd1")
+
+	// The nsqd lacks the channel audit, as if it had been stopped when the channel was declared.
+	const audit = "curl -fsS 'nsqd1:4151/stats?format=json&topic=orders' | grep -c audit || true"
+	s.admin.write("/var/home/topics.toml", blocksAt(t, "docs/topics.md#declare-them-in-a-file", "toml")[0])
+	s.admin.run("lookupctl apply -f topics.toml --skip-nsqds")
+	s.admin.prints(audit, "0")
 	s.admin.follow(drain[1])
+	s.admin.prints(audit, "1")
+	s.admin.follow(drain[2])
 	s.admin.prints(publishers, "1")
 
 	const offline = "lookupctl nodes --offline | grep -c nsqd1 || true"
