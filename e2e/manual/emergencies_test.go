@@ -14,7 +14,8 @@ const quorumIsLost = "! curl -fsS lookup1:4161/readyz?tolerate=0"
 
 func TestLosingAReplica(t *testing.T) {
 	s := newCluster(t, "lookup4")
-	blocks := steps(t, "docs/emergencies.md#losing-a-replica", 2)
+	empty := step(t, "docs/emergencies.md#losing-a-replica")
+	remove := step(t, "docs/emergencies.md#if-the-machine-is-gone")
 
 	s.useVolumes("lookup3")
 	checkMessages := s.publish("nsqd1")
@@ -22,13 +23,13 @@ func TestLosingAReplica(t *testing.T) {
 	const id = "lookupctl --addr lookup3 -o json status | jq .id"
 	oldID := s.admin.run(id)
 	lookup3 := s.on("lookup3")
-	lookup3.refuses(blocks[0])
+	lookup3.refuses(empty)
 	lookup3.run("systemctl stop raftlookupd; cd /var/lib/raftlookupd; touch nsqd.dat orders.diskqueue.meta.dat")
-	lookup3.run(replace(t, blocks[0], "systemctl start", "ls >/var/home/left && systemctl start"))
+	lookup3.run(replace(t, empty, "systemctl start", "ls >/var/home/left && systemctl start"))
 	lookup3.prints("grep -vx serving left", "nsqd.dat orders.diskqueue.meta.dat")
 	s.publishFirst()
 	s.awaitVoters(replicas...)
-	lookup3.refuses(blocks[0])
+	lookup3.refuses(empty)
 	if s.admin.run(id) == oldID {
 		t.Error("lookup3 kept its ID although its data path was emptied")
 	}
@@ -42,10 +43,10 @@ func TestLosingAReplica(t *testing.T) {
 	s.awaitVoters("lookup1", "lookup2", "lookup4")
 
 	s.on("lookup4").powerOff()
-	s.admin.eventually(replace(t, blocks[1], "lookup3", "lookup4"))
+	s.admin.eventually(replace(t, remove, "lookup3", "lookup4"))
 	s.awaitVoters("lookup1", "lookup2")
 	// A repetition fails once gossip has forgotten the replica. Before that, it succeeds without an effect.
-	_, _ = s.admin.try(replace(t, blocks[1], "lookup3", "lookup4"))
+	_, _ = s.admin.try(replace(t, remove, "lookup3", "lookup4"))
 	s.awaitVoters("lookup1", "lookup2")
 	s.publishFirst()
 	s.admin.eventually(findingKinds + " | grep number_of_voters")
@@ -88,7 +89,7 @@ func TestRecoveringFromQuorumLoss(t *testing.T) {
 	s.start("lookup2")
 	s.admin.prints("curl -s -o /dev/null -w '%{http_code}' lookup2:4161/readyz", "503")
 	s.awaitVoters("lookup1")
-	empty := steps(t, "docs/emergencies.md#losing-a-replica", 2)[0]
+	empty := step(t, "docs/emergencies.md#losing-a-replica")
 	s.on("lookup2").run(empty)
 	s.on("lookup3").run(empty)
 	s.awaitVoters(replicas...)
@@ -119,7 +120,7 @@ func TestRecoveringFromASurvivorOutsideJoin(t *testing.T) {
 	for _, name := range replicas {
 		s.on(name).powerOn()
 		s.on(name).addSettings(settingsAt(t, "docs/emergencies.md#when-the-majority-is-lost-for-good"))
-		s.on(name).run(steps(t, "docs/emergencies.md#losing-a-replica", 2)[0])
+		s.on(name).run(step(t, "docs/emergencies.md#losing-a-replica"))
 	}
 	s.awaitVoters(all...)
 	s.keepBusy("nsqd1")
@@ -141,7 +142,7 @@ func (s *site) emptyTogether(names ...string) {
 		s.on(name).run("systemctl stop raftlookupd")
 	}
 	for _, name := range names {
-		s.on(name).run(steps(s.t, "docs/emergencies.md#losing-a-replica", 2)[0])
+		s.on(name).run(step(s.t, "docs/emergencies.md#losing-a-replica"))
 	}
 }
 
