@@ -17,11 +17,13 @@ import (
 
 // moveAway is the advice that is appended to an error about corrupt data. It names the files,
 // because the data path may be a mount point, which cannot be renamed, or be shared with an nsqd.
-const moveAway = "move the files out of the data path (only " + findings.DataFiles + ") and restart; " +
-	"a cluster member recovers its data from the other replicas, but for a standalone replica, " + RestoreAdvice
+const moveAway = "first check that other voters are healthy and have a quorum without this replica; " +
+	"only then move the files out of the data path (only " + findings.DataFiles + ") and restart; " +
+	"if they have no quorum, or the replica is standalone, " + RestoreAdvice
 
-// RestoreAdvice is the advice for a standalone replica whose data is damaged. An empty data path alone
-// would lose its declared channels, and with them the first messages of their topics.
+// RestoreAdvice is the advice for a damaged replica without which there is no quorum. An empty data path
+// alone would leave the other of two voters without a leader for good. A standalone replica would lose its
+// declared channels, and with them the first messages of their topics.
 const RestoreAdvice = "follow 'Losing a replica' in docs/emergencies.md, which restores its topics"
 
 // CheckDisk is the advice that is appended to an error about data that is inaccessible but may be

@@ -26,7 +26,8 @@ func TestMissingLog(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, storage.LogFile)); err != nil {
 		t.Fatal(err)
 	}
-	checkRejected(t, dir, storage.LogFile, "move the files out of the data path", storage.RestoreAdvice)
+	checkRejected(t, dir, storage.LogFile,
+		"have a quorum without this replica; only then move the files out of the data path", storage.RestoreAdvice)
 }
 
 func TestEmptyLogThatHadEntries(t *testing.T) {
