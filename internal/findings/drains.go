@@ -52,7 +52,7 @@ func (c *checker) checkDrains() {
 		f := api.Finding{
 			Severity: api.Note,
 			Kind:     DrainUnclear,
-			What:     "an nsqd has started at a drained address: " + d.Name,
+			What:     "an nsqd has started or reconnected at a drained address: " + d.Name,
 			Why:      "it cannot be told from the nsqd that was drained there, so /publishers leaves it out",
 			Do:       "if it should get new messages: " + undoDrain(d.Name),
 		}

@@ -11,7 +11,7 @@ import (
 func TestUnclearDrainsAreNotes(t *testing.T) {
 	f := threeVoters()
 	f.Registry.Drains = []UnclearDrain{{Name: "n1:4150"}}
-	wantFindings(t, f, "note drain_unclear|leaves it out|`lookupctl drain --undo n1:4150`")
+	wantFindings(t, f, "note drain_unclear|started or reconnected|leaves it out|`lookupctl drain --undo n1:4150`")
 	f.Registry.Drains[0].Moved = true
 	wantFindings(t, f, "note drain_unclear|another address: n1:4150")
 	f.Registry.Drains = []UnclearDrain{{Name: "n1:4150", EndedAt: f.Now.Add(-time.Minute)}}
