@@ -64,7 +64,8 @@ func (m mountCheck) report(conditions *findings.Conditions) {
 			"because can-restart cannot see it, and a replica does not start otherwise; " +
 			"then restart the container of " + findings.Replica + ", one replica at a time; " +
 			"to prevent this, mount the file's directory instead of the file, " +
-			"and keep the data volume when you re-create the container",
+			"and keep the data volume when you re-create the container; " +
+			"from then on, replace the files in that directory, never the directory itself",
 	})
 }
 

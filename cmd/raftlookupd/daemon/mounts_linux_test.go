@@ -65,7 +65,7 @@ func TestReplacedMountsAreReported(t *testing.T) {
 		}
 		replaceFile(t, onHost)
 		if got := reported(m); len(got) != 1 || !strings.HasSuffix(got[0].What, ": "+mounted) ||
-			!strings.HasSuffix(got[0].Do, "re-create the container") {
+			!strings.HasSuffix(got[0].Do, "never the directory itself") {
 			t.Errorf("%s was replaced, but the conditions are %+v", name, got)
 		}
 	}
