@@ -22,6 +22,7 @@ func TestDoctor(t *testing.T) {
 		for _, want := range []string{
 			"PROBLEM      r3 is down\n  Impact     the cluster still works, but one more failure loses quorum\n" +
 				"  Fix        restart r3: ",
+			" remove r3`\n  Kind       replica_down\n",
 			"\n1 problem, 0 warnings. Checked: the cluster, as its replicas see it.\n" +
 				"Not checked: the replicas' advertised addresses"} {
 			if !strings.Contains(r.stdout.String(), want) {
@@ -30,6 +31,11 @@ func TestDoctor(t *testing.T) {
 		}
 		if r.code != exitFailed || r.stderr.String() != "lookupctl: 1 problem found; see above for details\n" {
 			t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+		}
+
+		text := (&run{}).do(t, "doctor", "--", "-raft-timeout", "1ms").stdout.String()
+		if !strings.HasPrefix(text, "PROBLEM") || strings.Contains(text, "Kind") {
+			t.Errorf("want a problem without a kind, got\n%s", text)
 		}
 
 		machine := (&run{}).do(t, "doctor", "-o", "json", "--", "-raft-timeout", "1ms")

@@ -28,6 +28,10 @@ func (p *program) writeFinding(pg *output.Page, f api.Finding) {
 	}
 	pg.Clauses("  Impact", f.Why)
 	pg.Clauses("  Fix", p.withConnectionFlags(f.Do))
+	// The kind has its own line, because the others can end in a command or an address that gets copied.
+	if f.Kind != "" {
+		pg.Fact("  Kind", output.Plain, "%s", f.Kind)
+	}
 }
 
 // withConnectionFlags adds this invocation's connection flags to each lookupctl command quoted in the given

@@ -11,6 +11,7 @@ func TestFindingsWrapWithoutBreakingCommands(t *testing.T) {
 	pg := &output.Page{Width: 40}
 	(&program{}).writeFinding(pg, api.Finding{
 		Severity: api.Problem,
+		Kind:     "replica_down",
 		What:     "r3 is down: it exited",
 		Why:      "one more voter failure loses quorum; hurry",
 		Do:       "on r3, run `systemctl stop raftlookupd; reboot`; then wait",
@@ -22,7 +23,8 @@ func TestFindingsWrapWithoutBreakingCommands(t *testing.T) {
 		"             hurry\n" +
 		"  Fix        on r3, run\n" +
 		"             `systemctl stop raftlookupd; reboot`;\n" +
-		"             then wait\n"
+		"             then wait\n" +
+		"  Kind       replica_down\n"
 	if got := pg.String(); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}

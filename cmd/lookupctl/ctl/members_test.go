@@ -14,5 +14,6 @@ func TestFindings(t *testing.T) {
 		"NAME  ROLE    HEALTH                          APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR\n"+
 			"r1    leader  healthy                         -        -       -        -    -     -\n"+
 			"r2    voter   healthy, disk write took 412ms  -        -       -        -    -     -\n"+
-			"\nWARNING      W\n  Impact     Y\n  Fix        `lookupctl --addr http://a x`\n\nT. U.\n", "")
+			"\nWARNING      W\n  Impact     Y\n  Fix        `lookupctl --addr http://a x`\n"+
+			"  Kind       slow_disk\n\nT. U.\n", "")
 }

@@ -17,6 +17,7 @@ PROBLEM      r3 is down
   Impact     the cluster still works, but one more failure loses quorum
   Fix        restart r3: ` + "`" + `sudo systemctl restart raftlookupd` +
 		"`; if r3 is gone for good, remove it from the cluster: `lookupctl --addr http://a remove r3`" + `
+  Kind       replica_down
 
 r3 is down. 2 of 3 voters are available. One more failure loses quorum. The leader is r1.
 `
@@ -155,6 +156,7 @@ PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there
   Impact     r9 cannot serve lookups or accept nsqds
   Fix        r9 keeps trying on its own; to point it at an existing cluster, pass the address of any member: `+
 		"`lookupctl --addr http://a join ADDRESS`"+`
+  Kind       no_cluster
 
 r9 has not joined a cluster. 3 replicas, 1 is there.
 `, "")
