@@ -141,6 +141,22 @@ func TestHealth(t *testing.T) {
 	p.Await(`document.querySelector("#banner a").href == "http://lookup2:4161/#/history"`)
 }
 
+func TestFindingsShowTheirKind(t *testing.T) {
+	r := newReplica(t)
+	r.setFault(func(f *findings.Facts) {
+		lose(&f.Status.Members[2])
+		f.Status.Members[0].WriteMS = 412
+	})
+	r.serve(t, nil)
+	for _, width := range []int64{380, 1366} {
+		p := browser.Open(t, r.url, width, 800)
+		p.Shows(".finding[open]", findings.Down)
+		p.Shows(".finding:not([open])", findings.SlowDisk)
+		p.Hides(".command", findings.Down)
+		wantNoErrors(t, p)
+	}
+}
+
 // In an overlay, the sessions on the other replicas are orphans, whatever their real state.
 func TestOverlayShowsOtherConnectionsAsUnknown(t *testing.T) {
 	r := newReplica(t)

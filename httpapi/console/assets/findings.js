@@ -37,6 +37,7 @@ function finding(f, data, open) {
       tag(f.severity, f.severity),
       h("strong", null, headline(f, status)),
       h("span", { class: "preview" }, details || why),
+      h("code", { class: "kind" }, f.kind),
       f.since && quiet(ago(f.since))),
     h("div", { class: "advice" },
       details && h("p", null, details),

@@ -14,18 +14,21 @@ const levels = {
   stale: { label: "No data", color: "777777" },
 };
 
-// assess returns the level, the title and the text of the banner.
+// assess returns the level, the title and the text of the banner, and the findings that the title leaves out.
 export function assess(status) {
   const { severity, title, text } = status.summary;
   const hasLeader = status.leader !== "" || status.members.some((m) => m.alive && m.led_ms > 0);
+  // The title stands for the first finding, unless it reports a missing leader that has no finding yet.
+  const isFirstNamed = hasLeader || (severity === "problem" && status.findings[0]?.severity === "problem");
+  const others = status.findings.slice(isFirstNamed ? 1 : 0);
   if (severity === "problem" && (!hasLeader || status.findings.some((f) => f.kind === "split_brain"))) {
-    return { level: "outage", title, text };
+    return { level: "outage", title, text, others };
   }
   // The summary only counts warnings, so name the first one instead.
   if (severity === "warning" && hasLeader && status.findings.length > 0) {
-    return { level: "warning", title: headline(status.findings[0], status), text };
+    return { level: "warning", title: headline(status.findings[0], status), text, others };
   }
-  return { level: severity || "ok", title, text };
+  return { level: severity || "ok", title, text, others };
 }
 
 // unresponsive is the assessment while the replica does not respond. status may be missing.
@@ -51,20 +54,29 @@ export function consoleOf(member) {
 }
 
 // banner is the full banner of the overview.
-export function banner({ level, title, text }, status) {
+export function banner({ level, title, text, others }, status) {
   return h("div", { class: `banner ${level}` },
     h("span", { class: "level" }, levels[level].label),
-    h("div", { class: "statement" }, h("h1", null, title), h("p", null, text)),
+    h("div", { class: "statement" }, h("h1", null, title, countOthers(others)), h("p", null, text)),
     status && level !== "stale" && quorum(status.voting));
 }
 
 // strip is the one-line banner of the other views, which appears only if something is wrong.
-export function strip({ level, title, text }) {
+export function strip({ level, title, text, others }) {
   if (level === "ok") return null;
   return h("div", { class: `banner strip ${level}` },
     h("span", { class: "level" }, levels[level].label),
-    h("strong", null, title),
+    h("strong", null, title, countOthers(others)),
     level === "stale" ? h("span", null, text) : link({ view: "dashboard" }, "Details"));
+}
+
+// countOthers says how many more problems and warnings there are, because their list may be out of sight.
+function countOthers(others = []) {
+  const counts = ["problem", "warning"].flatMap((severity) => {
+    const n = others.filter((f) => f.severity === severity).length;
+    return n > 0 ? count(n, severity) : [];
+  });
+  return counts.length > 0 && [" ", h("span", { class: "others" }, `(plus ${counts.join(" and ")})`)];
 }
 
 function quorum({ voters, able, needed, may_fail: mayFail }) {
