@@ -19,9 +19,11 @@ Each nsqd that has the topic and lacks a channel gets it through its HTTP API.
 If messages are waiting in a topic that has no channel there, all its registered
 channels are created, so that none of them misses the messages. A topic that has
 no channel and gets several is paused meanwhile. If it may still be paused
-afterwards, the command prints how to finish, and exits with 1. An offline nsqd
-causes a warning: run the command again when it is back. --skip-nsqds changes
-only the registry.`
+afterwards, the command prints how to finish, and exits with 1. An offline nsqd,
+drained or not, causes a warning: run the command again when it is back. Do not
+rely on that warning for an nsqd that was retired or has long been gone, or with
+nsqlookupd or a token that cannot read all topics. --skip-nsqds changes only the
+registry.`
 
 // These sentences state the exit code of a command that cannot reach an nsqd.
 const (
@@ -51,6 +53,8 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 	if p.flags.skipNsqds || len(want.Channels) == 0 {
 		return nil, nil
 	}
+	// Read this before the plan, or an nsqd that returns in between would be in neither.
+	gone := p.client.DrainedAndGone(ctx)
 	var plan nsqds.Plan
 	err := p.retryUntilLeader(ctx, func() (err error) {
 		plan, err = p.fleet.Plan(ctx, want)
@@ -65,7 +69,7 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 		p.out.Warn(err.Error())
 		return nil, ctx.Err()
 	}
-	p.warnOffline(ctx, plan, want.Channels)
+	p.warnOffline(ctx, plan, gone, want.Channels)
 	outcomes := p.fleet.CarryOut(ctx, plan, p.reportOutcome)
 	if ctx.Err() != nil {
 		p.warnUnfinished(want.Channels, ctx.Err(), "")

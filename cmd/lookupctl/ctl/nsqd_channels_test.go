@@ -331,6 +331,27 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 	lookupctl(t, a, "channel", "create", "t", "e#ephemeral").want(t, 0, "created channel e#ephemeral of topic t\n", "")
 }
 
+func TestStoppedDrainedNsqdsAreNamed(t *testing.T) {
+	for _, args := range [][]string{
+		{"channel", "create", "t", "a"},
+		{"channel", "undelete", "t", "a"},
+		{"topic", "undelete", "t"},
+		{"apply", "-f", writeFile(t, "[topics]\nt = ['a']")},
+		{"snapshot", "restore", "--topic", "t", snapshotFile(t)},
+	} {
+		inBubble(t, func(t *testing.T) {
+			a := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
+			// The first drained nsqd is running, and the second is back in time to get the channel.
+			a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[{"broadcast_address":"fd00::1","tcp_port":4150}],"drained":[`+
+				`{"producer":"fd00::1:4150"},{"producer":"127.0.0.1:4150"},{"producer":"fd00::1:5150"}]}`))
+			r := lookupctl(t, a, args...)
+			if r.code != 0 || !strings.Contains(r.stderr.String(), ": fd00::1:5150; run the command again when") {
+				t.Errorf("%q: exit code %d\n%s", args, r.code, &r.stderr)
+			}
+		})
+	}
+}
+
 func TestInvalidChannelIsTheOnlyOneSent(t *testing.T) {
 	a := serve(t, routes{"POST /channel/create": reply(http.StatusBadRequest, `{"message":"INVALID_ARG_CHANNEL"}`)})
 	r := lookupctl(t, a, "channel", "create", "t", "a", "b!")

@@ -76,14 +76,18 @@ func (p *program) reportLeftPaused(o nsqds.Outcome) {
 	p.out.WriteStderr(output.Sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
 }
 
-// warnOffline names the nsqds that a plan cannot know anything about.
-func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, wanted topology.Topics) {
+// warnOffline names the nsqds that a plan cannot know anything about. gone holds those that were
+// known to be offline before the plan was made.
+func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, gone []string, wanted topology.Topics) {
 	offline := plan.JustLeft
 	reported, _ := p.client.Offline(ctx) // nsqlookupd does not know, and a limited token is not told.
 	for _, n := range reported {
-		// The finding outlasts the nsqd's return by a few seconds.
-		if !slices.ContainsFunc(plan.Steps, func(s nsqds.Step) bool { return s.Nsqd.DisplayName() == n.Producer }) {
-			offline = append(offline, n.Producer)
+		gone = append(gone, n.Producer)
+	}
+	for _, name := range gone {
+		// The nsqd may have just returned, and the finding outlasts that by a few seconds.
+		if !slices.ContainsFunc(plan.Steps, func(s nsqds.Step) bool { return s.Nsqd.DisplayName() == name }) {
+			offline = append(offline, name)
 		}
 	}
 	if slices.Sort(offline); len(offline) > 0 {

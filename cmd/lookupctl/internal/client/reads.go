@@ -159,6 +159,22 @@ func (c *Client) Drained(ctx context.Context) []api.Drained {
 	return response.Drained
 }
 
+// DrainedAndGone names the drained nsqds that are no longer registered, which Offline omits. It returns
+// nil if the request fails. Both lists come from one response, so they describe the same moment.
+func (c *Client) DrainedAndGone(ctx context.Context) (names []string) {
+	var response api.Nsqds
+	if c.Get(ctx, NsqdsPath, nil, &response) != nil {
+		return nil
+	}
+	for _, d := range response.Drained {
+		isIt := func(n api.Nsqd) bool { return RegisteredProducer(n).DisplayName() == d.Producer }
+		if !slices.ContainsFunc(response.Nsqds, isIt) {
+			names = append(names, d.Producer)
+		}
+	}
+	return names
+}
+
 // Offline returns the nsqds that the cluster reports as offline.
 func (c *Client) Offline(ctx context.Context) ([]api.OfflineNsqd, error) {
 	s, err := c.Status(ctx)
