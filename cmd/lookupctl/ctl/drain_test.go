@@ -211,3 +211,37 @@ func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
 		})
 	}
 }
+
+func TestUndoNamesMissingChannels(t *testing.T) {
+	const warning = `lookupctl: warning: n1:4150 lacks these channels of topic t, which miss its messages: a, b
+  that is expected for a channel that is meant for another host, or was recently deleted
+  only for a channel that belongs on every nsqd of its topic, run: lookupctl --addr http://a ` +
+		"channel create TOPIC CHANNEL\n"
+	const neighbor = `{"nsqds":[{"broadcast_address":"n1","tcp_port":5150,"http_port":5151,"topics":[` +
+		lacksAll + `]}]}`
+	for name, c := range map[string]struct {
+		routes routes
+		stderr string
+	}{
+		"it lacks two":          {nil, warning},
+		"its neighbor does":     {routes{missingRoute: ok(neighbor)}, ""},
+		"an old release":        {routes{missingRoute: nil}, ""},
+		"the token is rejected": {routes{missingRoute: unauthorized}, ""},
+		"the replica hangs":     {routes{"GET /topics": hang}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				a := replicaOf(t, "n1:4151", lacksAll)
+				a.set("POST /producer/drain", ok(""))
+				for route, h := range c.routes {
+					a.set(route, h)
+				}
+				lookupctl(t, a, "-o", "json", "drain", "n1", "--undo").want(t, 0,
+					`{"node":"n1:4151","drained":false,"retired":false,"empty":false}`+"\n", c.stderr)
+				if posts := a.asked(http.MethodPost); len(posts) != 1 {
+					t.Errorf("posted %q", posts)
+				}
+			})
+		})
+	}
+}

@@ -100,6 +100,30 @@ func (f *Fleet) Plan(ctx context.Context, w Want) (Plan, error) {
 	return plan, err
 }
 
+// MissingOn returns the registered channels that a listed nsqd lacks, among those of its own topics. It
+// calls no nsqd, and fails instead of guessing if the lookupd has no /cluster/missing-channels.
+func (f *Fleet) MissingOn(ctx context.Context, n Nsqd) (topology.Topics, error) {
+	if len(n.topics) == 0 {
+		return nil, nil
+	}
+	registered, err := f.registered(ctx, Want{}, func(string) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	w := Want{Channels: topology.Topics{}, Registered: registered}
+	for _, t := range n.topics {
+		w.Channels[t.Name] = registered[t.Name]
+	}
+	plan, err := makePlan(ctx, missingChannelsRoute{f}, w)
+	missing := topology.Topics{}
+	for _, step := range plan.Steps {
+		if keyOf(step.Nsqd.Producer) == keyOf(n.Producer) {
+			missing[step.Topic] = step.Channels
+		}
+	}
+	return missing, err
+}
+
 func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 	gaps, justLeft, err := source.gaps(ctx, w)
 	if err != nil {
