@@ -245,3 +245,50 @@ func TestUndoNamesMissingChannels(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitFailsOnlyIfTheDrainHasEnded(t *testing.T) {
+	const row = `{"broadcast_address":"127.0.0.1","tcp_port":4150,"http_port":4151}`
+	listed := ok(`{"publishers":[` + row + `]}`)
+	neighbor := ok(`{"publishers":[{"broadcast_address":"127.0.0.1","tcp_port":5150,"http_port":5151}]}`)
+	noLeader := reply(http.StatusServiceUnavailable, `{"message":"NO_LEADER"}`)
+	for name, c := range map[string]struct {
+		left       string
+		publishers http.HandlerFunc
+		fails      bool
+	}{
+		"undone at the last moment": {"0", inOrder(neighbor, listed), true},
+		"undone, and never empty":   {"5", inOrder(neighbor, noLeader, listed), true},
+		"still drained":             {"0", neighbor, false},
+		"no quorum":                 {"0", noLeader, false},
+		"the replica hangs":         {"0", hang, false},
+		"the token has expired":     {"0", unauthorized, false},
+		"a proxy responds":          {"0", ok(`{}`), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				l, err := hostOf(t).Listen("tcp", "127.0.0.1:4151")
+				if err != nil {
+					t.Fatal(err)
+				}
+				serveAt(t, l, routes{"GET /stats": stats("9", c.left)})
+				a := serve(t, routes{
+					"GET /nodes":           ok(`{"producers":[` + row + `]}`),
+					"POST /producer/drain": ok(""),
+					"GET /publishers?consistency=linearizable": c.publishers,
+					// The replica lags, so its local reads show no drain.
+					"GET /publishers":    listed,
+					"GET /cluster/nsqds": ok(`{"nsqds":[` + row + `],"drained":[]}`),
+				})
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				r := (&run{ctx: ctx}).do(t, "--addr", a.URL, "drain", "127.0.0.1:4150", "--wait")
+				if !c.fails {
+					r.want(t, 0, "127.0.0.1:4150 has no messages left and is safe to stop\n", "")
+				} else if r.code != 1 || r.stdout.String() != "" ||
+					!strings.Contains(r.stderr.String(), "127.0.0.1:4150 is no longer drained") {
+					t.Errorf("exit code %d\n%s%s", r.code, &r.stdout, &r.stderr)
+				}
+			})
+		})
+	}
+}

@@ -250,3 +250,11 @@ func (c *Client) CountPublishers(ctx context.Context) (int, error) {
 	err := c.Get(ctx, publishersPath, query, &list)
 	return len(list.Publishers), err
 }
+
+// Publishers returns the nsqds that take new messages, as of a linearizable read. A client that may
+// read only some topics gets a partial list.
+func (c *Client) Publishers(ctx context.Context) ([]Producer, error) {
+	var list struct{ Publishers []Producer }
+	err := c.Do(ctx, http.MethodGet, publishersPath, Params("consistency", Linearizable), &list)
+	return list.Publishers, err
+}

@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/drain"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -17,10 +20,48 @@ const stillReceiving = "still receiving messages; check that publishers use /pub
 // sets how long the nsqd must stay empty and quiet.
 const statsInterval = time.Second
 
-// AwaitEmpty polls the nsqd until the nsqd is safe to stop, and prints a summary of the remaining
-// messages whenever that summary changes. AwaitEmpty gives up if the nsqd does not respond for one
+// drainCheckInterval is the pause between two checks that the drain has not ended.
+const drainCheckInterval = 2 * time.Second
+
+// AwaitSafeToStop waits until a drained nsqd is empty. It fails if it sees that the drain has ended.
+func (f *Fleet) AwaitSafeToStop(ctx context.Context, n Nsqd) error {
+	if n.isTyped() { // This client may not read.
+		return f.awaitEmpty(ctx, n)
+	}
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	check := func() error {
+		// Only a listing proves the end. A drain can be absent from /cluster/nsqds because the replica
+		// lags, or because the token is limited.
+		listed, err := f.Lookupd.Publishers(ctx)
+		if slices.ContainsFunc(listed, func(p client.Producer) bool { return keyOf(p) == keyOf(n.Producer) }) {
+			cancel(fmt.Errorf("%s is no longer drained, so do not stop it: publishers can send to it again; "+
+				"see 'lookupctl history' before you drain it again", n.DisplayName()))
+		}
+		return err
+	}
+	// An nsqd that is back in service may never be empty. These checks run beside the polls, which a slow
+	// replica must not delay.
+	checks.Go(func() {
+		for await.Sleep(ctx, drainCheckInterval) {
+			if client.IsPermanent(check()) {
+				return
+			}
+		}
+	})
+	err := f.awaitEmpty(ctx, n)
+	if err == nil {
+		_ = check() // A failed read says nothing about the drain.
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// awaitEmpty polls the nsqd until the nsqd stays empty, and prints a summary of the remaining
+// messages whenever that summary changes. awaitEmpty gives up if the nsqd does not respond for one
 // request timeout.
-func (f *Fleet) AwaitEmpty(ctx context.Context, n Nsqd) error {
+func (f *Fleet) awaitEmpty(ctx context.Context, n Nsqd) error {
 	name := n.DisplayName()
 	var watch drain.Watch
 	said, responded := "", time.Now()
