@@ -64,7 +64,7 @@ func (p *program) applyOneByOne(ctx context.Context, changes []topology.Change) 
 		})
 		err := client.ForEach(ctx, p.out, step.doing, chosen, func(ctx context.Context, c topology.Change) error {
 			err := p.post(ctx, step.path, entry{topic: c.Topic, channel: c.Channel})
-			if step.action == topology.Delete && client.StatusOf(err) == http.StatusNotFound {
+			if step.action == topology.Delete && client.IsNotFound(err, "TOPIC_NOT_FOUND", "CHANNEL_NOT_FOUND") {
 				// Someone else has already deleted the topic or channel.
 				return nil
 			}

@@ -95,7 +95,7 @@ func (p *program) recordBackup(ctx context.Context, h snapfile.Header) {
 		return
 	}
 	err := p.client.Do(ctx, http.MethodPost, "/cluster/snapshot/saved", nil, nil)
-	if err != nil && client.StatusOf(err) != http.StatusNotFound {
+	if err != nil && !client.IsNotFound(err, "NOT_FOUND") {
 		p.out.Warn(fmt.Sprintf("the snapshot is saved, but the cluster may report the backup as overdue: %v", err))
 	}
 }

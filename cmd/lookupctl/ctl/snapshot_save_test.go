@@ -203,9 +203,12 @@ func TestOnlyAStoredSnapshotIsRecorded(t *testing.T) {
 			t.Errorf("%q was not recorded: %s", args, r.stderr.String())
 		}
 	}
-	a.set(route, reply(500, `{"message":"INTERNAL_ERROR"}`))
-	if r := lookupctl(t, a, "snapshot", "save", "-"); r.code != 0 || !strings.Contains(r.stderr.String(), "warning") {
-		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+	for _, h := range []http.HandlerFunc{reply(500, `{"message":"INTERNAL_ERROR"}`), http.NotFound} {
+		a.set(route, h)
+		r := lookupctl(t, a, "snapshot", "save", "-")
+		if r.code != 0 || !strings.Contains(r.stderr.String(), "warning") {
+			t.Errorf("exit code %d, %s", r.code, r.stderr.String())
+		}
 	}
 }
 

@@ -47,7 +47,7 @@ func (c *Client) DownloadBackup(
 			}
 			continue
 		}
-		if confirmed = !CanRetry(err); confirmed {
+		if confirmed = !CanRetry(err) && !isForeign(err); confirmed {
 			c.Prefer(i)
 			currentAt = time.Time{}
 			break

@@ -23,6 +23,7 @@ func TestBackupComesFromTheNewestReplica(t *testing.T) {
 		{"1 3 2", "3", http.StatusForbidden},
 		{"1 2 02", "2", http.StatusForbidden},
 		{"1 current 3", "current", http.StatusServiceUnavailable},
+		{"1 current 3", "current", http.StatusNotFound}, // from a proxy
 	} {
 		all := replicas{}
 		for host := range strings.FieldsSeq(c.hosts) {

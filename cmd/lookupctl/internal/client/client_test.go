@@ -72,7 +72,9 @@ func TestIsNsqlookupd(t *testing.T) {
 	for info, want := range map[string]bool{
 		`{"version":"1.3.0"}`:                               true,
 		`{"version":"1.3.0","raftlookupd_version":"1.0.0"}`: false,
-		"<html>": false,
+		`{"data":{"version":"0.3.8"}}`:                      true,
+		`{"status":"maintenance"}`:                          false,
+		"<html>":                                            false,
 	} {
 		if got := (replicas{"a": reply(200, info)}).client("a").IsNsqlookupd(t.Context(), "http://a"); got != want {
 			t.Errorf("%s: %t", info, got)

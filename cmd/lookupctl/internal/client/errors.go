@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ type ResponseError struct {
 	Reason     string // the response's explanation for operators, if any
 	dropped    bool   // the replica discarded the change, so it cannot commit later
 	fromView   bool   // the response comes from the replica's own view
+	isForeign  bool   // the response has neither a lookupd's error code nor its headers
 }
 
 func (r *ResponseError) Error() string {
@@ -48,6 +50,27 @@ func StatusOf(err error) int {
 func HasCode(err error, codes ...string) bool {
 	r, ok := errors.AsType[*ResponseError](err)
 	return ok && slices.Contains(codes, r.Code)
+}
+
+// codeSyntax matches the message of every lookupd's response. An API gateway puts prose in that field.
+var codeSyntax = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
+
+// hasLookupdHeaders reports whether a lookupd has sent these headers. A proxy may remove them.
+func hasLookupdHeaders(h http.Header) bool {
+	return h.Get("X-NSQ-Content-Type") != "" || h.Get("X-Raftlookup-Index") != ""
+}
+
+// isForeign reports whether err is a response that no lookupd is known to have sent. A proxy without a
+// backend may respond in any way, and that says nothing about the registry.
+func isForeign(err error) bool {
+	r, ok := errors.AsType[*ResponseError](err)
+	return (ok && r.isForeign) || errors.Is(err, errUnexpected)
+}
+
+// IsNotFound reports whether err is a lookupd's 404 with one of the given codes. If a proxy has
+// replaced the body, the lookupd's headers are enough.
+func IsNotFound(err error, codes ...string) bool {
+	return StatusOf(err) == http.StatusNotFound && !isForeign(err) && (HasCode(err, codes...) || HasCode(err, ""))
 }
 
 // summary returns the error code, or the HTTP status if the response had no code.
@@ -80,6 +103,9 @@ func (r *ResponseError) advice() string {
 		return "authenticate with --token-file, or with --cert and --key"
 	case adviceFor[r.Code] != "":
 		return adviceFor[r.Code]
+	case r.status == http.StatusNotFound && r.isForeign:
+		return "check that this is a raftlookupd HTTP address, and that any proxy in between forwards " + r.path +
+			" to a running replica"
 	case r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed:
 		return fmt.Sprintf("the server does not support %s; it may be nsqlookupd or an older raftlookupd", r.path)
 	case r.status < http.StatusBadRequest:
@@ -128,13 +154,15 @@ func newResponseError(base, path string, resp *http.Response) error {
 	}
 	// If the body cannot be decoded, the error falls back to the HTTP status.
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxErrorResponse)).Decode(&fields)
+	code := cmp.Or(fields.Message, fields.Text)
 	return &ResponseError{
-		base:     base,
-		path:     path,
-		status:   resp.StatusCode,
-		Code:     cmp.Or(fields.Message, fields.Text),
-		Reason:   fields.Reason,
-		fromView: isFromView(resp.Header),
+		base:      base,
+		path:      path,
+		status:    resp.StatusCode,
+		Code:      code,
+		Reason:    fields.Reason,
+		fromView:  isFromView(resp.Header),
+		isForeign: !codeSyntax.MatchString(code) && !hasLookupdHeaders(resp.Header),
 	}
 }
 
@@ -172,9 +200,12 @@ func NewTransportError(ctx context.Context, base string, err error) error {
 // because /debug has a row for each connection and name.
 var ErrDebugTooLarge = errors.New("the registry is too large to read from /debug")
 
+// errUnexpected ends every error that Unexpected returns.
+var errUnexpected = errors.New("check that this is a raftlookupd HTTP address")
+
 // Unexpected returns the error for a 200 response whose body cannot have come from a replica.
 func Unexpected(base, path, got string) error {
-	return fmt.Errorf("%s returned %s for %s; check that this is a raftlookupd HTTP address", base, got, path)
+	return fmt.Errorf("%s returned %s for %s; %w", base, got, path, errUnexpected)
 }
 
 // Excerpt quotes the start of a response body.
@@ -256,6 +287,8 @@ func IsPermanent(err error) bool {
 	switch status := StatusOf(err); status {
 	case 0, http.StatusGone: // The next command asks for a newer index.
 		return false
+	case http.StatusNotFound: // A proxy's backend may return.
+		return !isForeign(err)
 	case http.StatusTooManyRequests: // A proxy's rate limit passes by itself.
 		return HasCode(err, api.ErrLimit.Message)
 	default:

@@ -33,7 +33,9 @@ func TestReadPassesOverAStaleView(t *testing.T) {
 // withStatus returns a replica in overlay mode that has these fields in its status, and accepts any write.
 func withStatus(fields *string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		reply(200, `{"id":"1","summary":{"title":"-"},"registry":{"overlay":true},`+*fields+`}`)(w, r)
+		if r.URL.Path == StatusPath {
+			reply(200, `{"id":"1","summary":{"title":"-"},"registry":{"overlay":true},`+*fields+`}`)(w, r)
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -199,7 +198,7 @@ func (c *Client) Departed(ctx context.Context) ([]history.Producer, error) {
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		var response api.History
 		query := Params("kind", kind.String(), "limit", strconv.Itoa(history.Kept), "consistency", Linearizable)
-		if err := c.Get(ctx, HistoryPath, query, &response); CanRetry(err) {
+		if err := c.Get(ctx, HistoryPath, query, &response); CanRetry(err) || (isForeign(err) && !IsDenied(err)) {
 			return nil, err
 		} else if err != nil {
 			return nil, nil
@@ -231,7 +230,7 @@ func (c *Client) IsNsqlookupd(ctx context.Context, base string) bool {
 	var info struct {
 		Raftlookupd string `json:"raftlookupd_version"`
 	}
-	return r.err == nil && json.Unmarshal(r.body, &info) == nil && info.Raftlookupd == ""
+	return r.decodeInto(&info) == nil && info.Raftlookupd == ""
 }
 
 // Keyring reads or changes the keyring. queryPairs holds the query parameters as alternating names

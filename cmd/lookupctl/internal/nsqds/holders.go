@@ -64,6 +64,10 @@ func (f *Fleet) HoldersToPrune(ctx context.Context, channels topology.Topics) (H
 		return f.Holders(ctx, d.Listed, channels)
 	}
 	h, err := f.holdersFromDebug(ctx, d.Listed)
+	// An empty object is a valid /debug, but a proxy may send one too.
+	if err == nil && len(h) == 0 && len(d.Listed)+len(d.silent) > 0 {
+		return nil, client.Unexpected(f.Lookupd.Serving(), client.DebugPath, "none of the registered nsqds")
+	}
 	if err != nil && len(d.silent) > 0 {
 		err = fmt.Errorf("%w; only /debug lists the topics of an nsqd that has stopped sending PINGs, "+
 			"so if this error persists, restart or stop %s", err, output.Abbreviate(Names(d.silent), maxNames))
