@@ -255,6 +255,20 @@ func (e *Entry) Warnings() []string {
 	return warnings
 }
 
+// NetworkWarnings describes the networks that are written like one host's address, but match a whole
+// subnet. Such an entry may well be intended, so these are only for whoever checks the file.
+func (f *File) NetworkWarnings() []string {
+	var warnings []string
+	for _, e := range *f.Current() {
+		if subnet, host := e.network.Masked(), e.network.Addr(); subnet != e.network {
+			warnings = append(warnings, fmt.Sprintf("auth file %s: entry %q: network %s grants access to all of %s; "+
+				"write that if you mean the subnet, or %s for one host",
+				f.Path, e.Name, e.Network, subnet, netip.PrefixFrom(host, host.BitLen())))
+		}
+	}
+	return warnings
+}
+
 // Warnings describes the parts of the file that are valid but probably unintended.
 func (f *File) Warnings() []string {
 	var warnings []string
