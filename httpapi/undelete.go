@@ -46,8 +46,9 @@ func (s *Server) undelete(w http.ResponseWriter, r *http.Request, q query, name 
 }
 
 // undoDeletion creates what the last deletion of a name removed, and makes every replica register
-// its nsqds again. It deletes nothing, so repeating it is safe. It returns the state after the
-// undelete, from which the caller must fill in Undeleted.Missing.
+// its nsqds again. It deletes nothing, so an immediate retry is safe, but a later one also brings
+// back the channels that have been deleted since. It returns the state after the undelete,
+// from which the caller must fill in Undeleted.Missing.
 func (s *Server) undoDeletion(r *http.Request, name fsm.Name, upTo uint64) (api.Undeleted, *fsm.State, error) {
 	ctx := r.Context()
 	state, err := s.cfg.Replica.ReadFresh(ctx, consistency.Linearizable, "")
