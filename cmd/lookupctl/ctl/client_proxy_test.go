@@ -91,3 +91,21 @@ func TestLookupdIsRecognizedBehindAProxy(t *testing.T) {
 		}
 	})
 }
+
+func TestProxyResponseIsNoEmptyNsqd(t *testing.T) {
+	exitCode := func(t *testing.T, h http.HandlerFunc) int {
+		return drainAndWait(t.Context(), t, serve(t, routes{"GET /stats": h})).code
+	}
+	eachProxyResponse(t, func(t *testing.T, h http.HandlerFunc) {
+		if code := exitCode(t, h); code != 1 {
+			t.Errorf("exit code %d", code)
+		}
+	})
+	inBubble(t, func(t *testing.T) {
+		for _, unused := range []string{`{"topics":[]}`, `{"health":"OK","topics":null}`} {
+			if code := exitCode(t, ok(unused)); code != 0 {
+				t.Errorf("%s: exit code %d", unused, code)
+			}
+		}
+	})
+}

@@ -60,6 +60,7 @@ func (l Left) String() string {
 // stats is the subset of nsqd's /stats response that this package uses. See nsqd/stats.go in
 // nsqio/nsq.
 type stats struct {
+	Health string `json:"health"`
 	Topics []struct {
 		nsqdapi.Queue // not yet copied to the channels
 
@@ -140,7 +141,11 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 		return Left{}, fmt.Errorf("read %s: %w", url, err)
 	}
 	if resp.Data != nil {
-		return resp.Data.left(), nil
+		resp.stats = *resp.Data
+	}
+	// A proxy's own response must not count as an empty nsqd.
+	if resp.Topics == nil && resp.Health == "" {
+		return Left{}, fmt.Errorf("%s did not return an nsqd's statistics", url)
 	}
 	return resp.left(), nil
 }
