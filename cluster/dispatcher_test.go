@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bytes"
+	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -31,6 +33,39 @@ func TestDispatchOfLostAndFoundEvents(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A replica that returns can commit before a heartbeat reaches it, and must not be declared lost again.
+func TestReturnClearsFailedHeartbeats(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		n := NewNode(Config{Logger: discard, Settings: tuning.Settings{InactiveTimeout: time.Hour}})
+		defer n.Close()
+		for kind, want := range map[fsm.EventKind][]string{
+			fsm.ReplicaFound:  {"bystander"},
+			fsm.ReplicaOpened: {"bystander"},
+			fsm.ReplicaLost:   {"bystander", "subject"},
+		} {
+			table := peers.NewTable()
+			table.AddAddress("bystander", "h:1")
+			table.AddAddress("subject", "h:2")
+			failHeartbeats := func() (unreachable []string) {
+				time.Sleep(peers.HeartbeatTimeout)
+				table.Heartbeat("bystander", io.EOF)
+				table.Heartbeat("subject", io.EOF)
+				return slices.Sorted(slices.Values(table.Unreachable(peers.HeartbeatTimeout)))
+			}
+			failHeartbeats()
+			d := &apply.Dispatcher{Peers: table, Seen: n.seen, Local: n.local, Limiter: n.limiter}
+			d.Applied(&fsm.Outcome{Events: []fsm.Event{{Kind: kind, Replica: "subject", Incarnation: 3}}}, nil)
+			// The heartbeat that was already under way still fails.
+			if got := failHeartbeats(); !slices.Equal(got, want) {
+				t.Errorf("after event %v, %v are unreachable, want %v", kind, got, want)
+			}
+			if got := failHeartbeats(); len(got) != 2 {
+				t.Errorf("after event %v and another outage, only %v are unreachable", kind, got)
+			}
+		}
+	})
 }
 
 // A snapshot carries no events, so the dispatcher must read from the state that this replica was declared lost.

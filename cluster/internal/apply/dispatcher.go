@@ -52,6 +52,11 @@ func (d *Dispatcher) dispatch(e fsm.Event) {
 	case fsm.ReplicaFound:
 		d.Peers.SetLost(e.Replica, false)
 		d.Seen.Returned.Note(e.Replica, e.Incarnation)
+		fallthrough
+	case fsm.ReplicaOpened:
+		// A returning replica can commit before the leader's next heartbeat reaches it. Count that as
+		// a heartbeat, or the failures from before its return would have it declared lost again.
+		d.Peers.Heartbeat(e.Replica, nil)
 	case fsm.Diverged:
 		d.Divergences.Add(1)
 		d.Diverges.Store(true)
