@@ -37,8 +37,8 @@ func (n *Node) ReadFresh(ctx context.Context, level consistency.Level, topic str
 const confirmWait = 200 * time.Millisecond
 
 // Confirm waits until this replica has applied everything that was committed before the call. It is meant
-// for a client that can do without that guarantee: it gives up after 200 ms, or at once if replication
-// is known to be in trouble.
+// for a client that can do without that guarantee: it gives up after confirmWait, which grows with a long
+// -raft-timeout, or at once if replication is known to be in trouble.
 func (n *Node) Confirm(ctx context.Context) error {
 	r := n.replica.Load()
 	if r == nil || n.local.Impaired() {
