@@ -25,18 +25,19 @@ func main() {
 	flag.Parse()
 
 	config := nsq.NewConfig()
-	// MaxInFlight must exceed the number of messages that one nsqd can have in flight. The consumer
-	// then has spare capacity, and can read from a new nsqd immediately.
-	config.MaxInFlight = 10_000
+	// The consumer reads from at most this many nsqds at a time. Before you change it, read
+	// docs/discovery.md#choosing-max_in_flight.
+	config.MaxInFlight = 25
 	consumer, err := nsq.NewConsumer(*topic, *channel, config)
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Handlers must be added before Run.
-	consumer.AddHandler(nsq.HandlerFunc(func(m *nsq.Message) error {
+	// Add one handler for each message in flight, before Run. A message that waits for a handler can
+	// time out, and go-nsq discards it after five attempts. The function must be safe for concurrent use.
+	consumer.AddConcurrentHandlers(nsq.HandlerFunc(func(m *nsq.Message) error {
 		fmt.Printf("%s\n", m.Body)
 		return nil
-	}))
+	}), config.MaxInFlight)
 
 	d, err := discovery.New(discovery.Config{
 		Addresses:        strings.Split(*replicas, ","),
@@ -51,6 +52,7 @@ func main() {
 	defer stop()
 	// Run replaces consumer.ConnectToNSQLookupds.
 	_ = d.Run(ctx, consumer)
+	// Let the handlers finish, because each unfinished message uses up one of its attempts.
 	consumer.Stop()
 	<-consumer.StopChan
 }
