@@ -65,7 +65,7 @@ func TestZonesAndNAT(t *testing.T) {
 	s.awaitOrders(replicas, "nsqd1", "nsqd2")
 
 	const addresses = ` | jq -r '.producers[] | "\(.broadcast_address):\(.tcp_port):\(.http_port)"'`
-	nearest := strings.TrimSpace(step(t, "docs/zones.md#zones")) + addresses
+	nearest := strings.TrimSpace(step(t, "docs/zones.md#using-nearest")) + addresses
 	s.admin.prints(nearest, "nsqd2:4150:4151")
 	s.admin.prints(replace(t, nearest, "&nearest=1", ""), "nsqd2:4150:4151 nsqd1:4150:4151")
 	s.on("nsqd1").prints(replace(t, nearest, "&zone=b", ""), "nsqd1:4150:4151")
