@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
@@ -59,4 +60,66 @@ func TestExamples(t *testing.T) {
 	if code := consumer.Stop(t, os.Interrupt); code != 0 {
 		t.Errorf("consumer: exit code %d", code)
 	}
+}
+
+// buildExample builds a program from examples. edits holds pairs of old and new source text.
+func buildExample(t *testing.T, name string, edits ...string) (bin string) {
+	t.Helper()
+	source := harness.ReadFile(t, "../../examples/"+name+"/main.go")
+	for edit := range slices.Chunk(edits, 2) {
+		if strings.Count(source, edit[0]) != 1 {
+			t.Fatalf("examples/%s must contain %q once", name, edit[0])
+		}
+		source = strings.Replace(source, edit[0], edit[1], 1)
+	}
+	bin = filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(bin+".go", []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := harness.GoBuild("../../examples", bin, bin+".go"); err != nil {
+		t.Fatal(err)
+	}
+	return bin
+}
+
+// TestExampleConsumerWithABacklog gives examples/consumer a slow handler, and a message timeout of
+// 5 s instead of a minute. No message may wait so long for a handler that nsqd sends it again,
+// because go-nsq discards it after five attempts.
+func TestExampleConsumerWithABacklog(t *testing.T) {
+	t.Parallel()
+	bin := buildExample(t, "consumer",
+		`"syscall"`, `"syscall"; "time"`,
+		"nsq.NewConfig()", "nsq.NewConfig(); config.MsgTimeout = 5 * time.Second",
+		"fmt.Printf(", "time.Sleep(500 * time.Millisecond); fmt.Printf(")
+	l := harness.StartRaftlookupd(t)
+	n := harness.StartNsqd(t, l)
+	var backlog []string
+	for i := range 500 {
+		backlog = append(backlog, fmt.Sprint(i))
+	}
+	if err := n.Post("/mpub?topic=news", strings.Join(backlog, "\n")); err != nil {
+		t.Fatal(err)
+	}
+	consumer := harness.StartProcess(t, "consumer", bin, "-topic", "news", "-replicas", l.HTTP)
+	harness.Eventually(t, time.Minute, func() error {
+		var stats struct {
+			Topics []struct {
+				Channels []struct {
+					Timeouts int `json:"timeout_count"`
+				}
+			}
+		}
+		if err := n.Get("/stats?format=json", &stats); err != nil {
+			return err
+		}
+		for _, channel := range stats.Topics[0].Channels {
+			if channel.Timeouts > 0 {
+				t.Fatalf("%d messages have timed out", channel.Timeouts)
+			}
+		}
+		if got := strings.Fields(consumer.Stdout.String()); !harness.SameSet(got, backlog) {
+			return fmt.Errorf("the handler got %d messages, want each of %d once", len(got), len(backlog))
+		}
+		return nil
+	})
 }
