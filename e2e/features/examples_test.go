@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -121,5 +122,91 @@ func TestExampleConsumerWithABacklog(t *testing.T) {
 			return fmt.Errorf("the handler got %d messages, want each of %d once", len(got), len(backlog))
 		}
 		return nil
+	})
+}
+
+// exampleProducer is a running examples/producer that publishes to the topic news.
+type exampleProducer struct {
+	*harness.Process
+	input *os.File
+}
+
+func startExampleProducer(t *testing.T, bin string, l *harness.Lookupd) exampleProducer {
+	t.Helper()
+	fifo := filepath.Join(t.TempDir(), "input")
+	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := harness.StartProcess(t, "producer", "/bin/sh", "-c", `exec "$0" -topic news -replicas "$1" <"$2"`,
+		bin, l.HTTP, fifo)
+	input, err := os.OpenFile(fifo, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = input.Close() })
+	return exampleProducer{p, input}
+}
+
+func (p exampleProducer) write(t *testing.T, lines ...string) {
+	t.Helper()
+	if _, err := fmt.Fprintln(p.input, strings.Join(lines, "\n")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (p exampleProducer) awaitLog(t *testing.T, text string) {
+	t.Helper()
+	// This is less than go-nsq's default read timeout.
+	harness.Eventually(t, 50*time.Second, func() error {
+		if !strings.Contains(p.Stderr.String(), text) {
+			return fmt.Errorf("the producer has not logged %q", text)
+		}
+		return nil
+	})
+}
+
+func TestExampleProducer(t *testing.T) {
+	t.Parallel()
+	harness.SkipForNsqlookupd(t)
+	bin := buildExample(t, "producer")
+	l := harness.StartRaftlookupd(t)
+	in, _ := harness.Discover(t, "news", "c", l)
+	arrives := func(t *testing.T, message string) {
+		t.Helper()
+		harness.Eventually(t, harness.Timeout, func() error { _, err := in.TimeOf(message); return err })
+	}
+
+	early := startExampleProducer(t, bin, l)
+	early.write(t, "early")
+	early.awaitLog(t, "no nsqd accepts messages")
+	n := harness.StartNsqd(t, l)
+	t.Run("waits for an nsqd", func(t *testing.T) { arrives(t, "early") })
+
+	t.Run("takes empty and long lines", func(t *testing.T) {
+		long := strings.Repeat("x", 1<<20) // This is the most that nsqd accepts by default.
+		startExampleProducer(t, bin, l).write(t, "", long)
+		arrives(t, long)
+	})
+	t.Run("exits on a signal while idle", func(t *testing.T) {
+		p := startExampleProducer(t, bin, l)
+		p.write(t, "idle")
+		arrives(t, "idle")
+		p.Stop(t, syscall.SIGTERM)
+	})
+	t.Run("times out and retries while its nsqd hangs", func(t *testing.T) {
+		p := startExampleProducer(t, bin, l)
+		p.write(t, "before")
+		arrives(t, "before")
+		if err := n.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+			t.Fatal(err)
+		}
+		p.awaitLog(t, "i/o timeout")
+		p.write(t, "during", "after")
+		p.awaitLog(t, "retrying")
+		if err := n.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
+			t.Fatal(err)
+		}
+		arrives(t, "during")
+		arrives(t, "after")
 	})
 }

@@ -4,13 +4,14 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"flag"
 	"log"
 	"log/slog"
+	"math"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
+	"time"
 
 	"github.com/nsqio/go-nsq"
 
@@ -30,24 +31,38 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
+	ctx := context.Background()
 	go publishers.Run(ctx)
 	log.Printf("publishing lines from standard input to topic %s", *topic)
 
+	config := nsq.NewConfig()
+	// With the defaults, each attempt on an nsqd that hangs would take a minute.
+	config.ReadTimeout = 15 * time.Second
+	config.HeartbeatInterval = 5 * time.Second
 	// One producer per nsqd. Add a lock if several goroutines publish.
 	pool := map[string]*nsq.Producer{}
 	send := func(address string, message []byte) (err error) {
 		if pool[address] == nil {
-			if pool[address], err = nsq.NewProducer(address, nsq.NewConfig()); err != nil {
+			if pool[address], err = nsq.NewProducer(address, config); err != nil {
 				return err
 			}
 		}
 		return pool[address].Publish(*topic, message)
 	}
 	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, math.MaxInt) // nsqd limits the size of a message.
 	for lines.Scan() {
-		err := publishers.Publish(ctx, func(address string) error { return send(address, lines.Bytes()) })
+		if len(lines.Bytes()) == 0 {
+			continue // nsqd rejects an empty message.
+		}
+		sendLine := func(address string) error { return send(address, lines.Bytes()) }
+		err := publishers.Publish(ctx, sendLine)
+		// Healthy nsqds can take 30 s to register again, as after a restart of their load balancer.
+		for deadline := time.Now().Add(45 * time.Second); isTemporary(err) && time.Now().Before(deadline); {
+			log.Printf("cannot publish; retrying: %v", err)
+			time.Sleep(time.Second)
+			err = publishers.Publish(ctx, sendLine)
+		}
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -55,4 +70,10 @@ func main() {
 	if err := lines.Err(); err != nil {
 		log.Fatal(err)
 	}
+}
+
+// isTemporary is true for discovery.ErrNoPublisher and for network errors, but not if an nsqd has
+// rejected the message.
+func isTemporary(err error) bool {
+	return err != nil && !errors.As(err, new(nsq.ErrProtocol))
 }
