@@ -1,14 +1,16 @@
 // Package discovery connects an NSQ consumer to the nsqds that have its topic, within milliseconds
 // of their registration. Instead of polling /lookup once a minute, the package streams changes from
 // a raftlookupd replica's /watch endpoint, and fails over to another replica when the current
-// replica is lost. The package also works with nsqlookupd, by polling it.
+// replica is lost. For consumers, the package also works with nsqlookupd, by polling it.
 //
 // The package does not consume messages and does not import go-nsq. It only tells an nsq.Consumer
 // (go-nsq v1.1.0) when to connect and disconnect. Create a [Discovery] with [New], and call
-// [Discovery.Run] instead of ConnectToNSQLookupds.
+// [Discovery.Run] instead of ConnectToNSQLookupds. Once connected, go-nsq can take 5 s to read from
+// a new nsqd. Do not raise MaxInFlight to avoid that without the handlers for it, or go-nsq discards
+// messages; see [the manual].
 //
 // For programs that publish, [Publishers] tracks the nsqds that accept messages and fails over
-// between them.
+// between them. It needs raftlookupd.
 //
 // # Goroutines
 //
@@ -31,9 +33,12 @@
 //     to register again.
 //   - A topic that is deleted or tombstoned in nsqadmin is not recreated, provided that Linger
 //     elapses before the consumer's LookupdPollInterval, as it does with the defaults. The
-//     exception is a failover while a replica without a quorum has missed the deletion, and still
-//     lists the producer.
+//     exceptions are a failover to a replica without a quorum that has missed the deletion, a list
+//     that stays incomplete, and a consumer that lost its connection to the nsqd in the minute
+//     before the deletion, as when that nsqd restarted.
 //   - The consumer's methods are never called concurrently for the same address.
 //   - A response is limited to 16 MiB, or about 60,000 producers. A larger one is discarded as an
 //     error.
+//
+// [the manual]: https://github.com/raftlookupd/raftlookupd/blob/main/docs/discovery.md#choosing-max_in_flight
 package discovery

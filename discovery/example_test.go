@@ -28,11 +28,12 @@ func Example() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	// Run returns when ctx is canceled. Stop the consumer afterwards.
+	// Run returns when ctx is canceled. Then stop the consumer, and wait for its StopChan.
 	_ = d.Run(ctx, newConsumer("events", "archive"))
 }
 
-// With go-nsq, newProducer calls nsq.NewProducer. See examples/producer for a complete program.
+// With go-nsq, newProducer calls nsq.NewProducer. This example makes one attempt. See
+// examples/producer for a complete program, which sets a timeout and retries ErrNoPublisher.
 func ExamplePublishers() {
 	type producer interface {
 		Publish(topic string, body []byte) error
@@ -60,5 +61,7 @@ func ExamplePublishers() {
 		}
 		return pool[address].Publish("events", []byte("hello"))
 	})
-	slog.Info("sent", "error", err)
+	if err != nil {
+		slog.Error("cannot publish", "error", err)
+	}
 }

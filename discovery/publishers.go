@@ -34,6 +34,8 @@ const (
 )
 
 // ErrNoPublisher is returned by Publish if the replicas list no nsqd that accepts messages.
+// Retry it for 45 s, because healthy nsqds that have lost their lookupds can take 30 s to register
+// again.
 var ErrNoPublisher = errors.New("discovery: no nsqd accepts messages")
 
 var errUnsupported = errors.New("server does not support /publishers; it may be nsqlookupd or an older raftlookupd")
@@ -74,7 +76,8 @@ type absence struct {
 // starts no goroutines.
 //
 // If Topic is set, nsqds that already have the topic are preferred, because consumers are already
-// connected to them. If Topic is empty, all nsqds are treated equally.
+// connected to them. A new nsqd therefore stays idle until the topic is created there. If Topic is
+// empty, all nsqds are treated equally.
 func NewPublishers(cfg Config) (*Publishers, error) {
 	d, err := newDiscovery(cfg)
 	if err != nil {
