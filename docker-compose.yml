@@ -40,8 +40,8 @@ services:
     image: ${NSQ_IMAGE:-nsqio/nsq:v1.3.0}
     hostname: nsqd
     command: [/nsqd, -broadcast-address=nsqd, -lookupd-tcp-address=r1:4160, -lookupd-tcp-address=r2:4160,
-      -lookupd-tcp-address=r3:4160, -data-path=/tmp]
-    tmpfs: [/tmp]
+      -lookupd-tcp-address=r3:4160, -data-path=/data]
+    volumes: [nsqd:/data]
     ports: ["4150:4150", "4151:4151"]
     networks: [nsq]
   nsqadmin:
@@ -58,3 +58,4 @@ volumes:
   r1: {}
   r2: {}
   r3: {}
+  nsqd: {}

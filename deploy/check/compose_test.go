@@ -46,6 +46,17 @@ func TestComposeFiles(t *testing.T) {
 	}
 }
 
+// An nsqd saves its queues to its data path when it stops, so that path must outlive the container.
+func TestComposeNsqdHasAVolume(t *testing.T) {
+	nsqd := compose(t).Services["nsqd"]
+	if !slices.ContainsFunc(nsqd.Volumes, func(v types.ServiceVolumeConfig) bool {
+		return v.Type == types.VolumeTypeVolume && v.Source != "" &&
+			slices.Contains(nsqd.Command, "-data-path="+v.Target)
+	}) {
+		t.Errorf("the data path of %q is not a named volume: %v", nsqd.Command, nsqd.Volumes)
+	}
+}
+
 // TestComposeMonitoring checks that the targets in the Prometheus configuration match the compose
 // services.
 func TestComposeMonitoring(t *testing.T) {
