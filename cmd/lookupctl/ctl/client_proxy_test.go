@@ -34,7 +34,6 @@ func TestProxyResponseIsNoSuccess(t *testing.T) {
 			{"topic create t", "POST /topic/create", "/topic/create"},
 			{"channel create t c", "POST /channel/create", "/channel/create"},
 			{"drain n1", "POST /producer/drain", "/producer/drain"},
-			{"drain stopped", "GET /cluster/history", "/cluster/history"},
 			{"remove r3", "POST /cluster/remove", "/cluster/remove"},
 		} {
 			a := declaring(t)

@@ -192,13 +192,14 @@ func (c *Client) Offline(ctx context.Context) ([]api.OfflineNsqd, error) {
 }
 
 // Departed returns the nsqds whose sessions have ended, as far as the history remembers them. It
-// returns none, and no error, if the lookupd has no history or denies access to it.
+// returns none, and no error, if the lookupd has no history or denies access to it, or if a proxy
+// does not forward the route.
 func (c *Client) Departed(ctx context.Context) ([]history.Producer, error) {
 	var producers []history.Producer
 	for _, kind := range []history.Kind{history.NsqdDisconnected, history.NsqdExpired, history.TopicIdle} {
 		var response api.History
 		query := Params("kind", kind.String(), "limit", strconv.Itoa(history.Kept), "consistency", Linearizable)
-		if err := c.Get(ctx, HistoryPath, query, &response); CanRetry(err) || (isForeign(err) && !IsDenied(err)) {
+		if err := c.Get(ctx, HistoryPath, query, &response); CanRetry(err) {
 			return nil, err
 		} else if err != nil {
 			return nil, nil
