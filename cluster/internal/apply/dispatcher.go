@@ -60,8 +60,9 @@ func (d *Dispatcher) dispatch(e fsm.Event) {
 	case fsm.Diverged:
 		d.Divergences.Add(1)
 		d.Diverges.Store(true)
-		d.Log.Error("this replica's registry differs from the leader's: it is not ready; stop it, "+
-			findings.MoveDataFiles+" and start it again", "index", e.ID, "have", e.Have, "want", e.Want)
+		d.Log.Error("this replica's registry differs from the leader's: it is not ready; "+findings.ResetNeedsQuorum+
+			"; if they do, stop it, "+findings.MoveDataFiles+" and start it again",
+			"index", e.ID, "have", e.Have, "want", e.Want)
 	}
 }
 

@@ -188,8 +188,9 @@ func (v *Verified) err(failures []error) error {
 		}
 	}
 	if len(differing) > 0 {
-		return fmt.Errorf("the registry differs at index %d on %s; stop the replica that differs, save its log "+
-			"for a bug report, %s and start it again", v.Index, strings.Join(differing, ", "), findings.MoveDataFiles)
+		return fmt.Errorf("the registry differs at index %d on %s; %s; if they do, stop the replica that differs, "+
+			"save its log for a bug report, %s and start it again",
+			v.Index, strings.Join(differing, ", "), findings.ResetNeedsQuorum, findings.MoveDataFiles)
 	}
 	if len(down) > 0 {
 		causes = append(causes, fmt.Sprintf("restart or remove %s", strings.Join(down, ", ")))

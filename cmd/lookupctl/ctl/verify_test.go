@@ -33,7 +33,9 @@ func printed(fp string) http.HandlerFunc {
 	}
 }
 
-const startAnew = "; stop the replica that differs, save its log for a bug report, move the files out of its " +
+const startAnew = "; resetting the replica is safe only if the other voters are healthy and have a quorum " +
+	"without it (with two voters, add a third); " +
+	"if they do, stop the replica that differs, save its log for a bug report, move the files out of its " +
 	"data path (only raft.db, votes, snapshots, replica.json, lives.json, keys.json, peers.json, backup.json, lock) " +
 	"and start it again\n"
 
