@@ -271,17 +271,19 @@ func TestWaitFailsOnlyIfTheDrainHasEnded(t *testing.T) {
 					t.Fatal(err)
 				}
 				serveAt(t, l, routes{"GET /stats": stats("9", c.left)})
-				a := serve(t, routes{
+				replica := routes{
 					"GET /nodes":           ok(`{"producers":[` + row + `]}`),
 					"POST /producer/drain": ok(""),
 					"GET /publishers?consistency=linearizable": c.publishers,
 					// The replica lags, so its local reads show no drain.
 					"GET /publishers":    listed,
 					"GET /cluster/nsqds": ok(`{"nsqds":[` + row + `],"drained":[]}`),
-				})
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				}
+				addrs := serve(t, replica).URL + "," + serve(t, replica).URL
+				// This allows one request timeout, however many replicas hang.
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
-				r := (&run{ctx: ctx}).do(t, "--addr", a.URL, "drain", "127.0.0.1:4150", "--wait")
+				r := (&run{ctx: ctx}).do(t, "--addr", addrs, "drain", "127.0.0.1:4150", "--wait")
 				if !c.fails {
 					r.want(t, 0, "127.0.0.1:4150 has no messages left and is safe to stop\n", "")
 				} else if r.code != 1 || r.stdout.String() != "" ||

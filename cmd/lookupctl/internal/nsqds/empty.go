@@ -32,7 +32,7 @@ func (f *Fleet) AwaitSafeToStop(ctx context.Context, n Nsqd) error {
 	defer checks.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	check := func() error {
+	check := func(ctx context.Context) error {
 		// Only a listing proves the end. A drain can be absent from /cluster/nsqds because the replica
 		// lags, or because the token is limited.
 		listed, err := f.Lookupd.Publishers(ctx)
@@ -46,14 +46,17 @@ func (f *Fleet) AwaitSafeToStop(ctx context.Context, n Nsqd) error {
 	// replica must not delay.
 	checks.Go(func() {
 		for await.Sleep(ctx, drainCheckInterval) {
-			if client.IsPermanent(check()) {
+			if client.IsPermanent(check(ctx)) {
 				return
 			}
 		}
 	})
 	err := f.awaitEmpty(ctx, n)
 	if err == nil {
-		_ = check() // A failed read says nothing about the drain.
+		// Replicas that hang share one timeout, so that the last look at the nsqd stays recent.
+		bounded, stop := f.Lookupd.WithTimeout(ctx)
+		defer stop()
+		_ = check(bounded) // A failed read says nothing about the drain.
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
