@@ -76,8 +76,12 @@ func TestLookupdIsRecognizedBehindAProxy(t *testing.T) {
 			"the code":           reply(http.StatusNotFound, `{"message":"CHANNEL_NOT_FOUND"}`),
 			"NSQ's header":       withHeader("X-NSQ-Content-Type"),
 			"a replica's header": withHeader("X-Raftlookup-Index"),
-			"an old error":       reply(http.StatusNotFound, `{"status_txt":"CHANNEL_NOT_FOUND"}`),
-			"an old success":     ok(`{"status_code":200,"status_txt":"OK","data":null}`),
+			"a rewritten body": func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("X-NSQ-Content-Type", "nsq; version=1.0")
+				reply(http.StatusNotFound, `{"message":"Not Found"}`)(w, r)
+			},
+			"an old error":   reply(http.StatusNotFound, `{"status_txt":"CHANNEL_NOT_FOUND"}`),
+			"an old success": ok(`{"status_code":200,"status_txt":"OK","data":null}`),
 		} {
 			a := declaring(t)
 			a.set("POST /topics/apply", http.NotFound)

@@ -70,7 +70,9 @@ func isForeign(err error) bool {
 // IsNotFound reports whether err is a lookupd's 404 with one of the given codes. If a proxy has
 // replaced the body, the lookupd's headers are enough.
 func IsNotFound(err error, codes ...string) bool {
-	return StatusOf(err) == http.StatusNotFound && !isForeign(err) && (HasCode(err, codes...) || HasCode(err, ""))
+	r, ok := errors.AsType[*ResponseError](err)
+	return ok && r.status == http.StatusNotFound && !r.isForeign &&
+		(slices.Contains(codes, r.Code) || !codeSyntax.MatchString(r.Code))
 }
 
 // summary returns the error code, or the HTTP status if the response had no code.
