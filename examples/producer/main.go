@@ -72,8 +72,11 @@ func main() {
 	}
 }
 
-// isTemporary is true for discovery.ErrNoPublisher and for network errors, but not if an nsqd has
-// rejected the message.
+// isTemporary is true for discovery.ErrNoPublisher, for network errors and for an nsqd that cannot
+// store messages at the moment, but not if an nsqd has rejected the message as invalid.
 func isTemporary(err error) bool {
-	return err != nil && !errors.As(err, new(nsq.ErrProtocol))
+	if rejected, ok := errors.AsType[nsq.ErrProtocol](err); ok {
+		return strings.HasPrefix(rejected.Reason, "E_PUB_FAILED")
+	}
+	return err != nil
 }
