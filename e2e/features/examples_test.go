@@ -84,18 +84,18 @@ func buildExample(t *testing.T, name string, edits ...string) (bin string) {
 }
 
 // TestExampleConsumerWithABacklog gives examples/consumer a slow handler, and a message timeout of
-// 5 s instead of a minute. No message may wait so long for a handler that nsqd sends it again,
+// 10 s instead of a minute. No message may wait so long for a handler that nsqd sends it again,
 // because go-nsq discards it after five attempts.
 func TestExampleConsumerWithABacklog(t *testing.T) {
 	t.Parallel()
 	bin := buildExample(t, "consumer",
 		`"syscall"`, `"syscall"; "time"`,
-		"nsq.NewConfig()", "nsq.NewConfig(); config.MsgTimeout = 5 * time.Second",
+		"nsq.NewConfig()", "nsq.NewConfig(); config.MsgTimeout = 10 * time.Second",
 		"fmt.Printf(", "time.Sleep(500 * time.Millisecond); fmt.Printf(")
 	l := harness.StartRaftlookupd(t)
 	n := harness.StartNsqd(t, l)
 	var backlog []string
-	for i := range 500 {
+	for i := range 750 {
 		backlog = append(backlog, fmt.Sprint(i))
 	}
 	if err := n.Post("/mpub?topic=news", strings.Join(backlog, "\n")); err != nil {
