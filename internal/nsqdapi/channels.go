@@ -48,10 +48,14 @@ func (t Topic) HasChannel(name string) bool { return slices.Contains(t.Channels,
 // Topic returns the state of a topic, or false if the nsqd does not have it.
 func (c Client) Topic(ctx context.Context, nsqd, name string) (Topic, bool, error) {
 	var stats struct {
+		Health string  `json:"health"`
 		Topics []Topic `json:"topics"`
 	}
 	query := url.Values{"format": {"json"}, "topic": {name}, "include_clients": {"false"}, "include_mem": {"false"}}
 	err := c.do(ctx, http.MethodGet, nsqd, statsPath, query, nil, &stats)
+	if err == nil && stats.Topics == nil && stats.Health == "" { // A proxy's own JSON proves no absence.
+		err = unexpectedResponse(nsqd, statsPath)
+	}
 	for _, t := range stats.Topics { // Old versions of nsqd ignore the topic parameter.
 		if t.Name == name {
 			return t, true, err

@@ -33,6 +33,7 @@ func TestUnusualResponses(t *testing.T) {
 		asked != `PUT /config/nsqlookupd_tcp_addresses ["c:4160"]` {
 		t.Errorf("request = %s, %v", asked, err)
 	}
+	body = ""
 	if err := c.CreateChannel(t.Context(), nsqd, "t#ephemeral", "c"); err != nil ||
 		asked != "POST /channel/create?channel=c&topic=t%23ephemeral " {
 		t.Errorf("request = %s, %v", asked, err)
@@ -41,6 +42,23 @@ func TestUnusualResponses(t *testing.T) {
 	if _, err := c.Info(t.Context(), nsqd); err == nil ||
 		!strings.Contains(err.Error(), "check that this is an nsqd's HTTP address") {
 		t.Errorf("of another server: %v", err)
+	}
+	for _, body = range []string{"<html>", `{"status":"maintenance"}`} {
+		_, _, err := c.Topic(t.Context(), nsqd, "t")
+		for request, err := range map[string]error{
+			"Topic":         err,
+			"CreateChannel": c.CreateChannel(t.Context(), nsqd, "t", "c"),
+			"SetPaused":     c.SetPaused(t.Context(), nsqd, "t", false),
+		} {
+			if err == nil {
+				t.Errorf("%s took a proxy's %s for an nsqd's response", request, body)
+			}
+		}
+	}
+	for _, body = range []string{`{"topics":[]}`, `{"health":"OK","topics":null}`} {
+		if _, exists, err := c.Topic(t.Context(), nsqd, "t"); exists || err != nil {
+			t.Errorf("Topic with %s: %t, %v", body, exists, err)
+		}
 	}
 	status, body = http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`
 	var rejected *Error
