@@ -54,7 +54,7 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 		return nil, nil
 	}
 	// Read this before the plan, or an nsqd that returns in between would be in neither.
-	gone := p.client.DrainedAndGone(ctx)
+	drained := p.client.DrainedAndGone(ctx)
 	var plan nsqds.Plan
 	err := p.retryUntilLeader(ctx, func() (err error) {
 		plan, err = p.fleet.Plan(ctx, want)
@@ -69,7 +69,7 @@ func (p *program) putChannels(ctx context.Context, want nsqds.Want, policy failu
 		p.out.Warn(err.Error())
 		return nil, ctx.Err()
 	}
-	p.warnOffline(ctx, plan, gone, want.Channels)
+	p.warnOffline(ctx, plan, drained, want.Channels)
 	outcomes := p.fleet.CarryOut(ctx, plan, p.reportOutcome)
 	if ctx.Err() != nil {
 		p.warnUnfinished(want.Channels, ctx.Err(), "")

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -329,6 +330,19 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 			"run the command again when they are back\n")
 	// No nsqd is meant to get an ephemeral channel.
 	lookupctl(t, a, "channel", "create", "t", "e#ephemeral").want(t, 0, "created channel e#ephemeral of topic t\n", "")
+}
+
+func TestDrainedNsqdsDoNotHideACrashedOne(t *testing.T) {
+	a := oldReplicaOf(t, "n1:4151")
+	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["crashed:4150"]}`))
+	var drained []string
+	for i := range maxNsqdsListed {
+		drained = append(drained, fmt.Sprintf(`{"producer":"a%d:4150"}`, i))
+	}
+	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[],"drained":[`+strings.Join(drained, ",")+`]}`))
+	if r := lookupctl(t, a, "channel", "create", "t", "a"); !strings.Contains(r.stderr.String(), "crashed:4150") {
+		t.Errorf("exit code %d\n%s", r.code, &r.stderr)
+	}
 }
 
 func TestStoppedDrainedNsqdsAreNamed(t *testing.T) {

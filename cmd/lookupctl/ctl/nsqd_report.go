@@ -76,23 +76,31 @@ func (p *program) reportLeftPaused(o nsqds.Outcome) {
 	p.out.WriteStderr(output.Sanitize(warning) + "\n  " + strings.Join(commands, " &&\n  "))
 }
 
-// warnOffline names the nsqds that a plan cannot know anything about. gone holds those that were
-// known to be offline before the plan was made.
-func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, gone []string, wanted topology.Topics) {
+// warnOffline names the nsqds that a plan cannot know anything about. drained holds the drained
+// nsqds that had stopped before the plan was made.
+func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, drained []string, wanted topology.Topics) {
+	hasReturned := func(name string) bool {
+		return slices.ContainsFunc(plan.Steps, func(s nsqds.Step) bool { return s.Nsqd.DisplayName() == name })
+	}
 	offline := plan.JustLeft
 	reported, _ := p.client.Offline(ctx) // nsqlookupd does not know, and a limited token is not told.
 	for _, n := range reported {
-		gone = append(gone, n.Producer)
+		// The finding outlasts the nsqd's return by a few seconds.
+		if !hasReturned(n.Producer) {
+			offline = append(offline, n.Producer)
+		}
 	}
-	for _, name := range gone {
-		// The nsqd may have just returned, and the finding outlasts that by a few seconds.
-		if !slices.ContainsFunc(plan.Steps, func(s nsqds.Step) bool { return s.Nsqd.DisplayName() == name }) {
+	slices.Sort(offline)
+	offline = slices.Compact(offline)
+	// Drained nsqds come last, so that those of a scale-in do not push a crashed one off the list.
+	for _, name := range drained {
+		if !hasReturned(name) && !slices.Contains(offline, name) {
 			offline = append(offline, name)
 		}
 	}
-	if slices.Sort(offline); len(offline) > 0 {
+	if len(offline) > 0 {
 		p.out.Warn(fmt.Sprintf("offline nsqds do not get %s: %s; run the command again when they are back",
-			listChannels(wanted), output.Abbreviate(slices.Compact(offline), maxNsqdsListed)))
+			listChannels(wanted), output.Abbreviate(offline, maxNsqdsListed)))
 	}
 }
 
