@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -334,15 +333,12 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 
 func TestDrainedNsqdsDoNotHideACrashedOne(t *testing.T) {
 	a := oldReplicaOf(t, "n1:4151")
-	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["crashed:4150"]}`))
-	var drained []string
-	for i := range maxNsqdsListed {
-		drained = append(drained, fmt.Sprintf(`{"producer":"a%d:4150"}`, i))
-	}
-	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[],"drained":[`+strings.Join(drained, ",")+`]}`))
-	if r := lookupctl(t, a, "channel", "create", "t", "a"); !strings.Contains(r.stderr.String(), "crashed:4150") {
-		t.Errorf("exit code %d\n%s", r.code, &r.stderr)
-	}
+	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["a:1","b:1","crashed:1"]}`))
+	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[],"drained":[`+
+		`{"producer":"a:1"},{"producer":"a:2"},{"producer":"a:3"},{"producer":"b:1"},{"producer":"b:2"}]}`))
+	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
+		"lookupctl: warning: offline nsqds do not get t/a: crashed:1, a:1, a:2, a:3, b:1, and 1 more; "+
+			"run the command again when they are back\n")
 }
 
 func TestStoppedDrainedNsqdsAreNamed(t *testing.T) {

@@ -90,17 +90,13 @@ func (p *program) warnOffline(ctx context.Context, plan nsqds.Plan, drained []st
 			offline = append(offline, n.Producer)
 		}
 	}
-	slices.Sort(offline)
-	offline = slices.Compact(offline)
 	// Drained nsqds come last, so that those of a scale-in do not push a crashed one off the list.
-	for _, name := range drained {
-		if !hasReturned(name) && !slices.Contains(offline, name) {
-			offline = append(offline, name)
-		}
-	}
-	if len(offline) > 0 {
+	drained = slices.DeleteFunc(drained, hasReturned)
+	offline = slices.DeleteFunc(offline, func(name string) bool { return slices.Contains(drained, name) })
+	slices.Sort(offline)
+	if offline = append(offline, drained...); len(offline) > 0 {
 		p.out.Warn(fmt.Sprintf("offline nsqds do not get %s: %s; run the command again when they are back",
-			listChannels(wanted), output.Abbreviate(offline, maxNsqdsListed)))
+			listChannels(wanted), output.Abbreviate(slices.Compact(offline), maxNsqdsListed)))
 	}
 }
 
