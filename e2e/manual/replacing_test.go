@@ -20,10 +20,6 @@ func testReplacingEveryMachine(t *testing.T, s *site) {
 	s.enableTimers(replicas...)
 
 	blocks := steps(t, "docs/replacing.md#adding-all-new-replicas-first", 2)
-	if s.on("lookup1").cloudHostname != "" {
-		// can-restart needs the member's name.
-		blocks[0] = replace(t, blocks[0], "--wait $h", "--wait $(ssh $h hostname)")
-	}
 	interrupted := func(block string) string { return replace(t, block, "lookup1 lookup2 lookup3", "lookup1") }
 	s.admin.run(interrupted(blocks[0]))
 	s.awaitVoters("lookup2", "lookup3", "lookup4", "lookup5", "lookup6")
