@@ -431,5 +431,5 @@ func (n *Nsqd) serveStats(w http.ResponseWriter, _ *http.Request) {
 			topics = append(topics, nsqdapi.Topic{Name: name})
 		}
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"topics": topics})
+	_ = json.NewEncoder(w).Encode(map[string]any{"health": "OK", "topics": topics})
 }
