@@ -68,6 +68,30 @@ func TestErrorAfterFailover(t *testing.T) {
 	}
 }
 
+func TestNextRequestStartsAtTheReplicaThatResponded(t *testing.T) {
+	all := replicas{
+		"ok":       reply(200, ""),
+		"absent":   reply(404, `{"message":"TOPIC_NOT_FOUND"}`),
+		"denied":   reply(403, `{"message":"FORBIDDEN"}`),
+		"closed":   reply(503, `{"message":"CLOSED"}`),
+		"proxy404": reply(404, "<html>"),
+		"proxy502": reply(502, "<html>"),
+	}
+	for second, want := range map[string]string{
+		"ok":       "ok",
+		"absent":   "absent",
+		"denied":   "denied",
+		"closed":   "mute",
+		"proxy404": "mute",
+		"proxy502": "mute",
+	} {
+		c := all.client("mute", second)
+		if c.Do(t.Context(), http.MethodGet, "/any", nil, nil); c.Serving() != "http://"+want {
+			t.Errorf("after %s, the next request starts at %s", second, c.Serving())
+		}
+	}
+}
+
 func TestIsNsqlookupd(t *testing.T) {
 	for info, want := range map[string]bool{
 		`{"version":"1.3.0"}`:                               true,
