@@ -483,7 +483,7 @@ func TestAuditAndSecrets(t *testing.T) {
 	log, logged := newLog(slog.LevelDebug)
 	s := New(Config{Replica: newFakeReplica(t), Auth: authFile(t), Logger: log})
 	defer func() { _ = s.Close(t.Context()) }()
-	for _, token := range []string{"write", "team"} {
+	for _, token := range []string{"write", "team", "topsecret", ""} {
 		s.handler.ServeHTTP(httptest.NewRecorder(),
 			httptest.NewRequest("POST", "/topic/create?topic=t&access_token="+token, nil))
 	}
@@ -494,12 +494,15 @@ func TestAuditAndSecrets(t *testing.T) {
 			`request="POST /topic/create?access_token=hidden&topic=t" result=200 applied_index=2`,
 		`caller="token \"team\"" address=192.0.2.1:1234 ` +
 			`request="POST /topic/create?access_token=hidden&topic=t" result=403`,
+		`caller="a client with an unknown or expired token" address=192.0.2.1:1234 ` +
+			`request="POST /topic/create?access_token=hidden&topic=t" result=401`,
+		`caller="a client without a token" address=192.0.2.1:1234 `,
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the log does not contain %s:\n%s", want, text)
 		}
 	}
-	if strings.Count(text, "msg=audit") != 2 || strings.Contains(text, "access_token=write") ||
+	if strings.Count(text, "msg=audit") != 4 || strings.Contains(text, "access_token=write") ||
 		strings.Contains(text, "topsecret") {
 		t.Errorf("the log contains a token or an audit record for a read:\n%s", text)
 	}

@@ -236,9 +236,12 @@ func TestExpiredToken(t *testing.T) {
 	if _, err := f.Identify(Credentials{Token: "secret"}, end); err != nil {
 		t.Errorf("at the token's expiry time: %v", err)
 	}
-	if _, err := f.Identify(Credentials{Token: "secret"}, end.Add(1)); err == nil ||
-		!strings.Contains(err.Error(), `token "ci" has expired`) {
+	caller, err := f.Identify(Credentials{Token: "secret"}, end.Add(1))
+	if err == nil || !strings.Contains(err.Error(), `token "ci" has expired`) {
 		t.Errorf("after the token has expired: %v", err)
+	}
+	if caller.String() != "a client with an unknown or expired token" || caller.May(Debug) == nil {
+		t.Errorf("the caller is %s, and its use of the anonymous entry returns %v", caller, caller.May(Debug))
 	}
 }
 

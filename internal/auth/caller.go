@@ -28,6 +28,8 @@ type Caller struct {
 	entries []*Entry
 	// certificate is the common name of the client certificate, if any.
 	certificate string
+	// invalidToken is set if the client's token is unknown or expired. No entry matches then.
+	invalidToken bool
 }
 
 // UnauthorizedError means that the client must authenticate, or that its token is invalid.
@@ -44,7 +46,7 @@ type ForbiddenError struct{ text string }
 func (e *ForbiddenError) Error() string { return e.text }
 
 // Identify returns the Caller for a client. It returns an UnauthorizedError if the token is unknown
-// or expired. Tokens are compared in constant time.
+// or expired, with a Caller that has no permissions. Tokens are compared in constant time.
 func (f *File) Identify(c Credentials, now time.Time) (Caller, error) {
 	entries := *f.Current()
 	var caller Caller
@@ -79,9 +81,9 @@ func (f *File) Identify(c Credentials, now time.Time) (Caller, error) {
 	}
 	if c.Token != "" && !slices.ContainsFunc(caller.entries, func(e *Entry) bool { return e.digest != nil }) {
 		if expired != "" {
-			return Caller{}, &UnauthorizedError{expired + " has expired; create a new one"}
+			return Caller{invalidToken: true}, &UnauthorizedError{expired + " has expired; create a new one"}
 		}
-		return Caller{}, ErrUnknownToken
+		return Caller{invalidToken: true}, ErrUnknownToken
 	}
 	return caller, nil
 }
@@ -99,8 +101,12 @@ func (e *Entry) describe() string {
 	return fmt.Sprintf("%s %q", e.Kind(), e.Name)
 }
 
-// String names the caller in an error message, using the most specific entry that matches.
+// String names the caller in an error message or an audit record, using the most specific entry that
+// matches.
 func (c Caller) String() string {
+	if c.invalidToken {
+		return "a client with an unknown or expired token"
+	}
 	e := c.entry()
 	if e.Name == Anonymous && c.certificate != "" {
 		return fmt.Sprintf("a client with the unlisted certificate %q", c.certificate)
