@@ -33,7 +33,7 @@ type Space struct {
 	// Tolerant makes the replica wait for a disk that has failed or hangs, as it waits for a full one.
 	// Otherwise DiskWatch shuts the replica down. It must be set before the first write.
 	Tolerant bool
-	// Broke is signaled each time Note records a fault.
+	// Broke is signaled when Note records the first fault since NewSpace or the last Clear.
 	Broke chan struct{}
 	// Blocked lets a select statement detect that Raft's main loop may be waiting for the disk
 	// indefinitely. Receiving from the channel blocks at all other times.
