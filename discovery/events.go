@@ -63,7 +63,7 @@ func (r *eventReader) next() (event, error) {
 // addressesIn returns the producers' TCP addresses from a /lookup response or a topic event.
 // Invalid addresses are skipped.
 func addressesIn(data []byte) ([]string, error) {
-	producers, err := decodeNsqds(data, "producers")
+	producers, err := decodeList[nsqd](data, "producers")
 	if err != nil {
 		return nil, err
 	}

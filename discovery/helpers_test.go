@@ -169,6 +169,10 @@ func (f fixedResponse) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
+type roundTripFunc func(*http.Request) (*http.Response, error)
+
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
 // newNet returns a network of replicas with these names.
 func newNet(t *testing.T, names ...string) *fakeNet {
 	n := &fakeNet{t: t, replicas: map[string]*fakeReplica{}}

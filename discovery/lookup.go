@@ -8,10 +8,14 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
+
+// acceptNSQ asks an old nsqlookupd for a response without an envelope.
+const acceptNSQ = "application/vnd.nsq; version=1.0"
 
 var errNoLookup = errors.New("server returned 404 without TOPIC_NOT_FOUND; it may be a proxy or another program")
 
@@ -39,18 +43,16 @@ func isFresh(h http.Header) bool {
 func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	resp, err := s.get(ctx, base+"/lookup", "", "application/vnd.nsq; version=1.0")
+	resp, err := s.get(ctx, base+"/lookup", "", acceptNSQ)
 	if err != nil {
 		return listing{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	// An overlay follows its nsqds first-hand, so it is up to date even without a leader.
-	v := listing{overlay: isOverlay(resp.Header), cluster: clusterOf(resp.Header)}
-	v.complete = v.overlay || isFresh(resp.Header)
+	v := emptyListing(resp.Header)
 	switch resp.StatusCode {
 	case http.StatusNotFound:
 		if !isTopicNotFound(resp) {
-			return listing{}, errNoLookup
+			return s.confirmMissing(ctx, base)
 		}
 		return v, nil
 	case http.StatusOK:
@@ -65,6 +67,36 @@ func (s *source) lookup(ctx context.Context, base string) (listing, error) {
 		return listing{}, err
 	}
 	return v, nil
+}
+
+// emptyListing returns a listing without producers, which is as complete as the headers say.
+func emptyListing(h http.Header) listing {
+	return listing{
+		overlay: isOverlay(h),
+		cluster: clusterOf(h),
+		// An overlay follows its nsqds first-hand, so it is up to date even without a leader.
+		complete: isOverlay(h) || isFresh(h),
+	}
+}
+
+// confirmMissing returns an empty listing if the server has a valid /topics that lacks the topic, and
+// errNoLookup otherwise. It tells a proxy's own 404 from a lookupd's whose body and headers the proxy
+// has replaced.
+func (s *source) confirmMissing(ctx context.Context, base string) (listing, error) {
+	resp, err := s.get(ctx, base+"/topics", "", acceptNSQ)
+	if err != nil {
+		return listing{}, errNoLookup
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := readResponse(resp)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		return listing{}, errNoLookup
+	}
+	topics, err := decodeList[string](body, "topics")
+	if err != nil || topics == nil || slices.Contains(topics, s.d.cfg.Topic) {
+		return listing{}, errNoLookup
+	}
+	return emptyListing(resp.Header), nil
 }
 
 // isTopicNotFound reports whether a 404 is a lookupd's response about the topic. A proxy can hide the
@@ -85,9 +117,9 @@ func isTopicNotFound(resp *http.Response) bool {
 	return resp.Header.Get("X-NSQ-Content-Type") != "" || clusterOf(resp.Header) != "" || isOverlay(resp.Header)
 }
 
-// decodeNsqds returns the list that a JSON object has under key. A missing key is an error, so that
+// decodeList returns the list that a JSON object has under key. A missing key is an error, so that
 // a proxy's status page does not count as an empty list.
-func decodeNsqds(data []byte, key string) ([]nsqd, error) {
+func decodeList[T any](data []byte, key string) ([]T, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(data, &fields); err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
@@ -96,11 +128,11 @@ func decodeNsqds(data []byte, key string) ([]nsqd, error) {
 	if !ok {
 		return nil, fmt.Errorf("response has no %q field; it may come from a proxy or another program", key)
 	}
-	var nsqds []nsqd
-	if err := json.Unmarshal(list, &nsqds); err != nil {
+	var items []T
+	if err := json.Unmarshal(list, &items); err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
-	return nsqds, nil
+	return items, nil
 }
 
 // readResponse reads a body of up to maxResponse bytes.

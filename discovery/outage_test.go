@@ -129,6 +129,42 @@ func TestOnlyALookupdUnlistsProducers(t *testing.T) {
 	}
 }
 
+// If a proxy has replaced both the body and the headers of a 404, /topics decides.
+func TestTopicsConfirmAnIntercepted404(t *testing.T) {
+	for topics, unlists := range map[fixedResponse]bool{
+		{200, `{"topics":[]}`, ""}:                                 true,
+		{200, `{"topics":["t"]}`, ""}:                              true,
+		{200, `{"topics":["t#ephemeral"]}`, ""}:                    false,
+		{200, `{"topics":[]}`, "X-Raftlookup-Last-Contact: 60000"}: false,
+		{200, `{"topics":[{"name":"other"}]}`, ""}:                 false,
+		{200, `{"topics":null}`, ""}:                               false,
+		{200, `{"status":"maintenance"}`, ""}:                      false,
+		{503, `{"topics":[]}`, ""}:                                 false,
+	} {
+		t.Run(fmt.Sprint(topics), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				net := newNet(t, "r1")
+				net.lists(a)
+				consumer, _ := net.begin(t, nil)
+				consumer.expect("+" + a)
+				proxy := roundTripFunc(func(r *http.Request) (*http.Response, error) {
+					if r.URL.Path == "/topics" {
+						return topics.RoundTrip(r)
+					}
+					return fixedResponse{status: http.StatusNotFound, body: "Not found"}.RoundTrip(r)
+				})
+				net.set("r1", func(r *fakeReplica) { r.down, r.fallback = true, proxy })
+				time.Sleep(2 * time.Minute)
+				if unlists {
+					consumer.expect("-" + a)
+				} else {
+					consumer.expect()
+				}
+			})
+		})
+	}
+}
+
 func TestOnlyAReplicaUnlistsPublishers(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"publishers":[]}`:            "",

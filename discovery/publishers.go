@@ -184,7 +184,7 @@ func (p *Publishers) fetch(ctx context.Context, address, query, key string, time
 	if err != nil {
 		return nsqdList{}, err
 	}
-	nsqds, err := decodeNsqds(body, key)
+	nsqds, err := decodeList[nsqd](body, key)
 	if err != nil {
 		return nsqdList{}, err
 	}
