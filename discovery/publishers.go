@@ -61,6 +61,9 @@ type Publishers struct {
 	followed string
 	// absent holds the backoff of each nsqd that recently failed.
 	absent map[string]absence
+	// readyAt holds the time from which each known nsqd can be trusted to create the topic with its
+	// channels.
+	readyAt map[string]time.Time
 	// turn is the round-robin counter, which Addresses increments.
 	turn int
 }
@@ -84,10 +87,11 @@ func NewPublishers(cfg Config) (*Publishers, error) {
 		return nil, err
 	}
 	return &Publishers{
-		source: newSource(d, nil),
-		known:  make(chan struct{}),
-		absent: make(map[string]absence),
-		turn:   rand.IntN(1 << 20),
+		source:  newSource(d, nil),
+		known:   make(chan struct{}),
+		absent:  make(map[string]absence),
+		readyAt: make(map[string]time.Time),
+		turn:    rand.IntN(1 << 20),
 	}, nil
 }
 
@@ -209,37 +213,46 @@ func (p *Publishers) take(list []nsqd, followed string) {
 	p.others = others
 	p.followed = followed
 	p.uncommitted = slices.DeleteFunc(p.uncommitted, func(address string) bool { return listed[address] })
-	maps.DeleteFunc(p.absent, func(address string, _ absence) bool {
-		return !listed[address] && !slices.Contains(p.uncommitted, address)
-	})
+	isGone := func(address string) bool { return !listed[address] && !slices.Contains(p.uncommitted, address) }
+	maps.DeleteFunc(p.absent, func(address string, _ absence) bool { return isGone(address) })
+	// Overlays differ, so an nsqd that is missing from their union may not have left.
+	if followed != "" {
+		maps.DeleteFunc(p.readyAt, func(address string, _ time.Time) bool { return isGone(address) })
+	}
 	select {
 	case <-p.known:
+		p.recordArrivals(list, startupTime)
 	default:
+		p.recordArrivals(list, 0) // The first list does not tell which nsqds are new.
 		close(p.known)
 	}
 }
 
 // Addresses returns the nsqds' TCP addresses (host:port) in the order in which to try them. The
 // nsqds that have the topic come first, then the others, then those that only a replica without a
-// quorum knows. The ones that recently failed come last. The order rotates with each call to spread
-// the load. Addresses does not block, and returns nothing until a replica has responded.
+// quorum knows, then those that appeared in the last 5 s without the topic. The ones that recently
+// failed come last. The order rotates with each call to spread the load. Addresses does not block,
+// and returns nothing until a replica has responded.
 func (p *Publishers) Addresses() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.turn++
 	now := time.Now()
-	var well, failed []string
+	var well, starting, failed []string
 	for _, group := range [][]string{p.withTopic, p.others, p.uncommitted} {
 		for i := range group {
 			address := group[(p.turn+i)%len(group)]
-			if now.Before(p.absent[address].until) {
+			switch {
+			case now.Before(p.absent[address].until):
 				failed = append(failed, address)
-			} else {
+			case now.Before(p.readyAt[address]):
+				starting = append(starting, address)
+			default:
 				well = append(well, address)
 			}
 		}
 	}
-	return append(well, failed...)
+	return append(append(well, starting...), failed...)
 }
 
 // Failed records that publishing to an nsqd failed. Addresses then lists that nsqd last for a
@@ -268,6 +281,11 @@ func (p *Publishers) Worked(address string) {
 // ErrNoPublisher if there are no nsqds. If no replica has responded yet, Publish waits for the
 // first response.
 //
+// An nsqd that has just started creates a topic without its channels. If Publish comes to an nsqd
+// that appeared in the last 5 s without the topic, it therefore waits for the rest of that time,
+// and then reads the list again. It waits only once, and for at most half of the time until ctx's
+// deadline.
+//
 // An nsqd can accept a message even though the send function returns an error, so consumers may
 // receive duplicates.
 func (p *Publishers) Publish(ctx context.Context, send func(address string) error) error {
@@ -277,7 +295,7 @@ func (p *Publishers) Publish(ctx context.Context, send func(address string) erro
 		return fmt.Errorf("discovery: no replica has responded: %w", context.Cause(ctx))
 	}
 	errs := []error{}
-	for _, address := range p.Addresses() {
+	for address := range p.candidates(ctx) {
 		start := time.Now()
 		err := send(address)
 		if err == nil {
@@ -289,6 +307,9 @@ func (p *Publishers) Publish(ctx context.Context, send func(address string) erro
 		if ctx.Err() != nil {
 			break
 		}
+	}
+	if isCanceled(ctx) {
+		errs = append(errs, context.Cause(ctx))
 	}
 	if len(errs) == 0 {
 		return ErrNoPublisher

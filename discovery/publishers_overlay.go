@@ -46,12 +46,16 @@ func (p *Publishers) trackUncommitted(ctx context.Context) {
 	case <-ctx.Done():
 	}
 	for ; ctx.Err() == nil; sleep(ctx, jitter(p.source.d.cfg.PollInterval)) {
-		addresses := p.findUncommitted(ctx, replicas)
+		found := p.findUncommitted(ctx, replicas)
 		p.mu.Lock()
-		// The followed replica may have listed one of them meanwhile.
-		p.uncommitted = slices.DeleteFunc(addresses, func(address string) bool {
-			return slices.Contains(p.withTopic, address) || slices.Contains(p.others, address)
-		})
+		p.recordArrivals(found, startupTime)
+		p.uncommitted = nil
+		for _, n := range found {
+			// The followed replica may have listed it meanwhile.
+			if !slices.Contains(p.withTopic, n.address()) && !slices.Contains(p.others, n.address()) {
+				p.uncommitted = append(p.uncommitted, n.address())
+			}
+		}
 		p.mu.Unlock()
 	}
 }
@@ -59,7 +63,7 @@ func (p *Publishers) trackUncommitted(ctx context.Context) {
 // findUncommitted returns the nsqds in overlay responses that the followed replica does not
 // know. If that replica knows an nsqd and does not offer it, the nsqd was drained or tombstoned, which
 // a replica without a quorum may have missed.
-func (p *Publishers) findUncommitted(ctx context.Context, replicas []endpoint) []string {
+func (p *Publishers) findUncommitted(ctx context.Context, replicas []endpoint) []nsqd {
 	p.mu.Lock()
 	followed := p.followed
 	p.mu.Unlock()
@@ -78,11 +82,5 @@ func (p *Publishers) findUncommitted(ctx context.Context, replicas []endpoint) [
 	for _, n := range nodes.nsqds {
 		registered[n.address()] = true
 	}
-	var addresses []string
-	for _, n := range listed {
-		if !registered[n.address()] {
-			addresses = append(addresses, n.address())
-		}
-	}
-	return addresses
+	return slices.DeleteFunc(listed, func(n nsqd) bool { return registered[n.address()] })
 }

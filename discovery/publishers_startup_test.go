@@ -1,0 +1,217 @@
+package discovery
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// show changes the list, and returns at the moment when Publishers receives it.
+func (p *pool) show(having, others string) {
+	time.Sleep(publishersPause)
+	synctest.Wait()
+	p.set(having, others)
+	synctest.Wait()
+}
+
+// publish calls Publish with a send function that fails at the given addresses.
+func publish(ctx context.Context, list *Publishers, failing ...string) (tried []string, took time.Duration, err error) {
+	began := time.Now()
+	err = list.Publish(ctx, func(address string) error {
+		tried = append(tried, address)
+		if slices.Contains(failing, address) {
+			return errRefused
+		}
+		return nil
+	})
+	return tried, time.Since(began), err
+}
+
+func TestNewNsqdComesAfterTheHealthyOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t)
+		p.set("a", "b")
+		list := p.begin()
+		p.show("a", "b c")
+		expect := func(want ...string) {
+			t.Helper()
+			for range 2 { // The order rotates.
+				if got := list.Addresses(); !slices.Equal(got, want) {
+					t.Errorf("the order is %v, want %v", got, want)
+				}
+			}
+		}
+		list.Failed(a)
+		expect(b, c, a)
+		time.Sleep(5*time.Second - time.Millisecond)
+		expect(a, b, c)
+		time.Sleep(time.Millisecond)
+		if one, next := list.Addresses(), list.Addresses(); one[1] == next[1] {
+			t.Errorf("after 5 s, b and c do not take turns: %v and %v", one, next)
+		}
+	})
+}
+
+func TestWhichNsqdsAreNew(t *testing.T) {
+	const followed, overlays = "http://r1:4161", ""
+	type update struct {
+		from string
+		list []nsqd
+	}
+	empty, withTopic := []nsqd{{Host: "a", Port: 4150}}, []nsqd{{Host: "a", Port: 4150, HasTopic: true}}
+	// The updates are a second apart.
+	for name, tt := range map[string]struct {
+		updates []update
+		wait    time.Duration
+	}{
+		"in the first list":       {[]update{{followed, empty}}, 0},
+		"appears":                 {[]update{{followed, nil}, {followed, empty}}, 5 * time.Second},
+		"appears in an overlay":   {[]update{{followed, nil}, {overlays, empty}}, 5 * time.Second},
+		"is listed again":         {[]update{{followed, nil}, {followed, empty}, {followed, empty}}, 4 * time.Second},
+		"appears with the topic":  {[]update{{followed, nil}, {followed, withTopic}}, 0},
+		"gets the topic":          {[]update{{followed, nil}, {followed, empty}, {followed, withTopic}}, 0},
+		"deletes the topic":       {[]update{{followed, withTopic}, {followed, empty}}, 0},
+		"leaves and returns":      {[]update{{followed, withTopic}, {followed, nil}, {followed, empty}}, 5 * time.Second},
+		"is missed by an overlay": {[]update{{overlays, empty}, {overlays, nil}, {overlays, empty}}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				list, err := NewPublishers(Config{Addresses: []string{"r1"}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, u := range tt.updates {
+					time.Sleep(time.Second)
+					list.take(u.list, u.from)
+				}
+				if _, took, err := publish(t.Context(), list); err != nil || took != tt.wait {
+					t.Errorf("Publish returned %v after %v, want a wait of %v", err, took, tt.wait)
+				}
+			})
+		})
+	}
+}
+
+// The wait also applies to an nsqd that only a replica without a quorum knows.
+func TestPublishWaitsForAnUncommittedNsqd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cutOff := fixedResponse{http.StatusOK, `{"publishers":[{"broadcast_address":"a","tcp_port":4150}]}`,
+			"X-Raftlookup-Overlay: true"}
+		list, err := NewPublishers(Config{
+			Addresses: []string{"r1:4161", "r2:4161"},
+			Client: &http.Client{Transport: roundTripFunc(func(r *http.Request) (*http.Response, error) {
+				switch {
+				case r.URL.Hostname() == "r1":
+					return fixedResponse{http.StatusOK, `{"publishers":[],"producers":[]}`, ""}.RoundTrip(r)
+				case r.URL.Query().Has("max_stale"):
+					return fixedResponse{status: http.StatusServiceUnavailable}.RoundTrip(r)
+				}
+				return cutOff.RoundTrip(r)
+			})},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go list.Run(t.Context())
+		synctest.Wait()
+		for _, want := range []time.Duration{5 * time.Second, 0} {
+			if _, took, err := publish(t.Context(), list); err != nil || took != want {
+				t.Errorf("Publish returned %v after %v, want a wait of %v", err, took, want)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
+// In each case, a has the topic, and b has just appeared without it.
+func TestPublishWaitsForANewNsqd(t *testing.T) {
+	errShutdown := errors.New("shutting down")
+	for name, tt := range map[string]struct {
+		timeout time.Duration
+		failing []string
+		// during runs a second after the call begins.
+		during func(p *pool, cancel context.CancelCauseFunc)
+		tried  []string
+		took   time.Duration
+		errs   []error
+	}{
+		"not while another works": {tried: []string{a}},
+		"after the other fails":   {failing: []string{a}, tried: []string{a, b}, took: 5 * time.Second},
+		"for half of the deadline": {
+			timeout: 4 * time.Second,
+			failing: []string{a},
+			tried:   []string{a, b},
+			took:    2 * time.Second,
+		},
+		"tries each nsqd once": {
+			failing: []string{a, b},
+			tried:   []string{a, b},
+			took:    5 * time.Second,
+			errs:    []error{errRefused},
+		},
+		"only once, and skips it if it is drained": {
+			failing: []string{a},
+			during:  func(p *pool, _ context.CancelCauseFunc) { p.set("a", "c") },
+			tried:   []string{a, c},
+			took:    5 * time.Second,
+		},
+		"until it is canceled": {
+			failing: []string{a},
+			during:  func(_ *pool, cancel context.CancelCauseFunc) { cancel(errShutdown) },
+			tried:   []string{a},
+			took:    time.Second,
+			errs:    []error{errRefused, errShutdown},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPool(t)
+				p.set("a", "")
+				list := p.begin()
+				p.show("a", "b")
+				ctx, cancel := context.WithCancelCause(t.Context())
+				defer cancel(nil)
+				if tt.timeout > 0 {
+					var stop context.CancelFunc
+					ctx, stop = context.WithTimeout(ctx, tt.timeout)
+					defer stop()
+				}
+				if tt.during != nil {
+					time.AfterFunc(time.Second, func() { tt.during(p, cancel) })
+				}
+				tried, took, err := publish(ctx, list, tt.failing...)
+				if !slices.Equal(tried, tt.tried) || took != tt.took {
+					t.Errorf("tried %v in %v, want %v in %v", tried, took, tt.tried, tt.took)
+				}
+				lacks := func(want error) bool { return !errors.Is(err, want) }
+				if (err == nil) != (tt.errs == nil) || slices.ContainsFunc(tt.errs, lacks) {
+					t.Errorf("the error is %v, want %v", err, tt.errs)
+				}
+			})
+		})
+	}
+}
+
+// lateContext has passed its deadline when Publish ends its wait, as after a pause of the process.
+type lateContext struct {
+	context.Context
+}
+
+func (lateContext) Deadline() (time.Time, bool) { return time.Now().Add(time.Minute), true }
+
+func TestDeadlineDuringTheWaitIsNoError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t)
+		list := p.begin()
+		p.show("", "a")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if tried, _, err := publish(lateContext{ctx}, list); err != nil || len(tried) != 1 {
+			t.Errorf("tried %v: %v", tried, err)
+		}
+	})
+}
