@@ -76,7 +76,8 @@ func main() {
 // store messages at the moment, but not if an nsqd has rejected the message as invalid.
 func isTemporary(err error) bool {
 	if rejected, ok := errors.AsType[nsq.ErrProtocol](err); ok {
-		return strings.HasPrefix(rejected.Reason, "E_PUB_FAILED")
+		code, _, _ := strings.Cut(rejected.Reason, " ")
+		return code == "E_PUB_FAILED" || code == "E_MPUB_FAILED" || code == "E_DPUB_FAILED"
 	}
 	return err != nil
 }
