@@ -125,6 +125,41 @@ func TestExampleConsumerWithABacklog(t *testing.T) {
 	})
 }
 
+// TestExampleConsumerAfterAPanic makes one handler of examples/consumer panic. The others must finish
+// their messages, which would otherwise use up an attempt, and the program must then fail.
+func TestExampleConsumerAfterAPanic(t *testing.T) {
+	t.Parallel()
+	bin := buildExample(t, "consumer",
+		`"syscall"`, `"syscall"; "time"`,
+		"func main() {", `var panicking = make(chan struct{})
+		func handle(body string) {
+			if body == "poison" {
+				close(panicking)
+				panic(body)
+			}
+			<-panicking
+			time.Sleep(time.Second)
+		}
+		func main() {`,
+		"fmt.Printf(", "handle(string(m.Body)); fmt.Printf(")
+	l := harness.StartRaftlookupd(t)
+	n := harness.StartNsqd(t, l)
+	good := []string{"1", "2", "3"}
+	if err := n.Post("/mpub?topic=news", strings.Join(good, "\n")+"\npoison"); err != nil {
+		t.Fatal(err)
+	}
+	consumer := harness.StartProcess(t, "consumer", bin, "-topic", "news", "-replicas", l.HTTP)
+	if code := consumer.WaitExit(t); code != 1 {
+		t.Errorf("exit code %d, want 1", code)
+	}
+	if got := strings.Fields(consumer.Stdout.String()); !harness.SameSet(got, good) {
+		t.Errorf("the handlers finished %q, want %q", got, good)
+	}
+	if !strings.Contains(consumer.Stderr.String(), "main.handle(") {
+		t.Error("the log lacks the panic's stack")
+	}
+}
+
 // exampleProducer is a running examples/producer that publishes to the topic news.
 type exampleProducer struct {
 	*harness.Process

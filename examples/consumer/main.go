@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -25,16 +26,26 @@ func main() {
 	flag.Parse()
 
 	config := nsq.NewConfig()
-	// The consumer reads from at most this many nsqds at a time. Before you change it, read
-	// docs/discovery.md#choosing-max_in_flight.
+	// Keep this above the most nsqds that ever run at once, or go-nsq can stop reading some of them.
+	// Before you change it, read docs/discovery.md#choosing-max_in_flight.
 	config.MaxInFlight = 25
 	consumer, err := nsq.NewConsumer(*topic, *channel, config)
 	if err != nil {
 		log.Fatal(err)
 	}
+	running, fail := context.WithCancelCause(context.Background())
 	// Add one handler for each message in flight, before Run. A message that waits for a handler can
 	// time out, and go-nsq discards it after five attempts. The function must be safe for concurrent use.
-	consumer.AddConcurrentHandlers(nsq.HandlerFunc(func(m *nsq.Message) error {
+	consumer.AddConcurrentHandlers(nsq.HandlerFunc(func(m *nsq.Message) (err error) {
+		// A crash would use up an attempt of every message in flight, so let the other handlers finish.
+		// Exit all the same, because the panic may have left a lock held.
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("handler panicked: %v", p)
+				log.Printf("%v\n%s", err, debug.Stack())
+				fail(err)
+			}
+		}()
 		fmt.Printf("%s\n", m.Body)
 		return nil
 	}), config.MaxInFlight)
@@ -48,11 +59,14 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(running, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	// Run replaces consumer.ConnectToNSQLookupds.
 	_ = d.Run(ctx, consumer)
 	// Let the handlers finish, because each unfinished message uses up one of its attempts.
 	consumer.Stop()
 	<-consumer.StopChan
+	if err := context.Cause(running); err != nil {
+		log.Fatal(err)
+	}
 }
