@@ -72,11 +72,12 @@ func (f *File) Warnings() []string {
 	if all == nil {
 		return nil
 	}
-	var warnings []string
+	warnings := tomltext.Warnings[map[string]Network](f.Text())
 	for _, n := range *all {
-		for _, ignored := range n.ignored {
-			warnings = append(warnings, fmt.Sprintf("networks file %s: %s", f.Path, ignored))
-		}
+		warnings = append(warnings, n.ignored...)
+	}
+	for i, warning := range warnings {
+		warnings[i] = fmt.Sprintf("networks file %s: %s", f.Path, warning)
 	}
 	return warnings
 }

@@ -177,6 +177,7 @@ func TestRepeatedEntriesAreWarnings(t *testing.T) {
 		"['10.0.0.0/8']\n['::ffff:10.0.0.0/104']":           `"::ffff:10.0.0.0/104" is ignored`,
 		"['10.0.0.0/8']\n['10.0.0.0/8 ']":                   `"10.0.0.0/8 " is ignored`,
 		"['::/0'.addresses]\n'a:1' = 'b:1'\n'A.:1' = 'b:2'": "a:1 in ::/0 is ignored",
+		"['::/0']\nzone = 'a'\nZone = 'b'":                  `"::/0": Zone and zone differ only in case`,
 	} {
 		f, _ := open(t, text)
 		if got := f.Warnings(); len(*f.Current()) != 1 || len(got) != 1 || !strings.Contains(got[0], want) {

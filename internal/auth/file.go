@@ -96,12 +96,15 @@ func (f *File) Checksum() string {
 	return hex.EncodeToString(sum[:])
 }
 
+// document is the structure of an auth file.
+type document struct {
+	Entries []Entry `toml:"entry"`
+}
+
 // Parse returns the entries of an auth file in order. The error lists every problem with its line
 // number.
 func Parse(text string) ([]Entry, error) {
-	var file struct {
-		Entries []Entry `toml:"entry"`
-	}
+	var file document
 	read, err := tomltext.Decode(text, &file)
 	if err != nil {
 		return nil, err
@@ -128,6 +131,12 @@ func Parse(text string) ([]Entry, error) {
 		}
 		for _, problem := range problems {
 			found.Add([]string{written}, "%s: %s", label, problem)
+		}
+	}
+	if found.Err() != nil {
+		// The decoder merges an [[Entry]] into an [[entry]], so the problems may be mere symptoms.
+		for _, warning := range tomltext.Warnings[document](text) {
+			found.Add(nil, "%s", warning)
 		}
 	}
 	return file.Entries, found.Err()
@@ -271,11 +280,12 @@ func (f *File) NetworkWarnings() []string {
 
 // Warnings describes the parts of the file that are valid but probably unintended.
 func (f *File) Warnings() []string {
-	var warnings []string
+	warnings := tomltext.Warnings[document](f.Text())
 	for _, e := range *f.Current() {
-		for _, warning := range e.Warnings() {
-			warnings = append(warnings, fmt.Sprintf("auth file %s: %s", f.Path, warning))
-		}
+		warnings = append(warnings, e.Warnings()...)
+	}
+	for i, warning := range warnings {
+		warnings[i] = fmt.Sprintf("auth file %s: %s", f.Path, warning)
 	}
 	return warnings
 }

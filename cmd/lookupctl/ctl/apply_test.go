@@ -158,6 +158,20 @@ func TestApplyWithNothingToCreate(t *testing.T) {
 			"messages\n")
 }
 
+func TestApplyWarnsOfTablesThatDifferInCase(t *testing.T) {
+	a := declaring(t)
+	for text, warns := range map[string]bool{
+		"[topics]\nsame = ['a']\n[Topics]\nsame = []": true,
+		"[topics]\nsame = ['a']\nSame = []":           false,
+	} {
+		r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", writeFile(t, text))
+		got := r.stderr.String()
+		if r.code != 0 || strings.Contains(got, "differ only in case") != warns {
+			t.Errorf("%q: exit code %d, %s", text, r.code, got)
+		}
+	}
+}
+
 func TestApplyErrors(t *testing.T) {
 	a, file := declaring(t), writeFile(t, declaredTopics)
 	for text, want := range map[string]string{

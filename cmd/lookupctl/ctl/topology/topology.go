@@ -28,12 +28,18 @@ func IsValidName(name string) bool {
 	return len(name) <= 64 && validName(strings.TrimSuffix(name, "#ephemeral"))
 }
 
+// document is the structure of a topics file.
+type document struct {
+	Topics map[string]any `toml:"topics"`
+}
+
+// Warnings describes the parts of a document that Parse accepts but may lose.
+func Warnings(text string) []string { return tomltext.Warnings[document](text) }
+
 // Parse parses a TOML document with a [topics] table. The error lists every mistake in the
 // document.
 func Parse(text string) (Topics, error) {
-	var file struct {
-		Topics map[string]any `toml:"topics"`
-	}
+	var file document
 	meta, err := tomltext.Decode(text, &file)
 	if err != nil {
 		return nil, err
