@@ -186,6 +186,16 @@ func TestRepeatedEntriesAreWarnings(t *testing.T) {
 	}
 }
 
+func TestAddressesThatAreNoTableAreWarnings(t *testing.T) {
+	for value, isIgnored := range map[string]bool{`['a=b']`: true, `'a=b'`: true, `{a = 'b'}`: false, `{}`: false} {
+		f, _ := open(t, "['::/0']\naddresses = "+value)
+		got := f.Warnings()
+		if isIgnored != (len(got) == 1) || (isIgnored && !strings.Contains(got[0], `"::/0": addresses is ignored`)) {
+			t.Errorf("%s: warnings %q", value, got)
+		}
+	}
+}
+
 func TestAddressesThatMatchNoNsqdAreWarnings(t *testing.T) {
 	for entry, isIgnored := range map[string]bool{
 		`'*' = 'b'`:                  true,

@@ -24,7 +24,7 @@ func Warnings[T any](text string) []string {
 // losses returns the warnings about one value and the values inside it. at is the location of the
 // value, and is empty for the whole document.
 func losses(value any, into reflect.Type, at string) (warnings []string) {
-	table, _ := value.(map[string]any)
+	table, isTable := value.(map[string]any)
 	keys := slices.Sorted(maps.Keys(table))
 	inside := at
 	if at != "" {
@@ -48,6 +48,9 @@ func losses(value any, into reflect.Type, at string) (warnings []string) {
 			}
 		}
 	case reflect.Map:
+		if !isTable {
+			return []string{at + ` is ignored, because it is not a table such as {"key" = "value"}`}
+		}
 		for _, key := range keys {
 			warnings = append(warnings, losses(table[key], into.Elem(), inside+toml.Key{key}.String())...)
 		}
