@@ -95,7 +95,7 @@ func (p *program) applyInBatches(ctx context.Context, changes []topology.Change)
 	defer p.out.Progress(func() string {
 		return fmt.Sprintf("committing changes: %d of %d", shown.Load(), len(changes))
 	})()
-	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Addrs...)
+	c := p.client.WithLongTimeout(p.flags.longTimeout)
 	for made < len(changes) {
 		var body bytes.Buffer
 		end, lines := made, json.NewEncoder(&body)

@@ -3,8 +3,10 @@ package ctl
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTimeout(t *testing.T) {
@@ -65,6 +67,42 @@ func TestFailover(t *testing.T) {
 						"members'", strings.Fields(call)[1])+" (no response: "+gone+")\n")
 		(&run{}).do(t, append([]string{"--addr", gone}, strings.Fields(args)...)...).want(t, 1,
 			"", "lookupctl: no response: "+refused+nobody+"\n")
+	}
+}
+
+// A replica that hangs costs a command one ordinary timeout, even if the command allows its change more.
+func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
+	const slow = 3 * defaultTimeout // how long the change takes at the replica that works
+	for name, c := range map[string]struct {
+		command, change string
+		status          http.HandlerFunc
+	}{
+		"apply":    {"apply -f " + writeFile(t, `topics.t = ["a", "b"]`), "/topics/apply", ok(statusJSON)},
+		"import":   {"import --from SOURCE", "/topics/apply", ok(statusJSON)},
+		"undelete": {"topic undelete t", "/topic/undelete", ok(statusJSON)},
+		"restore":  {"snapshot restore " + snapshotFile(t), restorePath, ok(statusJSON)},
+
+		"undelete without the status": {"channel undelete t a", "/channel/undelete", unauthorized},
+		"restore without the status":  {"snapshot restore " + snapshotFile(t), restorePath, unauthorized},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				hung := &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: http.HandlerFunc(hang)}}
+				hung.Start()
+				defer hung.Close()
+				nsqd := nsqdWith(t, backlogged).host()
+				b, source := replicaOf(t, nsqd, lacksAll), oldReplicaOf(t, nsqd)
+				b.set("GET /cluster/status", c.status)
+				b.set("GET /topics", ok(`{"topics":["t"],"channels":{"t":["a"]}}`))
+				b.set("POST "+c.change, after(slow, b.routes["POST "+c.change]))
+				start := time.Now()
+				args := strings.Fields(strings.Replace(c.command, "SOURCE", source.URL, 1))
+				r := (&run{env: []string{"LOOKUPCTL_ADDR=" + hung.URL + "," + b.URL}}).do(t, args...)
+				if took := time.Since(start).Round(time.Second); r.code != 0 || took != defaultTimeout+slow {
+					t.Errorf("exit code %d after %s", r.code, took)
+				}
+			})
+		})
 	}
 }
 

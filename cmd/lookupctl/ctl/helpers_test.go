@@ -154,6 +154,14 @@ func lasting(d time.Duration, first, then http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
+// after delays the responses of a handler.
+func after(d time.Duration, h http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(d)
+		h(w, r)
+	}
+}
+
 // hang blocks until the client disconnects. It reads the body first, because the server does not
 // notice a disconnect before that.
 func hang(_ http.ResponseWriter, r *http.Request) {

@@ -92,6 +92,11 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		query["topic"] = o.Topics
 		query.Set("dry_run", strconv.FormatBool(dryRun))
 	}
+	if len(p.client.Addrs) > 1 {
+		// The upload cannot fail over from a replica that hangs, so first find one that responds.
+		// Any error is left for the upload to report.
+		_, _ = p.client.Status(ctx)
+	}
 	var sent atomic.Int64
 	stop := p.out.Progress(func() string {
 		if sent.Load() >= found.Bytes {
@@ -100,7 +105,7 @@ func (p *program) restore(ctx context.Context, path string, o api.RestoreOptions
 		return fmt.Sprintf("sent %s of %s", output.HumanBytes(sent.Load()), output.HumanBytes(found.Bytes))
 	})
 	var done api.RestoreReport
-	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Addrs...)
+	c := p.client.WithLongTimeout(p.flags.longTimeout)
 	err = c.Upload(ctx, route, query, content, &sent, &done)
 	stop()
 	if err != nil {

@@ -28,7 +28,7 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 			query.Set("index", strconv.FormatUint(index, 10))
 		}
 		var done api.Undeleted
-		c := p.client.WithAddrs(p.flags.longTimeout, p.client.Addrs...)
+		c := p.client.WithLongTimeout(p.flags.longTimeout)
 		if err := c.Do(ctx, http.MethodPost, path, query, &done); err != nil {
 			return err
 		}

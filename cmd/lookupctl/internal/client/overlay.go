@@ -71,7 +71,7 @@ func (c *Client) checkCanCommit(ctx context.Context, base, path string) (trouble
 	if at, found := c.overlay.checkedAt.Load(base); found && time.Since(at.(time.Time)) < recheckAfter {
 		return false, nil
 	}
-	s, err := c.WithAddrs(c.Timeout, base).Status(ctx)
+	s, err := c.WithAddrs(c.checkTimeout, base).Status(ctx)
 	if silent, ok := errors.AsType[*TransportError](err); ok {
 		return false, &TransportError{why: silent.why}
 	}
