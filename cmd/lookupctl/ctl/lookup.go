@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -39,10 +38,11 @@ func (p *program) lookup(ctx context.Context, args []string) error {
 		return err
 	}
 	return p.out.Show(l, func(pg *output.Page) {
-		pg.Pairs([][]output.Cell{
-			{output.Bold.Cell("Topic"), output.Plain.Cell(l.Topic)},
-			{output.Bold.Cell("Channels"), output.Plain.Cell(output.OrDash(strings.Join(l.Channels, ", ")))},
-		})
+		pairs := [][]output.Cell{{output.Bold.Cell("Topic"), output.Plain.Cell(l.Topic)}}
+		for _, part := range output.JoinInParts(l.Channels) {
+			pairs = append(pairs, []output.Cell{output.Bold.Cell("Channels"), output.Plain.Cell(output.OrDash(part))})
+		}
+		pg.Pairs(pairs)
 		pg.Line("")
 		rows := [][]output.Cell{output.Head(producerHead()...)}
 		for _, n := range l.Producers {

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -50,6 +51,28 @@ func TestUnwritableOutput(t *testing.T) {
 		code := Run(t.Context(), append([]string{"--addr", a.URL}, args...), nil, nil, brokenPipe{}, &stderr)
 		if code != 1 || stderr.String() != "lookupctl: write output: file already closed\n" {
 			t.Errorf("%q: exit code %d, %q", args, code, stderr.String())
+		}
+	}
+}
+
+// The limit on the length of a line must not hide a channel.
+func TestLongListsOfChannelsAreComplete(t *testing.T) {
+	var channels []string
+	for i := range 150 {
+		channels = append(channels, fmt.Sprintf("cache-web%d.prod", i))
+	}
+	list := `["` + strings.Join(channels, `","`) + `"]`
+	a := replicaOf(t, "n1:4151", `{"topic":"t","missing":`+list+`}`)
+	a.set("GET /topics", ok(`{"topics":["t"],"channels":{"t":`+list+`}}`))
+	a.set("GET /lookup", ok(`{"producers":[],"channels":`+list+`}`))
+	a.set("POST /producer/drain", ok(""))
+	for _, width := range []int{0, 80} {
+		for _, args := range []string{"drain n1 --undo", "lookup t"} {
+			r := &run{env: []string{"LOOKUPCTL_ADDR=" + a.URL}, settings: func(s *settings) { s.width = width }}
+			r.do(t, strings.Fields(args)...)
+			if n := strings.Count(r.stdout.String()+r.stderr.String(), ".prod"); r.code != 0 || n != len(channels) {
+				t.Errorf("%s at width %d: exit code %d, %d channels", args, width, r.code, n)
+			}
 		}
 	}
 }

@@ -61,6 +61,16 @@ func Abbreviate(names []string, most int) string {
 	return text
 }
 
+// JoinInParts joins a list of names that must be shown in full. It splits a long list into parts, each
+// of which leaves room on its line for a label before Sanitize truncates it. There is at least one part.
+func JoinInParts(names []string) []string {
+	parts := Wrap(strings.Join(names, ", "), maxLine*3/4)
+	for i, part := range parts {
+		parts[i] = strings.TrimSuffix(part, ",")
+	}
+	return parts
+}
+
 // Wrap breaks text at spaces into lines of at most width characters. Wrap never breaks a word or a
 // command in backquotes, so that commands can be copied. A line may therefore exceed the width.
 func Wrap(text string, width int) []string {
