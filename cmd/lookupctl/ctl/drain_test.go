@@ -294,3 +294,35 @@ func TestWaitFailsOnlyIfTheDrainHasEnded(t *testing.T) {
 		})
 	}
 }
+
+// The nsqd is quiet after 3 s, and each check that the drain has not ended then takes 10 s.
+func TestWaitLooksAgainAfterASlowCheck(t *testing.T) {
+	empty, broken := stats("9", "0"), reply(http.StatusInternalServerError, "")
+	for name, c := range map[string]struct {
+		meanwhile http.HandlerFunc // the nsqd's response from the middle of the first check on
+		stderr    string
+		took      time.Duration
+	}{
+		"nothing arrives":      {empty, "", 13 * time.Second},
+		"messages arrive":      {inOrder(stats("14", "5"), stats("14", "0")), "5 left", 27 * time.Second},
+		"messages pass by":     {stats("14", "0"), "empty, but still receiving", 26 * time.Second},
+		"the first look fails": {inOrder(broken, empty), "retrying", 14 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				nsqd := serve(t, routes{"GET /stats": lasting(8*time.Second, empty, c.meanwhile)})
+				a := replicaOf(t, nsqd.host(), "")
+				a.set("POST /producer/drain", ok(""))
+				a.set("GET /publishers?consistency=linearizable", hang)
+				start := time.Now()
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				r := (&run{ctx: ctx}).do(t, "--addr", a.URL, "drain", nsqd.host(), "--wait")
+				took := time.Since(start).Round(time.Second)
+				if r.code != 0 || took != c.took || !strings.Contains(r.stderr.String(), c.stderr) {
+					t.Errorf("exit code %d after %s\n%s", r.code, took, &r.stderr)
+				}
+			})
+		})
+	}
+}

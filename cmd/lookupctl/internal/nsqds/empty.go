@@ -26,7 +26,7 @@ const drainCheckInterval = 2 * time.Second
 // AwaitSafeToStop waits until a drained nsqd is empty. It fails if it sees that the drain has ended.
 func (f *Fleet) AwaitSafeToStop(ctx context.Context, n Nsqd) error {
 	if n.isTyped() { // This client may not read.
-		return f.awaitEmpty(ctx, n)
+		return f.awaitEmpty(ctx, n, func() {})
 	}
 	var checks sync.WaitGroup
 	defer checks.Wait()
@@ -51,22 +51,24 @@ func (f *Fleet) AwaitSafeToStop(ctx context.Context, n Nsqd) error {
 			}
 		}
 	})
-	err := f.awaitEmpty(ctx, n)
-	if err == nil {
-		// Replicas that hang share one timeout, so that the last look at the nsqd stays recent.
-		bounded, stop := f.Lookupd.WithTimeout(ctx)
+	err := f.awaitEmpty(ctx, n, func() {
+		bounded, stop := f.Lookupd.WithTimeout(ctx) // Replicas that hang share one timeout.
 		defer stop()
 		_ = check(bounded) // A failed read says nothing about the drain.
-	}
+	})
 	return cmp.Or(context.Cause(ctx), err)
 }
 
 // awaitEmpty polls the nsqd until the nsqd stays empty, and prints a summary of the remaining
 // messages whenever that summary changes. awaitEmpty gives up if the nsqd does not respond for one
 // request timeout.
-func (f *Fleet) awaitEmpty(ctx context.Context, n Nsqd) error {
+//
+// Once the nsqd has stayed empty, awaitEmpty calls lastCheck. That can be slow, so one more poll must
+// confirm that the nsqd is still empty and has received nothing. Otherwise the wait starts again.
+func (f *Fleet) awaitEmpty(ctx context.Context, n Nsqd, lastCheck func()) error {
 	name := n.DisplayName()
 	var watch drain.Watch
+	var isChecked bool // whether lastCheck has run since the nsqd last had a message
 	said, responded := "", time.Now()
 	for {
 		left, err := drain.Ask(ctx, f.API.HTTP, n.Node)
@@ -93,8 +95,16 @@ func (f *Fleet) awaitEmpty(ctx context.Context, n Nsqd) error {
 		}
 		if err == nil {
 			responded = time.Now()
-			if watch.Add(left) {
+			switch isQuiet := watch.Add(left); {
+			case !isQuiet:
+				isChecked = false
+			case isChecked:
 				return nil
+			default:
+				lastCheck()
+				// The time that the check has taken is not the nsqd's silence.
+				isChecked, responded = true, time.Now()
+				continue
 			}
 		}
 		if now != "" && now != said {
