@@ -112,14 +112,14 @@ func (s stats) left() (l Left) {
 const maxStats = 256 << 20
 
 // Ask fetches a summary of the messages that remain on an nsqd. node has the form
-// broadcast_address:http_port.
+// broadcast_address:http_port, with or without brackets around an IPv6 address.
 func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
-	// An IPv6 address in node has no brackets, so net.SplitHostPort cannot parse it.
+	// net.SplitHostPort cannot parse an IPv6 address without brackets.
 	colon := strings.LastIndexByte(node, ':')
 	if colon < 0 {
 		return Left{}, fmt.Errorf("%q has no HTTP port", node)
 	}
-	url := "http://" + net.JoinHostPort(node[:colon], node[colon+1:]) +
+	url := "http://" + net.JoinHostPort(strings.Trim(node[:colon], "[]"), node[colon+1:]) +
 		"/stats?format=json&include_clients=false&include_mem=false"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -78,6 +78,7 @@ func TestAskFails(t *testing.T) {
 		strings.TrimPrefix(cut.URL, "http://"):    "unexpected EOF",
 		"nsqd1":                                   "has no HTTP port",
 		"::1:0":                                   "[::1]:0",
+		"[::1]:0":                                 "http://[::1]:0/stats",
 		"a b:1":                                   "create request",
 	} {
 		if _, err := Ask(t.Context(), server.Client(), node); err == nil || !strings.Contains(err.Error(), want) {
