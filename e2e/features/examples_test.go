@@ -1,6 +1,7 @@
 package features
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -244,4 +245,40 @@ func TestExampleProducer(t *testing.T) {
 		arrives(t, "during")
 		arrives(t, "after")
 	})
+}
+
+// TestExampleProducerRetriesWhileTheDiskFails uses each way to publish with examples/producer, because
+// nsqd reports a failed write with a different code for each.
+func TestExampleProducerRetriesWhileTheDiskFails(t *testing.T) {
+	t.Parallel()
+	harness.SkipForNsqlookupd(t)
+	const publish = "Publish(*topic, message)"
+	for code, call := range map[string]string{
+		"E_PUB_FAILED":  publish,
+		"E_MPUB_FAILED": "MultiPublish(*topic, [][]byte{message})",
+		"E_DPUB_FAILED": "DeferredPublish(*topic, time.Millisecond, message)",
+	} {
+		t.Run(code, func(t *testing.T) {
+			bin := buildExample(t, "producer", publish, call)
+			l := harness.StartRaftlookupd(t)
+			n := harness.StartNsqd(t, l)
+			// These messages fill the topic's memory, so the next one goes to disk.
+			if err := n.Post("/mpub?topic=news", strings.Repeat("backlog\n", 10000)); err != nil {
+				t.Fatal(err)
+			}
+			dataPath := n.Cmd.Args[slices.Index(n.Cmd.Args, "-data-path")+1]
+			if err := os.Rename(dataPath, dataPath+".away"); err != nil {
+				t.Fatal(err)
+			}
+			p := startExampleProducer(t, bin, l)
+			p.write(t, "late")
+			p.awaitLog(t, "retrying: "+n.TCP+": "+code)
+			if err := errors.Join(os.Rename(dataPath+".away", dataPath), p.input.Close()); err != nil {
+				t.Fatal(err)
+			}
+			if code := p.WaitExit(t); code != 0 {
+				t.Errorf("exit code %d", code)
+			}
+		})
+	}
 }
