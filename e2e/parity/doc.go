@@ -5,5 +5,6 @@
 //
 // TestSideBySide takes three nsqlookupds and three replicas through the same events, and fails if
 // the replicas deliver fewer messages, list fewer nsqds, or keep more stale entries. TestOneName
-// restarts replicas behind the documented load balancer.
+// restarts replicas behind the documented load balancer. TestNewNsqdsWhileAMachineIsOff replaces
+// nsqds under a publisher while one replica is silent.
 package parity

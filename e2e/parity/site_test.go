@@ -148,8 +148,8 @@ func (s *site) restartLookupds(ctx context.Context) error {
 
 // powerOff kills a lookupd and drops its machine's packets, so that no connection is closed or
 // refused. The returned function brings the machine back.
-func (s *site) powerOff(i int) (powerOn func() error, err error) {
-	nodes := fleet.Nodes(s.lookupds...)
+func (s *site) powerOff(i int, otherClients ...*netlab.Node) (powerOn func() error, err error) {
+	nodes := append(fleet.Nodes(s.lookupds...), otherClients...)
 	for _, n := range s.nsqds {
 		nodes = append(nodes, n.Node)
 	}
