@@ -193,7 +193,7 @@ func (s *site) checkRetired(names ...string) {
 	}
 }
 
-// mountVolume makes the data path a mount point, as the manual advises. It lasts until the power is cut.
+// mountVolume makes the data path a mount point, as the manual allows. It lasts until the power is cut.
 const mountVolume = "mount --bind /var/lib/raftlookupd /var/lib/raftlookupd"
 
 // useVolumes restarts the replicas one at a time, each with its data path as a mount point.
