@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
 	_ "github.com/goreleaser/nfpm/v2/deb"
@@ -39,7 +40,9 @@ func (r Release) pack(work, arch, format string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.Create(filepath.Join(r.Out, packager.ConventionalFileName(info)))
+	// A prerelease's version has a "~". GitHub would rename such a file, and SHA256SUMS would miss it.
+	name := strings.ReplaceAll(packager.ConventionalFileName(info), "~", "-")
+	f, err := os.Create(filepath.Join(r.Out, name))
 	if err != nil {
 		return err
 	}

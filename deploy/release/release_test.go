@@ -109,6 +109,30 @@ func checkArchives(t *testing.T, dir string) {
 	}
 }
 
+// GitHub renames an uploaded file that has a "~" in its name, and SHA256SUMS then misses it. dpkg and
+// rpm need the "~" in the version, to order a prerelease before its release.
+func TestPrereleasePackages(t *testing.T) {
+	dir := makeRelease(t, root, "9.0.0-rc.1", Target{"linux", "amd64"})
+	sums, err := os.ReadFile(filepath.Join(dir, "SHA256SUMS"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const deb, rpm = "raftlookupd_9.0.0-rc.1_amd64.deb", "raftlookupd-9.0.0-rc.1-1.x86_64.rpm"
+	if s := string(sums); strings.Contains(s, "~") || !strings.Contains(s, deb) || !strings.Contains(s, rpm) {
+		t.Fatalf("want %s and %s, got:\n%s", deb, rpm, s)
+	}
+	// The header of an rpm is not compressed.
+	if content, err := os.ReadFile(filepath.Join(dir, rpm)); !strings.Contains(string(content), "\x009.0.0~rc.1\x00") {
+		t.Errorf("the rpm lacks the version 9.0.0~rc.1: %v", err)
+	}
+	if _, err := exec.LookPath("dpkg-deb"); err == nil {
+		out, err := output(exec.Command("dpkg-deb", "--field", filepath.Join(dir, deb), "Version"))
+		if string(out) != "9.0.0~rc.1\n" {
+			t.Errorf("the deb has the version %q: %v", out, err)
+		}
+	}
+}
+
 // TestInstall runs make install the way a distribution's packager would.
 func TestInstall(t *testing.T) {
 	from, to := checkout(t), t.TempDir()
