@@ -17,7 +17,10 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// module is a Go module that is linked into the programs. The standard library is the module "std".
+// stdlib is the name under which vulnerability databases list Go's standard library.
+const stdlib = "stdlib"
+
+// module is a Go module that is linked into the programs, or the standard library.
 type module struct {
 	Path, Version string
 	dir           string
@@ -65,14 +68,14 @@ func (r Release) modules() ([]module, error) {
 	return all, nil
 }
 
-// standardLibrary returns the module "std" of the Go toolchain that builds the programs.
+// standardLibrary returns the standard library of the Go toolchain that builds the programs.
 func (r Release) standardLibrary() (*module, error) {
 	out, err := output(r.command(Target{}, "env", "GOVERSION", "GOROOT"))
 	if err != nil {
 		return nil, err
 	}
 	version, dir, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
-	m := &module{Path: "std", Version: strings.TrimPrefix(version, "go"), dir: dir, files: map[string][]byte{}}
+	m := &module{Path: stdlib, Version: strings.TrimPrefix(version, "go"), dir: dir, files: map[string][]byte{}}
 	return m, m.readLicences(dir)
 }
 
@@ -140,7 +143,7 @@ func (m *module) readLicences(dir string) error {
 
 // source returns the URL of the module's source code, which the MPL requires us to state.
 func (m module) source() string {
-	if m.Path == "std" {
+	if m.Path == stdlib {
 		return "https://go.dev/dl/go" + m.Version + ".src.tar.gz"
 	}
 	return "https://pkg.go.dev/" + m.Path + "@" + m.Version // This page links to the source.

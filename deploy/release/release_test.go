@@ -160,7 +160,7 @@ func checkLicences(t *testing.T, text string) {
 		"Licence: MPL-2.0\nSource: https://pkg.go.dev/github.com/hashicorp/raft@v",
 		"github.com/hashicorp/go-metrics v0.7.0\n", "github.com/inconshreveable/mousetrap ",
 		"https://pkg.go.dev/github.com/BurntSushi/toml@v",
-		"\nstd 1.", "Mozilla Public License",
+		"\nstdlib 1.", "Mozilla Public License",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the licences lack %q", want)
