@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/deploy/release/documents"
+	"github.com/raftlookupd/raftlookupd/deploy/release/licences"
 )
 
 // Target is a platform for which programs are built.
@@ -125,9 +126,18 @@ func (r Release) stage(work string) error {
 			}
 		}
 	}
-	return errors.Join(write(filepath.Join(work, "common/THIRD-PARTY-LICENSES.txt"), licences(modules)),
+	return errors.Join(write(filepath.Join(work, "common/THIRD-PARTY-LICENSES.txt"), licences.Text(modules)),
 		r.writeSBOM(modules),
 		r.stageDocuments(work), r.stageCompletions(work))
+}
+
+// modules returns the modules that are linked into the programs on any target.
+func (r Release) modules() ([]licences.Module, error) {
+	var platforms []licences.Go
+	for _, t := range r.Targets {
+		platforms = append(platforms, func(args ...string) ([]byte, error) { return output(r.command(t, args...)) })
+	}
+	return licences.Modules(platforms...)
 }
 
 // stageDocuments stages two copies of the documentation. The copy for archives goes with the common

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
+
+	"github.com/raftlookupd/raftlookupd/deploy/release/licences"
 )
 
 // writeSBOM writes the list of modules in CycloneDX format.
-func (r Release) writeSBOM(modules []module) error {
+func (r Release) writeSBOM(modules []licences.Module) error {
 	self := cdx.Component{
 		Type:     cdx.ComponentTypeApplication,
 		Name:     "raftlookupd",
@@ -29,8 +31,8 @@ func (r Release) writeSBOM(modules []module) error {
 			Version:            m.Version,
 			BOMRef:             url,
 			PackageURL:         url,
-			Licenses:           licenceIDs(m.ids...),
-			ExternalReferences: &[]cdx.ExternalReference{{Type: cdx.ERTypeDistribution, URL: m.source()}},
+			Licenses:           licenceIDs(m.IDs...),
+			ExternalReferences: &[]cdx.ExternalReference{{Type: cdx.ERTypeDistribution, URL: m.Source()}},
 		})
 	}
 	bom := cdx.NewBOM()

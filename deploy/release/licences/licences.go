@@ -1,4 +1,9 @@
-package release
+// Package licences collects the licenses and notices of the modules that are linked into the programs.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
+//
+// It is separate from package release so that `make image` need not download the packaging tools.
+package licences
 
 import (
 	"bytes"
@@ -20,34 +25,36 @@ import (
 // stdlib is the name under which vulnerability databases list Go's standard library.
 const stdlib = "stdlib"
 
-// module is a Go module that is linked into the programs, or the standard library.
-type module struct {
+// Go runs the go command in the root of the repository, for one platform, and returns what it prints.
+type Go func(args ...string) ([]byte, error)
+
+// Module is a Go module that is linked into the programs, or the standard library.
+type Module struct {
 	Path, Version string
-	dir           string
+	// IDs holds the SPDX identifiers of the licenses.
+	IDs []string
+
+	dir string
 	// files holds the license and notice files, keyed by their path within the module.
 	files map[string][]byte
-	// ids holds the SPDX identifiers of the licenses.
-	ids []string
 }
 
 // licenceFile matches the names of the files that must be distributed with a program.
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([.-].*)?$`)
 
-// modules returns the modules that are linked into the programs on any target, sorted by path. A module without a
-// known license is an error.
-func (r Release) modules() ([]module, error) {
-	found := map[string]*module{}
-	for _, t := range r.Targets {
-		if err := r.addModules(found, t); err != nil {
+// Modules returns the modules that are linked into the programs on any of the platforms, sorted by
+// path. A module without a known license is an error.
+func Modules(platforms ...Go) ([]Module, error) {
+	found := map[string]*Module{}
+	for _, run := range platforms {
+		if err := addModules(found, run); err != nil {
+			return nil, err
+		}
+		if err := addStandardLibrary(found, run); err != nil {
 			return nil, err
 		}
 	}
-	std, err := r.standardLibrary()
-	if err != nil {
-		return nil, err
-	}
-	found[std.Path] = std
-	var all []module
+	var all []Module
 	for _, path := range slices.Sorted(maps.Keys(found)) {
 		m := found[path]
 		for name, text := range m.files {
@@ -55,12 +62,12 @@ func (r Release) modules() ([]module, error) {
 				continue // This file matches no SPDX license.
 			}
 			for _, match := range licensecheck.Scan(text).Match {
-				m.ids = append(m.ids, match.ID)
+				m.IDs = append(m.IDs, match.ID)
 			}
 		}
-		slices.Sort(m.ids)
-		m.ids = slices.Compact(m.ids)
-		if len(m.ids) == 0 {
+		slices.Sort(m.IDs)
+		m.IDs = slices.Compact(m.IDs)
+		if len(m.IDs) == 0 {
 			return nil, fmt.Errorf("%s %s has no licence that is known: see %s", m.Path, m.Version, m.dir)
 		}
 		all = append(all, *m)
@@ -68,20 +75,21 @@ func (r Release) modules() ([]module, error) {
 	return all, nil
 }
 
-// standardLibrary returns the standard library of the Go toolchain that builds the programs.
-func (r Release) standardLibrary() (*module, error) {
-	out, err := output(r.command(Target{}, "env", "GOVERSION", "GOROOT"))
+// addStandardLibrary adds to the map the standard library of the toolchain that builds the programs.
+func addStandardLibrary(found map[string]*Module, run Go) error {
+	out, err := run("env", "GOVERSION", "GOROOT")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	version, dir, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
-	m := &module{Path: stdlib, Version: strings.TrimPrefix(version, "go"), dir: dir, files: map[string][]byte{}}
-	return m, m.readLicences(dir)
+	m := &Module{Path: stdlib, Version: strings.TrimPrefix(version, "go"), dir: dir, files: map[string][]byte{}}
+	found[stdlib] = m
+	return m.readLicences(dir)
 }
 
-// addModules adds to the map the modules that are linked into the programs on one target.
-func (r Release) addModules(found map[string]*module, t Target) error {
-	out, err := output(r.command(t, "list", "-deps", "-json=Dir,Module", "./cmd/..."))
+// addModules adds to the map the modules that are linked into the programs on one platform.
+func addModules(found map[string]*Module, run Go) error {
+	out, err := run("list", "-deps", "-json=Dir,Module", "./cmd/...")
 	if err != nil {
 		return err
 	}
@@ -105,7 +113,7 @@ func (r Release) addModules(found map[string]*module, t Target) error {
 		}
 		m := found[p.Module.Path]
 		if m == nil {
-			m = &module{Path: p.Module.Path, Version: p.Module.Version, dir: p.Module.Dir, files: map[string][]byte{}}
+			m = &Module{Path: p.Module.Path, Version: p.Module.Version, dir: p.Module.Dir, files: map[string][]byte{}}
 			if replaced := p.Module.Replace; replaced != nil {
 				m.Path, m.Version = replaced.Path, replaced.Version
 			}
@@ -121,7 +129,7 @@ func (r Release) addModules(found map[string]*module, t Target) error {
 }
 
 // readLicences adds the licenses and notices in one directory of the module.
-func (m *module) readLicences(dir string) error {
+func (m *Module) readLicences(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -141,21 +149,21 @@ func (m *module) readLicences(dir string) error {
 	return nil
 }
 
-// source returns the URL of the module's source code, which the MPL requires us to state.
-func (m module) source() string {
+// Source returns the URL of the module's source code, which the MPL requires us to state.
+func (m Module) Source() string {
 	if m.Path == stdlib {
 		return "https://go.dev/dl/go" + m.Version + ".src.tar.gz"
 	}
 	return "https://pkg.go.dev/" + m.Path + "@" + m.Version // This page links to the source.
 }
 
-// licences returns the license text that is distributed with the programs, ordered by module.
-func licences(modules []module) []byte {
+// Text returns the license text that is distributed with the programs, ordered by module.
+func Text(modules []Module) []byte {
 	var b bytes.Buffer
 	b.WriteString("raftlookupd and lookupctl contain code of these projects.\n")
 	for _, m := range modules {
 		fmt.Fprintf(&b, "\n%s\n%s %s\nLicence: %s\nSource: %s\n",
-			strings.Repeat("=", 80), m.Path, m.Version, strings.Join(m.ids, ", "), m.source())
+			strings.Repeat("=", 80), m.Path, m.Version, strings.Join(m.IDs, ", "), m.Source())
 		names := slices.SortedFunc(maps.Keys(m.files), func(a, b string) int {
 			return cmp.Or(cmp.Compare(strings.Count(a, "/"), strings.Count(b, "/")), cmp.Compare(a, b))
 		})
