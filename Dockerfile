@@ -1,6 +1,9 @@
-# The image contains only the static programs, which `make image` builds first.
+# The image contains only the static programs and their licenses. `make image` first builds bin/linux.
 FROM scratch
 COPY bin/linux/raftlookupd bin/linux/lookupctl /
+# The packages install the licenses at the same paths.
+COPY LICENSE /usr/share/doc/raftlookupd/copyright
+COPY bin/linux/THIRD-PARTY-LICENSES.txt /usr/share/doc/raftlookupd/
 # These are the paths of nsqlookupd in the image nsqio/nsq, for a command that replaces the entrypoint.
 COPY deploy/image/nsqlookupd /
 COPY deploy/image/nsqlookupd /bin/

@@ -10,7 +10,7 @@ if [[ -n ${GH_TOKEN:-} ]]; then
 	docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
 fi
 for arch in amd64 arm64; do
-	GOARCH=$arch build_for_image -buildvcs=false -o bin/linux/ ./cmd/...
+	GOARCH=$arch scripts/image-files.sh
 	# BuildKit would add an attestation, which docker manifest rejects.
 	BUILDX_NO_DEFAULT_ATTESTATIONS=1 docker build -q --platform "linux/$arch" -t "$name-$arch" .
 	docker push -q "$name-$arch"

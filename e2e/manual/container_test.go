@@ -35,8 +35,8 @@ func newDockerHost(t *testing.T, name string) *dockerHost {
 	must(t, err)
 	t.Cleanup(func() { d.try("docker rmi $image $image-nsq") })
 	d.run(fmt.Sprintf(`mkdir -p ours/bin/linux ours/deploy
-		cp %[1]s/{Dockerfile,.dockerignore} ours; cp -r %[1]s/deploy/{empty,image} ours/deploy
-		cp %[2]s %[3]s ours/bin/linux
+		cp %[1]s/{Dockerfile,.dockerignore,LICENSE} ours; cp -r %[1]s/deploy/{empty,image} ours/deploy
+		cp %[2]s %[3]s ours/bin/linux; touch ours/bin/linux/THIRD-PARTY-LICENSES.txt
 		docker build -q -t $image ours`, root, harness.Programs.Raftlookupd, harness.Programs.Lookupctl))
 	return d
 }

@@ -84,7 +84,14 @@ func addStandardLibrary(found map[string]*Module, run Go) error {
 	version, dir, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
 	m := &Module{Path: stdlib, Version: strings.TrimPrefix(version, "go"), dir: dir, files: map[string][]byte{}}
 	found[stdlib] = m
-	return m.readLicences(dir)
+	if err := m.readLicences(dir); err != nil {
+		return err
+	}
+	// Some distributions move the license out of GOROOT. The Go project's modules have the same one.
+	if sys := found["golang.org/x/sys"]; len(m.files) == 0 && sys != nil {
+		m.files = sys.files
+	}
+	return nil
 }
 
 // addModules adds to the map the modules that are linked into the programs on one platform.
