@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -41,6 +42,43 @@ func TestVolumeIsUnmountedAfterTheProbe(t *testing.T) {
 		}
 		if err := network.Listener.Close(); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("the cluster port is still taken, so that the next attempt would fail: error %v", err)
+		}
+	})
+}
+
+// A replica that was killed just after its first snapshot records its membership while Raft starts, and repeats
+// that write while the disk fails. The bubble fails the test if the attempt outlasts Close.
+func TestCloseEndsAStartThatRepeatsAWrite(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Mode = api.WithoutQuorumOverlay
+		r := openReady(t, cfg)
+		if err := r.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.data.Update(func(me *storage.Identity) { me.Phase = storage.Admitted }); err != nil {
+			t.Fatal(err)
+		}
+		mustClose(t, r)
+
+		var n *Node
+		cfg.Host.SyncHook = func(path string) error {
+			if n.registry.Head().Index() > 0 { // Raft has restored the snapshot.
+				return &fs.PathError{Op: "sync", Path: path, Err: syscall.EIO}
+			}
+			return nil
+		}
+		n = NewNode(cfg)
+		network := cfg.Network
+		network.Listener = listenForReplicas(t, cfg)
+		ctx, cancel := context.WithTimeout(t.Context(), openLimit)
+		defer cancel()
+		_, err := n.Attach(ctx, func() (Network, error) { return network, nil })
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Attach has not waited for the disk: error %v", err)
+		}
+		if err := n.Close(); err == nil {
+			t.Error("Close does not report the unfinished start")
 		}
 	})
 }
