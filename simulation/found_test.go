@@ -372,3 +372,45 @@ func TestStalledLeaderYieldsDespiteAnUncommittedRemoval(t *testing.T) {
 		}
 	})
 }
+
+// A replica catches up from a snapshot in which a deleted topic is back, because its nsqd has registered it at a
+// restarted replica. A channel that was deleted after that must not come back with the topic.
+func TestSnapshotBringsBackATopicWithoutItsDeletedChannel(t *testing.T) {
+	t.Parallel()
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.AddCluster("r", 3, "-without-quorum=overlay")
+		for _, r := range c {
+			r.Instruments.TrailingLogs = 2
+			w.Must(r.Start())
+		}
+		w.Await("the cluster is healthy", c.Healthy)
+		leader := c.AwaitLeader()
+		cutOff, restarted := c.Without(leader)[0], c.Without(leader)[1]
+		n := w.StartNsqd(w.AddMachine("n1"), c.TCPAddresses()...)
+		n.Create("orders", "billing")
+		n.Create("orders", "retired")
+		time.Sleep(time.Second)
+		w.Must(leader.Post("/topic/delete?topic=orders"))
+		w.Must(restarted.Stop())
+		w.Must(restarted.Start())
+		w.Await("the cluster is healthy", c.Healthy)
+		w.Partition(cutOff)
+		w.AwaitWithin(time.Minute, "the nsqd reconnects", lists(c.Without(cutOff), "orders", "n1"))
+		time.Sleep(time.Second)
+		w.Must(leader.Post("/channel/delete?topic=orders&channel=retired"))
+		for i := range 10 {
+			w.Must(leader.Post(fmt.Sprint("/topic/create?topic=filler-", i)))
+			time.Sleep(time.Second)
+		}
+		w.Heal()
+		w.Await("the cluster is healthy", c.Healthy)
+		time.Sleep(5 * time.Second)
+		for _, r := range c {
+			var found struct{ Channels []string }
+			w.Must(r.GetJSON("/lookup?topic=orders", &found))
+			if !slices.Equal(found.Channels, []string{"billing"}) {
+				w.Errorf("%s lists the channels %v, want only billing", r, found.Channels)
+			}
+		}
+	})
+}

@@ -165,6 +165,46 @@ func TestDeletionAfterAnUndeleteLasts(t *testing.T) {
 	}
 }
 
+// A topic that comes back in a snapshot brings the channels that went with it, but none that was deleted later.
+func TestSnapshotCoversATopicsReturnAndAChannelsDeletion(t *testing.T) {
+	billing := name{"orders", "billing"}
+	var (
+		deleteChannel = fsm.DeleteChannel("orders", "billing")
+		deleteTopic   = fsm.DeleteTopic("orders")
+		createChannel = fsm.CreateChannel("orders", "billing")
+		createTopic   = fsm.CreateTopic("orders")
+		pruneChannel  = fsm.PruneChannel("orders", "billing")
+	)
+	for what, c := range map[string]struct {
+		changes []fsm.Change
+		want    bool
+	}{
+		"deleted after the topic":   {[]fsm.Change{deleteTopic, createChannel, deleteChannel}, false},
+		"deleted with the topic":    {[]fsm.Change{deleteTopic, createTopic}, true},
+		"deleted before the topic":  {[]fsm.Change{deleteChannel, deleteTopic, createTopic}, true},
+		"deleted before all topics": {[]fsm.Change{deleteChannel, fsm.DeleteTopic(fsm.AllTopics), createTopic}, true},
+		"undeleted":                 {[]fsm.Change{deleteTopic, createChannel, deleteChannel, createChannel}, true},
+		"pruned":                    {[]fsm.Change{deleteTopic, createChannel, pruneChannel}, true},
+	} {
+		t.Run(what, func(t *testing.T) {
+			run(t, func(r *replica) {
+				s := r.connect(1)
+				r.register(s, billing.topic, billing.channel)
+				time.Sleep(period)
+				r.isolate()
+				for _, change := range c.changes {
+					r.atPeer(change)
+				}
+				r.connectToPeer(1, "orders")
+				r.installSnapshot()
+				r.setConnected(true)
+				r.expectRegistered(s, name{topic: "orders"}, true)
+				r.expectRegistered(s, billing, c.want)
+			})
+		})
+	}
+}
+
 // The session that has lost the topic cannot tell a creation from an undelete, and neither can an orphan.
 func TestSnapshotCoversTheUndeleteOfAnOnlySession(t *testing.T) {
 	for _, hasOrphan := range []bool{false, true} {
