@@ -230,9 +230,9 @@ func (p *Publishers) take(list []nsqd, followed string) {
 
 // Addresses returns the nsqds' TCP addresses (host:port) in the order in which to try them. The
 // nsqds that have the topic come first, then the others, then those that only a replica without a
-// quorum knows, then those that appeared in the last 5 s without the topic. The ones that recently
-// failed come last. The order rotates with each call to spread the load. Addresses does not block,
-// and returns nothing until a replica has responded.
+// quorum knows, then those that appeared in the last 5 s without the topic, oldest first. The ones
+// that recently failed come last. The order rotates with each call to spread the load. Addresses
+// does not block, and returns nothing until a replica has responded.
 func (p *Publishers) Addresses() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -252,6 +252,7 @@ func (p *Publishers) Addresses() []string {
 			}
 		}
 	}
+	slices.SortStableFunc(starting, func(a, b string) int { return p.readyAt[a].Compare(p.readyAt[b]) })
 	return append(append(well, starting...), failed...)
 }
 
@@ -305,10 +306,10 @@ func (p *Publishers) Publish(ctx context.Context, send func(address string) erro
 		p.backOff(address, time.Since(start))
 		errs = append(errs, fmt.Errorf("%s: %w", address, err))
 		if ctx.Err() != nil {
-			break
+			return errors.Join(errs...)
 		}
 	}
-	if isCanceled(ctx) {
+	if isCanceled(ctx) { // That may have ended the wait for a new nsqd.
 		errs = append(errs, context.Cause(ctx))
 	}
 	if len(errs) == 0 {

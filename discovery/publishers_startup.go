@@ -32,40 +32,35 @@ func (p *Publishers) recordArrivals(list []nsqd, startup time.Duration) {
 // the first nsqd that is still starting, and ends there if ctx is canceled.
 func (p *Publishers) candidates(ctx context.Context) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		ready, readyAt := p.cutAtStarting(p.Addresses())
-		for _, address := range ready {
-			if !yield(address) {
+		addresses := p.Addresses()
+		next := 0
+		for ; next < len(addresses) && p.untilReady(addresses[next]) <= 0; next++ {
+			if !yield(addresses[next]) {
 				return
 			}
 		}
-		if readyAt.IsZero() {
+		if next == len(addresses) {
 			return
 		}
-		sleep(ctx, limitWait(ctx, time.Until(readyAt)))
+		sleep(ctx, limitWait(ctx, p.untilReady(addresses[next])))
 		if isCanceled(ctx) {
 			return
 		}
 		// Read the list again, because an nsqd may have been drained meanwhile.
+		tried := addresses[:next]
 		for _, address := range p.Addresses() {
-			if !slices.Contains(ready, address) && !yield(address) {
+			if !slices.Contains(tried, address) && !yield(address) {
 				return
 			}
 		}
 	}
 }
 
-// cutAtStarting returns the addresses before the first nsqd that is still starting, and the time at
-// which that nsqd is ready. If there is none, it returns all addresses and the zero time.
-func (p *Publishers) cutAtStarting(addresses []string) (ready []string, readyAt time.Time) {
+// untilReady returns the rest of an nsqd's startup time, which is not positive if the nsqd is ready.
+func (p *Publishers) untilReady(address string) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := time.Now()
-	for i, address := range addresses {
-		if now.Before(p.readyAt[address]) {
-			return addresses[:i], p.readyAt[address]
-		}
-	}
-	return addresses, time.Time{}
+	return time.Until(p.readyAt[address])
 }
 
 // limitWait shortens a wait so that it leaves half of ctx's remaining time for sending.
@@ -76,6 +71,6 @@ func limitWait(ctx context.Context, wait time.Duration) time.Duration {
 	return wait
 }
 
-// isCanceled is false for a deadline that has passed, which must not keep Publish from trying an
-// nsqd.
+// isCanceled reports whether ctx was canceled. A deadline that has passed does not count, because it
+// must not keep Publish from trying an nsqd.
 func isCanceled(ctx context.Context) bool { return errors.Is(ctx.Err(), context.Canceled) }

@@ -75,7 +75,7 @@ func TestWhichNsqdsAreNew(t *testing.T) {
 		"appears with the topic":  {[]update{{followed, nil}, {followed, withTopic}}, 0},
 		"gets the topic":          {[]update{{followed, nil}, {followed, empty}, {followed, withTopic}}, 0},
 		"deletes the topic":       {[]update{{followed, withTopic}, {followed, empty}}, 0},
-		"leaves and returns":      {[]update{{followed, withTopic}, {followed, nil}, {followed, empty}}, 5 * time.Second},
+		"leaves and returns":      {[]update{{followed, empty}, {followed, nil}, {followed, empty}}, 5 * time.Second},
 		"is missed by an overlay": {[]update{{overlays, empty}, {overlays, nil}, {overlays, empty}}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,6 +94,36 @@ func TestWhichNsqdsAreNew(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOldestNewNsqdComesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t)
+		list := p.begin()
+		p.show("", "b")
+		p.show("", "a b")
+		for range 2 { // The order rotates.
+			if got := list.Addresses(); !slices.Equal(got, []string{b, a}) {
+				t.Errorf("the order is %v", got)
+			}
+		}
+	})
+}
+
+// A rejection must not look like a cancellation that Publish did not act on.
+func TestCancellationDuringSendAddsNoError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t)
+		p.set("a", "")
+		ctx, cancel := context.WithCancel(t.Context())
+		err := p.begin().Publish(ctx, func(string) error {
+			cancel()
+			return errRefused
+		})
+		if !errors.Is(err, errRefused) || errors.Is(err, context.Canceled) {
+			t.Errorf("the error is %v", err)
+		}
+	})
 }
 
 // The wait also applies to an nsqd that only a replica without a quorum knows.
