@@ -106,6 +106,16 @@ func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
 	}
 }
 
+func TestSlowChangeWaitsForTheLastReplica(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
+		r.set("GET /cluster/status", after(2*defaultTimeout, ok(statusJSON)))
+		if got := (&run{env: []string{"LOOKUPCTL_ADDR=" + r.URL}}).do(t, "topic", "undelete", "t"); got.code != 0 {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
 // A request that may have taken effect is not sent to another replica.
 func TestClusterChangesAreNotResent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {

@@ -90,6 +90,11 @@ func TestNextRequestStartsAtTheReplicaThatResponded(t *testing.T) {
 			t.Errorf("after %s, the next request starts at %s", second, c.Serving())
 		}
 	}
+	// A replica that was briefly unavailable may well accept what the next one has rejected.
+	c := all.client("closed", "denied")
+	if c.Do(t.Context(), http.MethodGet, "/any", nil, nil); c.Serving() != "http://closed" {
+		t.Errorf("after a 503 and a 403, the next request starts at %s", c.Serving())
+	}
 }
 
 func TestIsNsqlookupd(t *testing.T) {

@@ -67,11 +67,15 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, into an
 // checkCanCommit returns an error if the replica would apply a write to its own view only, or does
 // not respond. troubled is true if the write may commit there, but another replica would be better. If the
 // replica rejects the check, the write is left to find out.
-func (c *Client) checkCanCommit(ctx context.Context, base, path string) (troubled bool, err error) {
+func (c *Client) checkCanCommit(
+	ctx context.Context,
+	base, path string,
+	timeout time.Duration,
+) (troubled bool, err error) {
 	if at, found := c.overlay.checkedAt.Load(base); found && time.Since(at.(time.Time)) < recheckAfter {
 		return false, nil
 	}
-	s, err := c.WithAddrs(c.checkTimeout, base).Status(ctx)
+	s, err := c.WithAddrs(timeout, base).Status(ctx)
 	if silent, ok := errors.AsType[*TransportError](err); ok {
 		return false, &TransportError{why: silent.why}
 	}
