@@ -4,17 +4,20 @@ module github.com/raftlookupd/raftlookupd/deploy
 
 go 1.26.4
 
-replace github.com/raftlookupd/raftlookupd => ..
+replace (
+	github.com/raftlookupd/raftlookupd => ..
+	github.com/raftlookupd/raftlookupd/tools => ../tools
+)
 
 require (
 	github.com/CycloneDX/cyclonedx-go v0.12.0
 	github.com/cert-manager/cert-manager v1.21.3
 	github.com/compose-spec/compose-go/v2 v2.16.0
-	github.com/google/licensecheck v0.3.1
 	github.com/goreleaser/nfpm/v2 v2.48.0
 	github.com/grafana/grafana-foundation-sdk/go v0.0.22
 	github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring v0.96.0
 	github.com/raftlookupd/raftlookupd v0.0.0
+	github.com/raftlookupd/raftlookupd/tools v0.0.0
 	helm.sh/helm/v3 v3.22.2
 	k8s.io/api v0.37.3
 	k8s.io/apimachinery v0.37.3
@@ -70,6 +73,7 @@ require (
 	github.com/gobwas/glob v0.2.3 // indirect
 	github.com/golang/groupcache v0.0.0-20241129210726-2c02b8208cf8 // indirect
 	github.com/google/gnostic-models v0.7.1 // indirect
+	github.com/google/licensecheck v0.3.1 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/goreleaser/chglog v0.7.4 // indirect
 	github.com/goreleaser/fileglob v1.4.1 // indirect

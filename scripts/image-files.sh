@@ -4,5 +4,5 @@
 source "$(dirname "$0")/common.bash"
 
 build_for_image -buildvcs=false -o bin/linux/ ./cmd/...
-GOOS= GOARCH= go build -C deploy -buildvcs=false -o "$PWD/bin/licences" ./release/cmd/licences
+GOOS= GOARCH= go build -C tools -buildvcs=false -o "$PWD/bin/licences" ./cmd/licences
 GOOS=linux CGO_ENABLED=0 bin/licences >bin/linux/THIRD-PARTY-LICENSES.txt

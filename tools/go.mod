@@ -1,5 +1,6 @@
-// Development tools: the generator of the reference pages, mutation testing and the cross-platform
-// type check. This is a separate module so that the product does not depend on what they need.
+// Development tools: the generator of the reference pages, mutation testing, the cross-platform type
+// check and the collection of licenses. This is a separate module so that the product does not depend
+// on what they need.
 module github.com/raftlookupd/raftlookupd/tools
 
 go 1.26.0
@@ -8,6 +9,7 @@ replace github.com/raftlookupd/raftlookupd => ..
 
 require (
 	github.com/cpuguy83/go-md2man/v2 v2.0.7
+	github.com/google/licensecheck v0.3.1
 	github.com/prometheus/common v0.72.0
 	github.com/raftlookupd/raftlookupd v0.0.0
 	github.com/spf13/cobra v1.10.2

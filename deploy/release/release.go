@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/deploy/release/documents"
-	"github.com/raftlookupd/raftlookupd/deploy/release/licences"
+	"github.com/raftlookupd/raftlookupd/tools/licences"
 )
 
 // Target is a platform for which programs are built.

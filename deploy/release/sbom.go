@@ -8,7 +8,7 @@ import (
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
 
-	"github.com/raftlookupd/raftlookupd/deploy/release/licences"
+	"github.com/raftlookupd/raftlookupd/tools/licences"
 )
 
 // writeSBOM writes the list of modules in CycloneDX format.

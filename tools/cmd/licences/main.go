@@ -7,7 +7,7 @@ import (
 	"os"
 	"os/exec"
 
-	"github.com/raftlookupd/raftlookupd/deploy/release/licences"
+	"github.com/raftlookupd/raftlookupd/tools/licences"
 )
 
 func main() {

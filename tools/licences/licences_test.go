@@ -12,7 +12,7 @@ func TestGOROOTWithoutALicence(t *testing.T) {
 			return []byte("go1.26.0\n" + t.TempDir() + "\n"), nil
 		}
 		cmd := exec.Command("go", args...)
-		cmd.Dir = "../../.."
+		cmd.Dir = "../.."
 		return cmd.Output()
 	})
 	if err != nil {

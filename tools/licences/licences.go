@@ -2,7 +2,8 @@
 //
 // This package is not a stable API and may change in any release. Only package discovery is stable.
 //
-// It is separate from package release so that `make image` need not download the packaging tools.
+// It is not in the module deploy, so that `make image` needs neither the packaging tools nor their
+// newer version of Go.
 package licences
 
 import (
