@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -80,6 +81,7 @@ func TestCloseEndsAStartThatRepeatsAWrite(t *testing.T) {
 		if err := n.Close(); err == nil {
 			t.Error("Close does not report the unfinished start")
 		}
+		time.Sleep(closeLimit) // The attempt uses the data path until it has ended.
 	})
 }
 
