@@ -1,6 +1,7 @@
 package local
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -200,6 +201,47 @@ func TestSnapshotCoversATopicsReturnAndAChannelsDeletion(t *testing.T) {
 				r.setConnected(true)
 				r.expectRegistered(s, name{topic: "orders"}, true)
 				r.expectRegistered(s, billing, c.want)
+			})
+		})
+	}
+}
+
+// Only a client's deletion that is known to follow the topic's keeps a channel from coming back with the topic.
+func TestSnapshotBringsBackAChannelUnlessItsLaterDeletionIsCertain(t *testing.T) {
+	tail := name{"orders", "tail#ephemeral"}
+	for what, afterDeletion := range map[string]func(*replica){
+		"the history has evicted the topic's deletion": func(r *replica) {
+			var creations, deletions []fsm.Change
+			for i := range 1024 {
+				creations = append(creations, fsm.CreateTopic(fmt.Sprint("t", i)))
+				deletions = append(deletions, fsm.DeleteTopic(fmt.Sprint("t", i)))
+			}
+			r.atPeerTogether(creations...)
+			r.atPeerTogether(deletions...)
+			r.atPeer(fsm.CreateTopic(tail.topic))
+		},
+		"another nsqd has unregistered the channel": func(r *replica) {
+			other := r.connectToPeer(2, tail.topic)
+			r.atPeer(fsm.Register(other, tail.topic, tail.channel))
+			r.atPeer(fsm.Unregister(other, tail.topic, tail.channel))
+		},
+	} {
+		t.Run(what, func(t *testing.T) {
+			run(t, func(r *replica) {
+				s := r.connect(1)
+				r.register(s, tail.topic, tail.channel)
+				time.Sleep(period)
+				r.atPeer(fsm.DeleteChannel(tail.topic, tail.channel))
+				time.Sleep(time.Second)
+				r.register(s, tail.topic, tail.channel)
+				time.Sleep(time.Second)
+				r.isolate()
+				r.atPeer(fsm.DeleteTopic(tail.topic))
+				afterDeletion(r)
+				r.atPeer(fsm.Resync(tail.topic))
+				r.installSnapshot()
+				r.setConnected(true)
+				r.expectRegistered(s, tail, true)
 			})
 		})
 	}
