@@ -22,16 +22,17 @@ func (p *program) enrollCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "enroll [NODE…]",
 		Short: "Point running nsqds at every replica",
-		Long: `enroll reconfigures running nsqds to register with every replica, so an nsqd can
-be started with a single address. It updates the lookupd addresses of each NODE,
-or of every registered nsqd with --all, through the nsqd's HTTP API. The old
-addresses are removed only after the nsqd has connected to every live replica at
-that replica's -broadcast-address, so that it stays in lookups. To test an
-address, enroll may briefly add a second spelling of it, such as lookup1:04160.
-If a removal still costs a connection, or is interrupted, enroll puts the old
-addresses back and fails. It cannot test the address of a replica that is down,
-and with --keep it tests none. It waits up to a minute for each new connection,
-or as long as --timeout if you set that.
+		Long: `enroll reconfigures running nsqds to register with every replica. It updates the
+lookupd addresses of each NODE, or of every registered nsqd with --all, through
+the nsqd's HTTP API.
+
+The old addresses are removed only after the nsqd has connected to every live
+replica at that replica's -broadcast-address, so that it stays in lookups. To
+test an address, enroll may briefly add a second spelling of it, such as
+lookup1:04160. If a removal still costs a connection, or is interrupted, enroll
+puts the old addresses back and fails. It cannot test the address of a replica
+that is down, and with --keep it tests none. It waits up to a minute for each
+new connection, or as long as --timeout if you set that.
 
 Without --keep, every other address is removed, including the lookupds of other
 clusters. enroll warns about each one that may still be running, and prints the
