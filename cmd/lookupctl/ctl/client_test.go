@@ -116,6 +116,21 @@ func TestSlowChangeWaitsForTheLastReplica(t *testing.T) {
 	})
 }
 
+func TestSlowChangePrefersATroubledReplicaToAHungOne(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		hung := &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: http.HandlerFunc(hang)}}
+		hung.Start()
+		defer hung.Close()
+		troubled := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
+		troubled.set("GET /cluster/status", ok(`{"commit":{"state":"delayed","for_ms":3000},`+statusJSON[1:]))
+		start := time.Now()
+		r := (&run{env: []string{"LOOKUPCTL_ADDR=" + troubled.URL + "," + hung.URL}}).do(t, "topic", "undelete", "t")
+		if took := time.Since(start).Round(time.Second); r.code != 0 || took != defaultTimeout {
+			t.Errorf("exit code %d after %s", r.code, took)
+		}
+	})
+}
+
 // A request that may have taken effect is not sent to another replica.
 func TestClusterChangesAreNotResent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
