@@ -70,6 +70,15 @@ func TestFailover(t *testing.T) {
 	}
 }
 
+// hungReplica accepts connections, but responds to no request.
+func hungReplica(t *testing.T) *httptest.Server {
+	t.Helper()
+	server := &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: http.HandlerFunc(hang)}}
+	server.Start()
+	t.Cleanup(server.Close)
+	return server
+}
+
 // A replica that hangs costs a command one ordinary timeout, even if the command allows its change more.
 func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
 	const slow = 3 * defaultTimeout // how long the change takes at the replica that works
@@ -87,9 +96,7 @@ func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				hung := &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: http.HandlerFunc(hang)}}
-				hung.Start()
-				defer hung.Close()
+				hung := hungReplica(t)
 				nsqd := nsqdWith(t, backlogged).host()
 				b, source := replicaOf(t, nsqd, lacksAll), oldReplicaOf(t, nsqd)
 				b.set("GET /cluster/status", c.status)
@@ -118,9 +125,7 @@ func TestSlowChangeWaitsForTheLastReplica(t *testing.T) {
 
 func TestSlowChangePrefersATroubledReplicaToAHungOne(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		hung := &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: http.HandlerFunc(hang)}}
-		hung.Start()
-		defer hung.Close()
+		hung := hungReplica(t)
 		troubled := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
 		troubled.set("GET /cluster/status", ok(`{"commit":{"state":"delayed","for_ms":3000},`+statusJSON[1:]))
 		start := time.Now()
