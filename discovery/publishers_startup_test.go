@@ -177,7 +177,6 @@ func TestPublishWaitsForANewNsqd(t *testing.T) {
 			tried:   []string{a, b},
 			took:    2 * time.Second,
 		},
-		"not if only a second remains": {timeout: time.Second, failing: []string{a}, tried: []string{a, b}},
 		"until it has the topic": {
 			failing: []string{a},
 			during:  func(p *pool, _ context.CancelCauseFunc) { p.set("a b", "") },
@@ -227,6 +226,62 @@ func TestPublishWaitsForANewNsqd(t *testing.T) {
 				lacks := func(want error) bool { return !errors.Is(err, want) }
 				if (err == nil) != (tt.errs == nil) || slices.ContainsFunc(tt.errs, lacks) {
 					t.Errorf("the error is %v, want %v", err, tt.errs)
+				}
+			})
+		})
+	}
+}
+
+// In each case, the new nsqd b is the only one that works. The list does not say who has the topic,
+// as when Topic is empty.
+func TestPublishWithAShortDeadline(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tt := range map[string]struct {
+		// listedFor is how long b has been listed when the call begins.
+		listedFor time.Duration
+		timeout   time.Duration
+		// failure is how long the attempt on the older nsqd a takes.
+		failure time.Duration
+		// aListedFor is how long a had been listed when b appeared, if a is new too.
+		aListedFor time.Duration
+		wait       time.Duration
+	}{
+		"a second":                {timeout: time.Second, wait: 500 * ms},
+		"less than a second":      {timeout: 300 * ms, wait: 150 * ms},
+		"a later call":            {listedFor: 400 * ms, timeout: time.Second, wait: 100 * ms},
+		"after half a second":     {listedFor: 500 * ms, timeout: time.Second},
+		"more than a second":      {listedFor: 500 * ms, timeout: 1002 * ms, wait: 501 * ms},
+		"shortened by a failure":  {timeout: 1200 * ms, failure: 300 * ms, wait: 200 * ms},
+		"used up by a failure":    {timeout: 400 * ms, failure: 380 * ms, wait: 10 * ms},
+		"after a slow failure":    {timeout: 5 * time.Second, failure: 4500 * ms},
+		"after another new fails": {aListedFor: time.Second, timeout: time.Second, wait: 500 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				list, err := NewPublishers(Config{Addresses: []string{"r1"}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				both := []nsqd{{Host: "a", Port: 4150}, {Host: "b", Port: 4150}}
+				if tt.aListedFor > 0 {
+					list.take(nil, "http://r1:4161")
+				}
+				list.take(both[:1], "http://r1:4161")
+				time.Sleep(tt.aListedFor)
+				list.take(both, "http://r1:4161")
+				time.Sleep(tt.listedFor)
+				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+				defer cancel()
+				began := time.Now()
+				err = list.Publish(ctx, func(address string) error {
+					if address == a {
+						time.Sleep(tt.failure)
+						return errRefused
+					}
+					return nil
+				})
+				if wait := time.Since(began) - tt.failure; err != nil || wait != tt.wait {
+					t.Errorf("Publish returned %v after a wait of %v, want %v", err, wait, tt.wait)
 				}
 			})
 		})
