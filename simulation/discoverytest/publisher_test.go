@@ -20,6 +20,10 @@ type publisher struct {
 	s           *scenario
 	knownAt     time.Time
 	publishedAt time.Time
+	// firstList holds the addresses of the nsqds that the publisher began with.
+	firstList []string
+	// rand draws the deadlines of the calls.
+	rand *rand.Rand
 	// listedAt holds when each nsqd was last in the publisher's list.
 	listedAt map[string]time.Time
 	// obeyed holds, for each nsqd, the drain after which the publisher has dropped it.
@@ -27,9 +31,10 @@ type publisher struct {
 }
 
 func (s *scenario) startPublisher() {
-	s.note("start a publisher")
+	topic := []string{"orders", "orders", ""}[s.w.Rand.IntN(3)]
+	s.note("start a publisher with Topic %q", topic)
 	client := s.newClient()
-	cfg := discovery.Config{Topic: "orders", Addresses: []string{"balancer:4161"}, Client: client}
+	cfg := discovery.Config{Topic: topic, Addresses: []string{"balancer:4161"}, Client: client}
 	if !s.isBalanced {
 		cfg.Addresses = nil
 		for _, replica := range s.c {
@@ -45,6 +50,7 @@ func (s *scenario) startPublisher() {
 	p := &publisher{
 		Publishers: publishers,
 		s:          s,
+		rand:       rand.New(rand.NewPCG(s.w.Rand.Uint64(), 0)),
 		listedAt:   make(map[string]time.Time),
 		obeyed:     make(map[string]time.Time),
 	}
@@ -74,7 +80,7 @@ func (p *publisher) run(ctx context.Context) {
 	p.s.mu.Lock()
 	p.s.recordLapse(noFirstList, time.Now(), started, p.s.servingSince)
 	p.s.mu.Unlock()
-	p.knownAt = time.Now()
+	p.knownAt, p.firstList = time.Now(), p.Addresses()
 	// Publish can take seconds, so the list is checked separately. Each check rotates the order, so
 	// with the same period, every call would go to the same one of two nsqds.
 	p.s.w.Go(func(ctx context.Context) {
@@ -106,9 +112,22 @@ func (p *publisher) publish(ctx context.Context) {
 	obeyed := maps.Clone(p.obeyed) // A call keeps the list with which it began.
 	p.s.mu.Unlock()
 	called := time.Now()
-	err := p.Publish(ctx, func(address string) error { return p.send(address, obeyed) })
+	c, cancel := p.newCall(ctx)
+	defer cancel()
+	ranOutOfTime := false
+	err := p.Publish(c.ctx, func(address string) error {
+		c.checkArrival(address)
+		hadTime := !c.isPastDeadline()
+		err := p.send(address, obeyed)
+		ranOutOfTime = hadTime && c.isPastDeadline()
+		c.idleSince = time.Now()
+		return err
+	})
 	if err == nil || ctx.Err() != nil {
 		p.publishedAt = time.Now()
+		return
+	}
+	if ranOutOfTime { // A silent nsqd took the time in which the call could have tried another.
 		return
 	}
 	p.s.mu.Lock()

@@ -2,7 +2,9 @@ package discoverytest
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +30,9 @@ type scenario struct {
 // nsqd is a simulated nsqd. scenario.mu guards its fields.
 type nsqd struct {
 	*simulation.Nsqd
+	startedAt time.Time
+	// untried holds the lookupds that the nsqd has yet to try. It fetches no channels until there are none.
+	untried             []string
 	isStopped, isSilent bool
 	// drainedAt is when the drain was acknowledged, or zero.
 	drainedAt time.Time
@@ -43,8 +48,8 @@ func (s *scenario) run(w *simulation.World) {
 	s.w, s.c, s.app = w, w.StartCluster(3, "-without-quorum="+mode), w.AddMachine("app")
 	s.backends = s.c
 	s.note("%s mode; balancer: %t", mode, s.isBalanced)
-	s.startNsqd()
-	s.startNsqd()
+	s.startNsqd(w.Rand.IntN(2) == 0)
+	s.startNsqd(w.Rand.IntN(2) == 0)
 	w.Go(s.observe)
 	time.Sleep(2 * time.Second)
 	s.startPublisher()
@@ -53,7 +58,7 @@ func (s *scenario) run(w *simulation.World) {
 		time.Sleep(time.Duration(w.Rand.IntN(8000)) * time.Millisecond)
 		replica := s.c[w.Rand.IntN(len(s.c))]
 		n := s.nsqds[fmt.Sprint("n", w.Rand.IntN(len(s.nsqds)))]
-		switch step := w.Rand.IntN(12); {
+		switch step := w.Rand.IntN(14); {
 		case step < 5 && repairs[replica] != nil:
 			s.note("repair %s", replica)
 			repairs[replica]()
@@ -65,7 +70,9 @@ func (s *scenario) run(w *simulation.World) {
 		case step < 10:
 			s.toggleDrain(n)
 		case step == 10:
-			s.startNsqd()
+			s.startNsqd(w.Rand.IntN(2) == 0)
+		case step > 11:
+			s.replaceNsqds()
 		case !n.isStopped:
 			s.stopNsqd(n, w.Rand.IntN(3) == 0)
 		}
@@ -84,6 +91,12 @@ func (s *scenario) note(format string, args ...any) {
 
 func (s *scenario) noteLocked(format string, args ...any) {
 	s.timeline = append(s.timeline, fmt.Sprintf("%6.1f ", s.w.Elapsed().Seconds())+fmt.Sprintf(format, args...))
+}
+
+// failLocked fails the test, and marks the moment in the timeline.
+func (s *scenario) failLocked(format string, args ...any) {
+	s.noteLocked(format, args...)
+	s.w.Errorf(format, args...)
 }
 
 func (s *scenario) damage(replica *simulation.Replica) (repair func()) {
@@ -115,16 +128,38 @@ func (s *scenario) damage(replica *simulation.Replica) (repair func()) {
 	return func() { setLinks(simnet.Link{}) }
 }
 
-func (s *scenario) startNsqd() {
-	name := fmt.Sprint("n", len(s.nsqds))
-	s.note("start %s", name)
-	n := s.w.StartNsqd(s.w.AddMachine(name), s.c.TCPAddresses()...)
-	if s.w.Rand.IntN(2) == 0 {
+// startNsqd starts an nsqd that needs up to 0.6 s to try its lookupds, and a second for each silent one.
+func (s *scenario) startNsqd(hasTopic bool) {
+	machine := s.w.AddMachine(fmt.Sprint("n", len(s.nsqds)))
+	link := simnet.Link{Delay: time.Duration(s.w.Rand.IntN(50)) * time.Millisecond}
+	for _, replica := range s.c {
+		s.w.Net.SetLink(machine, replica.Machine, link)
+	}
+	s.note("start %s, %v away; with the topic: %t", machine.Name(), link.Delay, hasTopic)
+	n := &nsqd{Nsqd: s.w.StartNsqd(machine), startedAt: time.Now(), untried: s.c.TCPAddresses()}
+	n.Observe(func(e simulation.Exchange) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		n.untried = slices.DeleteFunc(n.untried, func(lookupd string) bool { return lookupd == e.Lookupd })
+	})
+	if hasTopic {
 		n.Create("orders", "")
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.nsqds[name] = &nsqd{Nsqd: n}
+	s.nsqds[n.Name()] = n
+	s.mu.Unlock()
+	n.SetLookupds(s.c.TCPAddresses()...)
+}
+
+// replaceNsqds leaves the publishers no choice but an empty nsqd that is starting.
+func (s *scenario) replaceNsqds() {
+	for _, name := range slices.Sorted(maps.Keys(s.nsqds)) {
+		if n := s.nsqds[name]; !n.isStopped {
+			s.stopNsqd(n, s.w.Rand.IntN(3) == 0)
+		}
+	}
+	time.Sleep(time.Duration(s.w.Rand.IntN(4000)) * time.Millisecond)
+	s.startNsqd(false)
 }
 
 func (s *scenario) stopNsqd(n *nsqd, isSilent bool) {
