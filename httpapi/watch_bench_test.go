@@ -5,6 +5,7 @@ package httpapi
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"runtime"
 	"strings"
@@ -50,6 +51,41 @@ func BenchmarkWatchOthers(b *testing.B) {
 	}
 	b.ReportMetric(float64((processorTime(b)-cpu).Microseconds())/float64(changes), "cpu-µs/change")
 	b.ReportMetric(float64(kept)/streams, "B/stream")
+}
+
+// BenchmarkWatchRollout replaces the 200 instances of a service, 20 a second. Each instance has an
+// ephemeral channel of its own. It reports the bytes that one reader of the topic is sent.
+func BenchmarkWatchRollout(b *testing.B) {
+	const instances, every = 200, 25 * time.Millisecond
+	f := newFakeReplica(b)
+	addChannels(b, f, "flush", instances)
+	s := startServer(b, Config{Replica: f})
+	b.Cleanup(s.shut)
+	c, err := net.Dial("tcp", s.addr)
+	if err == nil {
+		_, err = io.WriteString(c, "GET /watch?topic=flush HTTP/1.1\r\nHost: h\r\n\r\n")
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	received := make(chan int64)
+	go func() {
+		n, _ := io.Copy(io.Discard, c)
+		received <- n
+	}()
+	replaced := 0
+	for b.Loop() {
+		for range instances {
+			f.apply(b, fsm.CreateChannel("flush", instanceChannel(instances+replaced)))
+			time.Sleep(every)
+			f.apply(b, fsm.DeleteChannel("flush", instanceChannel(replaced)))
+			time.Sleep(every)
+			replaced++
+		}
+	}
+	time.Sleep(maxPause) // The last changes may be held back.
+	_ = c.Close()
+	b.ReportMetric(float64(<-received)/float64(b.N), "sent-B/rollout")
 }
 
 // processorTime returns the CPU time that this process has used.
