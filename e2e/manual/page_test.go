@@ -12,7 +12,15 @@ import (
 
 const repoRoot = "../.."
 
-var notInAnchor = regexp.MustCompile(`[^a-z0-9 -]`)
+var (
+	notInAnchor = regexp.MustCompile(`[^a-z0-9 -]`)
+	stepNumber  = regexp.MustCompile(`(?m)^\d+\. `)
+)
+
+func anchorOf(heading string) string {
+	heading = strings.ToLower(strings.Trim(heading, "# \n"))
+	return strings.ReplaceAll(notInAnchor.ReplaceAllString(heading, ""), " ", "-")
+}
 
 // codeBlocks returns a page's fenced blocks of one language, by the anchor of their section.
 func codeBlocks(page, language string) map[string][]string {
@@ -34,8 +42,7 @@ func codeBlocks(page, language string) map[string][]string {
 		case inside:
 			block.WriteString(strings.TrimPrefix(line, indent))
 		case strings.HasPrefix(line, "#"):
-			heading := strings.ToLower(strings.Trim(line, "# \n"))
-			anchor = strings.ReplaceAll(notInAnchor.ReplaceAllString(heading, ""), " ", "-")
+			anchor = anchorOf(line)
 		}
 	}
 	return blocks
@@ -77,6 +84,30 @@ func settingsAt(t *testing.T, link string) string {
 		t.Fatalf("%s has %d ini blocks, but the test uses one", link, len(blocks))
 	}
 	return blocks[0]
+}
+
+// stepText returns a numbered step of a section, including its blocks, with white space collapsed.
+func stepText(t *testing.T, link string, number int) string {
+	t.Helper()
+	page, anchor, _ := strings.Cut(link, "#")
+	for section := range strings.SplitSeq(harness.ReadFile(t, filepath.Join(repoRoot, page)), "\n#") {
+		heading, body, _ := strings.Cut(section, "\n")
+		if texts := stepNumber.Split(body, -1); anchorOf(heading) == anchor && number < len(texts) {
+			return strings.Join(strings.Fields(texts[number]), " ")
+		}
+	}
+	t.Fatalf("%s has no step %d", link, number)
+	return ""
+}
+
+// quoted returns what the groups of a pattern match in a step's text.
+func quoted(t *testing.T, text, pattern string) []string {
+	t.Helper()
+	match := regexp.MustCompile(pattern).FindStringSubmatch(text)
+	if match == nil {
+		t.Fatalf("nothing matches %q in: %s", pattern, text)
+	}
+	return match[1:]
 }
 
 // replace adapts a block to the site, and fails if the block lacks the text to replace.

@@ -1,7 +1,11 @@
 package manual
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -20,16 +24,22 @@ type trial struct {
 	checkOrders func()
 }
 
-var nsqlookupds = []string{"old1", "old2"}
+const trialSection = "docs/migrating.md#try-it-beside-your-nsqlookupds"
 
-// startTrial follows steps 1 and 2 of the trial under traffic.
-func startTrial(t *testing.T) *trial {
+var (
+	nsqlookupds = []string{"old1", "old2"}
+	// instruction matches a reference to one or more steps of the installation, or a block of settings.
+	instruction = regexp.MustCompile("(?:steps (\\d) to|step) (\\d) of \\[?the installation|```ini")
+)
+
+// startTrial follows steps 1 and 2 of the trial under traffic. The site also has the other machines.
+func startTrial(t *testing.T, others ...string) *trial {
 	t.Helper()
 	harness.Long(t)
 	blocks := steps(t, "docs/migrating.md#try-it-beside-your-nsqlookupds", 2)
 	s := &trial{
-		site:    newSite(t, "old1", "old2", "nsqd2"),
-		setting: settingsAt(t, "docs/migrating.md#try-it-beside-your-nsqlookupds"),
+		site:    newSite(t, append(others, "old1", "old2", "nsqd2")...),
+		setting: settingsAt(t, trialSection),
 		enter:   shortShadow(t, blocks[0]),
 		leave:   blocks[1],
 	}
@@ -46,18 +56,49 @@ func startTrial(t *testing.T) *trial {
 	s.awaitClicks = s.consume("clicks", "count", "old1")
 	s.deliver()
 
-	s.configure(replicas...)
-	for _, name := range replicas {
-		s.on(name).addSettings(s.setting)
-	}
-	s.start(replicas...)
+	s.install()
 	for _, name := range replicas {
 		s.on(name).prints("lookupctl -o json status | jq '.ready, .voting.able'", "true 3")
+		if !s.passesCheck(name) {
+			t.Errorf("%s fails the check of step 1", name)
+		}
 	}
 	s.on("lookup1").follow(s.enter)
 	s.awaitLookupds("lookup1", "lookup2", "lookup3", "old1", "old2")
 	s.deliver()
 	return s
+}
+
+// install carries out the instructions of step 1 in the page's order.
+func (s *trial) install() {
+	s.t.Helper()
+	for _, match := range instruction.FindAllStringSubmatch(stepText(s.t, trialSection, 1), -1) {
+		if match[0] == "```ini" {
+			for _, name := range replicas {
+				s.on(name).addSettings(s.setting)
+			}
+			continue
+		}
+		first, err := strconv.Atoi(cmp.Or(match[1], match[2]))
+		must(s.t, err)
+		last, err := strconv.Atoi(match[2])
+		must(s.t, err)
+		for number := first; number <= last; number++ {
+			switch text := stepText(s.t, "docs/deploying.md#install", number); {
+			case strings.Contains(text, "```ini"):
+				s.configure(replicas...)
+			case strings.Contains(text, strings.TrimSpace(installSteps(s.t).start)):
+				s.start(replicas...)
+			}
+		}
+	}
+}
+
+// passesCheck reports whether a machine passes the check with which step 1 ends.
+func (s *trial) passesCheck(name string) bool {
+	s.t.Helper()
+	check := quoted(s.t, stepText(s.t, trialSection, 1), "`([^`]+)` must list `([^`]+)`")
+	return slices.Contains(strings.Fields(s.on(name).run(check[0])), check[1])
 }
 
 // shortShadow makes a block's shadow end after a few polls.
@@ -126,6 +167,45 @@ func TestLeavingATrial(t *testing.T) {
 	s.checkOrders()
 }
 
+// TestLeavingATrialWithTLS adds an nsqd that requires TLS and a client certificate.
+func TestLeavingATrialWithTLS(t *testing.T) {
+	s := startTrial(t, "nsqd3")
+	lookup1, nsqd3 := s.on("lookup1"), s.on("nsqd3")
+	s.makeCertificates("lookupctl tls init nsqd3 --client admin --dir nsqds")
+	for _, file := range []string{"ca.pem", "admin.pem", "admin-key.pem"} {
+		lookup1.write("/var/home/"+file, s.admin.read("/var/home/nsqds/"+file))
+	}
+	nsqd3.write("/etc/ca.pem", s.admin.read("/var/home/nsqds/ca.pem"))
+	nsqd3.write("/etc/nsqd.pem", s.admin.run("cat nsqds/nsqd3.pem nsqds/nsqd3-key.pem"))
+	nsqd3.startService("nsqd", "nsqd -lookupd-tcp-address old1:4160 -lookupd-tcp-address old2:4160 "+
+		"-tls-required=true -tls-cert /etc/nsqd.pem -tls-key /etc/nsqd.pem "+
+		"-tls-client-auth-policy require-verify -tls-root-ca-file /etc/ca.pem")
+	s.awaitAll(nsqlookupds, "nodes", ".producers | length", "3")
+	const (
+		curl      = "curl --cacert ca.pem --cert admin.pem --key admin-key.pem "
+		addresses = curl + "-fsS https://nsqd3:4152/config/nsqlookupd_tcp_addresses | jq -r 'sort | .[]'"
+		enrolled  = "lookup1:4160 lookup2:4160 lookup3:4160 old1:4160 old2:4160"
+	)
+
+	lookup1.fails(1, s.enter)
+	lookup1.run("export SSL_CERT_FILE=ca.pem LOOKUPCTL_CERT=admin.pem LOOKUPCTL_KEY=admin-key.pem " +
+		"LOOKUPCTL_ADDR=http://127.0.0.1:4161")
+	lookup1.follow(s.enter)
+	lookup1.prints(addresses, enrolled)
+
+	if out := lookup1.run(s.leave); !strings.Contains(out, "FAILED: nsqd3") {
+		t.Errorf("the unchanged block does not report the nsqd that rejects it:\n%s", out)
+	}
+	lookup1.prints(addresses, enrolled)
+
+	url := quoted(t, stepText(t, trialSection, 3), "replace `([^`]+)` with [^`]+`([^`]+)`")
+	lookup1.follow(replace(t, s.leave, url[0], url[1], "curl ", curl))
+	lookup1.prints(addresses, "old1:4160 old2:4160")
+	s.awaitLookupds(nsqlookupds...)
+	s.deliver()
+	s.checkOrders()
+}
+
 // TestMigratingAfterATrial goes on to a complete migration, after a topic was deleted on the old side.
 func TestMigratingAfterATrial(t *testing.T) {
 	s := startTrial(t)
@@ -143,6 +223,9 @@ func TestMigratingAfterATrial(t *testing.T) {
 	}
 	s.admin.eventually(installSteps(t).check)
 	s.awaitVoters(replicas...)
+	if s.passesCheck("lookup1") {
+		t.Error("a replica without the setting passes the check of step 1")
+	}
 	s.deliver()
 
 	move := steps(t, "docs/migrating.md#move-to-other-machines-or-ports", 4)
