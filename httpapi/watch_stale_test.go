@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 func TestStaleness(t *testing.T) {
@@ -32,52 +34,121 @@ func TestStaleness(t *testing.T) {
 			if last := i == len(c.ages)-1 && age != 0; expired != last {
 				t.Errorf("%s: check %d at age %s: expired = %v", name, i, age, expired)
 			}
-			if next < staleRecheck || next > limit {
+			if next < staleRecheck || next > max(limit-max(age, 0), staleRecheck) {
 				t.Errorf("%s: next check after %s is out of range", name, next)
 			}
 		}
 	}
 }
 
-// agingReplica is a replica whose age a test sets.
-type agingReplica struct {
-	*fakeReplica
-	age atomic.Int64
+// contact is what a replica knows about its own staleness.
+type contact struct {
+	// age is negative if the replica has never heard from a leader.
+	age      time.Duration
+	usesView bool
 }
 
-func (f *agingReplica) FreshAsOf() time.Time { return time.Now().Add(-time.Duration(f.age.Load())) }
+// agingReplica is a replica whose contact a test sets.
+type agingReplica struct {
+	*fakeReplica
+	age      atomic.Int64
+	usesView atomic.Bool
+}
 
-// A stream ends when its replica becomes stale. A stream that starts at a stale replica continues,
-// unless the client has set max_stale.
+func (f *agingReplica) set(c contact) {
+	f.age.Store(int64(c.age))
+	f.usesView.Store(c.usesView)
+}
+
+func (f *agingReplica) FreshAsOf() time.Time {
+	if age := time.Duration(f.age.Load()); age >= 0 {
+		return time.Now().Add(-age)
+	}
+	return time.Time{}
+}
+
+func (f *agingReplica) UsesView() bool { return f.usesView.Load() }
+
+// startAging starts a server whose replica is fresh, and whose streams send no heartbeats.
+func startAging(t *testing.T) (*running, *agingReplica) {
+	t.Helper()
+	f := &agingReplica{fakeReplica: newFakeReplica(t)}
+	return start(t, Config{Replica: f, Watch: WatchConfig{Heartbeat: time.Hour}}), f
+}
+
+// openReady opens a stream of an empty registry, and reads its first event.
+func openReady(t *testing.T, s *running, query string) *watchClient {
+	t.Helper()
+	c := openWatch(t, s, query, "")
+	c.expect(`1 ready {"index":1}`)
+	return c
+}
+
+// expectStaleEnd checks that the stream ends as stale within the given time.
+func (c *watchClient) expectStaleEnd(within time.Duration) {
+	c.t.Helper()
+	began := time.Now()
+	c.expectLines(": this replica has lost contact with the leader and may be stale; try another replica", "")
+	if e, err := c.next(); !errors.Is(err, io.EOF) || time.Since(began) > within {
+		c.t.Errorf("got %v, %v after %s, want the end within %s", e, err, time.Since(began), within)
+	}
+}
+
+// A stream ends when its replica becomes stale. A stream that starts at a stale replica continues
+// until that happens again, unless the client has set max_stale.
 func TestWatchOfAStaleReplica(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		f := newFakeReplica(t)
-		aged := &agingReplica{fakeReplica: f}
-		cfg := quick(f)
-		cfg.Replica, cfg.Watch.Heartbeat = aged, patience
-		s := start(t, cfg)
-		const begin = `1 ready {"index":1}`
-		gone := `0 gone {"topic":"a","index":0}`
-		plain, strict := openWatch(t, s, "?topic=a", ""), openWatch(t, s, "?topic=a&max_stale=1s", "")
-		plain.expect(gone, begin)
-		strict.expect(gone, begin)
-		began := time.Now()
-		aged.age.Store(int64(time.Hour))
-		for name, c := range map[string]*watchClient{"plain": plain, "strict": strict} {
-			c.expectLines(": this replica has lost contact with the leader and may be stale; try another replica", "")
-			if e, err := c.next(); !errors.Is(err, io.EOF) {
-				t.Errorf("%s: %v, %v", name, e, err)
-			}
-		}
-		t.Logf("ended after %s", time.Since(began))
+	for name, stale := range map[string]contact{
+		"cut off":                            {age: time.Hour},
+		"never heard from a leader":          {age: -1},
+		"hears the leader but cannot commit": {usesView: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				s, f := startAging(t)
+				plain, strict := openReady(t, s, ""), openReady(t, s, "?max_stale=1s")
+				f.set(stale)
+				strict.expectStaleEnd(time.Second + 2*staleRecheck)
+				plain.expectStaleEnd(time.Second + staleRecheck)
 
-		response := askToWatch(t.Context(), t, s, "?topic=a&max_stale=1s", "")
-		body, _ := io.ReadAll(response.Body)
-		_ = response.Body.Close()
-		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "STALE") {
-			t.Errorf("%s %s, want 503 STALE", response.Status, body)
+				get(t, s, "/watch?max_stale=1s").expect(t, "max_stale", 503, `{"message":"STALE"}`)
+				late := openReady(t, s, "")
+				time.Sleep(3 * time.Second)
+				f.apply(t, fsm.CreateTopic("a"))
+				late.expect(`2 topic {"topic":"a","index":2,` + nobody)
+
+				f.set(contact{})
+				time.Sleep(time.Second)
+				f.set(stale)
+				late.expectStaleEnd(2 * time.Second)
+			})
+		})
+	}
+}
+
+// Each stream has its own limit, and outlasts any number of short pauses.
+func TestWatchOfASlightlyStaleReplica(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s, f := startAging(t)
+		plain, strict := openReady(t, s, ""), dial(t, s.addr)
+		strict.send("GET /watch?max_stale=1s HTTP/1.1\r\nHost: h\r\n\r\n")
+		time.Sleep(staleRecheck)
+		f.set(contact{age: 2 * time.Second})
+		// The connection ends too, so that a load balancer can choose another replica.
+		if got := strict.receive(); !strings.Contains(got, "may be stale") ||
+			!strings.Contains(got, "Connection: close\r\n") {
+			t.Errorf("got %q", got)
 		}
-		openWatch(t, s, "?topic=a", "").expect(gone, begin)
+		time.Sleep(time.Second + staleRecheck/2)
+		for range 2 {
+			f.set(contact{age: time.Hour})
+			time.Sleep(staleRecheck)
+			f.set(contact{age: 2 * time.Second})
+			time.Sleep(staleRecheck)
+		}
+		f.apply(t, fsm.CreateTopic("a"))
+		plain.expect(`2 topic {"topic":"a","index":2,` + nobody)
+		f.set(contact{age: 2*time.Second + 1})
+		plain.expectStaleEnd(2 * staleRecheck)
 	})
 }
 
