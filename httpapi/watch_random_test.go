@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"strconv"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // reader is the copy of the registry that a client builds from its events.
@@ -178,21 +181,36 @@ func TestWatchChangesBetweenPages(t *testing.T) {
 	var reads atomic.Int64
 	f.onRead = func(context.Context) error {
 		const secondPage = 2 // counted after the request's own read
-		if reads.Add(1) == secondPage {
+		switch reads.Add(1) {
+		case 2 * secondPage:
+			return api.ErrOverloaded
+		case secondPage:
 			f.apply(t, fsm.CreateChannel("t0000", "c"))
 			f.apply(t, fsm.CreateChannel("t1000", "c"))
 		}
 		return nil
 	}
-	c := openWatch(t, start(t, quick(f)), "", "")
-	for range watchPage {
-		if _, err := c.next(); err != nil {
-			t.Fatal(err)
+	cfg := quick(f)
+	log, logged := newLog(slog.LevelError)
+	cfg.Logger = log
+	s := start(t, cfg)
+	readFirstPage := func() *watchClient {
+		c := openWatch(t, s, "", "")
+		for range watchPage {
+			if _, err := c.next(); err != nil {
+				t.Fatal(err)
+			}
 		}
+		return c
 	}
+	c := readFirstPage()
 	c.expect(`0 topic {"topic":"t1000","index":1004,"channels":["c"],"producers":[]}`, `1002 ready {"index":1002}`,
 		`1002 topic {"topic":"t0000","index":1003,"channels":["c"],"producers":[]}`,
 		`1004 topic {"topic":"t1000","index":1004,"channels":["c"],"producers":[]}`)
+
+	if e, err := readFirstPage().next(); err != io.EOF || logged.String() != "" {
+		t.Errorf("got %v, %v instead of a page that cannot be read; log: %s", e, err, logged)
+	}
 }
 
 // Each of many clients gets the events of its own topics.

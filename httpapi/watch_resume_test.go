@@ -117,6 +117,7 @@ func TestWatchAheadOfTheReplica(t *testing.T) {
 		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "STALE") {
 			t.Errorf("%s %s, %v; want 503 STALE", response.Status, body, err)
 		}
+		openWatch(t, s, "", seen(4)).expect(`4 ready {"index":4}`) // Any other client needs no leader.
 
 		catchUp = func(context.Context) error { return nil }
 		openWatch(t, s, "?topic=a", seen(5)).expect(`0 resync {}`, `0 topic {"topic":"a","index":2,`+nobody,

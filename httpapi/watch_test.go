@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -47,6 +48,7 @@ func TestWatchOrder(t *testing.T) {
 		"Content-Type":      "text/event-stream",
 		"Cache-Control":     "no-store",
 		"X-Accel-Buffering": "no",
+		headerCluster:       "0123456789abcdef",
 	} {
 		if got := all.header.Get(name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
@@ -71,6 +73,19 @@ func TestWatchSendsOnlyWatchedTopics(t *testing.T) {
 		want := fmt.Sprintf(`22 topic {"topic":"a","index":22,` + nobody)
 		one.expect(want)
 		two.expect(want)
+
+		// Each deletion is reported once, although a restore makes a stream check all its topics.
+		for index := 23; index < 27; index += 2 {
+			f.apply(t, fsm.DeleteTopic("a"))
+			restoreItself(t, f)
+			want = fmt.Sprintf(`%d gone {"topic":"a","index":%[1]d}`, index)
+			one.expect(want)
+			two.expect(want)
+			f.apply(t, fsm.CreateTopic("a"))
+			want = fmt.Sprintf(`%d topic {"topic":"a","index":%[1]d,`+nobody, index+1)
+			one.expect(want)
+			two.expect(want)
+		}
 	})
 }
 
@@ -99,6 +114,22 @@ func TestWatchSendsGoneOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A stream of all topics must not grow with each ephemeral topic that it has seen disappear.
+func TestWatchOfAllTopicsForgetsDeletedOnes(t *testing.T) {
+	f := newFakeReplica(t)
+	s := New(Config{Replica: f})
+	c := &watcher{
+		s:     s,
+		out:   eventWriter{s: s, w: httptest.NewRecorder()},
+		all:   true,
+		gone:  map[string]bool{},
+		table: s.Networks.Table(""),
+	}
+	if err := c.sendTopic(1, f.registry.State(), "deleted"); err != nil || len(c.gone) > 0 {
+		t.Errorf("the stream remembers %v; error %v", c.gone, err)
+	}
 }
 
 func TestWatchResumes(t *testing.T) {
@@ -241,8 +272,10 @@ func TestWatchNeedsAReplicaThatIsReady(t *testing.T) {
 	c.expect(`1 ready {"index":1}`)
 	c.expectLines(": heartbeat", "")
 	u.not.Store(true)
-	if e, err := c.next(); err != io.EOF {
-		t.Errorf("got %v, %v", e, err)
+	const reason = ": this replica is no longer ready; try another replica\n\n"
+	rest, err := io.ReadAll(c.lines)
+	if err != nil || strings.ReplaceAll(string(rest), ": heartbeat\n\n", "") != reason {
+		t.Errorf("got %q, %v", rest, err)
 	}
 	get(t, s, "/watch").expect(t, "not ready", 503, `{"message":"NOT_READY"}`)
 	u.not.Store(false)
@@ -253,6 +286,16 @@ func TestWatchFails(t *testing.T) {
 	f := newFakeReplica(t)
 	f.readErr = api.ErrOverloaded
 	get(t, start(t, quick(f)), "/watch").expect(t, "cannot be read", 503, `{"message":"OVERLOADED"}`)
+
+	f = newFakeReplica(t)
+	var reads atomic.Int64
+	f.onRead = func(context.Context) error {
+		if reads.Add(1) == 2 { // counted after the request's own read
+			return api.ErrOverloaded
+		}
+		return nil
+	}
+	get(t, start(t, quick(f)), "/watch", "Last-Event-ID", "1").expect(t, "cannot resume", 503, `{"message":"STALE"}`)
 }
 
 func TestInvalidWatchParameters(t *testing.T) {
