@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +35,10 @@ type editedStream struct {
 	taken int
 	// onEvent, if set, is called before each event is written.
 	onEvent func()
+	// onWrite, if set, is called before each write, and may fail it.
+	onWrite func() error
+	// lastID is the client's Last-Event-ID, or empty.
+	lastID string
 }
 
 func newEditedStream(t *testing.T) *editedStream {
@@ -70,12 +76,18 @@ func (e *editedStream) Write(b []byte) (int, error) {
 	if e.onEvent != nil && strings.HasPrefix(string(b), "id: ") {
 		e.onEvent()
 	}
+	if e.onWrite != nil {
+		if err := e.onWrite(); err != nil {
+			return 0, err
+		}
+	}
 	return e.body.Write(b)
 }
 
 // open starts the stream, and returns half-way to its first heartbeat.
 func (e *editedStream) open(query string) {
 	r := httptest.NewRequestWithContext(e.t.Context(), http.MethodGet, "/watch"+query, nil)
+	r.Header.Set("Last-Event-ID", e.lastID)
 	withCertificate("app", true)(r)
 	go e.s.handler.ServeHTTP(e, r)
 	time.Sleep(time.Second / 2)
@@ -180,6 +192,28 @@ func TestStreamFollowsAnEditThatIsUndone(t *testing.T) {
 		e.expect(0, "4 topic a@two, 5 topic b@two")
 		e.setNetworks(viaOne)
 		e.expect(time.Second, "5 topic a@one, 5 topic b@one")
+
+		time.Sleep(time.Second / 4)
+		e.setNetworks(viaTwo)
+		e.replica.apply(t, fsm.CreateChannel("b", "c"))
+		e.expect(0, "5 topic a@two, 6 topic b@two")
+	})
+}
+
+// Resuming is no edit, and an edit repeats the named topics that exist at that time.
+func TestResumedStreamFollowsEachEdit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEditedStream(t)
+		e.setNetworks(viaOne)
+		e.lastID = "4"
+		e.open("?topic=b&topic=c")
+		e.expect(time.Second, "4 ready")
+		e.setNetworks(viaTwo)
+		e.expect(time.Second, "4 topic b@two")
+		e.replica.apply(t, fsm.CreateTopic("c"))
+		e.expect(time.Second, "5 topic c")
+		e.setNetworks(viaOne)
+		e.expect(time.Second, "5 topic b@one, 5 topic c")
 	})
 }
 
@@ -255,6 +289,7 @@ func TestStreamOmitsDeletionsFromBeforeAnyEdit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEditedStream(t)
 		e.setTopics("a")
+		e.lastID = "4"
 		e.open("")
 		e.skip()
 		for _, change := range []fsm.Change{fsm.CreateTopic("c"), fsm.DeleteTopic("c")} {
@@ -307,5 +342,38 @@ func TestStreamOfNamedTopicsGainsNone(t *testing.T) {
 		e.replica.apply(t, fsm.DeleteTopic("b"))
 		e.setTopics("")
 		e.expect(time.Second, "")
+	})
+}
+
+// Whichever write fails, the stream ends there. A later event's ID would hide the lost one.
+func TestStreamEndsAtAFailedWrite(t *testing.T) {
+	// The stream writes its preamble, four events of three parts each, and a heartbeat.
+	for failing := range int64(1 + 4*3 + 1) {
+		synctest.Test(t, func(t *testing.T) {
+			e := newEditedStream(t)
+			var writes atomic.Int64
+			e.onWrite = func() error {
+				if writes.Add(1) > failing {
+					return io.ErrClosedPipe
+				}
+				return nil
+			}
+			e.lastID = "fedcba98-4"
+			e.open("")
+			time.Sleep(2 * time.Second)
+			if n, open := writes.Load(), e.replica.registry.Watchers(); n != failing+1 || open != 0 {
+				t.Errorf("write %d failed, but there were %d, and %d streams are open", failing+1, n, open)
+			}
+		})
+	}
+}
+
+// Close does not wait for the rest of an update, which may be long.
+func TestStreamEndsWithinAnUpdate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEditedStream(t)
+		e.onEvent = func() { _ = e.s.Close(t.Context()) }
+		e.open("")
+		e.expect(0, "0 topic a@n")
 	})
 }
