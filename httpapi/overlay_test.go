@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -134,6 +135,15 @@ func TestLongPollAheadOfTheView(t *testing.T) {
 	const ahead, level = "/lookup?topic=t&index=3&wait=1ms", "/lookup?topic=t&index=2&wait=1ms"
 	get(t, s, ahead).expect(t, ahead, 503, `{"message":"INDEX_NOT_REACHED"}`)
 	get(t, s, level).expect(t, level, 200, `{"channels":[],"producers":[]}`)
+
+	// No change of the view wakes a long poll, so it must not wait for long.
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		code, _ := ask(New(Config{Replica: s.cfg.Replica}), "/lookup?topic=t&index=2&wait=10m", "")
+		if waited := time.Since(began); code != 200 || waited != viewWait {
+			t.Errorf("got %d after %s, want %s", code, waited, viewWait)
+		}
+	})
 }
 
 // reconnecting is a replica that is stale when it is first asked, and fresh from then on.

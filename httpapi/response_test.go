@@ -148,6 +148,7 @@ func TestRequestLog(t *testing.T) {
 		"POST /topic/create?topic=a+b": `400 POST /topic/create\?topic=a\+b`,
 		"GET /none?x":                  `404 GET /none\?x`,
 		"PUT /ping":                    `405 PUT /ping`,
+		"GET /topics?index=1&wait=5ms": `200 GET /topics\?index=1&wait=5ms`,
 	} {
 		exchange(t, s.addr, line, "")
 		form := regexp.MustCompile(`level=INFO msg="` + want + ` \(127\.0\.0\.1:[0-9]+\) [0-9.]+(ns|µs|ms|s)"`)
