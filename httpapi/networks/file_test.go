@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
 const example = `
@@ -70,7 +72,9 @@ func TestErrorsNameTheLine(t *testing.T) {
 		},
 		{"[\"::/0\".addresses]\n\"a\" = \"b:1\"", "line 2: expected"},
 		{"[\"::/0\".addresses]\n\"a:0\" = \"b:1\"", "line 2: expected"},
+		{"[\"::/0\".addresses]\n\"a:0\" = \"b:0\"", "line 2: expected"},
 		{"[\"::/0\".addresses]\n\"a:1\" = \"b:65536\"", "line 2: expected"},
+		{"[\"::/0\".addresses]\n\"\" = \"b\"", "line 2: expected"},
 		{"[\"::/0\".addresses]\n\"a\" = \"http://b\"", "line 2: expected"},
 		{"[\"::/0\".addresses]\n\"a\" = \"\"", "line 2: expected"},
 		{"[\"::/0\"]\naddresses = {\"a:1\" = \"b:c:1\"}", "line 2: expected"},
@@ -112,11 +116,21 @@ func TestFailedReloadKeepsPreviousNetworks(t *testing.T) {
 		if err != nil && !strings.Contains(err.Error(), path) {
 			t.Errorf("the error does not name the file: %v", err)
 		}
+		if step.text == "[" && !strings.Contains(fmt.Sprint(err), "line 1") {
+			t.Errorf("the error does not name the line: %v", err)
+		}
 	}
 	if _, err := Open(path + "x"); err == nil {
 		t.Error("opening a missing file succeeded")
 	}
-	open(t, "") // An empty file is valid at startup.
+
+	f, path = open(t, "") // An empty file is valid at startup, and until it has had networks.
+	if err := os.WriteFile(path, []byte("# none"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Reload(); err != nil {
+		t.Error(err)
+	}
 }
 
 // find must agree with a brute-force search over all prefix lengths.
@@ -179,10 +193,20 @@ func TestRepeatedEntriesAreWarnings(t *testing.T) {
 		"['::/0'.addresses]\n'a:1' = 'b:1'\n'A.:1' = 'b:2'": "a:1 in ::/0 is ignored",
 		"['::/0']\nzone = 'a'\nZone = 'b'":                  `"::/0": Zone and zone differ only in case`,
 	} {
-		f, _ := open(t, text)
-		if got := f.Warnings(); len(*f.Current()) != 1 || len(got) != 1 || !strings.Contains(got[0], want) {
+		f, path := open(t, text)
+		f.Warnings() // An earlier call must leave nothing behind.
+		if got := f.Warnings(); len(*f.Current()) != 1 || len(got) != 1 ||
+			!strings.HasPrefix(got[0], "networks file "+path+": "+want) {
 			t.Errorf("%s\n%d networks, warnings %q, want %s", text, len(*f.Current()), got, want)
 		}
+	}
+	if got := new(File).Warnings(); got != nil {
+		t.Errorf("warnings %q without a file", got)
+	}
+
+	f, _ := open(t, "['::/0'.addresses]\n'a:1' = 'b:1'\n'A.:1' = 'b:65535'")
+	if got := f.Translate("[::1]:1", fsm.ProducerInfo{BroadcastAddress: "a", TCPPort: 1}); got.TCPPort != 65535 {
+		t.Errorf("the ignored entry has an effect: %+v", got)
 	}
 }
 

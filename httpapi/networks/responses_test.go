@@ -97,12 +97,48 @@ func TestTagOfPublishers(t *testing.T) {
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	var c cache
-	body := make([]byte, maxCacheBytes/8)
-	for i := range 40 {
-		c.get(perspective{from: place{zone: fmt.Sprint(i)}}, body, func() any { return i })
-		if n := len(c.responses); n < 1 || n > 8 {
-			t.Fatalf("the cache holds %d entries of 4 MiB", n)
+	defer func(limit int) { maxCacheBytes = limit }(maxCacheBytes)
+	maxCacheBytes = 8 << 10
+	// Every part of an entry counts. With the overhead, six fit, however often the cache was emptied.
+	large := strings.Repeat("x", 1000)
+	for _, entry := range []struct{ source, response, zone, region string }{
+		{source: large},
+		{source: "x", response: large},
+		{source: "x", zone: large},
+		{source: "x", region: large},
+	} {
+		var c cache
+		for i := range 20 {
+			v := perspective{from: place{entry.zone, entry.region}, nearest: i + 1}
+			c.get(v, []byte(entry.source), func() any { return entry.response })
+			if got, want := len(c.responses), i%6+1; got != want {
+				t.Fatalf("%+.3v: after %d responses the cache holds %d, want %d", entry, i+1, got, want)
+			}
+		}
+	}
+}
+
+// An edit applies at once, although the registry's body is the same and a response is cached.
+func TestCachedResponsesFollowEachEdit(t *testing.T) {
+	f, path := open(t, "")
+	state := newState(t)
+	for _, step := range []struct {
+		text   string
+		isNear bool
+	}{
+		{"['10.1.0.0/16']\nzone = 'z'", true},
+		{"['10.1.0.0/16']\nzone = 'other'", false},
+		{"['10.0.0.0/8']\nzone = 'z'", true},
+	} {
+		if err := os.WriteFile(path, []byte(step.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.Reload(); err != nil {
+			t.Fatal(err)
+		}
+		r, _ := f.Lookup(Client{Zone: "z", Nearest: 1}, state, "t")
+		if strings.Contains(string(r.Body), "10.1.0.5") != step.isNear {
+			t.Errorf("with %q, the response is %s", step.text, r.Body)
 		}
 	}
 }
