@@ -1,12 +1,18 @@
 package clustertest
 
 import (
+	"context"
+	"errors"
+	"net"
 	"path/filepath"
+	"slices"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
 
@@ -41,5 +47,65 @@ func TestWaitingReplicaWithAnUntrustedCertificate(t *testing.T) {
 		w.create(c.Without(sick)[0], "jobs/work")
 		time.Sleep(5 * time.Second)
 		w.checkChannels(sick, "work")
+	})
+}
+
+// dialRecorder is a network that remembers the connections that it has opened.
+type dialRecorder struct {
+	host.Network
+
+	mu    sync.Mutex
+	conns []net.Conn
+}
+
+func (d *dialRecorder) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := d.Network.DialContext(ctx, network, address)
+	if err == nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.conns = append(d.conns, conn)
+	}
+	return conn, err
+}
+
+func (d *dialRecorder) openConns() []net.Conn {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(d.conns), isClosed)
+}
+
+func isClosed(conn net.Conn) bool {
+	_, err := conn.Write(nil)
+	return errors.Is(err, net.ErrClosed)
+}
+
+// The stored addresses and keys become outdated, so a replica uses them only until its disk works.
+func TestStoredPeersAreCalledOnlyUntilTheDiskWorks(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3, overlayFlag)
+		sick, dials := follower(c), &dialRecorder{}
+		w.create(sick, "jobs/work")
+		w.agree(c)
+		sick.AlterHost = func(h *host.Host) { dials.Network, h.Network = h.Network, dials }
+		w.restartOnBadDisk(fullDisk, sick)
+		time.Sleep(3 * time.Second)
+		stored := dials.openConns()
+		if len(stored) != 2 {
+			w.Errorf("%d connections are open during the wait, want one to each peer", len(stored))
+		}
+
+		sick.Disk.Repair()
+		w.awaitLine(sick, "the disk works again")
+		time.Sleep(3 * time.Second)
+		for _, conn := range slices.DeleteFunc(stored, isClosed) {
+			w.Errorf("the connection to the stored peer at %s is still open", conn.RemoteAddr())
+		}
+
+		// At the next fault, the running replica asks its peers itself.
+		w.awaitReady(sick)
+		fullDisk.inject(sick)
+		w.create(c.Without(sick)[0], "jobs/new")
+		w.awaitUnready(sick, fullDisk)
+		w.checkChannels(sick, "new", "work")
 	})
 }
