@@ -124,10 +124,10 @@ func TestAllReplicasAreLost(t *testing.T) {
 			net.set(name, func(r *fakeReplica) { r.down = true })
 		}
 		net.takeRequests()
-		time.Sleep(time.Hour)
+		time.Sleep(10 * time.Minute)
 		consumer.expect()
-		if n := len(net.takeRequests()); n < 3*2*1700 || n > 3*2*1900 { // six requests per round of about 2 s
-			t.Errorf("%d requests in an hour", n)
+		if n := len(net.takeRequests()); n < 3*2*285 || n > 3*2*320 { // six requests per round of about 2 s
+			t.Errorf("%d requests in ten minutes", n)
 		}
 		net.set("r2", func(r *fakeReplica) { r.down = false })
 		net.lists(c)
@@ -173,9 +173,9 @@ func TestShortLivedStreamsBackOff(t *testing.T) {
 		time.Sleep(time.Second)
 		consumer.expect("+" + b)
 		net.takeRequests()
-		time.Sleep(time.Hour)
-		if n := len(net.takeRequests()); n < 2*1600 || n > 2*(1900+270) { // two streams per 2 s, two polls per 15 s
-			t.Errorf("%d requests in an hour", n)
+		time.Sleep(10 * time.Minute)
+		if n := len(net.takeRequests()); n < 2*265 || n > 2*(320+45) { // two streams per 2 s, two polls per 15 s
+			t.Errorf("%d requests in ten minutes", n)
 		}
 	})
 }

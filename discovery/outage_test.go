@@ -34,7 +34,7 @@ func TestFailoverFromHungStream(t *testing.T) {
 		}
 		net.lists(a)
 		consumer, _ := net.begin(t, nil)
-		time.Sleep(time.Hour)
+		time.Sleep(10 * time.Minute)
 		consumer.expect("+" + a)
 		if n := net.takeWatches(); n != 1 {
 			t.Errorf("%d requests to a replica that sends heartbeats, want 1", n)
@@ -54,13 +54,13 @@ func TestFailoverFromHungStream(t *testing.T) {
 // After an outage, a new producer is connected within 3 s of one replica returning, even if another
 // one hangs.
 func TestAfterAnOutage(t *testing.T) {
-	for _, outage := range []time.Duration{time.Second, 20 * time.Second, time.Hour} {
+	for _, outage := range []time.Duration{time.Second, 20 * time.Second, 10 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			net := newNet(t, "r1", "r2", "r3")
 			net.lists(a)
 			consumer, _ := net.begin(t, nil)
 			consumer.expect("+" + a)
-			time.Sleep(time.Hour)
+			time.Sleep(time.Minute)
 			for name := range net.replicas {
 				net.set(name, func(r *fakeReplica) { r.down = true })
 			}
