@@ -76,7 +76,7 @@ func (c *fakeConsumer) ConnectToNSQD(address string) error {
 	case c.refuses[address]:
 		return fmt.Errorf("dial: %w", errRefused)
 	case c.connected[address]:
-		return errAlready
+		return fmt.Errorf("connect: %w", errAlready)
 	}
 	c.connected[address] = true
 	c.calls = append(c.calls, "+"+address)
@@ -149,6 +149,7 @@ type fakeReplica struct {
 	status    int    // forced status for every response, or 0
 	producers []string
 	streams   map[*io.PipeWriter]bool
+	delay     time.Duration // time until each response
 	// fallback, if set, responds while the replica is down, as a proxy would.
 	fallback http.RoundTripper
 }
@@ -173,6 +174,67 @@ type roundTripFunc func(*http.Request) (*http.Response, error)
 
 func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
+// audited is a transport that records what its requests leave behind, which a program would
+// accumulate for as long as it runs.
+type audited struct {
+	next http.RoundTripper
+	mu   sync.Mutex
+	// unclosed holds the requests whose response is still open.
+	unclosed map[*http.Request]bool
+	// finished holds the contexts of the other requests, unless a deadline will release them.
+	finished []context.Context
+}
+
+func audit(next http.RoundTripper) *audited {
+	return &audited{next: next, unclosed: map[*http.Request]bool{}}
+}
+
+func (a *audited) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := a.next.RoundTrip(r)
+	if err != nil {
+		a.finish(r)
+		return nil, err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unclosed[r] = true
+	body := resp.Body
+	resp.Body = closer{body, func() {
+		_ = body.Close()
+		a.finish(r)
+	}}
+	return resp, nil
+}
+
+func (a *audited) finish(r *http.Request) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.unclosed, r)
+	if _, expires := r.Context().Deadline(); !expires && r.Context().Err() == nil {
+		a.finished = append(a.finished, r.Context())
+	}
+}
+
+// expectCanceled must be called while Run is running, because its end cancels every request.
+func (a *audited) expectCanceled(t *testing.T) {
+	synctest.Wait()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if slices.ContainsFunc(a.finished, func(ctx context.Context) bool { return ctx.Err() == nil }) {
+		t.Error("the context of a finished request was not canceled")
+	}
+}
+
+// expectClosed must be called once Run's context is canceled.
+func (a *audited) expectClosed(t *testing.T) {
+	synctest.Wait()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for r := range a.unclosed {
+		t.Fatalf("the response to %s was not closed", r.URL)
+	}
+}
+
 // newNet returns a network of replicas with these names.
 func newNet(t *testing.T, names ...string) *fakeNet {
 	n := &fakeNet{t: t, replicas: map[string]*fakeReplica{}}
@@ -185,18 +247,23 @@ func newNet(t *testing.T, names ...string) *fakeNet {
 func (n *fakeNet) RoundTrip(r *http.Request) (*http.Response, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.replicas[r.URL.Hostname()].hangs {
+	replica := n.replicas[r.URL.Hostname()]
+	if replica.hangs {
 		n.mu.Unlock()
 		<-r.Context().Done()
 		n.mu.Lock()
 		return nil, r.Context().Err()
+	}
+	if delay := replica.delay; delay > 0 {
+		n.mu.Unlock()
+		sleep(r.Context(), delay)
+		n.mu.Lock()
 	}
 	n.requests = append(n.requests, r.URL.Host+r.URL.Path)
 	n.header = r.Header.Clone()
 	if got, _, _ := strings.Cut(r.URL.RawQuery, "&"); got != "topic=t%23ephemeral" {
 		n.t.Errorf("query %q", got)
 	}
-	replica := n.replicas[r.URL.Hostname()]
 	switch {
 	case replica.down && replica.fallback != nil:
 		return replica.fallback.RoundTrip(r)
@@ -410,6 +477,10 @@ func (n *fakeNet) begin(t *testing.T, change func(*Config)) (c *fakeConsumer, st
 	if change != nil {
 		change(&cfg)
 	}
+	requests := audit(cfg.Client.Transport)
+	if _, canRedial := cfg.Client.Transport.(*http.Transport); !canRedial {
+		cfg.Client.Transport = requests
+	}
 	d, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -419,7 +490,11 @@ func (n *fakeNet) begin(t *testing.T, change func(*Config)) (c *fakeConsumer, st
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx, c) }()
 	stop = sync.OnceValue(func() error { cancel(); return <-ended })
-	t.Cleanup(func() { _ = stop() })
+	t.Cleanup(func() {
+		requests.expectCanceled(t)
+		_ = stop()
+		requests.expectClosed(t)
+	})
 	synctest.Wait()
 	return c, stop
 }
