@@ -249,7 +249,6 @@ func (c *connector) connected(o outcome, now time.Time) {
 		}
 		p.failed = false
 		p.delay = 0
-		p.next = time.Time{}
 		return
 	}
 	if !p.failed {
