@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +50,49 @@ func TestConnectsInRandomOrder(t *testing.T) {
 	}
 	if len(first) != 3 {
 		t.Errorf("100 consumers began with only %v", first)
+	}
+}
+
+// Consumers that start together must not all follow one replica, or poll at the same time.
+func TestConsumersSpreadTheirRequests(t *testing.T) {
+	firstAsked := make(map[string]bool)
+	for range 100 {
+		d, err := New(Config{Topic: "t", Addresses: threeNames})
+		if err != nil {
+			t.Fatal(err)
+		}
+		firstAsked[newSource(d, nil).order[0].base] = true
+	}
+	if len(firstAsked) != 3 {
+		t.Errorf("100 consumers began with only %v", firstAsked)
+	}
+	for _, stock := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			net := newNet(t, "r1")
+			net.set("r1", func(r *fakeReplica) { r.stock = stock })
+			var lastPoll atomic.Int64
+			net.begin(t, func(cfg *Config) {
+				cfg.Client.Transport = roundTripFunc(func(r *http.Request) (*http.Response, error) {
+					lastPoll.Store(time.Now().UnixNano())
+					return net.RoundTrip(r)
+				})
+			})
+			time.Sleep(time.Minute)
+			if time.Duration(lastPoll.Load())%firstDelay == 0 {
+				t.Errorf("nsqlookupd: %t; the polls have no jitter", stock)
+			}
+		})
+	}
+}
+
+// While every slot is taken, listings keep arriving.
+func TestQueueHoldsEachProducerOnce(t *testing.T) {
+	connector := newConnector(nil, nil)
+	for range 2 {
+		connector.update(listing{producers: []string{a, a}}, time.Now())
+	}
+	if len(connector.queue) != 1 {
+		t.Errorf("the queue is %v", connector.queue)
 	}
 }
 
@@ -180,6 +223,69 @@ func TestShortLivedStreamsBackOff(t *testing.T) {
 	})
 }
 
+func TestLastingStreamEndsTheBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2")
+		net.set("r2", func(r *fakeReplica) { r.down = true })
+		net.begin(t, nil)
+		// A failed replica is retried after 250 ms, and after 2 s once it has failed often.
+		const s, ms = time.Second, time.Millisecond
+		for _, round := range []struct {
+			outage   time.Duration
+			returns  string
+			recovery time.Duration
+		}{
+			{10 * s, "r1", 2200 * ms},
+			{0, "r1", reconnectSpread},
+			{10 * s, "r1", 2200 * ms},
+			{100 * ms, "r1", 225 * ms},
+			{10 * s, "r1", 2200 * ms},
+			{100 * ms, "r2", 225 * ms},
+		} {
+			time.Sleep(minStreamLife)
+			net.set("r1", func(r *fakeReplica) { r.down = true })
+			time.Sleep(round.outage)
+			net.set(round.returns, func(r *fakeReplica) { r.down = false })
+			time.Sleep(round.recovery)
+			if net.followed() == "" {
+				t.Fatalf("%s is not followed %v after an outage of %v", round.returns, round.recovery, round.outage)
+			}
+		}
+	})
+}
+
+// Each event is logged once, and so is each series of errors.
+func TestLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, output := logged()
+		net := newNet(t, "r1")
+		_, stop := net.begin(t, func(cfg *Config) { cfg.Logger = log })
+		for range 2 {
+			net.lists(a)
+			time.Sleep(2 * refreshInterval)
+			net.set("r1", func(r *fakeReplica) { r.mute, r.status = true, http.StatusBadGateway })
+			time.Sleep(time.Minute)
+			net.set("r1", func(r *fakeReplica) { r.mute, r.status, r.producers = false, 0, nil })
+			time.Sleep(time.Minute)
+		}
+		_ = stop()
+		for text, want := range map[string]int{
+			`INFO msg="following a replica" topic=t#ephemeral replica=http://r1:4161`: 3,
+			`INFO msg="connected to nsqd"`:                                            2,
+			`WARN msg="lost the connection to a replica`:                              2,
+			`error="stream timed out"`:                                                2,
+			`WARN msg="cannot look up producers"`:                                     2,
+			`error="server returned Bad Gateway: \"sorry\"`:                           2,
+			`INFO msg="disconnected from nsqd`:                                        2,
+			"\n":                                                                      11,
+		} {
+			if n := strings.Count(output(), text); n != want {
+				t.Errorf("%q appears %d times, want %d:\n%s", text, n, want, output())
+			}
+		}
+	})
+}
+
 func TestRejectedReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2")
@@ -210,6 +316,9 @@ func TestStockLookupds(t *testing.T) {
 			[]string{"l1:4161/lookup", "l1:4161/watch", "l2:4161/lookup", "l2:4161/watch"}; !slices.Equal(got, want) {
 			t.Errorf("requests %v", got)
 		}
+		if net.header.Get("Accept") != "application/vnd.nsq; version=1.0" || net.header["Authorization"] != nil {
+			t.Errorf("a poll without a token has the headers %v", net.header)
+		}
 		net.set("l1", func(r *fakeReplica) { r.producers = []string{a, c} })
 		net.set("l2", func(r *fakeReplica) { r.producers = nil })
 		time.Sleep(17 * time.Second)
@@ -235,15 +344,35 @@ func TestStockLookupds(t *testing.T) {
 	})
 }
 
+// A server's last response counts until its next one, even if that takes longer than Linger.
+func TestRarePollsKeepConnections(t *testing.T) {
+	for _, hasStream := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			net := newNet(t, "r1", "r2", "r3")
+			net.set("r1", func(r *fakeReplica) { r.stock = !hasStream })
+			for name, producer := range map[string]string{"r2": a, "r3": b} {
+				net.set(name, func(r *fakeReplica) {
+					r.stock, r.overlay, r.producers = true, hasStream, []string{producer}
+				})
+			}
+			consumer, _ := net.begin(t, func(cfg *Config) { cfg.PollInterval = 3 * time.Minute })
+			time.Sleep(15 * time.Minute)
+			consumer.expect("+"+a, "+"+b)
+		})
+	}
+}
+
 func TestLostConnectionIsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
 		net.lists(a)
 		consumer, _ := net.begin(t, nil)
 		consumer.expect("+" + a)
-		consumer.set(func() { delete(consumer.connected, a) })
-		time.Sleep(10 * time.Second)
-		consumer.expect("+" + a)
+		for range 2 {
+			consumer.set(func() { delete(consumer.connected, a) })
+			time.Sleep(10 * time.Second)
+			consumer.expect("+" + a)
+		}
 	})
 }
 
@@ -314,11 +443,7 @@ func TestConnectionsThatHang(t *testing.T) {
 func TestManyProducers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1")
-		var all, want []string
-		for i := range 1000 {
-			all = append(all, fmt.Sprintf("n%d:4150", i))
-			want = append(want, "+"+all[i])
-		}
+		all, want := numbered(1000)
 		net.lists(a)
 		consumer, _ := net.begin(t, nil)
 		hang := make(chan struct{})
@@ -366,6 +491,10 @@ func TestConfig(t *testing.T) {
 			Addresses: []string{"r1:4161", "http://r1:4161/", "https://r2/lookupd/", "[::1]:4161"},
 		}, nil},
 		{Config{}, []string{"no address", "no topic"}},
+		{Config{Silence: -1}, []string{"negative"}},
+		{Config{PollInterval: -1}, []string{"negative"}},
+		{Config{Addresses: []string{"http://r1/#x"}}, []string{"is invalid"}},
+		{Config{TLS: Files{Cert: "/none", Key: "/none"}}, []string{"read the certificate"}},
 		{Config{Topic: "t", Addresses: []string{"", "ftp://r1", "http://r1/?x=y", "http://r1:x"}, Linger: -1},
 			[]string{`"http://" is invalid`, `"ftp://r1" is invalid`, `"http://r1/?x=y" is invalid`,
 				"invalid port", "negative"}},
@@ -403,6 +532,7 @@ func TestDefaultPort(t *testing.T) {
 		"lookup1":         "http://lookup1:4161",
 		"lookup1/prefix/": "http://lookup1:4161/prefix",
 		"lookup1:80":      "http://lookup1:80",
+		"192.0.2.1":       "http://192.0.2.1:4161",
 		"[::1]":           "http://[::1]:4161",
 		"fd00::1":         "http://[fd00::1]:4161",
 		"http://lookup1":  "http://lookup1",
