@@ -82,12 +82,15 @@ func TestStaleResponseKeepsConnections(t *testing.T) {
 		consumer, _ := net.begin(t, nil)
 		consumer.expect("+"+a, "+"+b)
 		net.set("r1", func(r *fakeReplica) { r.down = true })
-		net.set("r1", func(r *fakeReplica) {
-			r.down, r.stock, r.contact, r.producers = false, true, "60000", []string{a}
-		})
-		time.Sleep(time.Hour)
-		consumer.expect()
-		net.set("r1", func(r *fakeReplica) { r.contact = "100" })
+		// A replica that has never heard from a leader sends -1.
+		for _, contact := range []string{"60000", "2001", "-1", "never"} {
+			net.set("r1", func(r *fakeReplica) {
+				r.down, r.stock, r.contact, r.producers = false, true, contact, []string{a}
+			})
+			time.Sleep(2 * time.Minute)
+			consumer.expect()
+		}
+		net.set("r1", func(r *fakeReplica) { r.contact = "2000" })
 		time.Sleep(2 * time.Minute)
 		consumer.expect("-" + b)
 	})
@@ -141,6 +144,7 @@ func TestTopicsConfirmAnIntercepted404(t *testing.T) {
 		{200, `{"topics":null}`, ""}:                               false,
 		{200, `{"status":"maintenance"}`, ""}:                      false,
 		{503, `{"topics":[]}`, ""}:                                 false,
+		{}:                                                         false, // The request fails.
 	} {
 		t.Run(fmt.Sprint(topics), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -149,10 +153,13 @@ func TestTopicsConfirmAnIntercepted404(t *testing.T) {
 				consumer, _ := net.begin(t, nil)
 				consumer.expect("+" + a)
 				proxy := roundTripFunc(func(r *http.Request) (*http.Response, error) {
-					if r.URL.Path == "/topics" {
-						return topics.RoundTrip(r)
+					switch {
+					case r.URL.Path != "/topics":
+						return fixedResponse{status: http.StatusNotFound, body: "Not found"}.RoundTrip(r)
+					case topics.status == 0:
+						return nil, errRefused
 					}
-					return fixedResponse{status: http.StatusNotFound, body: "Not found"}.RoundTrip(r)
+					return topics.RoundTrip(r)
 				})
 				net.set("r1", func(r *fakeReplica) { r.down, r.fallback = true, proxy })
 				time.Sleep(2 * time.Minute)
@@ -207,6 +214,71 @@ func TestPollsBesideAStreamDoNotFetchTopics(t *testing.T) {
 		}
 		if output() != before {
 			t.Errorf("the log is:\n%s", output())
+		}
+	})
+}
+
+// The first poll after a lost stream can take 10 s to fail, and that time does not count either.
+func TestLingerPausesWhenAStreamIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1")
+		net.lists(a, b)
+		consumer, _ := net.begin(t, nil)
+		consumer.expect("+"+a, "+"+b)
+		net.lists(a)
+		for range 2 {
+			time.Sleep(22 * time.Second)
+			net.set("r1", func(r *fakeReplica) { r.down, r.hangs = true, true })
+			time.Sleep(time.Second)
+			net.set("r1", func(r *fakeReplica) { r.down = false })
+			time.Sleep(6 * time.Second)
+			net.set("r1", func(r *fakeReplica) { r.hangs = false })
+			for net.followed() == "" {
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		consumer.expect()
+		time.Sleep(time.Second)
+		consumer.expect("-" + b)
+	})
+}
+
+// r1 may still list b. What it said before its stream opened is no evidence.
+func TestLingerWaitsForEveryServerAfterALostStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2")
+		net.set("r1", func(r *fakeReplica) { r.stock = true })
+		net.set("r2", func(r *fakeReplica) { r.stock = true })
+		consumer, _ := net.begin(t, nil)
+		net.set("r1", func(r *fakeReplica) { r.stock = false })
+		time.Sleep(time.Second)
+		net.lists(a, b)
+		net.lists(a)
+		time.Sleep(44 * time.Second)
+		net.set("r1", func(r *fakeReplica) { r.down, r.hangs = true, true })
+		time.Sleep(time.Minute)
+		consumer.expect("+"+a, "+"+b)
+	})
+}
+
+// Both streams open while the source waits for the connector to take r3's failed poll.
+func TestOnlyTheFirstStreamStaysOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2", "r3")
+		net.set("r1", func(r *fakeReplica) { r.delay = 2 * time.Second })
+		net.set("r2", func(r *fakeReplica) { r.delay = 2 * time.Second })
+		net.set("r3", func(r *fakeReplica) { r.delay, r.down = 500*time.Millisecond, true })
+		d, err := New(Config{Topic: "t#ephemeral", Addresses: threeNames, Client: &http.Client{Transport: net}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		listings := make(chan listing)
+		go newSource(d, listings).run(t.Context())
+		time.Sleep(3 * time.Second)
+		go newConnector(d, newFakeConsumer(t)).run(t.Context(), listings)
+		time.Sleep(time.Second)
+		if net.followed() == "" { // It also checks that there is only one stream.
+			t.Error("no replica is followed")
 		}
 	})
 }
