@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -76,6 +77,16 @@ func TestEventsThatAreTooLong(t *testing.T) {
 		if _, err := readAll(strings.NewReader(line)); !errors.Is(err, want) {
 			t.Errorf("%d bytes: %v, want %v", len(line), err, want)
 		}
+	}
+}
+
+func TestResponsesThatAreTooLong(t *testing.T) {
+	e := &endless{}
+	if _, err := readResponse(&http.Response{Body: io.NopCloser(e)}); !errors.Is(err, errTooLong) {
+		t.Error(err)
+	}
+	if e.read != maxResponse+1 {
+		t.Errorf("%d bytes were read", e.read)
 	}
 }
 
