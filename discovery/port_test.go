@@ -29,13 +29,17 @@ type fakeHost struct {
 	ports map[string]string
 	// used lists the ports that got a request other than /ping.
 	used []string
+	// pinged lists the ports of the requests for /ping.
+	pinged []string
 }
 
 func (h *fakeHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	h.mu.Lock()
 	behavior := h.ports[r.URL.Port()]
 	isPing := r.URL.Path == "/ping"
-	if !isPing {
+	if isPing {
+		h.pinged = append(h.pinged, r.URL.Port())
+	} else {
 		h.used = slices.Compact(append(h.used, r.URL.Port()))
 	}
 	h.mu.Unlock()
@@ -69,12 +73,19 @@ func (h *fakeHost) configure(cfg *Config) {
 	cfg.Client = &http.Client{Transport: h}
 }
 
-func (h *fakeHost) expectUsed(t *testing.T, port string) {
-	t.Helper()
+func (h *fakeHost) setPorts(direct, web string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !slices.Equal(h.used, []string{port}) {
-		t.Errorf("%v: requests went to the ports %q, want %q", h.ports, h.used, port)
+	h.ports = map[string]string{"4161": direct, "": web}
+}
+
+func (h *fakeHost) expectUsed(t *testing.T, ports ...string) {
+	t.Helper()
+	synctest.Wait()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !slices.Equal(h.used, ports) {
+		t.Errorf("%v: requests went to the ports %q, want %q", h.ports, h.used, ports)
 	}
 }
 
@@ -117,12 +128,42 @@ func TestReplicaThatWasFoundKeepsItsPort(t *testing.T) {
 		host.net.lists(a)
 		consumer, _ := host.net.begin(t, host.configure)
 		consumer.expect("+" + a)
-		host.mu.Lock()
-		host.ports["4161"] = refuses
-		host.mu.Unlock()
+		host.setPorts(refuses, otherPages)
 		host.net.set("r1", func(r *fakeReplica) { r.down = true })
 		time.Sleep(5 * time.Minute)
 		consumer.expect()
 		host.expectUsed(t, "4161")
+		if !slices.Equal(host.pinged, []string{"4161"}) {
+			t.Errorf("the ports %q were pinged", host.pinged)
+		}
+	})
+}
+
+// The stream stays on the web port, so it is the polls that choose again.
+func TestWebPortIsUsedOnlyWhileItIsTheOnlyOne(t *testing.T) {
+	for _, later := range []struct{ direct, web string }{{serves, serves}, {refuses, refuses}} {
+		synctest.Test(t, func(t *testing.T) {
+			host := &fakeHost{net: newNet(t, "r1")}
+			host.setPorts(refuses, serves)
+			host.net.lists(a)
+			consumer, _ := host.net.begin(t, host.configure)
+			consumer.expect("+" + a) // A port that refuses loses its head start.
+			host.setPorts(later.direct, later.web)
+			time.Sleep(nextPoll)
+			host.expectUsed(t, "", "4161")
+		})
+	}
+}
+
+func TestPortsThatDropPacketsAreTriedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := &fakeHost{net: newNet(t, "r1")}
+		host.setPorts(drops, drops)
+		host.net.lists(a)
+		consumer, _ := host.net.begin(t, host.configure)
+		time.Sleep(time.Second)
+		host.setPorts(serves, drops)
+		time.Sleep(requestTimeout)
+		consumer.expect("+" + a)
 	})
 }
