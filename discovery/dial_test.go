@@ -73,7 +73,7 @@ func TestSlowResolution(t *testing.T) {
 	for _, files := range []Files{{}, {CA: ca}} {
 		synctest.Test(t, func(t *testing.T) {
 			useNameServer(10 * time.Second)
-			defer time.Sleep(time.Minute) // The abandoned resolution must end.
+			defer time.Sleep(time.Hour) // The abandoned resolutions must end.
 			transport := files.newClient().Transport.(*http.Transport)
 			connect := transport.DialContext
 			if files.CA != "" {
@@ -84,6 +84,13 @@ func TestSlowResolution(t *testing.T) {
 				t.Fatalf("%+v: %v", files, err)
 			}
 			conn.Close()
+
+			// Nothing else limits a dial, because it outlives its request.
+			useNameServer(2 * slowDialTimeout)
+			if conn, err := connect(t.Context(), "tcp", "example.com:"+port); err == nil {
+				conn.Close()
+				t.Errorf("%+v: the dial has no timeout", files)
+			}
 		})
 	}
 }

@@ -1,7 +1,10 @@
 package discovery
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -41,5 +44,52 @@ func TestCAFileWithACRL(t *testing.T) {
 	}
 	if strings.Count(output(), "revocation is not checked") != 1 {
 		t.Errorf("log: %s", output())
+	}
+}
+
+// The server accepts any client certificate, so the client can present the server's own.
+func TestFilesAreRereadForEachConnection(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	server.Config.SetKeepAlivesEnabled(false)
+	server.StartTLS()
+	defer server.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	write := func(name, kind string, content []byte) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: content}), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	cert := write("cert.pem", "CERTIFICATE", server.Certificate().Raw)
+	files := Files{CA: cert, Cert: cert, Key: write("key.pem", "PRIVATE KEY", key)}
+	d, err := New(Config{Topic: "t", Addresses: []string{server.URL}, TLS: files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := newSource(d, nil).client
+	for _, content := range [][]byte{key, nil, key} {
+		write("key.pem", "PRIVATE KEY", content)
+		resp, err := client.Get(server.URL)
+		if err == nil {
+			resp.Body.Close()
+		}
+		if (err == nil) != (content != nil) || (err != nil && !strings.Contains(err.Error(), "read the certificate")) {
+			t.Errorf("with a key of %d bytes: %v", len(content), err)
+		}
+	}
+}
+
+// A proxied request would bypass the files.
+func TestProxyIsUsedOnlyWithoutFiles(t *testing.T) {
+	for files, want := range map[Files]bool{{}: true, {CA: "ca.pem"}: false} {
+		if usesProxy := files.newClient().Transport.(*http.Transport).Proxy != nil; usesProxy != want {
+			t.Errorf("%+v: the proxy is used: %t", files, usesProxy)
+		}
 	}
 }
