@@ -228,6 +228,76 @@ func TestNsqdFollowsTheNames(t *testing.T) {
 	})
 }
 
+// When the servers behind a moved name fail, the next poll looks for their successors.
+func TestNamesMoveTwice(t *testing.T) {
+	for _, isDNSDown := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			second := startSite(t, "second", b)
+			consumer, dns := consumeFrom(t, startSite(t, "first", a), threeNames[0])
+			if n := dns.dials.Load(); n != 2 {
+				t.Errorf("%d connections at the start, want one for the stream and one for polls", n)
+			}
+			dns.target.Store(second)
+			for began := time.Now(); consumer.attemptsAt(b) == 0 && time.Since(began) < 90*time.Second; {
+				time.Sleep(time.Second)
+			}
+			consumer.expect("+"+a, "+"+b)
+			second.set(func() { second.lookupStatus = http.StatusBadGateway })
+			if dns.target.Store(nil); !isDNSDown {
+				dns.target.Store(startSite(t, "third", c))
+			}
+			if time.Sleep(2 * nextPoll); !isDNSDown {
+				consumer.expect("+" + c)
+			}
+			if n := len(second.open(http.StateIdle)); n > 0 {
+				t.Errorf("%d connections are left open", n)
+			}
+		})
+	}
+}
+
+// There is no stream. The polled servers change, and then the names lead to their former cluster.
+func TestRedialComparesWithTheLastSuccessfulPoll(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*site)
+		want   []string
+	}{
+		"they become nsqlookupds": {func(s *site) { s.cluster = "" }, []string{"+" + a, "+" + b}},
+		"they fail":               {func(s *site) { s.lookupStatus = http.StatusBadGateway }, []string{"+" + a}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				polled := startSite(t, "own", a)
+				polled.watchStatus = http.StatusServiceUnavailable
+				consumer, dns := consumeFrom(t, polled, threeNames[0])
+				polled.set(func() { tt.change(polled) })
+				dns.target.Store(startSite(t, "own", b))
+				time.Sleep(time.Minute)
+				consumer.expect(tt.want...)
+			})
+		})
+	}
+}
+
+func TestWhichRedialsHaveReachedOtherServers(t *testing.T) {
+	of := func(cluster string, producers ...string) listing {
+		return listing{cluster: cluster, producers: producers}
+	}
+	for name, tt := range map[string]struct {
+		redialed, polled listing
+		want             bool
+	}{
+		"another cluster without the topic": {of("new"), of("old", a), true},
+		"the same cluster with more nsqds":  {of("own", a, b), of("own", a), false},
+		"nsqlookupds with more nsqds":       {of("", a, b), of("", a), true},
+		"nsqlookupds with fewer nsqds":      {of("", a), of("", a, b), false},
+	} {
+		if got := isFromOtherServers(tt.redialed, tt.polled, withoutStream); got != tt.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
 // The nsqd is in both clusters, and the new one has missed the deletion of its topic.
 func TestOutdatedMovedServerDoesNotRecreateATopic(t *testing.T) {
 	for _, header := range []string{"X-Raftlookup-Last-Contact: 60000", "X-Raftlookup-Overlay: true"} {
