@@ -1,7 +1,9 @@
 package discovery
 
 import (
+	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -37,6 +39,8 @@ func TestNsqdOfAnOlderOverlayIsALastResort(t *testing.T) {
 		"older than the last list":       {[]view{drained}, older, older, true},
 		"older than another overlay":     {nil, drained, older, true},
 		"older than a recovered replica": {nil, view{"own", "10", "b", true}, older, true},
+		"beside another cluster":         {[]view{drained}, view{"other", "99", "b", false}, older, true},
+		"offered by another cluster":     {[]view{drained}, view{"other", "1", "a", false}, older, false},
 		"as new as the last list":        {[]view{drained}, older, view{"own", "10", "a b", false}, false},
 		"after an undrain":               {[]view{drained, {"own", "11", "a b", false}}, older, older, false},
 		"of another cluster":             {[]view{{"other", "10", "b", false}}, older, older, false},
@@ -94,4 +98,133 @@ func TestNsqdOfAnOlderFreshListIsALastResort(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The drain arrives a second after the previous list, and the quorum is lost a second later.
+func TestRecentDrainMakesAnOverlayOlder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		list := runPublishers(t, func(r *http.Request) (*http.Response, error) {
+			switch since := time.Since(began); {
+			case r.URL.Query().Has("wait"):
+				return nil, errRefused
+			case since == time.Second:
+				return view{"own", "10", "b", false}.respond(r, false)
+			default:
+				return view{"own", "9", "a b", false}.respond(r, since > 0)
+			}
+		})
+		time.Sleep(3 * time.Second)
+		if one, next := list.Addresses(), list.Addresses(); sorted(list) != "a b" || one[1] != a || next[1] != a {
+			t.Errorf("the orders are %v and %v", one, next)
+		}
+	})
+}
+
+// An nsqd has the topic if any list says so, and may be drained only if all of them do.
+func TestUnion(t *testing.T) {
+	good, bad := nsqd{Host: "a", HasTopic: true}, nsqd{Host: "a", mayBeDrained: true}
+	for _, tt := range []struct{ first, second, want nsqd }{{good, bad, good}, {bad, good, good}, {bad, bad, bad}} {
+		other := nsqd{Host: "b"}
+		got := union([]nsqdList{{nsqds: []nsqd{other, tt.first}}, {nsqds: []nsqd{tt.second}}})
+		if !slices.Equal(got, []nsqd{other, tt.want}) {
+			t.Errorf("%+v: the union is %+v", tt, got)
+		}
+	}
+}
+
+// partition is a cluster in which one replica is healthy, while the others serve an overlay.
+type partition struct {
+	healthy string
+	// offered and registered are the healthy replica's /publishers and /nodes. If one is empty, that
+	// request fails.
+	offered, registered string
+	overlay             string
+}
+
+// runPartitioned runs a Publishers whose long polls return at once, so that it has a new list every second.
+func runPartitioned(t *testing.T, hasTopic bool, state *atomic.Pointer[partition]) *Publishers {
+	return runPublishers(t, func(r *http.Request) (*http.Response, error) {
+		now := state.Load()
+		key, nsqds := "publishers", now.offered
+		if r.URL.Path == "/nodes" {
+			key, nsqds = "producers", now.registered
+			if r.URL.Hostname() != now.healthy || r.URL.Query().Get("max_stale") != "5s" {
+				t.Errorf("%s is no request for the followed replica's fresh nodes", r.URL)
+			}
+		}
+		switch {
+		case r.URL.Hostname() != now.healthy:
+			return overlayOf(r, strings.Fields(now.overlay)...)
+		case nsqds == "":
+			return fixedResponse{status: http.StatusServiceUnavailable}.RoundTrip(r)
+		}
+		var list []nsqd
+		for host := range strings.FieldsSeq(nsqds) {
+			list = append(list, nsqd{Host: host, Port: 4150, HasTopic: hasTopic})
+		}
+		body, _ := json.Marshal(map[string][]nsqd{key: list})
+		return fixedResponse{status: http.StatusOK, body: string(body)}.RoundTrip(r)
+	})
+}
+
+// The overlay has missed the drain of b, and knows c before the cluster does.
+func TestUncommittedNsqds(t *testing.T) {
+	steps := []struct {
+		name string
+		partition
+		want string
+	}{
+		{"c appears", partition{"r1", "a", "a b", "a b c"}, "a c"},
+		{"/nodes fails", partition{"r1", "a", "", "a b c"}, "a"},
+		{"/nodes works again", partition{"r1", "a", "a b", "a b c"}, "a c"},
+		{"c stays", partition{"r1", "a", "a b", "a b c"}, "a c"},
+		{"c is committed", partition{"r1", "a c", "a b c", "a b c"}, "a c"},
+		{"c is committed just after /nodes", partition{"r1", "a c", "a b", "a b c"}, "a c"},
+		{"c is drained", partition{"r1", "a", "a b c", "a b c"}, "a"},
+		{"d appears", partition{"r1", "a", "a b c", "d"}, "a d"},
+		{"d leaves", partition{"r1", "a", "a b c", ""}, "a"},
+		{"d returns after a failover", partition{"r2", "a", "a b c", "d"}, "a d"},
+		{"the quorum is lost", partition{overlay: "a d"}, "a d"},
+		{"all nsqds leave", partition{}, ""},
+	}
+	for _, hasTopic := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var state atomic.Pointer[partition]
+			state.Store(&steps[0].partition)
+			list := runPartitioned(t, hasTopic, &state)
+			previous := "a"
+			time.Sleep(publishersPause - time.Nanosecond) // Look just before each list, which could hide a fault.
+			for _, step := range steps {
+				state.Store(&step.partition)
+				for left := nextPoll; left > 0; left -= publishersPause {
+					time.Sleep(publishersPause)
+					synctest.Wait()
+					if got := sorted(list); got != step.want && (got != previous || left <= publishersPause) {
+						t.Fatalf("%s: the list is %q, want %q", step.name, got, step.want)
+					}
+				}
+				previous = step.want
+			}
+		})
+	}
+}
+
+// The followed replica's lists lack both nsqds, which does not mean that they have left.
+func TestUncommittedNsqdKeepsItsFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var state atomic.Pointer[partition]
+		state.Store(&partition{"r1", "a", "a", "b c"})
+		list := runPartitioned(t, true, &state)
+		synctest.Wait()
+		for range 10 {
+			list.Failed(b)
+		}
+		time.Sleep(2 * nextPoll)
+		for range 2 { // The order rotates.
+			if got := list.Addresses(); !slices.Equal(got, []string{a, c, b}) {
+				t.Errorf("the order is %v", got)
+			}
+		}
+	})
 }
