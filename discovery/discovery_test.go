@@ -262,7 +262,7 @@ func TestLog(t *testing.T) {
 		_, stop := net.begin(t, func(cfg *Config) { cfg.Logger = log })
 		for range 2 {
 			net.lists(a)
-			time.Sleep(2 * refreshInterval)
+			time.Sleep(4 * refreshInterval)
 			net.set("r1", func(r *fakeReplica) { r.mute, r.status = true, http.StatusBadGateway })
 			time.Sleep(time.Minute)
 			net.set("r1", func(r *fakeReplica) { r.mute, r.status, r.producers = false, 0, nil })
