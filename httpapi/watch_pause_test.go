@@ -76,11 +76,11 @@ func TestOrdinaryTopicCausesNoPause(t *testing.T) {
 	})
 }
 
-// watchLargeTopic returns a stream of the topics "large" and "small" that has just begun to pause.
+// watchLargeTopic returns a stream of the topics "large" and "other" that has just begun to pause.
 func watchLargeTopic(t *testing.T, s *running, f *fakeReplica, query string) *watchClient {
 	t.Helper()
 	addChannels(t, f, "large", 250)
-	f.apply(t, fsm.CreateTopic("small"))
+	f.apply(t, fsm.CreateTopic("other"))
 	c := openWatch(t, s, query, "")
 	for _, kind := range []string{"topic", "topic", "ready"} {
 		c.expectAfter(0, kind)
@@ -103,7 +103,7 @@ func TestStreamPausesAfterALargeTopic(t *testing.T) {
 			}
 
 			// The pause holds a small topic back too, but does not follow it.
-			f.apply(t, fsm.CreateChannel("small", fmt.Sprint("first", round)))
+			f.apply(t, fsm.CreateChannel("other", fmt.Sprint("first", round)))
 			c.expectAfter(time.Second, "topic")
 			f.apply(t, fsm.CreateChannel("large", fmt.Sprint("soon", round)))
 			c.expectAfter(20*time.Millisecond, "topic")
@@ -115,11 +115,67 @@ func TestStreamPausesAfterALargeTopic(t *testing.T) {
 	})
 }
 
+// In each case, a new channel is already being held back when the change comes.
+func TestWhichChangesEndAPause(t *testing.T) {
+	const atOnce, atTheEnd = 0, 900 * time.Millisecond
+	join := func(spare, _ uint64) fsm.Change { return fsm.Register(spare, "large", "") }
+	leave := func(_, last uint64) fsm.Change { return fsm.CloseSession(last) }
+	remove := func(_, _ uint64) fsm.Change { return fsm.DeleteTopic("large") }
+	subscribe := func(_, last uint64) fsm.Change { return fsm.Register(last, "large", "d") }
+	for name, tt := range map[string]struct {
+		nsqds  int
+		change func(spare, last uint64) fsm.Change
+		kind   string
+		after  time.Duration
+	}{
+		"the first nsqd":        {0, join, "topic", atOnce},
+		"an nsqd joins 30":      {30, join, "topic", atOnce},
+		"an nsqd joins 31":      {31, join, "topic", atTheEnd},
+		"one of 30 leaves":      {30, leave, "topic", atOnce},
+		"one of 31 leaves":      {31, leave, "topic", atTheEnd},
+		"another channel":       {30, subscribe, "topic", atTheEnd},
+		"deleted without nsqds": {0, remove, "gone", atOnce},
+		"deleted with 31 nsqds": {31, remove, "gone", atOnce},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				f := newFakeReplica(t)
+				open := func(host string) uint64 {
+					return f.apply(t, fsm.OpenSession(fsm.ProducerInfo{
+						RemoteAddress:    host + ":1",
+						Hostname:         host,
+						BroadcastAddress: host,
+						TCPPort:          4150,
+						HTTPPort:         4151,
+						Version:          "1.3.0",
+					}))
+				}
+				spare, last := open("spare"), uint64(0)
+				for i := range tt.nsqds {
+					last = open(fmt.Sprint("n", i))
+					f.apply(t, fsm.Register(last, "large", ""))
+				}
+				// The second topic is sent last, and asks for a shorter pause.
+				addChannels(t, f, "other", 150)
+				c := watchLargeTopic(t, start(t, Config{Replica: f}), f, "")
+				f.apply(t, fsm.CreateChannel("large", "c"))
+				time.Sleep(100 * time.Millisecond)
+				f.apply(t, tt.change(spare, last))
+				c.expectAfter(tt.after, tt.kind)
+				if tt.kind == "topic" { // The next pause is complete again.
+					f.apply(t, fsm.CreateChannel("large", "e"))
+					c.expectAfter(time.Second, "topic")
+				}
+			})
+		})
+	}
+}
+
 func TestHeartbeatsContinueDuringAPause(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		f := newFakeReplica(t)
 		c := watchLargeTopic(t, start(t, Config{Replica: f}), f, "?heartbeat=600ms")
-		f.apply(t, fsm.DeleteTopic("large"))
+		f.apply(t, fsm.DeleteTopic("other")) // Only the large topic's deletion ends the pause.
 		c.expectLines(": heartbeat", "")
 		c.expectAfter(400*time.Millisecond, "gone")
 	})
