@@ -46,6 +46,25 @@ func TestProducerKnownOnlyToAnOverlay(t *testing.T) {
 	})
 }
 
+// The stream of a large topic can list an nsqd for a second after its tombstone, and connecting to that
+// nsqd would recreate the topic.
+func TestOverlayDoesNotRepeatTheStreamsProducers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2")
+		net.set("r1", func(r *fakeReplica) { r.producers = []string{a} })
+		net.set("r2", func(r *fakeReplica) { r.overlay, r.producers = true, []string{b} })
+		consumer, _ := net.begin(t, nil)
+		time.Sleep(time.Minute)
+		consumer.expect("+"+a, "+"+b)
+		before := consumer.attemptsAt(a)
+		time.Sleep(time.Minute)
+		consumer.expect()
+		if n := consumer.attemptsAt(a) - before; n > 6 {
+			t.Errorf("%d attempts in a minute, want one every 10 s and none after a poll", n)
+		}
+	})
+}
+
 // A replica that lags may list a producer of a topic that the stream has seen deleted.
 func TestPollOfTheSameClusterAddsNothing(t *testing.T) {
 	for _, cluster := range []string{"own", ""} {
