@@ -46,8 +46,7 @@ func TestProducerKnownOnlyToAnOverlay(t *testing.T) {
 	})
 }
 
-// The stream of a large topic can list an nsqd for a second after its tombstone, and connecting to that
-// nsqd would recreate the topic.
+// The event about a deletion may be on its way, and connecting to an nsqd would recreate the topic.
 func TestOverlayDoesNotRepeatTheStreamsProducers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2")

@@ -23,16 +23,13 @@ const (
 // all of a topic's channels and producers, so a rollout of hundreds of either would otherwise send the
 // whole topic to every reader many times a second. The zero value holds nothing back.
 type streamPause struct {
-	until  time.Time
-	topics []sentTopic
-}
-
-// sentTopic is a large topic as the client knows it.
-type sentTopic struct {
-	name string
-	// producers is kept only if hasFewProducers is set.
-	producers       []fsm.ProducerInfo
-	hasFewProducers bool
+	// topics holds the large topics, and length is the pause that the largest of them causes.
+	topics []string
+	length time.Duration
+	// sent is the state that the client knows. The stream must drop it when the pause ends, or idle
+	// streams would keep old states in memory.
+	sent *fsm.State
+	end  <-chan time.Time
 }
 
 // pauseAfter returns the length of the pause after a topic of the given size.
@@ -42,41 +39,50 @@ func pauseAfter(size int) time.Duration {
 }
 
 // add records that a topic of the given size is being sent.
-func (p *streamPause) add(state *fsm.State, name string, size int) {
-	length := pauseAfter(size)
-	if length == 0 {
-		return
+func (p *streamPause) add(name string, size int) {
+	if length := pauseAfter(size); length > 0 {
+		p.topics, p.length = append(p.topics, name), max(p.length, length)
 	}
-	if until := time.Now().Add(length); until.After(p.until) {
-		p.until = until
-	}
-	sent := sentTopic{name: name}
-	if topic, _ := state.LookupResult(name); len(topic.Producers) <= fewProducers {
-		sent.producers, sent.hasFewProducers = topic.Producers, true
-	}
-	p.topics = append(p.topics, sent)
 }
 
-// remaining returns how much longer the changes wait, or 0 if they are due.
-func (p *streamPause) remaining(changes *fsm.Watcher) time.Duration {
-	rest := time.Until(p.until)
-	if rest <= 0 {
-		return 0
+// begin starts the pause after an update that has sent the given state, if it had a large topic.
+func (p *streamPause) begin(sent *fsm.State) {
+	if len(p.topics) > 0 {
+		p.sent, p.end = sent, time.After(p.length)
 	}
-	state := changes.State()
-	if slices.ContainsFunc(p.topics, func(t sentTopic) bool { return t.hasUrgentChange(state) }) {
-		return 0
-	}
-	return rest
 }
 
-// hasUrgentChange reports whether the topic's few producers have changed, or the topic was deleted. A
-// consumer that has not heard of a deletion can reconnect, which recreates the topic.
-func (t sentTopic) hasUrgentChange(state *fsm.State) bool {
-	if !t.hasFewProducers {
-		_, exists := state.Lookup(t.name)
-		return !exists
+// holdsBack reports whether the changes since the last update must wait.
+func (p *streamPause) holdsBack(changes *fsm.Watcher) bool {
+	if p.sent == nil {
+		return false
 	}
-	topic, exists := state.LookupResult(t.name)
-	return !exists || !slices.Equal(topic.Producers, t.producers)
+	newest := changes.State()
+	return !slices.ContainsFunc(p.topics, func(name string) bool { return hasUrgentChange(name, p.sent, newest) })
+}
+
+// hasUrgentChange reports whether a topic was deleted, its few producers have changed, or it has lost
+// a producer that is still running, as after a tombstone. In the first and the last case, a consumer
+// that has not heard of the change can reconnect, which recreates the topic.
+func hasUrgentChange(name string, sent, newest *fsm.State) bool {
+	if key := (fsm.WatchKey{Topic: name}); sent.Modified(key) == newest.Modified(key) {
+		return false
+	}
+	before, _ := sent.LookupResult(name)
+	after, exists := newest.LookupResult(name)
+	switch {
+	case !exists:
+		return true
+	case len(before.Producers) <= fewProducers:
+		return !slices.Equal(before.Producers, after.Producers)
+	}
+	lost := make(map[fsm.ProducerKey]bool, len(before.Producers))
+	for _, p := range before.Producers {
+		lost[p.Producer()] = true
+	}
+	for _, p := range after.Producers {
+		delete(lost, p.Producer())
+	}
+	return len(lost) > 0 &&
+		slices.ContainsFunc(newest.Producers(), func(p fsm.ProducerInfo) bool { return lost[p.Producer()] })
 }

@@ -121,6 +121,8 @@ func TestWhichChangesEndAPause(t *testing.T) {
 	join := func(spare, _ uint64) fsm.Change { return fsm.Register(spare, "large", "") }
 	leave := func(_, last uint64) fsm.Change { return fsm.CloseSession(last) }
 	remove := func(_, _ uint64) fsm.Change { return fsm.DeleteTopic("large") }
+	tombstone := func(_, _ uint64) fsm.Change { return fsm.Tombstone("large", "n0:4151") }
+	unregister := func(_, last uint64) fsm.Change { return fsm.Unregister(last, "large", "") }
 	subscribe := func(_, last uint64) fsm.Change { return fsm.Register(last, "large", "d") }
 	for name, tt := range map[string]struct {
 		nsqds  int
@@ -128,14 +130,16 @@ func TestWhichChangesEndAPause(t *testing.T) {
 		kind   string
 		after  time.Duration
 	}{
-		"the first nsqd":        {0, join, "topic", atOnce},
-		"an nsqd joins 30":      {30, join, "topic", atOnce},
-		"an nsqd joins 31":      {31, join, "topic", atTheEnd},
-		"one of 30 leaves":      {30, leave, "topic", atOnce},
-		"one of 31 leaves":      {31, leave, "topic", atTheEnd},
-		"another channel":       {30, subscribe, "topic", atTheEnd},
-		"deleted without nsqds": {0, remove, "gone", atOnce},
-		"deleted with 31 nsqds": {31, remove, "gone", atOnce},
+		"the first nsqd":          {0, join, "topic", atOnce},
+		"an nsqd joins 30":        {30, join, "topic", atOnce},
+		"an nsqd joins 31":        {31, join, "topic", atTheEnd},
+		"one of 30 leaves":        {30, leave, "topic", atOnce},
+		"one of 31 leaves":        {31, leave, "topic", atTheEnd},
+		"one of 40 is tombstoned": {40, tombstone, "topic", atOnce},
+		"one of 40 deletes it":    {40, unregister, "topic", atOnce},
+		"another channel":         {30, subscribe, "topic", atTheEnd},
+		"deleted without nsqds":   {0, remove, "gone", atOnce},
+		"deleted with 31 nsqds":   {31, remove, "gone", atOnce},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
