@@ -166,8 +166,11 @@ func TestWhichChangesEndAPause(t *testing.T) {
 				time.Sleep(100 * time.Millisecond)
 				f.apply(t, tt.change(spare, last))
 				c.expectAfter(tt.after, tt.kind)
-				if tt.kind == "topic" { // The next pause is complete again.
-					f.apply(t, fsm.CreateChannel("large", "e"))
+				// Only the last update decides about the next pause.
+				f.apply(t, fsm.CreateChannel("other", "e"))
+				if tt.kind == "gone" {
+					c.expectAfter(20*time.Millisecond, "topic")
+				} else {
 					c.expectAfter(time.Second, "topic")
 				}
 			})
