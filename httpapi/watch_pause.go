@@ -26,9 +26,9 @@ type streamPause struct {
 	// topics holds the large topics, and length is the pause that the largest of them causes.
 	topics []string
 	length time.Duration
-	// sent is the state that the client knows. The stream must drop it when the pause ends, or idle
-	// streams would keep old states in memory.
-	sent *fsm.State
+	// seen is the last state that was examined for urgent changes. The stream must drop it when the
+	// pause ends, or idle streams would keep old states in memory.
+	seen *fsm.State
 	end  <-chan time.Time
 }
 
@@ -45,30 +45,31 @@ func (p *streamPause) add(name string, size int) {
 	}
 }
 
-// begin starts the pause after an update that has sent the given state, if it had a large topic.
-func (p *streamPause) begin(sent *fsm.State) {
+// begin starts the pause after an update that has ended at the given state, if it had a large topic.
+func (p *streamPause) begin(state *fsm.State) {
 	if len(p.topics) > 0 {
-		p.sent, p.end = sent, time.After(p.length)
+		p.seen, p.end = state, time.After(p.length)
 	}
 }
 
 // holdsBack reports whether the changes since the last update must wait.
 func (p *streamPause) holdsBack(changes *fsm.Watcher) bool {
-	if p.sent == nil {
+	if p.seen == nil {
 		return false
 	}
-	newest := changes.State()
-	return !slices.ContainsFunc(p.topics, func(name string) bool { return hasUrgentChange(name, p.sent, newest) })
+	previous := p.seen
+	p.seen = changes.State()
+	return !slices.ContainsFunc(p.topics, func(name string) bool { return hasUrgentChange(name, previous, p.seen) })
 }
 
 // hasUrgentChange reports whether a topic was deleted, its few producers have changed, or it has lost
-// a producer that is still running, as after a tombstone. In the first and the last case, a consumer
-// that has not heard of the change can reconnect, which recreates the topic.
-func hasUrgentChange(name string, sent, newest *fsm.State) bool {
-	if key := (fsm.WatchKey{Topic: name}); sent.Modified(key) == newest.Modified(key) {
+// a producer that is still connected, as after a tombstone. A consumer that has not heard of a deletion
+// or a tombstone can reconnect, which recreates the topic.
+func hasUrgentChange(name string, previous, newest *fsm.State) bool {
+	if key := (fsm.WatchKey{Topic: name}); previous.Modified(key) == newest.Modified(key) {
 		return false
 	}
-	before, _ := sent.LookupResult(name)
+	before, _ := previous.LookupResult(name)
 	after, exists := newest.LookupResult(name)
 	switch {
 	case !exists:
