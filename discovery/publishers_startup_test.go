@@ -288,6 +288,26 @@ func TestPublishWithAShortDeadline(t *testing.T) {
 	}
 }
 
+// An attempt on a hung nsqd can outlast the whole drain of the next one.
+func TestPublishReadsTheListAfterEachFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t)
+		p.set("a", "b")
+		var tried []string
+		err := p.begin().Publish(t.Context(), func(address string) error {
+			tried = append(tried, address)
+			if address == a {
+				p.show("a c", "")
+				return errRefused
+			}
+			return nil
+		})
+		if err != nil || !slices.Equal(tried, []string{a, c}) {
+			t.Errorf("tried %v: %v", tried, err)
+		}
+	})
+}
+
 // lateContext has passed its deadline when Publish ends its wait, as after a pause of the process.
 type lateContext struct {
 	context.Context

@@ -3,7 +3,6 @@ package discoverytest
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -108,9 +107,6 @@ func (p *publisher) checkList() {
 }
 
 func (p *publisher) publish(ctx context.Context) {
-	p.s.mu.Lock()
-	obeyed := maps.Clone(p.obeyed) // A call keeps the list with which it began.
-	p.s.mu.Unlock()
 	called := time.Now()
 	c, cancel := p.newCall(ctx)
 	defer cancel()
@@ -118,9 +114,11 @@ func (p *publisher) publish(ctx context.Context) {
 	err := p.Publish(c.ctx, func(address string) error {
 		c.checkArrival(address)
 		hadTime := !c.isPastDeadline()
-		err := p.send(address, obeyed)
+		err := p.send(address, c.obeyed)
 		ranOutOfTime = hadTime && c.isPastDeadline()
-		c.idleSince = time.Now()
+		if err != nil {
+			c.becomeIdle()
+		}
 		return err
 	})
 	if err == nil || ctx.Err() != nil {
