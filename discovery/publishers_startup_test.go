@@ -288,24 +288,45 @@ func TestPublishWithAShortDeadline(t *testing.T) {
 	}
 }
 
-// An attempt on a hung nsqd can outlast the whole drain of the next one.
-func TestPublishReadsTheListAfterEachFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPool(t)
-		p.set("a", "b")
-		var tried []string
-		err := p.begin().Publish(t.Context(), func(address string) error {
-			tried = append(tried, address)
-			if address == a {
-				p.show("a c", "")
-				return errRefused
-			}
-			return nil
+// In each case, a and b have the topic, b has just failed, and the attempt on a takes over a second.
+func TestListChangesDuringAnAttempt(t *testing.T) {
+	const followed, overlays = "http://r1:4161", ""
+	nsqdA, nsqdB := nsqd{Host: "a", Port: 4150, HasTopic: true}, nsqd{Host: "b", Port: 4150, HasTopic: true}
+	nsqdC := nsqd{Host: "c", Port: 4150}
+	for name, tt := range map[string]struct {
+		from string
+		list []nsqd
+		next string
+	}{
+		// Otherwise one call would meet all hung nsqds, as their absences end one after another.
+		"the order stays":         {followed, []nsqd{nsqdA, nsqdB, nsqdC}, c},
+		"the next one is drained": {followed, []nsqd{nsqdA, nsqdB}, b},
+		"it is replaced":          {followed, []nsqd{nsqdA, {Host: "d", Port: 4150, HasTopic: true}}, "d:4150"},
+		"an overlay misses it":    {overlays, []nsqd{nsqdA}, c},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				list, err := NewPublishers(Config{Addresses: []string{"r1"}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				list.take([]nsqd{nsqdA, nsqdB, nsqdC}, followed)
+				list.Failed(b)
+				var tried []string
+				err = list.Publish(t.Context(), func(address string) error {
+					if tried = append(tried, address); address != a {
+						return nil
+					}
+					time.Sleep(2 * time.Second)
+					list.take(tt.list, tt.from)
+					return errRefused
+				})
+				if err != nil || !slices.Equal(tried, []string{a, tt.next}) {
+					t.Errorf("tried %v (%v), want %s after %s", tried, err, tt.next, a)
+				}
+			})
 		})
-		if err != nil || !slices.Equal(tried, []string{a, c}) {
-			t.Errorf("tried %v: %v", tried, err)
-		}
-	})
+	}
 }
 
 // lateContext has passed its deadline when Publish ends its wait, as after a pause of the process.

@@ -3,6 +3,7 @@ package discoverytest
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -107,6 +108,9 @@ func (p *publisher) checkList() {
 }
 
 func (p *publisher) publish(ctx context.Context) {
+	p.s.mu.Lock()
+	obeyed := maps.Clone(p.obeyed) // A call keeps the list with which it began.
+	p.s.mu.Unlock()
 	called := time.Now()
 	c, cancel := p.newCall(ctx)
 	defer cancel()
@@ -114,11 +118,9 @@ func (p *publisher) publish(ctx context.Context) {
 	err := p.Publish(c.ctx, func(address string) error {
 		c.checkArrival(address)
 		hadTime := !c.isPastDeadline()
-		err := p.send(address, c.obeyed)
+		err := p.send(address, obeyed)
 		ranOutOfTime = hadTime && c.isPastDeadline()
-		if err != nil {
-			c.becomeIdle()
-		}
+		c.idleSince = time.Now()
 		return err
 	})
 	if err == nil || ctx.Err() != nil {

@@ -2,7 +2,6 @@ package discoverytest
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,14 +16,12 @@ var timeouts = []time.Duration{
 
 // call is one call of Publish. It checks the limits that docs/limits.md states for a starting nsqd.
 type call struct {
-	p     *publisher
-	ctx   context.Context
-	tried []string
-	// idleSince is when the call began, or when its last attempt ended. listed and obeyed are the
-	// publisher's addresses and drains at that time.
+	p   *publisher
+	ctx context.Context
+	// untried holds the addresses that were listed when the call began, and that it has yet to try.
+	untried []string
+	// idleSince is when the call began, or when its last attempt ended.
 	idleSince time.Time
-	listed    []string
-	obeyed    map[string]time.Time
 	// waitedFor is the address that was next when the call first waited, or "".
 	waitedFor string
 }
@@ -34,16 +31,7 @@ func (p *publisher) newCall(ctx context.Context) (*call, context.CancelFunc) {
 	if timeout := timeouts[p.rand.IntN(len(timeouts))]; timeout > 0 {
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 	}
-	c := &call{p: p, ctx: ctx}
-	c.becomeIdle()
-	return c, cancel
-}
-
-func (c *call) becomeIdle() {
-	c.idleSince, c.listed = time.Now(), c.p.Addresses()
-	c.p.s.mu.Lock()
-	defer c.p.s.mu.Unlock()
-	c.obeyed = maps.Clone(c.p.obeyed)
+	return &call{p: p, ctx: ctx, untried: p.Addresses(), idleSince: time.Now()}, cancel
 }
 
 func (c *call) isPastDeadline() bool {
@@ -59,11 +47,10 @@ func (c *call) checkArrival(address string) {
 		allowed = min(allowed, deadline.Sub(c.idleSince)/2)
 	}
 	waited := time.Since(c.idleSince)
-	next := slices.IndexFunc(c.listed, func(other string) bool { return !slices.Contains(c.tried, other) })
-	if waited > 0 && c.waitedFor == "" && next >= 0 {
-		c.waitedFor = c.listed[next]
+	if waited > 0 && c.waitedFor == "" && len(c.untried) > 0 {
+		c.waitedFor = c.untried[0]
 	}
-	c.tried = append(c.tried, address)
+	c.untried = slices.DeleteFunc(c.untried, func(other string) bool { return other == address })
 
 	s := c.p.s
 	s.mu.Lock()
