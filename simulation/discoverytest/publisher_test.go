@@ -119,7 +119,7 @@ func (p *publisher) publish(ctx context.Context) {
 		c.checkArrival(address)
 		hadTime := !c.isPastDeadline()
 		err := p.send(address, obeyed)
-		ranOutOfTime = hadTime && c.isPastDeadline()
+		ranOutOfTime = ranOutOfTime || (hadTime && c.isPastDeadline())
 		c.idleSince = time.Now()
 		return err
 	})
