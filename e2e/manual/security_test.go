@@ -140,6 +140,8 @@ func (s *site) secureTimers() {
 	s.admin.refuses(blocks[1])
 	for _, name := range replicas {
 		s.on(name).addSettings(settingsAt(s.t, "docs/backups.md#backups-of-a-secured-cluster"))
+		// A replica takes up to 5 s to reload the auth file.
+		s.on(name).eventually("set -a; . /etc/default/raftlookupd; lookupctl topics")
 	}
 }
 
