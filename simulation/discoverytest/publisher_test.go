@@ -109,7 +109,7 @@ func (p *publisher) checkList() {
 
 func (p *publisher) publish(ctx context.Context) {
 	p.s.mu.Lock()
-	obeyed := maps.Clone(p.obeyed) // A call keeps the list with which it began.
+	obeyed := maps.Clone(p.obeyed) // A drain that arrives during the call counts as a delay.
 	p.s.mu.Unlock()
 	called := time.Now()
 	c, cancel := p.newCall(ctx)
