@@ -36,7 +36,8 @@ var (
 func startTrial(t *testing.T, others ...string) *trial {
 	t.Helper()
 	harness.Long(t)
-	blocks := steps(t, trialSection, 2)
+	// TestEveryProcedureIsRun searches the source for this link, so it must be a literal.
+	blocks := steps(t, "docs/migrating.md#try-it-beside-your-nsqlookupds", 2)
 	s := &trial{
 		site:    newSite(t, append(others, "old1", "old2", "nsqd2")...),
 		setting: settingsAt(t, trialSection),
