@@ -98,7 +98,7 @@ func (s *trial) install() {
 // passesCheck reports whether a machine passes the check with which step 1 ends.
 func (s *trial) passesCheck(name string) bool {
 	s.t.Helper()
-	check := quoted(s.t, stepText(s.t, trialSection, 1), "`([^`]+)` must list `([^`]+)`")
+	check := quoted(s.t, stepText(s.t, trialSection, 1), "`([^`]+)` must soon list `([^`]+)`")
 	return slices.Contains(strings.Fields(s.on(name).run(check[0])), check[1])
 }
 
@@ -189,8 +189,8 @@ func TestLeavingATrialWithTLS(t *testing.T) {
 	)
 
 	lookup1.fails(1, s.enter)
-	lookup1.run("export SSL_CERT_FILE=ca.pem LOOKUPCTL_CERT=admin.pem LOOKUPCTL_KEY=admin-key.pem " +
-		"LOOKUPCTL_ADDR=http://127.0.0.1:4161")
+	names := quoted(t, stepText(t, trialSection, 2), "export their CA as `(\\w+)`[^`]+`(\\w+)` and `(\\w+)`")
+	lookup1.run(fmt.Sprintf("export %s=ca.pem %s=admin.pem %s=admin-key.pem", names[0], names[1], names[2]))
 	lookup1.follow(s.enter)
 	lookup1.prints(addresses, enrolled)
 
