@@ -329,6 +329,64 @@ func TestListChangesDuringAnAttempt(t *testing.T) {
 	}
 }
 
+// Two nsqds have the topic. While the attempt on one fails, the other is drained, and the absence of
+// the hung nsqd h ends.
+func TestDrainDuringAnAttemptKeepsTheOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		list, err := NewPublishers(Config{Addresses: []string{"r1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		staying := []nsqd{{Host: "c", Port: 4150}, {Host: "h", Port: 4150, HasTopic: true}}
+		leaving := []nsqd{{Host: "a", Port: 4150, HasTopic: true}, {Host: "b", Port: 4150, HasTopic: true}}
+		list.take(slices.Concat(leaving, staying), "http://r1:4161")
+		list.Failed("h:4150")
+		var tried []string
+		err = list.Publish(t.Context(), func(address string) error {
+			if tried = append(tried, address); len(tried) > 1 {
+				return nil
+			}
+			time.Sleep(2 * time.Second)
+			list.take(staying, "http://r1:4161")
+			return errRefused
+		})
+		if err != nil || !slices.Equal(tried[1:], []string{c}) {
+			t.Errorf("tried %v (%v), want %s second", tried, err, c)
+		}
+	})
+}
+
+// The attempt on a leaves no time to wait for the new nsqd c. Meanwhile the absence of b ends, and
+// that of d ends during the next attempt.
+func TestReadyNsqdMovesAheadOfANewOneOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		list, err := NewPublishers(Config{Addresses: []string{"r1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		older := []nsqd{{Host: "a", Port: 4150}, {Host: "b", Port: 4150}, {Host: "d", Port: 4150}}
+		list.take(older, "http://r1:4161")
+		list.take(append(older, nsqd{Host: "c", Port: 4150}), "http://r1:4161")
+		list.Failed(b)
+		time.Sleep(300 * time.Millisecond)
+		list.Failed("d:4150")
+		time.Sleep(400 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var tried []string
+		err = list.Publish(ctx, func(address string) error {
+			if tried = append(tried, address); address == c {
+				return nil
+			}
+			time.Sleep(400 * time.Millisecond)
+			return errRefused
+		})
+		if want := []string{a, b, c}; err != nil || !slices.Equal(tried, want) {
+			t.Errorf("tried %v (%v), want %v", tried, err, want)
+		}
+	})
+}
+
 // lateContext has passed its deadline when Publish ends its wait, as after a pause of the process.
 type lateContext struct {
 	context.Context
