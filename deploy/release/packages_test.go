@@ -49,7 +49,7 @@ func TestPackages(t *testing.T) {
 	later := checkout(t)
 	run(t, "sed", "-i", "1i # A new comment.", later+"/deploy/systemd/raftlookupd.default")
 	older := makeRelease(t, checkoutRelease(t, "v0.5.0"), "0.5.0", target)
-	before := makeRelease(t, checkoutRelease(t, "v1.4.3"), "1.4.3", target)
+	before := makeRelease(t, checkoutRelease(t, "v1.4.4"), "1.4.3", target)
 	now, next := makeRelease(t, root, version.Binary, target), makeRelease(t, later, "99.0.0", target)
 	script, err := filepath.Abs("packages_test.sh")
 	if err != nil {

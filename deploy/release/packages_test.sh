@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs, upgrades and removes the packages as root on a booted Debian. packages_test.go runs it with "deb" and with "rpm".
-# /older, /before, /now and /next contain the packages of 0.5.0, 1.4.3, this version and a later one. The last has a new
+# /older, /before, /now and /next contain the packages of 0.5.0, 1.4.4, this version and a later one. The last has a new
 # template for the settings. /v0.1.0 is a checkout of that release after `make build`.
 set +h -euxo pipefail # +h disables the command cache, because the programs move.
 settings=/etc/default/raftlookupd data=/var/lib/raftlookupd backups=/var/lib/raftlookupd-backup
