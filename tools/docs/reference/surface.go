@@ -26,13 +26,13 @@ import (
 )
 
 // surfacePath is the list of everything that programs, scripts and files can rely on, one item per
-// line. The list only grows.
+// line. It leaves package discovery to scripts/api-check.sh.
 const surfacePath = "docs/reference/surface.txt"
 
 const metricsPath = "docs/reference/metrics.md"
 
 const surfaceHead = `# The public interface that programs, scripts and files can rely on, one item per line.
-# "make docs" adds new items. A test fails if the code stops providing one, or if a released line is removed.
+# "make docs" adds new items, and a test fails if the code lacks one. To remove an item on purpose, delete its line.
 `
 
 // printedTypes holds one value of each type that lookupctl prints with -o json.
@@ -67,10 +67,8 @@ func surface(root string, pages map[string]string) ([]string, error) {
 		return nil, err
 	}
 	lines = append(lines, description.Surface()...)
-	exported, err := exportedNames(filepath.Join(root, "discovery"))
-	lines = append(lines, exported...)
 	slices.Sort(lines)
-	return slices.Compact(lines), err
+	return slices.Compact(lines), nil
 }
 
 // surfacePage returns the committed list merged with any new items.
