@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/shadow"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/shadow"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )

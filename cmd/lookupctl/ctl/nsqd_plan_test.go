@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 

@@ -1,7 +1,5 @@
 // Package topology compares the topics and channels declared in a file with those in a registry. It
 // does no I/O.
-//
-// This package is not a stable API and may change in any release. Only package discovery is stable.
 package topology
 
 import (

@@ -1,7 +1,5 @@
 // Package shadow compares the responses of nsqlookupds with those of a raftlookupd cluster over a
 // series of polls. It neither sends requests nor reads the clock.
-//
-// This package is not a stable API and may change in any release. Only package discovery is stable.
 package shadow
 
 import (
@@ -11,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/topology"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 )
 
 // patience is the number of consecutive polls in which a difference must appear before it is
