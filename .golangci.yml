@@ -129,7 +129,7 @@ linters:
           files: ["${config-path}/cmd/lookupctl/internal/**"]
           list-mode: lax
           deny:
-          - {pkg: github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl$, desc: &commands only ctl knows the commands and flags}
+          - {pkg: github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl, desc: &commands only ctl knows the commands and flags}
           - {pkg: github.com/spf13, desc: *commands}
           - {pkg: flag$, desc: *commands}
         discovery:

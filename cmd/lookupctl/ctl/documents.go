@@ -3,8 +3,8 @@ package ctl
 import (
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/shadow"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -170,8 +170,8 @@ type Applied struct {
 
 // Enrolled is what `enroll` prints.
 type Enrolled struct {
-	Nsqds []enroll.Nsqd `json:"nsqds"`
-	Flags []string      `json:"flags"` // nsqd flags that make the change permanent, unless they may not work
+	Nsqds []nsqds.AddressChange `json:"nsqds"`
+	Flags []string              `json:"flags"` // nsqd flags that make the change permanent, unless they may not work
 }
 
 // Shadowed is what `shadow` prints.

@@ -9,6 +9,7 @@
 //	plan.go, gaps.go         the steps that give nsqds the wanted channels, from one source of gaps
 //	repair.go, outcome.go    how a step is carried out, and its typed outcome
 //	holders.go               which nsqds have a topic or channel that is about to be deleted
-//	empty.go                 the wait for a drained nsqd
-//	enroll*.go               which nsqds to point at which replicas, and which addresses to remove
+//	empty.go, left.go        the wait for a drained nsqd
+//	enroll.go, enroll_*.go   which nsqds to point at which replicas, and which addresses to remove
+//	enroller*.go             how one nsqd's addresses change without a gap in lookups
 package nsqds

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/enroll"
 )
 
 // A dead member and its replacement may have the same address.
@@ -15,8 +13,8 @@ func TestEnrollStateFileDoesNotGrow(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	var sizes []int
 	for range 2 {
-		former, err := updateStateFile(path, "c1", []enroll.Replica{{TCP: "r1"}, {TCP: "r1"}},
-			[]enroll.Replica{{TCP: "r1"}})
+		former, err := updateStateFile(path, "c1", []replicaAddress{{TCP: "r1"}, {TCP: "r1"}},
+			[]replicaAddress{{TCP: "r1"}})
 		if len(former) > 0 || err != nil {
 			t.Fatal(former, err)
 		}
@@ -40,7 +38,7 @@ func update(t *testing.T, text, replica string) (former []string, after string, 
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	former, err = updateStateFile(path, thisCluster, []enroll.Replica{{TCP: replica}}, []enroll.Replica{{TCP: replica}})
+	former, err = updateStateFile(path, thisCluster, []replicaAddress{{TCP: replica}}, []replicaAddress{{TCP: replica}})
 	content, _ := os.ReadFile(path)
 	return former, string(content), err
 }

@@ -1,4 +1,4 @@
-package drain
+package nsqds
 
 import (
 	"encoding/json"
@@ -30,14 +30,14 @@ func TestAsk(t *testing.T) {
 			}
 			_, _ = w.Write([]byte(response))
 		}))
-		left, err := Ask(t.Context(), server.Client(), strings.TrimPrefix(server.URL, "http://"))
+		left, err := askStats(t.Context(), server.Client(), strings.TrimPrefix(server.URL, "http://"))
 		if err != nil || left.String() != want || left.Received != 21 {
 			t.Errorf("%s of %d, %v; want %s", left, left.Received, err, want)
 		}
 		server.Close()
 	}
-	many := Left{
-		Topics: []Topic{{Name: "a", Messages: 1}, {Name: "b"}, {Name: "c"}, {Name: "d"},
+	many := messagesLeft{
+		Topics: []topicLeft{{Name: "a", Messages: 1}, {Name: "b"}, {Name: "c"}, {Name: "d"},
 			{Name: "e"}, {Name: "f"}, {Name: "g"}},
 	}
 	if got := many.String(); got != "1 left: a 1, b 0, c 0, d 0, e 0, and 2 more topics" {
@@ -81,7 +81,7 @@ func TestAskFails(t *testing.T) {
 		"[::1]:0":                                 "http://[::1]:0/stats",
 		"a b:1":                                   "create request",
 	} {
-		if _, err := Ask(t.Context(), server.Client(), node); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := askStats(t.Context(), server.Client(), node); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", node, err, want)
 		}
 	}
@@ -89,25 +89,25 @@ func TestAskFails(t *testing.T) {
 
 // An nsqd is safe to stop after several consecutive polls find it empty and without new messages.
 func TestWatch(t *testing.T) {
-	full := []Topic{{Name: "t", Messages: 1}}
-	var w Watch
+	full := []topicLeft{{Name: "t", Messages: 1}}
+	var w quietWatch
 	for i, step := range []struct {
-		left       Left
+		left       messagesLeft
 		done, busy bool
 	}{
-		{Left{Topics: full, Received: 5}, false, false},
-		{Left{Received: 5}, false, false},
-		{Left{Received: 5}, false, false},
-		{Left{Received: 5}, false, false},
-		{Left{Received: 6}, false, true}, // A client published another message.
-		{Left{Received: 6}, false, false},
-		{Left{Received: 6}, false, false},
-		{Left{Received: 6}, true, false},
-		{Left{Topics: full, Received: 6}, false, false}, // The counts of one response are not read atomically.
-		{Left{Received: 6}, false, false},
-		{Left{Received: 6}, false, false},
-		{Left{Received: 6}, false, false},
-		{Left{Received: 0}, false, false}, // The nsqd has restarted.
+		{messagesLeft{Topics: full, Received: 5}, false, false},
+		{messagesLeft{Received: 5}, false, false},
+		{messagesLeft{Received: 5}, false, false},
+		{messagesLeft{Received: 5}, false, false},
+		{messagesLeft{Received: 6}, false, true}, // A client published another message.
+		{messagesLeft{Received: 6}, false, false},
+		{messagesLeft{Received: 6}, false, false},
+		{messagesLeft{Received: 6}, true, false},
+		{messagesLeft{Topics: full, Received: 6}, false, false}, // The counts of one response are not read atomically.
+		{messagesLeft{Received: 6}, false, false},
+		{messagesLeft{Received: 6}, false, false},
+		{messagesLeft{Received: 6}, false, false},
+		{messagesLeft{Received: 0}, false, false}, // The nsqd has restarted.
 	} {
 		if busy := w.Busy(step.left); busy != step.busy {
 			t.Errorf("look %d: busy %v", i, busy)
@@ -116,10 +116,10 @@ func TestWatch(t *testing.T) {
 			t.Errorf("look %d: done %v", i, done)
 		}
 	}
-	w = Watch{}
+	w = quietWatch{}
 	// An nsqd that never had a message is treated the same way.
 	for i := range quietLooks + 1 {
-		if done := w.Add(Left{}); done != (i == quietLooks) {
+		if done := w.Add(messagesLeft{}); done != (i == quietLooks) {
 			t.Errorf("poll %d of an unused nsqd: done = %v", i, done)
 		}
 	}

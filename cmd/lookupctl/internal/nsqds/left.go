@@ -1,4 +1,4 @@
-package drain
+package nsqds
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// Left describes the messages that remain on an nsqd.
-type Left struct {
-	Topics   []Topic // topics that still hold messages, sorted by name
-	Received uint64  // total messages published since the nsqd started
+// messagesLeft describes the messages that remain on an nsqd.
+type messagesLeft struct {
+	Topics   []topicLeft // topics that still hold messages, sorted by name
+	Received uint64      // total messages published since the nsqd started
 }
 
-// Topic is a topic with messages that no consumer has finished.
-type Topic struct {
+// topicLeft is a topic with messages that no consumer has finished.
+type topicLeft struct {
 	Name     string
 	Messages int64    // queued, in flight and deferred, summed over the channels
 	Stuck    []string // obstacles to delivery, such as "channel x has no consumer"
@@ -29,7 +29,7 @@ type Topic struct {
 }
 
 // Messages returns a lower bound on the number of messages left.
-func (l Left) Messages() (n int64) {
+func (l messagesLeft) Messages() (n int64) {
 	for _, t := range l.Topics {
 		n += t.Messages
 	}
@@ -37,7 +37,7 @@ func (l Left) Messages() (n int64) {
 }
 
 // String summarizes the remaining messages for an operator.
-func (l Left) String() string {
+func (l messagesLeft) String() string {
 	const most = 5
 	texts := make([]string, 0, most)
 	for _, t := range l.Topics[:min(len(l.Topics), most)] {
@@ -51,7 +51,7 @@ func (l Left) String() string {
 		texts = append(texts, fmt.Sprintf("and %d more topics", more))
 	}
 	summary := fmt.Sprintf("%d left: %s", l.Messages(), strings.Join(texts, ", "))
-	if slices.ContainsFunc(l.Topics, func(t Topic) bool { return t.HasUncounted }) {
+	if slices.ContainsFunc(l.Topics, func(t topicLeft) bool { return t.HasUncounted }) {
 		return "at least " + summary + "; the true number is unknown, because the nsqd reports a negative depth"
 	}
 	return summary
@@ -80,10 +80,10 @@ type stats struct {
 }
 
 // left totals the messages of each topic.
-func (s stats) left() (l Left) {
+func (s stats) left() (l messagesLeft) {
 	for _, t := range s.Topics {
 		l.Received += t.Received
-		of := Topic{Name: t.Name, Messages: t.Messages(), HasUncounted: t.HasUncounted()}
+		of := topicLeft{Name: t.Name, Messages: t.Messages(), HasUncounted: t.HasUncounted()}
 		switch {
 		case t.Messages() > 0 && t.Paused:
 			of.Stuck = append(of.Stuck, "the topic is paused")
@@ -111,41 +111,41 @@ func (s stats) left() (l Left) {
 // maxStats limits the size of a /stats response, in bytes. Each channel takes about 400 bytes.
 const maxStats = 256 << 20
 
-// Ask fetches a summary of the messages that remain on an nsqd. node has the form
+// askStats fetches a summary of the messages that remain on an nsqd. node has the form
 // broadcast_address:http_port, with or without brackets around an IPv6 address.
-func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
+func askStats(ctx context.Context, client *http.Client, node string) (messagesLeft, error) {
 	// net.SplitHostPort cannot parse an IPv6 address without brackets.
 	colon := strings.LastIndexByte(node, ':')
 	if colon < 0 {
-		return Left{}, fmt.Errorf("%q has no HTTP port", node)
+		return messagesLeft{}, fmt.Errorf("%q has no HTTP port", node)
 	}
 	url := "http://" + net.JoinHostPort(strings.Trim(node[:colon], "[]"), node[colon+1:]) +
 		"/stats?format=json&include_clients=false&include_mem=false"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return Left{}, fmt.Errorf("create request: %w", err)
+		return messagesLeft{}, fmt.Errorf("create request: %w", err)
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return Left{}, err
+		return messagesLeft{}, err
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return Left{}, fmt.Errorf("%s returned %s", url, response.Status)
+		return messagesLeft{}, fmt.Errorf("%s returned %s", url, response.Status)
 	}
 	var resp struct {
 		stats
 		Data *stats `json:"data"` // the envelope that nsqd uses before version 1.0
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxStats)).Decode(&resp); err != nil {
-		return Left{}, fmt.Errorf("read %s: %w", url, err)
+		return messagesLeft{}, fmt.Errorf("read %s: %w", url, err)
 	}
 	if resp.Data != nil {
 		resp.stats = *resp.Data
 	}
 	// A proxy's own response must not count as an empty nsqd.
 	if resp.Topics == nil && resp.Health == "" {
-		return Left{}, fmt.Errorf("%s did not return an nsqd's statistics", url)
+		return messagesLeft{}, fmt.Errorf("%s did not return an nsqd's statistics", url)
 	}
 	return resp.left(), nil
 }
@@ -155,8 +155,8 @@ func Ask(ctx context.Context, client *http.Client, node string) (Left, error) {
 // /publishers and learn that the nsqd is drained.
 const quietLooks = 3
 
-// Watch decides when an nsqd is safe to stop. The zero value is ready to use.
-type Watch struct {
+// quietWatch decides when an nsqd is safe to stop. The zero value is ready to use.
+type quietWatch struct {
 	looks    int // consecutive polls that found the nsqd empty
 	received uint64
 	polled   bool
@@ -164,7 +164,7 @@ type Watch struct {
 
 // Add records the result of a poll, and reports whether the nsqd is safe to stop. Call it about
 // once a second.
-func (w *Watch) Add(l Left) bool {
+func (w *quietWatch) Add(l messagesLeft) bool {
 	if l.Messages() > 0 || l.Received != w.received {
 		w.looks = 0
 	}
@@ -177,4 +177,4 @@ func (w *Watch) Add(l Left) bool {
 }
 
 // Busy reports whether the nsqd has received messages since the previous poll.
-func (w *Watch) Busy(l Left) bool { return w.polled && l.Received > w.received }
+func (w *quietWatch) Busy(l messagesLeft) bool { return w.polled && l.Received > w.received }

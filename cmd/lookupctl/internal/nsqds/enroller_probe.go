@@ -1,4 +1,4 @@
-package enroll
+package nsqds
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 // test has the nsqd dial each live replica's own address, and waits for a further session. Existing sessions
 // may use another address, or be half-open. A network outage during the test can let a bad address pass.
-func (e *enrollment) test(ctx context.Context, before []api.Session) error {
+func (e *reconfiguration) test(ctx context.Context, before []api.Session) error {
 	probes := e.probes(before)
 	if len(probes) == 0 {
 		return nil
@@ -45,7 +45,7 @@ func (e *enrollment) test(ctx context.Context, before []api.Session) error {
 
 // probes returns another spelling of each live replica's address, such as lookup1:04160. nsqd dials
 // every new spelling, and so tries an address without closing anything.
-func (e *enrollment) probes(sessions []api.Session) (probes []string) {
+func (e *reconfiguration) probes(sessions []api.Session) (probes []string) {
 	// Only its remote address tells a new session from an old one.
 	canTell := slices.ContainsFunc(sessions, func(s api.Session) bool { return s.RemoteAddress != "" })
 	if e.Keep || !canTell {

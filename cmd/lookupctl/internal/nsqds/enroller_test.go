@@ -1,4 +1,4 @@
-package enroll
+package nsqds
 
 import (
 	"context"
@@ -69,8 +69,8 @@ func TestEnroll(t *testing.T) {
 	} {
 		f := &fakeNsqd{addresses: strings.Fields(c.before), unreachable: c.unreachable}
 		server := httptest.NewServer(f)
-		cluster := Cluster{
-			Replicas:  []Replica{{"r1", "r1", true}, {"r2", "r2", true}, {"r3", "r3", false}},
+		cluster := enroller{
+			Replicas:  []replicaAddress{{"r1", "r1", true}, {"r2", "r2", true}, {"r3", "r3", false}},
 			Nsqds:     nsqdapi.Client{HTTP: server.Client()},
 			Connected: f.connected,
 			Keep:      c.keep,
@@ -95,8 +95,8 @@ func TestSharedAddressChangesNothing(t *testing.T) {
 	f := &fakeNsqd{addresses: []string{"old"}}
 	server := httptest.NewServer(f)
 	defer server.Close()
-	c := Cluster{
-		Replicas:  []Replica{{"r1", "lb", true}, {"r2", "lb", true}},
+	c := enroller{
+		Replicas:  []replicaAddress{{"r1", "lb", true}, {"r2", "lb", true}},
 		Nsqds:     nsqdapi.Client{HTTP: server.Client()},
 		Connected: f.connected,
 	}
@@ -110,7 +110,7 @@ func TestUnknownConnections(t *testing.T) {
 	f := &fakeNsqd{addresses: []string{"r1"}}
 	server := httptest.NewServer(f)
 	defer server.Close()
-	c := Cluster{
+	c := enroller{
 		Nsqds:     nsqdapi.Client{HTTP: server.Client()},
 		Connected: func(context.Context) ([]api.Nsqd, error) { return nil, errors.New("no answer") },
 	}
@@ -122,7 +122,7 @@ func TestUnknownConnections(t *testing.T) {
 
 func TestReplicas(t *testing.T) {
 	here := api.Addresses{TCP: "h:4160"}
-	got, unknown := Replicas([]api.Member{{
+	got, unknown := replicasAmong([]api.Member{{
 		Name:      "r1",
 		Role:      "leader",
 		Alive:     true,
@@ -134,7 +134,7 @@ func TestReplicas(t *testing.T) {
 			Leaving:   true,
 			Addresses: here,
 		}})
-	if want := []Replica{{"r1", "h:4160", true}, {"r3", "h:4160", false}}; !slices.Equal(got, want) ||
+	if want := []replicaAddress{{"r1", "h:4160", true}, {"r3", "h:4160", false}}; !slices.Equal(got, want) ||
 		!slices.Equal(unknown, []string{"r2"}) {
 		t.Errorf("%v, %v", got, unknown)
 	}
@@ -213,8 +213,8 @@ func TestOnlyItsOwnConnectionsCount(t *testing.T) {
 				f.ServeHTTP(w, r)
 			}
 		}
-		cluster := Cluster{
-			Replicas:  []Replica{{"r1", "r1", true}},
+		cluster := enroller{
+			Replicas:  []replicaAddress{{"r1", "r1", true}},
 			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
 			Connected: func(context.Context) ([]api.Nsqd, error) { return c.registered, nil },
 			Hostname:  c.hostname,
@@ -242,8 +242,8 @@ func TestEnrollStopsAtAFailedRequest(t *testing.T) {
 			}
 			f.ServeHTTP(w, r)
 		}
-		c := Cluster{
-			Replicas:  []Replica{{"r1", "r1", true}},
+		c := enroller{
+			Replicas:  []replicaAddress{{"r1", "r1", true}},
 			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
 			Connected: f.connected,
 		}
@@ -263,8 +263,8 @@ func TestEnrollWithKeepRemovesOnlyFormerReplicas(t *testing.T) {
 		{"old former r1:1 r1:01 r1:001", "old r1:1 r1:01 r1:001"},
 	} {
 		f := &fakeNsqd{addresses: strings.Fields("old former r1:1 r1:01")}
-		cluster := Cluster{
-			Replicas: []Replica{{"r1:1", "r1:1", true}},
+		cluster := enroller{
+			Replicas: []replicaAddress{{"r1:1", "r1:1", true}},
 			Nsqds:    nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(f.ServeHTTP)}},
 			Connected: func(ctx context.Context) ([]api.Nsqd, error) {
 				if len(f.lists) == 0 {
@@ -285,8 +285,8 @@ func TestEnrollWithKeepRemovesOnlyFormerReplicas(t *testing.T) {
 func TestEnrollWaitsForTheLiveReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, polls, names := &fakeNsqd{addresses: []string{"r1", "r2"}, unreachable: "r2"}, 0, []string{}
-		c := Cluster{
-			Replicas: []Replica{{"r1", "r1", true}, {"r2", "r2", false}, {"replaced", "r1", false}},
+		c := enroller{
+			Replicas: []replicaAddress{{"r1", "r1", true}, {"r2", "r2", false}, {"replaced", "r1", false}},
 			Nsqds:    nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(f.ServeHTTP)}},
 			Connected: func(ctx context.Context) ([]api.Nsqd, error) {
 				switch polls++; polls {
@@ -345,8 +345,8 @@ func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
 		}
 		n := api.Nsqd{BroadcastAddress: c.registeredHost, TCPPort: c.registeredPort, HTTPPort: 4151}
 		n.Sessions = []api.Session{{Replica: "r1", Hostname: "old"}}
-		cluster := Cluster{
-			Replicas:  []Replica{{"r1", "r1", true}},
+		cluster := enroller{
+			Replicas:  []replicaAddress{{"r1", "r1", true}},
 			Nsqds:     nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(serve)}},
 			Connected: func(context.Context) ([]api.Nsqd, error) { return []api.Nsqd{n}, nil },
 		}
@@ -360,8 +360,8 @@ func TestRenamedNsqdWithATranslatedPort(t *testing.T) {
 // The undo puts the old address back without dropping one that another run has added in the meantime.
 func TestUndoKeepsWhatAnotherRunHasAdded(t *testing.T) {
 	f := &fakeNsqd{addresses: []string{"old"}}
-	c := Cluster{
-		Replicas: []Replica{{"r1", "r1", true}},
+	c := enroller{
+		Replicas: []replicaAddress{{"r1", "r1", true}},
 		Nsqds:    nsqdapi.Client{HTTP: &http.Client{Transport: roundTripper(f.ServeHTTP)}},
 		Connected: func(ctx context.Context) ([]api.Nsqd, error) {
 			if !slices.Contains(f.addresses, "old") {

@@ -1,9 +1,4 @@
-// Package enroll reconfigures a running nsqd to register with every replica of a cluster. The
-// nsqd's old lookupd addresses are removed only after the nsqd has connected to every live replica
-// at that replica's own address, so that the nsqd stays in lookups.
-//
-// This package is not a stable API and may change in any release. Only package discovery is stable.
-package enroll
+package nsqds
 
 import (
 	"cmp"
@@ -36,31 +31,33 @@ var (
 // unreachable lookupd can delay that by a second.
 const closeTimeout = 10 * time.Second
 
-// Replica is a replica that nsqds can register with.
-type Replica struct {
+// replicaAddress is a replica that nsqds can register with.
+type replicaAddress struct {
 	Name  string
 	TCP   string // host:port
 	Alive bool
 }
 
-// Replicas returns the members that accept nsqds, and the names of the members whose address is
+// replicasAmong returns the members that accept nsqds, and the names of the members whose address is
 // currently unknown.
-func Replicas(members []api.Member) (replicas []Replica, unknown []string) {
+func replicasAmong(members []api.Member) (replicas []replicaAddress, unknown []string) {
 	for _, m := range members {
 		switch {
 		case m.Role == api.RoleNone || m.Leaving:
 		case m.Addresses.TCP == "":
 			unknown = append(unknown, m.Name)
 		default:
-			replicas = append(replicas, Replica{m.Name, m.Addresses.TCP, m.Alive})
+			replicas = append(replicas, replicaAddress{m.Name, m.Addresses.TCP, m.Alive})
 		}
 	}
 	return replicas, unknown
 }
 
-// Cluster enrolls nsqds in one cluster. The fields after PollEvery, and Keep, are optional.
-type Cluster struct {
-	Replicas []Replica
+// enroller reconfigures running nsqds to register with every replica of one cluster. It removes an
+// nsqd's old addresses only after the nsqd has connected to every live replica at that replica's own
+// address, so that the nsqd stays in lookups. The fields after PollEvery, and Keep, are optional.
+type enroller struct {
+	Replicas []replicaAddress
 	Nsqds    nsqdapi.Client
 	// Connected returns each nsqd with the replicas that it is connected to.
 	Connected func(context.Context) ([]api.Nsqd, error)
@@ -77,8 +74,8 @@ type Cluster struct {
 	Hostname string
 }
 
-// Nsqd holds an nsqd's lookupd addresses before and after enrollment.
-type Nsqd struct {
+// AddressChange holds an nsqd's lookupd addresses before and after enrollment.
+type AddressChange struct {
 	// the nsqd's HTTP address
 	Node   string   `json:"node"`
 	Before []string `json:"before"` // in the nsqd's own order
@@ -88,8 +85,8 @@ type Nsqd struct {
 // Enroll reconfigures the nsqd at the given HTTP address. If the nsqd does not connect to every
 // live replica in time, or if ctx ends, Enroll leaves both the old and the new addresses in place
 // and returns an error. An nsqd that restarts during the test keeps the addresses of its flags.
-func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
-	n := Nsqd{Node: node, Before: []string{}, After: []string{}}
+func (c enroller) Enroll(ctx context.Context, node string) (AddressChange, error) {
+	n := AddressChange{Node: node, Before: []string{}, After: []string{}}
 	if err := c.checkDistinct(); err != nil {
 		return n, err
 	}
@@ -105,11 +102,11 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	if c.SkipUnchanged && slices.Equal(last, n.Before) {
 		return n, nil
 	}
-	e := &enrollment{Cluster: c, Nsqd: n, info: info, all: all, unwanted: Without(all, last)}
+	e := &reconfiguration{enroller: c, AddressChange: n, info: info, all: all, unwanted: Without(all, last)}
 
 	sessions, err := e.add(ctx)
 	if err != nil || slices.Equal(all, last) {
-		return e.Nsqd, err
+		return e.AddressChange, err
 	}
 	if err = e.test(ctx, sessions); err == nil {
 		err = e.remove(ctx)
@@ -117,21 +114,21 @@ func (c Cluster) Enroll(ctx context.Context, node string) (Nsqd, error) {
 	if err != nil && !errors.Is(err, errRestarted) {
 		err = e.undo(context.WithoutCancel(ctx), err)
 	}
-	return e.Nsqd, err
+	return e.AddressChange, err
 }
 
-// enrollment is the state of one call of Enroll. After holds the nsqd's last known addresses.
+// reconfiguration is the state of one call of Enroll. After holds the nsqd's last known addresses.
 // Other runs may change them at any time, so every change after a wait starts with refresh.
-type enrollment struct {
-	Cluster
-	Nsqd
+type reconfiguration struct {
+	enroller
+	AddressChange
 	info     nsqdapi.Info // read before the first change
 	all      []string     // the old addresses and the replicas'
 	unwanted []string     // the old addresses that are to be removed
 }
 
 // add gives the nsqd the replicas' addresses, and returns its sessions once it has one at every live replica.
-func (e *enrollment) add(ctx context.Context) (sessions []api.Session, err error) {
+func (e *reconfiguration) add(ctx context.Context) (sessions []api.Session, err error) {
 	if err := e.set(ctx, e.all); err != nil {
 		return nil, err
 	}
@@ -145,7 +142,7 @@ func (e *enrollment) add(ctx context.Context) (sessions []api.Session, err error
 
 // remove takes the unwanted addresses and the probes away, and gives their connections time to close.
 // It fails as soon as a live replica has no connection left.
-func (e *enrollment) remove(ctx context.Context) error {
+func (e *reconfiguration) remove(ctx context.Context) error {
 	if err := e.refresh(ctx); err != nil {
 		return err
 	}
@@ -167,7 +164,7 @@ func (e *enrollment) remove(ctx context.Context) error {
 }
 
 // undo removes the probes and puts the old addresses back. It returns the error to report.
-func (e *enrollment) undo(ctx context.Context, cause error) error {
+func (e *reconfiguration) undo(ctx context.Context, cause error) error {
 	_ = e.refresh(ctx) // The old addresses matter more than what another run may have added.
 	list, _ := e.addressLists(withoutProbes(e.Before))
 	list = union(list, withoutProbes(e.After))
@@ -181,7 +178,7 @@ func (e *enrollment) undo(ctx context.Context, cause error) error {
 }
 
 // refresh reads the nsqd's addresses into After.
-func (e *enrollment) refresh(ctx context.Context) error {
+func (e *reconfiguration) refresh(ctx context.Context) error {
 	list, err := e.Nsqds.Lookupds(ctx, e.Node)
 	if err == nil {
 		e.After = list
@@ -190,7 +187,7 @@ func (e *enrollment) refresh(ctx context.Context) error {
 }
 
 // set gives the nsqd these addresses, unless it has them already.
-func (e *enrollment) set(ctx context.Context, list []string) error {
+func (e *reconfiguration) set(ctx context.Context, list []string) error {
 	if ctx.Err() != nil || slices.Equal(list, e.After) {
 		return ctx.Err()
 	}
@@ -211,7 +208,7 @@ func union(a, b []string) []string { return slices.Concat(a, Without(b, a)) }
 
 // checkDistinct returns an error if live replicas share an address, because an nsqd opens only one
 // connection per address.
-func (c Cluster) checkDistinct() error {
+func (c enroller) checkDistinct() error {
 	names := make(map[string]string)
 	for _, r := range c.Replicas {
 		if !r.Alive {
@@ -229,7 +226,7 @@ func (c Cluster) checkDistinct() error {
 
 // addressLists returns two address lists: a transitional list that still includes the old
 // addresses, and the final list.
-func (c Cluster) addressLists(before []string) (all, last []string) {
+func (c enroller) addressLists(before []string) (all, last []string) {
 	all = slices.Clone(before)
 	for _, r := range c.Replicas {
 		if !slices.Contains(last, r.TCP) { // A dead member and its replacement may share an address.
@@ -246,7 +243,7 @@ func (c Cluster) addressLists(before []string) (all, last []string) {
 }
 
 // Dropped returns the lookupd addresses that Enroll would remove from an nsqd because Keep is not set.
-func (c Cluster) Dropped(ctx context.Context, node string) ([]string, error) {
+func (c enroller) Dropped(ctx context.Context, node string) ([]string, error) {
 	if c.Keep {
 		return nil, nil
 	}
@@ -264,7 +261,7 @@ type connections struct {
 // wait polls the nsqd's connections until check is done or Patience runs out, and returns the last
 // poll's error. An error alone does not end the wait. Each additional session renews Patience, because
 // an nsqd registers all its topics at one address before it dials the next.
-func (e *enrollment) wait(ctx context.Context, check func(connections) (done bool, err error)) error {
+func (e *reconfiguration) wait(ctx context.Context, check func(connections) (done bool, err error)) error {
 	deadline, most := time.Now().Add(e.Patience), 0
 	for {
 		done := false
@@ -284,7 +281,7 @@ func (e *enrollment) wait(ctx context.Context, check func(connections) (done boo
 	}
 }
 
-func (e *enrollment) poll(ctx context.Context) (connections, error) {
+func (e *reconfiguration) poll(ctx context.Context) (connections, error) {
 	nsqds, err := e.Connected(ctx)
 	if err != nil {
 		return connections{}, fmt.Errorf("cannot determine which replicas nsqd %s is connected to: %w", e.Node, err)
@@ -297,7 +294,7 @@ func (e *enrollment) poll(ctx context.Context) (connections, error) {
 }
 
 // checkConnected returns nil if no replica is lacking, and otherwise the error for a wait that ends that way.
-func (e *enrollment) checkConnected(c connections, suffice func(live []api.Session) bool) error {
+func (e *reconfiguration) checkConnected(c connections, suffice func(live []api.Session) bool) error {
 	lacking := e.lacking(c, suffice)
 	switch {
 	case lacking == "":
@@ -314,7 +311,7 @@ func (e *enrollment) checkConnected(c connections, suffice func(live []api.Sessi
 }
 
 // lacking names the live replicas at which the nsqd's sessions may not suffice.
-func (e *enrollment) lacking(c connections, suffice func(live []api.Session) bool) string {
+func (e *reconfiguration) lacking(c connections, suffice func(live []api.Session) bool) string {
 	var names []string
 	for _, r := range e.Replicas {
 		lacks := func(n api.Nsqd) bool { return !suffice(sessionsAt(r.Name, liveSessions(n))) }
@@ -350,7 +347,7 @@ func sessionsAt(replica string, sessions []api.Session) []api.Session {
 //
 // Either address may match, because node may differ from the announced HTTP address. Neither is proof, because
 // containers on one host may announce the same ports.
-func (c Cluster) registrations(
+func (c enroller) registrations(
 	ctx context.Context, nsqds []api.Nsqd, node string, info nsqdapi.Info,
 ) (own []api.Nsqd, isShared bool) {
 	var portErr error
@@ -397,7 +394,7 @@ func hasHostname(n api.Nsqd, hostname string) bool {
 
 // mayBeRenamed reports whether n may be the nsqd that announces its address, although it has registered
 // another hostname, which an nsqd keeps doing after its machine is renamed.
-func (c Cluster) mayBeRenamed(ctx context.Context, n api.Nsqd) bool {
+func (c enroller) mayBeRenamed(ctx context.Context, n api.Nsqd) bool {
 	// If an nsqd with the registered hostname responds at n's address, the registration is that nsqd's.
 	// An error proves nothing, because a renamed machine can lose its DNS record.
 	there, err := c.Nsqds.Info(ctx, httpAddress(n))
