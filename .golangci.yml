@@ -125,6 +125,11 @@ linters:
           - github.com/raftlookupd/raftlookupd/httpapi/networks
           - *internal
           - *testkit
+        daemon:
+          files: ["${config-path}/cmd/{raftlookupd,internal}/**"]
+          list-mode: lax
+          deny:
+          - {pkg: github.com/raftlookupd/raftlookupd/cmd/lookupctl, desc: what both programs need belongs in cmd/internal}
         lookupctl-parts:
           files: ["${config-path}/cmd/lookupctl/internal/**"]
           list-mode: lax

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/raftlookupd/raftlookupd/cmd/internal/startfiles"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -32,7 +33,7 @@ func (r *Report) AddService(ctx context.Context, source config.Source) {
 	cfg, err := source.Parse(io.Discard)
 	var fileErrs []error
 	if err == nil {
-		fileErrs, _ = Files(source, cfg) // The cluster itself reports certificates that expire.
+		fileErrs, _ = startfiles.Check(source, cfg) // The cluster itself reports certificates that expire.
 	}
 	if os.Geteuid() != 0 && errors.Is(errors.Join(err, errors.Join(fileErrs...)), fs.ErrPermission) {
 		r.Read = nil
