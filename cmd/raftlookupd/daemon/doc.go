@@ -6,7 +6,8 @@
 // A Daemon starts in four steps. When its replica has left or joined a cluster, the Daemon repeats the steps on
 // the same ports:
 //
-//  1. It opens its client ports, so that a port conflict is reported immediately.
+//  1. It opens its client ports, so that a port conflict is reported before the log is read. At the first start, it
+//     waits briefly for a previous process to release the data path and the ports.
 //  2. It builds the node, which needs no disk, and the servers on it.
 //  3. It attaches the replica to the node, in the background. Connections wait in the kernel's backlog meanwhile,
 //     but in overlay mode not for a disk that is unusable; see cluster.Node.AwaitServing.

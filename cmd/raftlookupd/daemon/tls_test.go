@@ -111,7 +111,7 @@ func TestRejectedPlainNsqdIsLogged(t *testing.T) {
 		c.Security.Required = required
 		var log bytes.Buffer
 		d := New(c, slog.New(slog.NewTextHandler(&log, nil)))
-		if err := errors.Join(d.loadFiles(), d.listen()); err != nil {
+		if err := errors.Join(d.loadFiles(), d.listen(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		l := d.tcpListener()

@@ -117,7 +117,7 @@ func look(path string) Place {
 	// Testing a lock briefly acquires it, which could make a starting replica fail. Therefore test
 	// the replica's lock only if no process has claimed the directory.
 	p.Claimed = isLocked(filepath.Join(path, claimFile))
-	p.InUse = p.Claimed || isLocked(filepath.Join(path, lock))
+	p.InUse = p.Claimed || InUse(path)
 	return p
 }
 
