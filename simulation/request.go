@@ -19,11 +19,19 @@ const (
 // Request sends an HTTP request without a body as nsqd and nsqadmin do: it gives up and closes the connection
 // after 5 s. It returns an error only if there is no response.
 func Request(ctx context.Context, from *simnet.Process, method, url string) (Response, error) {
+	return RequestAccepting(ctx, from, method, url, AcceptNSQ)
+}
+
+// AcceptNSQ is the Accept header that NSQ's programs and client libraries send.
+const AcceptNSQ = "application/vnd.nsq; version=1.0"
+
+// RequestAccepting is like Request with an Accept header of the caller's choice.
+func RequestAccepting(ctx context.Context, from *simnet.Process, method, url, accept string) (Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return Response{}, err
 	}
-	request.Header.Set("Accept", "application/vnd.nsq; version=1.0")
+	request.Header.Set("Accept", accept)
 	deadline := time.Now().Add(nsqRequestTimeout)
 	dialing, cancel := context.WithTimeout(ctx, nsqConnectTimeout)
 	defer cancel()
