@@ -60,6 +60,10 @@ func TestMalformedFlagsAreRejected(t *testing.T) {
 		{args: "-data-path --help", want: "is followed by the flag --help"},
 		{args: "-settings-exit-code -config=" + protected, want: "is followed by the flag -config="},
 		{args: "-log-prefix -settings-exit-code=78", want: "is followed by the flag -settings-exit-code"},
+		{args: "-auth-flie=a", want: "did you mean -auth-file?"},
+		{args: "auth-file=a", want: "did you mean -auth-file?"},
+		{args: "RAFTLOOKUPD_AUTH_FILE=a", want: "did you mean -auth-file?"},
+		{args: "-log-prefix -auth-file " + file(t, "[[entry]]\nmay = ['read']"), want: "-auth-file"},
 		{args: "-auth-path a", want: "did you mean -auth-file?"},
 		{args: "-config= " + protected, want: "did you mean -config=" + protected},
 		{args: "-verbose config=" + protected, want: "did you mean -config=" + protected},
@@ -86,6 +90,15 @@ func TestMalformedFlagsAreRejected(t *testing.T) {
 		}
 		if _, err := Parse(args, []string{c.env}, io.Discard); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s%s%s: got %v, want %s", c.args, c.env, c.file, err, c.want)
+		}
+	}
+}
+
+// Ignoring either flag would leave the replica open.
+func TestProtectionInAnOddPlaceIsNotIgnored(t *testing.T) {
+	for _, args := range [][]string{{" -auth-file=a"}, {"start", "-auth-file=a"}} {
+		if c, err := Parse(args, nil, io.Discard); err == nil && !strings.Contains(c.Effective(), `auth_file = "a"`) {
+			t.Errorf("%q starts a replica without the auth file", args)
 		}
 	}
 }
