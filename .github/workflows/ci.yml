@@ -38,7 +38,7 @@ jobs:
         - dist
     steps:
     - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-      with: {fetch-depth: 0, persist-credentials: false} # tests build earlier releases from the history
+      with: {fetch-depth: 0, persist-credentials: false} # tests build the last release from the history
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version: "1.27", check-latest: true, cache-dependency-path: "**/go.sum"}
     # Tests create network namespaces and file systems, which requires root.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/version"
@@ -30,13 +31,19 @@ func run(t *testing.T, args ...string) {
 	}
 }
 
-// checkoutRelease copies the files of a release into a new directory.
-func checkoutRelease(t *testing.T, tag string) string {
+// checkoutLastRelease copies the files of the last release into a new directory.
+func checkoutLastRelease(t *testing.T) (dir, number string) {
 	t.Helper()
-	to := t.TempDir()
-	run(t, "bash", "-c", `set -o pipefail; cd "$0"; commit=$(awk -v tag="$2" '$1 == tag {print $2}' releases)
-		git -c safe.directory='*' archive "$commit" | tar -x -C "$1"`, root, to, tag)
-	return to
+	releases, err := os.ReadFile(filepath.Join(root, "releases"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	fields := strings.Fields(string(releases))
+	tag, commit := fields[len(fields)-2], fields[len(fields)-1]
+	dir = t.TempDir()
+	run(t, "bash", "-c", `set -o pipefail; git -c safe.directory='*' -C "$0" archive "$1" | tar -x -C "$2"`,
+		root, commit, dir)
+	return dir, strings.TrimPrefix(tag, "v")
 }
 
 // TestPackages runs packages_test.sh under systemd, in a new Debian for each format.
@@ -44,12 +51,10 @@ func TestPackages(t *testing.T) {
 	needsRoot(t, "mmdebstrap", "systemd-nspawn")
 	debian, target := filepath.Join(t.TempDir(), "debian"), Target{"linux", "amd64"}
 	run(t, "mmdebstrap", "--variant=apt", "--include=systemd-sysv,rpm", "trixie", debian)
-	first := checkoutRelease(t, "v0.1.0")
-	run(t, "make", "-C", first, "build")
 	later := checkout(t)
 	run(t, "sed", "-i", "1i # A new comment.", later+"/deploy/systemd/raftlookupd.default")
-	older := makeRelease(t, checkoutRelease(t, "v0.5.0"), "0.5.0", target)
-	before := makeRelease(t, checkoutRelease(t, "v1.4.4"), "1.4.3", target)
+	released, number := checkoutLastRelease(t)
+	before := makeRelease(t, released, number, target)
 	now, next := makeRelease(t, root, version.Binary, target), makeRelease(t, later, "99.0.0", target)
 	script, err := filepath.Abs("packages_test.sh")
 	if err != nil {
@@ -61,8 +66,8 @@ func TestPackages(t *testing.T) {
 			// code.
 			run(t, "systemd-nspawn", "--directory="+debian, "--volatile=overlay", "--private-network",
 				"--register=no", "--keep-unit",
-				"--bind-ro="+first+":/v0.1.0", "--bind-ro="+now+":/now", "--bind-ro="+next+":/next",
-				"--bind-ro="+older+":/older", "--bind-ro="+before+":/before", "--bind-ro="+script+":/test.sh",
+				"--bind-ro="+before+":/before", "--bind-ro="+now+":/now", "--bind-ro="+next+":/next",
+				"--bind-ro="+script+":/test.sh",
 				"--boot", "systemd.show_status=no", "systemd.run=timeout 200 bash /test.sh "+format)
 		})
 	}

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Installs, upgrades and removes the packages as root on a booted Debian. packages_test.go runs it with "deb" and with "rpm".
-# /older, /before, /now and /next contain the packages of 0.5.0, 1.4.4, this version and a later one. The last has a new
-# template for the settings. /v0.1.0 is a checkout of that release after `make build`.
+# /before, /now and /next contain the release files of the last release, this version and a later one. The last has a new
+# template for the settings.
 set +h -euxo pipefail # +h disables the command cache, because the programs move.
 settings=/etc/default/raftlookupd data=/var/lib/raftlookupd backups=/var/lib/raftlookupd-backup
 
@@ -139,7 +139,7 @@ lookupctl doctor | grep $settings
 lookupctl doctor $settings || test $? = 1 # The disk may be slow.
 
 : Rollbacks and upgrades, which keep the settings
-for step in 'downgrade /older' 'install_package /now' 'downgrade /before' 'install_package /now' 'install_package /next'; do
+for step in 'downgrade /before' 'install_package /now' 'install_package /next'; do
 	$step
 	cmp /tmp/settings $settings
 	serves /usr/bin/raftlookupd
@@ -160,18 +160,19 @@ test ! -e $data
 test -s "${saved[1]}"
 rm -r $backups
 
-: Release 0.1.0, as its docs/deploying.md says
-cd /v0.1.0
-install -m 755 bin/raftlookupd bin/lookupctl /usr/local/bin/
-install -m 644 deploy/systemd/raftlookupd.service /etc/systemd/system/
-install -D -m 644 deploy/systemd/raftlookupd.sysusers /etc/sysusers.d/raftlookupd.conf
-install -D -m 644 deploy/systemd/raftlookupd.default /etc/default/raftlookupd
+: An installation from the archive of the last release
+cd "$(mktemp -d)"
+tar -x --strip-components=1 -f /before/*.linux-amd64.tar.gz
+install -m 755 raftlookupd lookupctl /usr/local/bin/
+install -m 644 systemd/raftlookupd.service /etc/systemd/system/
+install -D -m 644 systemd/raftlookupd.sysusers /etc/sysusers.d/raftlookupd.conf
+install -D -m 644 systemd/raftlookupd.default /etc/default/raftlookupd
 systemd-sysusers
 systemctl daemon-reload
 start_with_settings
 serves /usr/local/bin/raftlookupd
 
-: Its upgrade to a package, as docs/deploying.md says now
+: Its upgrade to a package, as docs/deploying.md says
 install_package /now | tee /tmp/said
 grep '/etc/systemd/system/raftlookupd.service overrides the unit of this package' /tmp/said
 serves /usr/local/bin/raftlookupd

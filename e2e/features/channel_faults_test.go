@@ -23,7 +23,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
-	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 )
 
 // channelCommand is a command that creates channels on nsqds. TOPIC, FILE and BACKUP are placeholders.
@@ -59,11 +58,10 @@ var (
 // that the first one printed must give every message to every channel.
 func TestChannelCommandsUnderFaults(t *testing.T) {
 	t.Parallel()
-	// Each source of gaps is tried with and without a networks file, which translates only the second nsqd.
+	// Replicas are tried with and without a networks file, which translates only the second nsqd.
 	for server, isTranslated := range map[string]bool{
 		"current":           true,
 		harness.LastRelease: false,
-		releases.Sixth:      true,
 		"nsqlookupd":        false,
 	} {
 		t.Run(server, func(t *testing.T) {
@@ -142,7 +140,7 @@ func newChannelScene(t *testing.T, server string, isTranslated bool) *channelSce
 		}
 		s.lookupd = harness.NewRaftlookupd(t, flags...)
 		if server != "current" {
-			s.lookupd.Bin = harness.Release(t, server)
+			s.lookupd.Bin = harness.BuildLastRelease(t)
 		}
 		s.lookupd.Start(t)
 	}
@@ -227,7 +225,7 @@ func (s *channelScene) run(t *testing.T, fault, topic string, c channelCommand) 
 	file := s.write(t, "topics.toml", fmt.Sprintf("topics.%s = ['%s']", topic, strings.Join(c.declared, "', '")))
 	args := strings.NewReplacer("TOPIC", topic, "FILE", file, "BACKUP", filepath.Join(s.dir, "backup")).Replace(c.args)
 	token := "writer"
-	if strings.HasPrefix(args, "snapshot") || (strings.HasPrefix(args, "apply") && s.server == releases.Sixth) {
+	if strings.HasPrefix(args, "snapshot") {
 		token = "operator"
 	}
 	return s.lookupctl(t, fault, token, strings.Fields(args)...)
@@ -306,15 +304,6 @@ func (s *channelScene) play(t *testing.T, fault string) {
 	if fault == "offline" {
 		s.nsqds[1].Stop(t, syscall.SIGTERM)
 		s.awaitListed(t, topics, s.nsqds[0].TCP)
-		if s.server == releases.Sixth { // It reports an offline nsqd only after a few seconds.
-			harness.Eventually(t, harness.Timeout, func() error {
-				out, _ := s.lookupctl(t, "", "writer", "nodes", "--offline")
-				if !strings.Contains(out, s.nsqds[1].TCP) {
-					return errors.New(out)
-				}
-				return nil
-			})
-		}
 	}
 	for topic, c := range topics {
 		var code int

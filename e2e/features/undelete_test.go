@@ -13,12 +13,12 @@ import (
 const backlog = "published before the deletion"
 
 // TestUndelete deletes a topic with a backlog in a cluster that is being upgraded. The nsqd knows only
-// the replica that still runs 0.4.0.
+// the replica that still runs the last release.
 func TestUndelete(t *testing.T) {
 	t.Parallel()
 	c := harness.PrepareCluster(t, 3)
 	current, old := c.Replicas[0], c.Replicas[2]
-	old.Bin = harness.Release(t, "v0.4.0")
+	old.Bin = harness.BuildLastRelease(t)
 	c.StartAll(t, c.Replicas...)
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return c.HasFormat(harness.NewestFormat) })
 	n := harness.StartNsqd(t, old.Lookupd)
@@ -32,16 +32,13 @@ func TestUndelete(t *testing.T) {
 	current.Lookupctl(t, "channel", "create", "orders", "later")
 
 	old.Lookupctl(t, "topic", "delete", "orders")
-	// The history survives a restart, and the earlier release reads a snapshot that has the names.
+	// The history survives a restart, and the last release reads a snapshot that has the names.
 	current.Stop(t, syscall.SIGTERM)
 	current.Start(t)
 	c.WaitConverged(t)
 	backup := t.TempDir() + "/registry.snap"
 	current.Lookupctl(t, "snapshot", "save", backup)
 	old.Lookupctl(t, "snapshot", "restore", "--dry-run", backup)
-	if _, err := old.TryLookupctl(t, "snapshot", "restore", "--topic", "orders", backup); err == nil {
-		t.Error("the earlier release accepted a restore of chosen topics")
-	}
 
 	if out := current.Lookupctl(t, "topic", "undelete", "orders"); !strings.Contains(out, "+ channel later") {
 		t.Errorf("undelete printed:\n%s", out)

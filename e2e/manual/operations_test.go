@@ -293,7 +293,7 @@ func TestUpgradeAndRollback(t *testing.T) {
 	old := strings.TrimPrefix(harness.LastRelease, "v")
 	s.configure(replicas...)
 	for _, name := range replicas {
-		s.on(name).addProgram(harness.Release(t, harness.LastRelease), "/var/cache/"+old+"/raftlookupd")
+		s.on(name).addProgram(harness.BuildLastRelease(t), "/var/cache/"+old+"/raftlookupd")
 		s.on(name).run("apt install ./raftlookupd_" + old + "_amd64.deb")
 	}
 	s.startCluster()

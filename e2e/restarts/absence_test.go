@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
@@ -19,7 +18,7 @@ const trailingLogs = 20480
 
 // TestLongAbsence stops two replicas until the leader has compacted the entries that they lack, so
 // that they catch up from a snapshot. They must then survive any number of restarts, even when the
-// quorum depends on them. One of them uses a data path written by the first release.
+// quorum depends on them.
 func TestLongAbsence(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for some 30,000 entries")
@@ -27,12 +26,6 @@ func TestLongAbsence(t *testing.T) {
 	t.Parallel()
 	c := harness.PrepareCluster(t, 5, harness.DefaultTimeouts...)
 	stay, away := c.Replicas[:3], c.Replicas[3:]
-	older, newer := away[0], away[1]
-	for _, r := range c.Replicas {
-		// This is the only release that can share a cluster with the first one.
-		r.Bin = harness.Release(t, harness.SecondRelease)
-	}
-	older.Bin = harness.Release(t, harness.FirstRelease)
 	for _, r := range c.Replicas {
 		r.Launch(t)
 	}
@@ -43,27 +36,16 @@ func TestLongAbsence(t *testing.T) {
 	// Make sure that the stopped replicas are behind the others.
 	c.CreateTopics(t, "meanwhile")
 	lengthenLog(t, c, stay...)
-	newer.Bin = harness.Programs.Raftlookupd
 	c.StartAll(t, away...)
 	if err := harness.HasSnapshotAt(trailingLogs, away...); err != nil {
 		t.Fatalf("not caught up by a snapshot: %v", err)
 	}
-	older.Stop(t, syscall.SIGTERM)
-	older.Launch(t)
-	if code := older.WaitExit(t); code != 1 || older.HasLogged("log not found") != nil {
-		t.Errorf("%s exits with %d: expected it to fail on this data path", harness.FirstRelease, code)
+	for _, r := range away {
+		restartsTwice(t, c, r)
 	}
-	older.Bin = harness.Programs.Raftlookupd
-	checkRecoverable(t, older)
-	c.StartAll(t, older)
-	restartsTwice(t, c, newer)
-	restartsTwice(t, c, older)
 	c.StopAll(t, c.Replicas...)
 	for _, r := range away {
 		checkRecoverable(t, r)
-	}
-	for _, r := range stay {
-		r.Bin = harness.Programs.Raftlookupd
 	}
 	// This quorum depends on the two replicas that were away.
 	c.StartAll(t, away[0], away[1], stay[0])

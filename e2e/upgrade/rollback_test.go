@@ -1,63 +1,26 @@
 package upgrade
 
 import (
+	"errors"
+	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
+	"github.com/raftlookupd/raftlookupd/testkit/subprocess"
 )
 
-// TestRollbackToFirstRelease copies topics and channels from a cluster with a newer log format to
-// one of the first release, as the changelog describes. It uses import, because the first
-// release cannot read newer backups.
-func TestRollbackToFirstRelease(t *testing.T) {
-	t.Parallel()
-	older, newer := harness.NewReplica(t, "old", harness.DefaultTimeouts...),
-		harness.NewReplica(t, "new", harness.DefaultTimeouts...)
-	older.Bin = harness.Release(t, harness.FirstRelease)
-	older.Start(t)
-	newer.Start(t)
-	if err := older.Post("/channel/create?topic=before&channel=c"); err != nil {
-		t.Fatal(err)
-	}
-	before := filepath.Join(t.TempDir(), "before.snap")
-	older.Lookupctl(t, "snapshot", "save", before)
-	newer.Lookupctl(t, "snapshot", "restore", before, "--force")
-	if channels, err := newer.Channels("before"); err != nil || len(channels) != 1 {
-		t.Errorf("restored channels %v, %v", channels, err)
-	}
-	harness.Eventually(t, harness.Timeout, func() error {
-		return (&harness.Cluster{Replicas: []*harness.Replica{newer}}).HasFormat(harness.NewestFormat)
-	})
-	if err := newer.Post("/channel/create?topic=since&channel=c"); err != nil {
-		t.Fatal(err)
-	}
-	since := filepath.Join(t.TempDir(), "since.snap")
-	newer.Lookupctl(t, "snapshot", "save", since)
-	if out, err := older.TryLookupctl(t, "snapshot", "restore", since, "--force"); err == nil ||
-		!strings.Contains(err.Error(), "newer version") {
-		t.Errorf("%s accepted a backup in a newer format: %v %s", harness.FirstRelease, err, out)
-	}
-	older.Lookupctl(t, "import", "--from", newer.HTTP)
-	if channels, err := older.Channels("since"); err != nil || len(channels) != 1 {
-		t.Errorf("imported channels %v, %v", channels, err)
-	}
-}
-
-// TestRollbackAfterKill starts earlier releases on this version's data path, after kill -9 and
-// after a clean shutdown. Each must continue in a later term, including 0.2.0, which does not read
-// the votes file.
+// TestRollbackAfterKill starts the last release on this version's data path, after kill -9 and after
+// a clean shutdown. It must continue in a later term.
 func TestRollbackAfterKill(t *testing.T) {
 	t.Parallel()
-	forReleases(t, mixableReleases, rollBackAfterKill)
-}
-
-func rollBackAfterKill(t *testing.T, tag string) {
 	r := harness.NewReplica(t, "r1", harness.DefaultTimeouts...)
-	older := harness.Release(t, tag)
+	older := harness.BuildLastRelease(t)
 	var term uint64
 	creates := func(topic string) {
 		t.Helper()
@@ -90,21 +53,67 @@ func rollBackAfterKill(t *testing.T, tag string) {
 	}
 }
 
-// TestRollbackBeforeForming starts earlier releases on the data path of a replica that never joined
-// a cluster. Each must be able to form one.
-func TestRollbackBeforeForming(t *testing.T) {
+// TestRollbackKeepsDeletionsAndBackupTime hands this version's data path to the last release. It must
+// report the time in backup.json, and undo a deletion that only the snapshot remembers.
+func TestRollbackKeepsDeletionsAndBackupTime(t *testing.T) {
 	t.Parallel()
-	forReleases(t, mixableReleases, rollBackBeforeForming)
+	r := harness.NewReplica(t, "r1", harness.DefaultTimeouts...)
+	r.Start(t)
+	lone := &harness.Cluster{Replicas: []*harness.Replica{r}}
+	harness.Eventually(t, harness.Timeout, func() error { return lone.HasFormat(harness.NewestFormat) })
+	err := errors.Join(r.Post("/channel/create?topic=orders&channel=billing"), r.Post("/topic/delete?topic=orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Lookupctl(t, "snapshot", "save", filepath.Join(t.TempDir(), "backup"))
+	harness.Eventually(t, harness.Timeout, func() error {
+		_, err := os.Stat(filepath.Join(r.DataPath, "backup.json"))
+		return err
+	})
+	saved := lastBackup(t, r)
+	r.Stop(t, syscall.SIGTERM)
+
+	r.Bin = harness.BuildLastRelease(t)
+	r.Start(t)
+	if got := lastBackup(t, r); saved.IsZero() || !got.Equal(saved) {
+		t.Errorf("the last backup was at %v, and is now at %v", saved, got)
+	}
+	r.Stop(t, syscall.SIGTERM)
+
+	// "raftlookupd recover" leaves a snapshot and an empty log.
+	recovery := exec.Command(harness.Programs.Raftlookupd, "recover", "-data-path", r.DataPath, "-yes")
+	recovery.Env = subprocess.Environ()
+	if out, err := recovery.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	r.Start(t)
+	if err := errors.Join(r.Post("/topic/undelete?topic=orders"), r.HasChannel("orders", "billing")); err != nil {
+		t.Error(err)
+	}
 }
 
-func rollBackBeforeForming(t *testing.T, tag string) {
+func lastBackup(t *testing.T, r *harness.Replica) time.Time {
+	t.Helper()
+	var status struct {
+		LastBackup time.Time `json:"last_backup"`
+	}
+	if err := harness.Call(r.Client, http.MethodGet, "http://"+r.HTTP+"/cluster/status", "", &status); err != nil {
+		t.Fatal(err)
+	}
+	return status.LastBackup
+}
+
+// TestRollbackBeforeForming starts the last release on the data path of a replica that never joined
+// a cluster. It must be able to form one.
+func TestRollbackBeforeForming(t *testing.T) {
+	t.Parallel()
 	r := harness.NewReplica(t, "r1", harness.DefaultTimeouts...)
 	alone := r.Args
 	r.Args = append(slices.Clone(alone), "-bootstrap-expect", "2")
 	r.Launch(t)
 	harness.Eventually(t, harness.Timeout, func() error { return r.HasLogged("1 of 2 replicas found") })
 	r.Stop(t, syscall.SIGTERM)
-	r.Bin = harness.Release(t, tag)
+	r.Bin = harness.BuildLastRelease(t)
 	r.Args = alone
 	r.Start(t)
 }

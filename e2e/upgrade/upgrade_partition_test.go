@@ -26,7 +26,7 @@ const partitionTimeout = time.Minute
 func TestUpgradeDuringPartition(t *testing.T) {
 	harness.Long(t)
 	f := harness.NewFleet(t, 3, "-without-quorum", "overlay")
-	older, current := harness.Release(t, harness.LastRelease), harness.Programs.Raftlookupd
+	older, current := harness.BuildLastRelease(t), harness.Programs.Raftlookupd
 	s := startSite(t, f, older)
 	s.replaceAround(f.Replicas[2], current)
 	s.replaceAround(f.Replicas[0], older)

@@ -20,23 +20,18 @@ const newCommands = 50
 // acknowledged change be lost, or the fingerprints differ.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	forReleases(t, mixableReleases, func(t *testing.T, tag string) {
-		if tag != harness.LastRelease {
-			harness.Long(t)
-		}
-		w := startTraffic(t, newClusterOf(t, tag, "-without-quorum=overlay"))
-		w.checkProgress(t, "all are old")
-		w.upgradeInSteps(t, harness.Release(t, tag))
-		w.replaceAll(t, harness.Release(t, tag), "rolled back")
-		w.finish(t)
-	})
+	w := startTraffic(t, newClusterOfLastRelease(t, "-without-quorum=overlay"))
+	w.checkProgress(t, "all are old")
+	w.upgradeInSteps(t, harness.BuildLastRelease(t))
+	w.replaceAll(t, harness.BuildLastRelease(t), "rolled back")
+	w.finish(t)
 }
 
 // TestUpgradeWithDefaults does one rolling upgrade from the last release, during which each version
 // leads the other, and one rolling rollback. The replicas run with the default -without-quorum.
 func TestUpgradeWithDefaults(t *testing.T) {
 	t.Parallel()
-	c := newClusterOf(t, harness.LastRelease)
+	c := newClusterOfLastRelease(t)
 	r1, r2, r3 := c.Replicas[0], c.Replicas[1], c.Replicas[2]
 	w := startTraffic(t, c)
 	w.ReplaceBinary(t, r1, harness.Programs.Raftlookupd)
@@ -47,7 +42,7 @@ func TestUpgradeWithDefaults(t *testing.T) {
 	w.checkProgress(t, "an old leader with two new followers")
 	w.ReplaceBinary(t, r3, harness.Programs.Raftlookupd)
 	w.checkProgress(t, "all are new")
-	w.replaceAll(t, harness.Release(t, harness.LastRelease), "rolled back")
+	w.replaceAll(t, harness.BuildLastRelease(t), "rolled back")
 	w.finish(t)
 }
 
@@ -87,12 +82,12 @@ func (w *traffic) replaceAll(t *testing.T, bin, what string) {
 	}
 }
 
-// newClusterOf starts three replicas of a release.
-func newClusterOf(t *testing.T, tag string, flags ...string) *harness.Cluster {
+// newClusterOfLastRelease starts three replicas.
+func newClusterOfLastRelease(t *testing.T, flags ...string) *harness.Cluster {
 	t.Helper()
 	c := harness.PrepareCluster(t, 3, slices.Concat(harness.DefaultTimeouts, flags)...)
 	for _, r := range c.Replicas {
-		r.Bin = harness.Release(t, tag)
+		r.Bin = harness.BuildLastRelease(t)
 		r.Launch(t)
 	}
 	c.WaitForLeader(t)

@@ -4,8 +4,8 @@
 //	go run ./cmd/prepare DIR
 //
 // The command writes this tree's programs and NSQ's programs to DIR. The suites use them if
-// E2E_PROGRAMS points to DIR. The command also builds the earlier releases of both projects into the
-// user's cache.
+// E2E_PROGRAMS points to DIR. The command also builds the last release, and the earlier
+// releases of NSQ, into the user's cache.
 package main
 
 import (
@@ -43,10 +43,8 @@ func prepare(dir string) error {
 		return err
 	}
 	cache := releases.Cache()
-	for _, tag := range append(releases.All(), releases.Format1) {
-		if _, err := releases.Build(filepath.Join(root, "releases"), root, cache, tag); err != nil {
-			return err
-		}
+	if _, err := releases.Build(filepath.Join(root, "releases"), root, cache, releases.Last); err != nil {
+		return err
 	}
 	for _, version := range releases.OlderNSQ() {
 		if _, err := releases.BuildNSQ(root, cache, version); err != nil {

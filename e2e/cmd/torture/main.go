@@ -19,7 +19,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/netlab"
-	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/torture"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/torture/fault"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/torture/plot"
@@ -48,7 +47,7 @@ type options struct {
 	plot        string
 	draw, to    string
 	program     string
-	older       string
+	older       bool
 	race        bool
 	recommended bool
 	// secure is nil if the flag was not given.
@@ -73,8 +72,8 @@ func (o *options) flags() *flag.FlagSet {
 	f.StringVar(&o.draw, "draw", "", "with -check: write an HTML page with the operations on this topic")
 	f.StringVar(&o.to, "to", "topic.html", "output file of -draw")
 	f.StringVar(&o.program, "program", "", "raftlookupd to test instead of building one")
-	f.StringVar(&o.older, "older", "",
-		"a release, such as "+releases.Last+", that a minority of the replicas run; not with -secure or -scenario")
+	f.BoolVar(&o.older, "older", false,
+		"run the last release on a minority of the replicas; not with -secure or -scenario")
 	f.BoolVar(&o.race, "race", false, "build raftlookupd with the race detector")
 	f.BoolVar(&o.recommended, "recommended", false,
 		"run the recommended deployment: -without-quorum=overlay, with every real nsqd at all replicas")
@@ -93,12 +92,12 @@ func (o *options) secured() bool {
 	if o.secure != nil {
 		return *o.secure
 	}
-	return o.seed%3 == 0 && o.scenario == "" && o.program == "" && o.older == ""
+	return o.seed%3 == 0 && o.scenario == "" && o.program == "" && !o.older
 }
 
 // named reports whether the replicas address each other by DNS name rather than by IP address. Half
-// of all seeds select DNS names. Scenarios and runs with an older release always use IP addresses.
-func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && o.older == "" }
+// of all seeds select DNS names. Scenarios and runs with the last release always use IP addresses.
+func (o *options) named() bool { return o.seed%4 < 2 && o.scenario == "" && !o.older }
 
 func run(ctx context.Context, args []string) int {
 	var o options
@@ -166,7 +165,7 @@ func (o *options) runAll(ctx context.Context, dir string) int {
 	if !o.secured() && slices.Equal(kinds, []string{fault.Secrets}) {
 		err = errors.Join(err, errors.New("f17 needs -secure"))
 	}
-	if o.older != "" && (o.secured() || o.scenario != "") {
+	if o.older && (o.secured() || o.scenario != "") {
 		err = errors.Join(err, errors.New("-older cannot be combined with -secure or -scenario"))
 	}
 	if o.scenario != "all" {
@@ -175,10 +174,10 @@ func (o *options) runAll(ctx context.Context, dir string) int {
 	var programs fleet.Programs
 	var older string
 	if err == nil {
-		programs, err = o.build(dir, kinds)
+		programs, err = o.build(dir)
 	}
-	if err == nil && o.older != "" {
-		older, err = fault.Release(o.older)
+	if err == nil && o.older {
+		older, err = fault.BuildLastRelease()
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "torture:", err)
@@ -237,13 +236,11 @@ func scenarios() string {
 	return strings.Join(all, "\n")
 }
 
-func (o *options) build(dir string, kinds []string) (fleet.Programs, error) {
-	if o.scenario == "" && slices.Contains(kinds, "f16") || o.scenario == "upgrade" || o.scenario == "all" {
-		// Build the releases now, so that the run finds them in the cache.
-		for _, tag := range []string{releases.First, releases.Last} {
-			if _, err := fault.Release(tag); err != nil {
-				return fleet.Programs{}, fmt.Errorf("build release %s for f16 and the scenario upgrade: %w", tag, err)
-			}
+func (o *options) build(dir string) (fleet.Programs, error) {
+	if o.scenario == "upgrade" || o.scenario == "all" {
+		// Build the release now, so that the run finds it in the cache.
+		if _, err := fault.BuildLastRelease(); err != nil {
+			return fleet.Programs{}, fmt.Errorf("build the last release for the scenario upgrade: %w", err)
 		}
 	}
 	var flags []string

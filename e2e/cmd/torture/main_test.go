@@ -68,7 +68,7 @@ func TestWhichRunsAreSecured(t *testing.T) {
 		{[]string{"-seed", "3", "-secure=false"}, false},
 		{[]string{"-seed", "3", "-scenario", "copy"}, false},
 		{[]string{"-seed", "3", "-program", "raftlookupd"}, false}, // the program may predate the security flags
-		{[]string{"-seed", "3", "-older", "v0.2.0"}, false},
+		{[]string{"-seed", "3", "-older"}, false},
 	} {
 		var o options
 		if err := o.flags().Parse(c.args); err != nil {

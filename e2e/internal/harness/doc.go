@@ -1,5 +1,5 @@
 // Package harness builds and runs the programs that the end-to-end suites test: raftlookupd,
-// lookupctl, their earlier releases, and NSQ's nsqlookupd, nsqd, nsqadmin and nsq_to_file.
+// lookupctl, their last release, and NSQ's nsqlookupd, nsqd, nsqadmin and nsq_to_file.
 //
 // A suite is a package directly below e2e whose TestMain calls [Main]. Its tests start programs in
 // one of two ways:

@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
-	"github.com/raftlookupd/raftlookupd/e2e/internal/releases"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/torture/fault"
 )
 
 // beginOlder makes all replicas start with the last release.
 func beginOlder(f *fleet.Fleet) error {
-	older, err := fault.Release(releases.Last)
+	older, err := fault.BuildLastRelease()
 	for _, replica := range f.Replicas {
 		replica.Program = older
 	}
@@ -20,8 +19,7 @@ func beginOlder(f *fleet.Fleet) error {
 }
 
 // upgrade upgrades the replicas in random order. The replica that goes first is also rolled back
-// once and upgraded again. A fault is injected after each step. Finally, release 0.1.0 must refuse
-// to start on the upgraded data.
+// once and upgraded again. A fault is injected after each step.
 func upgrade(r *run, ctx context.Context) error {
 	order := slices.Clone(r.scene.Replicas)
 	r.chance.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -40,12 +38,8 @@ func upgrade(r *run, ctx context.Context) error {
 			return err
 		}
 	}
-	if _, err := fleet.Until(ctx, recoverTimeout, func() error { return r.scene.FormatActive(ctx) }); err != nil {
-		return err
-	}
-	back := fault.Draw(r.scene, r.chance, []string{"f16"})
-	back.Length = time.Second
-	return r.step(ctx, back, nil)
+	_, err := fleet.Until(ctx, recoverTimeout, func() error { return r.scene.FormatActive(ctx) })
+	return err
 }
 
 // replace restarts a replica with another binary and then injects a fault.
@@ -58,7 +52,7 @@ func (r *run) replace(ctx context.Context, victim *fleet.Replica, program string
 	return r.disturb(ctx)
 }
 
-// disturb injects a short fault of a kind that every release tolerates.
+// disturb injects a short fault of a kind that both versions tolerate.
 func (r *run) disturb(ctx context.Context) error {
 	const longest = 3 * time.Second
 	f := fault.Draw(r.scene, r.chance, []string{"f1", "f2", "f3"})

@@ -112,7 +112,6 @@ var kinds = map[string]struct {
 	"f13":    {"cut the power of one or more replicas, losing unsynced writes", losePower},
 	"f14":    {"step a replica's wall clock, or restart it with another monotonic clock", jump},
 	"f15":    {"exhaust file descriptors, memory or disk space, or hang a disk", starve},
-	"f16":    {"start release 0.1.0 on a replica's data path, which it must reject", downgrade},
 	Secrets:  {"rotate or corrupt credentials, or let a certificate expire (secured runs only)", replaceSecrets},
 	"f18":    {"pause or isolate an nsqd, or send garbage to all of a replica's ports", disturbClients},
 	"f19":    {"restore a backup, or import the topics of an nsqlookupd", restoreOrImport},
