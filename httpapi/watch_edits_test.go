@@ -135,7 +135,7 @@ func (e *editedStream) expect(after time.Duration, want string) {
 		if err := json.Unmarshal([]byte(data), &content); err != nil {
 			e.t.Fatal(err)
 		}
-		event := strings.TrimSpace(id + " " + kind + " " + content.Topic)
+		event := strings.TrimSpace(strings.TrimPrefix(id, "01234567-") + " " + kind + " " + content.Topic)
 		for _, p := range content.Producers {
 			event += "@" + p.BroadcastAddress
 		}

@@ -208,6 +208,6 @@ func TestEditEndsAPause(t *testing.T) {
 		e.open("?topic=a&heartbeat=750ms")
 		e.skip()
 		e.setNetworks(viaOne)
-		e.expect(time.Second/4, seen(254)+" topic a@one")
+		e.expect(time.Second/4, "254 topic a@one")
 	})
 }

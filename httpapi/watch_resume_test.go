@@ -51,24 +51,14 @@ func TestWatchAfterARecovery(t *testing.T) {
 	}
 }
 
-// A client that sends only topics and a numeric id gets numeric ids, and can resume at any replica.
-func TestWatchWithPlainNumbers(t *testing.T) {
+// Every event ID names the cluster, even for a client that resumes with a plain number.
+func TestWatchIDsNameTheCluster(t *testing.T) {
 	f := newFakeReplica(t)
 	f.apply(t, fsm.CreateTopic("a"))
 	s := start(t, quick(f))
-	for _, c := range []struct{ query, last, id string }{
-		{"?topic=a", "", "id: 2"},
-		{"?topic=a", "2", "id: 2"},
-		{"?topic=a", seen(2), "id: 01234567-2"},
-		{"?topic=a&heartbeat=1m", "2", "id: 01234567-2"},
-		{"?topic=a&max_stale=1m", "", "id: 01234567-2"},
-	} {
-		w := openWatch(t, s, c.query, c.last)
-		if c.last == "" { // the topic comes first
-			w.expect(`0 topic {"topic":"a","index":2,` + nobody)
-		}
-		w.expectLines(c.id, "event: ready")
-		w.close()
+	openWatch(t, s, "?topic=a", "").expectLines("id: 01234567-0", "event: topic")
+	for _, last := range []string{"2", seen(2)} {
+		openWatch(t, s, "?topic=a", last).expectLines("id: 01234567-2", "event: ready")
 	}
 }
 
