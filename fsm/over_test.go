@@ -38,10 +38,10 @@ func TestStateOverTheLog(t *testing.T) {
 		}
 	}
 	for _, topic := range []string{"both", "new", AllTopics} {
-		body, modified, ok := both.LookupModified(topic)
-		if want, _ := more.Lookup(topic); !ok || string(body) != string(want) ||
+		body, modified := both.LookupModified(topic)
+		if want, _ := more.Lookup(topic); body == nil || string(body.JSON) != string(want) ||
 			modified != committed.Modified(WatchKey{Topic: topic}) {
-			t.Errorf("%s: %s at %d, want %s", topic, body, modified, want)
+			t.Errorf("%s: %v at %d, want %s", topic, body, modified, want)
 		}
 	}
 	if !strings.Contains(string(both.Topics()), `"new"`) || strings.Contains(string(committed.Topics()), `"new"`) {

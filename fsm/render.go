@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"sync/atomic"
 
@@ -12,8 +11,10 @@ import (
 // Lookup returns the JSON body of /lookup for a topic, or false if the topic does not exist. The
 // body may be cached until the topic changes, so the caller must not modify it.
 func (s *State) Lookup(name string) ([]byte, bool) {
-	body, _, ok := s.LookupModified(name)
-	return body, ok
+	if body, _ := s.LookupModified(name); body != nil {
+		return body.JSON, true
+	}
+	return nil, false
 }
 
 // Modified returns the index of the last entry that changed the resource identified by key. For a
@@ -34,53 +35,39 @@ func (s *State) Modified(key WatchKey) uint64 {
 	return s.allTopics.modifiedIndex
 }
 
-// LookupModified combines Lookup and Modified for one topic in a single search.
-func (s *State) LookupModified(name string) (body []byte, modified uint64, ok bool) {
-	body, modified, ok = s.lookup(name)
+// LookupModified combines Lookup and Modified for one topic in a single search. The body is nil if
+// the topic does not exist.
+func (s *State) LookupModified(name string) (body *LookupBody, modified uint64) {
+	body, modified = s.lookup(name)
 	if s.committedState != nil {
 		modified = s.Modified(WatchKey{Topic: name})
 	}
-	return body, modified, ok
+	return body, modified
 }
 
-func (s *State) lookup(name string) (body []byte, modified uint64, ok bool) {
+func (s *State) lookup(name string) (body *LookupBody, modified uint64) {
 	if name == AllTopics {
-		body, ok = s.lookupAll()
-		return body, s.index, ok
+		return s.lookupAll(), s.index
 	}
 	t, known := s.topics.Get(name)
 	if !known {
-		return nil, s.allTopics.modifiedIndex, false
+		return nil, s.allTopics.modifiedIndex
 	}
 	if !t.isRegistered {
-		return nil, t.modifiedIndex, false
+		return nil, t.modifiedIndex
 	}
 	if body := t.cache.lookup.Load(); body != nil {
-		return *body, t.modifiedIndex, true
+		return body, t.modifiedIndex
 	}
 	producers := s.visibleSessions(t)
-	rendered := renderLookup(t.channels.names(), producers)
+	body = renderLookup(t.channels.names(), producers, infoJSONOf, len(producers))
 	if s.canCacheLookups(producers) {
-		t.cache.lookup.Store(&rendered)
+		t.cache.lookup.Store(body)
 	}
-	return rendered, t.modifiedIndex, true
+	return body, t.modifiedIndex
 }
 
-func renderLookup(channels []string, producers []*session) []byte {
-	names := marshal(channels)
-	size := len(names) + len(`{"channels":,"producers":[]}`)
-	for _, p := range producers {
-		size += len(p.infoJSON) + 1
-	}
-	b := fmt.Appendf(make([]byte, 0, size), `{"channels":%s,"producers":[`, names)
-	for i, p := range producers {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, p.infoJSON...)
-	}
-	return append(b, `]}`...)
-}
+func infoJSONOf(s *session) []byte { return s.infoJSON }
 
 // visibleSessions returns the primary session of each producer that /lookup lists for t. A producer
 // is listed if it has an active session that holds the topic, and is not tombstoned for the topic.
@@ -100,11 +87,11 @@ func (s *State) visibleSessions(t *topic) []*session {
 
 // lookupAll renders the response for AllTopics the way nsqlookupd does for "*": the channels of all
 // topics, and every producer that is listed for any topic.
-func (s *State) lookupAll() ([]byte, bool) {
+func (s *State) lookupAll() *LookupBody {
 	if s.counts.Topics == 0 {
-		return nil, false
+		return nil
 	}
-	return renderLookup(s.allChannels(), s.visibleAnywhere()), true
+	return renderLookup(s.allChannels(), s.visibleAnywhere(), infoJSONOf, 0)
 }
 
 // visibleAnywhere returns the primary session of each producer that /lookup lists for at least one

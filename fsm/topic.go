@@ -34,7 +34,7 @@ func newTopic(name string, index uint64) *topic {
 }
 
 type responseCache struct {
-	lookup   atomic.Pointer[[]byte]
+	lookup   atomic.Pointer[LookupBody]
 	channels atomic.Pointer[[]byte]
 }
 

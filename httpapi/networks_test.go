@@ -221,14 +221,14 @@ func TestPatternsDoNotEvictCachedResponses(t *testing.T) {
 	}
 	some := all
 	some.visible = func(topic string) bool { return topic == "t" }
-	kept, _, _ := s.bodyFor(&all, replica.registry.State())
+	kept, _ := s.bodyFor(&all, replica.registry.State())
 	for range 50 {
-		if body, _, _ := s.bodyFor(&some, replica.registry.State()); !strings.Contains(string(body),
+		if got, _ := s.bodyFor(&some, replica.registry.State()); !strings.Contains(string(got.Body),
 			"nsq.example.com") {
-			t.Fatalf("a topic-restricted client got %.1000s", body)
+			t.Fatalf("a topic-restricted client got %.1000s", got.Body)
 		}
 	}
-	if again, _, _ := s.bodyFor(&all, replica.registry.State()); &again[0] != &kept[0] {
+	if again, _ := s.bodyFor(&all, replica.registry.State()); &again.Body[0] != &kept.Body[0] {
 		t.Error("the cached response for the network was evicted")
 	}
 }

@@ -28,7 +28,8 @@ func zoned(places ...string) []fsm.ProducerInfo {
 
 // arranged returns how nsqds with one connection each appear from a perspective.
 func arranged(v perspective, nsqds []fsm.ProducerInfo) []fsm.ProducerInfo {
-	return arrange(v, fsm.New().State(), "", nsqds, itself)
+	nsqds, _ = arrange(v, fsm.New().State(), "", nsqds, itself)
+	return nsqds
 }
 
 func TestNearest(t *testing.T) {

@@ -110,7 +110,7 @@ func TestCacheIsBounded(t *testing.T) {
 		var c cache
 		for i := range 20 {
 			v := perspective{from: place{entry.zone, entry.region}, nearest: i + 1}
-			c.get(v, []byte(entry.source), func() any { return entry.response })
+			c.get(v, []byte(entry.source), func() Response { return encode(entry.response) })
 			if got, want := len(c.responses), i%6+1; got != want {
 				t.Fatalf("%+.3v: after %d responses the cache holds %d, want %d", entry, i+1, got, want)
 			}
