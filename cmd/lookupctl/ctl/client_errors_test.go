@@ -236,7 +236,7 @@ func TestUnauthorizedSuggestsTheTokenFile(t *testing.T) {
 	}
 }
 
-// Replicas since 0.5.0 have no other mark for a change that they applied to their own view only.
+// Replicas have no other mark for a change that they applied to their own view only.
 func TestTheReasonOfALocalChangeIsFixed(t *testing.T) {
 	const reason = "the change was not committed, and applies only to this replica until it commits again; " +
 		"repeat the request then"

@@ -245,8 +245,7 @@ type ReplicaTLS struct {
 	Name string `json:"name"`
 	ID   string `json:"id"`
 	api.ClusterTLS
-	// HTTPS is off, optional or required. The value is off without -tls-cert, and for releases before
-	// 0.4.0.
+	// HTTPS is off, optional or required. The value is off without -tls-cert.
 	HTTPS string `json:"https"`
 	Lacks string `json:"lacks"` // what to do before requiring TLS, if anything
 	// HTTPSLacks is like Lacks, but only for -tls-required.

@@ -225,7 +225,7 @@ func TestUndoNamesMissingChannels(t *testing.T) {
 	}{
 		"it lacks two":          {nil, warning},
 		"its neighbor does":     {routes{missingRoute: ok(neighbor)}, ""},
-		"an old release":        {routes{missingRoute: nil}, ""},
+		"without the route":     {routes{missingRoute: nil}, ""},
 		"the token is rejected": {routes{missingRoute: unauthorized}, ""},
 		"the replica hangs":     {routes{"GET /topics": hang}, ""},
 	} {

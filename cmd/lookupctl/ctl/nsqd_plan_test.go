@@ -102,7 +102,7 @@ func TestSkippedTopicsAreNamed(t *testing.T) {
 	}
 }
 
-// A replica before 1.0.0 does not say what an nsqd has to a client that lacks the debug permission.
+// A lookupd without /cluster/missing-channels does not say what an nsqd has to a client that lacks the debug permission.
 func TestGuessedSteps(t *testing.T) {
 	nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"a"}]}`)
 	a := oldReplicaOf(t, nsqd.host())
@@ -140,7 +140,7 @@ func TestUndeleteWithoutTheReadPermission(t *testing.T) {
 		usesResponse bool
 	}{
 		"may only write":            {routes{missingRoute: denied, "GET /nodes": denied}, true},
-		"may only write to 0.6.0":   {routes{"GET /nodes": denied}, true},
+		"may not list nsqds":        {routes{"GET /nodes": denied}, true},
 		"may read only other names": {routes{missingRoute: denied, "GET /nodes": ok(`{"producers":[]}`)}, true},
 		"a proxy denies one route":  {routes{missingRoute: denied}, false},
 	} {

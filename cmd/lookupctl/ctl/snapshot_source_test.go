@@ -3,14 +3,12 @@ package ctl
 import (
 	"bytes"
 	"errors"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
@@ -25,66 +23,17 @@ func snapshotWith(t *testing.T, h snapfile.Header) string {
 }
 
 func TestSavePrefersAConfirmedReplica(t *testing.T) {
-	unmarked := snapshotWith(t, snapfile.Header{Index: 1})
-	marked := snapshotWith(t, snapfile.Header{Index: 1, Unconfirmed: true})
+	stale := snapshotWith(t, snapfile.Header{Index: 1, Unconfirmed: true})
 	current := snapshotWith(t, snapfile.Header{Index: 2, CurrentAt: time.Now()})
-	denied := reply(403, `{"message":"FORBIDDEN"}`)
-	for name, stale := range map[string]routes{
-		"0.5.0":               {"GET /cluster/snapshot": ok(unmarked), "GET /channels": reply(503, `{}`)},
-		"0.5.0 without reads": {"GET /cluster/snapshot": ok(unmarked), "GET /channels": denied},
-		"without reads":       {"GET /cluster/snapshot": ok(marked), "GET /channels": denied},
-	} {
-		a, b := serve(t, stale), serve(t, routes{"GET /cluster/snapshot": ok(current), "GET /channels": denied})
-		r := lookupctl(t, a, "snapshot", "save", "-")
-		if r.code != 0 || !strings.Contains(r.stderr.String(), "does not count") || len(a.asked("POST")) != 0 {
-			t.Errorf("%s, alone: exit code %d, %s", name, r.code, r.stderr.String())
-		}
-		b.set("POST /cluster/snapshot/saved", ok(""))
-		r = (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
-		if r.stdout.String() != current || len(b.asked("POST")) != 1 || strings.Contains(r.stderr.String(), "overdue") {
-			t.Errorf("%s, with a current replica: %s", name, r.stderr.String())
-		}
+	a, b := saves(t, ok(stale)), saves(t, ok(current))
+	r := lookupctl(t, a, "snapshot", "save", "-")
+	if r.code != 0 || !strings.Contains(r.stderr.String(), "does not count") || len(a.asked("POST")) != 0 {
+		t.Errorf("alone: exit code %d, %s", r.code, r.stderr.String())
 	}
-}
-
-func TestSaveWithoutTheReadPermission(t *testing.T) {
-	unmarked := snapshotWith(t, snapfile.Header{Index: 1, Version: "0.5.0"})
-	undated := snapshotWith(t, snapfile.Header{Index: 1, Version: "0.6.0"})
-	current := snapshotWith(t, snapfile.Header{Index: 1, CurrentAt: time.Now()})
-	marked := snapshotWith(t, snapfile.Header{Index: 1, Unconfirmed: true})
-	caughtUp := func(age time.Duration) string {
-		return "ready: yes\ncluster: c1\nleader: r1\ncaught up with the leader: " + age.String() + " ago\n"
+	r = (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
+	if r.stdout.String() != current || len(b.asked("POST")) != 1 || strings.Contains(r.stderr.String(), "overdue") {
+		t.Errorf("with a current replica: %s", r.stderr.String())
 	}
-	cutOff := func() http.HandlerFunc {
-		at := time.Now().Add(-time.Millisecond)
-		return func(w http.ResponseWriter, r *http.Request) { ok(caughtUp(time.Since(at)))(w, r) }
-	}
-	inBubble(t, func(t *testing.T) {
-		for name, c := range map[string]struct {
-			snapshot string
-			ready    http.HandlerFunc
-			backups  int
-		}{
-			"the leader of 0.5.0":    {unmarked, ok(caughtUp(0)), 1},
-			"a follower of 0.5.0":    {unmarked, ok(caughtUp(80 * time.Millisecond)), 1},
-			"0.5.0, just cut off":    {unmarked, cutOff(), 0},
-			"0.5.0, not ready":       {unmarked, reply(503, "ready: no\n"), 0},
-			"0.6.0, only ready":      {undated, ok(caughtUp(0)), 0},
-			"confirmed":              {current, reply(503, "ready: no\n"), 1},
-			"ready, but unconfirmed": {marked, ok(caughtUp(0)), 0},
-		} {
-			a := serve(t, routes{
-				"GET /channels":              reply(403, `{"message":"FORBIDDEN"}`),
-				"GET /readyz?verbose":        c.ready,
-				"GET " + client.SnapshotPath: ok(c.snapshot),
-			})
-			r := lookupctl(t, a, "snapshot", "save", "-")
-			downloads := strings.Count(strings.Join(a.asked("GET"), " "), client.SnapshotPath)
-			if r.stdout.String() != c.snapshot || downloads != 1 || len(a.asked("POST")) != c.backups {
-				t.Errorf("%s: %d downloads, reported %q: %s", name, downloads, a.asked("POST"), r.stderr.String())
-			}
-		}
-	})
 }
 
 func TestStaleSnapshotsSpareTheLastConfirmedOne(t *testing.T) {

@@ -210,8 +210,7 @@ func TestWatchDoesNotMixReplicas(t *testing.T) {
 	w.shows("- topic t1")
 }
 
-// watch resumes from the last event ID, and starts over if the replica rejects that ID, as release
-// 0.1.0 does.
+// watch resumes from the last event ID.
 func TestWatchResumes(t *testing.T) {
 	const topic = "id: c1-3\nevent: topic\ndata: {\"topic\":%q,\"channels\":[\"c\"]}\n\n"
 	const ready = "id: c1-%d\nevent: ready\ndata: {}\n\n"
@@ -225,7 +224,7 @@ func TestWatchResumes(t *testing.T) {
 		case "c1-3":
 			_, _ = fmt.Fprintf(w, "id: c1-3\nevent: gone\ndata: {\"topic\":\"a\"}\n\n"+topic+ready, "new", 5)
 		default:
-			reply(http.StatusBadRequest, `{"message":"INVALID_LAST_EVENT_ID"}`)(w, r)
+			_, _ = io.WriteString(w, "event: resync\ndata: {}\n\n"+all)
 		}
 	})
 	w := watch(t, "--addr", a.URL)

@@ -39,7 +39,7 @@ func (all replicas) client(hosts ...string) *Client {
 		bases = append(bases, "http://"+host)
 	}
 	out := &output.Printer{Stderr: io.Discard}
-	c := New(bases, Credentials{}, Options{Timeout: time.Minute, Limit: 1 << 10, Clock: time.Now, Out: out})
+	c := New(bases, Credentials{}, Options{Timeout: time.Minute, Limit: 1 << 10, Out: out})
 	c.HTTP.Transport = all
 	return c
 }

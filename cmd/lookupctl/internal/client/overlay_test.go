@@ -44,10 +44,6 @@ func TestWriteChoosesAReplicaThatCommits(t *testing.T) {
 		`"commit":{"state":"ok"}`:                    "http://a",
 		`"commit":{"state":"delayed","for_ms":2000}`: "http://a",
 		`"commit":{"state":"delayed","for_ms":2001}`: "http://b",
-		// Releases before 0.6.0 report no commit state.
-		`"leader":"r1","ready":true`: "http://a",
-		`"leader":"r1"`:              "http://b",
-		`"ready":true`:               "http://b",
 	} {
 		c := replicas{"a": withStatus(&fields), "b": reply(200, "")}.client("a", "b")
 		if err := c.Do(t.Context(), http.MethodPost, DrainPath, nil, nil); err != nil || c.Serving() != want {
