@@ -154,18 +154,16 @@ func TestDeleteDoesNotAskOnATerminal(t *testing.T) {
 		t.Skip(err)
 	}
 	defer terminal.Close()
-	for _, flag := range []string{"--yes=false", "--yes"} {
-		a := serve(t, routes{
-			"GET /topics":        ok(`{"topics":["t1"]}`),
-			"GET /nodes":         ok(nodesJSON),
-			"POST /topic/delete": ok(""),
-		})
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		code := Run(ctx, []string{"--addr", a.URL, "topic", "delete", "t1", flag}, nil, terminal, terminal, terminal)
-		cancel()
-		if code != 0 || len(a.asked("POST")) != 1 {
-			t.Errorf("%s: exit code %d after %q", flag, code, a.asked("POST"))
-		}
+	a := serve(t, routes{
+		"GET /topics":        ok(`{"topics":["t1"]}`),
+		"GET /nodes":         ok(nodesJSON),
+		"POST /topic/delete": ok(""),
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	code := Run(ctx, []string{"--addr", a.URL, "topic", "delete", "t1"}, nil, terminal, terminal, terminal)
+	cancel()
+	if code != 0 || len(a.asked("POST")) != 1 {
+		t.Errorf("exit code %d after %q", code, a.asked("POST"))
 	}
 }
 

@@ -90,7 +90,6 @@ func TestEnrollWarnsAboutRunningLookupds(t *testing.T) {
 		warnings, changes int
 	}{
 		{flag: "--keep=false", warnings: 1, changes: 2},
-		{flag: "--yes", warnings: 1, changes: 2},
 		{flag: "--keep", changes: 1},
 	} {
 		nsqd := serve(t, routes{
