@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
@@ -24,5 +25,5 @@ func (p *program) channels(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return p.out.Show(Channels{Topic: args[0], Channels: channels}, func(pg *output.Page) { pg.Lines(channels) })
+	return p.out.Show(client.Channels{Topic: args[0], Channels: channels}, func(pg *output.Page) { pg.Lines(channels) })
 }

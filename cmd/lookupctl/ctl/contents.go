@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
 // entry identifies a topic, a channel or a producer. An entry with both a node and a topic is that
@@ -36,7 +38,7 @@ type contents map[entry]bool
 
 // add merges topics, channels and nodes into c. If a registration is added twice, a tombstone on
 // either copy marks it as tombstoned.
-func (c contents) add(topics map[string][]string, nodes []Node) {
+func (c contents) add(topics map[string][]string, nodes []client.Node) {
 	for topic, channels := range topics {
 		c[entry{topic: topic}] = false
 		for _, channel := range channels {

@@ -3,17 +3,31 @@ package ctl
 import (
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/shadow"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
 // The types in this file define the output of `-o json`. Fields may be added, but never renamed or
 // removed. Lists are sorted and never null. `status` prints the /cluster/status response unchanged,
 // and `snapshot restore` prints an api.RestoreReport.
+
+// Documents returns one value of each type that -o json prints. The reference is checked against them.
+func Documents() []any {
+	return []any{
+		Members{}, Verified{}, client.Topics{}, client.Channels{}, client.Lookup{}, Nodes{}, OfflineNsqds{},
+		api.Undeleted{}, Event{}, history.Record{}, Changed{}, Draining{}, Imported{}, Topology{}, Applied{},
+		Enrolled{}, Shadowed{}, Joined{}, Left{}, Removed{}, Transferred{}, Saved{}, api.RestoreReport{},
+		Certificates{}, TLSStatus{}, api.Keyring{}, Token{}, Entries{}, Version{}, doctor.Report{},
+		doctor.Restart{}, conformance.Verdict{},
+	}
+}
 
 // Members is what `members` prints.
 type Members struct {
@@ -86,25 +100,9 @@ type Fingerprint struct {
 	down bool
 }
 
-// These types are decoded from the responses of lookupds, and printed as they are.
-type (
-	// Topics is what `topics` prints.
-	Topics = client.Topics
-	// Channels is what `channels` prints.
-	Channels = client.Channels
-	// Lookup is what `lookup` prints.
-	Lookup = client.Lookup
-	// Producer is an nsqd.
-	Producer = client.Producer
-	// Node is an nsqd with its topics.
-	Node = client.Node
-	// NodeTopic is a topic of an nsqd.
-	NodeTopic = client.NodeTopic
-)
-
 // Nodes is what `nodes` prints.
 type Nodes struct {
-	Producers []Node         `json:"producers"` // sorted by node
+	Producers []client.Node  `json:"producers"` // sorted by node
 	Conflicts []api.Conflict `json:"conflicts"` // addresses that several nsqds advertise
 	Drained   []api.Drained  `json:"drained"`   // includes disconnected nsqds
 }

@@ -99,13 +99,13 @@ func producerHead() []string {
 	return []string{"NODE", "HTTP PORT", "HOSTNAME", "VERSION", "ZONE", "REGION", "REMOTE ADDRESS"}
 }
 
-func producerRow(p Producer) []string {
+func producerRow(p client.Producer) []string {
 	return []string{p.DisplayName(), strconv.Itoa(p.HTTPPort), output.OrDash(p.Hostname), output.OrDash(p.Version),
 		output.OrDash(p.TopologyZone), output.OrDash(p.TopologyRegion), output.OrDash(p.RemoteAddress)}
 }
 
 // summarizeTopics lists the first five topics and counts the rest.
-func summarizeTopics(topics []NodeTopic) string {
+func summarizeTopics(topics []client.NodeTopic) string {
 	var names []string
 	for _, t := range topics {
 		if t.Tombstoned {

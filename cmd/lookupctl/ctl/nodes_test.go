@@ -3,18 +3,20 @@ package ctl
 import (
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 )
 
 func TestManyTopicsAreCounted(t *testing.T) {
-	var topics []NodeTopic
+	var topics []client.NodeTopic
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
-		topics = append(topics, NodeTopic{Name: name})
+		topics = append(topics, client.NodeTopic{Name: name})
 	}
 	if got := summarizeTopics(topics); got != "a, b, c, d, e" {
 		t.Error(got)
 	}
-	if got := summarizeTopics(append(topics, NodeTopic{Name: "f"},
-		NodeTopic{Name: "g"})); got != "a, b, c, d, e, and 2 more" {
+	if got := summarizeTopics(append(topics, client.NodeTopic{Name: "f"},
+		client.NodeTopic{Name: "g"})); got != "a, b, c, d, e, and 2 more" {
 		t.Error(got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 )
 
@@ -23,5 +24,5 @@ func (p *program) topics(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return p.out.Show(Topics{Topics: topics}, func(pg *output.Page) { pg.Lines(topics) })
+	return p.out.Show(client.Topics{Topics: topics}, func(pg *output.Page) { pg.Lines(topics) })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
@@ -76,7 +77,7 @@ func TestJSONPageHasCommandsAndFields(t *testing.T) {
 			t.Errorf("json.md has the fields %q of %s, the code has %q", rows, is.Name(), fields)
 		}
 	}
-	for _, value := range printedTypes {
+	for _, value := range ctl.Documents() {
 		check(reflect.TypeOf(value))
 	}
 	if headings := strings.Count(page, "\n### "); headings != len(seen) {

@@ -17,11 +17,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl/conformance"
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/tools/docs/httpdoc"
 )
 
@@ -34,15 +31,6 @@ const metricsPath = "docs/reference/metrics.md"
 const surfaceHead = `# The public interface that programs, scripts and files can rely on, one item per line.
 # "make docs" adds new items, and a test fails if the code lacks one. To remove an item on purpose, delete its line.
 `
-
-// printedTypes holds one value of each type that lookupctl prints with -o json.
-var printedTypes = []any{ctl.Members{}, ctl.Verified{}, ctl.Topics{}, ctl.Channels{}, ctl.Lookup{},
-	ctl.Nodes{}, ctl.OfflineNsqds{}, api.Undeleted{}, ctl.Event{}, history.Record{},
-	ctl.Changed{}, ctl.Draining{}, ctl.Imported{}, ctl.Topology{}, ctl.Applied{}, ctl.Enrolled{},
-	ctl.Shadowed{}, ctl.Joined{}, ctl.Left{},
-	ctl.Removed{}, ctl.Transferred{}, ctl.Saved{}, api.RestoreReport{}, ctl.Certificates{},
-	ctl.TLSStatus{}, api.Keyring{}, ctl.Token{},
-	ctl.Entries{}, ctl.Version{}, doctor.Report{}, doctor.Restart{}, conformance.Verdict{}}
 
 // surface lists the current public interface. pages holds the result of Pages. The other
 // pages are read from the root directory, and other tests keep them in sync with the code.
@@ -183,7 +171,7 @@ func tables(page string) []tableRow {
 // documents lists the fields that each lookupctl command prints with -o json.
 func documents(page string) []string {
 	types := map[string]reflect.Type{"status": reflect.TypeFor[api.Status]()}
-	for _, value := range printedTypes {
+	for _, value := range ctl.Documents() {
 		types[strings.ToLower(reflect.TypeOf(value).Name())] = reflect.TypeOf(value)
 	}
 	lines := fieldsOf(types["status"], "lookupctl status -o json ")
