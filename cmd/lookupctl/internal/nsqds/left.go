@@ -1,12 +1,7 @@
 package nsqds
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -57,30 +52,8 @@ func (l messagesLeft) String() string {
 	return summary
 }
 
-// stats is the subset of nsqd's /stats response that this package uses. See nsqd/stats.go in
-// nsqio/nsq.
-type stats struct {
-	Health string `json:"health"`
-	Topics []struct {
-		nsqdapi.Queue // not yet copied to the channels
-
-		Name     string `json:"topic_name"`
-		Received uint64 `json:"message_count"`
-		Paused   bool   `json:"paused"`
-		Channels []struct {
-			nsqdapi.Queue
-
-			Name     string `json:"channel_name"`
-			InFlight int64  `json:"in_flight_count"`
-			Deferred int64  `json:"deferred_count"`
-			Clients  int    `json:"client_count"`
-			Paused   bool   `json:"paused"`
-		} `json:"channels"`
-	} `json:"topics"`
-}
-
-// left totals the messages of each topic.
-func (s stats) left() (l messagesLeft) {
+// countLeft totals the messages of each topic.
+func countLeft(s nsqdapi.Stats) (l messagesLeft) {
 	for _, t := range s.Topics {
 		l.Received += t.Received
 		of := topicLeft{Name: t.Name, Messages: t.Messages(), HasUncounted: t.HasUncounted()}
@@ -106,48 +79,6 @@ func (s stats) left() (l messagesLeft) {
 		}
 	}
 	return l
-}
-
-// maxStats limits the size of a /stats response, in bytes. Each channel takes about 400 bytes.
-const maxStats = 256 << 20
-
-// askStats fetches a summary of the messages that remain on an nsqd. node has the form
-// broadcast_address:http_port, with or without brackets around an IPv6 address.
-func askStats(ctx context.Context, client *http.Client, node string) (messagesLeft, error) {
-	// net.SplitHostPort cannot parse an IPv6 address without brackets.
-	colon := strings.LastIndexByte(node, ':')
-	if colon < 0 {
-		return messagesLeft{}, fmt.Errorf("%q has no HTTP port", node)
-	}
-	url := "http://" + net.JoinHostPort(strings.Trim(node[:colon], "[]"), node[colon+1:]) +
-		"/stats?format=json&include_clients=false&include_mem=false"
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return messagesLeft{}, fmt.Errorf("create request: %w", err)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return messagesLeft{}, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
-		return messagesLeft{}, fmt.Errorf("%s returned %s", url, response.Status)
-	}
-	var resp struct {
-		stats
-		Data *stats `json:"data"` // the envelope that nsqd uses before version 1.0
-	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxStats)).Decode(&resp); err != nil {
-		return messagesLeft{}, fmt.Errorf("read %s: %w", url, err)
-	}
-	if resp.Data != nil {
-		resp.stats = *resp.Data
-	}
-	// A proxy's own response must not count as an empty nsqd.
-	if resp.Topics == nil && resp.Health == "" {
-		return messagesLeft{}, fmt.Errorf("%s did not return an nsqd's statistics", url)
-	}
-	return resp.left(), nil
 }
 
 // quietLooks is the number of consecutive polls that must find the nsqd empty and without new

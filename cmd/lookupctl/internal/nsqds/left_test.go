@@ -2,13 +2,13 @@ package nsqds
 
 import (
 	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-func TestAsk(t *testing.T) {
+func TestMessagesLeft(t *testing.T) {
 	const topics = `"topics":[
 		{"topic_name":"done","depth":0,"message_count":7,"channels":[
 			{"channel_name":"c","depth":0,"in_flight_count":0,"deferred_count":0,"client_count":1}]},
@@ -22,19 +22,10 @@ func TestAsk(t *testing.T) {
 		{"topic_name":"waits","depth":3,"message_count":3,"paused":true,"channels":[{"channel_name":"c"}]}]`
 	const want = "22 left: orders 16 (channel mail has no consumer, channel slow is paused), quiet 1, " +
 		"unread 2 (the topic has no channel), waits 3 (the topic is paused)"
-	for _, response := range []string{`{"version":"1.3.0",` + topics + `}`,
-		`{"status_code":200,"data":{` + topics + `}}`} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/stats" || r.URL.Query().Get("format") != "json" {
-				http.NotFound(w, r)
-			}
-			_, _ = w.Write([]byte(response))
-		}))
-		left, err := askStats(t.Context(), server.Client(), strings.TrimPrefix(server.URL, "http://"))
-		if err != nil || left.String() != want || left.Received != 21 {
-			t.Errorf("%s of %d, %v; want %s", left, left.Received, err, want)
-		}
-		server.Close()
+	var s nsqdapi.Stats
+	err := json.Unmarshal([]byte("{"+topics+"}"), &s)
+	if left := countLeft(s); err != nil || left.String() != want || left.Received != 21 {
+		t.Errorf("%s of %d, %v; want %s", left, left.Received, err, want)
 	}
 	many := messagesLeft{
 		Topics: []topicLeft{{Name: "a", Messages: 1}, {Name: "b"}, {Name: "c"}, {Name: "d"},
@@ -55,34 +46,11 @@ func TestNegativeDepth(t *testing.T) {
 		{`"depth":0`, `"depth":5,"backend_depth":3`, "5 left"},
 		{`"depth":0,"backend_depth":0`, `"depth":0,"backend_depth":0`, "0 left"},
 	} {
-		var s stats
+		var s nsqdapi.Stats
 		err := json.Unmarshal([]byte(`{"topics":[{"topic_name":"t",`+c.topic+
 			`,"channels":[{"channel_name":"c","client_count":1,`+c.channel+`}]}]}`), &s)
-		if got := s.left().String(); err != nil || !strings.HasPrefix(got, c.want) {
+		if got := countLeft(s).String(); err != nil || !strings.HasPrefix(got, c.want) {
 			t.Errorf("%+v: %s, %v", c, got, err)
-		}
-	}
-}
-
-func TestAskFails(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, `{"message":"TLS_REQUIRED"}`, http.StatusForbidden)
-	}))
-	defer server.Close()
-	cut := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write([]byte(`{"topics":[`))
-	}))
-	defer cut.Close()
-	for node, want := range map[string]string{
-		strings.TrimPrefix(server.URL, "http://"): "returned 403 Forbidden",
-		strings.TrimPrefix(cut.URL, "http://"):    "unexpected EOF",
-		"nsqd1":                                   "has no HTTP port",
-		"::1:0":                                   "[::1]:0",
-		"[::1]:0":                                 "http://[::1]:0/stats",
-		"a b:1":                                   "create request",
-	} {
-		if _, err := askStats(t.Context(), server.Client(), node); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", node, err, want)
 		}
 	}
 }
