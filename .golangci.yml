@@ -142,7 +142,7 @@ linters:
           list-mode: lax
           deny:
           - {pkg: *module, desc: consumers import discovery and it only uses the HTTP API}
-          allow: [github.com/raftlookupd/raftlookupd/internal/lib/files]
+          allow: [github.com/raftlookupd/raftlookupd/internal/lib/files, github.com/raftlookupd/raftlookupd/internal/lib/sse]
         product:
           files:
           - "${config-path}/{cmd,cluster,discovery,fsm,httpapi,internal,tcpproto}/**"

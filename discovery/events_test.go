@@ -9,17 +9,19 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/raftlookupd/raftlookupd/internal/lib/sse"
 )
 
 // readAll returns the events as strings, and the error that ended them.
 func readAll(r io.Reader) (all []string, err error) {
-	events := newEventReader(r)
+	events := sse.NewReader(r, maxResponse)
 	for {
-		e, err := events.next()
+		e, err := nextEvent(events)
 		if err != nil {
 			return all, err
 		}
-		all = append(all, e.kind+" "+string(e.data))
+		all = append(all, e.Kind+" "+string(e.Data))
 	}
 }
 
@@ -112,16 +114,16 @@ func FuzzEvents(f *testing.F) {
 		": heartbeat\n\n")
 	f.Add("event\r\ndata:\n\n\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		events := newEventReader(strings.NewReader(text))
+		events := sse.NewReader(strings.NewReader(text), maxResponse)
 		for {
-			e, err := events.next()
+			e, err := nextEvent(events)
 			if err != nil {
 				return
 			}
-			if strings.ContainsRune(e.kind+string(e.data), '\n') {
-				t.Fatalf("a line break in %q", e.data)
+			if strings.ContainsRune(e.Kind+string(e.Data), '\n') {
+				t.Fatalf("a line break in %q", e.Data)
 			}
-			_, _ = addressesIn(e.data)
+			_, _ = addressesIn(e.Data)
 		}
 	})
 }
