@@ -92,20 +92,12 @@ func writePair(dir, name string, pair certs.Pair) error {
 // owner, its mode and any symbolic link to it, so that the service can still read a key that root
 // has renewed.
 func replaceFile(path string, content []byte, mode fs.FileMode) error {
-	path, err := platform.FollowLinks(path)
-	if err != nil {
+	return writeAtomically(path, mode, func(temp *os.File) error {
+		// An unprivileged user cannot preserve another user's ownership, and becomes the owner instead.
+		err := platform.CopyOwnerAndMode(temp, path)
+		if err == nil || errors.Is(err, fs.ErrPermission) {
+			_, err = temp.Write(content)
+		}
 		return err
-	}
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	// An unprivileged user cannot preserve another user's ownership, and becomes the owner instead.
-	if err = platform.CopyOwnerAndMode(f, path); err == nil || errors.Is(err, fs.ErrPermission) {
-		_, err = f.Write(content)
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return os.Rename(f.Name(), path)
+	})
 }
