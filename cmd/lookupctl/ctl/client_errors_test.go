@@ -88,7 +88,7 @@ func TestErrorResponses(t *testing.T) {
 	})
 	each(t, reply(404, `{"message":"NOT_FOUND"}`), "", func(_, path string) string {
 		return "http://a returned NOT_FOUND: the server does not support " + path +
-			"; it may be nsqlookupd or an older raftlookupd"
+			"; it may be nsqlookupd"
 	})
 }
 

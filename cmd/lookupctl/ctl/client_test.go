@@ -138,7 +138,7 @@ func TestRejectedReadCostsNoSecondTimeout(t *testing.T) {
 					"GET /nodes":           read,
 					"POST /channel/create": ok(""),
 					"POST /topic/delete":   ok(""),
-					"POST /producer/drain": ok(""),
+					"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 				})
 				start := time.Now()
 				r := (&run{env: []string{"LOOKUPCTL_ADDR=" + hungReplica(t).URL + "," + b.URL}}).
@@ -181,7 +181,7 @@ func TestWaitingCommandReturnsToTheFirstAddress(t *testing.T) {
 						"POST /cluster/keyring": ok(keyringOld),
 						"GET /topics":           ok(`{"topics":[]}`),
 						"GET /publishers":       ok(`{"publishers":[]}`),
-						"POST /producer/drain":  ok(""),
+						"POST /producer/drain":  ok(`{"message":"DRAINED"}`),
 					}}
 					replica.show(world{index: 1, nodes: row})
 

@@ -12,7 +12,7 @@ func TestDrainRetiresAStoppedNsqd(t *testing.T) {
 		"GET /cluster/nsqds": ok(`{"nsqds":[],"drained":[]}`),
 		"GET /cluster/history": ok(`{"records":[{"producer":"old:4150"},{"producer":"::1:4150"},` +
 			`{"producer":"two:5150"},{"producer":"two:4150"}]}`),
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 	})
 	for args, want := range map[string]struct{ posted, output string }{
 		"old":              {"old%3A4150", "retired old:4150"},
@@ -51,7 +51,7 @@ func testRemoteIPYields(t *testing.T) {
 			{"broadcast_address":"10.0.0.6","remote_address":"10.0.0.8:1",` + ports + `}]}`),
 		"GET /cluster/nsqds":    ok(`{"nsqds":[{"broadcast_address":"10.0.0.7",` + ports + `,"sessions":[{}]}]}`),
 		"GET /cluster/history":  ok(`{"records":[{"producer":"10.0.0.5:4150"},{"producer":"renamed:4150"}]}`),
-		"POST /producer/drain":  ok(""),
+		"POST /producer/drain":  ok(`{"message":"DRAINED"}`),
 		"POST /topic/tombstone": ok(""),
 	})
 	for args, want := range map[string]struct {
@@ -134,7 +134,7 @@ func TestNsqdIsFoundAtItsIPAddress(t *testing.T) {
 			a := serve(t, routes{
 				"GET /nodes":            ok(`{"producers":[` + nodes + `]}`),
 				"GET /cluster/history":  ok(`{"records":[` + strings.Join(records, ",") + `]}`),
-				"POST /producer/drain":  ok(""),
+				"POST /producer/drain":  ok(`{"message":"DRAINED"}`),
 				"POST /topic/tombstone": ok(""),
 			})
 			r := lookupctl(t, a, strings.Fields(c.args)...)
@@ -168,7 +168,7 @@ func TestStoppedNsqdThatReturnsDuringItsDrain(t *testing.T) {
 	a := serve(t, routes{
 		"GET /nodes":           ok(`{"producers":[]}`),
 		"GET /cluster/history": ok(`{"records":[{"producer":"n2:4150"}]}`),
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 	})
 	for _, name := range []string{"n2", "n2:4151"} {
 		a.set("GET /cluster/nsqds", inOrder(ok(`{"nsqds":[]}`), ok(drainedJSON)))

@@ -19,7 +19,7 @@ func TestDrain(t *testing.T) {
 	a := serve(t, routes{
 		"GET /nodes":           ok(nodesJSON),
 		"GET /cluster/nsqds":   ok(drainedJSON),
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 		"POST /producer/drain?node=n2%3A4151": reply(http.StatusConflict,
 			`{"message":"DRAIN_REFUSED","reason":"upgrade every replica first"}`),
 	})
@@ -69,7 +69,7 @@ func TestDrainWarnsIfNoNsqdIsLeft(t *testing.T) {
 		a := serve(t, routes{
 			"GET /nodes":           ok(nodesJSON),
 			"GET /publishers":      c.publishers,
-			"POST /producer/drain": ok(""),
+			"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 		})
 		r := lookupctl(t, a, "drain", "n1", c.flag)
 		stderr := r.stderr.String()
@@ -84,7 +84,7 @@ func TestDrainQuotesTheSuggestedAddress(t *testing.T) {
 	a := serve(t, routes{
 		"GET /nodes": ok(`{"producers":[` +
 			`{"broadcast_address":"$(hostname)","hostname":"n1","tcp_port":4150,"http_port":4151}]}`),
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 	})
 	if r := lookupctl(t, a, "drain", "n1"); !strings.Contains(r.stdout.String(), "drain '$(hostname):4150' --wait") {
 		t.Errorf("output: %s%s", &r.stdout, &r.stderr)
@@ -93,7 +93,7 @@ func TestDrainQuotesTheSuggestedAddress(t *testing.T) {
 
 // Exit code 141 promises that nothing was changed.
 func TestDrainIntoAClosedPipe(t *testing.T) {
-	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "POST /producer/drain": ok("")})
+	a := serve(t, routes{"GET /nodes": ok(nodesJSON), "POST /producer/drain": ok(`{"message":"DRAINED"}`)})
 	args := []string{"--addr", a.URL, "drain", "n1"}
 	if code := Run(t.Context(), args, nil, nil, closedPipe{}, io.Discard); code != 1 {
 		t.Errorf("exit code %d after %q", code, a.asked(http.MethodPost))
@@ -113,7 +113,7 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 		"GET /nodes": ok(`{"producers":[{"broadcast_address":"` + host +
 			`","tcp_port":4150,"http_port":` + port + `,"topics":[],"tombstones":[]}]}`),
 		"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[]}`),
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 	})
 	r := &run{
 		ctx:      ctx,
@@ -197,7 +197,7 @@ func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
 				"GET /nodes": ok(`{"producers":[` + row + `,"tcp_port":6150,"hostname":"` + c.neighbor + `"},` +
 					row + `,"tcp_port":7150,"hostname":"y"}]}`),
 				"GET /cluster/nsqds":   ok(`{"nsqds":[],"drained":[{"producer":"127.0.0.1:6150"}]}`),
-				"POST /producer/drain": ok(""),
+				"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 			})
 			if c.neighbor == "alone" {
 				a.set("GET /nodes", ok(`{"producers":[`+row+`,"tcp_port":6150}]}`))
@@ -273,7 +273,7 @@ func TestWaitFailsOnlyIfTheDrainHasEnded(t *testing.T) {
 				serveAt(t, l, routes{"GET /stats": stats("9", c.left)})
 				replica := routes{
 					"GET /nodes":           ok(`{"producers":[` + row + `]}`),
-					"POST /producer/drain": ok(""),
+					"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 					"GET /publishers?consistency=linearizable": c.publishers,
 					// The replica lags, so its local reads show no drain.
 					"GET /publishers":    listed,

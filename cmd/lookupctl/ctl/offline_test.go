@@ -17,7 +17,7 @@ func TestRetireOfflineSparesAnNsqdThatIsBack(t *testing.T) {
 	a := serve(t, routes{
 		"GET /cluster/status":  offlineStatus(`,"offline":[{"producer":"n1:4150"},{"producer":"n2:4150"}]`),
 		"GET /cluster/nsqds":   ok(drainedJSON), // n2 is drained, and so is an nsqd that was not offline.
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 	})
 	r := lookupctl(t, a, "drain", "--offline")
 	out := r.stdout.String()
@@ -42,7 +42,7 @@ func TestRetireOfflineSparesTheOnlyNsqdIfItIsBack(t *testing.T) {
 	a := serve(t, routes{
 		"GET /cluster/status":  offlineStatus(`,"offline":[{"producer":"n2:4150"}]`),
 		"GET /cluster/nsqds":   ok(drainedJSON),
-		"POST /producer/drain": ok(""),
+		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 	})
 	r := lookupctl(t, a, "drain", "--offline")
 	want := []string{"/producer/drain?node=n2%3A4150", "/producer/drain?node=n2%3A4151&undo=true"}
