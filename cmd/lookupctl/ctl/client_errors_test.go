@@ -186,7 +186,7 @@ func TestUnavailableErrorsIncludeTheCause(t *testing.T) {
 			"r1 is not in a cluster: it has left its cluster\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := serve(t, routes{"GET /cluster/status": ok(`{"name":"r1","id":"1",` + c.status + `}`),
+			a := serve(t, routes{"GET /cluster/status": diagnosed(`{"name":"r1","id":"1",` + c.status + `}`),
 				"GET /topics": reply(503, `{"message":"`+c.message+`"}`)})
 			lookupctl(t, a, "topics").want(t, 1, "", "lookupctl: http://a returned "+c.message+": "+c.want)
 			// The cause must survive when the error is wrapped because another replica is down.

@@ -14,7 +14,7 @@ import (
 func TestDoctor(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a := serve(t, routes{
-			"GET /cluster/status": ok(statusJSON),
+			"GET /cluster/status": diagnosed(statusJSON),
 			"GET /ping":           ok("OK"),
 			"GET /cluster/nsqds":  ok(`{"nsqds":[]}`),
 		})

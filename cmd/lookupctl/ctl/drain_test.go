@@ -125,7 +125,6 @@ func drainAndWait(ctx context.Context, t *testing.T, nsqd *fake, more ...string)
 
 func TestDrainWaits(t *testing.T) { inBubble(t, testDrainWaits) }
 
-//nolint:lll // The expected output is quoted verbatim.
 func testDrainWaits(t *testing.T) {
 	start := time.Now()
 	nsqd := serve(t, routes{"GET /stats": inOrder(stats("9", "5"), stats("9", "5"), stats("10", "6"),
@@ -135,7 +134,7 @@ func testDrainWaits(t *testing.T) {
 		`n:4150: 5 left: orders 5
 n:4150: 6 left: orders 6; still receiving messages; check that publishers use /publishers
 n:4150: 2 left: orders 2
-n:4150: http://n:4151/stats?format=json&include_clients=false&include_mem=false returned 500 Internal Server Error; retrying
+n:4150: nsqd n:4151 returned 500 Internal Server Error; retrying
 n:4150: empty, but still receiving messages; check that publishers use /publishers
 `)
 	// The last message arrives before the seventh poll, and three quiet seconds must follow.
@@ -232,7 +231,7 @@ func TestUndoNamesMissingChannels(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				a := replicaOf(t, "n1:4151", lacksAll)
-				a.set("POST /producer/drain", ok(""))
+				a.set("POST /producer/drain", ok(`{"message":"DRAINED"}`))
 				for route, h := range c.routes {
 					a.set(route, h)
 				}
@@ -312,7 +311,7 @@ func TestWaitLooksAgainAfterASlowCheck(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				nsqd := serve(t, routes{"GET /stats": lasting(8*time.Second, empty, c.meanwhile)})
 				a := replicaOf(t, nsqd.host(), "")
-				a.set("POST /producer/drain", ok(""))
+				a.set("POST /producer/drain", ok(`{"message":"DRAINED"}`))
 				a.set("GET /publishers?consistency=linearizable", hang)
 				start := time.Now()
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -7,12 +7,15 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	captured "github.com/raftlookupd/raftlookupd/testkit/output"
 	"github.com/raftlookupd/raftlookupd/testkit/ports"
@@ -21,6 +24,9 @@ import (
 
 // patience is how long a test waits for something that should happen immediately.
 const patience = 20 * time.Second
+
+// testTime is what the clock of lookupctl shows.
+var testTime = time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC)
 
 // simulatedHosts maps each test that is running in inBubble to its machine.
 var simulatedHosts sync.Map
@@ -128,6 +134,20 @@ func okJSON(v any) http.HandlerFunc {
 	return ok(string(text))
 }
 
+// diagnosed serves a status with the summary and the findings that a replica would add to it.
+func diagnosed(status string) http.HandlerFunc {
+	var s api.Status
+	if json.Unmarshal([]byte(status), &s) != nil || s.Summary.Title != "" {
+		return ok(status)
+	}
+	if s.Leader == "" {
+		s.LeaderlessMS = time.Minute.Milliseconds()
+	}
+	slices.SortFunc(s.Members, func(a, b api.Member) int { return strings.Compare(a.Name, b.Name) })
+	s.Verdict = findings.Diagnose(findings.Facts{Status: s, Now: testTime}).Verdict
+	return okJSON(s)
+}
+
 // inOrder uses each handler for one request, and the last one for all remaining requests.
 func inOrder(all ...http.HandlerFunc) http.HandlerFunc {
 	var mu sync.Mutex
@@ -217,7 +237,7 @@ func (r *run) do(t *testing.T, args ...string) *run {
 	p.host = hostOf(t)
 	p.pollEvery = time.Millisecond
 	p.rejectionGrace = 50 * time.Millisecond
-	p.clock = func() time.Time { return time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC) }
+	p.clock = func() time.Time { return testTime }
 	if r.settings != nil {
 		r.settings(&p.settings)
 	}

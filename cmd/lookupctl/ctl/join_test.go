@@ -10,7 +10,8 @@ import (
 
 // statusOfR4 serves a status for r4 with the fields that join and leave use.
 func statusOfR4(id, cluster, role, more string) http.HandlerFunc {
-	return ok(fmt.Sprintf(`{"name":"r4","id":%q,"cluster_id":%q,"role":%q,"leader":"r1"%s}`, id, cluster, role, more))
+	return diagnosed(fmt.Sprintf(`{"name":"r4","id":%q,"cluster_id":%q,"role":%q,"leader":"r1"%s}`,
+		id, cluster, role, more))
 }
 
 const votersJSON = `,"members":[{"name":"r1","id":"1","role":"leader","applied_index":120},{"name":"r4","id":"4",` +

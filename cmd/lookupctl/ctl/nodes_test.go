@@ -40,7 +40,7 @@ func TestConflicts(t *testing.T) {
 			`{"hostname":"m1","remote_address":"10.0.0.1:5","replica":"r1"},{"hostname":"m2",`+
 			`"remote_address":"10.0.0.2:6","replica":"r2"}]}]}`, 1)
 	a := serve(t, routes{
-		"GET /cluster/status": ok(conflicting),
+		"GET /cluster/status": diagnosed(conflicting),
 		"GET /nodes":          ok(`{"producers":[` + nodeWith("", "") + `]}`),
 	})
 	const what = "the nsqds on m1 (10.0.0.1:5, at r1) and m2 (10.0.0.2:6, at r2) advertise the same address n1:4150, " +

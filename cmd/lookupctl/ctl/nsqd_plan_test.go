@@ -102,7 +102,7 @@ func TestSkippedTopicsAreNamed(t *testing.T) {
 	}
 }
 
-// A lookupd without /cluster/missing-channels does not say what an nsqd has to a client that lacks the debug permission.
+// Without /cluster/missing-channels, nothing says what an nsqd has to a client that lacks the debug permission.
 func TestGuessedSteps(t *testing.T) {
 	nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"a"}]}`)
 	a := oldReplicaOf(t, nsqd.host())

@@ -26,7 +26,7 @@ func TestRestoreOfChosenTopicsWarnsOfLostMessages(t *testing.T) {
 	hasBoth := `{"topic_name":"t","channels":[{"channel_name":"a"},{"channel_name":"b"}]}`
 	for topic, warns := range map[string]bool{`{"topic_name":"t"}`: true, hasBoth: false} {
 		a := replicaOf(t, nsqdWith(t, topic).host(), lacksAll)
-		a.set("POST /cluster/restore/topics", ok(`{"message":"DONE","created":`+names+`}`))
+		a.set("POST /cluster/restore/topics", ok(`{"message":"DONE","created":`+names+`,"channels":`+names+`}`))
 		r := lookupctl(t, a, "snapshot", "restore", "--topic", "t", snapshotFile(t))
 		if r.code != 0 || !strings.HasPrefix(r.stdout.String(), "+ channel a of topic t\n") ||
 			strings.Contains(r.stderr.String(), lostMessages) != warns {

@@ -10,15 +10,17 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
+	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
 // saves serves a snapshot.
 func saves(t *testing.T, h http.HandlerFunc) *fake {
 	t.Helper()
-	return serve(t, routes{"GET /cluster/snapshot": h})
+	return serve(t, routes{"GET /cluster/snapshot": h, "POST /cluster/snapshot/saved": ok("")})
 }
 
 // files returns the names in a directory.
@@ -113,7 +115,7 @@ func TestSaveErrors(t *testing.T) {
 // After a lost connection, save must not append the snapshot of another replica.
 func TestSaveDoesNotMixReplicas(t *testing.T) {
 	whole, dir := string(snapshotBytes(t, "body")), t.TempDir()
-	a, b := saves(t, cutAfter(whole, 100)), saves(t, ok(whole))
+	a, b := saves(t, cutAfter(whole, len(whole)-5)), saves(t, ok(whole))
 	r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", dir+"/x.snap")
 	if got := files(t, dir); r.code != 1 || got != "" || len(b.asked("GET")) != 0 {
 		t.Errorf("exit code %d, files %q, %d requests to replica b", r.code, got, len(b.asked("GET")))
@@ -213,16 +215,12 @@ func TestOnlyAStoredSnapshotIsRecorded(t *testing.T) {
 }
 
 func TestSaveWithoutAQuorumUsesTheNewestReplica(t *testing.T) {
-	replica := func(applied string) *fake {
-		return serve(t, routes{
-			"GET /channels":       reply(http.StatusServiceUnavailable, `{"message":"NO_LEADER"}`),
-			"GET /cluster/status": ok(`{"id":"1","last_contact_ms":90000,"applied_index":` + applied + `}`),
-			"GET /cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
-				http.ServeFile(w, r, snapshotFile(t))
-			},
-		})
+	replica := func(applied uint64) *fake {
+		age := time.Duration(applied) * 10 * time.Second
+		return saves(t, ok(snapshotWith(t,
+			snapfile.Header{Index: applied, Unconfirmed: true, CurrentAt: testTime.Add(-age)})))
 	}
-	older, newest, last := replica("5"), replica("9"), replica("7")
+	older, newest, last := replica(5), replica(9), replica(7)
 	r := (&run{}).do(t, "--addr", older.URL+","+newest.URL+","+last.URL, "snapshot", "save", t.TempDir()+"/backup")
 	if !slices.Contains(newest.asked("GET"), client.SnapshotPath) || !strings.Contains(r.stderr.String(), "1m30s ago") {
 		t.Errorf("exit code %d, and the newest replica got %q\n%s", r.code, newest.asked("GET"), &r.stderr)

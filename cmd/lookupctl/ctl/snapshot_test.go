@@ -60,7 +60,7 @@ const restoredJSON = `{"message":"RESTORED","topics_created":1,"channels_created
 
 func TestSaveNamesASilentReplica(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		a := serve(t, routes{"GET /channels": hang, "GET /cluster/status": hang})
+		a := serve(t, routes{"GET /cluster/snapshot": hang})
 		b := saves(t, ok(string(snapshotBytes(t, "body"))))
 		r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
 		if said := r.stderr.String(); r.code != 0 || !strings.HasPrefix(said, "waiting for "+a.host()+"\n") ||

@@ -7,7 +7,7 @@ import (
 )
 
 func TestStatus(t *testing.T) {
-	a := serve(t, routes{"GET /cluster/status": ok(statusJSON)})
+	a := serve(t, routes{"GET /cluster/status": diagnosed(statusJSON)})
 	table := `NAME  ROLE    HEALTH   APPLIED  BEHIND  VERSION  TCP      HTTP     DOWN FOR
 r1    leader  healthy  123      0       0.1.0    h1:4160  h1:4161  -
 r2    voter   healthy  100      23      0.1.0    h2:4160  h2:4161  -
@@ -35,6 +35,7 @@ Addresses    nsqd h1:4160, HTTP h1:4161
              cluster h1:4162, gossip h1:4163
 
 `+table, "")
+	a.set("GET /cluster/status", ok(statusJSON))
 	lookupctl(t, a, "-o", "json", "status").want(t, 0, statusJSON+"\n", "")
 	a.set("GET /cluster/status",
 		ok(strings.TrimSuffix(statusJSON, "}")+
@@ -125,7 +126,7 @@ func TestStatusWithoutLeader(t *testing.T) {
 			"PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there\n",
 			"\nr9 has not joined a cluster. 3 replicas, 1 is there.\n"},
 	} {
-		r := lookupctl(t, serve(t, routes{"GET /cluster/status": ok(status)}), "members")
+		r := lookupctl(t, serve(t, routes{"GET /cluster/status": diagnosed(status)}), "members")
 		for _, part := range want {
 			if !strings.Contains(r.stdout.String(), part) {
 				t.Errorf("%q is not in\n%s", part, r.stdout.String())
@@ -133,7 +134,7 @@ func TestStatusWithoutLeader(t *testing.T) {
 		}
 	}
 	a := serve(t, routes{
-		"GET /cluster/status": ok(
+		"GET /cluster/status": diagnosed(
 			`{"name":"r9","id":"9","role":"none","reason":"has not caught up since its start",` +
 				`"waiting_for":"3 replicas, 1 is there","last_contact_ms":-1,"registry":{}}`),
 	})

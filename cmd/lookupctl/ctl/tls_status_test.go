@@ -41,7 +41,7 @@ func TestTLSStatus(t *testing.T) {
 			plain = "1" // the connection to r2
 		}
 		s := serve(t, routes{
-			"GET /cluster/status": ok(`{"name":"r1","id":"r1","role":"voter","members":[` +
+			"GET /cluster/status": diagnosed(`{"name":"r1","id":"r1","role":"voter","members":[` +
 				member("r1", with(plain)) + "," + member("r2", c.r2) + `]}`),
 		})
 		if r := lookupctl(t, s, "tls", "status"); r.code != 0 || !strings.HasSuffix(r.stdout.String(), c.want) {
