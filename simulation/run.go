@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // Result is the outcome of a simulation.
@@ -25,7 +26,19 @@ type Result struct {
 // own randomness, so a failure may take several runs to recur.
 func Run(t *testing.T, seed uint64, body func(*World)) {
 	t.Helper()
-	result := Try(t, seed, body)
+	report(t, seed, Try(t, seed, body))
+}
+
+// RunAt is like Run, but the virtual clock starts at the given time instead of in the year 2000.
+func RunAt(t *testing.T, start time.Time, body func(*World)) {
+	t.Helper()
+	const seed = 1
+	report(t, seed, try(t, seed, start, blockedChecks, body))
+}
+
+// report fails the test if the simulation has failed.
+func report(t *testing.T, seed uint64, result Result) {
+	t.Helper()
 	if len(result.Failures) == 0 && !t.Failed() {
 		return
 	}
@@ -40,11 +53,11 @@ func Run(t *testing.T, seed uint64, body func(*World)) {
 // schedule.
 func Try(t *testing.T, seed uint64, body func(*World)) Result {
 	t.Helper()
-	return try(t, seed, blockedChecks, body)
+	return try(t, seed, time.Time{}, blockedChecks, body)
 }
 
 // try is Try with a watchdog that gives up on a blocked bubble after the given number of checks.
-func try(t *testing.T, seed uint64, patience int, body func(*World)) Result {
+func try(t *testing.T, seed uint64, start time.Time, patience int, body func(*World)) Result {
 	t.Helper()
 	dir, err := tempDir()
 	if err != nil {
@@ -66,6 +79,7 @@ func try(t *testing.T, seed uint64, patience int, body func(*World)) Result {
 			}
 		}()
 		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(start))
 			defer watchdog.beat()()
 			w := newWorld(t, seed, dir, &log)
 			w.call(func() { body(w) })
