@@ -15,7 +15,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage/storagetest"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
 func TestChangeWithoutALeader(t *testing.T) {
@@ -66,10 +65,9 @@ func TestCanceledCallsDoNotWait(t *testing.T) {
 	})
 }
 
-// A change that needs a newer log format is rejected until the leader has put that format in force.
-func TestChangeNeedsItsFormat(t *testing.T) {
+// An old data path may hold the record of a dead server that reported no format.
+func TestStoredPeerDoesNotHoldTheFormatBack(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		// The format stays at 0 while the configuration has a server that supports no other.
 		dir := storagetest.New(t)
 		entries, id := storagetest.Entries(t, dir), identityOf(t, dir).ID
 		last := entries[len(entries)-1]
@@ -89,15 +87,8 @@ func TestChangeNeedsItsFormat(t *testing.T) {
 		}
 		r := open(t, configAt(t, dir))
 		waitReady(t, r)
-		drain := fsm.Drain("nsqd:4151", "")
-		checkRejected(t, r.Change(t.Context(), drain), api.ErrRejected, "upgrade every replica first")
-
-		if err := r.raft.RemoveServer("absent", 0, eventually.Soon).Error(); err != nil {
-			t.Fatal(err)
-		}
-		awaitFormat(t, r)
-		if err := r.Change(t.Context(), drain); !errors.Is(err, fsm.ErrNodeUnknown) {
-			t.Errorf("a drain afterwards: %v", err)
+		if err := r.Change(t.Context(), fsm.Drain("nsqd:4151", "")); !errors.Is(err, fsm.ErrNodeUnknown) {
+			t.Errorf("a drain: %v", err)
 		}
 	})
 }

@@ -378,22 +378,6 @@ func checkFailure(t testing.TB, r *Replica, says ...string) {
 	}
 }
 
-// checkRejected checks that err is a permanent rejection of the given kind whose reason contains
-// all the given words.
-func checkRejected(t *testing.T, err, kind error, words ...string) {
-	t.Helper()
-	rejection, ok := api.AsPermanent(err)
-	if !ok || !errors.Is(err, kind) {
-		t.Errorf("error %v, want a refusal (%v)", err, kind)
-		return
-	}
-	for _, w := range words {
-		if !strings.Contains(rejection.Reason, w) {
-			t.Errorf("reason %q, want %q in it", rejection.Reason, w)
-		}
-	}
-}
-
 type fixedPeer port.Peer
 
 func (i fixedPeer) Self() port.Peer     { return port.Peer(i) }

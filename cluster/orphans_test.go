@@ -3,7 +3,6 @@ package cluster_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
-	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
@@ -32,22 +30,6 @@ func connect(t testing.TB, r *cluster.Replica, n int) connected {
 	})
 	cluster.MustRegister(t, s.Session, "topic", "channel")
 	return s
-}
-
-// raiseFormat puts the newest format of log entries in force, and waits until all replicas know it.
-func (w *world) raiseFormat() {
-	w.T.Helper()
-	eventually.True(w.T, eventually.Soon, "the format", func() error {
-		if l := w.leader(); l.Format().Format < fsm.MaxFormat {
-			l.Duties().ProposeCommands(fsm.RaiseFormat(fsm.MaxFormat))
-		}
-		for _, r := range w.running() {
-			if r.Format().Format < fsm.MaxFormat {
-				return fmt.Errorf("%s has format %d", r.Name(), r.Format().Format)
-			}
-		}
-		return nil
-	})
 }
 
 // watchListed checks that the ready replicas list the nsqds at all times, until the returned function is called.
@@ -88,7 +70,6 @@ func (w *world) checkCounts(sessions, orphans int) {
 func TestDisconnectFromALostReplica(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.startCluster(3)
-		w.raiseFormat()
 		r := w.follower()
 		s := connect(t, r, 1)
 		s.Ping()

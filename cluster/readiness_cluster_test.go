@@ -53,9 +53,6 @@ func TestHeartbeatsAloneDoNotKeepAFollowerFresh(t *testing.T) {
 			if asOf := f.Reads().FreshAsOf(); asOf.After(committed) {
 				t.Fatal("the follower says that it is fresh")
 			}
-			if known := f.Format(); known.At.After(committed) {
-				t.Fatal("the follower says that it knows the level in force")
-			}
 			if ok, _ := f.Ready(); ok {
 				return errors.New("it is")
 			}

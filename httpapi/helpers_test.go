@@ -75,7 +75,10 @@ func (f *fakeReplica) applyChange(c fsm.Change) (uint64, error) {
 	f.index++
 	f.number++
 	h := fsm.Header{Replica: "id1", Incarnation: 1, First: f.number}
-	change := fsm.InFormat(fsm.AppendChange(nil, &c), f.registry.State().Format())
+	if f.registry.State().Format() < fsm.KindAskedBy.Format() {
+		c = c.AskedBy(fsm.Requester{})
+	}
+	change := fsm.AppendChange(nil, &c)
 	outcome, err := f.registry.ApplyAt(f.millis, f.index, h.AppendEntry(nil, 1, change))
 	if err != nil {
 		return 0, err

@@ -11,51 +11,33 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Orphans age on every replica, except that groups in format 0 age only on the leader, within one
-// term.
 func TestOrphanAges(t *testing.T) {
 	const s = time.Second
 	a, a2 := fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 7},
 		fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 9}
-	old, oldB := fsm.OrphanGroup{Replica: "a", Incarnation: 1}, fsm.OrphanGroup{Replica: "b", Incarnation: 3}
+	stored := fsm.OrphanGroup{Replica: "b", Incarnation: 3} // Entry format 0 does not record Since.
 	groups := func(g ...fsm.OrphanGroup) []fsm.OrphanGroup { return g }
-	all := groups(old, a, a2, oldB)
-	was := orphanAges{a: 5 * s, a2: 3 * s, old: 5 * s, oldB: 3 * s}
+	all := groups(a, a2, stored)
+	was := orphanAges{a: 5 * s, a2: 3 * s, stored: 3 * s}
 	for name, tc := range map[string]struct {
 		before orphanAges
 		tick   orphanTick
 		want   orphanAges
 	}{
-		"not seen before": {nil, orphanTick{
-			step:      time.Hour,
-			groups:    all,
-			hasLeader: true,
-			isLeader:  true,
-		}, orphanAges{a: 0, a2: 0, old: 0, oldB: 0}},
-		"a leader": {was, orphanTick{step: s, groups: all, hasLeader: true, isLeader: true},
-			orphanAges{a: 6 * s, a2: 4 * s, old: 6 * s, oldB: 4 * s}},
-		"a follower, or a new leader": {was, orphanTick{step: s, groups: all, hasLeader: true},
-			orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 0}},
-		"no leader for a moment": {was, orphanTick{step: s, groups: all},
-			orphanAges{a: 5 * s, a2: 3 * s, old: 0, oldB: 0}},
+		"not seen before": {nil, orphanTick{step: time.Hour, groups: all, hasLeader: true},
+			orphanAges{a: 0, a2: 0, stored: 0}},
+		"a leader": {was, orphanTick{step: s, groups: all, hasLeader: true},
+			orphanAges{a: 6 * s, a2: 4 * s, stored: 4 * s}},
+		"no leader for a moment": {was, orphanTick{step: s, groups: all}, was},
 		"no leader for long": {was, orphanTick{step: s, groups: all, isolated: true},
-			orphanAges{a: 0, a2: 0, old: 0, oldB: 0}},
-		"a replica came back": {was, orphanTick{
-			step:      s,
-			groups:    all,
-			hasLeader: true,
-			isLeader:  true,
-			returned:  map[string]uint64{"a": 1},
-		}, orphanAges{a: 6 * s, a2: 4 * s, old: 0, oldB: 4 * s}},
-		"a group has gone": {was, orphanTick{
-			step:      s,
-			groups:    groups(a2),
-			hasLeader: true,
-			isLeader:  true,
-		}, orphanAges{a2: 4 * s}},
+			orphanAges{a: 0, a2: 0, stored: 0}},
+		"a replica came back": {was,
+			orphanTick{step: s, groups: groups(a), hasLeader: true, returned: map[string]uint64{"a": 1}},
+			orphanAges{a: 6 * s}},
+		"a group has gone": {was, orphanTick{step: s, groups: groups(a2), hasLeader: true}, orphanAges{a2: 4 * s}},
 		"a group comes again": {orphanAges{a2: 4 * s},
 			orphanTick{step: s, groups: groups(a, a2), hasLeader: true}, orphanAges{a: 0, a2: 5 * s}},
-		"none": {was, orphanTick{step: s, hasLeader: true, isLeader: true}, orphanAges{}},
+		"none": {was, orphanTick{step: s, hasLeader: true}, orphanAges{}},
 	} {
 		if got := tc.before.advance(tc.tick); fmt.Sprint(got) != fmt.Sprint(tc.want) {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
@@ -69,39 +51,32 @@ func TestDueOrphans(t *testing.T) {
 		fsm.OrphanGroup{Replica: "a", Incarnation: 1, Since: 9}, fsm.OrphanGroup{Replica: "b", Incarnation: 7}
 	seen := orphanAges{a: grace, a2: grace - 1, b: 2 * grace}
 	for name, tc := range map[string]struct {
-		format uint64
 		groups []fsm.OrphanGroup
 		want   []fsm.Change
 	}{
-		"nothing":           {1, nil, nil},
-		"a moment too soon": {1, []fsm.OrphanGroup{a2}, nil},
-		"by group":          {1, []fsm.OrphanGroup{a, a2, b}, []fsm.Change{fsm.ExpireOrphans(a), fsm.ExpireOrphans(b)}},
-		"format 0":          {0, []fsm.OrphanGroup{b}, []fsm.Change{fsm.ExpireReplica("b", 7)}},
-		"never seen":        {1, []fsm.OrphanGroup{{Replica: "c"}}, nil},
+		"nothing":           {nil, nil},
+		"a moment too soon": {[]fsm.OrphanGroup{a2}, nil},
+		"by group":          {[]fsm.OrphanGroup{a, a2, b}, []fsm.Change{fsm.ExpireOrphans(a), fsm.ExpireOrphans(b)}},
+		"never seen":        {[]fsm.OrphanGroup{{Replica: "c"}}, nil},
 	} {
-		if got := seen.due(grace, tc.format, tc.groups); fmt.Sprint(got) != fmt.Sprint(tc.want) {
+		if got := seen.due(grace, tc.groups); fmt.Sprint(got) != fmt.Sprint(tc.want) {
 			t.Errorf("%s: %v, want %v", name, got, tc.want)
 		}
 	}
 }
 
-// An interval counts as having a leader, or as one term, only if that was true at both of its ends.
+// An interval counts as having a leader only if that was true at both of its ends.
 func TestOrphanExpiry(t *testing.T) {
 	const s = time.Second
-	group, old := fsm.OrphanGroup{Replica: "a", Since: 7}, fsm.OrphanGroup{Replica: "a"}
+	group := fsm.OrphanGroup{Replica: "a", Since: 7}
 	var w orphanExpiry
 	for i, c := range []struct {
-		hasLeader         bool
-		term              uint64
-		age, ageOfFormat0 time.Duration
-	}{
-		{true, 0, 0, 0}, {true, 0, s, 0},
-		{false, 0, s, 0}, {true, 0, s, 0},
-		{true, 5, 2 * s, 0}, {true, 5, 3 * s, s}, {true, 7, 4 * s, 0}, {true, 7, 5 * s, s},
-	} {
-		w.step(orphanTick{step: s, groups: []fsm.OrphanGroup{group, old}}, c.hasLeader, c.term)
-		if w.ages[group] != c.age || w.ages[old] != c.ageOfFormat0 {
-			t.Errorf("step %d: %s and %s, want %s and %s", i, w.ages[group], w.ages[old], c.age, c.ageOfFormat0)
+		hasLeader bool
+		age       time.Duration
+	}{{true, 0}, {true, s}, {false, s}, {true, s}, {true, 2 * s}} {
+		w.step(orphanTick{step: s, groups: []fsm.OrphanGroup{group}}, c.hasLeader)
+		if w.ages[group] != c.age {
+			t.Errorf("step %d: %s, want %s", i, w.ages[group], c.age)
 		}
 	}
 }
@@ -113,6 +88,7 @@ func TestOrphansOfAnIsolatedReplica(t *testing.T) {
 			l := leads(t, "y", "z")
 			l.Overlay = overlay
 			l.Isolation = isolated(true)
+			l.raiseFormat(t.Context())
 			l.registers(t, "z")
 			l.ProposeCommands(fsm.LoseReplica("z", 1))
 			watch := func(ctx context.Context) { _ = l.WatchOrphans(ctx) }

@@ -28,7 +28,7 @@ func (f *ledgerFixture) apply(c fsm.Change) {
 	f.t.Helper()
 	f.applied++
 	header := fsm.Header{Replica: "id", Incarnation: 1, First: f.applied}
-	entry := header.AppendEntry(nil, 1, fsm.InFormat(fsm.AppendChange(nil, &c), 0))
+	entry := header.AppendEntry(nil, 1, fsm.AppendChange(nil, &c))
 	if outcome, err := f.registry.Apply(f.applied, entry); err != nil || outcome.Err != nil {
 		f.t.Fatal(err, outcome)
 	}
