@@ -40,6 +40,7 @@ func TestStartFailsAtEachStageWhilePeersCall(t *testing.T) {
 			{file, func(cfg *cluster.Config) { cfg.GossipKeyFile = file }},
 			{"the ports are taken", func(cfg *cluster.Config) { cfg.Without.Ports = "the ports are taken" }},
 			{"cannot write the votes file", func(cfg *cluster.Config) {
+				w.Must(os.Remove(filepath.Join(cfg.DataPath, storage.VotesFile))) // An intact one is not written.
 				cfg.Host.SyncHook = func(path string) error {
 					if strings.HasPrefix(filepath.Base(path), storage.VotesFile) {
 						return syscall.EIO
