@@ -46,7 +46,7 @@ func TestIsVisible(t *testing.T) {
 	}
 }
 
-// The cause decides how a certificate finding is treated. The text counts only if the release sends no cause.
+// The cause decides how a certificate finding is treated.
 func TestCertificateFindingsAreToldApartByCause(t *testing.T) {
 	for _, c := range []struct {
 		cause api.Cause
@@ -56,9 +56,6 @@ func TestCertificateFindingsAreToldApartByCause(t *testing.T) {
 		{api.CauseClientExpiry, "reworded", noEffect},
 		{api.CauseDistrust, "reworded", unfit},
 		{api.CauseClusterExpiry, "reworded, for clients too", lockedOut},
-		{"", "1 TLS certificate has expired: r1's certificate for clients", noEffect},
-		{"", "1 TLS certificate has expired: r1's certificate for other replicas", lockedOut},
-		{"", "r1 and its peers do not trust each other's certificates", unfit},
 	} {
 		if got := kindOf(api.Finding{Kind: Certificate, Cause: c.cause, What: c.what}).effect; got != c.want {
 			t.Errorf("cause %q, text %q: the effect is %d, want %d", c.cause, c.what, got, c.want)

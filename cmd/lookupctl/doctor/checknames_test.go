@@ -8,17 +8,20 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
-// Scripts written for 0.2.0 select findings by these values.
+// Scripts select findings by these values.
 func TestCheckIsDerivedFromKind(t *testing.T) {
-	for _, c := range []struct{ kind, what, check string }{
+	for _, c := range []struct {
+		kind, check string
+		cause       api.Cause
+	}{
 		{kind: "replica_down", check: "members"},
 		{kind: "no_leader", check: "members"},
 		{kind: "from_a_later_release", check: "members"},
 		{kind: "number_of_voters", check: "voters"},
 		{kind: "different_versions", check: "versions"},
 		{kind: "wrong_address", check: "advertised addresses"},
-		{kind: "certificate", what: "r1 (for other replicas)", check: "certificates between replicas"},
-		{kind: "certificate", what: "r1 (for clients)", check: "HTTP, clocks and certificates"},
+		{kind: "certificate", cause: api.CauseClusterExpiry, check: "certificates between replicas"},
+		{kind: "certificate", cause: api.CauseClientExpiry, check: "HTTP, clocks and certificates"},
 		{kind: "wrong_clock", check: "HTTP, clocks and certificates"},
 		{kind: "registry_differs", check: "registry"},
 		{kind: "nsqd_without_channels", check: "registry"},
@@ -26,7 +29,7 @@ func TestCheckIsDerivedFromKind(t *testing.T) {
 		{kind: "names on this machine", check: "names"},
 	} {
 		cluster := reachable()
-		cluster.Status.Findings = []api.Finding{{Severity: api.Warning, Kind: c.kind, What: c.what}}
+		cluster.Status.Findings = []api.Finding{{Severity: api.Warning, Kind: c.kind, Cause: c.cause}}
 		r := cluster.Examine(t.Context(), time.Minute)
 		if f := r.Findings[0]; f.Check != c.check || f.Kind != c.kind || !slices.Contains(r.Checks, c.check) {
 			t.Errorf("%+v in %q, want the check %q", f, r.Checks, c.check)

@@ -45,8 +45,7 @@ func nsqd(name string, replicas ...string) api.Nsqd {
 	return n
 }
 
-// reports returns a change that adds a problem to a status, and nothing else. Release 0.4.0 sends such a
-// status, because its members do not reflect the findings.
+// reports returns a change that adds a problem to a status, and nothing else.
 func reports(kind, what string, where ...string) func(*api.Status) {
 	return func(s *api.Status) {
 		s.Findings = append(s.Findings, api.Finding{Severity: api.Problem, Kind: kind, What: what, Where: where})
@@ -104,7 +103,10 @@ func TestCanRestart(t *testing.T) {
 			want:   "(r3: 1 TLS certificate has expired)",
 		},
 		"another's certificate for clients has expired": {
-			change: reports(findings.Certificate, "1 TLS certificate has expired: for clients", "r3"),
+			change: func(s *api.Status) {
+				reports(findings.Certificate, "1 TLS certificate has expired: for clients", "r3")(s)
+				s.Findings[0].Cause = api.CauseClientExpiry
+			},
 		},
 		"another keeps restarting": {
 			change: reports(findings.Restarting, "r3 keeps restarting", "r3"),
