@@ -17,10 +17,10 @@ func TestStatusFields(t *testing.T) {
 		`"commit_index":0,"applied_index":0,"last_contact_ms":0,"incarnation":0,"divergences":0,"addresses":` +
 		addresses + `,` +
 		`"registry":{"index":0,"fingerprint":"","topics":0,"channels":0,"producers":0,"sessions":0,` +
-		`"orphans":0,"tombstones":0,"pending":0,"overlay":false,"log_level":0,"nsqds_without_channels":0,` +
+		`"orphans":0,"tombstones":0,"pending":0,"overlay":false,"nsqds_without_channels":0,` +
 		`"conflicts":null},` +
 		`"members":[{"name":"","id":"","role":"","alive":false,"health":"","applied_index":0,"lag":0,` +
-		`"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,` +
+		`"last_contact_ms":0,"divergences":0,"version":"","gone_ms":0,"leaving":false,` +
 		`"addresses":` + addresses + `,` +
 		`"led_ms":0,"cluster_tls":{"mode":"","certificate":"","issuer":"","not_after":"0001-01-01T00:00:00Z",` +
 		`"plain":0},"key":"","write_ms":0,"round_trip_ms":0,"cannot_lead":""}],` +

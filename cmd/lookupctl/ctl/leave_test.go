@@ -47,10 +47,10 @@ func TestLeave(t *testing.T) {
 			statusOfR4("9", "", "none", ""), hangUp},
 		{"in JSON", `{"name":"r1","id":"1","remain":[` +
 			`{"name":"r2","id":"2","role":"leader","alive":true,"health":"healthy","applied_index":0,"lag":0,` +
-			`"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,` +
+			`"last_contact_ms":0,"divergences":0,"version":"","gone_ms":0,"leaving":false,` +
 			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `},` +
 			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,` +
-			`"last_contact_ms":0,"divergences":0,"version":"","log_level":0,"gone_ms":0,"leaving":false,` +
+			`"last_contact_ms":0,"divergences":0,"version":"","gone_ms":0,"leaving":false,` +
 			`"addresses":{"tcp":"","http":"h2:4161","cluster":"","gossip":""}` + noTLS + `}],"seen_out":true,` +
 			`"removed":[{"name":"r5","id":"5"}]}` + "\n",
 			"-o json leave --force", statusOfR4("9", "", "none", ""), with("")},

@@ -44,13 +44,13 @@ Addresses    nsqd h1:4160, HTTP h1:4161
 		`{"asked":"r1","leader":"r1","term":3,"commit_index":123,"voters":3,"voters_alive":2,"quorum":2,`+
 			`"may_fail":1,"members":[`+
 			`{"name":"r1","id":"1","role":"leader","alive":true,"health":"healthy","applied_index":123,"lag":0,`+
-			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,`+
+			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","gone_ms":0,"leaving":false,`+
 			`"addresses":{"tcp":"h1:4160","http":"h1:4161","cluster":"","gossip":""}`+noTLS+`},`+
 			`{"name":"r2","id":"2","role":"voter","alive":true,"health":"healthy","applied_index":100,"lag":23,`+
-			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":0,"leaving":false,`+
+			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","gone_ms":0,"leaving":false,`+
 			`"addresses":{"tcp":"h2:4160","http":"h2:4161","cluster":"","gossip":""}`+noTLS+`},`+
 			`{"name":"r3","id":"3","role":"voter","alive":false,"health":"gone","applied_index":0,"lag":0,`+
-			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","log_level":0,"gone_ms":192000,`+
+			`"last_contact_ms":0,"divergences":0,"version":"0.1.0","gone_ms":192000,`+
 			`"leaving":false,"addresses":{"tcp":"","http":"","cluster":"","gossip":""}`+noTLS+`}],"findings":[]}`+"\n",
 		"")
 }

@@ -101,7 +101,7 @@ func TestStatusAndInfo(t *testing.T) {
 	var body string
 	eventually.True(t, soon, "the format of log entries is in force, after which nothing changes", func() error {
 		_, body = r.get("/cluster/status")
-		if err := json.Unmarshal([]byte(body), &status); err != nil || status.Registry.LogLevel == 0 {
+		if err := json.Unmarshal([]byte(body), &status); err != nil || status.Registry.EntryFormat == 0 {
 			return fmt.Errorf("status %s: %w", body, err)
 		}
 		return nil

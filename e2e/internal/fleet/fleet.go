@@ -158,9 +158,9 @@ func (f *Fleet) FormatActive(ctx context.Context) error {
 			return err
 		}
 		for _, m := range s.Members {
-			if m.LogLevel > s.Registry.LogLevel {
+			if m.EntryFormat > s.Registry.EntryFormat {
 				return fmt.Errorf("%s: log format %d is active, but a member supports %d",
-					r.Name(), s.Registry.LogLevel, m.LogLevel)
+					r.Name(), s.Registry.EntryFormat, m.EntryFormat)
 			}
 		}
 	}

@@ -204,15 +204,14 @@ type Status struct {
 	Registry     struct {
 		Index       uint64
 		Fingerprint string
-		// LogLevel is the active log format. The field uses the JSON name that older releases also
-		// report.
-		LogLevel uint64 `json:"log_level"`
+		// EntryFormat is the active log format.
+		EntryFormat uint64 `json:"entry_format"`
 	}
 	Members []struct {
 		Name, Role string
 		ID         string
-		// LogLevel is the newest log format that the member supports.
-		LogLevel uint64 `json:"log_level"`
+		// EntryFormat is the newest log format that the member supports.
+		EntryFormat uint64 `json:"entry_format"`
 	}
 }
 

@@ -358,13 +358,13 @@ func (c *Cluster) HasFormat(want uint64) error {
 	for _, r := range c.Running() {
 		var s struct {
 			Registry struct {
-				LogLevel *uint64 `json:"log_level"`
+				EntryFormat *uint64 `json:"entry_format"`
 			}
 		}
 		if err := r.Get("/cluster/status", &s); err != nil {
 			return err
 		}
-		if got := s.Registry.LogLevel; got == nil || *got != want {
+		if got := s.Registry.EntryFormat; got == nil || *got != want {
 			return fmt.Errorf("%s does not report log format %d as active", r.Name, want)
 		}
 	}
