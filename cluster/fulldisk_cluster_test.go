@@ -44,7 +44,7 @@ func TestMembershipChangeOnAFullDisk(t *testing.T) {
 		full := w.leader()
 		w.fillDisk(full)
 		full.Stores().Space.Note(syscall.ENOSPC)
-		_, _ = full.Remove(t.Context(), dead.Name(), "", false)
+		_, _ = full.Remove(t.Context(), dead.Name(), "")
 		w.checkNoneFailed()
 		w.repairDisk(full)
 	})

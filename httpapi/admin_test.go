@@ -38,8 +38,8 @@ func (f fakeAdmin) Leave(_ context.Context, force bool) error {
 	return f.err
 }
 
-func (f fakeAdmin) Remove(_ context.Context, name, id string, force bool) (string, error) {
-	return fmt.Sprintf("%s/%s/%v", name, id, force), f.err
+func (f fakeAdmin) Remove(_ context.Context, name, id string) (string, error) {
+	return name + "/" + id, f.err
 }
 
 func (f fakeAdmin) Keyring(_ context.Context, action, key string) (api.Keyring, error) {
@@ -63,9 +63,8 @@ func TestAdministration(t *testing.T) {
 		{"/cluster/leave?force=true", "200", `{"message":"LEFT"}`},
 		{"/cluster/leave?force=maybe", "400", `{"message":"INVALID_ARG_FORCE"}`},
 		{"/cluster/leave?force=%zz", "400", `{"message":"INVALID_REQUEST"}`},
-		{"/cluster/remove?name=r1", "200", `{"id":"r1//false","message":"REMOVED"}`},
-		{"/cluster/remove?id=x&force=1", "200", `{"id":"/x/true","message":"REMOVED"}`},
-		{"/cluster/remove?force=maybe&name=r1", "400", `{"message":"INVALID_ARG_FORCE"}`},
+		{"/cluster/remove?name=r1", "200", `{"id":"r1/","message":"REMOVED"}`},
+		{"/cluster/remove?id=x", "200", `{"id":"/x","message":"REMOVED"}`},
 		{"/cluster/remove", "400", `{"message":"MISSING_ARG_NAME"}`},
 		{"/cluster/remove?%zz", "400", `{"message":"INVALID_REQUEST"}`},
 		{"/cluster/transfer", "200", `{"leader":"to ","message":"TRANSFERRED"}`},

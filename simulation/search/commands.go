@@ -109,7 +109,7 @@ func (t *task) remove() {
 			since, down := began.Add(-aftermath), !n.Running()
 			_, member := t.ledger.committed(cluster).servers[id]
 			starts := n.starts
-			err := t.change(t.anyNode(), "/cluster/remove?force=true&id="+id)
+			err := t.change(t.anyNode(), "/cluster/remove?id="+id)
 			cutOff := slices.ContainsFunc(t.nodes, func(other *node) bool { return t.impaired(n, other, since) })
 			if member && n.upFor(since) && !cutOff && !n.mayLeave && !t.hadDiskFault(n, since) {
 				t.verify(checkOnlyDead, err != nil, "%s was removed although it is alive", n)
