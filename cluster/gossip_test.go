@@ -249,7 +249,7 @@ func TestWhatAReplicaAnnounces(t *testing.T) {
 		if m.InForce != fsm.MaxFormat || hello.NewestStart() != (storage.Start{Number: m.Start, Nonce: m.Nonce}) {
 			t.Errorf("gossip has %+v, and the handshake %+v", m, hello)
 		}
-		if hello.Reader == nil || !*hello.Reader {
+		if !hello.Reader {
 			t.Errorf("the handshake has %+v", hello)
 		}
 	})

@@ -44,10 +44,6 @@ func TestResyncFallsBackToAllTopics(t *testing.T) {
 		check(maxResyncTopics+1, true)
 		check(1, false)
 		check(0, true)
-		if err := r.raft.AddNonvoter("unknown-version", "unknown-version", 0, 0).Error(); err != nil {
-			t.Fatal(err)
-		}
-		check(1, true)
 	})
 }
 

@@ -100,7 +100,7 @@ func TestAccessReport(t *testing.T) {
 // Only the best successor starts an election, and only while a majority misses the current leader.
 func TestWhoReplacesTheLeader(t *testing.T) {
 	gone := report{LeaderGone: true, Follows: true}
-	longer := report{LeaderGone: true, Follows: true, LastIndex: 100}
+	longer := report{LeaderGone: true, Follows: true, LastIndex: 100, LastTerm: 100}
 	for name, c := range map[string]struct {
 		id   string
 		y    report

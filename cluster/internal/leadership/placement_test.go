@@ -98,7 +98,7 @@ func TestFruitlessProbesAreRepeatedAtMostOnceASecond(t *testing.T) {
 				var searches atomic.Int32
 				l.Others["y"].Respond = func(*http.Request) any {
 					searches.Add(1)
-					return report{Reached: []string{"me"}, Probed: true}
+					return report{Reached: []string{"me"}}
 				}
 				leadertest.During(t, l.watchPlacement, func() {
 					time.Sleep(10*time.Second + slowDiskPoll/2)
@@ -118,7 +118,7 @@ func TestCandidateIsConfirmedQuicklyWhileProbesAreLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
 		l.IsolationTimeout = 900 * time.Millisecond
-		l.reports("y", report{Reached: []string{"me", "z"}, LastIndex: l.Raft.LastIndex(), Probed: true})
+		l.reports("y", report{Reached: []string{"me", "z"}, LastIndex: l.Raft.LastIndex()})
 		l.keepLinks([]string{"z"})
 		l.endProbe("z", true)
 		leadertest.During(t, l.watchPlacement, func() { time.Sleep(l.IsolationTimeout) })

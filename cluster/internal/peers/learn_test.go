@@ -140,13 +140,12 @@ func TestHasNewStart(t *testing.T) {
 	}
 }
 
-// A handshake states whether the replica is a reader. A handshake from a release that omits the
-// field leaves the record unchanged.
+// A handshake states whether the replica is a reader.
 func TestTableLearnsOfReaders(t *testing.T) {
 	b := NewTable()
-	for i, reader := range []*bool{new(true), nil, new(false), nil} {
+	for i, reader := range []bool{true, false} {
 		greet(t, b, "a", Hello{Replica: Replica{Name: "n"}, Reader: reader})
-		if is, want := b.Get("a").Reader, i < 2; is != want {
+		if is := b.Get("a").Reader; is != reader {
 			t.Errorf("handshake %d: Reader = %v, want the opposite", i, is)
 		}
 	}

@@ -54,7 +54,7 @@ func TestMessagesAreBounded(t *testing.T) {
 	}
 }
 
-// Release 0.2.0 reads these bytes and signs these strings.
+// The previous release reads these bytes and signs these strings.
 func TestHandshakeFormatIsStable(t *testing.T) {
 	req := request{
 		kind:   KindRaft,
@@ -63,8 +63,9 @@ func TestHandshakeFormatIsStable(t *testing.T) {
 		hello:  peers.Hello{Replica: peers.Replica{Name: "n"}, Challenge: "x"},
 	}
 	b, err := req.encode()
-	if want := "R\x02\x01c\x02to\x04from\x00J" +
-		`{"name":"n","start":0,"nonces":null,"last":0,"address":"","challenge":"x"}`; err != nil || string(b) != want {
+	want := "R\x02\x01c\x02to\x04from\x00Y" +
+		`{"name":"n","start":0,"nonces":null,"last":0,"address":"","reader":false,"challenge":"x"}`
+	if err != nil || string(b) != want {
 		t.Errorf("%q, %v, want %q", b, err, want)
 	}
 	if got, err := readRequest(bytes.NewReader(b)); err != nil || !reflect.DeepEqual(got, req) {

@@ -74,8 +74,7 @@ func TestTooOld(t *testing.T) {
 	for _, c := range []struct {
 		format, inForce uint64
 		want            string
-	}{{1, 0, ""}, {1, 1, ""}, {1, 2, "(0.9) supports log formats up to 1, but the cluster uses format 2"},
-		{0, 0, "upgrade it to 0.2.0 first"}} {
+	}{{1, 0, ""}, {1, 1, ""}, {1, 2, "(0.9) supports log formats up to 1, but the cluster uses format 2"}} {
 		if got := tooOld(c.format, c.inForce, "0.9"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("format %d, %d in force: %q", c.format, c.inForce, got)
 		}

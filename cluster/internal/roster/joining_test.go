@@ -108,8 +108,12 @@ func TestNewReplicas(t *testing.T) {
 			delayed: "copied",
 		},
 		"too old": {
-			arrives:  saying(func(m *gossip.Member) { m.Format = 0 }),
-			rejected: "upgrade it to 0.2.0 first",
+			arrives: func(t *testing.T, l *leading) {
+				l.Raft.Apply(fsm.EncodeCommands(fsm.RaiseFormat(fsm.MaxFormat)), time.Minute)
+				synctest.Wait()
+				saying(func(m *gossip.Member) { m.Format = fsm.MaxFormat - 1 })(t, l)
+			},
+			rejected: "but the cluster uses format",
 		},
 		"with the name of another": {
 			arrives:  func(t *testing.T, l *leading) { l.Adds("new", "z", nil) },
