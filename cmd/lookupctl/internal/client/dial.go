@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -74,7 +75,7 @@ func dial(ctx context.Context, h host.Host, request time.Duration, network, addr
 func (c *Client) PinHost(host string) {
 	auth := *c.HTTP.Transport.(*authorizer)
 	dial := auth.DialContext
-	auth.Transport = auth.Clone()
+	auth.Transport, auth.verdicts = auth.Clone(), &sync.Map{}
 	auth.DisableKeepAlives = true
 	auth.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		_, port, err := net.SplitHostPort(address)
