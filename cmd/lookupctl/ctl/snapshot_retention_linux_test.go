@@ -22,7 +22,7 @@ func TestMakingRoomSparesUnreadableBackups(t *testing.T) {
 	defer runtime.UnlockOSThread()
 	_ = unix.Setfsuid(65534)
 	_, denied := os.ReadFile("registry-20240103T000000Z.snap")
-	err := newProgram(nil, nil, io.Discard, io.Discard).makeRoom(".", 1, 1, 0)
+	err := newProgram(nil, nil, io.Discard, io.Discard).makeRoom(".", "c1", 1, 1, 0)
 	_ = unix.Setfsuid(os.Geteuid())
 	if denied == nil {
 		t.Skip("this user can read any file")

@@ -37,7 +37,7 @@ func TestSavePrefersAConfirmedReplica(t *testing.T) {
 }
 
 func TestStaleSnapshotsSpareTheLastConfirmedOne(t *testing.T) {
-	dir, stale := t.TempDir(), snapshotWith(t, snapfile.Header{Unconfirmed: true})
+	dir, stale := t.TempDir(), snapshotWith(t, snapfile.Header{ClusterID: "c1", Unconfirmed: true})
 	const good, bad = "registry-19990101T000000Z.snap", "registry-19990102T000000Z.snap"
 	if err := errors.Join(os.WriteFile(filepath.Join(dir, good), snapshotBytes(t, "body"), 0o600),
 		os.WriteFile(filepath.Join(dir, bad), []byte(stale), 0o600)); err != nil {
