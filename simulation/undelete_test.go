@@ -133,11 +133,13 @@ func TestRestoreOfChosenTopicsDeletesNothing(t *testing.T) {
 		w.Must(exports(c, "log-a=c,newer new=c orders=billing")())
 		w.Must(lists(c, "orders", "n1")())
 
-		// What a whole restore deletes can be undeleted, with its channels.
+		// A whole restore deletes only with --prune, and that can be undone, with the channels.
 		if out := mustLookupctl(w, r, "snapshot restore --dry-run "+file); !strings.HasPrefix(out, "+ topic old\n") {
 			w.Errorf("the dry run printed:\n%s", out)
 		}
 		mustLookupctl(w, r, "snapshot restore "+file)
+		w.Must(exports(c, "log-a=c,newer new=c old= orders=billing")())
+		mustLookupctl(w, r, "snapshot restore --prune "+file)
 		mustLookupctl(w, r, "topic undelete new")
 		w.Must(exports(c, "log-a=c new=c old= orders=billing")())
 	})

@@ -37,13 +37,15 @@ func TestRestoreAfterAccidentalDelete(t *testing.T) {
 	r.Lookupctl(t, "topic", "create", "odrers")
 
 	const planned = "+ topic orders\n- topic odrers\n"
-	if out := r.Lookupctl(t, "snapshot", "restore", "--dry-run", backup); !strings.HasPrefix(out, planned) {
+	out := r.Lookupctl(t, "snapshot", "restore", "--prune", "--dry-run", backup)
+	if !strings.HasPrefix(out, planned) {
 		t.Errorf("the dry run printed:\n%s", out)
 	}
 	if topics, err := r.Topics(); err != nil || !harness.SameSet(topics, []string{"odrers"}) {
 		t.Errorf("topics after the dry run: %v, %v", topics, err)
 	}
-	if out := r.Lookupctl(t, "snapshot", "restore", backup); !strings.HasPrefix(out, "- topic odrers\n") {
+	out = r.Lookupctl(t, "snapshot", "restore", "--prune", backup)
+	if !strings.HasPrefix(out, "- topic odrers\n") {
 		t.Errorf("the restore printed:\n%s", out)
 	}
 	harness.Eventually(t, harness.ClusterTimeout, lists(2))

@@ -178,7 +178,7 @@ func TestOutcomesOfWrites(t *testing.T) {
 	gap := ok(`{"nsqds":[{"broadcast_address":"n1","topics":[` + lacksAll + `]}]}`)
 	lacksB := ok(`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"http_port":4151,` +
 		`"topics":[{"topic":"t","missing":["b"]}]}]}`)
-	newTopic, restore := writeFile(t, `topics.u = []`), "snapshot restore "+snapshotFile(t)
+	newTopic, restore := writeFile(t, `topics.u = []`), "snapshot restore --prune "+snapshotFile(t)
 	for _, c := range []struct {
 		args   string
 		faults routes

@@ -30,7 +30,7 @@ func asks() map[string]string {
 		"channel create t c":     "POST /channel/create",
 		"channel delete t c":     "POST /channel/delete",
 		"snapshot save FILE":     "GET /cluster/snapshot",
-		"snapshot restore WHOLE": "POST /cluster/restore",
+		"snapshot restore WHOLE": "POST /cluster/restore/topics",
 		"watch":                  "GET /watch",
 	}
 }

@@ -20,9 +20,9 @@ func TestTimeout(t *testing.T) {
 				_ = http.NewResponseController(w).Flush()
 				hang(w, r)
 			},
-			"GET /cluster/snapshot":  hang,
-			"POST /cluster/restore":  hang,
-			"POST /cluster/transfer": hang,
+			"GET /cluster/snapshot":     hang,
+			"POST " + restoreTopicsPath: hang,
+			"POST /cluster/transfer":    hang,
 		})
 		for args, want := range map[string]string{
 			"topics":           "no response: http://a: timed out after 300ms" + nobody,
@@ -97,10 +97,10 @@ func TestHungFirstReplicaCostsOneTimeout(t *testing.T) {
 		"apply":    {"apply -f " + writeFile(t, `topics.t = ["a", "b"]`), "/topics/apply", ok(statusJSON)},
 		"import":   {"import --from SOURCE", "/topics/apply", ok(statusJSON)},
 		"undelete": {"topic undelete t", "/topic/undelete", ok(statusJSON)},
-		"restore":  {"snapshot restore " + snapshotFile(t), restorePath, ok(statusJSON)},
+		"restore":  {"snapshot restore " + snapshotFile(t), restoreTopicsPath, ok(statusJSON)},
 
 		"undelete without the status": {"channel undelete t a", "/channel/undelete", unauthorized},
-		"restore without the status":  {"snapshot restore " + snapshotFile(t), restorePath, unauthorized},
+		"restore without the status":  {"snapshot restore " + snapshotFile(t), restoreTopicsPath, unauthorized},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -240,7 +240,8 @@ func TestClusterChangesAreNotResent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for _, h := range []http.HandlerFunc{hangUp, hang, reply(503, `{"message":"NOT_COMMITTED"}`),
 			reply(500, ""), reply(504, "")} {
-			a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h, "POST /cluster/restore": h})
+			a := serve(t, routes{"POST /cluster/remove": h, "POST /cluster/transfer": h})
+			a.set("POST "+restoreTopicsPath, h)
 			b := serve(t, routes{})
 			for _, args := range [][]string{{"remove", "r3"}, {"transfer"}, {"snapshot", "restore", snapshotFile(t)}} {
 				r := (&run{}).do(t,

@@ -28,11 +28,11 @@ func TestRestoreFromAPipe(t *testing.T) {
 	whole := snapshotBytes(t, strings.Repeat("0123456789", 20<<10))
 	pipe := namedPipe(t)
 	go func() { _ = os.WriteFile(pipe, whole, 0o600) }()
-	unavailable := serve(t, routes{"POST /cluster/restore": func(w http.ResponseWriter, r *http.Request) {
+	unavailable := serve(t, routes{"POST " + restoreTopicsPath: func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.CopyN(io.Discard, r.Body, 10)
 		reply(503, `{"message":"NO_LEADER"}`)(w, r)
 	}})
-	healthy := serve(t, routes{"POST /cluster/restore": func(w http.ResponseWriter, r *http.Request) {
+	healthy := serve(t, routes{"POST " + restoreTopicsPath: func(w http.ResponseWriter, r *http.Request) {
 		if got, err := io.ReadAll(r.Body); !bytes.Equal(got, whole) {
 			t.Errorf("received %d bytes of %d: %v", len(got), len(whole), err)
 		}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestRestore(t *testing.T) {
 	}
 	a := serve(t, routes{"POST /cluster/restore": takes, "GET /topics": ok(`{"topics":[]}`), "GET /debug": ok(`{}`)})
 	r := &run{names: []string{path, "FILE"}}
-	r.do(t, "--addr", dead(t), "--addr", a.URL, "snapshot", "restore", path).want(t, 0,
+	r.do(t, "--addr", dead(t), "--addr", a.URL, "snapshot", "restore", "--prune", path).want(t, 0,
 		`restored FILE, taken 2024-02-28T10:30:00Z by r1; the registry is at index 77
           CREATED  REMOVED  KEPT
 topics    1        3        5
@@ -37,7 +38,7 @@ kept: not in the file, but held by live nsqds
 	if !bytes.Equal(got, want) {
 		t.Errorf("sent %d bytes of %d", len(got), len(want))
 	}
-	lookupctl(t, a, "-o", "json", "snapshot", "restore", "--force", path).
+	lookupctl(t, a, "-o", "json", "snapshot", "restore", "--prune", "--force", path).
 		want(t, 0,
 			`{"topics_created":1,"channels_created":2,"topics_removed":3,"channels_removed":4,"topics_kept":5,`+
 				`"channels_kept":6,"index":77}`+"\n", "")
@@ -50,7 +51,7 @@ kept: not in the file, but held by live nsqds
 		_, _ = io.CopyN(io.Discard, r.Body, 10)
 		reply(503, `{"message":"NO_LEADER"}`)(w, r)
 	}})
-	if r := (&run{}).do(t, "--addr", b.URL+","+a.URL, "snapshot", "restore", path); r.code != 0 ||
+	if r := (&run{}).do(t, "--addr", b.URL+","+a.URL, "snapshot", "restore", "--prune", path); r.code != 0 ||
 		!bytes.Equal(got, want) {
 		t.Errorf("exit code %d, %s; sent %d bytes of %d", r.code, r.stderr.String(), len(got), len(want))
 	}
@@ -59,15 +60,15 @@ kept: not in the file, but held by live nsqds
 func TestRestoreDryRun(t *testing.T) {
 	path := snapshotFile(t)
 	a := serve(t, routes{"POST /cluster/restore": ok(restoredJSON)})
-	// An older release has no preview route, and must not restore the file instead.
-	if r := lookupctl(t, a, "snapshot", "restore", "--dry-run", path); r.code != 1 {
+	// A proxy may not forward the preview route. The file must not be restored instead.
+	if r := lookupctl(t, a, "snapshot", "restore", "--prune", "--dry-run", path); r.code != 1 {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	a.set("POST /cluster/restore/preview", ok(`{"message":"PREVIEWED","topics_removed":1,"channels_removed":1,`+
 		`"dry_run":true,"removed":[{"topic":"t","channel":"c"},{"topic":"t"}],`+
 		`"over_limits":["4 topics exceed -max-topics 3"]}`))
 	r := &run{names: []string{path, "FILE"}}
-	r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", path).want(t, 0, `- channel c of topic t
+	r.do(t, "--addr", a.URL, "snapshot", "restore", "--prune", "--dry-run", path).want(t, 0, `- channel c of topic t
 - topic t
 dry run of FILE, taken 2024-02-28T10:30:00Z by r1; nothing was changed
           CREATED  REMOVED  KEPT
@@ -86,11 +87,11 @@ func TestRestoreErrors(t *testing.T) {
 		"POST /cluster/restore": reply(409,
 			`{"message":"FOREIGN_SNAPSHOT","reason":"it is of cluster c1: force it if you mean it"}`),
 	})
-	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
+	lookupctl(t, a, "snapshot", "restore", "--prune", path).want(t, 1, "",
 		"lookupctl: restore snapshot: http://a returned FOREIGN_SNAPSHOT: it is of cluster c1: force it if you mean "+
 			"it\n")
 	a.set("POST /cluster/restore", ok("{}"))
-	lookupctl(t, a, "snapshot", "restore", path).want(t, 1, "",
+	lookupctl(t, a, "snapshot", "restore", "--prune", path).want(t, 1, "",
 		"lookupctl: restore snapshot: http://a returned \"{}\" for /cluster/restore; check that this is a "+
 			"raftlookupd HTTP address\n")
 	// A damaged file is never uploaded.
@@ -104,9 +105,40 @@ func TestRestoreErrors(t *testing.T) {
 	}
 	calls := len(a.asked("POST"))
 	r := &run{names: []string{path, "FILE"}}
-	r.do(t, "--addr", a.URL, "snapshot", "restore", path).want(t, 1, "",
+	r.do(t, "--addr", a.URL, "snapshot", "restore", "--prune", path).want(t, 1, "",
 		"lookupctl: read snapshot FILE: "+snapfile.ErrDamaged.Error()+": checksum mismatch\n")
 	if n := len(a.asked("POST")); n != calls {
 		t.Error("a damaged snapshot was uploaded")
+	}
+}
+
+func TestRestoreDeletesOnlyWithPrune(t *testing.T) {
+	path, empty := snapshotFile(t), filepath.Join(t.TempDir(), "empty.snap")
+	if err := os.WriteFile(empty, []byte(snapshotWith(t, snapfile.Header{})), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		flags, file, posted string
+		code                int
+	}{
+		{"", path, "/cluster/restore/topics?dry_run=false&topic=%2A", 0},
+		{"--force", path, "/cluster/restore/topics?dry_run=false&force=true&topic=%2A", 0},
+		{"--dry-run", path, "/cluster/restore/topics?dry_run=true&topic=%2A", 0},
+		{"", empty, "", 0},
+		{"--prune", empty, "/cluster/restore", 0},
+		{"--prune --topic t", path, "", exitUsage},
+		{"--prune=false --prune", path, "", exitUsage},
+	} {
+		nsqd := nsqdWith(t, `{"topic_name":"t"}`)
+		a := replicaOf(t, nsqd.host(), lacksAll)
+		done := ok(`{"message":"RESTORED","channels":[{"topic":"t","channel":"a"}]}`)
+		a.set("POST "+restorePath, done)
+		a.set("POST "+restoreTopicsPath, done)
+		r := lookupctl(t, a, append([]string{"snapshot", "restore", c.file}, strings.Fields(c.flags)...)...)
+		// A whole backup may hold channels that nobody reads any more, so the nsqd must not get them.
+		if posted := strings.Join(a.asked("POST"), " "); r.code != c.code || posted != c.posted ||
+			len(nsqd.asked("POST")) > 0 {
+			t.Errorf("%+v: exit code %d, posted %q and %q: %s", c, r.code, posted, nsqd.asked("POST"), &r.stderr)
+		}
 	}
 }

@@ -57,7 +57,7 @@ func TestRestoreWarnsOfAnUnconfirmedSnapshot(t *testing.T) {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		r := lookupctl(t, a, "snapshot", "restore", "--dry-run", file)
+		r := lookupctl(t, a, "snapshot", "restore", "--prune", "--dry-run", file)
 		if r.code != 0 || strings.Contains(r.stderr.String(), "may be stale") != unconfirmed {
 			t.Errorf("unconfirmed %v: exit code %d, %s", unconfirmed, r.code, r.stderr.String())
 		}

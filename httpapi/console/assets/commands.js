@@ -6,7 +6,7 @@ import { quiet } from "./widgets.js";
 // These commands discard data or change the membership of the cluster.
 const destructive = [
   /^lookupctl (remove|leave|(topic|channel) (delete|prune))\b/,
-  /^lookupctl snapshot restore (?!--dry-run|--topic)/,
+  /^lookupctl snapshot restore (?!.*--dry-run).*--prune/,
   /^raftlookupd recover\b/,
   /^curl .*\/delete\?/s,
   /^sudo .*\b(mv|rm) /s,

@@ -24,7 +24,7 @@ func (t *Traffic) Restore(ctx context.Context, replica *fleet.Replica, file stri
 		return err
 	}
 	o := history.Operation{Client: "restorer", Replica: replica.Name(), Start: t.now(), Status: http.StatusOK}
-	_, err = replica.Lookupctl(ctx, "snapshot", "restore", file)
+	_, err = replica.Lookupctl(ctx, "snapshot", "restore", "--prune", file)
 	o.End = t.now()
 	if err != nil {
 		// The restore may have been partly applied.
