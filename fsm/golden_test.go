@@ -123,6 +123,17 @@ func sampleDeleted(t testing.TB) *Registry {
 	return l.r
 }
 
+// sampleRepair returns a registry with a pause, a copied channel, and the topics of an nsqd that has left.
+func sampleRepair(t testing.TB) *Registry {
+	l := newTape(t)
+	l.decide(RaiseFormat(2))
+	a := l.journal("a")
+	s := a.identify(nsqd("h1"))
+	a.send(Register(s, "t", ""), Settle(s), BeginPause(NewPause("id", "t", nsqd("h1"))), CloseSession(s),
+		CreateChannel("t", "c").AskedBy(Requester{"10.0.0.9", "ci"}.AsCopy()))
+	return l.r
+}
+
 // golden returns the named encodings that must never change, because existing logs and snapshots
 // contain them.
 func golden(t testing.TB) []string {
@@ -144,8 +155,11 @@ func golden(t testing.TB) []string {
 		}
 		line(fmt.Sprint("snapshot of format ", i+1), b.Bytes())
 	}
-	line("snapshot with annotations", snapshot(t, sampleDrained(t).State()))
+	withoutLastTopics := *sampleDrained(t).State()
+	withoutLastTopics.lastTopics = nil
+	line("snapshot with annotations", snapshot(t, &withoutLastTopics))
 	line("snapshot with deleted names", snapshot(t, sampleDeleted(t).State()))
+	line("snapshot with a repair", snapshot(t, sampleRepair(t).State()))
 	return lines
 }
 
@@ -208,6 +222,10 @@ func TestGoldenIsRead(t *testing.T) {
 		if r.State().Format() != want.State().Format() {
 			t.Fatalf("the %s has format %d", name, r.State().Format())
 		}
+	}
+	repair := restored(t, bytesOf["snapshot with a repair"])
+	if len(repair.pauses) != 1 || !repair.lastTopics[0].has("t") || repair.State().Origins()[Name{"t", "c"}].Declared() {
+		t.Errorf("the snapshot with a repair has the pauses %+v, or has lost another fact", repair.pauses)
 	}
 	removal, _ := restored(t, bytesOf["snapshot with deleted names"]).State().LastRemoval(Name{Topic: "gone"}, 0)
 	want := []RemovedName{{Name{"gone", ""}, false}, {Name{"gone", "held"}, true}, {Name{"gone", "unheld"}, false}}

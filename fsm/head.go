@@ -25,6 +25,7 @@ type Head struct {
 	liveReplicas []Replica
 	// drained is sorted by producer.
 	drained []Drained
+	pauses  []Pause
 }
 
 // Counts holds the number of elements of each type in the registry.
@@ -68,6 +69,7 @@ func (r *Registry) newHead() *Head {
 		replicas:     r.roster.snapshot,
 		liveReplicas: make([]Replica, len(r.roster.livePositions)),
 		drained:      r.drained,
+		pauses:       r.pauses,
 	}
 	for i, at := range r.roster.livePositions {
 		h.liveReplicas[i] = r.replicas[at]

@@ -99,6 +99,11 @@ func (s *State) write(w io.Writer, annotations []history.Record) (int64, error) 
 	f := &frameWriter{Writer: bufio.NewWriterSize(w, 64<<10)}
 	// Read the history first, before new entries evict its oldest records.
 	records := s.History(history.Filter{After: s.historyFrom})
+	for i := range records {
+		if records[i].Copied {
+			records[i].Caller += history.CopySuffix
+		}
+	}
 	sessions := s.sessionsBySerial()
 	h := snapshotHeader{
 		index:          s.index,

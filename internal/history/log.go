@@ -26,6 +26,10 @@ const AllTopics = "*"
 // Address.
 const Expiry = "expiry"
 
+// CopySuffix ends the Caller of a change that only copies a name, in log entries and snapshots. A Log replaces it
+// with Record.Copied.
+const CopySuffix = " (copy)"
+
 // Record describes one change. Fields that do not apply to the record's kind are empty.
 type Record struct {
 	// Index is the index of the log entry.
@@ -41,6 +45,8 @@ type Record struct {
 	Unlisted bool `json:"unlisted"`
 	// Pruned is set if the change was a Prune, which deletes only what no session has registered.
 	Pruned bool `json:"-"`
+	// Copied is set if the client has copied the name from a backup or from another registry.
+	Copied bool `json:"-"`
 	// Replica is the replica that the nsqd or client was connected to.
 	Replica string `json:"replica"`
 	// Address is the remote address of the nsqd or client.
@@ -185,6 +191,9 @@ func (l *Log) Replace(records []Record) {
 func (l *Log) add(r *Record) {
 	if !r.Kind.known() {
 		return
+	}
+	if caller, isCopy := strings.CutSuffix(r.Caller, CopySuffix); isCopy {
+		r.Caller, r.Copied = caller, true
 	}
 	for _, text := range [...]*string{&r.Producer.Address, &r.Address, &r.Caller, &r.Replica, &r.Nsqd.Hostname} {
 		if len(*text) > maxText {
