@@ -80,6 +80,49 @@ func TestOnlyNsqdsFetchIsExemptFromTLS(t *testing.T) {
 	}
 }
 
+func TestRegisteredNsqdMayFetchChannels(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "auth.toml")
+	const entries = `entry = [
+		{name = "anonymous", may = ["read"], topics = ["public"]},
+		{name = "team", network = "10.1.0.0/16", may = ["read"], topics = ["a*"]},
+		{name = "expired", network = "10.2.0.0/16", may = ["read"], topics = ["a*"], not_after = 2001-01-01},
+		{name = "writers", network = "10.3.0.0/16", may = ["write"]},
+	]`
+	if err := os.WriteFile(path, []byte(entries), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	rules, err := auth.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	isNsqd := func(ip netip.Addr) bool { return ip.As4()[3] == 1 }
+	for _, c := range []struct {
+		from, target string
+		isServed     bool
+	}{
+		{"10.0.0.1", "/channels?topic=b", true},
+		{"10.3.0.1", "/channels?topic=b", true},
+		{"10.1.0.1", "/channels?topic=a", true},
+		{"10.2.0.1", "/channels?topic=a", true},
+		{"10.1.0.1", "/channels?topic=b", false},
+		{"10.2.0.1", "/channels?topic=b", false},
+		{"10.0.0.2", "/channels?topic=b", false},
+		{"10.0.0.1", "/channels?topic=*", false},
+		{"10.0.0.1", "/channels?topic=b&access_token=wrong", false},
+		{"10.0.0.1", "/lookup?topic=b", false},
+	} {
+		for _, required := range []bool{false, true} {
+			cfg := Config{Replica: newFakeReplica(t), Auth: rules, IsNsqd: isNsqd}
+			cfg.TLSRequired, cfg.TLSExemptNsqd = required, true
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, c.target, nil)
+			r.RemoteAddr = c.from + ":1"
+			if New(cfg).handler.ServeHTTP(w, r); (w.Code == http.StatusOK) != c.isServed {
+				t.Errorf("%+v, with TLS required = %t: status %d", c, required, w.Code)
+			}
+		}
+	}
+}
+
 func TestProbeIsRedirectedBeforeTLSIsRequired(t *testing.T) {
 	s := New(Config{Replica: newFakeReplica(t), OnPlainRequest: func(*http.Request) { t.Error("it is reported") }})
 	for scheme, want := range map[string]int{"http": http.StatusPermanentRedirect, "https": http.StatusOK} {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
-	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // `lookupctl tls status` decides from these fields whether requiring TLS would cut off a client.
@@ -44,21 +44,50 @@ func TestStatusNamesTheClientsThatLackTLS(t *testing.T) {
 }
 
 // startWithToken starts replicas whose auth file admits only the operator.
-func (w *world) startWithToken(size int, flags ...string) cluster {
-	c := w.AddCluster("r", size, append(flags, w.requireToken("operator"))...)
+func (w *world) startWithToken(size int) cluster {
+	c := w.AddCluster("r", size, w.requireToken("operator"), "-cluster-tls=off")
 	for _, r := range c {
 		r.Token = "operator"
-		r.Flags = append(r.Flags, "-cluster-advertise-address="+r.Name(), "-gossip-advertise-address="+r.Name())
 	}
 	return w.form(c)
 }
 
-// An nsqd sends no token, so its new topics lose messages. That is reported before the first topic, and after it.
+// An nsqd sends no token. Behind a load balancer, it also fetches from replicas that it has not connected to.
+func TestAuthFileThatForgetsTheNsqds(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startWithToken(2)
+		w.create(c[0], "jobs/audit")
+		nsqd := w.StartNsqd(w.AddMachine("nsqd"), c[0].TCPAddress())
+		w.StartNsqd(c[0].Machine, "127.0.0.1:4160")
+		time.Sleep(announceTime)
+		check := func(from *simnet.Machine, r replica, want int) {
+			got, err := w.NewClient(from, r).Get("/channels?topic=jobs")
+			if got.Code != want || (want == http.StatusOK && !strings.Contains(string(got.Body), "audit")) {
+				w.Errorf("%s at %s: %d %s, %v, want %d", from.Name(), r, got.Code, got.Body, err, want)
+			}
+		}
+		check(nsqd.Machine, c[0], http.StatusOK)
+		check(nsqd.Machine, c[1], http.StatusOK)
+		check(c[0].Machine, c[0], http.StatusOK)
+		check(c[1].Machine, c[1], http.StatusUnauthorized)
+		check(w.AddMachine("stranger"), c[0], http.StatusUnauthorized)
+
+		nsqd.Stop()
+		time.Sleep(announceTime)
+		check(nsqd.Machine, c[0], http.StatusUnauthorized)
+		check(nsqd.Machine, c[1], http.StatusUnauthorized)
+	})
+}
+
 func TestNsqdThatMayNotReadIsReported(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startWithToken(1)[0]
-		nsqd := w.StartNsqd(w.AddMachine("nsqd"), r.TCPAddress())
-		w.awaitReport(r, "nsqd:4150 (connected from "+nsqd.Machine.Addr().String())
+		file := filepath.Join(w.TempDir(), "auth.toml")
+		machine := w.AddMachine("nsqd")
+		w.write(file, fmt.Sprintf(`entry = [{name = "team", network = "%s/32", may = ["read"], topics = ["team-*"]},
+			{name = "operator", network = "%s/32", may = ["read"]}]`, machine.Addr(), w.Operator.Addr()))
+		r := w.startOne("-auth-file=" + file)
+		nsqd := w.StartNsqd(machine, r.TCPAddress())
+		time.Sleep(announceTime)
 
 		for range 3 {
 			nsqd.FetchChannels(w.Context(), "jobs")
@@ -76,35 +105,6 @@ func TestNsqdThatMayNotReadIsReported(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Behind a proxy, an nsqd's HTTP requests may come from an address that may read.
-func TestNsqdsBehindAProxyAreNotReportedAsDenied(t *testing.T) {
-	for name, test := range map[string]struct {
-		flags, hostnames []string
-		isReported       bool
-	}{
-		"no proxy":                      {nil, []string{"a", "a"}, true},
-		"two machines at one address":   {nil, []string{"a", "b"}, false},
-		"one address for both replicas": {[]string{"-broadcast-address=r1"}, []string{"a", "a"}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				r, from := w.startWithToken(2, test.flags...)[0], w.AddMachine("proxy")
-				for i, hostname := range test.hostnames {
-					c := w.dial(from, r.TCPAddress())
-					w.Must(c.Send("  V1"))
-					_, err := c.Identify(nsqdconn.Identity(hostname, 4150+2*i, 4151+2*i))
-					w.Must(err)
-				}
-				time.Sleep(10 * time.Second)
-				found := fmt.Sprint(w.status(r).Findings)
-				if strings.Contains(found, "connected from") != test.isReported {
-					w.Errorf("the findings are %s", found)
-				}
-			})
-		})
-	}
 }
 
 func TestSavedSnapshotCountsAsABackup(t *testing.T) {

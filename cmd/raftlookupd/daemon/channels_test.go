@@ -2,9 +2,7 @@ package daemon
 
 import (
 	"bytes"
-	"errors"
 	"log/slog"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +13,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
-	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
 )
 
 const uncovered = "does not cover the broadcast address"
@@ -78,65 +75,12 @@ func withAuthFile(t *testing.T, c config.Config, text string) config.Config {
 	return c
 }
 
-func TestWhichNsqdsAreDenied(t *testing.T) {
-	const entries = `entry = [
-		{name = "nsqds", network = "10.0.0.0/8", may = ["read"]},
-		{name = "team", network = "172.16.0.0/12", may = ["read"], topics = ["team-*"]},
-		{name = "writers", network = "192.168.0.0/16", may = ["write"]},
-		{name = "expired", network = "192.0.2.0/24", may = ["read"], not_after = 2020-01-01},
-	]`
-	for _, c := range []struct {
-		from, broadcast string
-		change          func(*config.Security)
-		denied          bool
-	}{
-		{"10.0.0.5", "10.0.0.1", nil, false},
-		{"172.16.0.5", "10.0.0.1", nil, false},
-		{"192.168.0.5", "10.0.0.1", nil, true},
-		{"192.0.2.5", "10.0.0.1", nil, true},
-		{"2001:db8::5", "10.0.0.1", nil, true},
-		{"2001:db8::5", "127.0.0.1", nil, false},
-		{"127.0.0.1", "10.0.0.1", nil, false},
-		{"127.0.0.1", "127.0.1.1", nil, true},
-		{"2001:db8::5", "10.0.0.1", func(s *config.Security) { s.AuthFile = "" }, false},
-		{"2001:db8::5", "10.0.0.1", func(s *config.Security) { s.Required = "all" }, false},
-		{"2001:db8::5", "10.0.0.1", func(s *config.Security) { s.ProxyProtocolFrom = []string{"10.0.0.9/32"} }, false},
-	} {
-		cfg := withAuthFile(t, testConfig(t, "r1"), entries)
-		cfg.BroadcastAddress = c.broadcast
-		if c.change != nil {
-			c.change(&cfg.Security)
-		}
-		d := New(cfg, discard)
-		if err := d.loadFiles(); err != nil {
-			t.Fatal(err)
-		}
-		isDenied := d.deniedNsqdTest()
-		if got := isDenied != nil && isDenied(t.Context(), netip.MustParseAddr(c.from)); got != c.denied {
-			t.Errorf("from %s to %s with %+v: denied is %t", c.from, c.broadcast, cfg.Security, got)
-		}
-	}
-}
-
-func TestReportWarnsBeforeTheFirstTopic(t *testing.T) {
-	cfg := withAuthFile(t, withCertificate(t, testConfig(t, "r1")),
+func TestReportNamesExpiringNetworks(t *testing.T) {
+	r := start(t, withAuthFile(t, testConfig(t, "r1"),
 		`entry = [{name = "nsqds", network = "10.0.0.0/8", may = ["read"], not_after = `+
-			time.Now().Add(time.Hour).Format(time.RFC3339)+`}]`)
-	cfg.Security.Required = "true"
-	r := start(t, cfg)
-	nsqd, err := nsqdconn.Open(r.Addresses().TCP)
-	if err != nil {
-		t.Fatal(err)
+			time.Now().Add(time.Hour).Format(time.RFC3339)+`}]`))
+	var report findings.Report
+	if r.describe(&report); len(report.ExpiringNetworks) != 1 {
+		t.Errorf("the report has %q", report.ExpiringNetworks)
 	}
-	defer nsqd.Close()
-	if _, err := nsqd.Identify(nsqdconn.Identity("n1", 4150, 4151)); err != nil {
-		t.Fatal(err)
-	}
-	r.await("the report has both warnings", func() error {
-		var report findings.Report
-		if r.describe(&report); len(report.DeniedNsqds) != 1 || len(report.ExpiringNetworks) != 1 {
-			return errors.New("it lacks one")
-		}
-		return nil
-	})
 }
