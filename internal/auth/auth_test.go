@@ -304,8 +304,7 @@ func TestBadFiles(t *testing.T) {
 		"[[entry]]\nname=\"a\"\nmay=[]\n": "may is empty",
 		"[[entry]]\nname=\"a\"\nmay=[\"x\"]": "expected read, write, " +
 			"admin or debug",
-		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"": "network must be a CIDR " +
-			"prefix such as",
+		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"":                        "network must be in CIDR notation",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken_sha256=\"ab\"":                   "64 hexadecimal digits",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken=\"ab\"":                          "unknown key entry.token",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]":                                        "one of token_sha256",
@@ -317,6 +316,9 @@ func TestBadFiles(t *testing.T) {
 
 		"[[entry]]\nname='a'\ncertificate='a'\nnetwork='::/0'":      "exactly one",
 		"[[entry]]\nmay=['read', 'debug']\ntopics=['a']":            "topics applies only",
+		"[[entry]]\nname='anonymous'\nmay=['read']\ntopics=[]":      "topics is empty",
+		"[[entry]]\nname='a'\nmay=['read']\nnetwork='10.0.0.5/8'":   "10.0.0.5/32 for one host, or 10.0.0.0/8 for",
+		"[[entry]]\nname='a'\nmay=['read']\nnetwork='fd00::5/64'":   "fd00::5/128 for one host, or fd00::/64 for",
 		"[[entry]]\nname='a\"'":                                     "must not contain quotes",
 		"[[entry]]\ntoken_sha256='" + strings.Repeat("a", 65) + "'": "64 hexadecimal digits",
 	} {
@@ -440,24 +442,6 @@ func TestKeysThatDifferInCaseAreWarnings(t *testing.T) {
 	}
 }
 
-func TestEmptyListOfTopicsWarnsAndGrantsAll(t *testing.T) {
-	const entry = "[[entry]]\nname = 'anonymous'\nmay = ['read']\n"
-	missing, _ := open(t, entry)
-	empty, _ := open(t, entry+"topics = []")
-	if w := empty.Warnings(); len(w) != 1 || !strings.Contains(w[0], "topics = [] grants every topic") {
-		t.Errorf("warnings %q", w)
-	}
-	if w := missing.Warnings(); len(w) > 0 {
-		t.Errorf("warnings %q without a list", w)
-	}
-	if err := (Caller{entries: []*Entry{&(*empty.Current())[0]}}).May(Read, "b"); err != nil {
-		t.Error(err)
-	}
-	if empty.Checksum() != missing.Checksum() {
-		t.Error("an empty list changes the checksum")
-	}
-}
-
 func TestChecksum(t *testing.T) {
 	checksum := func(text string) string {
 		f, _ := open(t, text)
@@ -480,7 +464,6 @@ func TestChecksum(t *testing.T) {
 		{`["read", "write"]`, `["write, read", 'read']`, true},
 		{`"ci-*", "shared"`, `"shared", "ci-*"`, true},
 		{"2bb80d", "2BB80D", true},
-		{"10.0.0.0/8", "10.1.2.3/8", true},
 		{"2020-01-01", "2020-01-01T01:00:00+01:00", true},
 		{`"ci"`, `"cd"`, false},
 		{"2bb80d", "3bb80d", false},

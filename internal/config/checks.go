@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -128,10 +127,8 @@ func dnsName(name string) error {
 }
 
 func cidr(network string) error {
-	if _, err := netip.ParsePrefix(network); err != nil {
-		return fmt.Errorf("must be networks like 10.0.0.0/8 or 10.1.2.3/32, not %q", network)
-	}
-	return nil
+	_, err := hostaddr.ParseNetwork(network)
+	return err
 }
 
 // hostOnly accepts a hostname or an IP address without a scheme or a port.

@@ -66,6 +66,10 @@ func TestValidateRejects(t *testing.T) {
 			func(c *Config) { c.TCPAddress = ":65536" }, func(c *Config) { c.TCPAddress = "::1:4160" },
 			func(c *Config) { c.TCPAddress = "http://h:1" }, func(c *Config) { c.TCPAddress = ":no-such-port" },
 		},
+		"-allow-nsqd: 10.0.0.5/8 is ambiguous": {func(c *Config) { c.Security.AllowNsqd = []string{"10.0.0.5/8"} }},
+		"-proxy-protocol-from: fd00::5/64 is": {
+			func(c *Config) { c.Security.ProxyProtocolFrom = []string{"fd00::5/64"} },
+		},
 		"-http-address: ":                   {func(c *Config) { c.HTTPAddress = "4161" }},
 		"-cluster-address: ":                {func(c *Config) { c.ClusterAddress = "4162" }},
 		"-gossip-address: ":                 {func(c *Config) { c.GossipAddress = "4163" }},

@@ -88,9 +88,7 @@ func (p *program) tokenList() *cobra.Command {
 		Use:   "list FILE",
 		Short: "Validate an auth file and list its entries",
 		Long: `list shows the entries of an auth file and their permissions. If the file is
-invalid, it reports all of the errors. It warns of a network such as 10.0.0.5/8,
-which looks like one host but matches the whole subnet. A warning does not
-change the exit code.`,
+invalid, it reports all of the errors.`,
 		Example: "  lookupctl token list /etc/raftlookupd/auth.toml",
 		RunE: p.offline(func(_ context.Context, args []string) error {
 			file, err := auth.Open(args[0])
@@ -98,7 +96,6 @@ change the exit code.`,
 				return err
 			}
 			p.out.Warn(file.Warnings()...)
-			p.out.Warn(file.NetworkWarnings()...)
 			all := []AuthEntry{}
 			rows := [][]output.Cell{output.Head("NAME", "KIND", "PERMISSIONS", "TOPICS", "EXPIRES")}
 			for _, e := range *file.Current() {

@@ -47,19 +47,3 @@ func TestTokenGrantsOnlyWhatWasAskedFor(t *testing.T) {
 		}
 	}
 }
-
-func TestTokenListWarnsOfHostBits(t *testing.T) {
-	for client, want := range map[string]string{
-		`network = "10.0.0.5/8"`:  "all of 10.0.0.0/8; write that if you mean the subnet, or 10.0.0.5/32 for",
-		`network = "fd00::5/64"`:  "all of fd00::/64; write that if you mean the subnet, or fd00::5/128 for",
-		`network = "10.0.0.0/8"`:  "",
-		`network = "10.0.0.5/32"`: "",
-		`network = "FD00:0::/64"`: "",
-		`certificate = "ci"`:      "",
-	} {
-		r := new(run).do(t, "token", "list", writeFile(t, "[[entry]]\nname = 'ci'\nmay = ['read']\n"+client))
-		if got := r.stderr.String(); r.code != 0 || !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("%s: exit code %d, %s", client, r.code, got)
-		}
-	}
-}

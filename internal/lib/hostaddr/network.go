@@ -1,6 +1,23 @@
 package hostaddr
 
-import "net/netip"
+import (
+	"fmt"
+	"net/netip"
+)
+
+// ParseNetwork parses a network in CIDR notation. It rejects one such as 10.0.0.5/8, which is how tools print
+// one host's address, but would match the whole subnet. The error reads on from the name of a setting.
+func ParseNetwork(text string) (netip.Prefix, error) {
+	network, err := netip.ParsePrefix(text)
+	if err != nil {
+		return netip.Prefix{}, fmt.Errorf("must be in CIDR notation, such as 10.0.0.0/8 or 10.1.2.3/32, not %q", text)
+	}
+	if host := network.Addr(); network != network.Masked() {
+		return netip.Prefix{}, fmt.Errorf("%s is ambiguous: write %s for one host, or %s for the whole subnet",
+			text, netip.PrefixFrom(host, host.BitLen()), network.Masked())
+	}
+	return network, nil
+}
 
 // Contains reports whether network contains address. Unlike netip.Prefix.Contains, it ignores the
 // zone (as in fe80::1%eth0), and treats IPv4-mapped addresses and networks as IPv4.
