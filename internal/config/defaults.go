@@ -55,11 +55,6 @@ func (c *Config) complete(given given) {
 		c.GossipAdvertiseAddress = c.BroadcastAddress
 		delete(given, "gossip-advertise-address")
 	}
-	if c.Security.RequiresClientCertificate() && c.Security.Cert != "" && !given.Given("tls-required") {
-		// A client certificate policy implies that TLS is required, as in nsqd. Otherwise a
-		// plaintext client could bypass the policy.
-		c.Security.Required = "true"
-	}
 	if !given.Given("isolation-timeout") && c.IsolationTimeout >= c.ReplicaGrace && c.ReplicaGrace/2 > c.RaftTimeout {
 		c.IsolationTimeout = c.ReplicaGrace / 2
 	}

@@ -17,11 +17,7 @@ func TestTLSRequired(t *testing.T) {
 		"-tls-required=all": {"all", ""},
 		"-tls-required=TCP-HTTPS": {"tcp-https",
 			"-tls-required: tcp-https redirects plain HTTP and also rejects every nsqd"},
-		"-tls-client-auth-policy=request": {"false", ""},
-		"-tls-client-auth-policy=require": {"true",
-			"-tls-client-auth-policy: require also closes plain HTTP"},
-		"-tls-client-auth-policy=require-verify": {"true",
-			"-tls-client-auth-policy: require-verify also closes"},
+		"-tls-client-auth-policy=request":                     {"false", ""},
 		"-tls-client-auth-policy=require -tls-required=false": {"false", ""},
 		"-tls-client-auth-policy=require -tls-required=all":   {"all", ""},
 	} {
@@ -38,9 +34,20 @@ func TestTLSRequired(t *testing.T) {
 	}
 }
 
+func TestRequiredClientCertificatesNeedAChoice(t *testing.T) {
+	for _, policy := range []string{"require", "require-verify"} {
+		_, err := Parse([]string{"-tls-cert=c", "-tls-key=k", "-tls-root-ca-file=ca"},
+			[]string{"RAFTLOOKUPD_TLS_CLIENT_AUTH_POLICY=" + policy}, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), "set RAFTLOOKUPD_TLS_REQUIRED=true if") {
+			t.Errorf("%s: %v", policy, err)
+		}
+	}
+}
+
 func TestVerifyingClientsNeedsACA(t *testing.T) {
 	for policy, rejected := range map[string]bool{"require-verify": true, "require": false} {
-		_, err := Parse([]string{"-tls-cert=c", "-tls-key=k", "-tls-client-auth-policy=" + policy}, nil, io.Discard)
+		_, err := Parse([]string{"-tls-cert=c", "-tls-key=k", "-tls-required", "-tls-client-auth-policy=" + policy},
+			nil, io.Discard)
 		if (err != nil) != rejected || (rejected && !strings.Contains(err.Error(), "needs -tls-root-ca-file")) {
 			t.Errorf("%s: %v", policy, err)
 		}
@@ -54,11 +61,11 @@ func TestTLSExemptNsqd(t *testing.T) {
 		"-tls-client-auth-policy=request": "",
 		"-tls-required=all":               "-tls-required=all forbids",
 		"-tls-required=tcp-https":         "-tls-required=tcp-https forbids",
-		"-tls-client-auth-policy=require": "-tls-client-auth-policy=require forbids",
+		"-tls-client-auth-policy=require -tls-required":              "=require forbids",
 		"-tls-client-auth-policy=require-verify -tls-required=false": "=require-verify forbids",
 	} {
 		flags := append(strings.Fields(args), "-tls-cert=c", "-tls-key=k", "-tls-root-ca-file=ca")
-		if c, err := Parse(flags, nil, io.Discard); err != nil || c.Security.ExemptsNsqd() {
+		if c, err := Parse(flags, nil, io.Discard); err != nil || c.Security.ExemptsNsqd() != (conflict == "") {
 			t.Errorf("%q by default: %t, %v", args, c.Security.ExemptsNsqd(), err)
 		}
 		c, err := Parse(flags, []string{"RAFTLOOKUPD_TLS_EXEMPT_NSQD=true"}, io.Discard)

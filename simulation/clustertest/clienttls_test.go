@@ -97,6 +97,9 @@ func TestClientCertificatePolicy(t *testing.T) {
 				ours, alien := w.issueFor("r1"), w.issueFor("alien")
 				alien.CA = ours.CA
 				flags := []string{"-tls-client-auth-policy=" + test.policy}
+				if !test.servesAnonymous {
+					flags = append(flags, "-tls-required=true")
+				}
 				if test.hasCA {
 					flags = append(flags, "-tls-root-ca-file="+ours.CA)
 				}
@@ -118,16 +121,16 @@ func TestClientCertificatePolicy(t *testing.T) {
 }
 
 func TestNsqdIsExemptFromTLS(t *testing.T) {
-	const required, auto = "-tls-required=true", "-tls-exempt-nsqd=auto"
+	const required = "-tls-required=true"
 	for name, test := range map[string]struct {
 		flags    []string
 		isExempt bool
 	}{
-		"by default":                 {[]string{required}, false},
-		"true":                       {[]string{required, "-tls-exempt-nsqd=true"}, true},
-		"auto":                       {[]string{required, auto}, true},
-		"auto, TLS for all":          {[]string{"-tls-required=all", auto}, false},
-		"auto, certificate required": {[]string{"-tls-client-auth-policy=require", auto}, false},
+		"by default":           {[]string{required}, true},
+		"true":                 {[]string{required, "-tls-exempt-nsqd=true"}, true},
+		"false":                {[]string{required, "-tls-exempt-nsqd=false"}, false},
+		"TLS for all":          {[]string{"-tls-required=all"}, false},
+		"certificate required": {[]string{required, "-tls-client-auth-policy=require"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {

@@ -54,6 +54,7 @@ func TestNewCertificateDropsTheBroadcastAddress(t *testing.T) {
 	cfg := testConfig(t, "r1")
 	cfg.BroadcastAddress = "lookup1.example.com"
 	cfg.Security.Cert, cfg.Security.Key, cfg.Security.Required = files.Cert, files.Key, "true"
+	cfg.Security.ExemptNsqd = "false"
 	var log bytes.Buffer
 	d := New(cfg, slog.New(slog.NewTextHandler(&log, nil)))
 	if err := d.loadFiles(); err != nil {
