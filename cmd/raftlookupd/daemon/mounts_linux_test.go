@@ -68,6 +68,9 @@ func TestReplacedMountsAreReported(t *testing.T) {
 			!strings.HasSuffix(got[0].Do, "never the directory itself") {
 			t.Errorf("%s was replaced, but the conditions are %+v", name, got)
 		}
+		if got := m.authIsStale.Load(); got != (name == "auth-file") {
+			t.Errorf("%s was replaced, and the auth file counts as stale: %t", name, got)
+		}
 	}
 }
 
