@@ -162,7 +162,7 @@ func (s *Server) newRouter() *httprouter.Router {
 				respond(s, w, r).write(w, nil)
 			}
 		}
-		handle = s.authorize(e, handle)
+		handle = s.authorize(e, s.rejectWebPages(e, handle))
 		router.Handle(e.Method, e.Path, handle)
 		if monitored[e.Path] {
 			router.HEAD(e.Path, handle)
