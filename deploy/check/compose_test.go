@@ -31,8 +31,8 @@ func compose(t *testing.T, files ...string) *types.Project {
 	return project
 }
 
-// TestComposeFiles checks that every documented combination of the files is valid, and that the
-// paths they mount exist.
+// TestComposeFiles checks that every documented combination of the files is valid, that the paths
+// they mount exist, and that they open no port to other machines.
 func TestComposeFiles(t *testing.T) {
 	for _, files := range [][]string{nil, {deploy + "/secure/docker-compose.yml"},
 		{root + "/examples/monitoring/docker-compose.yml"}} {
@@ -40,6 +40,11 @@ func TestComposeFiles(t *testing.T) {
 			for _, v := range service.Volumes {
 				if _, err := os.Stat(v.Source); v.Type == types.VolumeTypeBind && err != nil {
 					t.Errorf("%v, %s: %v", files, service.Name, err)
+				}
+			}
+			for _, port := range service.Ports {
+				if port.HostIP != "127.0.0.1" {
+					t.Errorf("%v, %s: port %s is published on %q", files, service.Name, port.Published, port.HostIP)
 				}
 			}
 		}
