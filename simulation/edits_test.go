@@ -34,7 +34,7 @@ func startWithFiles(w *simulation.World) (r *simulation.Replica, authFile, netwo
 	authFile, networksFile = filepath.Join(dir, "auth.toml"), filepath.Join(dir, "networks.toml")
 	w.Must(os.WriteFile(authFile, []byte(baseEntries()+tokenEntry("old", "read")), 0o600))
 	w.Must(os.WriteFile(networksFile, []byte("['10.0.0.0/8'.addresses]\nunused = 'none'\n"), 0o600))
-	c := w.AddCluster("r", 1, "-auth-file="+authFile, "-networks-file="+networksFile)
+	c := w.AddCluster("r", 1, "-auth-file="+authFile, "-cluster-tls=off", "-networks-file="+networksFile)
 	r = c[0]
 	r.Token = "operator"
 	w.Must(r.Start())

@@ -74,7 +74,7 @@ func TestReplicaThatMissedARevocationIsReported(t *testing.T) {
 		current, stale := filepath.Join(w.TempDir(), "auth.toml"), filepath.Join(w.TempDir(), "auth.toml")
 		w.Must(os.WriteFile(current, []byte(anonymous), 0o600))
 		w.Must(os.WriteFile(stale, []byte(anonymous+revoked), 0o600))
-		c := w.AddCluster("r", 3)
+		c := w.AddCluster("r", 3, "-cluster-tls=off")
 		w.Must(errors.Join(c[0].Start("-auth-file="+current), c[1].Start("-auth-file="+current), c[2].Start()))
 		awaitFindings := func(want string) {
 			for _, r := range c {

@@ -211,6 +211,10 @@ func TestChartRejectsWhatCannotWork(t *testing.T) {
 			"backup": map[string]any{"enabled": true},
 			"auth":   map[string]any{"existingSecret": "auth"},
 		}, "backup.tokenSecret"},
+		{"nsqlookupd", map[string]any{
+			"tls":       map[string]any{"enabled": true},
+			"extraArgs": []any{"-tls-client-auth-policy=require-verify"},
+		}, "nsqd cannot present"},
 		{"nsqlookupd.nsqdsConnectTo", "Service", "nsqdsConnectTo"},
 		{"nsqlookupd.podLabels", map[string]any{"app.kubernetes.io/name": "other"}, "selects the pods"},
 		{"nsqlookupd.podLabels.spot", true, "spot"},
@@ -282,19 +286,22 @@ func TestPreStopSleep(t *testing.T) {
 func TestNsqdExemption(t *testing.T) {
 	enabled := func() chartutil.Values { return set("nsqlookupd.tls.enabled", true) }
 	secure := func() chartutil.Values { return valuesFiles(t)["secure"] }
+	off := func() chartutil.Values {
+		return set("nsqlookupd.tls", map[string]any{"enabled": true, "exemptNsqd": false})
+	}
 	older := set("nsqlookupd.tls", map[string]any{"enabled": true, "exemptNsqd": nil})
 	for name, c := range map[string]struct {
 		values    chartutil.Values
 		extraArgs []any
 		want      bool
 	}{
-		"the default":                      {enabled(), []any{}, false},
-		"reuse-values from an older chart": {older, []any{}, false},
-		"the flag alone":                   {enabled(), []any{"-tls-exempt-nsqd"}, true},
-		"the value without TLS":            {set("nsqlookupd.tls.exemptNsqd", true), []any{}, false},
-		"secure, with other flags":         {secure(), []any{"-tombstone-lifetime=1m"}, true},
-		"secure, with the flag off":        {secure(), []any{"-tls-exempt-nsqd=false"}, false},
-		"secure, with a stricter flag":     {secure(), []any{"-tls-required=all"}, false},
+		"the default":                          {enabled(), []any{}, true},
+		"reuse-values from a chart without it": {older, []any{}, true},
+		"false":                                {off(), []any{}, false},
+		"false, with the flag":                 {off(), []any{"-tls-exempt-nsqd"}, true},
+		"secure, with other flags":             {secure(), []any{"-tombstone-lifetime=1m"}, true},
+		"secure, with the flag off":            {secure(), []any{"-tls-exempt-nsqd=false"}, false},
+		"secure, with a stricter flag":         {secure(), []any{"-tls-required=all"}, false},
 	} {
 		c.values["nsqlookupd"].(map[string]any)["extraArgs"] = c.extraArgs
 		m, err := manifestsOf(c.values)

@@ -67,3 +67,47 @@ func TestAllowExternal(t *testing.T) {
 		}
 	}
 }
+
+// The chart must refuse exactly the values with which a replica would refuse to start.
+func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
+	for _, c := range []struct {
+		hasPolicy, hasAuth bool
+		clusterTLS, flag   string
+		advice             string
+	}{
+		{true, true, "", "", ""},
+		{true, true, "prefer", "", ""},
+		{false, true, "require", "", ""},
+		{false, false, "", "", ""},
+		{false, false, "prefer", "", ""},
+		{false, true, "", "", "-cluster-tls=off"},
+		{false, true, "", "-cluster-tls=off", ""},
+		{false, true, "prefer", "", "-cluster-firewalled"},
+		{false, true, "prefer", "-cluster-firewalled", ""},
+		{false, false, "", "-allow-nsqd=10.0.0.0/8", "-cluster-tls=off"},
+	} {
+		values := map[string]any{
+			"networkPolicy": map[string]any{"enabled": c.hasPolicy},
+			"tls":           map[string]any{"enabled": c.clusterTLS != "", "cluster": c.clusterTLS},
+		}
+		if c.hasAuth {
+			values["auth"] = map[string]any{"existingSecret": "auth"}
+		}
+		if c.flag != "" {
+			values["extraArgs"] = []any{c.flag}
+		}
+		m, err := manifestsOf(set("nsqlookupd", values))
+		if c.advice != "" {
+			if err == nil || !strings.Contains(err.Error(), "add "+c.advice) {
+				t.Errorf("%+v: %v", c, err)
+			}
+			continue
+		}
+		if err == nil {
+			_, err = parsed(m.commandLine(0))
+		}
+		if err != nil {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -41,6 +41,7 @@ func TestUpgradeKeepsTheModeOfTheRunningPods(t *testing.T) {
 	release030 := []string{podName}
 	replicas := []string{"-without-quorum=overlay", podName}
 	service := []string{"-broadcast-address=raftlookupd.$(POD_NAMESPACE).svc"}
+	serving := func(args []string) []string { return append([]string{"-without-quorum=serve"}, args...) }
 	const key = "nsqlookupd.nsqdsConnectTo"
 	for name, c := range map[string]struct {
 		running runningObjects
@@ -48,12 +49,14 @@ func TestUpgradeKeepsTheModeOfTheRunningPods(t *testing.T) {
 		want    []string
 	}{
 		"a new installation":       {nil, nil, replicas},
-		"from 0.3.0":               {runningWith(release030), nil, release030},
-		"from 0.3.0, reuse-values": {runningWith(release030), set(key, nil), release030},
+		"from 0.3.0":               {runningWith(release030), nil, serving(release030)},
+		"from 0.3.0, reuse-values": {runningWith(release030), set(key, nil), serving(release030)},
+		"from an undecided mode":   {runningWith(serving(release030)), nil, serving(release030)},
 		"from replicas":            {runningWith(replicas), nil, replicas},
-		"from service":             {runningWith(service), nil, service},
+		"from service":             {runningWith(service), nil, serving(service)},
+		"from service with serve":  {runningWith(serving(service)), nil, serving(service)},
 		"from 0.3.0 to replicas":   {runningWith(release030), set(key, "replicas"), replicas},
-		"from replicas to service": {runningWith(replicas), set(key, "service"), service},
+		"from replicas to service": {runningWith(replicas), set(key, "service"), serving(service)},
 	} {
 		files, err := renderOver(c.values, c.running)
 		if err != nil {
@@ -69,7 +72,8 @@ func TestUpgradeKeepsTheModeOfTheRunningPods(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: the pods have %q, want %q", name, got, c.want)
 		}
-		if notes := files["NOTES.txt"]; strings.Contains(notes, "is unset") != slices.Equal(c.want, release030) {
+		isUndecided := slices.Equal(c.want, serving(release030))
+		if notes := files["NOTES.txt"]; strings.Contains(notes, "is unset") != isUndecided {
 			t.Errorf("%s: the notes should ask for a choice only if the mode is undecided:\n%s", name, notes)
 		}
 	}

@@ -3,7 +3,7 @@
 nsqlookupd:
   tls:
     enabled: true
-    # nsqds fetch the channels of a new topic over plain HTTP, and so need no CA.
+    # This is the default, but `helm upgrade --reuse-values` does not read the defaults.
     exemptNsqd: true
   # Helm does not merge lists. If your own values have extraArgs, copy these limits into them.
   extraArgs:

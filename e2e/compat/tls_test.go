@@ -130,12 +130,12 @@ func TestTLSWithNSQ(t *testing.T) {
 	}
 }
 
-// TestNsqdWithoutTheCA runs an nsqd that does not trust the replica's CA. It creates a topic
-// without its channels, and the replica must log a warning.
+// TestNsqdWithoutTheCA runs an nsqd that neither trusts the replica's CA nor is exempt. It creates a
+// topic without its channels, and the replica must log a warning.
 func TestNsqdWithoutTheCA(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
-	s := startSecured(t)
+	s := startSecured(t, "-tls-exempt-nsqd=false")
 	trusting := s.trusting(t)
 	for _, path := range []string{"/topic/create?topic=events", "/channel/create?topic=events&channel=archive"} {
 		if err := harness.Call(trusting, http.MethodPost, "http://"+s.HTTP+path, "", nil); err != nil {

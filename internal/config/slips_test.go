@@ -113,7 +113,7 @@ func TestFlagOfNsqlookupdTakesAnotherAsItsValue(t *testing.T) {
 }
 
 func TestDiscardedProtectionsAndFilesWarn(t *testing.T) {
-	site := file(t, "auth_file = 'a'\nallow_nsqd = ['10.0.0.0/8']\nmax_topics = 5\njoin = ['a']")
+	site := file(t, "auth_file = 'a'\nallow_nsqd = ['10.0.0.0/8']\nmax_topics = 5\njoin = ['a']\ncluster_tls = 'off'")
 	t.Chdir(filepath.Dir(site))
 	const (
 		config   = "RAFTLOOKUPD_CONFIG=r.toml"

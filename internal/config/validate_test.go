@@ -18,6 +18,7 @@ func TestValidateAccepts(t *testing.T) {
 		"port 0 everywhere": func(c *Config) {
 			c.TCPAddress, c.HTTPAddress = "127.0.0.1:0", "127.0.0.1:0"
 			c.ClusterAddress, c.GossipAddress = "[::1]:0", ":0"
+			c.ClusterFirewalled = true
 		},
 		"one port, two interfaces": func(c *Config) { c.TCPAddress, c.HTTPAddress = "127.0.0.1:1", "127.0.0.2:1" },
 		"named port":               func(c *Config) { c.HTTPAddress = "localhost:http" },

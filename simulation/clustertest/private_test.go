@@ -1,13 +1,14 @@
 package clustertest
 
 import (
+	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/testkit/simnet"
+	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 var (
@@ -15,8 +16,6 @@ var (
 	secondPorts  = []string{"-name=second", "-tcp-address=:5160", "-http-address=:5161", "-cluster-address=:5162",
 		"-gossip-address=:5163"}
 )
-
-const openPortsWarning = "open more widely"
 
 // checkClusterPorts checks whether the operator's machine can connect to the cluster ports at an address.
 func (w *world) checkClusterPorts(ip any, wantOpen bool) {
@@ -56,13 +55,10 @@ func TestLoopbackOnlyReplicaStaysPrivate(t *testing.T) {
 		w.startPrivate(r)
 		w.checkClusterPorts(r.Machine.Addr(), false)
 		w.create(second, "orders")
-		if n := countLines(r, openPortsWarning); n != 0 {
-			w.Errorf("%d warnings about open ports", n)
-		}
 	})
 }
 
-func TestClusterPortsFollowTheHTTPPort(t *testing.T) {
+func TestClusterPortsFollowTheClientPorts(t *testing.T) {
 	const inner, outer = "10.9.0.1", "198.51.100.1"
 	for _, c := range []struct {
 		tcp, http    string
@@ -71,11 +67,13 @@ func TestClusterPortsFollowTheHTTPPort(t *testing.T) {
 		{inner, inner, true, false},
 		{inner, "127.0.0.1", false, false},
 		{"", "127.0.0.1", false, false},
-		{"localhost", inner, true, false},
+		{"localhost", inner, false, false},
 		{outer, inner, true, false},
-		{inner, outer, false, true},
-		{"127.0.0.1", "0.0.0.0", true, true},
+		{outer, outer, false, true},
+		{inner, outer, false, false},
+		{"127.0.0.1", "0.0.0.0", false, false},
 		{"", inner, true, false},
+		{"", "", true, true},
 	} {
 		t.Run(c.tcp+" and "+c.http, func(t *testing.T) {
 			simulate(t, func(w *world) {
@@ -92,29 +90,43 @@ func TestClusterPortsFollowTheHTTPPort(t *testing.T) {
 	}
 }
 
-func TestReplicaOfAClusterWarnsOfWiderPorts(t *testing.T) {
-	keyFile := filepath.Join(t.TempDir(), "gossip.key")
-	if err := os.WriteFile(keyFile, []byte("Ql0aIMVe2dVCqkGBfDyf2A==\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for flag, warnings := range map[string]int{
-		"-join=r2":                      1,
-		"-bootstrap-expect=3":           1,
-		"-cluster-address=0.0.0.0:4162": 1,
-		"-gossip-advertise-address=r1":  1,
-		"-gossip-key-file=" + keyFile:   0,
-	} {
-		t.Run(filepath.Base(flag), func(t *testing.T) {
-			simulate(t, func(w *world) {
-				r := w.AddReplica("r1", append(loopbackOnly, flag)...)
-				w.startPrivate(r)
-				w.checkClusterPorts(r.Machine.Addr(), true)
-				if n := countLines(r, openPortsWarning); n != warnings {
-					w.Errorf("%d warnings, want %d", n, warnings)
-				}
-			})
-		})
-	}
+func TestRestrictedStandaloneReplicaCanGrow(t *testing.T) {
+	simulate(t, func(w *world) {
+		token := w.requireToken("secret")
+		r := w.AddReplica("r1", token)
+		r.Token = "secret"
+		w.start(r)
+		w.create(r, "orders")
+		w.checkClusterPorts(r.Machine.Addr(), false)
+		w.checkNoWarning(10*time.Second, r)
+
+		w.restart(r, "-cluster-tls=off")
+		peer := w.AddReplica("r2", token, "-cluster-tls=off", "-join=r1")
+		peer.Token = "secret"
+		w.start(peer)
+		w.awaitVoter(peer, r)
+		if topics, err := peer.Topics(); !slices.Equal(topics, []string{"orders"}) {
+			w.Errorf("the new replica has %q: %v", topics, err)
+		}
+	})
+}
+
+// The manual's roll-out of mTLS passes through prefer.
+func TestRestrictedClusterCanAdoptTLS(t *testing.T) {
+	simulate(t, func(w *world) {
+		c, tls := w.startWithToken(3), w.requireTLS()
+		prefer := append(slices.Clone(tls), "-cluster-tls=prefer")
+		w.stop(c[0])
+		w.checkError(c[0].Start(prefer...), "-cluster-firewalled")
+		w.start(c[0])
+		for _, flags := range [][]string{append(prefer, "-cluster-firewalled"), tls} {
+			for _, r := range c {
+				w.restart(r, flags...)
+				w.agree(c)
+			}
+		}
+		w.create(c[0], "orders")
+	})
 }
 
 func TestClusterTLSKeepsTheClusterPortsOpen(t *testing.T) {
@@ -126,7 +138,7 @@ func TestClusterTLSKeepsTheClusterPortsOpen(t *testing.T) {
 }
 
 // The first replica of a cluster needs no cluster settings, so only its data path knows of the others.
-func TestStoredPeersKeepTheClusterPortsOpen(t *testing.T) {
+func TestStoredPeersNeedProtectedClusterPorts(t *testing.T) {
 	for _, wait := range []time.Duration{0, 2 * announceTime} {
 		t.Run(fmt.Sprint("killed after ", wait), func(t *testing.T) {
 			simulate(t, func(w *world) {
@@ -136,57 +148,40 @@ func TestStoredPeersKeepTheClusterPortsOpen(t *testing.T) {
 				time.Sleep(wait)
 				r.Kill()
 				r.Flags = []string{"-http-address=127.0.0.1:4161"}
+				w.Must(r.Start())
+				err := w.awaitExit(r, "belongs to a cluster", "-cluster-tls=off")
+				if !errors.As(err, new(daemon.FileError)) {
+					w.Errorf("a supervisor would restart the replica after %v", err)
+				}
+				r.Flags = append(r.Flags, "-cluster-tls=off")
 				w.startPrivate(r)
 				w.checkClusterPorts(r.Machine.Addr(), true)
-				w.awaitLine(r, openPortsWarning)
 				w.create(peer, "orders")
 			})
 		})
 	}
 }
 
-func TestReplicaWithAuthenticationWarnsOfUnprotectedPorts(t *testing.T) {
-	keyFile := filepath.Join(t.TempDir(), "gossip.key")
-	if err := os.WriteFile(keyFile, []byte("Ql0aIMVe2dVCqkGBfDyf2A==\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for name, c := range map[string]struct {
-		flags    []string
-		warnings int
-	}{
-		"standalone":       {nil, 1},
-		"in a cluster":     {[]string{"-join=r2"}, 1},
-		"gossip key":       {[]string{"-gossip-key-file=" + keyFile}, 0},
-		"HTTP on loopback": {[]string{"-http-address=127.0.0.1:4161"}, 0},
-		"as advised":       {[]string{"-cluster-address=127.0.0.1:4162", "-gossip-address=127.0.0.1:4163"}, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				r := w.AddReplica("r1", append(c.flags, w.requireToken("secret"))...)
-				w.startPrivate(r)
-				if n := countLines(r, "level=WARN", "cluster ports"); n != c.warnings {
-					w.Errorf("%d warnings, want %d", n, c.warnings)
-				}
-			})
-		})
-	}
-}
-
-// postFrom sends a request to a replica's loopback address from its own machine.
-func (w *world) postFrom(m *simnet.Machine, target string) error {
-	c, err := m.Host().DialContext(w.T.Context(), "tcp", "127.0.0.1:4161")
-	w.Must(err)
-	w.T.Cleanup(func() { _ = c.Close() })
-	_, err = fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: localhost\r\n\r\n", target)
-	return err
-}
-
-func TestPrivateReplicaCanBeToldToJoin(t *testing.T) {
+// Others can join at the address of a private HTTP port, but the next start would open all interfaces.
+func TestRefusalOfTheNextStartIsAnnounced(t *testing.T) {
 	simulate(t, func(w *world) {
-		member, r := w.startOne(), w.AddReplica("r2", loopbackOnly...)
-		w.startPrivate(r)
-		w.Must(w.postFrom(r.Machine, "/cluster/join?address=r1"))
-		w.awaitLine(r, openPortsWarning)
-		w.awaitLine(member, "r2", "voter")
+		m := w.AddMachine("r1")
+		r := w.Install(m, fmt.Sprint("-http-address=", m.Addr(), ":4161"))
+		w.start(r)
+		w.awaitVoter(w.startJoining("r2"), r)
+		w.awaitReport(r, findings.RestartBlocked, "belongs to a cluster", "-cluster-tls=off")
+	})
+}
+
+func TestRestrictedReplicaJoinsOnlyWithProtectedPorts(t *testing.T) {
+	simulate(t, func(w *world) {
+		member, r := w.startOne(), w.startSingle("r2", "-allow-nsqd=10.0.0.0/8")
+		w.checkError(join(r, "r1"), "-allow-nsqd", "-cluster-tls=off")
+		time.Sleep(announceTime)
+		w.checkClusterPorts(r.Machine.Addr(), false)
+
+		w.restart(r, "-cluster-tls=off")
+		w.Must(join(r, "r1"))
+		w.awaitVoter(r, member)
 	})
 }

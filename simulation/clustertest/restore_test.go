@@ -23,7 +23,7 @@ import (
 // channels in the backup, and those that connected nsqds hold.
 func TestRestoreThroughAnotherReplica(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.AddCluster("r", 3, w.requireToken("operator"))
+		c := w.AddCluster("r", 3, w.requireToken("operator"), "-cluster-tls=off")
 		for _, r := range c {
 			r.Token = "operator"
 		}

@@ -82,7 +82,8 @@ func tlsAndTokens(c client) {
 	trust, err := certs.Files{CA: files.CA}.Client()
 	c.Must(err)
 
-	r := c.AddCluster("r", 1, "-auth-file="+authFile, "-tls-cert="+files.Cert, "-tls-key="+files.Key)[0]
+	r := c.AddCluster("r", 1, "-auth-file="+authFile, "-cluster-tls=off",
+		"-tls-cert="+files.Cert, "-tls-key="+files.Key)[0]
 	c.Must(r.Start())
 	c.Await("the replica is ready", r.Ready)
 	for _, o := range c.operations() {

@@ -131,8 +131,8 @@ func (g *Gossip) hasFound(contacts []Contact) bool {
 }
 
 // PrivatePortsHint is the advice for a join address that refuses connections.
-const PrivatePortsHint = "if a standalone replica runs there, it listens only where its HTTP port does, until " +
-	"you set its -cluster-address and -gossip-address"
+const PrivatePortsHint = "if a standalone replica with restricted clients runs there, it keeps this port closed " +
+	"until you set its -cluster-address and -gossip-address to a private address"
 
 // diagnose logs at the given level why no replica responds, and keeps the reason for JoinProblem.
 func (g *Gossip) diagnose(ctx context.Context, contacts []Contact, level slog.Level) {

@@ -76,7 +76,7 @@ func TestAnnouncedAddresses(t *testing.T) {
 // back to loopback.
 func TestFallBackToLoopback(t *testing.T) {
 	for line, alone := range map[string]bool{
-		"": true, "-tcp-address=127.0.0.1:0 -bootstrap-expect=1 -name=x": true,
+		"": true, "-tcp-address=:0 -bootstrap-expect=1 -name=x": true,
 		"-join=a": false, "-bootstrap-expect=3": false, "-bootstrap-expect=0": false, "-reader": false,
 		"-cluster-address=0.0.0.0:4162": false, "-gossip-address=0.0.0.0:4163": false,
 	} {

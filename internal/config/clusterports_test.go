@@ -1,0 +1,74 @@
+package config
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestRestrictedClientsNeedProtectedClusterPorts(t *testing.T) {
+	const (
+		peerFiles = " -cluster-tls-ca=a -cluster-tls-cert=c -cluster-tls-key=k"
+		certs     = "-tls-cert=c -tls-key=k -tls-root-ca-file=a "
+		auth      = "-join=a -auth-file=f "
+	)
+	// Each value is the start of the error, or "" for settings that are accepted.
+	for line, want := range map[string]string{
+		auth:                                   "-auth-file: ",
+		"-join=a -allow-nsqd=10.0.0.0/8":       "-allow-nsqd: ",
+		"-join=a -http-address=127.0.0.1:4161": "-http-address: ",
+		"-join=a -http-address=lookup1:4161":   "-http-address: ",
+		"-join=a -tcp-address=10.0.0.1:4160":   "-tcp-address: ",
+		certs + "-join=a -tls-client-auth-policy=require-verify -tls-required": "-tls-client-auth-policy: ",
+
+		"-join=a": "",
+		"-join=a -http-address=:5161 -tcp-address=[::]:5160":                         "",
+		certs + "-join=a -tls-required":                                              "",
+		certs + "-join=a -tls-client-auth-policy=require-verify -tls-required=false": "",
+
+		"-auth-file=f":                                 "",
+		"-auth-file=f -reader":                         "-auth-file: ",
+		"-auth-file=f -bootstrap-expect=1":             "-auth-file: ",
+		"-auth-file=f -cluster-address=0.0.0.0:4162":   "-auth-file: ",
+		"-auth-file=f -gossip-advertise-address=a":     "-auth-file: ",
+		"-auth-file=f -cluster-tls=prefer" + peerFiles: "-auth-file: ",
+
+		auth + "-cluster-tls=off":                                    "",
+		auth + "-gossip-key-file=k":                                  "",
+		auth + "-cluster-tls=require" + peerFiles:                    "",
+		auth + "-cluster-tls=prefer" + peerFiles:                     "-auth-file: ",
+		auth + "-cluster-tls=prefer -cluster-firewalled" + peerFiles: "",
+		auth + "-cluster-firewalled=false":                           "-auth-file: ",
+
+		auth + "-cluster-address=10.0.0.1:4162 -gossip-address=10.0.0.1:4163":                                  "",
+		auth + "-cluster-address=10.0.0.1:4162":                                                                "-auth-file: ",
+		auth + "-gossip-address=10.0.0.1:4163":                                                                 "-auth-file: ",
+		auth + "-cluster-address=0.0.0.0:4162 -gossip-address=[::]:4163":                                       "-auth-file: ",
+		auth + "-cluster-address=198.51.100.1:4162 -gossip-address=198.51.100.1:4163":                          "-auth-file: ",
+		"-http-address=198.51.100.1:4161 -cluster-address=198.51.100.1:4162 -gossip-address=198.51.100.1:4163": "",
+	} {
+		_, err := Parse(strings.Fields(line), nil, io.Discard)
+		if (err == nil) != (want == "") || (err != nil && !strings.HasPrefix(err.Error(), want+"restricts clients")) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
+		}
+	}
+}
+
+func TestAdviceOnClusterPortsIsAccepted(t *testing.T) {
+	for _, mode := range []string{"", "CLUSTER_TLS=prefer CLUSTER_TLS_CA=a CLUSTER_TLS_CERT=c CLUSTER_TLS_KEY=k"} {
+		var environ []string
+		for _, setting := range strings.Fields("JOIN=a AUTH_FILE=f " + mode) {
+			environ = append(environ, envPrefix+setting)
+		}
+		_, err := Parse(nil, environ, io.Discard)
+		if err == nil {
+			t.Fatalf("%q was accepted", environ)
+		}
+		_, advice, _ := strings.Cut(err.Error(), "confirm that with ")
+		advice, _, _ = strings.Cut(advice, " ")
+		c, err := Parse(nil, append(environ, advice), io.Discard)
+		if err != nil || c.ClusterTLS.Mode.Enabled() != (mode != "") {
+			t.Errorf("%q with %q: %v", environ, advice, err)
+		}
+	}
+}
