@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -116,7 +116,7 @@ func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
 		w.start(newcomer)
 		isReported := func() bool {
 			return slices.ContainsFunc(leader.Status(t.Context()).Findings, func(f api.Finding) bool {
-				return f.Kind == findings.DiskFull && strings.Contains(f.What, "r2 has no room for the leader's")
+				return f.Kind == diag.DiskFull && strings.Contains(f.What, "r2 has no room for the leader's")
 			})
 		}
 		eventually.True(t, eventually.Soon, "the finding", func() error {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -107,14 +107,14 @@ func limitLog(r *Replica, bounds storage.LogLimits) {
 func TestOnlyAppliedEntriesAreReplacedByASnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
-		cfg.Conditions = new(findings.Conditions)
+		cfg.Conditions = new(diag.Conditions)
 		r := openReady(t, cfg)
 		change(t, r, fsm.CreateTopic("topic"))
 		applied := r.registry.Head().Index()
 		for _, index := range []uint64{applied + 1, applied} {
 			replaced := r.transport.Disk.Discard(index)
-			reported := slices.ContainsFunc(cfg.Conditions.Active(), func(c findings.Condition) bool {
-				return c.Kind == findings.CorruptEntry
+			reported := slices.ContainsFunc(cfg.Conditions.Active(), func(c diag.Condition) bool {
+				return c.Kind == diag.CorruptEntry
 			})
 			if want := index == applied; replaced != want || reported != want {
 				t.Errorf("entry %d, with %d applied: replaced %v, reported %v", index, applied, replaced, reported)

@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -76,10 +76,10 @@ func awaitMemoryFinding(t *testing.T, r *cluster.Replica, replicas int, want api
 	eventually.True(t, eventually.Soon, "the finding", func() error {
 		reported := 0
 		for _, f := range r.Status(t.Context()).Findings {
-			if f.Kind == findings.RegistrationLimit {
+			if f.Kind == diag.RegistrationLimit {
 				t.Fatalf("one cause has a second finding: %+v", f)
 			}
-			if f.Kind != findings.MemoryLimit {
+			if f.Kind != diag.MemoryLimit {
 				continue
 			}
 			if reported++; f.Severity != want {
@@ -169,7 +169,7 @@ func TestRejectedNsqdRegistersAgain(t *testing.T) {
 		w.startAgain(all[1])
 		for began := time.Now(); !isListed(); time.Sleep(500 * time.Millisecond) {
 			reported := slices.ContainsFunc(r.Status(t.Context()).Findings, func(f api.Finding) bool {
-				return f.Kind == findings.MemoryLimit && f.Severity == api.Problem
+				return f.Kind == diag.MemoryLimit && f.Severity == api.Problem
 			})
 			if !isListed() && (!reported || time.Since(began) > time.Minute) {
 				t.Fatalf("the topic is hidden after %s; reported: %t", time.Since(began), reported)

@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 )
 
@@ -66,11 +66,11 @@ func TestReplicaWithoutClusterKeepsItsClientsPrivate(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		cfg.BootstrapExpect = 3
-		cfg.Clients.Describe = func(s *findings.Report) {
+		cfg.Clients.Describe = func(s *diag.Report) {
 			s.AuthChecksum = "private"
-			s.Unauthorized = []findings.UnauthorizedClient{{Address: "private"}}
+			s.Unauthorized = []diag.UnauthorizedClient{{Address: "private"}}
 			s.ClientTLS.Plain = []api.PlainClient{{Address: "private"}}
-			s.Deleted = []findings.Deleted{{Topic: "private"}}
+			s.Deleted = []diag.Deleted{{Topic: "private"}}
 			s.DeniedNsqds = []string{"private"}
 			s.ExpiringNetworks, s.ExpiringCredentials = []string{"private"}, []string{"private"}
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/health"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
@@ -43,7 +43,7 @@ func TestEveryReplicaReportsAnUnhealthyPeer(t *testing.T) {
 		tell("a slow disk", func(s api.Status, m api.Member) bool {
 			return m.WriteMS >= health.SlowWrite.Milliseconds() &&
 				slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
-					return f.Kind == findings.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
+					return f.Kind == diag.SlowDisk && slices.Equal(f.Where, []string{name}) && !f.Since.IsZero()
 				})
 		})
 		w.awaitLine(w.daemon(sick).Log, "the disk on "+name+" is slow")

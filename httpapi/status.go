@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -32,7 +33,7 @@ func (s *Server) currentStatus(r *http.Request) api.Status {
 	status.Registry.WithoutChannels = s.cfg.Channels.Lacking()
 	if visible := visibleTopics(r); visible != nil {
 		status.Findings = slices.DeleteFunc(status.Findings, func(f api.Finding) bool {
-			return !findings.IsVisible(f, visible)
+			return !diag.IsVisible(f, visible)
 		})
 		for i := range status.Findings {
 			status.Findings[i].Offline = nil // The list names other topics and their nsqds.

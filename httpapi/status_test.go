@@ -14,7 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 )
 
@@ -26,8 +26,8 @@ func TestFindingsForATeam(t *testing.T) {
 		return api.Status{Verdict: api.Verdict{
 			Summary: api.Summary{Title: "four"},
 			Findings: []api.Finding{
-				{Kind: findings.Down}, {Kind: "2", Topics: []string{"team-a"}, Offline: make([]api.OfflineNsqd, 1)},
-				{Kind: "3", Topics: []string{"team-a", "other"}}, {Kind: findings.NsqdGone}},
+				{Kind: diag.Down}, {Kind: "2", Topics: []string{"team-a"}, Offline: make([]api.OfflineNsqd, 1)},
+				{Kind: "3", Topics: []string{"team-a", "other"}}, {Kind: diag.NsqdGone}},
 		}}
 	}
 	s := start(t, Config{Replica: f, Auth: authFile(t)})

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
@@ -145,7 +145,7 @@ func TestSplitBrainIsReportedAfterBothSidesMove(t *testing.T) {
 			for _, r := range c {
 				w.Await(r.Name()+" reports the split brain", func() error {
 					found := statusOf(w, r).Findings
-					if !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == findings.SplitBrain }) {
+					if !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == diag.SplitBrain }) {
 						return fmt.Errorf("the findings are %v", found)
 					}
 					return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
@@ -83,7 +84,7 @@ func TestWrongKeysAreReportedWithoutTLS(t *testing.T) {
 		for range 10 {
 			for _, r := range c {
 				found := findings.WithoutNotes(statusOf(w, r).Findings)
-				if len(found) != 1 || found[0].Kind != findings.KeyMismatch ||
+				if len(found) != 1 || found[0].Kind != diag.KeyMismatch ||
 					!slices.Equal(found[0].Where, []string{wrong.Name()}) ||
 					!strings.Contains(found[0].Do, wrong.DataPath()) {
 					w.Errorf("%s reports %+v", r, found)
@@ -118,7 +119,7 @@ func TestRotationLocksOutARemovedReplica(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		found := statusOf(w, removed).Findings
 		if !slices.ContainsFunc(found, func(f api.Finding) bool {
-			return f.Kind == findings.KeyMismatch && slices.Equal(f.Where, []string{removed.Name()})
+			return f.Kind == diag.KeyMismatch && slices.Equal(f.Where, []string{removed.Name()})
 		}) {
 			w.Errorf("the findings are %+v", found)
 		}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/browser"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 func deleteHeldTopic(f *findings.Facts) {
-	f.Reports["lookup1"] = findings.Report{
+	f.Reports["lookup1"] = diag.Report{
 		UptimeMS: time.Hour.Milliseconds(),
-		Deleted:  []findings.Deleted{{Topic: "orders", Nsqd: "queue1:4151"}},
+		Deleted:  []diag.Deleted{{Topic: "orders", Nsqd: "queue1:4151"}},
 	}
 }
 
@@ -150,9 +151,9 @@ func TestFindingsShowTheirKind(t *testing.T) {
 	r.serve(t, nil)
 	for _, width := range []int64{380, 1366} {
 		p := browser.Open(t, r.url, width, 800)
-		p.Shows(".finding[open]", findings.Down)
-		p.Shows(".finding:not([open])", findings.SlowDisk)
-		p.Hides(".command", findings.Down)
+		p.Shows(".finding[open]", diag.Down)
+		p.Shows(".finding:not([open])", diag.SlowDisk)
+		p.Hides(".command", diag.Down)
 		wantNoErrors(t, p)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/browser"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -19,7 +20,7 @@ func loseQuorum(f *findings.Facts) {
 	f.Status.Members[1].GoneMS = 100_000
 	loseLeader(f, 99_000)
 	f.Status.Registry.Overlay = true
-	f.Reports["lookup1"] = findings.Report{UptimeMS: time.Hour.Milliseconds(), Overlay: true}
+	f.Reports["lookup1"] = diag.Report{UptimeMS: time.Hour.Milliseconds(), Overlay: true}
 }
 
 // TestOverview checks that the parts of the overview agree with each other.
@@ -60,7 +61,7 @@ func TestOverview(t *testing.T) {
 	})
 	check("no row is healthy that the banner does not count", func(f *findings.Facts) {
 		f.Status.Members[2].Lag = 5000
-		f.Reports["lookup3"] = findings.Report{UptimeMS: 1000}
+		f.Reports["lookup3"] = diag.Report{UptimeMS: 1000}
 	}, func(_ *testing.T, p *browser.Page) {
 		p.Shows("#banner", "2 of 3 voters")
 		p.Shows(`#replicas [data-key="lookup3"]`, "lacks 5000 log entries")

@@ -14,6 +14,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/api/consistency"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/testkit/ports"
 )
@@ -82,7 +83,7 @@ func (r *replica) healthyFacts() findings.Facts {
 	state := r.Applied()
 	f := findings.Facts{
 		Now:     time.Now(),
-		Reports: make(map[string]findings.Report),
+		Reports: make(map[string]diag.Report),
 		Status: api.Status{
 			Name:   "lookup1",
 			ID:     "lookup1",
@@ -97,7 +98,7 @@ func (r *replica) healthyFacts() findings.Facts {
 		},
 	}
 	for _, name := range consoletest.Replicas {
-		f.Reports[name] = findings.Report{UptimeMS: time.Hour.Milliseconds()}
+		f.Reports[name] = diag.Report{UptimeMS: time.Hour.Milliseconds()}
 		f.Status.Members = append(f.Status.Members, api.Member{
 			Name:         name,
 			ID:           name,

@@ -17,6 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -64,7 +65,7 @@ func TestNamesStayText(t *testing.T) {
 	}
 	check("#source", "#findings", "#replicas", "#events")
 	_, name, _ := strings.Cut(p.Eval(`document.querySelector(".destructive code").textContent`), " remove ")
-	if want := findings.Quote(hostile); name != want {
+	if want := diag.Quote(hostile); name != want {
 		t.Errorf("the command names the replica as %s, want %s", name, want)
 	}
 	p.Click("#nav a", "nsqds")

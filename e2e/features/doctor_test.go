@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
 )
 
@@ -76,9 +76,9 @@ func TestDoctor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	finds(findings.NsqdAddress, "twice:4150", "web1", "web2")
+	finds(diag.NsqdAddress, "twice:4150", "web1", "web2")
 
 	_ = others[1].Cmd.Process.Signal(syscall.SIGKILL)
-	finds(findings.Down, others[1].Name)
+	finds(diag.Down, others[1].Name)
 	says("without it 1 voter is healthy, but quorum needs 2", "can-restart", others[0].Name)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // advised matches the -raft-timeout in a finding's advice.
@@ -48,7 +48,7 @@ func TestSlowLinks(t *testing.T) {
 	start(t, f)
 	var timeout string
 	within(t, "doctor names a timeout", func() error {
-		found, err := doctorFindings(t, f.Replicas[0], findings.ShortTimeout)
+		found, err := doctorFindings(t, f.Replicas[0], diag.ShortTimeout)
 		if len(found) == 0 {
 			return errors.Join(err, errors.New("no such finding"))
 		}

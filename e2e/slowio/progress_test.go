@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/netlab"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
 )
 
@@ -77,7 +77,7 @@ func awaitListed(t *testing.T, topic string, replicas ...*fleet.Replica) {
 func awaitMTUFinding(t *testing.T, r *fleet.Replica, want bool) {
 	t.Helper()
 	within(t, fmt.Sprintf("doctor suggests the MTU: %v", want), func() error {
-		stalled, err := doctorFindings(t, r, findings.ReplicationStalled)
+		stalled, err := doctorFindings(t, r, diag.ReplicationStalled)
 		if err != nil {
 			return err
 		}

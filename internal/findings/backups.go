@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // maxBackupLead is how far in the future the time of a backup may lie before it counts as wrong.
@@ -35,7 +36,7 @@ func (c *checker) checkBackups() {
 		return
 	}
 	c.add(api.Finding{
-		Kind:  BackupOverdue,
+		Kind:  diag.BackupOverdue,
 		Since: last.Add(maxAge),
 		What: fmt.Sprintf("a backup is overdue: the last one was saved at %s, and -backup-max-age is %s",
 			last.UTC().Format(time.RFC3339), formatDuration(maxAge)),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // UnheldChannel is a channel that no nsqd holds, although some nsqd holds its topic.
@@ -61,7 +62,7 @@ func (c *checker) checkPartialChannels() {
 		}
 	}
 	c.add(api.Finding{
-		Kind:   ChannelMissing,
+		Kind:   diag.ChannelMissing,
 		Topics: all.topics,
 		What: fmt.Sprintf("%s %s missing on some nsqds: %s",
 			Count(len(channels), "channel"), isOrAre(len(channels)), joinFirst(places, len(channels), "; ")),
@@ -177,7 +178,7 @@ func unheldFinding(channels []UnheldChannel, statePhrase string) api.Finding {
 	list := joinFirst(names, len(channels), ", ")
 	return api.Finding{
 		Severity: api.Note,
-		Kind:     ChannelUnheld,
+		Kind:     diag.ChannelUnheld,
 		Topics:   repair.topics,
 		What:     fmt.Sprintf("%s %s: %s", Count(len(channels), "channel"), statePhrase, list),
 		Why: "such a channel receives no messages now; the next nsqd that creates the topic will create it, " +

@@ -7,17 +7,12 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // minUnauthorized is the number of 401 responses, summed over all replicas, at which a client is
 // reported.
 const minUnauthorized = 3
-
-// UnauthorizedClient counts the 401 responses of one replica to one IP address.
-type UnauthorizedClient struct {
-	Address string `json:"address"`
-	Count   int    `json:"count"`
-}
 
 // checkUnauthorized reports clients that keep getting 401.
 func (c *checker) checkUnauthorized() {
@@ -40,7 +35,7 @@ func (c *checker) checkUnauthorized() {
 		return
 	}
 	c.add(api.Finding{
-		Kind:  Unauthorized,
+		Kind:  diag.Unauthorized,
 		Where: distinct(replicas),
 		What:  "clients keep getting 401 Unauthorized: their addresses are " + joinNames(distinct(addresses)),
 		Why:   "their token is missing, unknown or expired; a consumer that gets 401 finds no nsqd",
@@ -50,7 +45,7 @@ func (c *checker) checkUnauthorized() {
 }
 
 // collect merges one list from the reports of all members, and names the members that contributed to it.
-func (c *checker) collect(listOf func(Report) []string) (items, replicas []string) {
+func (c *checker) collect(listOf func(diag.Report) []string) (items, replicas []string) {
 	for _, m := range c.members {
 		if list := listOf(c.Reports[m.ID]); len(list) > 0 {
 			items = append(items, list...)
@@ -62,12 +57,12 @@ func (c *checker) collect(listOf func(Report) []string) (items, replicas []strin
 
 // checkDeniedNsqds reports nsqds that will get 401 when they create a topic.
 func (c *checker) checkDeniedNsqds() {
-	nsqds, replicas := c.collect(func(r Report) []string { return r.DeniedNsqds })
+	nsqds, replicas := c.collect(func(r diag.Report) []string { return r.DeniedNsqds })
 	if len(nsqds) == 0 {
 		return
 	}
 	c.add(api.Finding{
-		Kind:  NsqdDenied,
+		Kind:  diag.NsqdDenied,
 		Where: replicas,
 		What:  "the auth file denies the read permission to nsqds: they include " + joinNames(nsqds),
 		Why: "such an nsqd cannot fetch the channels of a new topic, so those channels may miss messages, " +
@@ -80,20 +75,20 @@ func (c *checker) checkDeniedNsqds() {
 // checkAuthExpiry announces the end of auth entries. Tokens and certificates get only a note, because they
 // may be short-lived on purpose.
 func (c *checker) checkAuthExpiry() {
-	if entries, replicas := c.collect(func(r Report) []string { return r.ExpiringNetworks }); len(entries) > 0 {
+	if entries, replicas := c.collect(func(r diag.Report) []string { return r.ExpiringNetworks }); len(entries) > 0 {
 		c.add(api.Finding{
 			Severity: api.Warning,
-			Kind:     AuthExpiring,
+			Kind:     diag.AuthExpiring,
 			Where:    replicas,
 			What:     "auth entries for networks expire within a week: they include " + joinNames(entries),
 			Why:      "their clients then lose access, and nsqds create new topics without their channels",
 			Do:       "change or remove not_after in the auth file, or delete the entries if no client needs them",
 		})
 	}
-	if entries, replicas := c.collect(func(r Report) []string { return r.ExpiringCredentials }); len(entries) > 0 {
+	if entries, replicas := c.collect(func(r diag.Report) []string { return r.ExpiringCredentials }); len(entries) > 0 {
 		c.add(api.Finding{
 			Severity: api.Note,
-			Kind:     AuthExpiring,
+			Kind:     diag.AuthExpiring,
 			Where:    replicas,
 			What:     "auth entries for credentials expire within a week: they include " + joinNames(entries),
 			Why:      "their clients then lose access",
@@ -114,8 +109,8 @@ func (c *checker) checkAuthFiles() {
 	if len(replicasOf) < 2 {
 		return
 	}
-	without := replicasOf[NoAuthFile]
-	delete(replicasOf, NoAuthFile)
+	without := replicasOf[diag.NoAuthFile]
+	delete(replicasOf, diag.NoAuthFile)
 	groups := slices.SortedFunc(maps.Values(replicasOf), func(a, b []string) int {
 		return cmp.Or(len(b)-len(a), slices.Compare(a, b))
 	})
@@ -130,7 +125,7 @@ func (c *checker) checkAuthFiles() {
 		groups = groups[1:]
 	}
 	c.add(api.Finding{
-		Kind:  AuthDiffers,
+		Kind:  diag.AuthDiffers,
 		Where: slices.Sorted(slices.Values(slices.Concat(append(groups, without)...))),
 		What:  "the replicas have loaded different auth entries: " + strings.Join(details, "; "),
 		Why:   "a client's permissions depend on the replica that it asks, so a revoked token may still work",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // MaxClockSkew is the largest difference between two clocks that is not reported. Raft does not
@@ -41,7 +42,7 @@ func (c *checker) checkClocks() {
 
 	f := api.Finding{
 		Severity: api.Warning,
-		Kind:     ClockSkew,
+		Kind:     diag.ClockSkew,
 		Why:      "certificates and tokens expire at the wrong time, and log timestamps do not line up",
 	}
 	var states, details, unmeasured []string
@@ -72,14 +73,14 @@ func (c *checker) checkClocks() {
 	case 0:
 		return
 	case 1:
-		f.What = "the clock on " + Replica + " is " + states[0]
+		f.What = "the clock on " + diag.Replica + " is " + states[0]
 	default:
-		f.What = "the clocks on " + Replica + " are wrong: " + strings.Join(details, "; ")
+		f.What = "the clocks on " + diag.Replica + " are wrong: " + strings.Join(details, "; ")
 	}
 	if len(plausible) == 2 && len(wrongClocks) == 0 {
 		// With only two clocks, there is no telling which one is right.
 		f.Where = plausibleNames
-		f.What = "the clocks on " + Replica + " differ by " + formatDuration(plausible[1]-plausible[0])
+		f.What = "the clocks on " + diag.Replica + " differ by " + formatDuration(plausible[1]-plausible[0])
 	} else {
 		c.Now = c.Now.Add(median)
 	}
@@ -106,9 +107,9 @@ func (c *checker) blameExpiries() (wrongClocks, expiredCertificates map[string]b
 		precedesOwn := c.Reports[m.ID].ClusterFrom.After(c.clockOf(m.ID))
 		for id, reason := range c.Reports[m.ID].ConnectFailures {
 			switch {
-			case reason == Expired:
+			case reason == diag.Expired:
 				rejected = append(rejected, id)
-			case reason == SeenExpired && m.ClusterTLS.Until.After(c.Now) && !precedesOwn && !c.hasExpiredCA(id):
+			case reason == diag.SeenExpired && m.ClusterTLS.Until.After(c.Now) && !precedesOwn && !c.hasExpiredCA(id):
 				wrongClocks[id] = true
 			}
 		}

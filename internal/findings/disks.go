@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/health"
 )
 
@@ -17,22 +18,22 @@ const (
 func (c *checker) checkFullDisks() {
 	for _, m := range c.members {
 		r := c.Reports[m.ID]
-		if r.Fault != DiskFull {
+		if r.Fault != diag.DiskFull {
 			continue
 		}
 		c.explained[m.ID] = true
 		command := "df -h"
 		if r.DataPath != "" {
-			command += " " + Quote(r.DataPath)
+			command += " " + diag.Quote(r.DataPath)
 		}
 		effect := "turns nsqds away"
 		if r.WithoutQuorum == api.WithoutQuorumOverlay {
 			effect = "lists only its own nsqds and the last known registry"
 		}
 		c.add(api.Finding{
-			Kind:  DiskFull,
+			Kind:  diag.DiskFull,
 			Where: []string{m.Name},
-			What:  "the disk on " + Replica + " is full",
+			What:  "the disk on " + diag.Replica + " is full",
 			Why:   fmt.Sprintf("%s cannot store changes, so it %s; %s", m.Name, effect, c.impact()),
 			Do: fmt.Sprintf("check the disk usage on %[1]s: `%[2]s`; "+
 				"%[1]s recovers on its own once you free some space", m.Name, command),
@@ -48,12 +49,12 @@ func (c *checker) checkSlowDisks() {
 		}
 		f := api.Finding{
 			Severity: api.Warning,
-			Kind:     SlowDisk,
+			Kind:     diag.SlowDisk,
 			Where:    []string{m.Name},
-			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", Replica, latency),
+			What:     fmt.Sprintf("the disk on %s is slow: a write takes %s", diag.Replica, latency),
 			Do: "check for other disk activity on " + m.Name + ": `iostat -x 5`; " +
 				"if there is none, stop " + m.Name + " while the other voters are healthy, move its files (only " +
-				DataFiles + ") to a new directory on a faster disk, give that directory to the replica's user, " +
+				diag.DataFiles + ") to a new directory on a faster disk, give that directory to the replica's user, " +
 				"name it in -data-path (under systemd, also in ReadWritePaths=), and start " + m.Name,
 		}
 		switch {
@@ -84,9 +85,9 @@ func (c *checker) checkOpenFiles() {
 		suggested := max(minSuggestedFiles, 2*r.MaxFiles)
 		f := api.Finding{
 			Severity: api.Warning,
-			Kind:     FewFiles,
+			Kind:     diag.FewFiles,
 			Where:    []string{m.Name},
-			What:     fmt.Sprintf("%s is limited to %d open files", Replica, r.MaxFiles),
+			What:     fmt.Sprintf("%s is limited to %d open files", diag.Replica, r.MaxFiles),
 			Why:      "every connection from an nsqd, an HTTP client or another replica needs a file descriptor",
 			Do: fmt.Sprintf("set LimitNOFILE=%[1]d in the systemd unit; to raise the limit without a restart, "+
 				"run this on %[2]s: `sudo prlimit --nofile=%[1]d:%[1]d --pid $(pidof raftlookupd)`", suggested, m.Name),
@@ -94,7 +95,7 @@ func (c *checker) checkOpenFiles() {
 		if nearLimit {
 			f.Severity = api.Problem
 			f.What = fmt.Sprintf("%s is running out of file descriptors: %d of %d are in use",
-				Replica, r.OpenFiles, r.MaxFiles)
+				diag.Replica, r.OpenFiles, r.MaxFiles)
 			f.Why = "at the limit, " + m.Name + " cannot accept connections from nsqds, clients or other replicas"
 		}
 		c.add(f)
@@ -108,9 +109,9 @@ func (c *checker) checkTempDataPath() {
 			continue
 		}
 		c.add(api.Finding{
-			Kind:  TempDataPath,
+			Kind:  diag.TempDataPath,
 			Where: []string{m.Name},
-			What: Replica + " stores its data in a temporary directory: " +
+			What: diag.Replica + " stores its data in a temporary directory: " +
 				"-data-path is not set, and no default location is writable",
 			Why: "a restart loses the tombstones, and the topics and channels that were created over HTTP; " +
 				"only the topics and channels of running nsqds come back",

@@ -1,7 +1,7 @@
 // Package findings diagnoses a cluster. Each finding states what is wrong, what the impact is and how
 // to fix it.
 //
-// Every replica publishes a Report about itself, and passes all the reports that it knows to Diagnose.
+// Every replica publishes a diag.Report about itself, and passes all the reports that it knows to Diagnose.
 // Replicas that can reach each other therefore agree on the findings in /cluster/status, apart from the
 // few that are about the responding replica alone. The console, the metrics and the log present these
 // findings. lookupctl doctor adds checks of its own, of the deployment and of the machine where it runs.
@@ -13,9 +13,9 @@
 // decides from those verdicts, and from the partitions between voters, whether the cluster can afford
 // to stop something. It does not check which nsqds depend on a replica; lookupctl can-restart does.
 //
-// To add a kind of finding, give it a row in table.go, and then either add a check to runChecks or have
-// a component raise a Condition. ErrorLog reports repeated errors that no check or condition covers, and
-// Tracker records when each finding first appeared.
+// To add a kind of finding, give it a row in the table of package diag, and then either add a check to
+// runChecks or have a component raise a diag.Condition. ErrorLog reports repeated errors that no check or
+// condition covers, and Tracker records when each finding first appeared.
 //
 // # Wording
 //

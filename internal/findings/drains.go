@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -51,7 +52,7 @@ func (c *checker) checkDrains() {
 		}
 		f := api.Finding{
 			Severity: api.Note,
-			Kind:     DrainUnclear,
+			Kind:     diag.DrainUnclear,
 			What:     "an nsqd has started or reconnected at a drained address: " + d.Name,
 			Why:      "it cannot be told from the nsqd that was drained there, so /publishers leaves it out",
 			Do:       "if it should get new messages: " + undoDrain(d.Name),
@@ -61,7 +62,7 @@ func (c *checker) checkDrains() {
 			f.What = "a drain has ended by itself, and the nsqd at its address gets new messages: " + d.Name
 			f.Why = "a drain ends when an nsqd with another hostname takes the address, as a re-created container " +
 				"does, or after a day without the nsqd; this note goes away a day later"
-			f.Do = "if it should get no new messages: `lookupctl drain " + Quote(d.Name) + "`"
+			f.Do = "if it should get no new messages: `lookupctl drain " + diag.Quote(d.Name) + "`"
 		case d.Moved:
 			f.What = "a drained nsqd may be back at another address: " + d.Name
 			f.Why = "an nsqd with the same hostname has connected; it may be a replacement, so /publishers lists it"
@@ -71,7 +72,7 @@ func (c *checker) checkDrains() {
 			f.Why = "the nsqd is still drained half an hour later, so /publishers leaves it out; " +
 				"if a drained nsqd crashes, nothing reports that, even if it has messages queued"
 			f.Do += "; to keep it drained, give a reason that differs from the current one: " +
-				"`lookupctl drain " + Quote(d.Name) + " --reason TEXT`"
+				"`lookupctl drain " + diag.Quote(d.Name) + " --reason TEXT`"
 		}
 		found = append(found, f)
 	}
@@ -94,7 +95,7 @@ func (c *checker) checkAllDrained() bool {
 		example = c.Registry.Drains[i].Name
 	}
 	c.add(api.Finding{
-		Kind: AllNsqdsDrained,
+		Kind: diag.AllNsqdsDrained,
 		What: "every connected nsqd is drained: " + joinNames(all.Nsqds),
 		Why:  "/publishers lists no nsqd, so publishers that use discovery cannot publish",
 		Do: "if you are stopping all nsqds, this clears when the last one has stopped; " +
@@ -104,4 +105,4 @@ func (c *checker) checkAllDrained() bool {
 }
 
 // undoDrain returns the command that ends an nsqd's drain, for a finding's Do field.
-func undoDrain(name string) string { return "`lookupctl drain --undo " + Quote(name) + "`" }
+func undoDrain(name string) string { return "`lookupctl drain --undo " + diag.Quote(name) + "`" }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // wantFindings checks the findings of f in order. Each want lists parts of one finding's severity,
@@ -33,7 +34,7 @@ func wantFindings(t *testing.T, f Facts, want ...string) api.Status {
 
 func TestSplitBrainIsReportedByEveryReplica(t *testing.T) {
 	f := threeVoters()
-	f.report(2, func(r *Report) { r.Strays = []Stray{{ID: "9", Name: "r9"}} })
+	f.report(2, func(r *diag.Report) { r.Strays = []diag.Stray{{ID: "9", Name: "r9"}} })
 	s := wantFindings(t, f, "problem split_brain r9|includes r1, run this on r9 ")
 	if !strings.HasPrefix(s.Summary.Title, "Split brain") {
 		t.Errorf("summary %+v", s.Summary)
@@ -43,7 +44,7 @@ func TestSplitBrainIsReportedByEveryReplica(t *testing.T) {
 func TestRecoveredMemberIsNotJustDown(t *testing.T) {
 	f := threeVoters()
 	f.lose(2, "gone")
-	f.report(0, func(r *Report) { r.Strays = []Stray{{ID: "3", Name: "r3"}} })
+	f.report(0, func(r *diag.Report) { r.Strays = []diag.Stray{{ID: "3", Name: "r3"}} })
 	sighting := f.join("r4", "none")
 	sighting.Name = "r3"
 	sighting.Health = api.HealthOtherCluster
@@ -52,8 +53,10 @@ func TestRecoveredMemberIsNotJustDown(t *testing.T) {
 
 func TestRestartLoopIsNotExcusedAsAStart(t *testing.T) {
 	f := threeVoters()
-	f.report(2, func(r *Report) { r.UptimeMS = 900 })
-	f.report(1, func(r *Report) { r.RestartLoops = map[string]RestartLoop{"3": {Starts: 50, WithinMS: 60_000}} })
+	f.report(2, func(r *diag.Report) { r.UptimeMS = 900 })
+	f.report(1, func(r *diag.Report) {
+		r.RestartLoops = map[string]diag.RestartLoop{"3": {Starts: 50, WithinMS: 60_000}}
+	})
 	s := wantFindings(t, f, "problem restart_loop r3|50 starts in 1m0s")
 	if s.Voting.MayFail != 0 {
 		t.Errorf("voting %+v", s.Voting)
@@ -63,7 +66,7 @@ func TestRestartLoopIsNotExcusedAsAStart(t *testing.T) {
 func TestEmptyVolumes(t *testing.T) {
 	f := threeVoters()
 	f.leaderless(time.Minute)
-	f.fail(0, NoLeader, "has heard no leader for 20s")
+	f.fail(0, diag.NoLeader, "has heard no leader for 20s")
 	f.lose(1, "gone")
 	f.lose(2, "gone")
 	f.join("r4", "none").Name = "r2"
@@ -79,7 +82,7 @@ func TestEmptyVolumes(t *testing.T) {
 func TestSummaryStatesWhereLookupsFail(t *testing.T) {
 	f := threeVoters()
 	f.leaderless(time.Minute)
-	f.fail(0, NoLeader, "has not caught up since its start")
+	f.fail(0, diag.NoLeader, "has not caught up since its start")
 	f.Status.Members[0].LookupsFail = true
 	f.lose(2, "gone")
 	wantTitle := func(want string, findings ...string) {
@@ -105,7 +108,7 @@ func TestFailedHandshakesAreSummedOverReplicas(t *testing.T) {
 
 func TestRedirectedNsqds(t *testing.T) {
 	f := threeVoters()
-	f.report(1, func(r *Report) { r.Lacking = 2 })
+	f.report(1, func(r *diag.Report) { r.Lacking = 2 })
 	f.Status.Members[1].ClientTLS = api.ClientTLS{Enabled: true, Required: true, CertificateRequired: true}
 	wantFindings(t, f, "problem nsqd_without_channels r2|redirected to HTTPS|`-tls-required=false`")
 }
@@ -124,11 +127,11 @@ func TestCertificateWarningLeavesTimeForAutomaticRenewal(t *testing.T) {
 	} {
 		until := now.Add(c.left)
 		forClients, forReplicas := threeVoters(), threeVoters()
-		forClients.report(0, func(r *Report) {
+		forClients.report(0, func(r *diag.Report) {
 			r.HTTPFrom = until.Add(-c.lifetime)
 			r.HTTPUntil = until
 		})
-		forReplicas.report(0, func(r *Report) { r.ClusterFrom = until.Add(-c.lifetime) })
+		forReplicas.report(0, func(r *diag.Report) { r.ClusterFrom = until.Add(-c.lifetime) })
 		forReplicas.Status.Members[0].ClusterTLS.Until = until
 		wantFindings(t, forClients, c.want...)
 		wantFindings(t, forReplicas, c.want...)
@@ -139,7 +142,7 @@ func TestCertificateWarningLeavesTimeForAutomaticRenewal(t *testing.T) {
 func TestExpiredCertificatesAreNotBlamedOnTheClock(t *testing.T) {
 	f := threeVoters()
 	f.validUntil(now.Add(-time.Hour))
-	f.reject(0, Expired, 1, 2)
+	f.reject(0, diag.Expired, 1, 2)
 	f.lose(1, "gone")
 	f.lose(2, "gone")
 	f.leaderless(time.Minute)
@@ -166,8 +169,10 @@ func TestFindingsReachTheVerdicts(t *testing.T) {
 func TestHiddenConditionStillBlocksARestart(t *testing.T) {
 	f := threeVoters()
 	f.Status.Members[1].Divergences = 1
-	f.report(1, func(r *Report) {
-		r.Conditions = []Condition{{Kind: RestartBlocked, Severity: api.Problem, What: Replica + " will fail: /file"}}
+	f.report(1, func(r *diag.Report) {
+		r.Conditions = []diag.Condition{
+			{Kind: diag.RestartBlocked, Severity: api.Problem, What: diag.Replica + " will fail: /file"},
+		}
 	})
 	if s := wantFindings(t, f, "registry_differs r2"); s.Members[1].CannotRestart != "r2 will fail" {
 		t.Errorf("%+v", s.Members[1].Fitness)

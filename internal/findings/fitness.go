@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/health"
 )
 
@@ -37,11 +38,10 @@ func addEffect(facts *health.Facts, f api.Finding) {
 		return
 	}
 	headline, _ := Headline(f.What)
-	effect := kindOf(f).effect
-	if effect&unfit != 0 {
+	if diag.MakesUnfit(f) {
 		facts.Problem = cmp.Or(facts.Problem, headline)
 	}
-	if effect&staysDown != 0 {
+	if diag.PreventsRejoin(f) {
 		facts.RestartProblem = cmp.Or(facts.RestartProblem, headline)
 	}
 }
@@ -63,14 +63,14 @@ func (f *Facts) assess() {
 		_, facts.RestartLoop = restartLoopOf(*f, m.ID)
 		// A condition counts even if another finding explains it, and so hides it.
 		for _, c := range report.Conditions {
-			if slices.ContainsFunc(f.Status.Members, c.isAboutLinkTo) {
+			if slices.ContainsFunc(f.Status.Members, c.IsAboutLinkTo) {
 				continue
 			}
 			what := nameReplicas(c.What, []string{m.Name})
 			addEffect(&facts, api.Finding{Kind: c.Kind, Severity: c.Severity, What: what})
 		}
 		// A voter that is unready or behind only because there is no leader could still win the election.
-		if leaderless && m.Role.Votes() && report.Fault == NoLeader {
+		if leaderless && m.Role.Votes() && report.Fault == diag.NoLeader {
 			facts.Unready, facts.Lag = "", 0
 		}
 		verdict := health.Assess(facts)

@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // A finding counts against the replica that has the fault, and only as far as the fault goes.
 func TestFindingsAffectTheRightReplica(t *testing.T) {
-	linkTo := func(id string) func(*Report) {
-		return func(r *Report) {
-			r.Conditions = []Condition{
-				{Kind: ReplicationStalled, Severity: api.Problem, Subject: id, What: "lost"},
+	linkTo := func(id string) func(*diag.Report) {
+		return func(r *diag.Report) {
+			r.Conditions = []diag.Condition{
+				{Kind: diag.ReplicationStalled, Severity: api.Problem, Subject: id, What: "lost"},
 			}
 		}
 	}
@@ -28,15 +29,15 @@ func TestFindingsAffectTheRightReplica(t *testing.T) {
 		"one cluster certificate and another replica's client certificate have expired": {
 			change: func(f *Facts) {
 				f.Status.Members[2].ClusterTLS.Until = now.Add(-time.Hour)
-				f.report(1, func(r *Report) { r.HTTPUntil = now.Add(-time.Hour) })
+				f.report(1, func(r *diag.Report) { r.HTTPUntil = now.Add(-time.Hour) })
 			},
 			cannotLead:    []string{"r3"},
 			cannotRestart: []string{"r3"},
 		},
 		"a replica trusts the wrong CA, which a restart may cure": {
 			change: func(f *Facts) {
-				f.rejectBoth(Certificate, 2, 0)
-				f.rejectBoth(Certificate, 2, 1)
+				f.rejectBoth(diag.Certificate, 2, 0)
+				f.rejectBoth(diag.Certificate, 2, 1)
 			},
 			cannotLead: []string{"r3"},
 		},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestOverlayWithNsqdsThatKnowOneReplica(t *testing.T) {
@@ -17,7 +18,7 @@ func TestOverlayWithNsqdsThatKnowOneReplica(t *testing.T) {
 		{Name: "n2:4150", Replica: "r2", Since: now.Add(-time.Second)},
 	}
 	wantFindings(t, f)
-	f.report(1, func(r *Report) { r.WithoutQuorum = api.WithoutQuorumOverlay })
+	f.report(1, func(r *diag.Report) { r.WithoutQuorum = api.WithoutQuorumOverlay })
 	wantFindings(t, f, "warning overlay_unsafe r2|1 nsqd is|n1:4150|-without-quorum=serve")
 	f.lose(2, "gone")
 	wantFindings(t, f, "replica_down")
@@ -28,7 +29,7 @@ func TestVotersInOverlayModeWithoutNsqds(t *testing.T) {
 	const r2, r3 = "warning not_enrolled r2|`lookupctl enroll --all --keep`|flags|=serve", "warning not_enrolled r3"
 	setMode := func(f *Facts, mode api.WithoutQuorum, members ...int) {
 		for _, i := range members {
-			f.report(i, func(r *Report) { r.WithoutQuorum = mode })
+			f.report(i, func(r *diag.Report) { r.WithoutQuorum = mode })
 		}
 	}
 	nsqdOnR2 := func(f *Facts) {
@@ -69,7 +70,9 @@ func TestClientsThatKeepGetting401(t *testing.T) {
 	f := threeVoters()
 	for i := range 3 {
 		wantFindings(t, f)
-		f.report(i, func(r *Report) { r.Unauthorized = []UnauthorizedClient{{Address: "10.0.0.9", Count: 1}} })
+		f.report(i, func(r *diag.Report) {
+			r.Unauthorized = []diag.UnauthorizedClient{{Address: "10.0.0.9", Count: 1}}
+		})
 	}
 	wantFindings(t, f, "warning clients_unauthorized r1,r2,r3|10.0.0.9|auth_secret")
 }
@@ -77,7 +80,7 @@ func TestClientsThatKeepGetting401(t *testing.T) {
 func TestDeniedNsqds(t *testing.T) {
 	f := threeVoters()
 	for i := range 2 {
-		f.report(i, func(r *Report) { r.DeniedNsqds = []string{"n1:4150 (connected from 2001:db8::5)"} })
+		f.report(i, func(r *diag.Report) { r.DeniedNsqds = []string{"n1:4150 (connected from 2001:db8::5)"} })
 	}
 	wantFindings(t, f, "warning nsqd_unauthorized r1,r2|include n1:4150 (connected from 2001:db8::5)|IPv6")
 	if got := Abridge(slices.Repeat([]string{strings.Repeat("x", 1000)}, 1000)); len(strings.Join(got, "")) > 1000 {
@@ -87,15 +90,15 @@ func TestDeniedNsqds(t *testing.T) {
 
 func TestExpiringAuthEntries(t *testing.T) {
 	f := threeVoters()
-	f.report(0, func(r *Report) { r.ExpiringCredentials = []string{"ci at noon"} })
+	f.report(0, func(r *diag.Report) { r.ExpiringCredentials = []string{"ci at noon"} })
 	wantFindings(t, f, "note auth_expiring r1|ci at noon")
-	f.report(1, func(r *Report) { r.ExpiringNetworks = []string{"nsqds at noon"} })
+	f.report(1, func(r *diag.Report) { r.ExpiringNetworks = []string{"nsqds at noon"} })
 	wantFindings(t, f, "warning auth_expiring r2|nsqds at noon", "note auth_expiring r1|ci at noon")
 }
 
 func TestUncoveredBroadcastAddress(t *testing.T) {
 	f := threeVoters()
-	f.report(1, func(r *Report) { r.UncoveredAddress = "r2.example.com" })
+	f.report(1, func(r *diag.Report) { r.UncoveredAddress = "r2.example.com" })
 	wantFindings(t, f, "warning wrong_address r2|r2.example.com|-tls-exempt-nsqd")
 	if s := Diagnose(f); s.Voting.Able != 3 || s.Members[1].CannotRestart != "" {
 		t.Errorf("the finding blocks the restart that cures it: %+v, %q", s.Voting, s.Members[1].CannotRestart)
@@ -118,6 +121,6 @@ func TestReplacedReadersRaiseNoAlarm(t *testing.T) {
 
 	f.Status.Members[7].Addresses = api.Addresses{Cluster: "other:4162"}
 	wantFindings(t, f, "warning replica_down r4,r5,r6,r7")
-	f.report(7, func(r *Report) { r.UptimeMS = 1000 })
+	f.report(7, func(r *diag.Report) { r.UptimeMS = 1000 })
 	wantFindings(t, f)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // checkGossipKeys reports replicas that gossip has lost because their gossip keys differ. It blames the replica
@@ -29,11 +30,11 @@ func (c *checker) checkGossipKeys() {
 		}
 		peer := others[0]
 		c.add(api.Finding{
-			Kind:  KeyMismatch,
+			Kind:  diag.KeyMismatch,
 			Where: []string{m.Name},
 			What: fmt.Sprintf("%s has a different gossip key than its peers: it uses %s, but %s uses %s",
-				Replica, NameGossipKey(c.Reports[m.ID].GossipKeys...),
-				peer.Name, NameGossipKey(c.Reports[peer.ID].GossipKeys...)),
+				diag.Replica, diag.NameGossipKey(c.Reports[m.ID].GossipKeys...),
+				peer.Name, diag.NameGossipKey(c.Reports[peer.ID].GossipKeys...)),
 			Why: "the other replicas will be slow to notice if " + m.Name + " fails or changes its address",
 			Do:  c.gossipKeyAdvice(m, peer),
 		})
@@ -67,12 +68,4 @@ func (c *checker) withOtherGossipKeys(id string) []api.Member {
 // canDecrypt reports whether a replica with the first keys accepts the gossip of one with the second.
 func canDecrypt(receiver, sender []string) bool {
 	return slices.Contains(receiver, cmp.Or(sender...)) || (len(receiver) == 0 && len(sender) == 0)
-}
-
-// NameGossipKey describes the key that a replica encrypts with, given the fingerprints of its keys.
-func NameGossipKey(fingerprints ...string) string {
-	if primary := cmp.Or(fingerprints...); primary != "" {
-		return "the key " + primary
-	}
-	return "no key"
 }

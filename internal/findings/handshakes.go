@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // minFailedHandshakes is the number of failures, summed over all replicas, at which a client is reported.
@@ -58,7 +59,7 @@ func (c *checker) checkHandshakes() {
 	}
 	for _, cause := range slices.Sorted(maps.Keys(addresses)) {
 		f := api.Finding{
-			Kind:  TLSHandshakes,
+			Kind:  diag.TLSHandshakes,
 			Where: distinct(replicas[cause]),
 			Why:   "these clients cannot look up topics or register",
 			Do:    "to see the exact error, search the log: `journalctl -u raftlookupd | grep 'a connection'`",

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 var seeds = flag.Uint64("seeds", 10_000, "number of seeds for TestInconsistentFactsCauseNoPanic")
@@ -101,7 +102,7 @@ func (g *generator) fill(v reflect.Value, field string) {
 	case v.Kind() == reflect.Bool:
 		v.SetBool(!g.oneIn(4))
 	case v.Kind() == reflect.String && g.oneIn(25):
-		v.SetString(pick(g, "", " ", ":", "`", "\xff\n", Replica+": ", strings.Repeat("é", 200)))
+		v.SetString(pick(g, "", " ", ":", "`", "\xff\n", diag.Replica+": ", strings.Repeat("é", 200)))
 	case v.Type() == reflect.TypeFor[string]():
 		v.SetString(g.text(field))
 	case constants[v.Type()] != nil:
@@ -166,17 +167,18 @@ func (g *generator) text(field string) string {
 	case "TCP", "HTTP", "Cluster", "Gossip", "RemoteAddress", "Producer", "Replaces", "NsqdAddress":
 		return pick(g, "a.test:1", "a.test:2", "b.test:1", "127.0.0.1:1", "[::]:1", ":1")
 	case "Kind":
-		return pick(g, kinds...).name
+		return pick(g, diag.Kinds()...)
 	case "Fault":
-		return pick(g, NoLeader, NoCluster, NotReady, DiskFull, DiskFailed, SlowDisk, Diverged)
+		return pick(g, diag.NoLeader, diag.NoCluster, diag.NotReady, diag.DiskFull, diag.DiskFailed,
+			diag.SlowDisk, diag.Diverged)
 	case "ConnectFailures":
-		return pick(g, Silent, Expired, SeenExpired, Partition, KeyMismatch, Certificate)
+		return pick(g, diag.Silent, diag.Expired, diag.SeenExpired, diag.Partition, diag.KeyMismatch, diag.Certificate)
 	case "Cause":
 		return pick(g, slices.Sorted(maps.Keys(handshakeCauses))...)
 	case "Version":
 		return pick(g, "1.2.0", "1.1.3", "0.2.0", "dev")
 	}
-	return pick(g, "a", "b", NoAuthFile, "c: d; `e`")
+	return pick(g, "a", "b", diag.NoAuthFile, "c: d; `e`")
 }
 
 // constants holds the values of each named string type. A repeated value is drawn more often.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // recoverAdvice explains how to proceed when a majority of the voters has lost its data.
@@ -35,9 +36,9 @@ func (c *checker) checkLostData() {
 	}
 	c.add(api.Finding{
 		Severity: api.Problem,
-		Kind:     Down,
+		Kind:     diag.Down,
 		Where:    names,
-		What:     fmt.Sprintf("%s restarted without %s data", Replica, plural(len(names), "its", "their")),
+		What:     fmt.Sprintf("%s restarted without %s data", diag.Replica, plural(len(names), "its", "their")),
 		Why:      "a replica with an empty data path cannot vote until a leader admits it; " + c.impact(),
 		Do:       do,
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // Link is the connection from one voter to another, as measured by the voter named in the From
@@ -30,8 +31,8 @@ func (c *checker) checkPartitions() {
 			if !a.Alive || !b.Alive || c.explained[a.ID] || c.explained[b.ID] {
 				continue
 			}
-			forward := c.Reports[a.ID].ConnectFailures[b.ID] == Partition
-			backward := c.Reports[b.ID].ConnectFailures[a.ID] == Partition
+			forward := c.Reports[a.ID].ConnectFailures[b.ID] == diag.Partition
+			backward := c.Reports[b.ID].ConnectFailures[a.ID] == diag.Partition
 			var details string
 			switch {
 			case forward && backward:
@@ -44,9 +45,9 @@ func (c *checker) checkPartitions() {
 				continue
 			}
 			c.add(api.Finding{
-				Kind:  Partition,
+				Kind:  diag.Partition,
 				Where: []string{a.Name, b.Name},
-				What:  "network partition between " + Replica + ": " + details,
+				What:  "network partition between " + diag.Replica + ": " + details,
 				Why:   c.impact(),
 				// A TLS handshake needs full-size packets, so an MTU black hole looks like a partition.
 				Do: fmt.Sprintf("check the firewall, the routes and the MTU between %s and %s; "+
@@ -58,7 +59,7 @@ func (c *checker) checkPartitions() {
 	// ready.
 	for id, r := range c.Reports {
 		for _, reason := range r.ConnectFailures {
-			if reason == Partition && r.Fault != "" {
+			if reason == diag.Partition && r.Fault != "" {
 				c.explained[id] = true
 			}
 		}
@@ -77,9 +78,9 @@ func (c *checker) checkDNS() {
 		return
 	}
 	c.add(api.Finding{
-		Kind:  DNSFailure,
+		Kind:  diag.DNSFailure,
 		Where: names,
-		What:  "DNS is not responding on " + Replica,
+		What:  "DNS is not responding on " + diag.Replica,
 		Why: "running replicas keep working with cached addresses; " +
 			"a replica, nsqd or consumer that starts now may be unable to find the cluster",
 		Do: fmt.Sprintf("repair or replace the DNS servers; to list them, run this on %s: `cat /etc/resolv.conf`",
@@ -113,7 +114,7 @@ func (c *checker) checkRaftTimeout() {
 	}
 	slices.Sort(names)
 	c.add(api.Finding{
-		Kind:  ShortTimeout,
+		Kind:  diag.ShortTimeout,
 		Where: names,
 		What: fmt.Sprintf("-raft-timeout is too short for this network: a round trip from %s to %s takes %s",
 			slowest.From, slowest.To, slowest.RoundTrip),

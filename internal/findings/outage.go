@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // Outage is what an operator intends to stop. At most one field is set.
@@ -93,7 +94,7 @@ func splitVoters(s *api.Status, selected func(api.Member) bool) (fit []api.Membe
 func formQuorum(s *api.Status, voters []api.Member, quorum int) bool {
 	reach := reachability(voters, func(a, b api.Member) bool {
 		return slices.ContainsFunc(s.Findings, func(f api.Finding) bool {
-			return f.Kind == Partition && slices.Contains(f.Where, a.Name) && slices.Contains(f.Where, b.Name)
+			return f.Kind == diag.Partition && slices.Contains(f.Where, a.Name) && slices.Contains(f.Where, b.Name)
 		})
 	})
 	return hasQuorum(reach, 1<<len(voters)-1, quorum)

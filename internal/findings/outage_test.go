@@ -6,14 +6,17 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/health"
 )
 
 // A voter that would fail to start still serves, and can be replaced or counted on.
 func TestCannotRestartForbidsOnlyItsOwnRestart(t *testing.T) {
 	f := threeVoters()
-	f.report(1, func(r *Report) {
-		r.Conditions = []Condition{{Kind: RestartBlocked, Severity: api.Problem, What: Replica + " will fail"}}
+	f.report(1, func(r *diag.Report) {
+		r.Conditions = []diag.Condition{
+			{Kind: diag.RestartBlocked, Severity: api.Problem, What: diag.Replica + " will fail"},
+		}
 	})
 	s := Diagnose(f)
 	for outage, safe := range map[Outage]bool{{Restart: "r2"}: false, {Restart: "r3"}: true, {LostVoters: 1}: true} {
@@ -45,7 +48,7 @@ func TestOutagesAgreeOnPartitions(t *testing.T) {
 			linksLeft := 0
 			for i, link := range links {
 				if cuts&(1<<i) != 0 {
-					f.rejectBoth(Partition, link[0], link[1])
+					f.rejectBoth(diag.Partition, link[0], link[1])
 				} else if !slices.Contains(link, 3) {
 					linksLeft++
 				}

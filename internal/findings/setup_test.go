@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestSoleVoter(t *testing.T) {
-	expect := func(f *Facts, member, n int) { f.report(member, func(r *Report) { r.BootstrapExpect = n }) }
+	expect := func(f *Facts, member, n int) { f.report(member, func(r *diag.Report) { r.BootstrapExpect = n }) }
 	for name, c := range map[string]struct {
 		change func(*Facts)
 		want   []string
@@ -38,7 +39,7 @@ func TestSoleVoter(t *testing.T) {
 			f.join("r2", string(api.RoleNone)).Health = api.HealthOtherCluster
 		}, []string{"warning number_of_voters", "note no_cluster"}},
 		"the brain is split": {func(f *Facts) {
-			f.report(0, func(r *Report) { r.Strays = []Stray{{ID: "2", Name: "r2"}} })
+			f.report(0, func(r *diag.Report) { r.Strays = []diag.Stray{{ID: "2", Name: "r2"}} })
 		}, []string{"split_brain"}},
 	} {
 		t.Run(name, func(t *testing.T) {

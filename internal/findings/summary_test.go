@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestQuote(t *testing.T) {
@@ -20,7 +21,7 @@ func TestQuote(t *testing.T) {
 		"a\nb":       "'a?b'",
 		"[::1]:4161": "[::1]:4161",
 	} {
-		if got := Quote(text); got != want {
+		if got := diag.Quote(text); got != want {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -38,14 +39,14 @@ func Headline(what string) (headline, details string) {
 func nameReplicas(what string, names []string) string {
 	list := joinNames(names)
 	headline, details := Headline(what)
-	named, _ := Headline(strings.ReplaceAll(what, Replica, list))
-	if len(named) <= MaxHeadline || !strings.Contains(headline, Replica) {
-		return strings.ReplaceAll(what, Replica, list)
+	named, _ := Headline(strings.ReplaceAll(what, diag.Replica, list))
+	if len(named) <= MaxHeadline || !strings.Contains(headline, diag.Replica) {
+		return strings.ReplaceAll(what, diag.Replica, list)
 	}
 	subject := plural(len(names), "a replica", Count(len(names), "replica"))
-	what = strings.ReplaceAll(headline, Replica, subject) + ": " + list
+	what = strings.ReplaceAll(headline, diag.Replica, subject) + ": " + list
 	if details != "" {
-		what += "; " + strings.ReplaceAll(details, Replica, list)
+		what += "; " + strings.ReplaceAll(details, diag.Replica, list)
 	}
 	return what
 }
@@ -118,48 +119,27 @@ func capitalize(text string) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
-// Quote returns text as a single shell word. Quoting is needed because names arrive over the
-// network, and operators paste commands that contain those names into a shell. A word that looks
-// like a flag is preceded by "--".
-func Quote(text string) string {
-	text = strings.Map(func(r rune) rune {
-		// Escape backticks too, because they delimit the command in a finding's Do field.
-		if r == '`' || !unicode.IsPrint(r) {
-			return '?'
-		}
-		return r
-	}, text)
-	switch {
-	case text == "" || strings.ContainsFunc(text, needsQuotes):
-		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-	case strings.HasPrefix(text, "-"):
-		return "-- " + text
-	}
-	return text
-}
-
-func needsQuotes(r rune) bool {
-	safe := unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("_.:,@%+/[]-", r)
-	return r >= utf8.RuneSelf || !safe
-}
-
 // quoteArgs quotes several arguments for a shell, with one "--" before them if any looks like a flag.
 func quoteArgs(args ...string) string {
 	words := make([]string, len(args))
 	prefix := ""
 	for i, arg := range args {
 		var flagLike bool
-		if words[i], flagLike = strings.CutPrefix(Quote(arg), "-- "); flagLike || strings.HasPrefix(arg, "-") {
+		if words[i], flagLike = strings.CutPrefix(diag.Quote(arg), "-- "); flagLike || strings.HasPrefix(arg, "-") {
 			prefix = "-- "
 		}
 	}
 	return prefix + strings.Join(words, " ")
 }
 
-// truncate shortens text to about the given number of bytes, without splitting a character.
-func truncate(text string, limit int) string {
-	if len(text) <= limit {
-		return text
+// maxListedText is the length in bytes to which Abridge truncates each item.
+const maxListedText = 160
+
+// Abridge returns as much of a list as a finding can name, so that a Report stays small.
+func Abridge(list []string) []string {
+	var abridged []string
+	for _, item := range list[:min(len(list), maxNames)] {
+		abridged = append(abridged, diag.Truncate(item, maxListedText))
 	}
-	return strings.ToValidUTF8(text[:limit], "") + "…"
+	return abridged
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // rename gives every replica a name of the given form, in which %s stands for its number.
@@ -33,19 +34,20 @@ func (f *Facts) rename(form string) {
 func TestHeadlinesFitOnOneLine(t *testing.T) {
 	// The packages that raise these kinds own their text; TestLongNamesMoveToTheDetails covers the names.
 	seen := []string{
-		DiskFailed, CorruptEntry, ReplicationStalled, CopyFailed, RestartBlocked, MemoryLimit, RegistrationLimit,
-		StaleMount,
+		diag.DiskFailed, diag.CorruptEntry, diag.ReplicationStalled, diag.CopyFailed, diag.RestartBlocked,
+		diag.MemoryLimit, diag.RegistrationLimit,
+		diag.StaleMount,
 	}
 	faults := []func(*Facts){
 		func(f *Facts) {
-			f.report(0, func(r *Report) {
-				r.Strays = []Stray{{ID: "9", Name: "lookup-9.messaging.eu-west-1.prod.example.com"}}
-				r.RestartLoops = map[string]RestartLoop{"3": {Starts: 50, WithinMS: 60_000}}
-				r.Conditions = []Condition{repeatedErrors(&errorSeries{text: "failed to take snapshot"})}
+			f.report(0, func(r *diag.Report) {
+				r.Strays = []diag.Stray{{ID: "9", Name: "lookup-9.messaging.eu-west-1.prod.example.com"}}
+				r.RestartLoops = map[string]diag.RestartLoop{"3": {Starts: 50, WithinMS: 60_000}}
+				r.Conditions = []diag.Condition{repeatedErrors(&errorSeries{text: "failed to take snapshot"})}
 			})
 			f.Status.Members[0].ClientTLS.Failed = []api.FailedHandshakes{{Address: "2001:db8::7", Count: 9}}
-			f.report(0, func(r *Report) {
-				r.Unauthorized = []UnauthorizedClient{{Address: "2001:db8::7", Count: 9}}
+			f.report(0, func(r *diag.Report) {
+				r.Unauthorized = []diag.UnauthorizedClient{{Address: "2001:db8::7", Count: 9}}
 				r.DeniedNsqds = []string{"n1:4150 (connected from 2001:db8::7)"}
 				r.ExpiringNetworks, r.ExpiringCredentials = []string{"nsqds at noon"}, []string{"ci at noon"}
 				r.UncoveredAddress = "lookup-1.messaging.eu-west-1.prod.example.com"
@@ -57,7 +59,7 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 				f.Registry.Partial = append(f.Registry.Partial, PartialChannel{})
 			}
 		},
-		func(f *Facts) { f.report(0, func(r *Report) { r.WithoutQuorum = api.WithoutQuorumOverlay }) },
+		func(f *Facts) { f.report(0, func(r *diag.Report) { r.WithoutQuorum = api.WithoutQuorumOverlay }) },
 	}
 	for _, c := range causes {
 		faults = append(faults, c.change)
@@ -73,13 +75,13 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 				if headline, _ := Headline(found.What); len(headline) > MaxHeadline {
 					t.Errorf("%s: headline has %d columns: %s", found.Kind, len(headline), headline)
 				}
-				if strings.Contains(found.What+found.Why+found.Do, Replica) {
+				if strings.Contains(found.What+found.Why+found.Do, diag.Replica) {
 					t.Errorf("%s: placeholder was not replaced: %+v", found.Kind, found)
 				}
 			}
 		}
 	}
-	for _, kind := range Kinds() {
+	for _, kind := range diag.Kinds() {
 		if !slices.Contains(seen, kind) {
 			t.Errorf("no case produces the kind %s", kind)
 		}
@@ -93,11 +95,11 @@ func TestLongNamesMoveToTheDetails(t *testing.T) {
 		names []string
 		want  string
 	}{
-		{Replica + " are down", []string{"r2", "r3"}, "r2 and r3 are down"},
-		{Replica + " are down", []string{long, "r3"}, "2 replicas are down: " + long + " and r3"},
-		{Replica + " is not ready: it is stopping", []string{long},
+		{diag.Replica + " are down", []string{"r2", "r3"}, "r2 and r3 are down"},
+		{diag.Replica + " are down", []string{long, "r3"}, "2 replicas are down: " + long + " and r3"},
+		{diag.Replica + " is not ready: it is stopping", []string{long},
 			"a replica is not ready: " + long + "; it is stopping"},
-		{"packets are lost: to " + Replica, []string{long}, "packets are lost: to " + long},
+		{"packets are lost: to " + diag.Replica, []string{long}, "packets are lost: to " + long},
 	} {
 		if got := nameReplicas(c.what, c.names); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // BareTopic is a topic that nsqds have, and that a deletion has left without channels.
@@ -54,7 +55,7 @@ func (c *checker) checkIdleTopics() {
 		return
 	}
 	c.add(api.Finding{
-		Kind:   TopicIdle,
+		Kind:   diag.TopicIdle,
 		Topics: idle,
 		What: fmt.Sprintf("%s %s channels, but no nsqd: %s",
 			Count(len(idle), "topic"), plural(len(idle), "has", "have"), joinTopics(idle)),
@@ -89,7 +90,7 @@ func (c *checker) checkDeletedTopics() {
 		}
 		c.add(api.Finding{
 			Severity: api.Warning,
-			Kind:     TopicDeleted,
+			Kind:     diag.TopicDeleted,
 			Topics:   []string{topic},
 			What: fmt.Sprintf("a topic was deleted from the registry but still exists on nsqds: %s on %s",
 				topic, joinNames(at)),
@@ -97,7 +98,7 @@ func (c *checker) checkDeletedTopics() {
 			Do: "to undo the deletion, which puts the topic's nsqds and channels back into lookups: " +
 				"`" + Undelete(topic, "") + "`; " +
 				"only if you meant to delete the topic and its messages, delete it on each nsqd too: " +
-				"`curl -X POST " + Quote(deleteURL) + "`",
+				"`curl -X POST " + diag.Quote(deleteURL) + "`",
 		})
 	}
 	for _, b := range c.Registry.Bare {
@@ -116,7 +117,7 @@ func bareFinding(b BareTopic) api.Finding {
 	}
 	return api.Finding{
 		Severity: severity,
-		Kind:     TopicDeleted,
+		Kind:     diag.TopicDeleted,
 		Topics:   []string{b.Topic},
 		What:     "a topic exists on nsqds, but has lost all its channels to a deletion: " + b.Topic,
 		Why:      why + ", and the first channel to be created takes them all",

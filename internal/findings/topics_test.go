@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestFindingsStaySmall(t *testing.T) {
@@ -47,7 +49,7 @@ func TestUnheldChannels(t *testing.T) {
 func TestDeletedTopicAdvisesRestoringFirst(t *testing.T) {
 	f := threeVoters()
 	for _, nsqd := range []string{"n1:4151", "n2:4151", "n3:4151"} {
-		f.report(0, func(r *Report) { r.Deleted = append(r.Deleted, Deleted{Topic: "orders", Nsqd: nsqd}) })
+		f.report(0, func(r *diag.Report) { r.Deleted = append(r.Deleted, diag.Deleted{Topic: "orders", Nsqd: nsqd}) })
 	}
 	do := wantFindings(t, f, "warning deleted_topic|`lookupctl topic undelete orders`").Findings[0].Do
 	if !strings.HasPrefix(do, "to undo the deletion") || strings.Count(do, "/topic/delete") != 1 {

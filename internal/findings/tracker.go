@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -36,7 +37,7 @@ func trackingKey(f api.Finding) string {
 	if f.Severity == api.Note { // A note must not displace a warning of the same kind.
 		parts = append(parts, string(api.Note))
 	}
-	if f.Kind == TopicDeleted { // Each deleted topic has its own finding.
+	if f.Kind == diag.TopicDeleted { // Each deleted topic has its own finding.
 		parts = append(parts, f.Topics...)
 	}
 	return strings.Join(parts, "\n")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // A finding is logged once a minute while it lasts and once when it is resolved, even if it briefly
@@ -18,10 +19,10 @@ func TestTracker(t *testing.T) {
 		now := start.Add(time.Duration(second) * time.Second)
 		found := []api.Finding{{Kind: "other", Where: []string{"r2"}}}
 		if second >= 10 && second < 100 && second%7 != 0 {
-			found = append(found, api.Finding{Kind: SlowDisk, Where: []string{"r1"}})
+			found = append(found, api.Finding{Kind: diag.SlowDisk, Where: []string{"r1"}})
 		}
 		d.Date(now, found)
-		if last := found[len(found)-1]; last.Kind == SlowDisk && !last.Since.Equal(start.Add(10*time.Second)) ||
+		if last := found[len(found)-1]; last.Kind == diag.SlowDisk && !last.Since.Equal(start.Add(10*time.Second)) ||
 			!found[0].Since.Equal(start) {
 			t.Errorf("second %d: %+v", second, found)
 		}
@@ -49,12 +50,13 @@ func TestTrackerSince(t *testing.T) {
 		finding api.Finding
 		want    time.Duration // after start
 	}{
-		{api.Finding{Kind: Down, Since: start.Add(-time.Minute)}, -time.Minute},
-		{api.Finding{Kind: Down, Since: start.Add(time.Second - time.Minute)}, -time.Minute}, // rounded differently
-		{api.Finding{Kind: Down, Since: start}, 0},
-		{api.Finding{Kind: TopicDeleted, Topics: []string{"a"}}, 3 * time.Second},
-		{api.Finding{Kind: TopicDeleted, Topics: []string{"b"}}, 4 * time.Second},
-		{api.Finding{Kind: TopicDeleted, Topics: []string{"a"}}, 3 * time.Second},
+		{api.Finding{Kind: diag.Down, Since: start.Add(-time.Minute)}, -time.Minute},
+		// This one is rounded differently.
+		{api.Finding{Kind: diag.Down, Since: start.Add(time.Second - time.Minute)}, -time.Minute},
+		{api.Finding{Kind: diag.Down, Since: start}, 0},
+		{api.Finding{Kind: diag.TopicDeleted, Topics: []string{"a"}}, 3 * time.Second},
+		{api.Finding{Kind: diag.TopicDeleted, Topics: []string{"b"}}, 4 * time.Second},
+		{api.Finding{Kind: diag.TopicDeleted, Topics: []string{"a"}}, 3 * time.Second},
 	} {
 		found := []api.Finding{step.finding}
 		if d.Date(start.Add(time.Duration(second)*time.Second), found); !found[0].Since.Equal(start.Add(step.want)) {
@@ -65,7 +67,10 @@ func TestTrackerSince(t *testing.T) {
 
 func TestTrackerKeepsNotesApartAndDoesNotLogThem(t *testing.T) {
 	var d Tracker
-	d.Date(now, []api.Finding{{Kind: ChannelUnheld, Severity: api.Warning}, {Kind: ChannelUnheld, Severity: api.Note}})
+	d.Date(now, []api.Finding{
+		{Kind: diag.ChannelUnheld, Severity: api.Warning},
+		{Kind: diag.ChannelUnheld, Severity: api.Note},
+	})
 	due, _ := d.Due(now, func(api.Finding) bool { return true })
 	if len(d.Current()) != 2 || len(due) != 1 || due[0].Severity != api.Warning {
 		t.Errorf("current %+v, due %+v", d.Current(), due)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -49,7 +49,7 @@ func (c *fakeCluster) Create(_ context.Context, topic, channel string) error {
 // copyTest is a copy from an nsqlookupd with 400 topics, which takes a second for each request.
 type copyTest struct {
 	cluster    fakeCluster
-	conditions findings.Conditions
+	conditions diag.Conditions
 	optional   bool
 	down       atomic.Bool
 	replace    func()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -34,7 +34,7 @@ func TestReplicaWithoutClusterPortsServesAlone(t *testing.T) {
 		w.listen(r.Machine, clusterPort)
 		w.start(r)
 		if found := w.status(r).Findings; !slices.ContainsFunc(found, func(f api.Finding) bool {
-			return f.Kind == findings.ClosedPorts
+			return f.Kind == diag.ClosedPorts
 		}) {
 			w.Errorf("findings %v", found)
 		}

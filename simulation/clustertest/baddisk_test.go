@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
@@ -28,14 +28,14 @@ type diskFault struct {
 	reason, kind string
 }
 
-var fullDisk = diskFault{"full", syscall.ENOSPC, "its disk is full", findings.DiskFull}
+var fullDisk = diskFault{"full", syscall.ENOSPC, "its disk is full", diag.DiskFull}
 
 var diskFaults = []diskFault{
-	{"hung", nil, "its disk hangs", findings.SlowDisk},
+	{"hung", nil, "its disk hangs", diag.SlowDisk},
 	fullDisk,
-	{"failing", syscall.EIO, "its disk has failed (input/output error)", findings.DiskFailed},
-	{"corrupt", syscall.EBADMSG, "its disk has failed (" + syscall.EBADMSG.Error() + ")", findings.DiskFailed},
-	{"read-only", syscall.EROFS, "its disk has failed (read-only file system)", findings.DiskFailed},
+	{"failing", syscall.EIO, "its disk has failed (input/output error)", diag.DiskFailed},
+	{"corrupt", syscall.EBADMSG, "its disk has failed (" + syscall.EBADMSG.Error() + ")", diag.DiskFailed},
+	{"read-only", syscall.EROFS, "its disk has failed (read-only file system)", diag.DiskFailed},
 }
 
 func (f diskFault) inject(replicas ...replica) {
@@ -86,7 +86,7 @@ func TestOverlayOutlivesTheLeadersDisk(t *testing.T) {
 		w.awaitDiskFinding(other, sick, f)
 		time.Sleep(time.Minute)
 		if found := w.status(sick).Findings; slices.ContainsFunc(found, func(f api.Finding) bool {
-			return f.Kind == findings.NoLeader
+			return f.Kind == diag.NoLeader
 		}) {
 			w.Errorf("the cluster has a leader, but the findings are %+v", found)
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // needle is the name of the topic whose stored bytes the tests damage.
@@ -135,8 +135,8 @@ func TestLeaderSurvivesAnUnreadablePage(t *testing.T) {
 				})
 			})
 		}
-		awaitFinding(findings.CorruptEntry)
-		awaitFinding(findings.RestartBlocked, "(unreadable log page)", "restart "+leader.Name()+" first")
+		awaitFinding(diag.CorruptEntry)
+		awaitFinding(diag.RestartBlocked, "(unreadable log page)", "restart "+leader.Name()+" first")
 		if s := w.status(joiner); s.Leader != leader.Name() {
 			w.Errorf("the leader is %q; findings %+v", s.Leader, s.Findings)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config/systemd"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -205,8 +205,8 @@ func TestOverdueBackup(t *testing.T) {
 // The cluster works through both faults while it is idle, so only a finding warns of them.
 func TestLatentNetworkFaultsAreReported(t *testing.T) {
 	for kind, inject := range map[string]func(w *world, faulty replica, others cluster){
-		findings.DNSFailure: func(_ *world, faulty replica, _ cluster) { faulty.Machine.SetDNS(simnet.DNSSilent) },
-		findings.ReplicationStalled: func(w *world, faulty replica, others cluster) {
+		diag.DNSFailure: func(_ *world, faulty replica, _ cluster) { faulty.Machine.SetDNS(simnet.DNSSilent) },
+		diag.ReplicationStalled: func(w *world, faulty replica, others cluster) {
 			for _, r := range others {
 				w.Net.SetOneWay(r.Machine, faulty.Machine, simnet.Link{MTU: 1400})
 			}

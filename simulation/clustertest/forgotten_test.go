@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/ctl"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
@@ -87,7 +88,7 @@ func TestAllNsqdsAreLeftDrained(t *testing.T) {
 			w.Errorf("the first drain warns: %v; the last one warns: %v", early, last)
 		}
 		w.checkNoWarning(stillSilent, r)
-		w.awaitWarning(reportedBy-stillSilent, r, findings.AllNsqdsDrained, "")
+		w.awaitWarning(reportedBy-stillSilent, r, diag.AllNsqdsDrained, "")
 		first.Stop()
 		second.Stop()
 		w.awaitNoWarning(r)
@@ -95,7 +96,7 @@ func TestAllNsqdsAreLeftDrained(t *testing.T) {
 		// The drain is old, but the operator still gets a minute to end it.
 		w.StartNsqd(first.Machine, r.TCPAddress())
 		w.checkNoWarning(stillSilent, r)
-		w.awaitWarning(reportedBy-stillSilent, r, findings.AllNsqdsDrained, "")
+		w.awaitWarning(reportedBy-stillSilent, r, diag.AllNsqdsDrained, "")
 		w.drain(r, "n1", "--undo")
 		w.awaitNoWarning(r)
 	})
@@ -126,7 +127,7 @@ func TestNsqdsAreNotEnrolledAfterGrowing(t *testing.T) {
 		c := cluster{old, w.startJoining("r2", overlayFlag), w.startJoining("r3", overlayFlag)}
 		w.Await("the cluster grows", c.Healthy)
 		w.checkNoWarning(stillSilent-10*time.Second, c...)
-		w.awaitWarning(reportedBy, old, findings.NotEnrolled, "r3")
+		w.awaitWarning(reportedBy, old, diag.NotEnrolled, "r3")
 		n.SetLookupds(c.TCPAddresses()...)
 		w.awaitNoWarning(old)
 	})
@@ -139,7 +140,7 @@ func TestRecoveryEndsWithOneVoter(t *testing.T) {
 		w.Must(err)
 		w.start(survivor)
 		w.checkNoWarning(stillSilent, survivor)
-		w.awaitWarning(reportedBy-stillSilent, survivor, findings.Voters, "")
+		w.awaitWarning(reportedBy-stillSilent, survivor, diag.Voters, "")
 
 		survivor.Flags = nil
 		w.restart(survivor, "-bootstrap-expect=1")

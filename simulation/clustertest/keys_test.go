@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
 
@@ -296,7 +296,7 @@ func TestMissedChangeOfTheGossipKeyFile(t *testing.T) {
 				time.Sleep(time.Minute)
 				for _, r := range c {
 					found := w.status(r).Findings
-					if len(found) != 1 || found[0].Kind != findings.KeyMismatch ||
+					if len(found) != 1 || found[0].Kind != diag.KeyMismatch ||
 						!slices.Equal(found[0].Where, []string{"r3"}) ||
 						!containsAll(found[0].What+found[0].Do, oldFingerprint, nextFingerprint, "-gossip-key-file") {
 						w.Errorf("%s reports %+v", r, found)

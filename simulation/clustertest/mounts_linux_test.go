@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // Like a mount of a single file, a path in /proc keeps leading to the same inode.
@@ -32,7 +32,7 @@ func TestStaleMountIsCuredByARestart(t *testing.T) {
 		w.checkNoWarning(6*time.Second, c...)
 
 		install()
-		w.awaitWarning(10*time.Second, c[1], findings.StaleMount, "r1")
+		w.awaitWarning(10*time.Second, c[1], diag.StaleMount, "r1")
 		for _, write := range []string{"/topic/delete?topic=jobs", "/cluster/leave"} {
 			w.checkError(c[0].Post(write), "FORBIDDEN", "allows only reads")
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/daemon"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 var (
@@ -169,7 +169,7 @@ func TestRefusalOfTheNextStartIsAnnounced(t *testing.T) {
 		r := w.Install(m, fmt.Sprint("-http-address=", m.Addr(), ":4161"))
 		w.start(r)
 		w.awaitVoter(w.startJoining("r2"), r)
-		w.awaitReport(r, findings.RestartBlocked, "belongs to a cluster", "-cluster-tls=off")
+		w.awaitReport(r, diag.RestartBlocked, "belongs to a cluster", "-cluster-tls=off")
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // nsqd and raftlookupd both use /data in their images, so one directory may hold the files of both.
@@ -26,7 +26,7 @@ func TestResetCommandMovesOnlyTheReplicasFiles(t *testing.T) {
 		}
 		// The replica has no keys.json here, and the command must not depend on it.
 		w.Must(os.RemoveAll(filepath.Join(r.DataPath(), keysFile)))
-		command := strings.Trim(findings.ResetCommand(r.DataPath()), "`")
+		command := strings.Trim(diag.ResetCommand(r.DataPath()), "`")
 		const stubs = `systemctl() { :; }; sudo() { eval "$3"; }; `
 		if out, err := exec.Command("sh", "-c", stubs+command).CombinedOutput(); err != nil {
 			w.Fatalf("%s: %v: %s", command, err, out)

@@ -11,7 +11,7 @@ import (
 
 	replication "github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestRestart(t *testing.T) {
@@ -123,7 +123,7 @@ func TestReplicaThatWouldNotStartIsNotSafeToStop(t *testing.T) {
 		w.write(filepath.Join(c[0].DataPath(), "replica.json"), "damaged")
 		for _, r := range c {
 			w.awaitStatus(r, "the damage is reported", func(s api.Status) bool {
-				return len(s.Findings) > 0 && s.Findings[0].Kind == findings.RestartBlocked
+				return len(s.Findings) > 0 && s.Findings[0].Kind == diag.RestartBlocked
 			})
 			_, err := r.Lookupctl("can-restart", c[0].Name())
 			w.checkError(err, "not safe to stop", "will fail to start")

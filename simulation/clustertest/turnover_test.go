@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // grow adds voters to a cluster that r1 belongs to.
@@ -27,7 +27,7 @@ func (w *world) awaitMissing(c cluster, voters int, names ...string) {
 		w.awaitStatus(r, fmt.Sprintf("%d voters, and %v missing", voters, names), func(s api.Status) bool {
 			var missing []string
 			for _, f := range s.Findings {
-				if f.Kind == findings.Missing {
+				if f.Kind == diag.Missing {
 					missing = append(missing, f.Where...)
 				}
 			}

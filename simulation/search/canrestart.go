@@ -7,7 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/doctor"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // canRestartInterval is how often one node's status is put to can-restart.
@@ -48,8 +48,8 @@ func contradictedFindings(status api.Status, stopped api.Member) (contradicted [
 		}
 	}
 	for _, f := range status.Findings {
-		if f.Kind == findings.NoLeader ||
-			(f.Kind == findings.RestartBlocked && slices.Contains(f.Where, stopped.Name)) {
+		if f.Kind == diag.NoLeader ||
+			(f.Kind == diag.RestartBlocked && slices.Contains(f.Where, stopped.Name)) {
 			contradicted = append(contradicted, f.What)
 		}
 		if rulesOutVoter(f) {
@@ -66,12 +66,12 @@ func contradictedFindings(status api.Status, stopped api.Member) (contradicted [
 // rulesOutVoter reports whether a finding tells the operator not to rely on the replicas that it names.
 func rulesOutVoter(f api.Finding) bool {
 	switch f.Kind {
-	case findings.Down, findings.NotReady, findings.Behind, findings.Stuck, findings.Overlay, findings.Restarting,
-		findings.DiskFull, findings.DiskFailed, findings.KeyMismatch, findings.SplitBrain:
+	case diag.Down, diag.NotReady, diag.Behind, diag.Stuck, diag.Overlay, diag.Restarting,
+		diag.DiskFull, diag.DiskFailed, diag.KeyMismatch, diag.SplitBrain:
 		return true
-	case findings.SlowDisk, findings.ReplicationStalled, findings.ClockSkew:
+	case diag.SlowDisk, diag.ReplicationStalled, diag.ClockSkew:
 		return f.Severity == api.Problem
-	case findings.Certificate:
+	case diag.Certificate:
 		return f.Severity == api.Problem && f.Cause != api.CauseClientExpiry
 	}
 	return false

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/history"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
@@ -171,7 +171,7 @@ func (t *task) crashLoop() {
 	for _, witness := range t.members() {
 		status, err := witness.status()
 		reported := slices.ContainsFunc(status.Findings, func(f api.Finding) bool {
-			return f.Kind == findings.Restarting
+			return f.Kind == diag.Restarting
 		})
 		// A crash may cause the replica to be removed as a voter. It is then no longer a member,
 		// and no report about it is expected.

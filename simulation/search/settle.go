@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -233,10 +234,10 @@ func (g *group) actionFor(at *node, f api.Finding) func() {
 		}
 	}
 	// A merge ends with the reset of every replica outside the cluster that the operator keeps.
-	offersReset := offers("&& mv ") || offers("move the files out of its data path") || offers(findings.MergeAdvice)
+	offersReset := offers("&& mv ") || offers("move the files out of its data path") || offers(diag.MergeAdvice)
 	for _, n := range g.nodes {
 		// A split brain names the other side, but the operator decides which side to keep.
-		aboutItself := len(f.Where) == 0 || f.Kind == findings.SplitBrain
+		aboutItself := len(f.Where) == 0 || f.Kind == diag.SplitBrain
 		concerned := slices.Contains(f.Where, n.Name()) || (aboutItself && n == at)
 		switch {
 		case !concerned:
@@ -334,29 +335,29 @@ func (g *group) green() error {
 // isTrue reports whether a finding is still legitimate after the group has converged.
 func (g *group) isTrue(f api.Finding) bool {
 	switch f.Kind {
-	case findings.Voters:
+	case diag.Voters:
 		voters := g.voters()
 		return len(voters)%2 == 0 || (len(voters) == 1 && voters[0].bootstrapExpect > 1)
-	case findings.Missing:
+	case diag.Missing:
 		// The named machine was retired, and the operator has not confirmed its removal.
 		return !slices.ContainsFunc(g.nodes, func(n *node) bool { return slices.Contains(f.Where, n.Name()) })
-	case findings.NsqdGone:
+	case diag.NsqdGone:
 		return slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process == nil })
-	case findings.NotEnrolled:
+	case diag.NotEnrolled:
 		return !slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode == AllAddresses })
-	case findings.OverlayUnsafe:
+	case diag.OverlayUnsafe:
 		return slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode != AllAddresses })
-	case findings.ChannelUnheld:
+	case diag.ChannelUnheld:
 		// The nsqds delete channels that the registry keeps.
 		return len(g.nsqds) > 0
-	case findings.TopicDeleted:
+	case diag.TopicDeleted:
 		// A deletion has removed the last channel of a topic that an nsqd still has.
 		return slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool {
 			return d.has(entry{Topic: f.Topics[0]}) && !slices.ContainsFunc(channelNames, func(channel string) bool {
 				return d.has(entry{Topic: f.Topics[0], Channel: channel})
 			})
 		})
-	case findings.RestartBlocked:
+	case diag.RestartBlocked:
 		return slices.ContainsFunc(g.nodes, func(n *node) bool {
 			return n.damaged && slices.Contains(f.Where, n.Name())
 		})

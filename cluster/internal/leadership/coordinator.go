@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/servers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
@@ -47,7 +47,7 @@ type Config struct {
 	Client    *rpc.Client
 
 	// Conditions receives the faults that only a leader can observe. It may be nil.
-	Conditions *findings.Conditions
+	Conditions *diag.Conditions
 	Log        *slog.Logger
 }
 

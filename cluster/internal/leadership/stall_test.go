@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/raftleader"
 )
 
@@ -59,7 +59,7 @@ func TestStallIsReported(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			l := leads(t, "y", "z")
 			l.Coordinator.Raft = raftleader.Follower(t, "me", "me", "y", "z") // It never commits its first entry.
-			l.Conditions = new(findings.Conditions)
+			l.Conditions = new(diag.Conditions)
 			l.reports("y", report{DiskFault: full})
 			leadertest.During(t, l.watchCommits, func() {
 				time.Sleep(stallReported - stallCheck)

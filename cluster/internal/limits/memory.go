@@ -5,7 +5,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -60,9 +60,9 @@ func (m Memory) fits(registry *fsm.Head, pending int64) bool {
 }
 
 // report sets or clears the finding. waiting is true if a rejected nsqd has not registered again yet.
-func (m Memory) report(conditions *findings.Conditions, registry *fsm.Head, full, waiting bool) {
-	c := findings.Condition{
-		Kind:     findings.MemoryLimit,
+func (m Memory) report(conditions *diag.Conditions, registry *fsm.Head, full, waiting bool) {
+	c := diag.Condition{
+		Kind:     diag.MemoryLimit,
 		Severity: api.Problem,
 		Do: "find the client that creates the topics, and stop it: `lookupctl nodes`; " +
 			"then list the topics to keep in a file, and delete the rest: `lookupctl apply -f FILE --prune`; " +
@@ -70,21 +70,21 @@ func (m Memory) report(conditions *findings.Conditions, registry *fsm.Head, full
 	}
 	switch {
 	case full:
-		c.What = findings.Replica + " rejects new topics and channels: it has reached its memory limit"
+		c.What = diag.Replica + " rejects new topics and channels: it has reached its memory limit"
 		c.Why = fmt.Sprintf("the registry is as large as the limit of %d MiB allows; existing topics and deletions "+
 			"still work; rejected nsqds are made to register again once there is room", m.limit>>20)
 	case waiting:
-		c.What = findings.Replica + " has rejected topics or channels that their nsqds have not registered again"
+		c.What = diag.Replica + " has rejected topics or channels that their nsqds have not registered again"
 		c.Why = fmt.Sprintf("the registry had reached the size that the memory limit of %d MiB allows; "+
 			"consumers may not find these nsqds until they have reconnected", m.limit>>20)
 		c.Do = "wait a minute; if this finding stays, there is still too little room: " + c.Do
 	case m.limit > 0 && registry.Footprint() >= m.budget/100*warnPercent:
 		c.Severity = api.Warning
-		c.What = findings.Replica + " is close to its memory limit"
+		c.What = diag.Replica + " is close to its memory limit"
 		c.Why = fmt.Sprintf("the registry has reached %d%% of the size that the limit of %d MiB allows; "+
-			"at 100%%, %s rejects new topics and channels", warnPercent, m.limit>>20, findings.Replica)
+			"at 100%%, %s rejects new topics and channels", warnPercent, m.limit>>20, diag.Replica)
 	default:
-		conditions.Clear(findings.MemoryLimit, "")
+		conditions.Clear(diag.MemoryLimit, "")
 		return
 	}
 	conditions.Set(c)

@@ -7,7 +7,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/metrics"
 )
 
@@ -72,7 +72,7 @@ func RegisterNode(to prometheus.Registerer, n Node) {
 // replica's name.
 func showFindings(ownName string, found []api.Finding, show metrics.Show) {
 	values := make(map[[2]string]float64) // The key is the kind and the replica's name.
-	for _, kind := range findings.Kinds() {
+	for _, kind := range diag.Kinds() {
 		values[[2]string{kind, ownName}] = 0
 	}
 	for _, f := range found {

@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -100,7 +100,7 @@ func (m *Membership) Copied() string {
 	return "copies of the data path of " + m.Data.Name + " are running at " + strings.Join(addresses, ", ")
 }
 
-// copyCure tells the operator how to turn copies into separate replicas. findings.MergeAdvice does not
+// copyCure tells the operator how to turn copies into separate replicas. diag.MergeAdvice does not
 // apply, because its steps tell clusters apart by their IDs, which copies share.
 func (m *Membership) copyCure() string {
 	// Every copy has the original's name, so the original could not rejoin a copy once it is emptied.
@@ -112,16 +112,16 @@ func (m *Membership) copyCure() string {
 	}
 	// An emptied replica that meets a remaining copy may keep calling that copy's address, and never join.
 	return cure + "stop every other copy, and then run this on each to move its data aside: " +
-		findings.ResetCommand(m.dataPath()) + "; also delete only those files from the image"
+		diag.ResetCommand(m.dataPath()) + "; also delete only those files from the image"
 }
 
-func (m *Membership) copyCondition() (condition findings.Condition, ok bool) {
+func (m *Membership) copyCondition() (condition diag.Condition, ok bool) {
 	copied := m.Copied()
 	if copied == "" {
 		return condition, false
 	}
-	return findings.Condition{
-		Kind:     findings.NoCluster,
+	return diag.Condition{
+		Kind:     diag.NoCluster,
 		Severity: api.Problem,
 		What:     "several machines run the same replica: " + copied,
 		Why: "the usual cause is a machine image in which raftlookupd had already run; the copies cannot form a " +

@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
@@ -73,8 +73,8 @@ func TestAdviceForCopiesFitsInAReport(t *testing.T) {
 	data.Dir = "/var/lib/raftlookupd" // The packages' data path. Nothing is written from here on.
 	advice := (&Membership{Config: Config{Data: data}}).copyCure()
 
-	var reported findings.Conditions
-	reported.Set(findings.Condition{Kind: findings.NoCluster, Do: advice})
+	var reported diag.Conditions
+	reported.Set(diag.Condition{Kind: diag.NoCluster, Do: advice})
 	if got := reported.Active()[0].Do; got != advice {
 		t.Errorf("a report cuts the advice of %d bytes to %q", len(advice), got)
 	}

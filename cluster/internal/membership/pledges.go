@@ -7,7 +7,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // If more replicas are waiting than -bootstrap-expect requires, two of them may each see enough
@@ -53,7 +53,7 @@ func (m *Membership) pledge(id string) error {
 		return nil
 	case len(pledged) >= maxPledges:
 		return fmt.Errorf("%d other replicas have tried to form a cluster with it: stop it and %s",
-			len(pledged), findings.MoveDataFiles)
+			len(pledged), diag.MoveDataFiles)
 	}
 	return m.Data.Update(func(me *storage.Identity) { me.Pledged = append(slices.Clone(me.Pledged), name) })
 }
@@ -77,7 +77,7 @@ func missingFounder(founder string, awaited []string, members []gossip.Member) s
 		isThere := func(m gossip.Member) bool { return m.Name == name && m.Alive && m.Cluster == "" }
 		if !slices.ContainsFunc(members, isThere) {
 			return fmt.Sprintf("%[1]s may be forming a cluster with %[2]s, and does not respond: start %[1]s; "+
-				"if it is gone for good, stop %[2]s, %[3]s and start it again", name, founder, findings.MoveDataFiles)
+				"if it is gone for good, stop %[2]s, %[3]s and start it again", name, founder, diag.MoveDataFiles)
 		}
 	}
 	return ""

@@ -8,7 +8,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/predecessor"
 )
 
@@ -64,7 +64,7 @@ type ClientPorts struct {
 	TCP, HTTP int // TCP and HTTP are port numbers.
 	// Describe, if set, adds information about the client ports to this replica's report. The
 	// function must not block.
-	Describe func(*findings.Report)
+	Describe func(*diag.Report)
 	// Migration tracks the nsqlookupds that this cluster replaces. It may be nil.
 	Migration *predecessor.Migration
 }

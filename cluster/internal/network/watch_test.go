@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -81,7 +81,7 @@ func TestWhenTheWatcherRestarts(t *testing.T) {
 				Resolve:    func(context.Context, string) []netip.Addr { return nil },
 				Replicates: func() bool { return true },
 				Restart:    func() { restarts = true },
-				Conditions: &findings.Conditions{},
+				Conditions: &diag.Conditions{},
 				Log:        slog.New(slog.DiscardHandler),
 			}}
 			s.Space.Tolerant, s.Gossip.Bind = true, "0.0.0.0:4163"

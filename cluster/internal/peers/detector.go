@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // probeTimeout is how long Probe waits for a response, before scaling by Table.ScaleTimeout. A
@@ -124,12 +124,12 @@ func (d *FailureDetector) unresponsive() (ids []string) {
 }
 
 // FailureReason explains why calls to a replica are failing, unless the replica is known to have
-// stopped. The result is a value for findings.Report.ConnectFailures, or "" if calls succeed.
+// stopped. The result is a value for diag.Report.ConnectFailures, or "" if calls succeed.
 func (d *FailureDetector) FailureReason(id string) string {
 	calls := d.Table.results(id)
 	why := calls.failureReason(time.Now())
-	if why == findings.Silent && d.statsCache.relayedContactSince(id, calls.failingSince) {
-		return findings.Partition
+	if why == diag.Silent && d.statsCache.relayedContactSince(id, calls.failingSince) {
+		return diag.Partition
 	}
 	return why
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestDecideLiveness(t *testing.T) {
@@ -147,20 +147,20 @@ func TestMayBeDead(t *testing.T) {
 }
 
 func TestLateResponseDoesNotHideARejection(t *testing.T) {
-	expired, keys := Failure{Why: findings.Expired}, Failure{Why: findings.KeyMismatch}
-	silent, absent := Failure{Why: findings.Silent}, Failure{Why: findings.Silent, Absent: true}
+	expired, keys := Failure{Why: diag.Expired}, Failure{Why: diag.KeyMismatch}
+	silent, absent := Failure{Why: diag.Silent}, Failure{Why: diag.Silent, Absent: true}
 	for name, c := range map[string]struct {
 		calls []Failure // one per second
 		want  string
 	}{
-		"a timeout after an expiry":  {[]Failure{expired, expired, silent}, findings.Expired},
-		"a timeout after other keys": {[]Failure{keys, keys, silent}, findings.KeyMismatch},
-		"lasting silence":            {[]Failure{keys, keys, silent, silent, silent, silent}, findings.Silent},
-		"one broken handshake":       {[]Failure{{Why: findings.Certificate}, silent}, findings.Silent},
-		"a rejection after silence":  {[]Failure{silent, silent, expired}, findings.Expired},
-		"another rejection":          {[]Failure{expired, expired, keys}, findings.KeyMismatch},
+		"a timeout after an expiry":  {[]Failure{expired, expired, silent}, diag.Expired},
+		"a timeout after other keys": {[]Failure{keys, keys, silent}, diag.KeyMismatch},
+		"lasting silence":            {[]Failure{keys, keys, silent, silent, silent, silent}, diag.Silent},
+		"one broken handshake":       {[]Failure{{Why: diag.Certificate}, silent}, diag.Silent},
+		"a rejection after silence":  {[]Failure{silent, silent, expired}, diag.Expired},
+		"another rejection":          {[]Failure{expired, expired, keys}, diag.KeyMismatch},
 		"the replica stops":          {[]Failure{expired, expired, absent}, ""},
-		"and then its machine":       {[]Failure{expired, expired, absent, silent}, findings.Silent},
+		"and then its machine":       {[]Failure{expired, expired, absent, silent}, diag.Silent},
 	} {
 		var results callResults
 		now := time.Now()

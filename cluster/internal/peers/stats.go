@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/health"
 )
 
@@ -47,7 +47,7 @@ type Stats struct {
 	Key string `json:"key"`
 
 	// Report is sent only to members of the cluster.
-	Report findings.Report `json:"report"`
+	Report diag.Report `json:"report"`
 	// AgeMS is the age of these Stats. It is set only in the values of About, and in Seen.Last.
 	AgeMS int64 `json:"age_ms,omitempty"`
 	// About maps replica IDs to the Stats that this replica has recently received from them. The

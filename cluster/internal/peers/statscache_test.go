@@ -5,11 +5,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func said(clock int64) Stats {
-	return Stats{ID: "c", Report: findings.Report{ClockMS: clock}}
+	return Stats{ID: "c", Report: diag.Report{ClockMS: clock}}
 }
 
 // The Stats of a replica that stops responding stay current for statsMaxAge, whether they arrived
@@ -58,7 +58,7 @@ func TestStatsCacheIgnoresUnrequestedStats(t *testing.T) {
 // still remember the peer's data path.
 func TestStatsCacheKeepsTheDataPath(t *testing.T) {
 	var h statsCache
-	h.store("c", Stats{ID: "c", Report: findings.Report{DataPath: "/data"}}, nil)
+	h.store("c", Stats{ID: "c", Report: diag.Report{DataPath: "/data"}}, nil)
 	if got := h.store("c", Stats{ID: "c"}, nil); got.Report.DataPath != "/data" {
 		t.Errorf("%+v", got)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
 
@@ -15,7 +15,7 @@ func FailureOf(err error) peers.Failure {
 	return peers.Failure{Err: err, Absent: IsAbsent(err), Why: reasonOf(err)}
 }
 
-// reasonOf returns the reason for a failure, as findings.Report.ConnectFailures lists it. reasonOf
+// reasonOf returns the reason for a failure, as diag.Report.ConnectFailures lists it. reasonOf
 // has to match on the error's text, because replicas send each other the reason for a rejection
 // only as text.
 func reasonOf(err error) string {
@@ -24,9 +24,9 @@ func reasonOf(err error) string {
 	case errors.As(err, &secure):
 		return secure.kind
 	case err != nil && strings.Contains(err.Error(), unauthenticatedText):
-		return findings.KeyMismatch
+		return diag.KeyMismatch
 	}
-	return findings.Silent
+	return diag.Silent
 }
 
 // absentError means that a replica is not listening at any of its known addresses.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestErrorClassification(t *testing.T) {
@@ -27,7 +27,7 @@ func TestErrorClassification(t *testing.T) {
 		if absent, rejected := isAbsentAt(c.err), IsRejected(c.err); absent != c.absent || rejected != c.rejected {
 			t.Errorf("%v: absent is %v, rejected is %v", c.err, absent, rejected)
 		}
-		if why := FailureOf(c.err).Why; why != findings.Silent {
+		if why := FailureOf(c.err).Why; why != diag.Silent {
 			t.Errorf("%v: the reason is %s", c.err, why)
 		}
 	}

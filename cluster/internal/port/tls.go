@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -23,19 +23,19 @@ type tlsError struct {
 	reason string
 	// begun is set if the other side responded with TLS at all.
 	begun bool
-	// kind classifies the failure for findings.Report.ConnectFailures.
+	// kind classifies the failure for diag.Report.ConnectFailures.
 	kind string
 }
 
-// failureReason classifies a TLS handshake error for findings.Report.ConnectFailures.
+// failureReason classifies a TLS handshake error for diag.Report.ConnectFailures.
 func failureReason(err error) string {
 	switch theirs, ours := certs.HasExpired(err); {
 	case theirs:
-		return findings.Expired
+		return diag.Expired
 	case ours:
-		return findings.SeenExpired
+		return diag.SeenExpired
 	}
-	return findings.Certificate
+	return diag.Certificate
 }
 
 func (e *tlsError) Error() string { return "TLS: " + e.reason }

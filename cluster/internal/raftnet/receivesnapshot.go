@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -82,14 +82,14 @@ func (t *Transport) receiveSnapshot(request *raft.InstallSnapshotRequest, id str
 // still have room for log entries, so it does not count as full in storage.Space.
 func (t *Transport) reportSpace(size int64, err error) {
 	if err == nil {
-		t.Conditions.Clear(findings.DiskFull, "")
+		t.Conditions.Clear(diag.DiskFull, "")
 	} else if storage.IsDiskFull(err) && t.Disk.Fault() == nil {
-		t.Conditions.SetFor(findings.Condition{
-			Kind: findings.DiskFull,
-			What: "the disk on " + findings.Replica + " has no room for the leader's snapshot",
-			Why:  findings.Replica + " cannot catch up, so its lookups may be stale and it cannot lead",
+		t.Conditions.SetFor(diag.Condition{
+			Kind: diag.DiskFull,
+			What: "the disk on " + diag.Replica + " has no room for the leader's snapshot",
+			Why:  diag.Replica + " cannot catch up, so its lookups may be stale and it cannot lead",
 			Do: fmt.Sprintf("make sure that %d MiB are free in the data path of %s; it then recovers on its own",
-				2*size>>20+1, findings.Replica), // The spool file is copied into Raft's store.
+				2*size>>20+1, diag.Replica), // The spool file is copied into Raft's store.
 			RootCause: true,
 		}, time.Minute)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/output"
@@ -193,12 +193,12 @@ func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, _, send := snapshotReceiver(t)
 		var log output.Text
-		to.Conditions, to.RaftLog = new(findings.Conditions), hclog.New(&hclog.LoggerOptions{Output: &log})
+		to.Conditions, to.RaftLog = new(diag.Conditions), hclog.New(&hclog.LoggerOptions{Output: &log})
 		to.incoming.check = func(io.Reader, uint64) error { return platform.FullErrors()[0] }
 		if send(4, strings.NewReader("data")) == nil {
 			t.Fatal("the snapshot was accepted")
 		}
-		if got := to.Conditions.Active(); len(got) != 1 || got[0].Kind != findings.DiskFull {
+		if got := to.Conditions.Active(); len(got) != 1 || got[0].Kind != diag.DiskFull {
 			t.Errorf("conditions: %+v", got)
 		}
 		if got := log.String(); !strings.Contains(got, "cannot receive a snapshot") ||

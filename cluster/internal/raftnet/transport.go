@@ -20,7 +20,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port/flow"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
@@ -73,7 +73,7 @@ type Config struct {
 	Dir string
 
 	// Conditions is told when a snapshot does not fit in Dir.
-	Conditions *findings.Conditions
+	Conditions *diag.Conditions
 
 	Log *slog.Logger
 	// RaftLog receives the library's log messages, and the messages about rejected requests.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
@@ -26,7 +27,7 @@ const (
 // deletedTopics tracks the topics that were recently deleted from the registry but still exist on
 // nsqds connected to this replica.
 type deletedTopics struct {
-	found []findings.Deleted
+	found []diag.Deleted
 	// index is the index of the last state that was checked completely.
 	index uint64
 }
@@ -69,17 +70,17 @@ func (d *deletedTopics) look(state *fsm.State, sessions *local.Sessions, now tim
 // stillWith returns the nsqds that have registered a topic on their connection, although the
 // registry no longer lists the topic for them. The result is sorted by address and holds at most
 // nsqdsTold nsqds.
-func stillWith(topic string, state *fsm.State, connected []*local.Session) (still []findings.Deleted) {
+func stillWith(topic string, state *fsm.State, connected []*local.Session) (still []diag.Deleted) {
 	for _, s := range connected {
 		if info, has := s.Has(topic); has && !state.Holds(topic, info.Producer()) {
-			still = append(still, findings.Deleted{
+			still = append(still, diag.Deleted{
 				Topic: topic,
 				Nsqd:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.HTTPPort)),
 				Name:  net.JoinHostPort(info.BroadcastAddress, strconv.Itoa(info.TCPPort)),
 			})
 		}
 	}
-	slices.SortFunc(still, func(a, b findings.Deleted) int { return cmp.Compare(a.Nsqd, b.Nsqd) })
+	slices.SortFunc(still, func(a, b diag.Deleted) int { return cmp.Compare(a.Nsqd, b.Nsqd) })
 	if len(still) > nsqdsTold {
 		// Clone the slice so that the rest of its array can be freed.
 		still = slices.Clone(still[:nsqdsTold])

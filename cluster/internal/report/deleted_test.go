@@ -9,11 +9,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
 func TestDeletedTopics(t *testing.T) {
-	still := []findings.Deleted{{Topic: "t", Nsqd: "n1:4151", Name: "n1:4150"}}
+	still := []diag.Deleted{{Topic: "t", Nsqd: "n1:4151", Name: "n1:4150"}}
 	tp := newTape(t, "a")
 	id := tp.connect("a", 1, "t")
 	sessions := local.NewSessions(local.SessionConfig{RegisterWindow: 9, CommitTimeout: time.Minute},
@@ -33,7 +34,7 @@ func TestDeletedTopics(t *testing.T) {
 	for _, step := range []struct {
 		name string
 		do   func()
-		want []findings.Deleted
+		want []diag.Deleted
 	}{
 		{"nothing is deleted", func() {}, nil},
 		{"just deleted", func() { tp.send("a", fsm.DeleteTopic("t")) }, nil},
@@ -82,7 +83,7 @@ func TestManyDeletedTopics(t *testing.T) {
 	}
 	var d deletedTopics
 	d.look(tp.State(), sessions, tp.now.Add(time.Minute))
-	newest := []findings.Deleted{
+	newest := []diag.Deleted{
 		{Topic: "t19", Nsqd: "n0:4151", Name: "n0:4150", More: true},
 		{Topic: "t19", Nsqd: "n1:4151", Name: "n1:4150"},
 		{Topic: "t19", Nsqd: "n2:4151", Name: "n2:4150"},

@@ -7,12 +7,12 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestAdviceForADiskFault(t *testing.T) {
-	const reset = "if other voters are healthy and have a quorum without it, stop " + findings.Replica + ", " +
-		findings.MoveDataFiles + " and start it again; otherwise, " + storage.RestoreAdvice
+	const reset = "if other voters are healthy and have a quorum without it, stop " + diag.Replica + ", " +
+		diag.MoveDataFiles + " and start it again; otherwise, " + storage.RestoreAdvice
 	for _, c := range []struct {
 		err      error
 		tolerant bool
@@ -30,7 +30,7 @@ func TestAdviceForADiskFault(t *testing.T) {
 		space := storage.NewSpace()
 		space.Tolerant = c.tolerant
 		space.Note(c.err)
-		var reported findings.Conditions // It truncates a text that is too long for a report.
+		var reported diag.Conditions // It truncates a text that is too long for a report.
 		for _, condition := range DiskConditions(space, c.role) {
 			reported.Set(condition)
 		}

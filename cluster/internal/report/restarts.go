@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
@@ -28,16 +28,16 @@ type restart struct {
 
 // restartLoop reports whether the restarts, oldest first, form a loop that has not ended. A loop
 // ends once the replica has stayed up for twice the average interval between its restarts.
-func restartLoop(restarts []restart, now time.Time) (findings.RestartLoop, bool) {
+func restartLoop(restarts []restart, now time.Time) (diag.RestartLoop, bool) {
 	if len(restarts) < loopRestarts {
-		return findings.RestartLoop{}, false
+		return diag.RestartLoop{}, false
 	}
 	first, last := restarts[0], restarts[len(restarts)-1]
 	recent := last.at.Sub(restarts[len(restarts)-loopRestarts].at)
 	if recent > loopWindow || now.Sub(last.at) >= max(minStableUptime, 2*recent/(loopRestarts-1)) {
-		return findings.RestartLoop{}, false
+		return diag.RestartLoop{}, false
 	}
-	return findings.RestartLoop{
+	return diag.RestartLoop{
 		Starts:   last.number - first.number + 1,
 		WithinMS: last.at.Sub(first.at).Milliseconds(),
 	}, true
@@ -52,9 +52,9 @@ type restartTracker struct {
 }
 
 // observe takes the current start number of each replica by id, and returns the restart loops.
-func (t *restartTracker) observe(now time.Time, numbers map[string]uint64) map[string]findings.RestartLoop {
+func (t *restartTracker) observe(now time.Time, numbers map[string]uint64) map[string]diag.RestartLoop {
 	restarts := make(map[string][]restart)
-	loops := make(map[string]findings.RestartLoop)
+	loops := make(map[string]diag.RestartLoop)
 	for id, number := range numbers {
 		seen := t.restarts[id]
 		if before := t.numbers[id]; before > 0 && number > before {
@@ -85,7 +85,7 @@ func ownRestarts(state *fsm.State, name string, now time.Time) []restart {
 
 // findRestartLoops returns the replicas that keep restarting, by id. The method also passes the start
 // numbers to ReporterConfig.Errors.
-func (p *Reporter) findRestartLoops(now time.Time) map[string]findings.RestartLoop {
+func (p *Reporter) findRestartLoops(now time.Time) map[string]diag.RestartLoop {
 	numbers := make(map[string]uint64)
 	for id := range p.Servers.ServerIDs() {
 		numbers[id] = p.Peers.Get(id).Start.Number

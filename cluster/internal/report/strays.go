@@ -9,7 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
 
@@ -32,7 +32,7 @@ const (
 // also probes the peers from the cluster before the recovery. Each is probed at the join address
 // where it has turned up, or else at its last known addresses. The addresses of a former peer are
 // forgotten once they all belong to other replicas.
-func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
+func (p *Reporter) findStrays(ctx context.Context) []diag.Stray {
 	if p.Data.Cluster() == "" {
 		return nil
 	}
@@ -61,11 +61,11 @@ func (p *Reporter) findStrays(ctx context.Context) []findings.Stray {
 		return p.locate(ctx, peer)
 	})
 
-	var strays []findings.Stray
+	var strays []diag.Stray
 	changed := false
 	for i, peer := range candidates {
 		if results[i] == inOtherCluster {
-			strays = append(strays, findings.Stray{ID: peer.ID, Name: peer.Name})
+			strays = append(strays, diag.Stray{ID: peer.ID, Name: peer.Name})
 		}
 		if i < len(former) && results[i] == replaced && len(peer.Addresses) > 0 {
 			former[i].Addresses = nil

@@ -16,7 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/leadertest"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // A server may be removed between the decision to promote it and the promotion.
@@ -41,7 +41,7 @@ func TestWhoIsPromoted(t *testing.T) {
 		"silent":          {func(l *leading) { l.Cuts("new") }, false},
 		"never caught up": {func(l *leading) { l.Others["new"].Stats.LastContactMS = -1 }, false},
 		"stale":           {func(l *leading) { l.Others["new"].Stats.LastContactMS = 1001 }, false},
-		"a full disk":     {func(l *leading) { l.Others["new"].Stats.Report.Fault = findings.DiskFull }, false},
+		"a full disk":     {func(l *leading) { l.Others["new"].Stats.Report.Fault = diag.DiskFull }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestLeaderHandsOverInsteadOfDemotingItself(t *testing.T) {
 func TestVoterWithAFullDiskDoesNotCountTowardAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "y", "z")
-		l.Others["y"].Stats.Report.Fault = findings.DiskFull
+		l.Others["y"].Stats.Report.Fault = diag.DiskFull
 		err := l.RemoveReplica(t.Context(), Request{ID: "z", Leaving: true})
 		if !errors.Is(err, api.ErrRejected) {
 			t.Errorf("error %v, voters %v", err, l.Servers.Voters())

@@ -12,7 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/rpc"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/logging"
 )
 
@@ -105,5 +105,5 @@ func (l *Leader) foreign(m gossip.Member) string {
 		return fmt.Sprintf("it belongs to another cluster, %.8s…; this replica is waiting: %s", m.Cluster, why)
 	}
 	return fmt.Sprintf("it belongs to another cluster, %.8s…, not to %.8s…: "+
-		"correct the -join that leads to the wrong one, or %s", m.Cluster, l.Data.Cluster(), findings.MergeAdvice)
+		"correct the -join that leads to the wrong one, or %s", m.Cluster, l.Data.Cluster(), diag.MergeAdvice)
 }

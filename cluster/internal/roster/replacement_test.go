@@ -16,7 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/raftleader"
 )
 
@@ -360,7 +360,7 @@ func TestRemovingAFormerMemberSucceeds(t *testing.T) {
 func TestNamesakeThatWasRemovedMeanwhileCountsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t, "x", "y", "z")
-		l.Peers.UpdateTurnover(func(t *findings.Turnover) { t.Missed = []findings.Transition{{ID: "w", Name: "w"}} })
+		l.Peers.UpdateTurnover(func(t *diag.Turnover) { t.Missed = []diag.Transition{{ID: "w", Name: "w"}} })
 		l.Kills(t, "z")
 		time.Sleep(takeoverAfter)
 		l.Adds("new", "z", raftleader.Newcomer(t, "new", l.Cluster.Raft))

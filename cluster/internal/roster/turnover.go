@@ -9,14 +9,14 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
 	// replacementWindow is how long before a replica's death a new one may have been added, and still
 	// count as its replacement.
 	replacementWindow = time.Hour
-	// maxTransitions bounds each list of a findings.Turnover, which travels in every report. A
+	// maxTransitions bounds each list of a diag.Turnover, which travels in every report. A
 	// rollout of readers adds all its pods an hour before the old ones are removed.
 	maxTransitions = 64
 )
@@ -25,20 +25,20 @@ const (
 // replica if it can. Otherwise it may yet replace one that stops later. replacedNamesake is true if
 // a dead server with the same name was removed to make way for it.
 func (l *Leader) recordAddition(m gossip.Member, replacedNamesake bool) {
-	l.Peers.UpdateTurnover(func(t *findings.Turnover) {
+	l.Peers.UpdateTurnover(func(t *diag.Turnover) {
 		if slices.ContainsFunc(t.Added, hasID(m.ID)) {
 			return
 		}
-		i := slices.IndexFunc(t.Missed, func(r findings.Transition) bool { return r.Name == m.Name })
+		i := slices.IndexFunc(t.Missed, func(r diag.Transition) bool { return r.Name == m.Name })
 		if i < 0 && !replacedNamesake {
-			i = slices.IndexFunc(t.Missed, func(r findings.Transition) bool { return r.Reader == m.Reader })
+			i = slices.IndexFunc(t.Missed, func(r diag.Transition) bool { return r.Reader == m.Reader })
 		}
 		if i >= 0 {
 			t.Missed = slices.Delete(t.Missed, i, i+1)
 			return
 		}
 		t.Added = appendBounded(t.Added,
-			findings.Transition{ID: m.ID, Name: m.Name, Reader: m.Reader, At: time.Now(), Namesake: replacedNamesake})
+			diag.Transition{ID: m.ID, Name: m.Name, Reader: m.Reader, At: time.Now(), Namesake: replacedNamesake})
 	})
 }
 
@@ -46,7 +46,7 @@ func (l *Leader) recordAddition(m gossip.Member, replacedNamesake bool) {
 // automatic, the server is missed unless a newer one has replaced it. If an operator asked for the
 // removal, the server is not missed, even if the leader had already removed it.
 func (l *Leader) recordRemoval(id string, automatic bool) {
-	removed := findings.Transition{
+	removed := diag.Transition{
 		ID:     id,
 		Name:   l.Directory.NameOf(id),
 		Reader: l.Directory.IsReader(id),
@@ -56,13 +56,13 @@ func (l *Leader) recordRemoval(id string, automatic bool) {
 	if since := l.Detector.LivenessOf(id).Since; !since.IsZero() {
 		died = since
 	}
-	l.Peers.UpdateTurnover(func(t *findings.Turnover) {
+	l.Peers.UpdateTurnover(func(t *diag.Turnover) {
 		if i := slices.IndexFunc(t.Missed, hasID(id)); i >= 0 && !automatic {
 			t.Missed = slices.Delete(t.Missed, i, i+1)
 			return
 		}
 		newer := slices.IndexFunc(t.Added, hasID(id)) + 1
-		i := slices.IndexFunc(t.Added[newer:], func(a findings.Transition) bool {
+		i := slices.IndexFunc(t.Added[newer:], func(a diag.Transition) bool {
 			return !a.Namesake && a.Reader == removed.Reader && died.Sub(a.At) < replacementWindow
 		})
 		switch {
@@ -75,11 +75,11 @@ func (l *Leader) recordRemoval(id string, automatic bool) {
 	})
 }
 
-func hasID(id string) func(findings.Transition) bool {
-	return func(t findings.Transition) bool { return t.ID == id }
+func hasID(id string) func(diag.Transition) bool {
+	return func(t diag.Transition) bool { return t.ID == id }
 }
 
-func appendBounded(list []findings.Transition, next findings.Transition) []findings.Transition {
+func appendBounded(list []diag.Transition, next diag.Transition) []diag.Transition {
 	return append(list[max(0, len(list)+1-maxTransitions):], next)
 }
 
@@ -89,7 +89,7 @@ func (l *Leader) inheritsVote(id string) bool {
 	server, in := l.Servers.All()[id]
 	return in && server.Suffrage == raft.Nonvoter && !l.Directory.IsReader(id) &&
 		l.Detector.LivenessOf(id).State == peers.Alive &&
-		slices.ContainsFunc(l.Peers.Turnover().Added, func(a findings.Transition) bool {
+		slices.ContainsFunc(l.Peers.Turnover().Added, func(a diag.Transition) bool {
 			return a.ID == id && a.Namesake
 		})
 }
@@ -113,6 +113,6 @@ func (l *Leader) copyTurnover(ctx context.Context, leader string, refresh bool) 
 	}
 	// A leader that does not trust this replica sends no report, and so no clock reading.
 	if report := l.Detector.About([]string{leader})[leader].Report; report.ClockMS > 0 {
-		l.Peers.UpdateTurnover(func(t *findings.Turnover) { *t = report.Turnover })
+		l.Peers.UpdateTurnover(func(t *diag.Turnover) { *t = report.Turnover })
 	}
 }

@@ -6,12 +6,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // An added replica and a removed one cancel out only if the one can be the other's replacement.
 func TestTurnover(t *testing.T) {
-	type list = []findings.Transition
+	type list = []diag.Transition
 	synctest.Test(t, func(t *testing.T) {
 		l := leads(t)
 		adds := func() { l.recordAddition(l.Member("new", "r1"), false) }
@@ -33,8 +33,8 @@ func TestTurnover(t *testing.T) {
 			"another was replaced":    {list{{ID: "a", At: now, Namesake: true}}, nil, removes(true), "[a] [old]"},
 		} {
 			// Start afresh, because an update that keeps all IDs and times is ignored.
-			l.Peers.UpdateTurnover(func(t *findings.Turnover) { *t = findings.Turnover{} })
-			l.Peers.UpdateTurnover(func(t *findings.Turnover) { t.Added, t.Missed = c.added, c.missed })
+			l.Peers.UpdateTurnover(func(t *diag.Turnover) { *t = diag.Turnover{} })
+			l.Peers.UpdateTurnover(func(t *diag.Turnover) { t.Added, t.Missed = c.added, c.missed })
 			c.do()
 			if got := fmt.Sprint(idsOf(l.Peers.Turnover().Added), idsOf(l.Peers.Turnover().Missed)); got != c.want {
 				t.Errorf("%s: %s, want %s", name, got, c.want)
@@ -43,7 +43,7 @@ func TestTurnover(t *testing.T) {
 	})
 }
 
-func idsOf(transitions []findings.Transition) (ids []string) {
+func idsOf(transitions []diag.Transition) (ids []string) {
 	for _, t := range transitions {
 		ids = append(ids, t.ID)
 	}

@@ -12,13 +12,13 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // moveAway is the advice that is appended to an error about corrupt data. It names the files,
 // because the data path may be a mount point, which cannot be renamed, or be shared with an nsqd.
 const moveAway = "first check that other voters are healthy and have a quorum without this replica; " +
-	"only then move the files out of the data path (only " + findings.DataFiles + ") and restart; " +
+	"only then move the files out of the data path (only " + diag.DataFiles + ") and restart; " +
 	"if they have no quorum, or the replica is standalone, " + RestoreAdvice
 
 // RestoreAdvice is the advice for a damaged replica without which there is no quorum. An empty data path
@@ -50,7 +50,7 @@ func DataError(dir, format string, args ...any) error {
 		err = fmt.Errorf("%w; user ID %d must own the replica's files (%s); "+
 			"if an nsqd uses the directory, keep its owner: stop the replica, move only those files "+
 			"to a new data path, and start it there; in Kubernetes, set fsGroup",
-			err, uid, findings.DataFiles)
+			err, uid, diag.DataFiles)
 	}
 	mistakes := []error{fs.ErrPermission, bolterrors.ErrTimeout, fsm.ErrTooNew, ErrIncarnation}
 	if slices.ContainsFunc(mistakes, func(cause error) bool { return errors.Is(err, cause) }) || isMisplaced(dir, err) {

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 // ErrIncarnation means that the incarnations are exhausted, which only a corrupt or forged value
 // can cause.
 var ErrIncarnation = errors.New(
-	"this replica has run out of incarnation numbers: remove it from the cluster and " + findings.MoveDataFiles)
+	"this replica has run out of incarnation numbers: remove it from the cluster and " + diag.MoveDataFiles)
 
 // NextIncarnation returns the current incarnation plus a random step. The step is random because
 // the identity can be older than the log, for example after a backup is restored. If the step were

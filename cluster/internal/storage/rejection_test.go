@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -54,7 +54,7 @@ func checkRejection(t testing.TB, err error, before map[string]string, dir strin
 	if _, ok := errors.AsType[storage.OperatorError](err); !ok || storage.FaultOf(err) != nil {
 		t.Errorf("the error counts as a fault of the disk: %v", err)
 	}
-	text = strings.Replace(text, findings.DataFiles, "", 1) // That list would match any file's name.
+	text = strings.Replace(text, diag.DataFiles, "", 1) // That list would match any file's name.
 	for _, a := range advice {
 		if !strings.Contains(text, a) {
 			t.Errorf("error does not contain %q: %s", a, text)

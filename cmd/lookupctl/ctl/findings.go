@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -47,7 +48,7 @@ func (p *program) withConnectionFlags(text string) string {
 			{"--token-file", p.flags.credentials.tokenFile},
 		} {
 			if f.value != "" && f.name != args[0] { // A command for one replica keeps its own address.
-				flags = append(flags, f.name, findings.Quote(f.value))
+				flags = append(flags, f.name, diag.Quote(f.value))
 			}
 		}
 		return flags

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
 
@@ -104,7 +105,7 @@ func memberRow(m api.Member, about []api.Finding) []output.Cell {
 	if m.Divergences > 0 {
 		health += ", " + findings.Count(int(m.Divergences), "divergence")
 	}
-	if slices.ContainsFunc(about, func(f api.Finding) bool { return f.Kind == findings.SlowDisk }) {
+	if slices.ContainsFunc(about, func(f api.Finding) bool { return f.Kind == diag.SlowDisk }) {
 		health += ", disk write took " + millis(m.WriteMS).String()
 	}
 	row := output.Cells(findings.DisplayName(m), string(m.Role), health, applied, behind, output.OrDash(m.Version),

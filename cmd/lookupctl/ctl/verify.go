@@ -16,7 +16,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // These are the verdicts of verify. Any other verdict explains why a replica could not be compared.
@@ -190,7 +190,7 @@ func (v *Verified) err(failures []error) error {
 	if len(differing) > 0 {
 		return fmt.Errorf("the registry differs at index %d on %s; %s; if they do, stop the replica that differs, "+
 			"save its log for a bug report, %s and start it again",
-			v.Index, strings.Join(differing, ", "), findings.ResetNeedsQuorum, findings.MoveDataFiles)
+			v.Index, strings.Join(differing, ", "), diag.ResetNeedsQuorum, diag.MoveDataFiles)
 	}
 	if len(down) > 0 {
 		causes = append(causes, fmt.Sprintf("restart or remove %s", strings.Join(down, ", ")))

@@ -3,7 +3,7 @@ package doctor
 import (
 	"cmp"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // These are the steps of Cluster.Examine. When lookupctl itself produces a finding, the step
@@ -16,19 +16,19 @@ const (
 
 // ownChecks holds the check of each kind of finding that only lookupctl produces.
 var ownChecks = map[string]string{
-	stepReach:         findings.CheckHTTP,
-	stepNames:         findings.CheckNames,
-	kindOverlayOff:    findings.CheckNsqds,
-	kindSingleReplica: findings.CheckNsqds,
+	stepReach:         diag.CheckHTTP,
+	stepNames:         diag.CheckNames,
+	kindOverlayOff:    diag.CheckNsqds,
+	kindSingleReplica: diag.CheckNsqds,
 }
 
 // classify sets the Check field of each finding about a running cluster, and lists those checks.
 func (r *Report) classify() {
 	for i, f := range r.Findings {
-		r.Findings[i].Check = cmp.Or(ownChecks[f.Kind], findings.CheckOf(f))
+		r.Findings[i].Check = cmp.Or(ownChecks[f.Kind], diag.CheckOf(f))
 	}
 	r.Checks = append(r.Checks,
-		findings.CheckMembers, findings.CheckVoters, findings.CheckVersions, findings.CheckAddresses,
-		findings.CheckCertificates, findings.CheckRegistry, findings.CheckHTTP, findings.CheckNsqds,
-		findings.CheckNames)
+		diag.CheckMembers, diag.CheckVoters, diag.CheckVersions, diag.CheckAddresses,
+		diag.CheckCertificates, diag.CheckRegistry, diag.CheckHTTP, diag.CheckNsqds,
+		diag.CheckNames)
 }

@@ -7,13 +7,13 @@ import (
 	"strconv"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // The kinds of notes about the deployment.
 const (
 	kindOverlayOff    = "overlay_off"
-	kindOverlayUnsafe = findings.OverlayUnsafe
+	kindOverlayUnsafe = diag.OverlayUnsafe
 	kindSingleReplica = "nsqd_single_replica"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // Given is the response from an address that the operator gave. Status is nil if Err is set.
@@ -20,7 +20,7 @@ type Given struct {
 func (c *Cluster) withOutsiders() []Finding {
 	all := slices.Clone(c.Status.Findings)
 	migration := slices.IndexFunc(all, func(f Finding) bool {
-		return f.Kind == findings.Voters && f.Severity == api.Note
+		return f.Kind == diag.Voters && f.Severity == api.Note
 	})
 	for _, g := range c.Given {
 		s := g.Status
@@ -38,7 +38,7 @@ func (c *Cluster) withOutsiders() []Finding {
 						return nil
 					}
 					// Sent to another replica, join would move the wrong one.
-					return []string{"--addr", findings.Quote(g.Address)}
+					return []string{"--addr", diag.Quote(g.Address)}
 				})
 				all = append(all, f)
 			}
@@ -54,10 +54,10 @@ func (c *Cluster) whyOutside(g Given) []Finding {
 	}
 	return []Finding{{
 		Severity: api.Problem,
-		Kind:     findings.NoCluster,
+		Kind:     diag.NoCluster,
 		Where:    []string{g.Status.Name},
 		What:     g.Status.Name + " at " + g.Address + " is not in the same cluster as " + c.Status.Name,
 		Why:      "the clusters have separate registries, and a command may reach either one",
-		Do:       "correct --addr, or " + findings.MergeAdvice,
+		Do:       "correct --addr, or " + diag.MergeAdvice,
 	}}
 }

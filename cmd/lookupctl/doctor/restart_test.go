@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // threeVoters returns the status of three healthy voters, led by r1.
@@ -85,38 +85,38 @@ func TestCanRestart(t *testing.T) {
 		"a cut link, which only it bridges with its slow disk": {
 			change: func(s *api.Status) {
 				s.Members[1].WriteMS = 1200
-				reports(findings.Partition, "network partition", "r1", "r3")(s)
+				reports(diag.Partition, "network partition", "r1", "r3")(s)
 			},
 			want: "other voters cannot reach each other",
 		},
 		"it would not start": {
-			change: reports(findings.RestartBlocked, "r2 will fail to start: a file is damaged", "r2"),
+			change: reports(diag.RestartBlocked, "r2 will fail to start: a file is damaged", "r2"),
 			want:   "r2 will fail to start",
 		},
-		"another would not start": {change: reports(findings.RestartBlocked, "r3 will fail to start", "r3")},
+		"another would not start": {change: reports(diag.RestartBlocked, "r3 will fail to start", "r3")},
 		"its certificate has expired": {
-			change: reports(findings.Certificate, "1 TLS certificate has expired: for other replicas", "r2"),
+			change: reports(diag.Certificate, "1 TLS certificate has expired: for other replicas", "r2"),
 			want:   "certificate has expired",
 		},
 		"another's certificate has expired": {
-			change: reports(findings.Certificate, "1 TLS certificate has expired: for other replicas", "r3"),
+			change: reports(diag.Certificate, "1 TLS certificate has expired: for other replicas", "r3"),
 			want:   "(r3: 1 TLS certificate has expired)",
 		},
 		"another's certificate for clients has expired": {
 			change: func(s *api.Status) {
-				reports(findings.Certificate, "1 TLS certificate has expired: for clients", "r3")(s)
+				reports(diag.Certificate, "1 TLS certificate has expired: for clients", "r3")(s)
 				s.Findings[0].Cause = api.CauseClientExpiry
 			},
 		},
 		"another keeps restarting": {
-			change: reports(findings.Restarting, "r3 keeps restarting", "r3"),
+			change: reports(diag.Restarting, "r3 keeps restarting", "r3"),
 			want:   "(r3: r3 keeps restarting)",
 		},
 		"replication is stalled": {
-			change: reports(findings.ReplicationStalled, "large packets are being dropped", "r1"),
+			change: reports(diag.ReplicationStalled, "large packets are being dropped", "r1"),
 			want:   "large packets",
 		},
-		"a restart is the cure": {change: reports(findings.Address, "an unreachable address", "r1", "r2", "r3")},
+		"a restart is the cure": {change: reports(diag.Address, "an unreachable address", "r1", "r2", "r3")},
 		"it is dead itself":     {change: func(s *api.Status) { s.Members[1].Alive = false }},
 		"a reader":              {change: func(s *api.Status) { s.Members[1].Role = "reader" }},
 		"only voter": {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
@@ -80,7 +80,7 @@ func TestReportNamesExpiringNetworks(t *testing.T) {
 	r := start(t, withAuthFile(t, testConfig(t, "r1"),
 		`entry = [{name = "nsqds", network = "10.0.0.0/8", may = ["read"], not_after = `+
 			time.Now().Add(time.Hour).Format(time.RFC3339)+`}]`))
-	var report findings.Report
+	var report diag.Report
 	if r.describe(&report); len(report.ExpiringNetworks) != 1 {
 		t.Errorf("the report has %q", report.ExpiringNetworks)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/config/datapath"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/trees"
 )
 
@@ -34,7 +34,7 @@ func TestNoDataPath(t *testing.T) {
 		t.Errorf("findings %v", found)
 	}
 	second := start(t, without("r2"))
-	if found := second.findings(); len(found) != 1 || found[0].Kind != findings.TempDataPath ||
+	if found := second.findings(); len(found) != 1 || found[0].Kind != diag.TempDataPath ||
 		found[0].Where[0] != "r2" {
 		t.Errorf("findings %v", found)
 	}
@@ -92,7 +92,7 @@ func (r *running) findings() (found []api.Finding) {
 		r.t.Fatal(errors.Join(err, errors.New(body)))
 	}
 	for _, f := range s.Findings {
-		if f.Kind == findings.TempDataPath || f.Kind == findings.ClosedPorts {
+		if f.Kind == diag.TempDataPath || f.Kind == diag.ClosedPorts {
 			found = append(found, f)
 		}
 	}

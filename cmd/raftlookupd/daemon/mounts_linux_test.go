@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // mountedFile creates a file. Like a mount of that file, which needs root, the path in /proc keeps leading
@@ -37,8 +37,8 @@ func replaceFile(t *testing.T, path string) {
 	}
 }
 
-func reported(m mountCheck) []findings.Condition {
-	var conditions findings.Conditions
+func reported(m mountCheck) []diag.Condition {
+	var conditions diag.Conditions
 	m.report(&conditions)
 	return conditions.Active()
 }

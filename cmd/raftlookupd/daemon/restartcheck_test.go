@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 func TestAdviceForADamagedDataPath(t *testing.T) {
-	saves := []string{" lookupctl --addr URL snapshot save FILE", findings.MoveDataFiles,
+	saves := []string{" lookupctl --addr URL snapshot save FILE", diag.MoveDataFiles,
 		" lookupctl --addr URL snapshot restore --force --topic '*' FILE, and again 30 s later"}
-	resyncs := []string{"the other voters are healthy and have a quorum without it", findings.MoveDataFiles,
+	resyncs := []string{"the other voters are healthy and have a quorum without it", diag.MoveDataFiles,
 		"and start it again"}
 	for name, c := range map[string]struct {
 		servers map[string]bool
@@ -23,9 +23,9 @@ func TestAdviceForADamagedDataPath(t *testing.T) {
 		"one of two voters":       {map[string]bool{"me": true, "other": true}, resyncs},
 		"without a cluster":       {nil, resyncs},
 	} {
-		var reported findings.Conditions // It truncates a text that is too long for a report.
-		reported.Set(findings.Condition{
-			Kind: findings.RestartBlocked,
+		var reported diag.Conditions // It truncates a text that is too long for a report.
+		reported.Set(diag.Condition{
+			Kind: diag.RestartBlocked,
 			Do:   dataPathAdvice(cluster.Inspection{ID: "me", Servers: c.servers}),
 		})
 		advice := reported.Active()[0].Do

@@ -17,7 +17,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/config"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
@@ -70,7 +70,7 @@ func TestTLSOnTheClientPorts(t *testing.T) {
 			if _ = resp.Body.Close(); resp.StatusCode != want.plainHTTP {
 				t.Errorf("plain HTTP: %s", resp.Status)
 			}
-			var report findings.Report
+			var report diag.Report
 			if r.describe(&report); report.ClientTLS.NsqdAddress != r.Addresses().HTTP ||
 				len(report.ClientTLS.Hosts) != 1 || report.ClientTLS.Hosts[0].Host != r.Addresses().HTTP {
 				t.Errorf("the report does not say where redirects lead: %+v", report.ClientTLS)
@@ -216,7 +216,7 @@ func TestExpiredCA(t *testing.T) {
 		!strings.Contains(log.String(), `CA \"old\" has expired`) {
 		t.Errorf("%v, log: %s", err, log.String())
 	}
-	var report findings.Report
+	var report diag.Report
 	if r.describe(&report); !report.HTTPUntil.Equal(end) || report.HTTPExpiringCA != "old" {
 		t.Errorf("for clients: %v, %q", report.HTTPUntil, report.HTTPExpiringCA)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 // fakePrograms makes a shell record each program in $CALLS instead of running it, and fail call number
@@ -160,7 +160,7 @@ func TestEmptyingADataPathMovesEveryFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := "ls -d " + strings.ReplaceAll(findings.DataFiles, ",", "") + " 2>"
+		want := "ls -d " + strings.ReplaceAll(diag.DataFiles, ",", "") + " 2>"
 		if !strings.Contains(string(page), want) {
 			t.Errorf("%s does not contain %q", name, want)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -84,7 +84,7 @@ func CheckTerm(term uint64, s State) error {
 		return fmt.Errorf(
 			"term %d is too far ahead of %d: either the sender is faulty, "+
 				"or this replica's data is too old; in that case, stop it, %s and start it again",
-			term, now, findings.MoveDataFiles)
+			term, now, diag.MoveDataFiles)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
@@ -59,7 +59,7 @@ func (s Step) String() string { return "topic " + s.Topic + " on " + s.Nsqd.Disp
 // Curl returns the command that posts to a route of the step's nsqd. channel may be empty.
 func (s Step) Curl(path, channel string) string {
 	query := client.Params("topic", s.Topic, "channel", channel).Encode()
-	return "curl -fsS -X POST " + findings.Quote("http://"+s.Nsqd.HTTPAddress()+path+"?"+query)
+	return "curl -fsS -X POST " + diag.Quote("http://"+s.Nsqd.HTTPAddress()+path+"?"+query)
 }
 
 // Advice returns the next step after the outcome's error, to be appended to that error.

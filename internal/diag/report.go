@@ -1,4 +1,4 @@
-package findings
+package diag
 
 import (
 	"time"
@@ -94,18 +94,6 @@ type Report struct {
 // NoAuthFile is the Report.AuthChecksum of a replica without -auth-file.
 const NoAuthFile = "none"
 
-// maxListedText is the length in bytes to which Abridge truncates each item.
-const maxListedText = 160
-
-// Abridge returns as much of a list as a finding can name, so that a Report stays small.
-func Abridge(list []string) []string {
-	var abridged []string
-	for _, item := range list[:min(len(list), maxNames)] {
-		abridged = append(abridged, truncate(item, maxListedText))
-	}
-	return abridged
-}
-
 // HasDiskFault reports whether the replica is unready because its disk takes no writes.
 func (r Report) HasDiskFault() bool {
 	return r.Fault == DiskFull || r.Fault == DiskFailed || r.Fault == SlowDisk
@@ -133,4 +121,44 @@ type Deleted struct {
 	Name string `json:"name,omitempty"`
 	// More reports that further nsqds hold the topic, but are not listed.
 	More bool `json:"more,omitempty"`
+}
+
+// UnauthorizedClient counts the 401 responses of one replica to one IP address.
+type UnauthorizedClient struct {
+	Address string `json:"address"`
+	Count   int    `json:"count"`
+}
+
+// RestartLoop describes a replica that keeps restarting, as another replica observes it.
+type RestartLoop struct {
+	Starts   uint64 `json:"starts"`
+	WithinMS int64  `json:"within_ms"`
+}
+
+// Stray is a replica that used to be in the same cluster as the replica that reports it, and now
+// runs under the same ID in another cluster. Only "raftlookupd recover" moves an ID to another
+// cluster, so an unrelated cluster that merely reuses an address is never mistaken for a stray.
+type Stray struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+}
+
+// Turnover records the replicas that came and went without replacing each other. The leader keeps
+// the record, and the other replicas copy it.
+type Turnover struct {
+	// Missed lists the replicas that the leader removed by itself and that nothing has replaced,
+	// oldest first.
+	Missed []Transition `json:"missed,omitempty"`
+	// Added lists the replicas that did not fill the place of a missed one, oldest first.
+	Added []Transition `json:"added,omitempty"`
+}
+
+// Transition is the addition or removal of one replica.
+type Transition struct {
+	ID     string    `json:"id"`
+	Name   string    `json:"name"`
+	Reader bool      `json:"reader,omitempty"`
+	At     time.Time `json:"at"`
+	// Namesake marks an added replica that took the place of a dead one with the same name.
+	Namesake bool `json:"namesake,omitempty"`
 }

@@ -1,4 +1,4 @@
-package findings
+package diag
 
 // Public returns the part of a report that a caller without a key may see. It describes the replica's
 // faults, but not its clients, topics or auth file. A field is private until it is added here.

@@ -1,4 +1,4 @@
-package findings
+package diag
 
 import (
 	"slices"
@@ -123,7 +123,7 @@ const (
 	lockedOut        = unfit | staysDown
 )
 
-// noise states whether replicas log errors as a consequence of a finding. See ErrorLog.Discount.
+// noise states whether replicas log errors as a consequence of a finding. See findings.ErrorLog.
 type noise int
 
 const (
@@ -156,6 +156,15 @@ func Kinds() (names []string) {
 	return names
 }
 
+// DefaultSeverity returns the severity of a finding's kind, or "" if each finding is graded by its check.
+func DefaultSeverity(f api.Finding) api.Severity { return kindOf(f).severity }
+
+// MakesUnfit reports whether the replicas that a Problem names must not be counted on for a quorum.
+func MakesUnfit(f api.Finding) bool { return kindOf(f).effect&unfit != 0 }
+
+// PreventsRejoin reports whether the replicas that a Problem names would stay out after a restart.
+func PreventsRejoin(f api.Finding) bool { return kindOf(f).effect&staysDown != 0 }
+
 // CheckOf returns the check under which lookupctl doctor lists a finding of the cluster.
 func CheckOf(f api.Finding) string { return kindOf(f).check }
 
@@ -167,8 +176,8 @@ func IsVisible(f api.Finding, mayRead func(topic string) bool) bool {
 	return !slices.ContainsFunc(f.Topics, func(topic string) bool { return !mayRead(topic) })
 }
 
-// causesErrors reports whether replicas log errors as a consequence of a finding.
-func causesErrors(f api.Finding) bool {
+// CausesErrors reports whether replicas log errors as a consequence of a finding.
+func CausesErrors(f api.Finding) bool {
 	noise := kindOf(f).noise
 	return (noise == logsErrors && f.Severity != api.Note) || (noise != quiet && f.Severity == api.Problem)
 }

@@ -1,4 +1,4 @@
-package findings
+package diag
 
 // The kinds of findings. Alert rules and scripts select findings by these values, so they never change.
 // Each has a row in table.go.
