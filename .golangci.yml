@@ -114,6 +114,17 @@ linters:
           - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/reads, desc: *upper}
           - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/report, desc: *upper}
           - {pkg: github.com/raftlookupd/raftlookupd/cluster/internal/roster, desc: *upper}
+        cluster-parts:
+          files: ["${config-path}/cluster/internal/**", "!${config-path}/cluster/internal/report/**", "!$test"]
+          list-mode: lax
+          deny:
+          - {pkg: github.com/raftlookupd/raftlookupd/internal/findings, desc: only report diagnoses; use internal/diag}
+        diag:
+          files: ["${config-path}/internal/diag/**"]
+          list-mode: lax
+          deny:
+          - {pkg: *module, desc: every layer imports diag}
+          allow: [github.com/raftlookupd/raftlookupd/internal/api]
         lookupctl:
           files: ["${config-path}/cmd/lookupctl/**"]
           list-mode: lax
