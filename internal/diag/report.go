@@ -32,8 +32,7 @@ type Report struct {
 	MaxFiles uint64 `json:"max_files,omitempty"`
 	// SilentFor is how long DNS has been unresponsive, in milliseconds.
 	SilentFor int64 `json:"names_silent_ms,omitempty"`
-	// Commit tells whether the replica can commit. It is zero before release 0.6.0, which reads the next two
-	// fields instead.
+	// Commit tells whether the replica can commit.
 	Commit api.Commit `json:"commit,omitzero"`
 	// PendingMS is how long the replica's pending changes have been waiting without any commit.
 	PendingMS int64 `json:"pending_ms,omitempty"`
@@ -50,7 +49,7 @@ type Report struct {
 	ConnectFailures map[string]string `json:"refused,omitempty"`
 	Deleted         []Deleted         `json:"deleted,omitempty"`
 	// GossipKeys holds the fingerprints of the replica's gossip keys, starting with the one that encrypts. It is
-	// empty if gossip is not encrypted, and nil before release 1.0.1.
+	// empty if gossip is not encrypted.
 	GossipKeys []string `json:"gossip_keys,omitzero"`
 
 	// FoundLeader reports that the replica is waiting to join a cluster whose leader it has reached. Only
@@ -58,9 +57,9 @@ type Report struct {
 	FoundLeader bool `json:"-"`
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
-	// WithoutQuorum is the replica's -without-quorum. It is empty before release 0.4.0.
+	// WithoutQuorum is the replica's -without-quorum.
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
-	// BootstrapExpect is the replica's -bootstrap-expect. It is zero before release 1.4.0.
+	// BootstrapExpect is the replica's -bootstrap-expect.
 	BootstrapExpect int `json:"bootstrap_expect,omitempty"`
 	// RestartLoops holds, by ID, the peers that this replica has observed restarting repeatedly.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
@@ -76,8 +75,7 @@ type Report struct {
 	// BackupMaxAgeMS is the replica's -backup-max-age.
 	BackupMaxAgeMS int64 `json:"backup_max_age_ms,omitempty"`
 
-	// AuthChecksum identifies the loaded entries of the auth file, or is NoAuthFile. It is empty before
-	// release 1.0.4.
+	// AuthChecksum identifies the loaded entries of the auth file, or is NoAuthFile.
 	AuthChecksum string `json:"auth_checksum,omitempty"`
 	// ExpiringNetworks and ExpiringCredentials describe some of the auth entries that expire within a week.
 	ExpiringNetworks    []string `json:"expiring_networks,omitempty"`
@@ -116,8 +114,7 @@ type Deleted struct {
 	Topic string `json:"topic"`
 	// Nsqd is the nsqd's broadcast address and HTTP port.
 	Nsqd string `json:"nsqd"`
-	// Name is the nsqd's broadcast address and TCP port, which is how nsqds are displayed. Replicas
-	// of earlier releases leave it empty.
+	// Name is the nsqd's broadcast address and TCP port, which is how nsqds are displayed.
 	Name string `json:"name,omitempty"`
 	// More reports that further nsqds hold the topic, but are not listed.
 	More bool `json:"more,omitempty"`

@@ -9,8 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/health"
 )
 
-// factsOf returns what a status says about one of its members, findings included. The status may come
-// from any release.
+// factsOf returns what a status says about one of its members, findings included.
 func factsOf(s *api.Status, m api.Member) health.Facts {
 	facts := health.Facts{
 		Responds:       m.Alive,

@@ -37,8 +37,7 @@ type Meta struct {
 	// ClusterHost and ClusterPort are where other replicas reach this replica's cluster port.
 	ClusterHost string `json:"k"`
 	ClusterPort int    `json:"l"`
-	// Format is the newest log entry format that the replica understands. It is 0 for release
-	// 0.1.0.
+	// Format is the newest log entry format that the replica understands.
 	Format uint64 `json:"w,omitempty"`
 	// Start and Nonce are the fields of the replica's current storage.Start.
 	Start uint64 `json:"s,omitempty"`

@@ -23,8 +23,8 @@ type Store struct {
 	subscribers []func()
 }
 
-// Open loads the keys from a data path. The data path holds no keys yet if the replica is new, or
-// was just upgraded from a release without keys.
+// Open loads the keys from a data path. The data path holds no keys yet if the replica is new, or if
+// the data path is older than that file.
 func Open(data *storage.DataPath) (*Store, error) {
 	s := &Store{data: data}
 	var k Keys

@@ -83,9 +83,8 @@ func (g *grantClient) isElsewhere() bool {
 }
 
 // ask asks the leader to reserve a name, and returns the limit that the name would exceed. The
-// result is withinLimits if the leader does not respond before ctx is done, or if the leader runs a
-// release that does not serve GrantsPath. An nsqd must be able to register during an election, so
-// the local check has to suffice then.
+// result is withinLimits if the leader does not respond before ctx is done. An nsqd must be able to
+// register during an election, so the local check has to suffice then.
 func (g *grantClient) ask(ctx context.Context, name registryName) limitFlag {
 	p := &pendingGrant{
 		name:      name,

@@ -15,7 +15,7 @@ const (
 	// entries, which allows 256 entries of 512 KiB each.
 	pieceBytes = 1 << 20
 	// shortenAfter is how long a failed AppendEntries must have taken for the retry to carry fewer
-	// entries. A follower of release 0.3.0 drops any request that takes more than 5 s to arrive.
+	// entries. A narrow link may deliver a shorter request before it fails again.
 	shortenAfter = 4 * time.Second
 )
 

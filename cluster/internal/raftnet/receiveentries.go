@@ -8,7 +8,7 @@ import (
 
 // receiveEntries passes an AppendEntries to Raft, and returns Raft's response.
 func (t *Transport) receiveEntries(req *raft.AppendEntriesRequest) raft.RPCResponse {
-	// Leaders that run release 0.3.0 or earlier do not cap the commit index themselves.
+	// The leader caps it too, but the safety of this log must not depend on the sender.
 	capCommitIndex(req)
 	if commitsOutsideTerm(req) || t.mayTruncate(req) {
 		if err := t.Disk.SaveTerm(t.Votes, req.Term); err != nil {

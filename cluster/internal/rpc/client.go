@@ -24,7 +24,6 @@ const (
 	// StatsPath serves a replica's peers.Stats.
 	StatsPath = "/standing"
 	// PledgeParameter is the query parameter of StatsPath with which a founder asks for a pledge.
-	// Releases before 0.5.0 ignore it.
 	PledgeParameter = "pledge"
 	// pledgeTimeout bounds AskPledge. The other replica writes to its disk, which may be slow.
 	pledgeTimeout = 5 * time.Second

@@ -13,9 +13,8 @@ const (
 	// fill a jumbo frame, but still fits in TCP's initial window, so the probe takes one round
 	// trip.
 	MinProbe = 10 << 10
-	// MaxProbe is the size of the largest probe. It stays below 256 KiB so that probes also work
-	// against release 0.3.0. That release responds to ProbePath with 404, but its HTTP server first
-	// reads up to 256 KiB of the request body.
+	// MaxProbe is the size of the largest probe. A replica rejects a larger one, so raising it takes
+	// two releases.
 	MaxProbe = 192 << 10
 )
 

@@ -14,9 +14,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// Each checksum in this file is stored in a place that earlier releases ignore. Checksums are
-// optional when data is read, because those releases do not write them. DESIGN.md lists where each
-// one is stored.
+// Checksums are optional when data is read, because old data paths have none. DESIGN.md lists where
+// each one is stored.
 
 var errChecksum = errors.New("checksum mismatch")
 
@@ -55,9 +54,7 @@ func hexChecksum(data []byte) string { return fmt.Sprintf("%08x", crc32.Checksum
 // checksummedLog stores a checksum in the Extensions of each entry, and hides the checksum from
 // Raft. Without checksums, a damaged term or configuration would be replicated to healthy replicas.
 //
-// After a rollback, a leader that runs an earlier release replicates the checksums along with the
-// entries. The checksums are valid on any replica, because they cover only the fields that Raft
-// keeps identical.
+// The checksums are valid on any replica, because they cover only the fields that Raft keeps identical.
 type checksummedLog struct{ raft.LogStore }
 
 // entryChecksum covers the fields that nothing else protects. The index is omitted, because it is

@@ -13,8 +13,7 @@ import (
 // can lead to a valid tree that lacks the newest entries.
 //
 // The value under this key is the ID of the transaction that wrote the value, followed by the
-// index. Any later transaction makes the value obsolete. The key therefore never has to be deleted,
-// and it does no harm that earlier releases ignore the key.
+// index. Any later transaction makes the value obsolete. The key therefore never has to be deleted.
 var logEndKey = []byte("LogEnd")
 
 // recordLogEnd writes logEndKey. Nothing else may write to LogFile meanwhile.

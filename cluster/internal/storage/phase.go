@@ -57,8 +57,7 @@ func (d *DataPath) Enter(p Phase, change func(*Identity)) error {
 	})
 }
 
-// phaseFlags encodes a Phase in IdentityFile. The fields are the same as in release 0.1.0, so that
-// release can still read the file after a rollback.
+// phaseFlags is the stored form of a Phase in IdentityFile.
 type phaseFlags struct {
 	Forming      bool `json:"forming,omitempty"`
 	Bootstrapped bool `json:"bootstrapped"`
