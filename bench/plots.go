@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftlookupd/raftlookupd/internal/lib/svg"
+	"github.com/raftlookupd/raftlookupd/testkit/svg"
 )
 
 // plots maps the name of each file that -plots writes to the function that draws it. Such a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
+	"github.com/raftlookupd/raftlookupd/testkit/quantity"
 )
 
 // These labels name the system that a figure was measured on.

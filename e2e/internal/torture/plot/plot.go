@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
-	"github.com/raftlookupd/raftlookupd/internal/lib/svg"
 	"github.com/raftlookupd/raftlookupd/testkit/history"
+	"github.com/raftlookupd/raftlookupd/testkit/quantity"
+	"github.com/raftlookupd/raftlookupd/testkit/svg"
 )
 
 // panel is the graph of one resource.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
+	"github.com/raftlookupd/raftlookupd/testkit/quantity"
 )
 
 func TestPictureIsXML(t *testing.T) {

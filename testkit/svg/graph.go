@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/raftlookupd/raftlookupd/internal/lib/quantity"
+	"github.com/raftlookupd/raftlookupd/testkit/quantity"
 )
 
 // graphStyle is added only to pictures that contain a graph. Classes c0 to c7 color the curves in
