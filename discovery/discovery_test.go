@@ -182,25 +182,6 @@ func TestAllReplicasAreLost(t *testing.T) {
 	})
 }
 
-// A stream that delivers no data causes a failover.
-func TestFailoverFromSilentReplica(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := newNet(t, "r1", "r2")
-		net.lists(a)
-		net.begin(t, nil)
-		time.Sleep(time.Hour)
-		first := net.followed()
-		if n := net.takeWatches(); n != 1 {
-			t.Errorf("%d requests to a replica that sends heartbeats, want 1", n)
-		}
-		net.set(first, func(r *fakeReplica) { r.mute = true })
-		time.Sleep(31 * time.Second)
-		if got := net.followed(); got == "" || got == first {
-			t.Errorf("%s is silent, %q is followed", first, got)
-		}
-	})
-}
-
 // Replicas that close each stream immediately are retried with backoff, and their producer lists
 // are still used.
 func TestShortLivedStreamsBackOff(t *testing.T) {

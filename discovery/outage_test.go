@@ -29,9 +29,6 @@ func TestAddressesThatHang(t *testing.T) {
 func TestFailoverFromHungStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
-		for name := range net.replicas {
-			net.set(name, func(r *fakeReplica) { r.modern = true })
-		}
 		net.lists(a)
 		consumer, _ := net.begin(t, nil)
 		time.Sleep(10 * time.Minute)

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,8 +32,8 @@ func TestHowLongAStreamMayBeSilent(t *testing.T) {
 	}{
 		{0, "1s", "1000", 2500 * time.Millisecond},
 		{0, "1s", "4000", 8 * s},
-		{0, "1s", "0", 30 * s},
-		{0, "1s", "", 30 * s},
+		{0, "1s", "0", 2500 * time.Millisecond},
+		{0, "1s", "", 2500 * time.Millisecond},
 		{10 * s, "4s", "4000", 10 * s},
 		{50 * s, "20s", "", 50 * s},
 	} {
@@ -57,6 +58,32 @@ func TestHowLongAStreamMayBeSilent(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLimitOnStreamsFallsBackToPolling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2", "r3")
+		net.lists(a)
+		var hasRoom atomic.Bool
+		consumer, _ := net.begin(t, watchedBy(net, func(r *http.Request) (*http.Response, error) {
+			if hasRoom.Load() {
+				return net.RoundTrip(r)
+			}
+			return fixedResponse{status: http.StatusTooManyRequests, body: `{"message":"LIMIT_REACHED"}`}.RoundTrip(r)
+		}))
+		consumer.expect("+" + a)
+		time.Sleep(time.Minute)
+		net.lists(b)
+		time.Sleep(2 * lastDelay)
+		consumer.expect("+" + b)
+		time.Sleep(time.Minute)
+		consumer.expect("-" + a)
+		hasRoom.Store(true)
+		time.Sleep(2 * lastDelay)
+		if net.followed() == "" {
+			t.Error("no stream was opened once there was room")
+		}
+	})
 }
 
 // A proxy may cut a stream short, hold it back, or replace it.
