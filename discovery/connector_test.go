@@ -11,19 +11,27 @@ import (
 // rig is a connector without a source. No listing is repeated, so only the connector's own timers act.
 type rig struct {
 	*fakeConsumer
+	d        *Discovery
 	listings chan listing
 	output   func() string
 }
 
 func startConnector(t *testing.T) rig {
 	t.Helper()
+	r := newRig(t)
+	go newConnector(r.d, r.fakeConsumer).run(t.Context(), r.listings)
+	return r
+}
+
+func newRig(t *testing.T) rig {
+	t.Helper()
 	log, output := logged()
 	d, err := New(Config{Topic: "t", Addresses: threeNames, AlreadyConnected: errAlready, Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := rig{newFakeConsumer(t), make(chan listing), output}
-	go newConnector(d, r.fakeConsumer).run(t.Context(), r.listings)
+	r := rig{newFakeConsumer(t), d, make(chan listing), output}
+	d.hangs = r.probe
 	return r
 }
 
@@ -112,36 +120,37 @@ func TestWhenLingerBeginsAfterAPoll(t *testing.T) {
 	}
 }
 
-// Both nsqds are unlisted while they hang, and only b comes back.
+// Both nsqds are unlisted while they hang, a in its call and b in its probe. Only b comes back.
 func TestListingChangesDuringAnAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startConnector(t)
 		release := r.hang(a, b)
+		r.lists(a)
 		r.lists(a, b)
 		r.lists()
 		r.listings <- listing{producers: []string{b}, complete: true}
 		time.Sleep(time.Minute)
 		release()
+		time.Sleep(hangTime)
 		r.expect("+"+a, "-"+a, "+"+b)
 		r.expectAttempts(b, 1)
 	})
 }
 
-// Connecting to an nsqd that was unlisted while it waited for a free slot could recreate a deleted topic.
+// Connecting to an nsqd that was unlisted while it waited could recreate a deleted topic.
 func TestListingChangesWhileAttemptsAreQueued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startConnector(t)
-		hung, connections := numbered(maxConnecting)
-		release, releaseB := r.hang(hung...), r.hang(b)
-		r.lists(hung...)
-		r.lists(append(hung, a, b, c)...)
-		r.lists(append(hung, c)...)
+		const hung = "hung:4150"
+		release := r.hang(hung, b, c)
+		r.lists(hung)
+		r.lists(hung, a, b, c)
+		r.lists(hung, c)
 		time.Sleep(time.Minute)
-		r.lists(append(hung, b)...)
+		r.lists(hung, b)
 		release()
-		r.expect(connections...)
-		releaseB()
-		r.expect("+" + b)
+		time.Sleep(time.Minute)
+		r.expect("+"+hung, "+"+b)
 		r.expectAttempts(b, 1)
 		if strings.Contains(r.output(), "disconnected") {
 			t.Errorf("the log reports the end of a connection that never existed:\n%s", r.output())

@@ -46,7 +46,7 @@ func TestConnectsInRandomOrder(t *testing.T) {
 	for range 100 {
 		connector := newConnector(nil, nil)
 		connector.update(listing{producers: []string{a, b, c}}, time.Now())
-		first[connector.queue[0]] = true
+		first[connector.queue[0].address] = true
 	}
 	if len(first) != 3 {
 		t.Errorf("100 consumers began with only %v", first)
@@ -403,6 +403,7 @@ func TestConnectionsThatHang(t *testing.T) {
 		net.lists(a, b)
 		time.Sleep(time.Minute)
 		net.lists(a, c)
+		time.Sleep(hangTime)
 		consumer.expect("+"+a, "+"+c)
 		time.Sleep(5 * time.Minute)
 		consumer.expect()
@@ -417,30 +418,6 @@ func TestConnectionsThatHang(t *testing.T) {
 		close(hang)
 		<-ended
 		consumer.expect("+" + b)
-	})
-}
-
-// Each nsqd is connected once, with at most maxConnecting attempts in progress.
-func TestManyProducers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := newNet(t, "r1")
-		all, want := numbered(1000)
-		net.lists(a)
-		consumer, _ := net.begin(t, nil)
-		hang := make(chan struct{})
-		consumer.set(func() {
-			for _, address := range all {
-				consumer.hangs[address] = hang
-			}
-		})
-		net.lists(append(all, a)...)
-		consumer.set(func() {
-			if n := len(consumer.busy); n != maxConnecting {
-				t.Errorf("%d concurrent connection attempts, want maxConnecting", n)
-			}
-		})
-		close(hang)
-		consumer.expect(append(want, "+"+a)...)
 	})
 }
 

@@ -1,0 +1,45 @@
+package discovery
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"time"
+)
+
+const (
+	// probeTimeout is how long a probe waits for an nsqd.
+	probeTimeout = 15 * time.Second
+	// identify is the magic of nsqd's TCP protocol, and an IDENTIFY with an empty object. nsqd responds
+	// to it even if it requires TLS or AUTH.
+	identify = "  V2IDENTIFY\n\x00\x00\x00\x02{}"
+)
+
+// nsqdHangs reports whether an nsqd stays silent. One that fails in another way does not hang, and is
+// left to the consumer, which may reach it by other means.
+func nsqdHangs(ctx context.Context, address string) bool {
+	failure, isNetError := errors.AsType[net.Error](probe(ctx, address))
+	// If this nsqd has just resumed, so may that of the hung call. Let that call end first.
+	sleep(ctx, hangTime)
+	return isNetError && failure.Timeout()
+}
+
+func probe(ctx context.Context, address string) error {
+	deadline := time.Now().Add(probeTimeout)
+	conn, err := (&net.Dialer{Deadline: deadline}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if err := conn.SetDeadline(deadline); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(conn, identify); err != nil {
+		return err
+	}
+	// Read the whole response, because nsqd logs an error if the connection is reset.
+	_, err = conn.Read(make([]byte, 256))
+	return err
+}
