@@ -356,6 +356,69 @@ func TestDrainDuringAnAttemptKeepsTheOrder(t *testing.T) {
 	})
 }
 
+func TestCallEndsWhileFailingNsqdsAreReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 10
+		list, err := NewPublishers(Config{Addresses: []string{"r1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		attempts := 0
+		rollOut := func() {
+			var fleet []nsqd
+			for i := range size {
+				fleet = append(fleet, nsqd{Host: "n", Port: 2*attempts + i, HasTopic: true})
+			}
+			list.take(fleet, "http://r1:4161")
+		}
+		rollOut()
+		err = list.Publish(t.Context(), func(string) error {
+			if attempts++; attempts > 2*size {
+				return nil
+			}
+			rollOut()
+			return errRefused
+		})
+		if !errors.Is(err, errRefused) || attempts < size {
+			t.Errorf("%d attempts: %v", attempts, err)
+		}
+	})
+}
+
+func TestPublishWithoutRun(t *testing.T) {
+	const never = time.Minute
+	for name, tt := range map[string]struct {
+		// runAt is when Run is called, if ever. It runs for ten seconds, and no replica responds.
+		runAt, timeout time.Duration
+		want           time.Duration
+		blamesRun      bool
+	}{
+		"it is never called":       {never, time.Hour, runPatience, true},
+		"the deadline comes first": {never, time.Second, time.Second, true},
+		"it is called late":        {time.Second, 8 * time.Second, 8 * time.Second, false},
+		"it has returned":          {time.Second, time.Hour, 3 * runPatience, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				down := &http.Client{Transport: fixedResponse{status: http.StatusServiceUnavailable}}
+				list, err := NewPublishers(Config{Addresses: []string{"r1:4161"}, Client: down})
+				if err != nil {
+					t.Fatal(err)
+				}
+				running, stop := context.WithTimeout(t.Context(), tt.runAt+10*time.Second)
+				defer stop()
+				defer time.AfterFunc(tt.runAt, func() { _ = list.Run(running) }).Stop()
+				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+				defer cancel()
+				_, took, err := publish(ctx, list)
+				if err == nil || took != tt.want || errors.Is(err, errNotRunning) != tt.blamesRun {
+					t.Errorf("after %v: %v", took, err)
+				}
+			})
+		})
+	}
+}
+
 // The attempt on a leaves no time to wait for the new nsqd c. Meanwhile the absence of b ends, and
 // that of d ends during the next attempt.
 func TestReadyNsqdMovesAheadOfANewOneOnce(t *testing.T) {
