@@ -454,7 +454,7 @@ func TestConfig(t *testing.T) {
 		{Config{Addresses: []string{"http://r1/#x"}}, []string{"is invalid"}},
 		{Config{TLS: Files{Cert: "/none", Key: "/none"}}, []string{"read the certificate"}},
 		{Config{Topic: "t", Addresses: []string{"", "ftp://r1", "http://r1/?x=y", "http://r1:x"}, Linger: -1},
-			[]string{`"http://" is invalid`, `"ftp://r1" is invalid`, `"http://r1/?x=y" is invalid`,
+			[]string{`"http://" is invalid`, `"ftp://r1" is invalid`, `"http://r1/?…" is invalid`,
 				"invalid port", "negative"}},
 		{Config{
 			Topic:     "t",
@@ -496,12 +496,12 @@ func TestDefaultPort(t *testing.T) {
 		"http://lookup1":  "http://lookup1",
 		"https://lookup1": "https://lookup1",
 	} {
-		if got, err := parseAddress(address, false); cmp.Or(got.candidates.direct, got.base) != want || err != nil {
+		if got, err := parseAddress(address, false); cmp.Or(got.candidates.preferred, got.base) != want || err != nil {
 			t.Errorf("%q became %q, %v; want %q first", address, got, err, want)
 		}
 	}
 	got, _ := parseAddress("lookup1", true)
-	if got.candidates.direct != "https://lookup1:4161" || got.candidates.web != "https://lookup1" {
+	if got.candidates.preferred != "https://lookup1:4161" || got.candidates.fallback != "https://lookup1" {
 		t.Errorf("with TLS: %q", got)
 	}
 }
