@@ -2,8 +2,11 @@ package discovery
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
 )
@@ -29,6 +32,10 @@ func (s *source) get(
 }
 
 // newRequest returns a GET request for the client to send.
+//
+// When a request times out, net/http closes an HTTP/1.1 connection, but keeps using an HTTP/2 one, even
+// if it is dead. The next request therefore has Close set, which takes the connection out of the pool
+// at once, and leaves the other streams on it alone.
 func (s *source) newRequest(ctx context.Context, client *http.Client, address string) (*http.Request, error) {
 	req, err := http.NewRequest(http.MethodGet, address, nil)
 	if err != nil {
@@ -40,5 +47,20 @@ func (s *source) newRequest(ctx context.Context, client *http.Client, address st
 		req.SetBasicAuth(user.Username(), password)
 		req.URL.User = nil
 	}
-	return req.WithContext(ctx), nil
+	if client != s.client {
+		return req.WithContext(ctx), nil // A redial's client is discarded after any error.
+	}
+	host := req.URL.Host
+	_, req.Close = s.timedOut.LoadAndDelete(host)
+	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
+		if conn, ok := info.Conn.(*tls.Conn); !ok || conn.ConnectionState().NegotiatedProtocol != "h2" || req.Close {
+			return
+		}
+		context.AfterFunc(ctx, func() {
+			if why := context.Cause(ctx); errors.Is(why, errSilent) || errors.Is(why, context.DeadlineExceeded) {
+				s.timedOut.Store(host, struct{}{})
+			}
+		})
+	}}
+	return req.WithContext(httptrace.WithClientTrace(ctx, trace)), nil
 }
