@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"iter"
 	"slices"
 	"strings"
 )
@@ -39,31 +40,51 @@ type TopicRow struct {
 // to 16 ms for 100,000 topics.
 func (s *State) FindTopics(q Search, idle bool) (rows []TopicRow, found int) {
 	rows = []TopicRow{}
-	q.Text = strings.ToLower(q.Text)
 	all := q.Text == "" && q.Visible == nil && !idle
-	s.topics.Scan(func(name string, t *topic) bool {
-		// Check the name first, because loading the topic struct costs a cache miss.
-		if !q.matches(name) || !t.isRegistered || (idle && !t.holders.empty()) {
-			return true
-		}
-		if q.Visible != nil && !q.Visible(name) {
-			return true
-		}
+	for t := range s.searchTopics(q, idle) {
 		if q.includesRow(found) {
-			rows = append(rows, TopicRow{
-				Topic:     name,
-				Channels:  t.channels.len(),
-				Producers: len(s.visibleSessions(t)),
-				Hidden:    len(t.tombstones),
-			})
+			rows = append(rows, s.topicRow(t))
 		}
-		found++
-		return !all || found < q.Skip+q.Limit
-	})
-	if all {
-		found = s.counts.Topics
+		if found++; all && found >= q.Skip+q.Limit {
+			return rows, s.counts.Topics
+		}
 	}
 	return rows, found
+}
+
+// TopicRows yields all topics that FindTopics would find. It ignores q.Skip and q.Limit.
+func (s *State) TopicRows(q Search, idle bool) iter.Seq[TopicRow] {
+	return func(yield func(TopicRow) bool) {
+		s.searchTopics(q, idle)(func(t *topic) bool { return yield(s.topicRow(t)) })
+	}
+}
+
+func (s *State) searchTopics(q Search, idle bool) iter.Seq[*topic] {
+	q.Text = strings.ToLower(q.Text)
+	return func(yield func(*topic) bool) {
+		s.topics.Scan(func(name string, t *topic) bool {
+			// Check the name first, because loading the topic struct costs a cache miss.
+			if !q.matches(name) || !t.isRegistered || (idle && !t.holders.empty()) {
+				return true
+			}
+			return (q.Visible != nil && !q.Visible(name)) || yield(t)
+		})
+	}
+}
+
+func (s *State) topicRow(t *topic) TopicRow {
+	return TopicRow{
+		Topic:     t.name,
+		Channels:  t.channels.len(),
+		Producers: len(s.visibleSessions(t)),
+		Hidden:    len(t.tombstones),
+	}
+}
+
+// HasTombstone reports whether any nsqd is tombstoned on a topic.
+func (s *State) HasTombstone(name string) bool {
+	t, _ := s.topics.Get(name)
+	return t != nil && len(t.tombstones) > 0
 }
 
 // ProducerRow is an nsqd with its sessions.
@@ -99,6 +120,17 @@ func (s *State) FindProducers(q Search) (rows []ProducerRow, found int) {
 		}
 	}
 	return rows, len(matches)
+}
+
+// ProducerRows yields all nsqds that FindProducers would find. It ignores q.Skip and q.Limit.
+func (s *State) ProducerRows(q Search) iter.Seq[ProducerRow] {
+	return func(yield func(ProducerRow) bool) {
+		for _, p := range s.searchProducers(q) {
+			if !yield(s.producerRow(p)) {
+				return
+			}
+		}
+	}
 }
 
 // searchProducers returns all nsqds that match a search, in address order.

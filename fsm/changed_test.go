@@ -56,6 +56,16 @@ func TestChangedSince(t *testing.T) {
 	})
 }
 
+// ModifiedSince returns the sorted names of the existing topics that were modified after index.
+func (s *State) ModifiedSince(index uint64) (names []string) {
+	for name, modified := range s.TopicsAfter("") {
+		if modified > index {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // checkModifiedSince checks that ModifiedSince returns the changed topics that exist.
 func checkModifiedSince(t *rapid.T, s *State, index uint64, changed []string, lookups map[string]string) {
 	want := slices.DeleteFunc(slices.Clone(changed), func(name string) bool { return lookups[name] == "" })

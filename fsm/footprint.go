@@ -42,6 +42,22 @@ func (h *Head) canCacheLookups(sample []*session) bool {
 	return h.budget == 0 || h.holderBytes/topicHolderBytes*bytes <= h.budget/2*int64(len(sample))
 }
 
+// listingShare is the part of the budget that a cached body of /topics or /nodes may take. It is small
+// because each slow reader may hold a version of its own.
+const listingShare = 64
+
+// CanCacheTopics reports whether memory allows a call of State.Topics. If not, use State.StreamTopics.
+func (h *Head) CanCacheTopics() bool {
+	return h.budget == 0 || int64(h.counts.Topics)*(MaxNameLength+3) <= h.budget/listingShare
+}
+
+// CanCacheNodes reports whether memory allows a call of State.Nodes. If not, use State.StreamNodes.
+func (h *Head) CanCacheNodes() bool {
+	// A topic of an nsqd takes about half as much in the body as in the registry.
+	const nodeBytes = 256
+	return h.budget == 0 || h.holderBytes/2+int64(h.counts.Producers)*nodeBytes <= h.budget/listingShare
+}
+
 // roomForRemoved returns how many bytes of removed names to keep beside the given registry. A third of the
 // budget holds all the names of a full registry. The minimum lets even a full registry undo
 // small deletions.

@@ -121,3 +121,36 @@ func TestReadsSelect(t *testing.T) {
 		}
 	}
 }
+
+// NodeList builds the response to /nodes at once, as a reference for State.Nodes.
+func (s *State) NodeList() NodeList {
+	nodes := make([]Node, 0, s.counts.Producers)
+	type placement struct {
+		node   int
+		active sessionMask
+	}
+	cohorts := make(map[*cohort]placement, s.counts.Producers)
+	for p := range s.producers.Scan {
+		if !p.active() {
+			continue
+		}
+		for _, o := range p.sessions {
+			if o.active {
+				cohorts[o.cohort] = placement{len(nodes), cohorts[o.cohort].active | o.bit()}
+			}
+		}
+		nodes = append(nodes, Node{ProducerInfo: p.primary().info, Tombstones: []bool{}, Topics: []string{}})
+	}
+	for name, t := range s.topics.Scan {
+		previous := -1 // A producer has several adjacent holders if it has several cohorts.
+		for _, h := range t.holders.sortedHolders() {
+			if at := cohorts[h.cohort]; at.active&h.sessions != 0 && at.node != previous {
+				previous = at.node
+				n := &nodes[at.node]
+				n.Topics = append(n.Topics, name)
+				n.Tombstones = append(n.Tombstones, t.tombstone(h.cohort.producer) != 0)
+			}
+		}
+	}
+	return NodeList{Producers: nodes}
+}

@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/tidwall/btree"
@@ -47,7 +49,10 @@ func (s *State) LookupModified(name string) (body *LookupBody, modified uint64) 
 
 func (s *State) lookup(name string) (body *LookupBody, modified uint64) {
 	if name == AllTopics {
-		return s.lookupAll(), s.index
+		if all := s.StreamLookupAll(nil); all != nil {
+			body = &LookupBody{JSON: all.Bytes()}
+		}
+		return body, s.index
 	}
 	t, known := s.topics.Get(name)
 	if !known {
@@ -85,40 +90,21 @@ func (s *State) visibleSessions(t *topic) []*session {
 	return found
 }
 
-// lookupAll renders the response for AllTopics the way nsqlookupd does for "*": the channels of all
-// topics, and every producer that is listed for any topic.
-func (s *State) lookupAll() *LookupBody {
-	if s.counts.Topics == 0 {
-		return nil
-	}
-	return renderLookup(s.allChannels(), s.visibleAnywhere(), infoJSONOf, 0)
-}
-
 // visibleAnywhere returns the primary session of each producer that /lookup lists for at least one
 // topic.
 func (s *State) visibleAnywhere() []*session {
-	var producers []*session
-	for _, t := range s.topics.Scan {
-		if t.isRegistered {
-			producers = append(producers, s.visibleSessions(t)...)
+	found := make(map[*session]bool)
+	for t := range s.existingTopics(nil) {
+		for _, primary := range s.visibleSessions(t) {
+			found[primary] = true
 		}
 	}
-	slices.SortFunc(producers, func(a, b *session) int { return a.identity.compare(b.identity) })
-	return slices.Compact(producers)
-}
-
-func (s *State) allChannels() []string {
-	all := []string{}
-	for _, t := range s.topics.Scan {
-		all = append(all, t.channels.names()...)
-	}
-	slices.Sort(all)
-	return all
+	return slices.SortedFunc(maps.Keys(found), func(a, b *session) int { return a.identity.compare(b.identity) })
 }
 
 // Topics returns the JSON body of /topics. The caller must not modify it.
 func (s *State) Topics() []byte {
-	return cached(&s.allTopics.body, func() []byte { return marshal(map[string][]string{"topics": s.TopicNames()}) })
+	return s.allTopics.cached(func() Stream { return s.StreamTopics(nil) })
 }
 
 // Channels returns the JSON body of /channels for a topic. The caller must not modify it.
@@ -133,7 +119,20 @@ func (s *State) Channels(name string) []byte {
 // Nodes returns the JSON body of /nodes, which lists each active producer with its topics and
 // tombstones. The caller must not modify it.
 func (s *State) Nodes() []byte {
-	return cached(&s.allNodes.body, func() []byte { return marshal(s.NodeList()) })
+	return s.allNodes.cached(func() Stream { return s.StreamNodes(nil, nil) })
+}
+
+// rendering lets one listing be rendered at a time, because that briefly takes several times its size.
+var rendering sync.Mutex
+
+// cached returns the body of the listing, which concurrent callers render only once.
+func (l *listing) cached(stream func() Stream) []byte {
+	if body := l.body.Load(); body != nil {
+		return *body
+	}
+	rendering.Lock()
+	defer rendering.Unlock()
+	return cached(&l.body, stream().Bytes)
 }
 
 // cached returns the body in a cache, and renders it first if the cache is empty.

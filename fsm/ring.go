@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"iter"
 	"slices"
 	"sync"
 )
@@ -86,7 +87,7 @@ func (r *Registry) FingerprintAt(index uint64) (Fingerprint, error) {
 // The result can include topics that were deleted, or created and deleted, in the meantime.
 //
 // The second result is false if the registry does not remember that far back. The caller can then
-// fall back to ModifiedSince, which does not report deletions. A topic can have been deleted only
+// fall back to TopicsAfter, which does not report deletions. A topic can have been deleted only
 // if Modified(WatchKey{Topics: true}) is greater than index.
 func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 	for at, name := range s.modified.newestFirst {
@@ -103,14 +104,12 @@ func (s *State) ChangedSince(index uint64) (topics []string, known bool) {
 	return slices.Compact(topics), known
 }
 
-// ModifiedSince returns the sorted names of the existing topics that were modified after index.
-// Index 0 selects all topics. The call scans every topic.
-func (s *State) ModifiedSince(index uint64) []string {
-	var names []string
-	for name, t := range s.topics.Scan {
-		if t.isRegistered && t.modifiedIndex > index {
-			names = append(names, name)
-		}
+// TopicsAfter yields the existing topics whose names follow the given one, in order, each with the
+// index of its last change.
+func (s *State) TopicsAfter(after string) iter.Seq2[string, uint64] {
+	return func(yield func(string, uint64) bool) {
+		s.topics.Ascend(after, func(name string, t *topic) bool {
+			return name == after || !t.isRegistered || yield(name, t.modifiedIndex)
+		})
 	}
-	return names
 }

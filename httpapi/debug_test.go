@@ -1,25 +1,27 @@
 package httpapi
 
 import (
-	"strings"
+	"encoding/json"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// nsqlookupd sorts /debug by keys in which a colon follows the topic.
-func TestDebugEntriesSortLikeTheirKeys(t *testing.T) {
-	var entries []debugEntry
-	for _, category := range []string{"channel", "client", "topic"} {
-		for _, topic := range []string{"", "a", "a#ephemeral", "a-b", "a1", "a_b", "ab", "b"} {
-			for _, channel := range []string{"", "c", "c1"} {
-				entries = append(entries, debugEntry{category: category, topic: topic, channel: channel})
-			}
+// nsqlookupd encodes /debug from a map, which sorts its keys. A colon follows the topic in each.
+func TestDebugIsSortedByKey(t *testing.T) {
+	f := newFakeReplica(t)
+	topics := []string{"a", "a#ephemeral", "a-b", "a-b-c", "a-bc", "a1", "a_b", "ab", "b", "b.1"}
+	for _, address := range []string{"one", "two"} {
+		session := f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: address}))
+		for _, topic := range topics {
+			f.apply(t, fsm.Register(session, topic, "c"))
+			f.apply(t, fsm.Register(session, topic, "c1"))
 		}
 	}
-	for _, a := range entries {
-		for _, b := range entries {
-			if got, want := a.compare(b), strings.Compare(a.key(), b.key()); got != want {
-				t.Errorf("comparing %s with %s gives %d, want %d", a.key(), b.key(), got, want)
-			}
-		}
+	got := askFrom(New(Config{Replica: f}), "192.0.2.1", "GET /debug", "").Body.Bytes()
+	var rows map[string][2]debugRow
+	err := json.Unmarshal(got, &rows)
+	if want := encodeKnown(rows); err != nil || string(got) != string(want) || len(rows) != 1+3*len(topics) {
+		t.Errorf("%d keys, %v\n got %s\nwant %s", len(rows), err, got, want)
 	}
 }

@@ -100,3 +100,9 @@ func TestJSONErrorsForCapableClients(t *testing.T) {
 		}
 	}
 }
+
+// listedTopics is the body of /topics. Channels is nil unless the client has asked for them.
+type listedTopics struct {
+	Topics   []string            `json:"topics"`
+	Channels map[string][]string `json:"channels,omitzero"`
+}

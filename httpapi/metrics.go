@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"fmt"
 	"net"
 	"net/http"
@@ -29,26 +30,31 @@ func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) response {
 	return response{code: http.StatusOK, form: formSent}
 }
 
-func (s *Server) showTopicMetrics(w http.ResponseWriter, r *http.Request) response {
+func (s *Server) showTopicMetrics(_ http.ResponseWriter, r *http.Request) response {
 	state, err := s.cfg.Replica.ReadFresh(r.Context(), consistency.Local, "")
 	if err != nil {
 		return s.requestError(r, err)
 	}
 	visible := visibleTopics(r)
-	channels := []byte(
-		"# HELP raftlookupd_topic_channels Channels of a topic.\n# TYPE raftlookupd_topic_channels gauge\n")
-	producers := []byte(
-		"# HELP raftlookupd_topic_producers Producers that a lookup of the topic shows.\n" +
-			"# TYPE raftlookupd_topic_producers gauge\n")
-	state.Sizes(func(topic string, ofChannels, ofProducers int) bool {
-		if visible == nil || visible(topic) {
-			channels = fmt.Appendf(channels, "raftlookupd_topic_channels{topic=%q} %d\n", topic, ofChannels)
-			producers = fmt.Appendf(producers, "raftlookupd_topic_producers{topic=%q} %d\n", topic, ofProducers)
+	return s.streamed(formPlain, func(out *bufio.Writer) {
+		writeGauge := func(name, help string, value func(channels, producers int) int) {
+			_, _ = fmt.Fprintf(out, "# HELP %[1]s %[2]s\n# TYPE %[1]s gauge\n", name, help)
+			var line []byte
+			state.Sizes(func(topic string, channels, producers int) bool {
+				if visible != nil && !visible(topic) {
+					return true
+				}
+				line = strconv.AppendQuote(append(append(line[:0], name...), "{topic="...), topic)
+				line = strconv.AppendInt(append(line, "} "...), int64(value(channels, producers)), 10)
+				line = append(line, '\n')
+				_, err := out.Write(line)
+				return err == nil
+			})
 		}
-		return r.Context().Err() == nil
+		writeGauge("raftlookupd_topic_channels", "Channels of a topic.", func(channels, _ int) int { return channels })
+		writeGauge("raftlookupd_topic_producers", "Producers that a lookup of the topic shows.",
+			func(_, producers int) int { return producers })
 	})
-	s.renewWrite(w)
-	return response{code: http.StatusOK, form: formPlain, body: append(channels, producers...)}
 }
 
 // target is a target group in Prometheus HTTP service discovery.
@@ -67,9 +73,10 @@ func (s *Server) discoverNsqds(w http.ResponseWriter, r *http.Request) response 
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	nodes := s.visibleNodes(r.RemoteAddr, state, visibleTopics(r))
+	nodes := state.ProducersWith(visibleTopics(r))
 	targets := make([]target, 0, len(nodes))
 	for _, p := range nodes {
+		p = s.Networks.Translate(r.RemoteAddr, p)
 		targets = append(targets,
 			target{[]string{net.JoinHostPort(p.BroadcastAddress, strconv.Itoa(p.HTTPPort))}, map[string]string{
 				"__meta_nsqd_version": p.Version, "__meta_nsqd_hostname": p.Hostname,

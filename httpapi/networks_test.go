@@ -223,9 +223,9 @@ func TestPatternsDoNotEvictCachedResponses(t *testing.T) {
 	some.visible = func(topic string) bool { return topic == "t" }
 	kept, _ := s.bodyFor(&all, replica.registry.State())
 	for range 50 {
-		if got, _ := s.bodyFor(&some, replica.registry.State()); !strings.Contains(string(got.Body),
-			"nsq.example.com") {
-			t.Fatalf("a topic-restricted client got %.1000s", got.Body)
+		got, _ := s.bodyFor(&some, replica.registry.State())
+		if body := got.Stream.Bytes(); !strings.Contains(string(body), "nsq.example.com") {
+			t.Fatalf("a topic-restricted client got %.1000s", body)
 		}
 	}
 	if again, _ := s.bodyFor(&all, replica.registry.State()); &again.Body[0] != &kept.Body[0] {
@@ -254,13 +254,8 @@ func TestNodesKeepEveryField(t *testing.T) {
 		t.Errorf("behind a NAT\n got %s\nwant %s", got, want)
 	}
 
-	var generic any
-	var typed fsm.NodeList
-	if err := errors.Join(json.Unmarshal([]byte(direct), &generic),
-		json.Unmarshal([]byte(direct), &typed)); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := renderRestrictedNodes(typed.Producers), encodeKnown(generic); string(got) != string(want) {
-		t.Errorf("with restricted topics\n got %s\nwant %s", got, want)
+	some := s.Networks.Nodes("192.0.2.1:1", replica.registry.State(), func(string) bool { return true })
+	if got := some.Stream.Bytes(); string(got) != direct {
+		t.Errorf("with restricted topics\n got %s\nwant %s", got, direct)
 	}
 }

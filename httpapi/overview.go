@@ -60,16 +60,22 @@ type hiddenRow struct {
 // may read.
 func (s *Server) hidden(state *fsm.State, visible func(topic string) bool) *listing[hiddenRow] {
 	all := &listing[hiddenRow]{Rows: []hiddenRow{}}
+	keepFirst := func() {
+		slices.SortStableFunc(all.Rows, func(a, b hiddenRow) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
+		all.Rows = all.Rows[:min(len(all.Rows), overviewRows)]
+	}
 	for e := range state.Tombstones {
 		if visible == nil || visible(e.Topic) {
 			_, until := s.cfg.Replica.Tombstone(e.ID)
+			all.Found++
 			all.Rows = append(all.Rows,
 				hiddenRow{e.Topic, e.Producer.String(), max(0, time.Until(until).Milliseconds())})
+			if len(all.Rows) == 2*overviewRows {
+				keepFirst()
+			}
 		}
 	}
-	all.Found = len(all.Rows)
-	slices.SortStableFunc(all.Rows, func(a, b hiddenRow) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
-	all.Rows = all.Rows[:min(all.Found, overviewRows)]
+	keepFirst()
 	return all
 }
 

@@ -2,9 +2,72 @@ package httpapi
 
 import (
 	"bufio"
+	"bytes"
 	"io"
+	"iter"
+	"net/http"
 	"sync"
+
+	"github.com/raftlookupd/raftlookupd/fsm"
 )
+
+// stream is a body that is produced as the client reads it, because it can be as large as the registry.
+type stream struct {
+	s    *Server
+	body fsm.Stream
+}
+
+func (b stream) write(w http.ResponseWriter) {
+	out := newChunkBuffer(chunkWriter{b.s, w})
+	defer out.close()
+	b.body(out.Writer)
+}
+
+// length produces the body only to count its bytes.
+func (b stream) length() int64 {
+	var n byteCount
+	out := newChunkBuffer(&n)
+	b.body(out.Writer)
+	out.close()
+	return int64(n)
+}
+
+type byteCount int64
+
+func (n *byteCount) Write(p []byte) (int, error) {
+	*n += byteCount(len(p))
+	return len(p), nil
+}
+
+// streamed returns a successful response with a streamed body.
+func (s *Server) streamed(f form, body fsm.Stream) response {
+	return response{code: http.StatusOK, form: f, stream: stream{s, body}}
+}
+
+// streamList is like Server.encode for a value with a long list. The named field of v must be an empty
+// list, and the items take its place. Encoding stops when the client disconnects.
+func streamList[T any](s *Server, v any, field string, items iter.Seq[T]) response {
+	return s.streamed(formJSON, func(out *bufio.Writer) {
+		before, after := splitAtList(v, field)
+		_, _ = out.Write(before)
+		separator := ""
+		for item := range items {
+			_, _ = out.WriteString(separator)
+			if _, err := out.Write(encodeKnown(item)); err != nil {
+				return
+			}
+			separator = ","
+		}
+		_, _ = out.Write(after)
+	})
+}
+
+// splitAtList encodes v, and splits it between the brackets of the named field, which must be an empty list.
+func splitAtList(v any, field string) (before, after []byte) {
+	encoded, opening := encodeKnown(v), `"`+field+`":[`
+	at := bytes.Index(encoded, []byte(opening)) + len(opening)
+	return encoded[:at], encoded[at:]
+}
 
 var chunkBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, chunkBytes) }}
 

@@ -19,42 +19,39 @@ func (c *watcher) refreshTable() {
 // stream of named topics cannot gain one, and ends if it loses one.
 func (c *watcher) scopeChanged() bool { return c.all && !c.scope.Equal(c.sentScope) }
 
-// withEdited adds the topics that an edit has affected to names. The result is sorted, and may
-// include topics that the client must not see.
-func (c *watcher) withEdited(names []string, state *fsm.State) []string {
+// withEdited adds the topics that an edit has affected to a selection. The result may include topics
+// that the client must not see.
+func (c *watcher) withEdited(topics selection, state *fsm.State) selection {
 	if !c.repeats && !c.scopeChanged() {
-		return names
+		return topics
 	}
-	if c.repeats {
-		names = append(names, c.existing(state)...)
+	switch {
+	case !c.all:
+		for _, name := range c.topics {
+			if exists, _, _ := state.Size(name, ""); exists {
+				topics.names = append(topics.names, name)
+			}
+		}
+	case c.repeats:
+		topics = topics.or(everyTopic)
 	}
 	if c.scopeChanged() {
-		names = append(names, c.unseen(state)...)
+		topics = topics.or(func(name string, _ uint64) bool { return !c.sentScope.Includes(name) })
+		topics.names = append(topics.names, c.changedWhileHidden(state)...)
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	slices.Sort(topics.names)
+	topics.names = slices.Compact(topics.names)
+	return topics
 }
 
-// unseen returns the topics that were outside the client's scope at the last update. Those include
-// deleted topics, as far as the registry remembers them, because the client may know such a topic from
-// before it lost its permission.
-func (c *watcher) unseen(state *fsm.State) []string {
-	names := c.existing(state)
-	if c.hiddenSince > 0 {
-		// An incomplete list is still useful, but after a restore it includes an empty name.
-		changed, _ := state.ChangedSince(c.hiddenSince)
-		names = append(names, slices.DeleteFunc(changed, func(name string) bool { return name == "" })...)
+// changedWhileHidden returns the changed topics that were outside the client's scope at the last update,
+// as far as the registry remembers them. The client may know a deleted one from before it lost its
+// permission.
+func (c *watcher) changedWhileHidden(state *fsm.State) []string {
+	if c.hiddenSince == 0 {
+		return nil
 	}
-	return slices.DeleteFunc(names, c.sentScope.Includes)
-}
-
-// existing returns those of the stream's topics that exist.
-func (c *watcher) existing(state *fsm.State) []string {
-	if c.all {
-		return state.ModifiedSince(0)
-	}
-	return slices.DeleteFunc(slices.Clone(c.topics), func(name string) bool {
-		_, exists := state.Lookup(name)
-		return !exists
-	})
+	// An incomplete list is still useful, but after a restore it includes an empty name.
+	changed, _ := state.ChangedSince(c.hiddenSince)
+	return slices.DeleteFunc(changed, func(name string) bool { return name == "" || c.sentScope.Includes(name) })
 }

@@ -80,7 +80,7 @@ func TestResponses(t *testing.T) {
 	if string(outside.Body) != translate(string(body)) || outside.Tag == zone.Tag || outside.Tag == "" {
 		t.Errorf("a client outside the NAT got tag %s, body %s", outside.Tag, outside.Body)
 	}
-	if got, want := f.Nodes("192.0.2.1:1", state).Body, translate(string(state.Nodes())); string(got) != want {
+	if got, want := f.Nodes("192.0.2.1:1", state, nil).Body, translate(string(state.Nodes())); string(got) != want {
 		t.Errorf("/nodes outside the NAT\n got %s\nwant %s", got, want)
 	}
 }

@@ -73,7 +73,7 @@ func (b *builder) mayRead(topic string) bool { return b.Visible == nil || b.Visi
 func (b *builder) dashboard() *Dashboard {
 	return &Dashboard{
 		Activity: b.Sampler.Activity(),
-		Topics:   b.topicCounts(b.tombstonedTopics(), b.deletedTopics()),
+		Topics:   b.topicCounts(b.deletedTopics()),
 		Nsqds:    countNsqds(b.findNsqds(b.text)),
 		Sessions: b.State.SessionCounts(),
 		Events:   b.recentEvents(),

@@ -214,12 +214,7 @@ func (b *builder) describeNsqds(page Page[nsqdEntry]) Page[Nsqd] {
 			present[n.key] = true
 		}
 	}
-	topics := make(map[fsm.ProducerKey]int)
-	for topic, key := range b.State.TopicsOf(present) {
-		if b.mayRead(topic) {
-			topics[key]++
-		}
-	}
+	topics := b.topicCountsOf(present)
 	return mapPage(page, func(entry nsqdEntry) Nsqd {
 		row, found := b.State.Producer(entry.key)
 		if !found {
@@ -229,6 +224,17 @@ func (b *builder) describeNsqds(page Page[nsqdEntry]) Page[Nsqd] {
 		n.Topics = topics[entry.key]
 		return n
 	})
+}
+
+// topicCountsOf returns how many topics that the client may read each of the given nsqds holds.
+func (b *builder) topicCountsOf(nsqds map[fsm.ProducerKey]bool) map[fsm.ProducerKey]int {
+	topics := make(map[fsm.ProducerKey]int)
+	for topic, key := range b.State.TopicsOf(nsqds) {
+		if b.mayRead(topic) {
+			topics[key]++
+		}
+	}
+	return topics
 }
 
 // resolveNsqd returns the key of the nsqd with the given broadcast address and TCP or HTTP port. If
@@ -253,11 +259,11 @@ func (b *builder) resolveNsqd(name string) fsm.ProducerKey {
 
 func (b *builder) nsqdDetail() *NsqdDetail {
 	key := b.resolveNsqd(b.nsqd)
-	held, present := b.State.ProducerDetail(key)
-	held.Topics = slices.DeleteFunc(held.Topics, func(r fsm.Registration) bool { return !b.mayRead(r.Topic) })
+	held, present := b.State.Producer(key)
+	topics := b.topicCountsOf(map[fsm.ProducerKey]bool{key: true})[key]
 	detail := &NsqdDetail{
 		Sessions: []Session{},
-		Topics:   b.topicsOfNsqd(key, held.Topics),
+		Topics:   b.topicsOfNsqd(key),
 		History: b.findEvents(0, shortPage, order{}, func(e *Event) bool {
 			return fsm.ProducerKey(e.Producer) == key && key != fsm.ProducerKey{}
 		}),
@@ -265,9 +271,9 @@ func (b *builder) nsqdDetail() *NsqdDetail {
 	switch {
 	case !present && slices.Contains(b.goneKeys(), key):
 		detail.Nsqd = new(b.goneNsqd(key))
-	case present && (b.Visible == nil || len(held.Topics) > 0):
-		detail.Nsqd = new(b.presentNsqd(&held.ProducerRow))
-		detail.Nsqd.Topics = len(held.Topics)
+	case present && (b.Visible == nil || topics > 0):
+		detail.Nsqd = new(b.presentNsqd(&held))
+		detail.Nsqd.Topics = topics
 		for _, s := range held.Sessions[:min(len(held.Sessions), maxSessions)] {
 			detail.Sessions = append(detail.Sessions, Session{
 				Replica:       s.Replica,

@@ -3,6 +3,7 @@ package views
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -42,5 +43,23 @@ func TestSortingCoversAllPages(t *testing.T) {
 
 	if _, err := ParseQuery(url.Values{"view": {"topics"}, "sort": {"zone"}}.Get); err == nil {
 		t.Error("an unknown column was accepted")
+	}
+}
+
+func TestSortedPageIsAPageOfAStableSort(t *testing.T) {
+	type row struct{ key, position int }
+	rows := make([]row, 3*minBatch)
+	for i := range rows {
+		rows[i] = row{i * 7919 % 100, i}
+	}
+	byKey := columns[row]{"key": by(func(r *row) int { return r.key })}
+	for _, o := range []order{{}, {column: "key"}, {column: "key", descending: true}} {
+		sorted := byKey.sorted(rows, o)
+		for _, skip := range []int{0, 25, minBatch - 1, minBatch, 2*minBatch + 1, len(rows) - 1, len(rows)} {
+			got, found := sortedPage(slices.Values(rows), byKey.comparison(o), skip, fullPage)
+			if want := sorted[skip:min(skip+fullPage, len(rows))]; !slices.Equal(got, want) || found != len(rows) {
+				t.Errorf("%+v from %d: got %v of %d, want %v", o, skip, got, found, want)
+			}
+		}
 	}
 }

@@ -2,6 +2,7 @@ package views
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 
@@ -31,7 +32,24 @@ type evidence struct {
 type candidate struct {
 	pair
 	held *fsm.Registration
+	rank rank
 }
+
+// rank is the place of a candidate in the default order.
+type rank uint8
+
+const (
+	// rankHidden is a current registration that /lookup omits.
+	rankHidden rank = iota
+	rankFormer
+	// rankLacking and rankComplete are returned by /lookup, with and without a missing channel.
+	rankLacking
+	rankComplete
+	// rankFormerOfMany keeps more than shortPage former registrations from burying the rest.
+	rankFormerOfMany
+	// rankNever is an nsqd that matches the search, but is not known to have had the topic.
+	rankNever
+)
 
 func (c candidate) listed() bool { return c.held != nil && c.held.Listed }
 
@@ -45,14 +63,15 @@ func (b *builder) lackedChannels(p pair, limit int) []string {
 // does not return it.
 func (b *builder) nsqdsOfTopic(topic fsm.TopicDetail) Registrations {
 	known := b.evidence(func(p pair) bool { return p.topic == b.topic })
-	var all []candidate
-	for i := range topic.Producers {
-		p := &topic.Producers[i]
-		all = append(all, candidate{pair{b.topic, p.Producer()}, &p.Registration})
-	}
-	all = b.withFormer(all, known)
+	all := b.withFormer(func(yield func(candidate) bool) {
+		for i := range topic.Producers {
+			if p := &topic.Producers[i]; !yield(candidate{pair: pair{b.topic, p.Producer()}, held: &p.Registration}) {
+				return
+			}
+		}
+	}, known)
 	if b.text == "" {
-		return b.explainPage(all, all, known)
+		return b.explainPage(all, func(candidate) bool { return true }, nil, known)
 	}
 
 	// A search also covers the nsqds that never had the topic, because the missing registration may
@@ -62,26 +81,25 @@ func (b *builder) nsqdsOfTopic(topic fsm.TopicDetail) Registrations {
 	for _, n := range b.findNsqds(b.text) {
 		matching[n.key] = true
 		if p := (pair{b.topic, n.key}); known[p].heldAt == 0 && !b.State.Holds(p.topic, p.nsqd) {
-			others = append(others, candidate{pair: p})
+			others = append(others, candidate{pair: p, rank: rankNever})
 		}
 	}
-	shown := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool {
-		return !matching[c.nsqd] && !b.matches(c.nsqd.String())
-	})
-	return b.explainPage(all, append(shown, others...), known)
+	isShown := func(c candidate) bool { return matching[c.nsqd] || b.matches(c.nsqd.String()) }
+	return b.explainPage(all, isShown, others, known)
 }
 
 // topicsOfNsqd lists the topics of an nsqd, each with the reason why /lookup does or does not
 // return the nsqd.
-func (b *builder) topicsOfNsqd(nsqd fsm.ProducerKey, held []fsm.Registration) Registrations {
+func (b *builder) topicsOfNsqd(nsqd fsm.ProducerKey) Registrations {
 	known := b.evidence(func(p pair) bool { return p.nsqd == nsqd })
-	all := make([]candidate, len(held))
-	for i := range held {
-		all[i] = candidate{pair{held[i].Topic, nsqd}, &held[i]}
-	}
-	all = b.withFormer(all, known)
-	shown := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !b.matches(c.topic) })
-	return b.explainPage(all, shown, known)
+	all := b.withFormer(func(yield func(candidate) bool) {
+		for held := range b.State.Registrations(nsqd) {
+			if b.mayRead(held.Topic) && !yield(candidate{pair: pair{held.Topic, nsqd}, held: &held}) {
+				return
+			}
+		}
+	}, known)
+	return b.explainPage(all, func(c candidate) bool { return b.matches(c.topic) }, nil, known)
 }
 
 // evidence collects what is known about the matching pairs.
@@ -110,22 +128,9 @@ func (b *builder) evidence(match func(pair) bool) map[pair]evidence {
 	return known
 }
 
-// withFormer merges the former registrations with the current ones, in this order: current
-// registrations that /lookup omits; former registrations, most recent first; current registrations
-// that /lookup returns, beginning with those that lack a channel. If there are more than shortPage
-// former registrations, they go last instead, so that they do not bury the rest.
-func (b *builder) withFormer(current []candidate, known map[pair]evidence) []candidate {
-	var hidden, lacking, complete, former []candidate
-	for _, c := range current {
-		switch {
-		case !c.listed():
-			hidden = append(hidden, c)
-		case b.lackedChannels(c.pair, 1) != nil:
-			lacking = append(lacking, c)
-		default:
-			complete = append(complete, c)
-		}
-	}
+// withFormer yields the current registrations and then the former ones, most recent first, and ranks them.
+func (b *builder) withFormer(current iter.Seq[candidate], known map[pair]evidence) iter.Seq[candidate] {
+	var former []candidate
 	for p := range known {
 		if !b.State.Holds(p.topic, p.nsqd) {
 			former = append(former, candidate{pair: p})
@@ -138,32 +143,68 @@ func (b *builder) withFormer(current []candidate, known map[pair]evidence) []can
 			cmp.Compare(x.nsqd.Address, y.nsqd.Address),
 			cmp.Compare(x.nsqd.Port, y.nsqd.Port))
 	})
+	formerRank := rankFormer
 	if len(former) > shortPage {
-		return slices.Concat(hidden, lacking, complete, former)
+		formerRank = rankFormerOfMany
 	}
-	return slices.Concat(hidden, former, lacking, complete)
+	return func(yield func(candidate) bool) {
+		for c := range current {
+			switch {
+			case !c.listed():
+				c.rank = rankHidden
+			case b.lackedChannels(c.pair, 1) != nil:
+				c.rank = rankLacking
+			default:
+				c.rank = rankComplete
+			}
+			if !yield(c) {
+				return
+			}
+		}
+		for _, c := range former {
+			if c.rank = formerRank; !yield(c) {
+				return
+			}
+		}
+	}
 }
 
-// explainPage returns the requested page of registrations, with a reason for each row. The rows
-// come from shownRows, and the totals are counted over allRows.
-func (b *builder) explainPage(allRows, shownRows []candidate, known map[pair]evidence) Registrations {
+// explainPage returns the requested page of registrations, with a reason for each row. The totals count
+// all candidates. The rows come from those that isShown selects, and from others.
+func (b *builder) explainPage(
+	all iter.Seq[candidate], isShown func(candidate) bool, others []candidate, known map[pair]evidence,
+) Registrations {
 	var r Registrations
-	for _, c := range allRows {
-		if c.listed() {
-			r.Listed++
-		} else {
-			r.Missing++
+	passes := func(c candidate) bool { return b.filter == filterNone || c.listed() == (b.filter == filterListed) }
+	// Each scan of the rows also counts the totals, which saves a scan of all topics.
+	rows := func(yield func(candidate) bool) {
+		r = Registrations{}
+		for c := range all {
+			if c.listed() {
+				r.Listed++
+			} else {
+				r.Missing++
+			}
+			if c.rank != rankComplete {
+				r.Lacking += len(b.lackedChannels(c.pair, 1))
+			}
+			if isShown(c) && passes(c) && !yield(c) {
+				return
+			}
 		}
-		r.Lacking += len(b.lackedChannels(c.pair, 1))
+		for _, c := range others {
+			if passes(c) && !yield(c) {
+				return
+			}
+		}
 	}
-	if b.filter != filterNone {
-		shownRows = slices.DeleteFunc(shownRows, func(c candidate) bool {
-			return c.listed() != (b.filter == filterListed)
-		})
-	}
-	shownRows = registrationColumns.sorted(shownRows, b.order)
+	byColumn := registrationColumns.comparison(b.order)
+	compare := func(x, y *candidate) int { return cmp.Or(byColumn(x, y), cmp.Compare(x.rank, y.rank)) }
+	page := pageAcross(b.from, fullPage, func(skip, limit int) ([]candidate, int) {
+		return sortedPage(rows, compare, skip, limit)
+	}, nil)
 	deleted := b.deletions()
-	r.Page = mapPage(pageOf(shownRows, b.from, fullPage), func(c candidate) Registration {
+	r.Page = mapPage(page, func(c candidate) Registration {
 		return b.explain(c, known[c.pair], deleted.latestFor(c.topic))
 	})
 	b.addExpiries(r.Rows)

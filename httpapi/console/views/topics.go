@@ -1,7 +1,6 @@
 package views
 
 import (
-	"math"
 	"slices"
 	"strings"
 
@@ -10,17 +9,18 @@ import (
 )
 
 func (b *builder) topicList() *TopicList {
-	tombstoned, deleted := b.tombstonedTopics(), b.deletedTopics()
-	list := &TopicList{Counts: b.topicCounts(tombstoned, deleted)}
+	deleted := b.deletedTopics()
+	list := &TopicList{Counts: b.topicCounts(deleted)}
 	switch b.filter {
 	case filterDeleted:
 		list.Topics = pageOf(deletedTopicColumns.sorted(deleted, b.order), b.from, fullPage)
 	case filterTombstoned:
 		list.Topics = pageAcross(b.from, fullPage, func(skip, limit int) ([]Topic, int) {
 			return b.summarize(b.findSorted(fsm.Search{
+				Text:    b.text,
 				Skip:    skip,
 				Limit:   limit,
-				Visible: func(topic string) bool { return tombstoned[topic] },
+				Visible: func(topic string) bool { return b.State.HasTombstone(topic) && b.mayRead(topic) },
 			}, false))
 		}, nil)
 	default:
@@ -29,13 +29,13 @@ func (b *builder) topicList() *TopicList {
 	return list
 }
 
-func (b *builder) topicCounts(tombstoned map[string]bool, deleted []Topic) TopicCounts {
+func (b *builder) topicCounts(deleted []Topic) TopicCounts {
 	_, all := b.findTopics(false)(0, 0)
 	_, idle := b.findTopics(true)(0, 0)
 	return TopicCounts{
 		All:         all,
 		Idle:        idle,
-		Tombstoned:  len(tombstoned),
+		Tombstoned:  b.countTombstoned(),
 		Deleted:     len(deleted),
 		MoreDeleted: b.State.HistoryMayLack(&history.Record{Kind: history.TopicDeleted}),
 	}
@@ -55,9 +55,7 @@ func (b *builder) findSorted(search fsm.Search, idle bool) ([]fsm.TopicRow, int)
 	if b.order == (order{}) || b.order == (order{column: "name"}) || search.Limit == 0 {
 		return b.State.FindTopics(search, idle)
 	}
-	all, found := b.State.FindTopics(fsm.Search{Text: search.Text, Limit: math.MaxInt, Visible: search.Visible}, idle)
-	all = topicColumns.sorted(all, b.order)[min(search.Skip, len(all)):]
-	return all[:min(search.Limit, len(all))], found
+	return sortedPage(b.State.TopicRows(search, idle), topicColumns.comparison(b.order), search.Skip, search.Limit)
 }
 
 // summarize converts the result of State.FindTopics.
@@ -74,13 +72,14 @@ func (b *builder) summarize(rows []fsm.TopicRow, found int) ([]Topic, int) {
 	return topics, found
 }
 
-// tombstonedTopics returns the topics that match the search and have a tombstone.
-func (b *builder) tombstonedTopics() map[string]bool {
-	topics := make(map[string]bool)
+// countTombstoned returns the number of topics that match the search and have a tombstone.
+func (b *builder) countTombstoned() (topics int) {
+	previous := ""
 	for e := range b.State.Tombstones {
-		if b.matches(e.Topic) && b.mayRead(e.Topic) {
-			topics[e.Topic] = true
+		if e.Topic != previous && b.matches(e.Topic) && b.mayRead(e.Topic) {
+			topics++
 		}
+		previous = e.Topic
 	}
 	return topics
 }
