@@ -51,9 +51,33 @@ func TestChangedSince(t *testing.T) {
 					}
 				}
 				checkModifiedSince(t, newer, older.Index(), changed, after)
+				checkProducerDiffs(t, older, newer)
 			}
 		}
 	})
+}
+
+// checkProducerDiffs compares DiffProducers, both new and cached, with the results of two lookups.
+func checkProducerDiffs(t *rapid.T, older, newer *State) {
+	for _, name := range slices.Concat(topicNames, topicNames) {
+		if name == AllTopics {
+			continue
+		}
+		before, _ := older.LookupResult(name)
+		after, exists := newer.LookupResult(name)
+		var unlisted []ProducerKey
+		for _, p := range before.Producers {
+			isSame := func(o ProducerInfo) bool { return o.Producer() == p.Producer() }
+			if !slices.ContainsFunc(after.Producers, isSame) {
+				unlisted = append(unlisted, p.Producer())
+			}
+		}
+		diff, found := newer.DiffProducers(older, name)
+		if found != exists || (found && (diff.Before != len(before.Producers) ||
+			!slices.Equal(diff.Unlisted, unlisted) || diff.Changed == slices.Equal(before.Producers, after.Producers))) {
+			t.Fatalf("%s from %v to %v: %+v", name, before.Producers, after.Producers, diff)
+		}
+	}
 }
 
 // ModifiedSince returns the sorted names of the existing topics that were modified after index.

@@ -36,6 +36,7 @@ func newTopic(name string, index uint64) *topic {
 type responseCache struct {
 	lookup   atomic.Pointer[LookupBody]
 	channels atomic.Pointer[[]byte]
+	listed   atomic.Pointer[listedProducers]
 }
 
 type tombstone struct {

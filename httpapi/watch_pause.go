@@ -69,21 +69,12 @@ func hasUrgentChange(name string, previous, newest *fsm.State) bool {
 	if key := (fsm.WatchKey{Topic: name}); previous.Modified(key) == newest.Modified(key) {
 		return false
 	}
-	before, _ := previous.LookupResult(name)
-	after, exists := newest.LookupResult(name)
+	diff, exists := newest.DiffProducers(previous, name)
 	switch {
 	case !exists:
 		return true
-	case len(before.Producers) <= fewProducers:
-		return !slices.Equal(before.Producers, after.Producers)
+	case diff.Before <= fewProducers:
+		return diff.Changed
 	}
-	lost := make(map[fsm.ProducerKey]bool, len(before.Producers))
-	for _, p := range before.Producers {
-		lost[p.Producer()] = true
-	}
-	for _, p := range after.Producers {
-		delete(lost, p.Producer())
-	}
-	return len(lost) > 0 &&
-		slices.ContainsFunc(newest.Producers(), func(p fsm.ProducerInfo) bool { return lost[p.Producer()] })
+	return slices.ContainsFunc(diff.Unlisted, newest.IsActive)
 }

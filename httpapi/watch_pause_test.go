@@ -211,3 +211,19 @@ func TestEditEndsAPause(t *testing.T) {
 		e.expect(time.Second/4, "254 topic a@one")
 	})
 }
+
+// Each stream of a large topic checks each change, which must not cost it a list of the producers.
+func TestStreamsShareTheCheckOfAChange(t *testing.T) {
+	f := newFakeReplica(t)
+	var session uint64
+	for i := range 2 * fewProducers {
+		session = f.apply(t, fsm.OpenSession(fsm.ProducerInfo{BroadcastAddress: fmt.Sprint("n", i)}))
+		f.apply(t, fsm.Register(session, "t", ""))
+	}
+	previous := f.registry.State()
+	f.apply(t, fsm.Register(session, "t", "c"))
+	newest := f.registry.State()
+	if n := testing.AllocsPerRun(10, func() { hasUrgentChange("t", previous, newest) }); n > 0 {
+		t.Errorf("%v allocations for each further stream", n)
+	}
+}
