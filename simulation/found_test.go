@@ -329,7 +329,7 @@ func TestNamesRegisteredDuringFormationExpire(t *testing.T) {
 		c[0].Start()
 		time.Sleep(time.Second)
 		nsqd := w.StartNsqd(w.AddMachine("nsqd"), c[0].TCPAddress())
-		nsqd.Create("replies#ephemeral", "durable")
+		nsqd.Create("replies#ephemeral", "worker#ephemeral")
 		for _, r := range c {
 			r.Disk.Slow(20 * time.Millisecond)
 		}

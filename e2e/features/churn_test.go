@@ -80,7 +80,7 @@ func churnNsqds(t *testing.T, c *harness.Cluster, round, n int) {
 			nsqd, err := harness.Connect(c.Replicas[i%len(c.Replicas)].Lookupd, "nsqd-"+id,
 				"orders billing",
 				"orders tail-"+id+"#ephemeral",
-				"replies-"+id+"#ephemeral worker")
+				"replies-"+id+"#ephemeral worker#ephemeral")
 			if err != nil {
 				return err
 			}

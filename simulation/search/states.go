@@ -55,7 +55,8 @@ func readIndexes(s *fsm.State) map[string]any {
 	}
 	// Snapshots do not store when a vacancy began.
 	for v := range s.Vacancies {
-		reads["the vacancy of "+entry{Topic: v.Topic, Channel: v.Channel}.String()] = v.MayReturn
+		reads["the vacancy of "+entry{Topic: v.Topic, Channel: v.Channel}.String()] =
+			[]bool{v.MayReturn, v.HasOneChannel}
 	}
 	for session := range s.Sessions {
 		reads["the sessions of "+session.Producer.Address], _ = s.Producer(session.Producer)

@@ -32,6 +32,8 @@ type Config struct {
 	Peers     *peers.Table
 	Detector  *peers.FailureDetector
 	Isolation Isolation
+	// MaxTopics is -max-topics, or 0.
+	MaxTopics int
 	// Overlay is set with -without-quorum=overlay.
 	Overlay bool
 	Log     *slog.Logger

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/cluster"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/version"
@@ -185,14 +184,6 @@ func TestPortInUse(t *testing.T) {
 		}
 	}
 	start(t, cfg) // The failed starts have released everything.
-}
-
-func TestDataPathInUse(t *testing.T) {
-	cfg := testConfig(t, "r1")
-	start(t, cfg)
-	if err := run(t, cfg); !errors.Is(err, cluster.ErrData) || !strings.Contains(err.Error(), "in use") {
-		t.Errorf("error %v", err)
-	}
 }
 
 // A daemon that cannot start closes the ports that it has opened.

@@ -55,20 +55,20 @@ const Tombstoned = "tombstoned"
 // union of their facts.
 type Responses map[Fact]bool
 
-// keptTopics returns the ephemeral topics that have several durable channels and no nsqd. A cluster
+// keptTopics returns the ephemeral topics that have a durable channel and no nsqd. A cluster
 // keeps those for a day, whereas an nsqlookupd forgets them when it restarts.
 func (a Responses) keptTopics() map[string]bool {
-	durable, hasNsqd := make(map[string]int), make(map[string]bool)
+	hasDurable, hasNsqd := make(map[string]bool), make(map[string]bool)
 	for f := range a {
 		if f.Nsqd != "" {
 			hasNsqd[f.Topic] = true
 		} else if f.Path == "/channels" && !topology.IsEphemeral(f.Channel) {
-			durable[f.Topic]++
+			hasDurable[f.Topic] = true
 		}
 	}
 	kept := make(map[string]bool)
-	for topic, channels := range durable {
-		kept[topic] = topology.IsEphemeral(topic) && channels > 1 && !hasNsqd[topic]
+	for topic := range hasDurable {
+		kept[topic] = topology.IsEphemeral(topic) && !hasNsqd[topic]
 	}
 	return kept
 }

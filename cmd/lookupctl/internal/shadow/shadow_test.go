@@ -101,7 +101,7 @@ func TestTombstonesAreNotCompared(t *testing.T) {
 func TestStaleEphemeralNamesAreNotCompared(t *testing.T) {
 	for fact, counts := range map[Fact]bool{
 		{Path: "/topics", Topic: "t#ephemeral"}:                  false,
-		{Path: "/channels", Topic: "t#ephemeral", Channel: "c"}:  false,
+		{Path: "/lookup", Topic: "t#ephemeral", Channel: "c"}:    false,
 		{Path: "/lookup", Topic: "t", Channel: "c#ephemeral"}:    false,
 		{Path: "/lookup", Topic: "t", Channel: "c"}:              true,
 		{Path: "/lookup", Topic: "t#ephemeral", Nsqd: "n1:4151"}: true,
@@ -135,7 +135,8 @@ func TestKeptEphemeralTopicIsNotCompared(t *testing.T) {
 		differs              bool
 	}{
 		"kept":                       {nil, listing(topic, "a", "b"), false},
-		"one durable channel":        {nil, listing(topic, "a", "b#ephemeral"), true},
+		"one durable channel":        {nil, listing(topic, "a", "b#ephemeral"), false},
+		"no durable channel":         {nil, listing(topic, "b#ephemeral"), true},
 		"a durable topic":            {nil, listing("t", "a", "b"), true},
 		"in use":                     {nsqd, inUse, true},
 		"the cluster lacks its nsqd": {inUse, listing(topic, "a", "b"), true},
