@@ -194,7 +194,7 @@ func TestOutcomesOfWrites(t *testing.T) {
 		{"apply -f " + newTopic, routes{bulk: reply(http.StatusMethodNotAllowed, "")}, 1, "creating topics: "},
 		{"apply --prune -f -", routes{bulk: nil, "POST /channel/delete": fail, missingRoute: lacksB},
 			1, "deleting channels: "},
-		{"channel create t a", routes{missingRoute: nil, "GET /nodes": fail}, 0, "could not be listed"},
+		{"channel create t a", routes{missingRoute: nil, "GET /nodes": fail}, 1, "could not be listed"},
 		{restore, routes{missingRoute: fail}, 0, "could not check whether the nsqds have the channels"},
 		{restore + " --skip-nsqds", routes{missingRoute: fail}, 0, "held by live nsqds\n(end)"},
 		{"drain old", routes{"GET /cluster/history": ok(`{"records":[{"producer":"old:4150"}]}`)}, 1, "BROKEN"},

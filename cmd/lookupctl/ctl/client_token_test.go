@@ -19,13 +19,6 @@ func tokenFile(t *testing.T) string {
 	return path
 }
 
-func withHeader(name, value string, h http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(name, value)
-		h(w, r)
-	}
-}
-
 // countingTokens adds the requests that carry a token to n.
 func countingTokens(n *atomic.Int64, h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {

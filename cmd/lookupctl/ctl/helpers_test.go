@@ -148,6 +148,16 @@ func diagnosed(status string) http.HandlerFunc {
 	return okJSON(s)
 }
 
+func withHeader(name, value string, h http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(name, value)
+		h(w, r)
+	}
+}
+
+// filtered marks the responses of a handler as those for a client that may read only some topics.
+func filtered(h http.HandlerFunc) http.HandlerFunc { return withHeader(api.PartialHeader, "true", h) }
+
 // inOrder uses each handler for one request, and the last one for all remaining requests.
 func inOrder(all ...http.HandlerFunc) http.HandlerFunc {
 	var mu sync.Mutex

@@ -25,8 +25,8 @@ func nsqdWith(t *testing.T, topic string) *fake {
 	})
 }
 
-// oldReplicaOf returns a replica of release 0.6.0 at which the nsqd has topic t, and lacks its
-// channels a and b.
+// oldReplicaOf returns a lookupd without /cluster/missing-channels at which the nsqd has topic t, and
+// lacks its channels a and b.
 func oldReplicaOf(t *testing.T, nsqd string) *fake {
 	t.Helper()
 	host, port, _ := strings.Cut(nsqd, ":")
@@ -79,24 +79,23 @@ func steps(nsqd *fake) string {
 
 const backlogged = `{"topic_name":"t","depth":5}`
 
-// channelCommands returns the commands that create channels a and b of topic t on nsqds, each with
-// its exit code if an nsqd fails.
-func channelCommands(t *testing.T) map[string]int {
+// channelCommands returns the commands that create channels a and b of topic t on nsqds.
+func channelCommands(t *testing.T) []string {
 	t.Helper()
 	file := writeFile(t, `topics.t = ["a", "b"]`)
-	return map[string]int{
-		"topic undelete t":                              1,
-		"channel undelete t a":                          1,
-		"apply -f " + file:                              1,
-		"apply --prune -f " + file:                      1,
-		"snapshot restore --topic t " + snapshotFile(t): 0,
-		"channel create t a b":                          0,
-		"channel create t b":                            0, // It shares the backlog with a.
+	return []string{
+		"topic undelete t",
+		"channel undelete t a",
+		"apply -f " + file,
+		"apply --prune -f " + file,
+		"snapshot restore --topic t " + snapshotFile(t),
+		"channel create t a b",
+		"channel create t b", // It shares the backlog with a.
 	}
 }
 
 func TestCommandsShareTheStepOnNsqds(t *testing.T) {
-	for command, unreachable := range channelCommands(t) {
+	for _, command := range channelCommands(t) {
 		for _, isOld := range []bool{false, true} {
 			nsqd := nsqdWith(t, backlogged)
 			a, args := replicaOf(t, nsqd.host(), lacksAll), strings.Fields(command)
@@ -110,7 +109,7 @@ func TestCommandsShareTheStepOnNsqds(t *testing.T) {
 				t.Errorf("%s, old %t: exit code %d after %q\n%s", command, isOld, r.code, steps(nsqd), &r.stderr)
 			}
 			nsqd.Close()
-			if r := lookupctl(t, a, args...); r.code != unreachable ||
+			if r := lookupctl(t, a, args...); r.code != 1 ||
 				!strings.Contains(r.stderr.String(), "will not receive that nsqd's messages") {
 				t.Errorf("%s without the nsqd: exit code %d\n%s", command, r.code, &r.stderr)
 			}
@@ -122,7 +121,7 @@ func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
 	nsqd := nsqdWith(t, backlogged)
 	a := replicaOf(t, nsqd.host(), "")
 	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}],"nsqds":["n"]}`))
-	for command := range channelCommands(t) {
+	for _, command := range channelCommands(t) {
 		r := lookupctl(t, a, strings.Fields(command)...)
 		if r.code != 0 || len(nsqd.calls) > 0 || r.stderr.String() != "" {
 			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
@@ -137,7 +136,7 @@ func TestOnlyNsqdsThatLackSomethingAreCalled(t *testing.T) {
 	old.set("GET /debug", ok(`{"topic:t:":`+row+`,"channel:t:a":`+row+`,"channel:t:b":`+row+`}`))
 	lookupctl(t, old, "apply", "-f", writeFile(t, `topics.t = ["a", "b"]`)).want(t, 0, "0 created, 0 deleted\n", "")
 	if len(nsqd.calls) > 0 {
-		t.Errorf("with an old replica, the nsqd got %q", nsqd.calls)
+		t.Errorf("without the route, the nsqd got %q", nsqd.calls)
 	}
 }
 

@@ -31,7 +31,7 @@ func untranslatedDebug() http.HandlerFunc {
 
 // A networks file translates every listing but /debug.
 func TestChannelCommandsBehindANetworksFile(t *testing.T) {
-	for command, unreachable := range channelCommands(t) {
+	for _, command := range channelCommands(t) {
 		for _, isOld := range []bool{false, true} {
 			nsqd := nsqdWith(t, backlogged)
 			a, args := replicaOf(t, nsqd.host(), lacksAll), strings.Fields(command)
@@ -44,7 +44,7 @@ func TestChannelCommandsBehindANetworksFile(t *testing.T) {
 				t.Errorf("%s, old %t: exit code %d after %q\n%s", command, isOld, r.code, steps(nsqd), &r.stderr)
 			}
 			nsqd.set("POST /topic/pause", reply(http.StatusForbidden, ""))
-			if r := lookupctl(t, a, args...); r.code != unreachable {
+			if r := lookupctl(t, a, args...); r.code != 1 {
 				t.Errorf("%s, old %t: exit code %d after a failure\n%s", command, isOld, r.code, &r.stderr)
 			}
 		}
@@ -52,13 +52,13 @@ func TestChannelCommandsBehindANetworksFile(t *testing.T) {
 }
 
 func TestChannelsAreNotCreatedOnAStranger(t *testing.T) {
-	for command, code := range channelCommands(t) {
+	for _, command := range channelCommands(t) {
 		nsqd := nsqdWith(t, backlogged)
 		nsqd.set("GET /info", ok(`{"hostname":"staging"}`))
 		a := replicaOf(t, nsqd.host(), lacksAll)
 		listAs(a, nsqd, "production")
 		r := lookupctl(t, a, strings.Fields(command)...)
-		if r.code != code || len(nsqd.asked("POST")) > 0 || strings.Count(fmt.Sprint(nsqd.calls), "/info") != 1 ||
+		if r.code != 1 || len(nsqd.asked("POST")) > 0 || strings.Count(fmt.Sprint(nsqd.calls), "/info") != 1 ||
 			!strings.Contains(r.stderr.String(), "its hostname is staging") {
 			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", command, r.code, nsqd.calls, &r.stderr)
 		}
@@ -349,5 +349,23 @@ func TestPartialUndeleteOfManyTopics(t *testing.T) {
 		!strings.Contains(r.stderr.String(), "use a backup") ||
 		!slices.Contains(a.asked("GET"), api.MissingChannelsPath) {
 		t.Errorf("asked %q\n%s%s", a.asked("GET"), &r.stdout, &r.stderr)
+	}
+}
+
+// The nsqds of a topic are hidden from a token that may write it, but read only other topics.
+func TestCreationFailsIfTheNsqdsAreHidden(t *testing.T) {
+	for _, command := range []string{"channel create t a", "apply -f " + writeFile(t, `topics.t = ["a"]`)} {
+		a := replicaOf(t, "n1:4151", lacksAll)
+		a.set(missingRoute, reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`))
+		a.set("GET /nodes", filtered(ok(`{"producers":[]}`)))
+		a.set("GET /topics", filtered(ok(`{"topics":[],"channels":{}}`)))
+		a.set("GET /debug", filtered(ok(`{}`)))
+		if r := lookupctl(t, a, strings.Fields(command)...); r.code != 1 ||
+			!strings.Contains(r.stderr.String(), "or pass --skip-nsqds") {
+			t.Errorf("%s: exit code %d, %s", command, r.code, &r.stderr)
+		}
+		if r := lookupctl(t, a, strings.Fields(command+" --skip-nsqds")...); r.code != 0 {
+			t.Errorf("%s --skip-nsqds: exit code %d, %s", command, r.code, &r.stderr)
+		}
 	}
 }

@@ -37,8 +37,7 @@ Repeating it later also brings back any of those channels that have been deleted
 since.
 
 If the topic was deleted on the nsqds too, as nsqadmin does, its messages are
-gone. The nsqds get back the channels that were in use.` + nsqdChannelsHelp +
-			failsOnNsqdsHelp + `
+gone. The nsqds get back the channels that were in use.` + nsqdChannelsHelp + `
 
 The TOPIC * undoes a deletion of all topics.`,
 		Example: `  lookupctl topic undelete greetings

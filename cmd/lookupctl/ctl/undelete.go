@@ -40,7 +40,7 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
 		want := nsqds.Want{Channels: nsqds.ChannelsOf(append(done.Channels, name)), Seen: done.Missing}
-		_, err := p.putChannels(ctx, want, failIfLacking)
+		_, err := p.putChannels(ctx, want, true)
 		return err
 	})
 	cmd.ValidArgsFunction = cobra.NoFileCompletions // The name is not in the registry.

@@ -89,13 +89,16 @@ type gapSource interface {
 // Plan makes a step for each topic on each nsqd that lacks a wanted channel. It calls no nsqd.
 func (f *Fleet) Plan(ctx context.Context, w Want) (Plan, error) {
 	plan, err := makePlan(ctx, missingChannelsRoute{f}, w)
-	wasDenied := client.IsDenied(err)
+	firstErr, wasDenied := err, client.IsDenied(err)
 	if client.IsUnavailableRoute(err) {
 		plan, err = makePlan(ctx, olderRoutes{f}, w)
 	}
 	// To a client that may read only other topics, the older routes list no nsqd instead of failing.
 	if (wasDenied || client.IsDenied(err)) && len(plan.Steps) == 0 && len(w.Seen) > 0 {
 		return makePlan(ctx, seenGaps{}, w)
+	}
+	if wasDenied && f.Lookupd.Partial() != nil {
+		return Plan{}, firstErr
 	}
 	return plan, err
 }
