@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -158,15 +159,17 @@ func withHeader(name, value string, h http.HandlerFunc) http.HandlerFunc {
 // filtered marks the responses of a handler as those for a client that may read only some topics.
 func filtered(h http.HandlerFunc) http.HandlerFunc { return withHeader(api.PartialHeader, "true", h) }
 
-// inOrder uses each handler for one request, and the last one for all remaining requests.
+// inOrder uses each handler for one request, and the last one for all remaining requests. The extra
+// connections with which join and leave look for a load balancer get the previous handler again.
 func inOrder(all ...http.HandlerFunc) http.HandlerFunc {
 	var mu sync.Mutex
+	next := 0
 	return func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
-		h := all[0]
-		if len(all) > 1 {
-			all = all[1:]
+		if !r.Close || r.URL.Path != client.StatusPath || next == 0 {
+			next = min(next+1, len(all))
 		}
+		h := all[next-1]
 		mu.Unlock()
 		h(w, r)
 	}

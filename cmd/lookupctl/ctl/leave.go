@@ -26,8 +26,8 @@ replica is then empty, and you can stop it or join it to a cluster. If leave
 loses contact with a replica that has confirmed the request, as it can through
 a tunnel, it says so after a few seconds and still succeeds.
 
---addr must lead to one replica. leave refuses a list, or a DNS name of several
-replicas, but cannot detect a load balancer.
+--addr must lead to one replica. leave refuses a list, a DNS name of several
+replicas, and a load balancer, unless that pins each client to one replica.
 
 The request is rejected, and nothing changes, if the remaining replicas would
 have no quorum. With --force, leave first removes dead voters and prints each

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -265,4 +266,18 @@ func TestLeaveWhenTheNameStopsResolving(t *testing.T) {
 			t.Errorf("posted %q: %s", posted, &r.stderr)
 		}
 	})
+}
+
+// Through a load balancer, leave would erase whichever replica gets the request.
+func TestMembershipChangesRefuseALoadBalancer(t *testing.T) {
+	for _, args := range [][]string{{"leave"}, {"join", "h"}} {
+		var requests atomic.Int64
+		a := serve(t, routes{"GET /cluster/status": func(w http.ResponseWriter, r *http.Request) {
+			ok(fmt.Sprintf(`{"name":"r%d","id":"%[1]d","role":"voter"}`, requests.Add(1)%2))(w, r)
+		}})
+		if r := lookupctl(t, a, args...); r.code != exitUsage || len(a.asked("POST")) > 0 ||
+			!strings.Contains(r.stderr.String(), "leads to both r1 and r0") {
+			t.Errorf("%s: exit code %d, posted %q: %s", args, r.code, a.asked("POST"), &r.stderr)
+		}
+	}
 }

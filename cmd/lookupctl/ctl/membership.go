@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -25,6 +26,8 @@ const (
 	contactGrace = 5 * time.Second
 	// catchUpEvery is the minimum interval between two "catching up" lines.
 	catchUpEvery = time.Second
+	// balancerTries is how many connections join and leave open to find out whether --addr is a load balancer.
+	balancerTries = 8
 )
 
 var errLostContact = errors.New("lost contact")
@@ -59,21 +62,30 @@ func (p *program) changeMembership(
 	return before, response, err
 }
 
-// checkLeadsToOneReplica returns a usage error if the name in --addr also leads to a replica other than
+// checkLeadsToOneReplica returns a usage error if --addr also leads to a replica other than
 // the one that sent s.
 func (p *program) checkLeadsToOneReplica(ctx context.Context, verb string, s *api.Status) error {
 	u, err := url.Parse(p.client.Serving())
-	if err != nil || hostaddr.IsLiteral(u.Hostname()) {
+	if err != nil {
 		return err
 	}
-	ips, err := hostaddr.Resolve(ctx, p.host, u.Hostname())
-	if err != nil {
-		return fmt.Errorf("check that --addr leads to one replica: %w", err)
+	var ips []netip.Addr
+	if !hostaddr.IsLiteral(u.Hostname()) {
+		if ips, err = hostaddr.Resolve(ctx, p.host, u.Hostname()); err != nil {
+			return fmt.Errorf("check that --addr leads to one replica: %w", err)
+		}
 	}
-	if len(ips) < 2 {
-		return nil
+	var others []string
+	if len(ips) > 1 {
+		others = await.Map(ips, func(ip netip.Addr) string { return p.otherReplicaAt(ctx, ip, s) })
+	} else { // A load balancer spreads new connections over its replicas.
+		others = await.Map(slices.Repeat([]string{u.Hostname()}, balancerTries), func(host string) string {
+			if there, err := p.statusAt(ctx, host); err == nil && there.ID != s.ID {
+				return there.Name
+			}
+			return ""
+		})
 	}
-	others := await.Map(ips, func(ip netip.Addr) string { return p.otherReplicaAt(ctx, ip, s) })
 	if other := cmp.Or(others...); other != "" {
 		return usagef("%s acts on one replica, but %s leads to both %s and %s; choose one with --addr",
 			verb, u.Hostname(), s.Name, other)
@@ -81,14 +93,19 @@ func (p *program) checkLeadsToOneReplica(ctx context.Context, verb string, s *ap
 	return nil
 }
 
+// statusAt reads the status over a new connection to the given host, instead of the one in --addr.
+func (p *program) statusAt(ctx context.Context, host string) (*api.Status, error) {
+	// A stale address must not use up the command's time.
+	c := p.client.WithAddrs(min(remainWait, p.flags.timeout/4), p.client.Serving())
+	c.PinHost(host)
+	defer c.Close()
+	return c.Status(ctx)
+}
+
 // otherReplicaAt returns the name of the replica that --addr reaches at an IP address. The result is ""
 // if there is none, or if it is the one that sent s.
 func (p *program) otherReplicaAt(ctx context.Context, ip netip.Addr, s *api.Status) string {
-	// A stale address must not use up the command's time.
-	c := p.client.WithAddrs(min(remainWait, p.flags.timeout/4), p.client.Serving())
-	c.PinHost(ip.String())
-	defer c.Close()
-	if there, err := c.Status(ctx); err == nil {
+	if there, err := p.statusAt(ctx, ip.String()); err == nil {
 		if there.ID == s.ID {
 			return ""
 		}
