@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -183,9 +184,9 @@ func TestJoinOutlastsASlowRestart(t *testing.T) {
 func TestInterruptedJoin(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	a := serve(t, routes{"POST /cluster/join": ok(`{"message":"JOINING"}`)})
-	polls := 0
+	var polls atomic.Int64
 	a.set("GET /cluster/status", func(w http.ResponseWriter, r *http.Request) {
-		if polls++; polls == 3 {
+		if !r.Close && polls.Add(1) == 3 {
 			cancel()
 		}
 		statusOfR4("4", "", "none", "")(w, r)

@@ -217,10 +217,10 @@ func TestRepairWithFailingRequests(t *testing.T) {
 		want, says string
 	}{
 		"one is lost": {routes{createB: inOrder(hangUp, ok(""))}, 0, "pause a b b unpause", "created a, b"},
-		"no pause":    {routes{"POST /topic/pause": fail}, 0, "pause pause pause unpause", "run the command again"},
+		"no pause":    {routes{"POST /topic/pause": fail}, 1, "pause pause pause unpause", "run the command again"},
 		"late pause": {routes{"POST /topic/pause": inOrder(hang, ok(""))},
 			0, "pause pause a b unpause", "may yet be paused"},
-		"no channel": {routes{createA: fail}, 0, "pause a a a unpause", "lacks a, b"},
+		"no channel": {routes{createA: fail}, 1, "pause a a a unpause", "lacks a, b"},
 		"one channel": {routes{createB: fail},
 			1, "pause a b b b", "/channel/create?channel=b&topic=t' &&\n  curl"},
 		"no response": {routes{createA: hangUp, "GET /stats": inOrder(ok(`{"topics":[`+backlogged+`]}`), hasA)},
@@ -395,7 +395,7 @@ func TestDeniedListOfNsqdsAdvisesNoRepeat(t *testing.T) {
 			}
 		}
 		r := lookupctl(t, a, "channel", "create", "t", "a")
-		if out := r.stderr.String(); r.code != 0 || !strings.Contains(out, "nsqds may still lack t/a\n") {
+		if out := r.stderr.String(); r.code != 1 || !strings.Contains(out, "nsqds may still lack t/a\n") {
 			t.Errorf("exit code %d\n%s", r.code, out)
 		}
 	})

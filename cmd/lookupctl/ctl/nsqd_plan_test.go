@@ -96,7 +96,7 @@ func TestSkippedTopicsAreNamed(t *testing.T) {
 	a.set("POST /cluster/restore/topics",
 		ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"},{"topic":"u","channel":"a"}]}`))
 	r := lookupctl(t, a, "snapshot", "restore", "--topic", "t,u", snapshotFile(t))
-	if out := r.stderr.String(); r.code != 0 || !strings.Contains(out, "topic t on 127.0.0.1:4150 lacks a: ") ||
+	if out := r.stderr.String(); r.code != 1 || !strings.Contains(out, "topic t on 127.0.0.1:4150 lacks a: ") ||
 		!strings.Contains(out, "topic u on 127.0.0.1:4150 lacks a, and was skipped; fix that nsqd's error") {
 		t.Errorf("exit code %d after %q\n%s", r.code, steps(nsqd), out)
 	}
@@ -120,9 +120,9 @@ func TestGuessedSteps(t *testing.T) {
 	a.set("POST /topic/undelete", ok(`{"message":"DONE","channels":[{"topic":"t","channel":"a"}],`+
 		`"missing":[{"topic":"t","channel":"a","nodes":["other:4151"]},`+
 		`{"topic":"u","channel":"a","nodes":["`+nsqd.host()+`"]}]}`))
-	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 0 ||
+	if r := lookupctl(t, a, "topic", "undelete", "t"); r.code != 1 ||
 		!strings.Contains(r.stderr.String(), "may lack a") {
-		t.Errorf("exit code %d, although this nsqd is not known to lack anything\n%s", r.code, &r.stderr)
+		t.Errorf("exit code %d, although this nsqd may lack the channel\n%s", r.code, &r.stderr)
 	}
 	a.set("GET /nodes", ok(`{"producers":[{"broadcast_address":"127.0.0.1","topics":["t","u"],"http_port":`+
 		strings.TrimPrefix(nsqd.host(), "127.0.0.1:")+`}]}`))
@@ -165,7 +165,7 @@ func TestUndeleteWithoutTheReadPermission(t *testing.T) {
 			t.Errorf("%s: exit code %d, although an nsqd has failed", name, r.code)
 		}
 		r = lookupctl(t, a, "channel", "create", "t", "a")
-		if name == "may only write" && (r.code != 0 || !strings.Contains(r.stderr.String(), "could not be listed")) {
+		if name == "may only write" && (r.code != 1 || !strings.Contains(r.stderr.String(), "--skip-nsqds")) {
 			t.Errorf("channel create: exit code %d\n%s", r.code, &r.stderr)
 		}
 	}
@@ -277,14 +277,14 @@ func TestChannelsOfASilentNsqd(t *testing.T) {
 
 func TestNsqdsThatCannotBeListedAfterTheChange(t *testing.T) {
 	unconfirmed := reply(http.StatusServiceUnavailable, `{"message":"NOT_CONFIRMED"}`)
-	for command, code := range map[string]int{"topic undelete t": 1, "channel create t a b": 0} {
+	for _, command := range []string{"topic undelete t", "channel create t a b"} {
 		inBubble(t, func(t *testing.T) {
 			nsqd := nsqdWith(t, backlogged)
 			a, args := replicaOf(t, nsqd.host(), lacksAll), strings.Fields(command+" --timeout 50ms")
 			served := a.routes[missingRoute]
 			a.set(missingRoute, unconfirmed)
 			r := lookupctl(t, a, args...)
-			if out := r.stderr.String(); r.code != code || !strings.Contains(out, "nsqds may still lack t/a") ||
+			if out := r.stderr.String(); r.code != 1 || !strings.Contains(out, "nsqds may still lack t/a") ||
 				!strings.Contains(out, "NOT_CONFIRMED") {
 				t.Errorf("%s: exit code %d\n%s", command, r.code, out)
 			}
