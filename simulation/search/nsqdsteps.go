@@ -106,15 +106,15 @@ func (t *task) hangNsqd() {
 		}
 	}
 	setHung(false)
-	d.troubled = time.Now()
+	d.troubled, d.resumed = time.Now(), time.Now()
 	d.claimed = false
 }
 
 // startNsqds starts nsqds on new machines, as an autoscaler does.
 func (t *task) startNsqds() {
 	mode := AllAddresses
-	if !t.setup.Recommended {
-		mode = pick(t.rand, OneAddress, AllAddresses, Balancer)
+	if !t.setup.Recommended && len(t.setup.Nsqds) > 0 {
+		mode = pick(t.rand, t.setup.Nsqds...)
 	}
 	var added []*nsqd
 	for range min(t.Count, maxNsqds-len(t.runningNsqds())) {

@@ -36,10 +36,13 @@ type Cluster struct {
 	// If Recommended is true, the replicas run with -without-quorum=overlay and are compared with nsqlookupd.
 	// Every nsqd must then have the mode AllAddresses.
 	Recommended bool
-	Voters      int
-	Readers     int
-	Join        JoinMode
-	Security    Security
+	// If Fallback is true, the balancer uses any running replica while none is ready, as our example for HAProxy
+	// does. A Kubernetes Service does not.
+	Fallback bool
+	Voters   int
+	Readers  int
+	Join     JoinMode
+	Security Security
 	// Grace, InactiveTimeout and TombstoneLifetime are the values of -replica-grace, -inactive-producer-timeout
 	// and -tombstone-lifetime. Zero selects the default. -isolation-timeout is half of the grace period.
 	Grace             time.Duration
