@@ -62,7 +62,8 @@ func readIndexes(s *fsm.State) map[string]any {
 		reads["the sessions of "+session.Producer.Address], _ = s.Producer(session.Producer)
 	}
 	s.Contents(func(topic string, _ bool, _ []string) bool {
-		body, modified, _ := s.LookupModified(topic)
+		body, _ := s.Lookup(topic)
+		_, modified := s.LookupModified(topic)
 		reads["/lookup of "+topic] = string(body)
 		reads["/channels of "+topic] = string(s.Channels(topic))
 		reads["the index of "+topic] = modified
