@@ -180,8 +180,7 @@ const (
 
 // Resync emits a ResyncRequested event on every replica, which makes the replica register its nsqds
 // again for a topic, or for AllTopics. The change does not modify the registry. It is encoded as a
-// PruneChannel of a channel that cannot exist, so it needs no new format. Releases before 0.4.0 ignore
-// it, and 0.4.0 ignores it unless it is for AllTopics.
+// PruneChannel of a channel that cannot exist, so it needs no new format.
 func Resync(topic string) Change {
 	if topic == AllTopics {
 		return PruneChannel("", resyncAllMarker)

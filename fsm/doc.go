@@ -32,7 +32,7 @@
 //   - A session ends only when its nsqd closes it, when another session of the same producer
 //     replaces it, or when the leader expires its group of orphans. A detached session stays listed
 //     until it ends in one of these ways, whatever happens to its replica.
-//   - In entry format 0, all results are identical to those of release 0.1.0.
+//   - A stored log gives the same results in every release, in each entry format.
 //   - Each journal change is applied exactly once and in order, however often it is delivered. A
 //     rejected entry changes only the index.
 //   - No entry or snapshot causes a panic, or an allocation much larger than the input. Apply fails

@@ -73,7 +73,7 @@ func (h *hasher) channel(topic, name string) Fingerprint {
 func (h *hasher) session(s *session) Fingerprint {
 	version := byte(snapshotVersion)
 	// Hash a session in the oldest encoding unless its "since" field is set. Format 0 never sets
-	// that field, so its hashes match those of release 0.1.0.
+	// that field, so its hashes match the checkpoints in stored logs.
 	if s.orphanedIndex > 0 {
 		version = historyVersion
 	}
@@ -108,8 +108,8 @@ func (h *hasher) serial(n uint64) Fingerprint {
 	return h.sum(binary.AppendUvarint(h.start(elementSerial), n))
 }
 
-// format returns the hash of the entry format. Format 0 hashes to zero, because release 0.1.0 does
-// not include a format in its fingerprint.
+// format returns the hash of the entry format. Format 0 hashes to zero, because the checkpoints
+// of that format do not cover it.
 func (h *hasher) format(n uint64) Fingerprint {
 	if n == 0 {
 		return Fingerprint{}

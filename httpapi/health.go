@@ -19,7 +19,6 @@ func (s *Server) ready(_ http.ResponseWriter, r *http.Request) response {
 	s.checkOutdated() // Clients are released by the time that a health check fails.
 	ok, reason := s.cfg.Replica.Ready()
 	q := lenientQuery(r)
-	// Other values are ignored, as releases before 0.6.0 ignore all.
 	if purpose, _ := q.get("for"); purpose == "lookups" {
 		ok, reason = s.cfg.Replica.ReadyForLookups()
 	}

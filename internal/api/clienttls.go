@@ -5,7 +5,7 @@ package api
 const TLSProbeAgent = "lookupctl/tls-probe"
 
 // ClientTLS describes how a replica's clients use TLS. It is the zero value for a replica without
-// -tls-cert, and for releases before 0.4.0.
+// -tls-cert.
 type ClientTLS struct {
 	// Enabled reports that the client ports accept TLS.
 	Enabled bool `json:"enabled"`
@@ -15,7 +15,7 @@ type ClientTLS struct {
 	CertificateRequired bool `json:"certificate_required"`
 	// NsqdExempt reports that nsqds are never redirected, because of -tls-exempt-nsqd.
 	NsqdExempt bool `json:"nsqd_exempt,omitempty"`
-	// NsqdAddress is the host:port at which nsqds fetch channels. It is empty before release 1.1.0.
+	// NsqdAddress is the host:port at which nsqds fetch channels.
 	NsqdAddress string `json:"nsqd_address,omitempty"`
 	// ObservedMS is how long the replica has been recording its clients.
 	ObservedMS int64 `json:"observed_ms"`

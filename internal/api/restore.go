@@ -14,8 +14,7 @@ type RestoreOptions struct {
 // ErrNotInBackup is passed to Errorf if a pattern in RestoreOptions.Topics matches no topic.
 var ErrNotInBackup = &Error{Code: http.StatusNotFound, Message: "TOPIC_NOT_FOUND"}
 
-// RestoreReport is the result of a restore, or of its preview. Replicas before 0.4.0 report only
-// the counts.
+// RestoreReport is the result of a restore, or of its preview.
 type RestoreReport struct {
 	Restored
 	// DryRun reports that nothing was changed. In that case, the other fields describe what a

@@ -16,7 +16,7 @@ type Undeleted struct {
 	DeletedAt    time.Time `json:"deleted_at"`
 	// Created lists the topics and channels that were missing, each topic before its channels.
 	Created []RegistryName `json:"created"`
-	// Channels lists the channels that nsqds had until the deletion. Replicas before 0.6.0 omit it.
+	// Channels lists the channels that nsqds had until the deletion.
 	Channels []RegistryName `json:"channels,omitempty"`
 	// Partial reports that the history does not know all that the deletion removed.
 	Partial bool `json:"partial"`

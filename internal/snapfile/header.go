@@ -47,10 +47,10 @@ type Header struct {
 	// Sessions is the number of sessions, excluding orphaned ones.
 	Sessions int `json:"sessions"`
 	// Unconfirmed is set if no leader confirmed that the registry holds everything committed before
-	// TakenAt. Releases before 0.6.0 never set it.
+	// TakenAt. Old files lack it.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
-	// CurrentAt is when the registry was last known to be current. It is zero if that is unknown, as it
-	// is before 0.6.0.
+	// CurrentAt is when the registry was last known to be current. It is zero if that is unknown, as in
+	// old files.
 	CurrentAt time.Time `json:"current_at,omitzero"`
 }
 
