@@ -1,3 +1,3 @@
 // Package textfile reads hand-written text files, normalizing the encodings and line endings that
-// different editors produce. It imports only the standard library.
+// different editors produce.
 package textfile
