@@ -11,13 +11,11 @@ func TestTLSRequired(t *testing.T) {
 		required string
 		warning  string
 	}{
-		"":                  {"false", ""},
-		"-tls-required":     {"true", ""},
-		"-tls-required all": {"all", "-tls-required: write -tls-required=all"},
-		"-tls-required=all": {"all", ""},
-		"-tls-required=TCP-HTTPS": {"tcp-https",
-			"-tls-required: tcp-https redirects plain HTTP and also rejects every nsqd"},
-		"-tls-client-auth-policy=request":                     {"false", ""},
+		"":                                {"false", ""},
+		"-tls-required":                   {"true", ""},
+		"-tls-required all":               {"all", "-tls-required: write -tls-required=all"},
+		"-tls-required=all":               {"all", ""},
+		"-tls-client-auth-policy=request": {"false", ""},
 		"-tls-client-auth-policy=require -tls-required=false": {"false", ""},
 		"-tls-client-auth-policy=require -tls-required=all":   {"all", ""},
 	} {
@@ -31,6 +29,16 @@ func TestTLSRequired(t *testing.T) {
 	if _, err := Parse([]string{"-tls-client-auth-policy=require"}, nil, io.Discard); err == nil ||
 		strings.Contains(err.Error(), "tls-required") {
 		t.Errorf("a policy without a certificate: %v", err)
+	}
+}
+
+// As a separate word that is ignored, it would leave the flag at true.
+func TestTCPHTTPSIsRejected(t *testing.T) {
+	for _, args := range []string{"-tls-required=tcp-https", "-tls-required tcp-https", "--tls-required TCP-HTTPS"} {
+		_, err := Parse(strings.Fields("-tls-cert=c -tls-key=k "+args), nil, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), "true, false or all") {
+			t.Errorf("%s: %v", args, err)
+		}
 	}
 }
 
@@ -60,7 +68,6 @@ func TestTLSExemptNsqd(t *testing.T) {
 		"-tls-required":                   "",
 		"-tls-client-auth-policy=request": "",
 		"-tls-required=all":               "-tls-required=all forbids",
-		"-tls-required=tcp-https":         "-tls-required=tcp-https forbids",
 		"-tls-client-auth-policy=require -tls-required":              "=require forbids",
 		"-tls-client-auth-policy=require-verify -tls-required=false": "=require-verify forbids",
 	} {

@@ -157,8 +157,8 @@ func TestStrayArguments(t *testing.T) {
 		}
 	}
 	got, err := Parse([]string{"-reader", "false", "-tls-cert=c", "-tls-key=k", "-tls-required",
-		"tcp-https", "-max-topics=5"}, nil, io.Discard)
-	if err != nil || got.Reader || got.Security.Required != "tcp-https" || got.Security.MaxTopics != 5 {
+		"all", "-max-topics=5"}, nil, io.Discard)
+	if err != nil || got.Reader || got.Security.Required != "all" || got.Security.MaxTopics != 5 {
 		t.Errorf("words that are values: %+v, %v", got, err)
 	}
 }

@@ -51,10 +51,9 @@ func TestTLSOnTheClientPorts(t *testing.T) {
 		plainHTTP int
 		plainTCP  bool
 	}{
-		"false":     {http.StatusOK, true},
-		"true":      {http.StatusPermanentRedirect, true},
-		"all":       {http.StatusPermanentRedirect, false},
-		"tcp-https": {http.StatusPermanentRedirect, false},
+		"false": {http.StatusOK, true},
+		"true":  {http.StatusPermanentRedirect, true},
+		"all":   {http.StatusPermanentRedirect, false},
 	} {
 		t.Run(required, func(t *testing.T) {
 			c := withCertificate(t, testConfig(t, "r1"))
@@ -103,31 +102,28 @@ func TestTLSOnTheClientPorts(t *testing.T) {
 	}
 }
 
-// When a plain connection is rejected, the log names the setting, because tcp-https is less strict
-// in nsqd than here.
+// When a plain connection is rejected, the log names the setting.
 func TestRejectedPlainNsqdIsLogged(t *testing.T) {
-	for _, required := range []string{"all", "tcp-https"} {
-		c := withCertificate(t, testConfig(t, "r1"))
-		c.Security.Required = required
-		var log bytes.Buffer
-		d := New(c, slog.New(slog.NewTextHandler(&log, nil)))
-		if err := errors.Join(d.loadFiles(), d.listen(t.Context())); err != nil {
-			t.Fatal(err)
-		}
-		l := d.tcpListener()
-		nc, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = io.WriteString(nc, "  V1")
-		_, _ = io.ReadAll(nc)
-		if err := errors.Join(nc.Close(), l.Close(), d.httpPort.Close()); err != nil {
-			t.Error(err)
-		}
-		if !strings.Contains(log.String(), "-tls-required="+required+" rejects") ||
-			!strings.Contains(log.String(), "-tls-required=true") {
-			t.Errorf("the log does not say what to do:\n%s", log.String())
-		}
+	c := withCertificate(t, testConfig(t, "r1"))
+	c.Security.Required = "all"
+	var log bytes.Buffer
+	d := New(c, slog.New(slog.NewTextHandler(&log, nil)))
+	if err := errors.Join(d.loadFiles(), d.listen(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	l := d.tcpListener()
+	nc, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.WriteString(nc, "  V1")
+	_, _ = io.ReadAll(nc)
+	if err := errors.Join(nc.Close(), l.Close(), d.httpPort.Close()); err != nil {
+		t.Error(err)
+	}
+	if !strings.Contains(log.String(), "-tls-required=all rejects") ||
+		!strings.Contains(log.String(), "-tls-required=true") {
+		t.Errorf("the log does not say what to do:\n%s", log.String())
 	}
 }
 
