@@ -309,3 +309,9 @@ func HostOf(address string) string {
 	}
 	return strings.Trim(host, "[]")
 }
+
+// PortOf returns the port of an address, or "" if it has none.
+func PortOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
+}

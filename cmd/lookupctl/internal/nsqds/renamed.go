@@ -36,7 +36,7 @@ func (f *Fleet) checkRenamed(ctx context.Context, n Nsqd, info nsqdapi.Info) err
 	}
 	machine := f.aliases(ctx, n.HTTPAddress(), thisMachine)
 	for _, address := range addresses {
-		if cluster.lookupds.contains(f.aliases(ctx, address, machine), portOf(address)) {
+		if cluster.lookupds.contains(f.aliases(ctx, address, machine), hostaddr.PortOf(address)) {
 			return nil
 		}
 	}
@@ -104,8 +104,8 @@ func (f *Fleet) lookupdEndpoints(ctx context.Context, status *api.Status) endpoi
 			for _, address := range []string{m.Addresses.TCP, m.Addresses.Cluster} {
 				if address != "" {
 					hosts := f.aliases(ctx, address, serving)
-					tcp.add(hosts, portOf(m.Addresses.TCP))
-					http.add(hosts, portOf(m.Addresses.HTTP))
+					tcp.add(hosts, hostaddr.PortOf(m.Addresses.TCP))
+					http.add(hosts, hostaddr.PortOf(m.Addresses.HTTP))
 				}
 			}
 		}
@@ -114,7 +114,7 @@ func (f *Fleet) lookupdEndpoints(ctx context.Context, status *api.Status) endpoi
 		address := httpAddressOf(base)
 		hosts := f.aliases(ctx, address, thisMachine)
 		// The members' ports are known. A loopback address that is no member's is a tunnel or a proxy.
-		if status == nil || (!http.contains(hosts, portOf(address)) && !hostaddr.IsLoopback(address)) {
+		if status == nil || (!http.contains(hosts, hostaddr.PortOf(address)) && !hostaddr.IsLoopback(address)) {
 			tcp.add(hosts, anyPort)
 		}
 	}
@@ -169,11 +169,6 @@ func (e endpoints) contains(hosts []string, port string) bool {
 	return slices.ContainsFunc(hosts, func(host string) bool {
 		return e[endpoint{host, port}] || e[endpoint{host, anyPort}]
 	})
-}
-
-func portOf(address string) string {
-	_, port, _ := net.SplitHostPort(address) // A malformed address has no port.
-	return port
 }
 
 // httpAddressOf returns the host:port in one of the client's base URLs.
