@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
@@ -46,7 +47,7 @@ func (c *Cluster) checkDeployment() []Finding {
 			Kind:     kindOverlayOff,
 			Where:    without,
 			What: "this cluster could use -without-quorum=overlay: every nsqd is connected to every voter, " +
-				"but -without-quorum=serve is set on " + joinNames(without),
+				"but -without-quorum=serve is set on " + output.Abbreviate(without, maxNames),
 			Why: "with serve, lookups do not show new topics or nsqds while quorum is lost; with overlay, they do",
 			Do:  "restart the replicas one at a time with: `-without-quorum=overlay`",
 		})
@@ -58,7 +59,7 @@ func (c *Cluster) checkDeployment() []Finding {
 			Kind:     kindOverlayUnsafe,
 			Where:    with,
 			What: fmt.Sprintf("%s not connected to every voter: %s",
-				nsqdsAre(len(partial)), joinNames(partial)),
+				nsqdsAre(len(partial)), output.Abbreviate(partial, maxNames)),
 			Why: "with -without-quorum=overlay, a partitioned replica keeps its nsqd connections open; " +
 				"an nsqd that is connected only to that replica disappears from lookups on the other replicas",
 			Do: "connect every nsqd to all replicas: `lookupctl enroll --all --keep`; " +
@@ -70,7 +71,7 @@ func (c *Cluster) checkDeployment() []Finding {
 			Severity: api.Note,
 			Kind:     kindSingleReplica,
 			What: fmt.Sprintf("%s connected to only one replica: %s",
-				nsqdsAre(len(single)), joinNames(single)),
+				nsqdsAre(len(single)), output.Abbreviate(single, maxNames)),
 			Why: "if that replica fails, the nsqd disappears from lookups and cannot fetch the channels of new topics",
 			Do: "connect every nsqd to all replicas: `lookupctl enroll --all --keep`; " +
 				"if the nsqds connect through a load balancer, make every replica advertise the balancer's name: " +

@@ -3,8 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
@@ -75,11 +73,5 @@ func nonBlocking(f func() []Finding) func(context.Context) []Finding {
 	return func(context.Context) []Finding { return f() }
 }
 
-// joinNames formats a list of names, abbreviating it if it is long.
-func joinNames(names []string) string {
-	const most = 5
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+// maxNames is the number of names after which a list is abbreviated.
+const maxNames = 5

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
@@ -184,7 +185,7 @@ func checkBroadcastAddress(
 	if !slices.ContainsFunc(ips, func(ip string) bool { return !hostaddr.IsLoopback(ip) }) {
 		f.Severity = api.Warning
 		f.What = fmt.Sprintf("the broadcast address resolves to loopback: on this machine, %s resolves to %s",
-			host, joinNames(ips))
+			host, output.Abbreviate(ips, maxNames))
 		f.Why = fmt.Sprintf("if other machines also resolve %s to loopback, their nsqds cannot reach this replica "+
 			"to fetch the channels of new topics", host)
 		return []Finding{f}

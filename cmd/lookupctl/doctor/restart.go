@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 )
@@ -36,7 +37,7 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 		for _, m := range s.Members {
 			names = append(names, m.Name)
 		}
-		return r, fmt.Errorf("no replica is named %s; members: %s", name, joinNames(names))
+		return r, fmt.Errorf("no replica is named %s; members: %s", name, output.Abbreviate(names, maxNames))
 	}
 	r.Reasons = append(r.Reasons, findings.WhyUnsafe(s, findings.Outage{Restart: name})...)
 	alive := make(map[string]bool)
@@ -51,7 +52,8 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 	}
 	if lost := disconnected(nsqds, alive); len(lost) > 0 {
 		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("%s not connected to %s replica: %s", nsqdsAre(len(lost)), which, joinNames(lost)))
+			fmt.Sprintf("%s not connected to %s replica: %s",
+				nsqdsAre(len(lost)), which, output.Abbreviate(lost, maxNames)))
 	}
 	r.Can = len(r.Reasons) == 0
 	return r, nil
@@ -88,5 +90,5 @@ func NotConnected(listed []string, nsqds []api.Nsqd) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s not connected to any replica: %s",
-		nsqdsAre(len(missing)), joinNames(missing))}
+		nsqdsAre(len(missing)), output.Abbreviate(missing, maxNames))}
 }
