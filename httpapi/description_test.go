@@ -243,7 +243,7 @@ func TestReferenceHasTheLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := DefaultConfig()
+	c := defaultConfig()
 	for _, row := range []string{
 		fmt.Sprintf("| request line and header | %d KiB, %v to arrive |", c.MaxHeaderBytes>>10, c.ReadHeaderTimeout),
 		fmt.Sprintf("| body | %s, %v to arrive |", formatBytes(c.MaxBodyBytes), c.BodyTimeout),
