@@ -17,14 +17,13 @@ func TestTruncatedCA(t *testing.T) {
 	defer server.Close()
 	whole := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	path := filepath.Join(t.TempDir(), "ca.pem")
-	for text, want := range map[string]string{whole + whole: "", whole + whole[:100]: "block 2 (CERTIFICATE"} {
+	for text, want := range map[string]string{whole + whole: "", whole + whole[:100]: "block 2 is cut off"} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		log, output := logged()
-		_, err := New(Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{CA: path}, Logger: log})
-		if err != nil || (output() == "") != (want == "") || !strings.Contains(output(), want) {
-			t.Errorf("error %v, log %q; want the warning %q", err, output(), want)
+		_, err := New(Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{CA: path}})
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("error %v, want %q", err, want)
 		}
 	}
 }
@@ -38,12 +37,8 @@ func TestCAFileWithACRL(t *testing.T) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	log, output := logged()
-	if _, err := New(Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{CA: path}, Logger: log}); err != nil {
+	if _, err := New(Config{Topic: "t", Addresses: []string{"r1"}, TLS: Files{CA: path}}); err != nil {
 		t.Fatal(err)
-	}
-	if strings.Count(output(), "revocation is not checked") != 1 {
-		t.Errorf("log: %s", output())
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 )
@@ -37,20 +38,25 @@ func TestFileWarningsAreLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestDamagedPartsOfTheClusterCertificatesAreWarnedOf(t *testing.T) {
+func TestDamagedPartsOfTheClusterCertificatesAreRejected(t *testing.T) {
 	c, files := testConfig(t, "r1"), certstest.New(t, "CA").Replica(t)
 	c.ClusterTLS.Cert, c.ClusterTLS.Key, c.ClusterTLS.CA = files.Cert, files.Key, files.CA
+	c.ClusterTLS.Mode = api.TLSRequire
 	for _, file := range []string{files.Cert, files.CA} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		text = append(text, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"...)
-		if err := os.WriteFile(file, text, 0o600); err != nil {
+		damaged := string(text) + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+		if err := os.WriteFile(file, []byte(damaged), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if warnings := strings.Join(FileWarnings(c), "\n"); !strings.Contains(warnings, file) {
-			t.Errorf("no warning names %s: %s", file, warnings)
+		err = New(c, slog.New(slog.DiscardHandler)).loadFiles()
+		if err == nil || !strings.Contains(err.Error(), file+": PEM block 2") {
+			t.Errorf("the error does not name the block in %s: %v", file, err)
+		}
+		if err := os.WriteFile(file, text, 0o600); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -2,9 +2,9 @@ package pemfile_test
 
 import (
 	"encoding/pem"
+	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,10 +26,9 @@ func authority(t *testing.T) (cert, key string) {
 func TestCertificates(t *testing.T) {
 	a, key := authority(t)
 	b, _ := authority(t)
-	second := strconv.Itoa(1 + strings.Count(a, "\n"))
 	for name, c := range map[string]struct {
 		text string
-		want string // part of the warning if one certificate is usable; "" if there are two
+		want string // part of the error, or "" if there are two certificates
 	}{
 		"two":                      {a + b, ""},
 		"joined without a newline": {strings.TrimSpace(a) + b, ""},
@@ -37,56 +36,33 @@ func TestCertificates(t *testing.T) {
 		"indented":                 {"  " + strings.ReplaceAll(a+b, "\n", "\n  "), ""},
 		"with text and keys": {"CA 1\n====\n" + a + key + "# -----BEGIN CERTIFICATE-----\n# old\n-----\n" + b,
 			""},
-		"the last one is cut": {a + b[:len(b)/2],
-			"block 2 (CERTIFICATE, line " + second + ") is cut off or damaged"},
-		"the first one is cut": {a[:len(a)/2] + "\n" + b, "block 1 (CERTIFICATE, line 1) is cut off or damaged"},
-		"the beginning is cut": {a[len(a)/2:] + b, "the beginning of its first block is missing"},
-		"a beginning is cut": {a + b[len(b)/2:],
-			"the beginning of the block after block 1 (CERTIFICATE, line 1) is missing"},
-		"a wrong letter": {a + strings.Replace(b, "\nMII", "\nM!I", 1),
-			"block 2 (CERTIFICATE, line " + second + ") is cut off or damaged"},
-		"no certificate": {a + strings.Replace(b, "\nMII", "\nAII", 1),
-			"block 2 (CERTIFICATE, line " + second + "): x509: "},
-		"another type": {a + strings.ReplaceAll(b, " CERT", " TRUSTED CERT"),
-			"block 2 (TRUSTED CERTIFICATE, line " + second + ") is neither a CERTIFICATE nor a key"},
-		"a large revocation list": {a +
-			string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: make([]byte, 1<<20)})),
-			"revocation is not checked"},
+		"a large revocation list": {a + b +
+			string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: make([]byte, 1<<20)})), ""},
+		"the last one is cut":  {a + b[:len(b)/2], "block 2 is cut off or damaged"},
+		"the first one is cut": {a[:len(a)/2] + "\n" + b, "block 1 is cut off or damaged"},
+		"the beginning is cut": {a[len(a)/2:] + b, "block 1 has no BEGIN line"},
+		"a beginning is cut":   {a + b[len(b)/2:], "block 2 has no BEGIN line"},
+		"a wrong letter":       {a + strings.Replace(b, "\nMII", "\nM!I", 1), "block 2 is cut off or damaged"},
+		"no certificate":       {a + strings.Replace(b, "\nMII", "\nAII", 1), "block 2: x509: "},
+		"another type":         {a + strings.ReplaceAll(b, " CERT", " TRUSTED CERT"), "type TRUSTED CERTIFICATE"},
+		"a PKCS #7 bundle":     {a + strings.ReplaceAll(b, "CERTIFICATE", "PKCS7"), "type PKCS7"},
+		"only a key":           {key, "no certificate in PEM form"},
+		"empty":                {"", "no certificate in PEM form"},
 	} {
 		all, err := pemfile.Certificates(c.text)
-		warning := warningFor(t, c.text)
-		usable := 1
-		if c.want == "" {
-			usable = 2
-		}
-		if err != nil || len(all) != usable || !strings.Contains(warning, c.want) || (warning == "") != (c.want == "") {
-			t.Errorf("%s: %d certificates, %v, warning %q, want %q", name, len(all), err, warning, c.want)
-		}
-	}
-	for _, text := range []string{"", key, a[:len(a)/2]} {
-		if _, err := pemfile.Certificates(text); err == nil ||
-			!strings.Contains(err.Error(), "no certificate in PEM form") {
-			t.Errorf("input without a certificate: %v", err)
+		if (c.want == "") != (err == nil && len(all) == 2) || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: %d certificates, error %v, want %q", name, len(all), err, c.want)
 		}
 	}
 }
 
-func warningFor(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return pemfile.Warning(path)
-}
-
-// A truncated file never loses a certificate without a warning or an error.
+// A truncated file never loses a certificate without an error.
 func TestEachCut(t *testing.T) {
 	a, _ := authority(t)
 	b, _ := authority(t)
 	for n := len(a) + len("-----BEGIN"); n < len(a)+len(strings.TrimSpace(b)); n++ {
-		if warningFor(t, (a + b)[:n]) == "" {
-			t.Errorf("%d of %d bytes: no warning", n, len(a+b))
+		if _, err := pemfile.Certificates((a + b)[:n]); err == nil {
+			t.Errorf("%d of %d bytes: no error", n, len(a+b))
 		}
 	}
 }
@@ -106,15 +82,15 @@ func TestFilesThatAreNamed(t *testing.T) {
 	if _, err := pemfile.ReadPair(both, both); err != nil {
 		t.Errorf("both in one file: %v", err)
 	}
-	extra := write("extra.pem", cert+"-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"+key+cert[:90])
+	extra := write("extra.pem", cert+"-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"+key)
 	if _, err := pemfile.ReadPair(extra, extra); err != nil {
-		t.Errorf("a pair next to unusable blocks: %v", err)
+		t.Errorf("a pair next to a revocation list: %v", err)
 	}
 	secret := strings.ReplaceAll(key[:len(key)/2], "\n", "")
 	for _, c := range []struct{ cert, key, want string }{
-		{both, write("half-key.pem", key[:len(key)/2]), "half-key.pem: block 1 (PRIVATE KEY, line 1) is cut"},
-		{both, write("one-line.pem", secret), "one-line.pem: block 1 (PRIVATE KEY, line 1) is cut"},
-		{write("half.pem", cert[:len(cert)/2]+"\n"+otherCert), both, "half.pem: block 1 (CERTIFICATE"},
+		{both, write("half-key.pem", key[:len(key)/2]), "half-key.pem: PEM block 1 is cut"},
+		{both, write("one-line.pem", secret), "one-line.pem: PEM block 1 is cut"},
+		{write("half.pem", cert[:len(cert)/2]+"\n"+otherCert), both, "half.pem: PEM block 1 is cut"},
 		{both, write("other.pem", otherKey), "both.pem with key " + dir + "/other.pem"},
 		{dir + "/none.pem", both, "none.pem"},
 	} {
@@ -124,7 +100,7 @@ func TestFilesThatAreNamed(t *testing.T) {
 		}
 	}
 	if _, err := pemfile.ReadPool(write("cut.pem", cert[:90])); err == nil ||
-		!strings.Contains(err.Error(), "use CA file "+dir+"/cut.pem: it has no certificate in PEM form; block 1") {
+		!strings.Contains(err.Error(), "use CA file "+dir+"/cut.pem: PEM block 1 is cut") {
 		t.Error(err)
 	}
 }
