@@ -2,26 +2,51 @@ package tomltext
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/BurntSushi/toml"
 )
 
-const (
-	// maxDepth bounds the nesting of tables and arrays. None of our file formats needs more than
-	// four levels.
-	maxDepth = 32
-	// perPart is the memory overhead in bytes that the toml package incurs for each component of a
-	// key.
-	perPart = 40
-	// The memory for the full paths of all keys is limited to maxPaths bytes, plus pathsPerByte
-	// bytes for each byte of input.
-	maxPaths, pathsPerByte = 1 << 20, 16
-)
+// The toml package stores the full path of every key, so a few kilobytes of nested tables would take
+// gigabytes. A path may therefore cost at most maxPath: its bytes, plus perLevel for each dot or bracket.
+// The longest that our formats need is a host name in the addresses of a network.
+const maxPath, perLevel = 640, 32
 
-// Decode is like toml.Decode, but rejects input that is nested too deeply.
+// opaque matches a comment or a string, even an unterminated one, at the start of a text.
+var opaque = regexp.MustCompile(`^(?s:#[^\n]*|"""(\\.?|[^\\])*?("{3,5}|$)|'{3}.*?('{3,5}|$)|` +
+	`"(\\.|[^"\\\n])*"?|'[^'\n]*'?)`)
+
+// Decode is like toml.Decode, but first rejects keys that are nested too deeply or are too long.
 func Decode(text string, to any) (toml.MetaData, error) {
-	if line := scan(text).exceededAtLine; line > 0 {
-		return toml.MetaData{}, fmt.Errorf("line %d: tables or arrays are nested too deeply", line)
+	outer := []int{0} // the cost of the path at each open bracket
+	path, inHeader := 0, true
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		switch c {
+		case ' ', '\t':
+		case '#', '"', '\'':
+			n := len(opaque.FindString(text[i:]))
+			path, i = path+n, i+n-1
+		case '.':
+			path += perLevel
+		case '[', '{':
+			path += perLevel
+			outer = append(outer, path)
+		case ']', '}':
+			outer = outer[:max(len(outer)-1, 1)]
+		case '\n', ',':
+			path, inHeader = outer[len(outer)-1], len(outer) == 1
+		case '=':
+			inHeader = false
+		default:
+			path++
+		}
+		// A value may be of any length, so only the ends of keys are checked.
+		if path > maxPath && (c == '=' || c == '[' || c == '{' || (c == ']' && inHeader)) {
+			return toml.MetaData{}, fmt.Errorf("line %d: tables or arrays are nested too deeply, or a key is too long",
+				1+strings.Count(text[:i], "\n"))
+		}
 	}
 	return toml.Decode(text, to)
 }

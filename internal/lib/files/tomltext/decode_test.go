@@ -16,6 +16,10 @@ func TestNestedKeys(t *testing.T) {
 		"dots":                  {"a = 1\n" + strings.Repeat("a.", n) + "a = 1", "line 2:"},
 		"a table with dots":     {"\n\n[" + strings.Repeat("a.", n) + "a]", "line 3:"},
 		"inline tables":         {strings.Repeat("a={", n), "line 1:"},
+		"lists on many lines":   {"a=" + strings.Repeat("[\n", n), "line 20:"},
+		"dots in inline tables": {strings.Repeat("a.a.a.a.a.a={", 10), "line 1:"},
+		"quoted parts":          {strings.Repeat(`"" . `, n) + "a = 1", "line 1:"},
+		"an array of tables":    {"a = 1\n[[" + strings.Repeat("a.", n) + "a]]", "line 2:"},
 		"lists":                 {"a=" + strings.Repeat("[", n), "line 1:"},
 		"a long name of many":   {"[" + strings.Repeat("a", n) + "]\n" + many(n, "a%d=1\n"), "line "},
 		"after a backslash":     {`a = ['C:\', ` + strings.Repeat("[", n), "line 1:"},
@@ -63,21 +67,34 @@ func TestLargeFiles(t *testing.T) {
 	}
 }
 
-// FuzzScan shows that the scanner misses no key.
-func FuzzScan(f *testing.F) {
+func TestLongValuesAndPaddingAreNotKeys(t *testing.T) {
+	long := strings.Repeat("a.[{", 1000)
+	host := strings.Repeat("a.", 126) + "a:65535"
+	for _, text := range []string{
+		"a = '" + long + "' # " + long,
+		`a = ["` + long + `", "\"` + long + `"]`,
+		"a = [\n# " + long + "\n'''\n'" + long + "'''']",
+		`a = {b = """"` + long + `""""", c = 1}`,
+		"a" + strings.Repeat(" ", 1000) + "= [" + strings.Repeat("1.5, ", 1000) + "]",
+		"'ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255/128' = {addresses = {'" + host + "' = '" + host + "'}}",
+	} {
+		if _, err := Decode(text, new(map[string]any)); err != nil {
+			t.Errorf("%.50s: %.200v", text, err)
+		}
+	}
+}
+
+// FuzzDecode shows that no way of quoting hides a deep key.
+func FuzzDecode(f *testing.F) {
 	f.Add("[a.b]\nc.d = {e = 1, 'f' = [{g = \"\"\"x\"\"\"\"}]} # h\n[[i]]\n\"j\\\"\" = '''\n'''\n" +
 		"k = 1979-05-27T07:32:00.9Z")
 	f.Fuzz(func(t *testing.T, text string) {
-		read, err := Decode(text, new(map[string]any))
-		if err != nil {
+		if _, err := Decode(text, new(map[string]any)); err != nil {
 			return
 		}
-		want := 0
-		for _, key := range read.Keys() {
-			want += perPart * len(key)
-		}
-		if got := scan(text).paths; got < want {
-			t.Errorf("%q: %d for %q", text, got, read.Keys())
+		text += "\n" + strings.Repeat("deep.", 100) + "a = 1"
+		if _, err := Decode(text, new(map[string]any)); err == nil {
+			t.Errorf("accepted %q", text)
 		}
 	})
 }
