@@ -32,6 +32,14 @@ func TestMemoryLimit(t *testing.T) {
 			"proc/self/cgroup":                           "4:memory:/\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
 		}, math.MaxInt64},
+		"a machine without a cgroup limit": {map[string]string{
+			"proc/meminfo": "MemTotal:        1048576 kB\nMemFree:            1024 kB\n",
+		}, 1 << 30},
+		"a cgroup limit above the machine's memory": {map[string]string{
+			"proc/meminfo":             "MemTotal: 1 kB\n",
+			"proc/self/cgroup":         "0::/\n",
+			"sys/fs/cgroup/memory.max": "2048\n",
+		}, 1024},
 		"a container in the host's namespace": {map[string]string{
 			"proc/self/cgroup":         "0::/../../x\n",
 			"sys/fs/cgroup/memory.max": "5\n",
@@ -41,8 +49,26 @@ func TestMemoryLimit(t *testing.T) {
 		for file, text := range c.files {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := memoryLimit(root); got != c.want {
+		if got := memoryLimit(root, -1); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestGOMEMLIMITOverridesAllButAHardLimit(t *testing.T) {
+	machine := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: 204800 kB\n")}}
+	container := fstest.MapFS{
+		"proc/self/cgroup":         {Data: []byte("0::/\n")},
+		"sys/fs/cgroup/memory.max": {Data: []byte("209715200\n")},
+	}
+	for heapTarget, want := range map[int64][2]int64{
+		85 << 20:      {100 << 20, 100 << 20},
+		850 << 20:     {1000 << 20, 200 << 20},
+		math.MaxInt64: {math.MaxInt64, 200 << 20}, // off
+		0:             {minHeapTarget * 100 / HeapPercent, minHeapTarget * 100 / HeapPercent},
+	} {
+		if got := [2]int64{memoryLimit(machine, heapTarget), memoryLimit(container, heapTarget)}; got != want {
+			t.Errorf("with %d: %d, want %d", heapTarget, got, want)
 		}
 	}
 }
