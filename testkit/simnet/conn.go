@@ -45,6 +45,8 @@ type conn struct {
 	receiver
 	keepAlive      net.KeepAliveConfig
 	keepAliveTimer *event
+	// userTimeout is TCP_USER_TIMEOUT, or 0.
+	userTimeout time.Duration
 }
 
 var (
@@ -200,6 +202,14 @@ func (c *conn) SetKeepAliveConfig(config net.KeepAliveConfig) error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
 	c.setKeepAlive(config)
+	return nil
+}
+
+// SetUserTimeout implements host.SetUserTimeout.
+func (c *conn) SetUserTimeout(timeout time.Duration) error {
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	c.userTimeout = timeout
 	return nil
 }
 

@@ -42,6 +42,8 @@ type sender struct {
 	stalled bool
 	// retransmits counts the stalls since the last acknowledgment.
 	retransmits int
+	// stalledAt is the time of the first of those stalls.
+	stalledAt time.Time
 	// lastArrival is when the newest segment arrives. No later segment may arrive before this time.
 	lastArrival time.Time
 }
@@ -140,13 +142,24 @@ func (c *conn) stall() {
 	if c.stalled || c.err != nil {
 		return
 	}
-	if c.retransmits > maxRetransmits {
+	if c.retransmits == 0 {
+		c.stalledAt = time.Now()
+	}
+	if c.retransmits > maxRetransmits || c.exceedsUserTimeout(c.stalledAt) {
 		c.fail(errTimedOut)
 		return
 	}
 	c.stalled = true
-	c.resumeAt(time.Now().Add(min(minRTO<<c.retransmits, maxRTO)))
+	wait := min(minRTO<<c.retransmits, maxRTO)
+	if c.userTimeout > 0 {
+		wait = min(wait, c.userTimeout-time.Since(c.stalledAt))
+	}
+	c.resumeAt(time.Now().Add(wait))
 	c.retransmits++
+}
+
+func (c *conn) exceedsUserTimeout(since time.Time) bool {
+	return c.userTimeout > 0 && time.Since(since) >= c.userTimeout
 }
 
 // deliver handles the arrival of one of c's segments at a machine, and sends the acknowledgment or the reset.
@@ -250,7 +263,7 @@ func (c *conn) probe() {
 	case !expired(idleAt):
 		next = idleAt
 	case c.stalled: // With data in flight, the retransmission limit applies instead.
-	case c.probes >= c.keepAlive.Count:
+	case c.probes >= c.keepAlive.Count, c.probes > 0 && c.exceedsUserTimeout(c.receivedAt):
 		c.fail(errTimedOut)
 		return
 	default:

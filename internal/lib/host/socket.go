@@ -1,7 +1,10 @@
 package host
 
 import (
+	"errors"
 	"net"
+	"syscall"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
@@ -34,4 +37,18 @@ func Unacked(c net.Conn) int {
 		return unacked
 	}
 	return platform.Unacked(c)
+}
+
+// SetUserTimeout makes the socket underneath c fail once its peer has acknowledged nothing for the given
+// time. Without that, a kernel retransmits for a quarter of an hour.
+func SetUserTimeout(c net.Conn, timeout time.Duration) error {
+	switch socket := c.(type) {
+	case interface{ NetConn() net.Conn }:
+		return SetUserTimeout(socket.NetConn(), timeout)
+	case interface{ SetUserTimeout(time.Duration) error }: // a simulated connection
+		return socket.SetUserTimeout(timeout)
+	case syscall.Conn:
+		return platform.SetUserTimeout(socket, timeout)
+	}
+	return errors.ErrUnsupported
 }
