@@ -121,13 +121,13 @@ func TestLongPollsReleaseTheirSlot(t *testing.T) {
 				t.Errorf("%s: status %d", path, code)
 			}
 		}
-		if err := watches.Enter(gate.Stream, "h:1"); err != nil {
+		if err := watches.Enter(gate.Stream, "h:1", 0); err != nil {
 			t.Fatalf("%s: %v", path, err)
 		}
 		if code := ask(); code == http.StatusOK {
 			t.Errorf("%s: responded although the limit of watches was reached", path)
 		}
-		watches.Leave()
+		watches.Leave(0)
 	}
 }
 

@@ -8,12 +8,14 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // Streams and long polls share one limit, and each releases its slot however it ends.
@@ -56,6 +58,65 @@ func TestLimitOfWatches(t *testing.T) {
 	room()
 	if n := f.registry.Watchers(); n > 0 {
 		t.Errorf("%d rejected requests still hold a watcher", n)
+	}
+}
+
+// blockingRequests are the requests that count toward -max-watches, on a replica at index 2.
+var blockingRequests = []string{
+	"GET /watch", "GET /watch?heartbeat=1m", "GET /lookup?topic=t&index=2&wait=10m",
+	"GET /cluster/history?index=2&wait=10m",
+}
+
+// withOneSlot returns a server that admits one stream or long poll.
+func withOneSlot(t *testing.T) *running {
+	t.Helper()
+	f := newFakeReplica(t)
+	f.apply(t, fsm.CreateTopic("t"))
+	return start(t, Config{Replica: f, Watches: gate.NewWatches(1, slog.New(slog.DiscardHandler), nil)})
+}
+
+func TestRefusedWatchLosesItsConnection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := withOneSlot(t)
+		openWatch(t, s, "", "")
+		for _, request := range blockingRequests {
+			c := dial(t, s.addr)
+			c.send(request + " HTTP/1.1\r\nHost: h\r\n\r\n")
+			if got := c.receive(); !strings.HasPrefix(got, "HTTP/1.1 429") {
+				t.Errorf("%s: %s", request, got)
+			}
+		}
+	})
+}
+
+func TestVanishedClientLosesItsSlot(t *testing.T) {
+	for _, request := range blockingRequests {
+		synctest.Test(t, func(t *testing.T) {
+			network := simnet.New(1)
+			f := newFakeReplica(t)
+			f.apply(t, fsm.CreateTopic("t"))
+			s := New(Config{Replica: f})
+			l, err := network.Add("server", "10.0.0.1").Host().Listen("tcp", "10.0.0.1:4161")
+			if err != nil {
+				t.Fatal(err)
+			}
+			go func() { _ = s.Serve(l) }()
+			defer (&running{Server: s}).shut()
+			machine := network.Add("client", "10.0.0.2")
+			conn, err := machine.Host().DialContext(t.Context(), "tcp", "10.0.0.1:4161")
+			if err != nil {
+				t.Fatal(err)
+			}
+			client{t, conn}.send(request + " HTTP/1.1\r\nHost: h\r\n\r\n")
+			time.Sleep(3*time.Minute + time.Second)
+			if f.registry.Watchers() != 1 {
+				t.Errorf("%s has ended although its client is there", request)
+			}
+			machine.PowerOff()
+			if time.Sleep(2 * time.Minute); f.registry.Watchers() != 0 {
+				t.Errorf("%s outlives its client by two minutes", request)
+			}
+		})
 	}
 }
 

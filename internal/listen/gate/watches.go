@@ -19,14 +19,19 @@ const (
 	WaitingRead = "read"
 )
 
+// topicsPerSlot is the number of topics that take about as much memory as a stream does without them.
+const topicsPerSlot = 100
+
 // Watches limits the number of concurrent watch streams and long polls, each of which holds memory
 // while it waits. It is safe for concurrent use, and a nil *Watches is unlimited.
 type Watches struct {
-	max      int
-	log      *slog.Logger
-	counters *counters.Set
-	open     atomic.Int64
-	lines    logging.Repeats
+	max int
+	// weighsTopics is set if max stands for an amount of memory, and not for a number of requests.
+	weighsTopics bool
+	log          *slog.Logger
+	counters     *counters.Set
+	open         atomic.Int64
+	lines        logging.Repeats
 }
 
 // NewWatches returns a Watches that allows the given number of concurrent requests, or nil if that
@@ -38,14 +43,30 @@ func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	return &Watches{max: max, log: log, counters: c}
 }
 
-// Enter counts a request until Leave is called. If the limit has been reached, Enter returns an
-// api.ErrLimit and logs the error, at most once a minute per client. clientAddr has the form
-// host:port.
-func (w *Watches) Enter(kind, clientAddr string) error {
-	if w == nil || w.open.Add(1) <= int64(w.max) {
+// NewWeightedWatches is like NewWatches, but a stream counts once more for every 100 topics that it names.
+func NewWeightedWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
+	w := NewWatches(max, log, c)
+	if w != nil {
+		w.weighsTopics = true
+	}
+	return w
+}
+
+func (w *Watches) slots(topics int) int64 {
+	if !w.weighsTopics {
+		return 1
+	}
+	return int64(1 + topics/topicsPerSlot)
+}
+
+// Enter counts a request that names the given number of topics, until Leave is called. If the limit has
+// been reached, Enter returns an api.ErrLimit and logs the error, at most once a minute per client.
+// clientAddr has the form host:port.
+func (w *Watches) Enter(kind, clientAddr string, topics int) error {
+	if w == nil || w.open.Add(w.slots(topics)) <= int64(w.max) {
 		return nil
 	}
-	w.Leave()
+	w.Leave(topics)
 	err := api.Errorf(api.ErrLimit,
 		"this replica has reached its limit of %d watches and long polls (-max-watches): use another replica",
 		w.max)
@@ -58,9 +79,9 @@ func (w *Watches) Enter(kind, clientAddr string) error {
 	return err
 }
 
-// Leave releases the slot taken by a successful Enter.
-func (w *Watches) Leave() {
+// Leave undoes a successful Enter with the same number of topics.
+func (w *Watches) Leave(topics int) {
 	if w != nil {
-		w.open.Add(-1)
+		w.open.Add(-w.slots(topics))
 	}
 }
