@@ -145,6 +145,18 @@ for step in 'downgrade /before' 'install_package /now' 'install_package /next'; 
 	serves /usr/bin/raftlookupd
 done
 
+: An upgrade that rejects the settings, which leaves the old version running
+downgrade /before
+serves /usr/bin/raftlookupd
+pid=$(systemctl show -P MainPID raftlookupd)
+echo RAFTLOOKUPD_LOG_LEVEL=loud >>$settings
+if install_package /now >/tmp/said 2>&1; then test "$1" = rpm; fi # rpm only warns of a failed script.
+grep 'rejects the settings' /tmp/said
+test "$(systemctl show -P MainPID raftlookupd)" = "$pid"
+sed -i /LOG_LEVEL=loud/d $settings
+if test "$1" = deb; then dpkg --configure raftlookupd; else systemctl restart raftlookupd; fi
+serves /usr/bin/raftlookupd
+
 : A removal
 remove
 test "$(systemctl is-active raftlookupd)" = inactive
@@ -181,12 +193,13 @@ systemctl daemon-reload
 systemctl restart raftlookupd
 serves /usr/bin/raftlookupd
 
-: A purge with the data path on a volume of its own. RPM has no purge.
+: A purge with the data path on a volume that an nsqd shares. RPM has no purge.
 test "$1" = deb || exit 0
 systemctl stop raftlookupd
 mount -t tmpfs none $data
 systemctl start raftlookupd
 until raftlookupd healthcheck; do sleep 0.2; done
 test -s $data/raft.db
+touch $data/nsqd.dat
 purge
-test -z "$(ls -A $data)"
+test "$(ls -A $data)" = nsqd.dat

@@ -4,7 +4,7 @@
 //
 // The tests execute the sh blocks of the pages as written, on a site of simulated machines. A machine
 // has its own host name, network address, processes, /etc and /var. The scripts in testdata/bin stand
-// in for ssh, sudo, apt, install and systemctl, and the service runs from the real unit files as an
+// in for ssh, sudo, apt, dpkg-deb, install and systemctl, and the service runs from the real unit files as an
 // unprivileged user. Like every test that uses a network lab, these tests need root.
 //
 // The security procedures run on ordinary machines, whose hostnames are in no certificate and whose
