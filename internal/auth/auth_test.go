@@ -415,30 +415,17 @@ func TestPatternsThatMatchNothingWarnAndGrantNothing(t *testing.T) {
 	}
 }
 
-func TestKeysThatDifferInCaseAreWarnings(t *testing.T) {
+func TestKeysThatDifferInCaseAreRejected(t *testing.T) {
 	const entry = "[[entry]]\nname = 'anonymous'\nmay = ['read']\n"
 	capitalized := strings.Replace(entry, "entry", "Entry", 1)
-	f, path := open(t, entry)
-	for _, step := range []struct{ text, want string }{
-		{entry + capitalized, "auth file " + path + ": Entry and entry differ only in case"},
-		{entry + "May = ['write']", "auth file " + path + ": entry 1: May and may differ only in case"},
-		{capitalized, ""},
+	for text, want := range map[string]string{
+		entry + capitalized:       "Entry and entry differ only in case",
+		entry + "May = ['write']": "entry 1: May and may differ only in case",
+		capitalized:               "",
 	} {
-		if err := os.WriteFile(path, []byte(step.text), 0o600); err != nil {
-			t.Fatal(err)
+		if _, err := Parse(text); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s\n%v, want %q", text, err, want)
 		}
-		_, err := f.Reload()
-		got := strings.Join(f.Warnings(), "\n")
-		if err != nil || !strings.HasPrefix(got, step.want) || (got == "") != (step.want == "") {
-			t.Errorf("%s\n%v, warnings %q, want %q", step.text, err, got, step.want)
-		}
-	}
-
-	// The decoder merges these two entries into one, which is invalid in either order.
-	_, err := Parse("[[entry]]\nname = 'a'\ncertificate = 'a'\nmay = ['read']\n" +
-		"[[Entry]]\nname = 'b'\nnetwork = '::/0'\nmay = ['read']")
-	if err == nil || !strings.Contains(err.Error(), "Entry and entry differ only in case") {
-		t.Errorf("the error does not name the cause: %v", err)
 	}
 }
 
