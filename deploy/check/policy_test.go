@@ -7,6 +7,8 @@ import (
 
 	"helm.sh/helm/v3/pkg/chartutil"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 )
 
 // withPolicy returns the values of a release with both jobs, and with these settings of the NetworkPolicy.
@@ -47,9 +49,9 @@ func TestAllowExternal(t *testing.T) {
 		note    string
 		restart corev1.RestartPolicy
 	}{
-		"true":                            {true, opens, corev1.RestartPolicyNever},
-		"absent, as after --reuse-values": {nil, opens, corev1.RestartPolicyNever},
-		"false":                           {false, closes, corev1.RestartPolicyOnFailure},
+		"true":  {true, opens, corev1.RestartPolicyNever},
+		"unset": {nil, opens, corev1.RestartPolicyNever},
+		"false": {false, closes, corev1.RestartPolicyOnFailure},
 	} {
 		m, err := manifestsOf(withPolicy(map[string]any{"allowExternal": c.value}))
 		if err != nil {
@@ -108,6 +110,54 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 		}
 		if err != nil {
 			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestChartDoesNotOpenAClosedNamespaceUnasked(t *testing.T) {
+	policy := func(name, spec string) *unstructured.Unstructured {
+		var object map[string]any
+		if err := yaml.Unmarshal([]byte("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, "+
+			"metadata: {namespace: nsq, name: "+name+"}, spec: {"+spec+"}}"), &object); err != nil {
+			t.Fatal(err)
+		}
+		return &unstructured.Unstructured{Object: object}
+	}
+	selecting := func(selector string) runningObjects {
+		return runningObjects{policy("deny", "policyTypes: [Ingress], podSelector: {"+selector+"}")}
+	}
+	expression := func(key, operator, values string) runningObjects {
+		return selecting("matchExpressions: [{key: " + key + ", operator: " + operator + ", values: [" + values + "]}]")
+	}
+	const own = "policyTypes: [Ingress], podSelector: {matchLabels: {app.kubernetes.io/name: raftlookupd}}, ingress: "
+	for name, c := range map[string]struct {
+		running runningObjects
+		allow   any
+		fails   bool
+	}{
+		"no policy":                 {nil, nil, false},
+		"a default deny":            {selecting(""), nil, true},
+		"a default deny, and true":  {selecting(""), true, false},
+		"a default deny, and false": {selecting(""), false, false},
+		"only egress":               {runningObjects{policy("deny", "policyTypes: [Egress], podSelector: {}")}, nil, false},
+		"one of the pods' labels":   {selecting("matchLabels: {team: queues}"), nil, true},
+		"other pods":                {selecting("matchLabels: {team: web}"), nil, false},
+		"In":                        {expression("team", "In", "web, queues"), nil, true},
+		"In, other pods":            {expression("team", "In", "web"), nil, false},
+		"NotIn":                     {expression("tier", "NotIn", "web"), nil, true},
+		"Exists":                    {expression("tier", "Exists", ""), nil, false},
+		"DoesNotExist":              {expression("tier", "DoesNotExist", ""), nil, true},
+		"an upgrade of an open release": {
+			append(selecting(""), policy("raftlookupd", own+"[{ports: [{port: 4160}]}]")), nil, false,
+		},
+		"an upgrade of a closed release": {
+			runningObjects{policy("raftlookupd", own+"[{from: [{podSelector: {}}]}]")}, nil, true,
+		},
+	} {
+		values := withPolicy(map[string]any{"allowExternal": c.allow})
+		_, err := renderOver(chartutil.MergeTables(values, set("nsqlookupd.podLabels.team", "queues")), c.running)
+		if (err != nil) != c.fails || (c.fails && !strings.Contains(err.Error(), "allowExternal=false")) {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

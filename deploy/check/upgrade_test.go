@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"helm.sh/helm/v3/pkg/chartutil"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -17,8 +18,11 @@ import (
 type runningObjects []runtime.Object
 
 func (objects runningObjects) GetClientFor(version, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
-	resource := schema.FromAPIVersionAndKind(version, kind).GroupVersion().WithResource(strings.ToLower(kind) + "s")
-	return fake.NewSimpleDynamicClient(runtime.NewScheme(), objects...).Resource(resource), true, nil
+	gvk := schema.FromAPIVersionAndKind(version, kind)
+	resource, _ := meta.UnsafeGuessKindToResource(gvk)
+	lists := map[schema.GroupVersionResource]string{resource: kind + "List"}
+	client := fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists, objects...)
+	return client.Resource(resource), true, nil
 }
 
 // runningWith returns a cluster whose replicas have these arguments, and a sidecar that has none.

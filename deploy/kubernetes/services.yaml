@@ -20,6 +20,8 @@ spec:
   - name: http
     port: 4161
     targetPort: http
+    # Istio would take the port's name for plain HTTP, and keep sending requests to a replaced pod's address.
+    appProtocol: tcp
 ---
 # This service gives each replica its own DNS name. It includes replicas that are not ready, because
 # replicas find each other by these names before they are ready. Clients that list all replicas use them too.
@@ -43,6 +45,8 @@ spec:
   - name: http
     port: 4161
     targetPort: http
+    # Istio would take the port's name for plain HTTP, and keep sending requests to a replaced pod's address.
+    appProtocol: tcp
   - name: cluster
     port: 4162
     targetPort: cluster
