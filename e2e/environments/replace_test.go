@@ -114,7 +114,7 @@ func TestReplaceAllMachines(t *testing.T) {
 					must(t, r.StartAs(f.Programs().Raftlookupd, joinFlags(running...)...))
 					await(t, r.Name()+" is ready", func() error { return r.Ready(ctx) })
 					await(t, "the nsqds are enrolled", func() error {
-						_, err := r.Lookupctl(ctx, "enroll", "--all")
+						_, err := r.Lookupctl(ctx, "enroll", "--all", "--replace")
 						return err
 					})
 				case '-':

@@ -23,7 +23,7 @@ func TestEnrollTestsTheBroadcastAddress(t *testing.T) {
 			n := harness.LaunchNsqd(t, harness.Program("nsqd"), proxy, harness.FreeAddress(t))
 			harness.Eventually(t, harness.Timeout, func() error { return n.Post("/topic/create?topic=t", "") })
 			harness.Eventually(t, harness.Timeout, func() error { return r.HasProducers("t", n.TCP) })
-			args := []string{"enroll", "--all"}
+			args := []string{"enroll", "--all", "--replace"}
 			if !works {
 				args = append(args, "--timeout=5s")
 			}

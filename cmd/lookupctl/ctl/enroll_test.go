@@ -86,10 +86,11 @@ func TestEnrollWarnsAboutRunningLookupds(t *testing.T) {
 			`{"nsqds":[{"broadcast_address":"n1","tcp_port":4150,"sessions":[{"replica":"r1"}]}]}`),
 	})
 	for _, c := range []struct {
-		flag              string
-		warnings, changes int
+		flag                    string
+		code, warnings, changes int
 	}{
-		{flag: "--keep=false", warnings: 1, changes: 2},
+		{flag: "--keep=false", code: 1},
+		{flag: "--replace", warnings: 1, changes: 2},
 		{flag: "--keep", changes: 1},
 	} {
 		nsqd := serve(t, routes{
@@ -99,7 +100,8 @@ func TestEnrollWarnsAboutRunningLookupds(t *testing.T) {
 		})
 		r := &run{}
 		stderr := r.do(t, "--addr", replica.URL, "enroll", c.flag, nsqd.host()).stderr.String()
-		if changes := len(nsqd.asked("PUT")); r.code != 0 || changes != c.changes ||
+		if changes := len(nsqd.asked("PUT")); r.code != c.code || changes != c.changes ||
+			strings.Contains(stderr, "--keep to keep it, or --replace") != (c.code == 1) ||
 			strings.Count(stderr, `to undo: curl -X PUT -d '["`+running) != c.warnings ||
 			strings.Count(stderr, "warning: ") != c.warnings ||
 			strings.Count(stderr, running+" will be removed from 1 nsqd, but it is running") != c.warnings {

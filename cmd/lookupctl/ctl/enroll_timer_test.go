@@ -203,14 +203,23 @@ func TestEnrollNamesEveryFailure(t *testing.T) {
 	}
 }
 
-func TestEnrollWarnsAboutLookupdsThatItCannotCheck(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		s := newEnrollSite(t, "127.0.0.1:4160", "10.9.9.9:4160", "hidden:4160")
-		out := lookupctl(t, s.replica, "enroll", "--all").stderr.String()
-		if !strings.Contains(out, "on the nsqds' own machines") || strings.Count(out, "cannot reach it") != 2 {
-			t.Error(out)
-		}
-	})
+func TestEnrollWithLookupdsThatItCannotCheck(t *testing.T) {
+	for address, c := range map[string]struct {
+		isRefused bool
+		says      string
+	}{
+		"127.0.0.1:4160": {true, "on the nsqds' own machines"},
+		"10.9.9.9:4160":  {false, "cannot reach it"},
+		"hidden:4160":    {false, "cannot reach it"},
+	} {
+		inBubble(t, func(t *testing.T) {
+			s := newEnrollSite(t, address)
+			r := lookupctl(t, s.replica, "enroll", "--all")
+			if (len(s.nsqd.asked("PUT")) == 0) != c.isRefused || !strings.Contains(r.stderr.String(), c.says) {
+				t.Errorf("%s: exit code %d after %q: %s", address, r.code, s.nsqd.calls, &r.stderr)
+			}
+		})
+	}
 }
 
 // The timer is given several addresses. The replica "stuck" cannot commit, and an nsqd knows only that one.

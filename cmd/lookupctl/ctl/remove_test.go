@@ -49,6 +49,6 @@ func TestRemoveSuggestsEnroll(t *testing.T) {
 		"GET /cluster/nsqds":           ok(`{"nsqds":[{"broadcast_address":"n1"}]}`),
 	})
 	lookupctl(t, a, "remove", "r3").want(t, 0, "removed r3 (id 3)\n",
-		"nsqds may still list the removed replica as a lookupd; only if they use no other cluster, no nsqlookupd "+
-			"and no load balancer, replace all their lookupd addresses: lookupctl --addr http://a enroll --all\n")
+		"nsqds may still list the removed replica as a lookupd; to drop it, run: "+
+			"lookupctl --addr http://a enroll --all\n")
 }
