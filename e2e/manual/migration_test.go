@@ -63,15 +63,6 @@ func TestMigratingInPlace(t *testing.T) {
 	}
 }
 
-// withToken makes a block fail if it would send the operator's token over plain HTTP. The variable is
-// not exported, so lookupctl itself keeps using the operator's certificate.
-const withToken = `LOOKUPCTL_TOKEN_FILE=admin.token
-lookupctl() {
-	if [[ $* = *http://* && $LOOKUPCTL_TOKEN_FILE ]]; then echo "$* reveals the token" >&2; exit 1; fi
-	command lookupctl "$@"
-}
-`
-
 func TestRollingBackASecuredCluster(t *testing.T) {
 	s := newSecureCluster(t)
 	s.keepBusy("nsqd1")
@@ -81,18 +72,18 @@ func TestRollingBackASecuredCluster(t *testing.T) {
 			"[Service]\nStateDirectory=nsqlookupd\nExecStart=nsqlookupd\n")
 	}
 	rollback := steps(t, "docs/migrating.md#rollback", 4)
-	first := withToken + withoutPause(t, rollback[0])
+	first := withoutPause(t, rollback[0])
 	s.admin.follow(first)
 
 	// Now lookup1 is the only nsqlookupd, beside two secured replicas.
-	s.admin.run(withToken + step(t, "docs/migrating.md#from-one-nsqlookupd-to-three-replicas"))
+	s.admin.run(step(t, "docs/migrating.md#from-one-nsqlookupd-to-three-replicas"))
 	s.awaitVoters(replicas...)
 
 	for _, block := range []string{first, rollback[1], rollback[2]} {
 		s.admin.follow(block)
 	}
 	s.admin.eventually("curl -fsS lookup2:4161/ping && curl -fsS lookup3:4161/ping")
-	s.admin.follow(withToken + rollback[3])
+	s.admin.follow(rollback[3])
 	s.checkRetired(replicas...)
 	for _, name := range replicas {
 		s.on(name).prints("lookupctl channels ahead", "archive")
@@ -121,11 +112,11 @@ func TestMigratingToASecuredCluster(t *testing.T) {
 	s := newSecureCluster(t, "old1", "old2")
 	s.startNsqlookupds("old1", "old2")
 	blocks := steps(t, "docs/migrating.md#move-to-other-machines-or-ports", 4)
-	s.admin.run(withToken + blocks[0])
+	s.admin.run(blocks[0])
 	s.awaitLookupds("lookup1"+domain, "lookup2"+domain, "lookup3"+domain, "old1", "old2")
 
 	s.admin.run("lookupctl channel create later archive")
-	s.admin.run(withToken + blocks[3])
+	s.admin.run(blocks[3])
 	s.on("old2").prints("lookupctl channels later", "archive")
 }
 

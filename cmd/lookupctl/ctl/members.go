@@ -49,6 +49,7 @@ is the time since it stopped responding.`,
 }
 
 func (p *program) members(ctx context.Context, _ []string) error {
+	defer p.warnIfPartial()
 	s, err := p.client.Status(ctx)
 	if err != nil {
 		return err

@@ -46,6 +46,7 @@ address and port. Only one of them appears in the table and in lookups.
 }
 
 func (p *program) nodes(ctx context.Context) error {
+	defer p.warnIfPartial()
 	nodes, err := p.client.Nodes(ctx, "")
 	if err != nil {
 		return err

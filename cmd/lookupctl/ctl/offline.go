@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -21,7 +22,7 @@ type OfflineNsqds struct {
 
 func (p *program) listOffline(ctx context.Context) error {
 	offline, err := p.client.Offline(ctx)
-	if err != nil {
+	if err := cmp.Or(requireWhole(p.client), err); err != nil {
 		return err
 	}
 	return p.out.Show(OfflineNsqds{Offline: offline}, func(pg *output.Page) { showOffline(pg, offline) })
@@ -39,7 +40,7 @@ func showOffline(pg *output.Page, offline []api.OfflineNsqd) {
 // retireOffline retires every offline nsqd.
 func (p *program) retireOffline(ctx context.Context) error {
 	offline, err := p.client.Offline(ctx)
-	if err != nil {
+	if err := cmp.Or(requireWhole(p.client), err); err != nil {
 		return err
 	}
 	// The finding outlasts an nsqd's return by a few seconds.

@@ -20,6 +20,7 @@ func (p *program) topicsCommand() *cobra.Command {
 }
 
 func (p *program) topics(ctx context.Context, _ []string) error {
+	defer p.warnIfPartial()
 	topics, err := p.client.Topics(ctx, "")
 	if err != nil {
 		return err
