@@ -211,38 +211,45 @@ func TestDrainCountsOnlyTheNamedNsqd(t *testing.T) {
 	}
 }
 
-func TestUndoNamesMissingChannels(t *testing.T) {
-	const warning = `lookupctl: warning: n1:4150 lacks these channels of topic t, which miss its messages: a, b
-  that is expected for a channel that is meant for another host, or was recently deleted
-  only for a channel that belongs on every nsqd of its topic, run: lookupctl --addr http://a ` +
-		"channel create TOPIC CHANNEL\n"
+func TestUndoKeepsAnNsqdThatLacksChannelsDrained(t *testing.T) {
 	const neighbor = `{"nsqds":[{"broadcast_address":"n1","tcp_port":5150,"http_port":5151,"topics":[` +
 		lacksAll + `]}]}`
+	const unchecked = "stays drained, because its channels cannot be checked"
 	for name, c := range map[string]struct {
-		routes routes
-		stderr string
+		routes  routes
+		refusal string
 	}{
-		"it lacks two":          {nil, warning},
-		"its neighbor does":     {routes{missingRoute: ok(neighbor)}, ""},
-		"without the route":     {routes{missingRoute: nil}, ""},
-		"the token is rejected": {routes{missingRoute: unauthorized}, ""},
-		"the replica hangs":     {routes{"GET /topics": hang}, ""},
+		"it lacks two":           {nil, "n1:4150 lacks these channels of topic t: a, b\nlookupctl: n1:4150 stays drained"},
+		"its neighbor does":      {routes{missingRoute: ok(neighbor)}, ""},
+		"it is not drained":      {routes{"GET /cluster/nsqds": ok(`{"nsqds":[]}`)}, ""},
+		"it has stopped":         {routes{"GET /nodes": ok(`{"producers":[]}`)}, ""},
+		"without the route":      {routes{missingRoute: nil}, unchecked},
+		"the token cannot read":  {routes{"GET /nodes": unauthorized}, unchecked},
+		"some topics are hidden": {routes{missingRoute: filtered(ok(neighbor))}, unchecked},
+		"the replica hangs":      {routes{"GET /topics": hang}, unchecked},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				a := replicaOf(t, "n1:4151", lacksAll)
-				a.set("POST /producer/drain", ok(`{"message":"DRAINED"}`))
-				for route, h := range c.routes {
-					a.set(route, h)
-				}
-				lookupctl(t, a, "-o", "json", "drain", "n1", "--undo").want(t, 0,
-					`{"node":"n1:4151","drained":false,"retired":false,"empty":false}`+"\n", c.stderr)
-				if posts := a.asked(http.MethodPost); len(posts) != 1 {
-					t.Errorf("posted %q", posts)
-				}
-			})
+		inBubble(t, func(t *testing.T) {
+			a := withDrainedNsqd(replicaOf(t, "n1:4151", lacksAll))
+			for route, h := range c.routes {
+				a.set(route, h)
+			}
+			r, ends := lookupctl(t, a, "drain", "n1", "--undo"), c.refusal == ""
+			if (r.code == 0) != ends || (len(a.asked("POST")) == 1) != ends ||
+				!strings.Contains(r.stderr.String(), c.refusal) {
+				t.Errorf("%s: exit code %d after %q: %s", name, r.code, a.asked("POST"), &r.stderr)
+			}
+			if r := lookupctl(t, a, "drain", "n1", "--undo", "--force"); r.code != 0 || len(a.asked("POST")) == 0 {
+				t.Errorf("%s, with --force: exit code %d, %s", name, r.code, &r.stderr)
+			}
 		})
 	}
+}
+
+// withDrainedNsqd makes a replica list n1 as drained, and accept the end of that drain.
+func withDrainedNsqd(a *fake) *fake {
+	a.set("GET /cluster/nsqds", ok(`{"nsqds":[],"drained":[{"node":"n1:4151","producer":"n1:4150"}]}`))
+	a.set("POST /producer/drain", ok(`{"message":"UNDRAINED"}`))
+	return a
 }
 
 func TestWaitFailsOnlyIfTheDrainHasEnded(t *testing.T) {

@@ -65,7 +65,7 @@ func TestLongListsOfChannelsAreComplete(t *testing.T) {
 	a := replicaOf(t, "n1:4151", `{"topic":"t","missing":`+list+`}`)
 	a.set("GET /topics", ok(`{"topics":["t"],"channels":{"t":`+list+`}}`))
 	a.set("GET /lookup", ok(`{"producers":[],"channels":`+list+`}`))
-	a.set("POST /producer/drain", ok(`{"message":"DRAINED"}`))
+	withDrainedNsqd(a)
 	for _, width := range []int{0, 80} {
 		for _, args := range []string{"drain n1 --undo", "lookup t"} {
 			r := &run{env: []string{"LOOKUPCTL_ADDR=" + a.URL}, settings: func(s *settings) { s.width = width }}
