@@ -212,7 +212,7 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.run("for f in backups/lookup1/*.snap; do lookupctl snapshot inspect $f; done")
 	s.admin.prints("stat -c %a backups/lookup1/*.snap | uniq", "600")
 
-	// A restore brings back invoices and removes the typo, but keeps the topic that an nsqd holds.
+	// A restore brings back invoices. Only --prune removes the typo, and it keeps the topic that an nsqd holds.
 	s.admin.run("lookupctl topic delete invoices; lookupctl topic create invocies")
 	s.admin.run("curl -fsS -X POST nsqd1:4151/topic/create?topic=refunds")
 	s.admin.prints(otherTopics, "invocies orders refunds")
@@ -221,6 +221,8 @@ func TestBackupAndRestore(t *testing.T) {
 	s.admin.follow(preview)
 	s.admin.prints(otherTopics, "invocies orders refunds")
 	s.admin.follow(restore)
+	s.admin.prints(otherTopics, "invocies invoices orders refunds")
+	s.admin.run(replace(t, restore, "snapshot restore", "snapshot restore --prune"))
 	s.admin.prints(otherTopics+"; lookupctl channels invoices", "invoices orders refunds archive")
 
 	s.admin.run("lookupctl topic delete invoices; lookupctl topic create receipts")
