@@ -106,7 +106,7 @@ func TestNsqdIsFoundAtItsIPAddress(t *testing.T) {
 		{"drain 10.0.0.1:4151", "n", "", "4250", true}, // The neighbor has restarted.
 		{"drain 10.0.0.1:4150", "n", "n", "4150", false},
 		{"drain 10.0.0.1:4150", "n", "n", "4350", true},
-		{"drain 10.0.0.1:4150 --undo", "n", "n", "4150", true},
+		{"drain 10.0.0.1:4150 --undo --force", "n", "n", "4150", true},
 		{"drain 10.0.0.1:4150 --wait", "n", "n", "4150", true},
 		{"topic tombstone t 10.0.0.1:4151", "n", "n", "4150", true},
 		{"topic tombstone t 10.0.0.1:4150", "n", "n", "4150", true},

@@ -219,7 +219,7 @@ func TestUndoKeepsAnNsqdThatLacksChannelsDrained(t *testing.T) {
 		routes  routes
 		refusal string
 	}{
-		"it lacks two":           {nil, "n1:4150 lacks these channels of topic t: a, b\nlookupctl: n1:4150 stays drained"},
+		"it lacks two":           {nil, "n1:4150 lacks these channels of topic t: a, b\n"},
 		"its neighbor does":      {routes{missingRoute: ok(neighbor)}, ""},
 		"it is not drained":      {routes{"GET /cluster/nsqds": ok(`{"nsqds":[]}`)}, ""},
 		"it has stopped":         {routes{"GET /nodes": ok(`{"producers":[]}`)}, ""},

@@ -67,10 +67,10 @@ func TestLongListsOfChannelsAreComplete(t *testing.T) {
 	a.set("GET /lookup", ok(`{"producers":[],"channels":`+list+`}`))
 	withDrainedNsqd(a)
 	for _, width := range []int{0, 80} {
-		for _, args := range []string{"drain n1 --undo", "lookup t"} {
+		for args, code := range map[string]int{"drain n1 --undo": 1, "lookup t": 0} {
 			r := &run{env: []string{"LOOKUPCTL_ADDR=" + a.URL}, settings: func(s *settings) { s.width = width }}
 			r.do(t, strings.Fields(args)...)
-			if n := strings.Count(r.stdout.String()+r.stderr.String(), ".prod"); r.code != 0 || n != len(channels) {
+			if n := strings.Count(r.stdout.String()+r.stderr.String(), ".prod"); r.code != code || n != len(channels) {
 				t.Errorf("%s at width %d: exit code %d, %d channels", args, width, r.code, n)
 			}
 		}

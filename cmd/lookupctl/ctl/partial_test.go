@@ -51,7 +51,8 @@ func TestCommandsThatSeeOnlySomeTopics(t *testing.T) {
 				t.Errorf("export has printed a part, which a pipe would apply:\n%s", &r.stdout)
 			}
 			if strings.Contains(r.stderr.String(), "--partial") {
-				if r := lookupctl(t, limitedReplica(t, "c1", true), strings.Fields(command+" --partial")...); r.code != 0 {
+				r := lookupctl(t, limitedReplica(t, "c1", true), strings.Fields(command+" --partial")...)
+				if r.code != 0 {
 					t.Errorf("%s --partial: exit code %d, %s", command, r.code, &r.stderr)
 				}
 			}
