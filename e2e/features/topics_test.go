@@ -159,7 +159,7 @@ func TestEnroll(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, func() error {
 		return c.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("seen", n.TCP) })
 	})
-	out := c.Replicas[1].Lookupctl(t, "enroll", "--all", "--replace")
+	out := c.Replicas[1].Lookupctl(t, "enroll", "--all")
 	// The nsqd closes its connection to the proxy only after it has opened the new ones. It also
 	// closes those with which enroll has tested the replicas' addresses.
 	closed := 1 + len(c.Replicas)
