@@ -7,10 +7,6 @@ import (
 )
 
 // describe serves the OpenAPI description.
-func (s *Server) describe(_ http.ResponseWriter, r *http.Request) response {
-	body, err := openapi.JSON()
-	if err != nil {
-		return s.requestError(r, err)
-	}
-	return response{code: http.StatusOK, form: formJSON, body: body}
+func (s *Server) describe(http.ResponseWriter, *http.Request) response {
+	return response{code: http.StatusOK, form: formJSON, body: openapi.JSON()}
 }

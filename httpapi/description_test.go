@@ -28,11 +28,7 @@ import (
 // compares it with the responses of running clusters.
 
 var loadDescription = sync.OnceValues(func() (*openapitest.Description, error) {
-	document, err := openapi.JSON()
-	if err != nil {
-		return nil, err
-	}
-	return openapitest.Load(document)
+	return openapitest.Load(openapi.JSON())
 })
 
 func description(t *testing.T) *openapitest.Description {

@@ -2,15 +2,15 @@
 //
 // This package is not a stable API and may change in any release. Only package discovery is stable.
 //
-// openapi.yaml is written by hand, and is the only source of the API's documentation: replicas serve
-// it at /openapi.json, and `make docs` generates docs/reference/http.md from it. Tests in httpapi
-// compare it with the routes, parameters, error codes and response types in the code, and
+// openapi.yaml is written by hand, and is the only source of the API's documentation: `make docs`
+// generates docs/reference/http.md from it, and openapi.json, which replicas serve. Tests in httpapi
+// compare openapi.json with the routes, parameters, error codes and response types in the code, and
 // simulation/contract validates the responses of running clusters against it.
 //
 // The file follows these conventions:
 //
 //   - The description of an error response is the list of its error codes.
-//   - Links are relative to docs/reference/http.md. The JSON function makes them absolute.
+//   - Links are relative to docs/reference/http.md. In openapi.json they are absolute.
 //     The reference has no table for an object whose fields lack descriptions. The fields of such an
 //     object must be shown in an example or in another description.
 //   - Objects allow unknown fields, so that generated clients keep working with later releases.

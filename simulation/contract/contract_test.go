@@ -44,11 +44,7 @@ var unreachable = []string{
 // Every response in the scenarios must match the description, and together they must include a
 // success of every operation, every error code, every event and every header.
 func TestResponsesMatchTheDescription(t *testing.T) {
-	document, err := openapi.JSON()
-	if err != nil {
-		t.Fatal(err)
-	}
-	description, err := openapitest.Load(document)
+	description, err := openapitest.Load(openapi.JSON())
 	if err != nil {
 		t.Fatal(err)
 	}

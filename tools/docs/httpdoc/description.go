@@ -162,9 +162,11 @@ func (v *valueSchema) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode(&v.schema)
 }
 
+const sourcePath = "httpapi/openapi/openapi.yaml"
+
 // Load reads the description from the repository at root.
 func Load(root string) (*Description, error) {
-	text, err := os.ReadFile(filepath.Join(root, "httpapi/openapi/openapi.yaml"))
+	text, err := os.ReadFile(filepath.Join(root, sourcePath))
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,6 @@
 // Package httpdoc derives documentation from the OpenAPI description in httpapi/openapi: the page
-// docs/reference/http.md, and the lines of surface.txt that concern the HTTP API.
+// docs/reference/http.md, the lines of surface.txt that concern the HTTP API, and the JSON form that
+// replicas serve.
 //
 // This package is not a stable API and may change in any release. Only package discovery is stable.
 //

@@ -5,7 +5,7 @@
 //
 //	raftlookupd.tmpl + internal/config    ->  docs/reference/flags.md,     docs/man/raftlookupd.8
 //	lookupctl.tmpl   + cmd/lookupctl/ctl  ->  docs/reference/lookupctl.md, docs/man/lookupctl.1
-//	httpapi/openapi/openapi.yaml          ->  docs/reference/http.md, by package httpdoc
+//	httpapi/openapi/openapi.yaml          ->  docs/reference/http.md and openapi.json, by package httpdoc
 //	metrics.tmpl     + GET /metrics       ->  docs/reference/metrics.md
 //
 // The templates produce Markdown, which go-md2man converts to man pages. cobra/doc is not used,

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/tools/docs/httpdoc"
 )
 
 const root = "../../.."
@@ -28,6 +30,11 @@ func TestPagesAreUpToDate(t *testing.T) {
 	for path, want := range write(t) {
 		checkUpToDate(t, path, want)
 	}
+	description, err := httpdoc.JSON(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkUpToDate(t, httpdoc.JSONPath, description)
 }
 
 // checkUpToDate compares a committed page with the generated one, after writing it if -update is set.

@@ -1,4 +1,4 @@
-package openapi
+package httpdoc
 
 import (
 	"strings"
