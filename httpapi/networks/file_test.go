@@ -186,12 +186,21 @@ func TestSmallestNetwork(t *testing.T) {
 	})
 }
 
+func TestKeysThatDifferInCaseAreRejected(t *testing.T) {
+	_, err := Parse("['::/0']\nzone = 'a'\nZone = 'b'")
+	if err == nil || !strings.Contains(err.Error(), "line 3: zone and Zone differ only in case") {
+		t.Errorf("in one network: %v", err)
+	}
+	if _, err := Parse("'::/0'.zone = 'a'\n'::1/128'.Zone = 'b'"); err != nil {
+		t.Errorf("in two networks: %v", err)
+	}
+}
+
 func TestRepeatedEntriesAreWarnings(t *testing.T) {
 	for text, want := range map[string]string{
 		"['10.0.0.0/8']\n['::ffff:10.0.0.0/104']":           `"::ffff:10.0.0.0/104" is ignored`,
 		"['10.0.0.0/8']\n['10.0.0.0/8 ']":                   `"10.0.0.0/8 " is ignored`,
 		"['::/0'.addresses]\n'a:1' = 'b:1'\n'A.:1' = 'b:2'": "a:1 in ::/0 is ignored",
-		"['::/0']\nzone = 'a'\nZone = 'b'":                  `"::/0": Zone and zone differ only in case`,
 	} {
 		f, path := open(t, text)
 		f.Warnings() // An earlier call must leave nothing behind.

@@ -419,9 +419,10 @@ func TestKeysThatDifferInCaseAreRejected(t *testing.T) {
 	const entry = "[[entry]]\nname = 'anonymous'\nmay = ['read']\n"
 	capitalized := strings.Replace(entry, "entry", "Entry", 1)
 	for text, want := range map[string]string{
-		entry + capitalized:       "Entry and entry differ only in case",
-		entry + "May = ['write']": "entry 1: May and may differ only in case",
+		entry + capitalized:       "line 4: entry and Entry differ only in case",
+		entry + "May = ['write']": "line 4: may and May differ only in case",
 		capitalized:               "",
+		entry + "[[entry]]\nName = 'b'\nNetwork = '::/0'\nMay = ['read']": "",
 	} {
 		if _, err := Parse(text); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s\n%v, want %q", text, err, want)

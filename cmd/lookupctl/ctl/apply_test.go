@@ -158,15 +158,15 @@ func TestApplyWithNothingToCreate(t *testing.T) {
 			"messages\n")
 }
 
-func TestApplyWarnsOfTablesThatDifferInCase(t *testing.T) {
+func TestApplyRejectsTablesThatDifferInCase(t *testing.T) {
 	a := declaring(t)
-	for text, warns := range map[string]bool{
+	for text, rejected := range map[string]bool{
 		"[topics]\nsame = ['a']\n[Topics]\nsame = []": true,
 		"[topics]\nsame = ['a']\nSame = []":           false,
 	} {
 		r := lookupctl(t, a, "apply", "--skip-nsqds", "-f", writeFile(t, text))
 		got := r.stderr.String()
-		if r.code != 0 || strings.Contains(got, "differ only in case") != warns {
+		if (r.code != 0) != rejected || strings.Contains(got, "differ only in case") != rejected {
 			t.Errorf("%q: exit code %d, %s", text, r.code, got)
 		}
 	}

@@ -31,9 +31,6 @@ type document struct {
 	Topics map[string]any `toml:"topics"`
 }
 
-// Warnings describes the parts of a document that Parse accepts but may lose.
-func Warnings(text string) []string { return tomltext.Warnings[document](text) }
-
 // Parse parses a TOML document with a [topics] table. The error lists every mistake in the
 // document.
 func Parse(text string) (Topics, error) {
@@ -43,6 +40,7 @@ func Parse(text string) (Topics, error) {
 		return nil, err
 	}
 	found := tomltext.Problems{Text: text}
+	found.AddCaseClashes(meta, 0)
 	for _, key := range meta.Undecoded() {
 		// The keys under [topics] are checked below.
 		if key[0] != "topics" {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/BurntSushi/toml"
 )
 
 // maxProblems bounds the number of problems in an error, because finding the line of each one takes
@@ -34,6 +36,23 @@ func (p *Problems) Add(at []string, format string, args ...any) {
 		return
 	}
 	p.found = append(p.found, problem{lineOf(p.Text, at), fmt.Sprintf(format, args...)})
+}
+
+// AddCaseClashes records the keys of a table that differ only in case, because the toml package decodes
+// them into the same struct field, in random order. The keys outside any table have level 0.
+func (p *Problems) AddCaseClashes(read toml.MetaData, level int) {
+	spellings := make(map[string]string)
+	for _, key := range read.Keys() {
+		if len(key) <= level {
+			clear(spellings) // Another table begins.
+			continue
+		}
+		field := key[:level].String() + "." + strings.ToLower(key[level])
+		if other, seen := spellings[field]; seen && other != key[level] {
+			p.Add(key, "%s and %s differ only in case: use one spelling", other, key[level])
+		}
+		spellings[field] = key[level]
+	}
 }
 
 // Err returns an error with one line per problem, in file order, or nil if there are none.
