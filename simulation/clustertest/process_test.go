@@ -50,7 +50,8 @@ func TestDaemonExitsAfterEachStartFailure(t *testing.T) {
 	simulate(t, func(w *world) {
 		first := w.startOne()
 		// The default data path is replaced by a copy after each failure, which would hide a leaked lock.
-		second := w.startJoining("r2", "-reader", "-data-path="+w.TempDir())
+		second := w.AddReplica("r2", "-join=r1:4163", "-reader", "-cluster-tls=off", "-data-path="+w.TempDir())
+		w.start(second)
 		w.Await("r2 is a member", cluster{first, second}.Healthy)
 		w.stop(second)
 		surveying, stopSurveying := context.WithCancel(w.Context())
