@@ -12,6 +12,9 @@ func TestRestrictedClientsNeedProtectedClusterPorts(t *testing.T) {
 		certs     = "-tls-cert=c -tls-key=k -tls-root-ca-file=a "
 		auth      = "-join=a -auth-file=f "
 	)
+	at := func(host string) string {
+		return "-cluster-address=" + host + ":4162 -gossip-address=" + host + ":4163"
+	}
 	// Each value is the start of the error, or "" for settings that are accepted.
 	for line, want := range map[string]string{
 		auth:                                   "-auth-file: ",
@@ -40,12 +43,13 @@ func TestRestrictedClientsNeedProtectedClusterPorts(t *testing.T) {
 		auth + "-cluster-tls=prefer -cluster-firewalled" + peerFiles: "",
 		auth + "-cluster-firewalled=false":                           "-auth-file: ",
 
-		auth + "-cluster-address=10.0.0.1:4162 -gossip-address=10.0.0.1:4163":                                  "",
-		auth + "-cluster-address=10.0.0.1:4162":                                                                "-auth-file: ",
-		auth + "-gossip-address=10.0.0.1:4163":                                                                 "-auth-file: ",
-		auth + "-cluster-address=0.0.0.0:4162 -gossip-address=[::]:4163":                                       "-auth-file: ",
-		auth + "-cluster-address=198.51.100.1:4162 -gossip-address=198.51.100.1:4163":                          "-auth-file: ",
-		"-http-address=198.51.100.1:4161 -cluster-address=198.51.100.1:4162 -gossip-address=198.51.100.1:4163": "",
+		auth + "-cluster-address=10.0.0.1:4162":                 "-auth-file: ",
+		auth + "-gossip-address=10.0.0.1:4163":                  "-auth-file: ",
+		auth + at("10.0.0.1"):                                   "",
+		auth + at("0.0.0.0"):                                    "-auth-file: ",
+		auth + at("[::]"):                                       "-auth-file: ",
+		auth + at("198.51.100.1"):                               "-auth-file: ",
+		"-http-address=198.51.100.1:4161 " + at("198.51.100.1"): "",
 	} {
 		_, err := Parse(strings.Fields(line), nil, io.Discard)
 		if (err == nil) != (want == "") || (err != nil && !strings.HasPrefix(err.Error(), want+"restricts clients")) {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -121,4 +122,26 @@ func TestValidateReportsEverythingAtOnce(t *testing.T) {
 	c := Default("r1")
 	c.Name, c.TCPAddress, c.CommitTimeout, c.Join = "", "x", 0, []string{"a b"}
 	wantLines(t, c.Validate(), []string{"-tcp-address: ", "-name: ", "-join: must be", "-commit-timeout: "})
+}
+
+func TestJoinWithoutAPortBesideAMovedGossipPort(t *testing.T) {
+	for line, want := range map[string]string{
+		"-join=a -gossip-address=:5163":                                  "-join: a has no port",
+		"-join=a:5163,b -gossip-address=:5163":                           "-join: b has no port",
+		"-join=fd00::1 -gossip-address=:5163":                            "-join: fd00::1 has no port",
+		"-join=[fd00::1] -gossip-address=:5163":                          "-join: [fd00::1] has no port",
+		"-join=a -gossip-advertise-address=b:5163":                       "-join: a has no port",
+		"-join=a -gossip-address=:5163 -gossip-advertise-address=b":      "-join: a has no port",
+		"-join=a -gossip-address=:5163 -gossip-advertise-address=b:4163": "",
+		"-join=a:5163,b:4163,[fd00::1]:5163 -gossip-address=:5163":       "",
+		"-join=a -gossip-address=10.0.0.1:4163 -http-address=:5161":      "",
+		"-join=a -gossip-address=:0":                                     "",
+		"-join=a,b,c":                                                    "",
+		"-gossip-address=:5163":                                          "",
+	} {
+		_, err := Parse(strings.Fields(line), nil, io.Discard)
+		if (err == nil) != (want == "") || (err != nil && !strings.HasPrefix(err.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
+		}
+	}
 }

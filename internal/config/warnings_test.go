@@ -67,24 +67,3 @@ func TestLoopbackAddressForOtherMachines(t *testing.T) {
 		}
 	}
 }
-
-func TestJoinWithoutAPortBesideAMovedGossipPort(t *testing.T) {
-	for line, want := range map[string]string{
-		"-join=a -gossip-address=:5163":                                  "-join: a has no port",
-		"-join=a:5163,b -gossip-address=:5163":                           "-join: b has no port",
-		"-join=fd00::1 -gossip-address=:5163":                            "-join: fd00::1 has no port",
-		"-join=[fd00::1] -gossip-address=:5163":                          "-join: [fd00::1] has no port",
-		"-join=a -gossip-advertise-address=b:5163":                       "-join: a has no port",
-		"-join=a -gossip-address=:5163 -gossip-advertise-address=b":      "-join: a has no port",
-		"-join=a -gossip-address=:5163 -gossip-advertise-address=b:4163": "",
-		"-join=a:5163,b:4163,[fd00::1]:5163 -gossip-address=:5163":       "",
-		"-join=a -gossip-address=10.0.0.1:4163 -http-address=:5161":      "",
-		"-join=a,b,c":           "",
-		"-gossip-address=:5163": "",
-	} {
-		c, err := Parse(strings.Fields(line), nil, io.Discard)
-		if got, _, _ := strings.Cut(strings.Join(c.Log.Warnings, ""), ","); err != nil || got != want {
-			t.Errorf("%s: warnings %q, %v", line, c.Log.Warnings, err)
-		}
-	}
-}

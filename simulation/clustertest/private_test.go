@@ -47,7 +47,7 @@ func TestLoopbackOnlyReplicaStaysPrivate(t *testing.T) {
 		w.checkError(join(w.startSingle("r3"), "r1"), "-cluster-address", "-gossip-address")
 
 		// A replica on the same machine can join, and that does not open the ports at the next start.
-		second := w.Install(r.Machine, append(secondPorts, "-join=127.0.0.1")...)
+		second := w.Install(r.Machine, append(secondPorts, "-join=127.0.0.1:4163")...)
 		w.start(second)
 		w.awaitVoter(second, second)
 		time.Sleep(2 * announceTime)
