@@ -99,9 +99,10 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) response {
 	if problem != nil {
 		return *problem
 	}
-	err := s.applyLines(r, changes.deletions.String(), deletion)
+	by := requesterOf(r)
+	err := s.applyLines(r, by, changes.deletions.String(), deletion)
 	if err == nil {
-		err = s.applyLines(r, changes.creations.String(), creation)
+		err = s.applyLines(r, by, changes.creations.String(), creation)
 	}
 	s.renewWrite(w)
 	if err != nil {
@@ -116,8 +117,9 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) response {
 // applyLines proposes the change for each line of a changeSet. After an error, it proposes no
 // further changes but waits for the changes in flight, so that the registry has settled when the
 // client sees the error.
-func (s *Server) applyLines(r *http.Request, lines string, change func(topic, channel string) fsm.Change) error {
-	by := requesterOf(r)
+func (s *Server) applyLines(
+	r *http.Request, by fsm.Requester, lines string, change func(topic, channel string) fsm.Change,
+) error {
 	g, untilError := errgroup.WithContext(r.Context())
 	for line := range strings.Lines(lines) {
 		if s.applying.Acquire(untilError, 1) != nil {

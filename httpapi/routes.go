@@ -76,6 +76,7 @@ func table() []entry {
 		onPost(Write, "/topic/delete", withTopic((*Server).deleteTopic)),
 		onPost(Write, "/topic/undelete", noDryRun(withTopic((*Server).undeleteTopic))),
 		onPost(Write, "/topic/tombstone", withTopic((*Server).tombstone)),
+		onPost(Write, api.RecordPausePath, noDryRun(withTopic((*Server).recordPause))),
 		onPost(Write, "/producer/drain", noDryRun(withQuery((*Server).drain))),
 		onPost(Write, "/channel/create", withChannel(fsm.CreateChannel)),
 		onPost(Write, "/channel/delete", withChannel(fsm.DeleteChannel)),
@@ -93,6 +94,7 @@ func table() []entry {
 		onGet(Read, "/cluster/fingerprint", withQuery((*Server).fingerprint)),
 		onGet(Read, "/cluster/nsqds", (*Server).nsqds),
 		onGet(Read, api.MissingChannelsPath, withQuery((*Server).missingChannels)),
+		onGet(Read, api.PausesPath, withTopic((*Server).pauses)),
 		{Route: Route{http.MethodGet, overviewPath, Read}, respond: (*Server).overview, quiet: true},
 
 		onPost(Admin, "/cluster/join", noDryRun(withQuery((*Server).join))),
