@@ -53,6 +53,6 @@ topic, tombstone only prints a warning.
 NODE is a name from 'lookupctl nodes'. You can also use the nsqd's host, its
 host with the TCP or HTTP port, or its URL.`,
 		Example: "  lookupctl topic tombstone greetings nsqd1:4150",
-	}))
+	}), p.resumeCommand())
 	return cmd
 }
