@@ -36,6 +36,8 @@ const (
 	TopicDeleted    = "deleted_topic"
 	ChannelUnheld   = "channel_without_nsqd"
 	ChannelMissing  = "channel_missing"
+	TopicWaiting    = "topic_without_channels"
+	TopicPaused     = "topic_paused"
 	SplitBrain      = "split_brain"
 	Restarting      = "restart_loop"
 	TLSHandshakes   = "tls_handshakes_failing"

@@ -55,6 +55,8 @@ var kinds = []kind{
 	{TopicDeleted, varies, topicReaders, CheckRegistry, noEffect, quiet},
 	{ChannelUnheld, varies, topicReaders, CheckRegistry, noEffect, quiet},
 	{ChannelMissing, api.Note, topicReaders, CheckRegistry, noEffect, quiet},
+	{TopicWaiting, api.Warning, topicReaders, CheckRegistry, noEffect, quiet},
+	{TopicPaused, api.Problem, topicReaders, CheckRegistry, noEffect, quiet},
 	{SplitBrain, api.Problem, everyone, CheckMembers, unfit, logsErrors},
 	{Restarting, api.Problem, everyone, CheckMembers, unfit, logsErrors},
 	{TLSHandshakes, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},
