@@ -11,12 +11,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// An nsqd reboots while a channel is created. The replica says so at once, and doctor names the
-// channel a few minutes after the nsqd is back, until the command that it advises has run.
+// An nsqd reboots while a channel is created, and no replica may repair it. The replica says so at once, and doctor
+// names the channel a few minutes after the nsqd is back, until the command that it advises has run.
 func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3, "-create-missing-channels=false")
 		start := func(n *simulation.Nsqd) *simulation.Nsqd {
 			n.Create("orders", "billing")
 			time.Sleep(time.Second)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -16,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -27,7 +25,7 @@ const PingInterval = 15 * time.Second
 // and waits up to a second for each response. It ignores what a response says. If there is none, it closes that
 // connection, reconnects when it has another command to send, and then registers everything again.
 //
-// It carries no messages. Its HTTP API has only /ping, /stats, and routes to create and pause.
+// It only counts messages, and its HTTP API has only what a repair of missing channels needs; see nsqdhttp.go.
 type Nsqd struct {
 	Machine *simnet.Machine
 
@@ -42,6 +40,8 @@ type Nsqd struct {
 	mu sync.Mutex
 	// registered holds "topic" for each topic and "topic channel" for each channel.
 	registered map[string]bool
+	messages   map[string]Messages
+	intercept  func(r *http.Request, serve func())
 	// queue holds the commands that have not been sent to every lookupd yet.
 	queue    []string
 	lookupds []string
@@ -101,6 +101,8 @@ func (w *World) newNsqd(m *simnet.Machine, name string) *Nsqd {
 		stopped:       make(chan struct{}),
 		wake:          make(chan struct{}, 1),
 		registered:    make(map[string]bool),
+		messages:      make(map[string]Messages),
+		intercept:     func(_ *http.Request, serve func()) { serve() },
 		httpAddresses: make(map[string]string),
 		observe:       func(Exchange) {},
 	}
@@ -155,6 +157,7 @@ func (n *Nsqd) Create(topic, channel string) {
 			n.enqueue("REGISTER " + name)
 		}
 	}
+	n.deliver(topic)
 }
 
 // Delete deletes a channel or, if channel is "", a topic with all its channels.
@@ -166,6 +169,8 @@ func (n *Nsqd) Delete(topic, channel string) {
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(n.registered))) {
 		if name == target || strings.HasPrefix(name, target+" ") {
 			delete(n.registered, name)
+			delete(n.messages, name)
+			delete(n.messages[topic].Received, channel)
 			n.enqueue("UNREGISTER " + name)
 		}
 	}
@@ -403,33 +408,4 @@ func (n *Nsqd) FetchChannels(ctx context.Context, topic string) []ChannelsRespon
 	}
 	requests.Wait()
 	return responses
-}
-
-func (n *Nsqd) handler() http.Handler {
-	create := func(_ http.ResponseWriter, r *http.Request) {
-		n.Create(r.URL.Query().Get("topic"), r.URL.Query().Get("channel"))
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "OK") })
-	mux.HandleFunc("GET /stats", n.serveStats)
-	// Without messages, pausing has no effect.
-	mux.HandleFunc("POST /topic/pause", func(http.ResponseWriter, *http.Request) {})
-	mux.HandleFunc("POST /topic/unpause", func(http.ResponseWriter, *http.Request) {})
-	mux.HandleFunc("POST /topic/create", create)
-	mux.HandleFunc("POST /channel/create", create)
-	return mux
-}
-
-// serveStats lists the topics and their channels.
-func (n *Nsqd) serveStats(w http.ResponseWriter, _ *http.Request) {
-	var topics []nsqdapi.Topic
-	for _, name := range n.Registrations() { // A topic sorts directly before its channels.
-		if _, channel, isChannel := strings.Cut(name, " "); isChannel {
-			last := &topics[len(topics)-1]
-			last.Channels = append(last.Channels, nsqdapi.Channel{Name: channel})
-		} else {
-			topics = append(topics, nsqdapi.Topic{Name: name})
-		}
-	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"health": "OK", "topics": topics})
 }

@@ -18,7 +18,7 @@ import (
 func TestNsqdThatRequiresTLS(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
-	s := startSecured(t, "-create-missing-channels")
+	s := startSecured(t)
 	ctl := func(stdin string, args ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), harness.Programs.Lookupctl,

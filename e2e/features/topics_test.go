@@ -94,7 +94,7 @@ func numbered(prefix string) (messages []string) {
 // receive every message.
 func TestMissingChannels(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 3, "-create-missing-channels")
+	c := harness.NewCluster(t, 3)
 	for _, channel := range []string{"orders&channel=billing", "clicks&channel=a", "clicks&channel=b",
 		"clicks&channel=tail%23ephemeral"} {
 		if err := c.Replicas[0].Post("/channel/create?topic=" + channel); err != nil {
@@ -120,8 +120,8 @@ func TestMissingChannels(t *testing.T) {
 		want           []string
 	}{
 		{"orders", "billing", slices.Concat(early, late)},
-		{"clicks", "a", slices.Concat(early, late)}, // the replica creates this channel first
-		{"clicks", "b", late},
+		{"clicks", "a", slices.Concat(early, late)},
+		{"clicks", "b", slices.Concat(early, late)},
 	} {
 		in := &harness.Inbox{}
 		stop := harness.ConsumeInto(t, of.topic, of.channel, []string{c.Replicas[0].HTTP}, in)
@@ -130,20 +130,36 @@ func TestMissingChannels(t *testing.T) {
 	}
 }
 
-// TestMissingChannelsStayMissingByDefault checks that the channels are not created without
-// -create-missing-channels.
-func TestMissingChannelsStayMissingByDefault(t *testing.T) {
+// TestChannelDeclaredWhileAnNsqdIsDown restarts an nsqd on its data. It must get the channel that was declared
+// meanwhile, but not the one that it has deleted.
+func TestChannelDeclaredWhileAnNsqdIsDown(t *testing.T) {
 	t.Parallel()
 	l := harness.StartRaftlookupd(t)
-	if err := l.Post("/channel/create?topic=orders&channel=billing"); err != nil {
+	n := &harness.Nsqd{TCP: harness.FreeAddress(t), HTTP: harness.FreeAddress(t), Client: harness.NewHTTPClient()}
+	t.Cleanup(n.Client.CloseIdleConnections)
+	args := []string{"-tcp-address", n.TCP, "-http-address", n.HTTP, "-broadcast-address", "127.0.0.1",
+		"-data-path", t.TempDir(), "-lookupd-tcp-address", l.TCP}
+	n.Process = harness.StartProcess(t, "nsqd", harness.Program("nsqd"), args...)
+	harness.Eventually(t, harness.Timeout, func() error { return n.Post("/topic/create?topic=orders", "") })
+	err := errors.Join(n.Post("/channel/create?topic=orders&channel=billing", ""),
+		n.Post("/channel/create?topic=orders&channel=retired", ""))
+	harness.Eventually(t, harness.Timeout, func() error { return l.HasChannel("orders", "retired") })
+	err = errors.Join(err, n.Post("/channel/delete?topic=orders&channel=retired", ""))
+	n.Stop(t, syscall.SIGTERM)
+	harness.Eventually(t, harness.Timeout, func() error { return l.HasProducers("orders") })
+	if err = errors.Join(err, l.Post("/channel/create?topic=orders&channel=audit")); err != nil {
 		t.Fatal(err)
 	}
-	gate, open := startGate(t, l.TCP)
-	n := harness.LaunchNsqd(t, harness.Program("nsqd"), gate)
-	publishImmediately(t, n, "orders", []string{"early"})
-	open()
-	harness.Eventually(t, 30*time.Second, func() error { return l.HasProducers("orders", n.TCP) })
-	harness.Throughout(t, 3*time.Second, func() error { return n.HasChannels("orders") })
+
+	n.Process = harness.StartProcess(t, "nsqd", harness.Program("nsqd"), args...)
+	harness.Eventually(t, harness.Timeout, func() error { return n.HasChannels("orders", "audit", "billing") })
+	messages, in := numbered("message"), &harness.Inbox{}
+	publishImmediately(t, n, "orders", messages)
+	defer harness.ConsumeInto(t, "orders", "audit", []string{l.HTTP}, in)()
+	harness.Eventually(t, harness.Timeout, func() error { return in.Includes(messages...) })
+	if err := n.HasChannels("orders", "audit", "billing"); err != nil {
+		t.Error(err)
+	}
 }
 
 // TestEnroll starts an nsqd that knows only a proxy's address. After `lookupctl enroll` it must be
@@ -159,7 +175,7 @@ func TestEnroll(t *testing.T) {
 	harness.Eventually(t, harness.Timeout, func() error {
 		return c.CheckAll(func(l *harness.Lookupd) error { return l.HasProducers("seen", n.TCP) })
 	})
-	out := c.Replicas[1].Lookupctl(t, "enroll", "--all")
+	out := c.Replicas[1].Lookupctl(t, "enroll", "--all", "--replace")
 	// The nsqd closes its connection to the proxy only after it has opened the new ones. It also
 	// closes those with which enroll has tested the replicas' addresses.
 	closed := 1 + len(c.Replicas)

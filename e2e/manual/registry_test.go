@@ -8,9 +8,6 @@ import (
 func TestDeclaringTopics(t *testing.T) {
 	s := newSite(t)
 	s.configure(replicas...)
-	for _, name := range replicas {
-		s.on(name).run("echo RAFTLOOKUPD_CREATE_MISSING_CHANNELS=true >>/etc/default/raftlookupd")
-	}
 	s.startCluster()
 
 	s.admin.write("/var/home/topics.toml", blocksAt(t, "docs/topics.md#declare-them-in-a-file", "toml")[0])

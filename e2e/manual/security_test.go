@@ -378,10 +378,11 @@ func testTrustingTheNsqdsCA(t *testing.T, s *site) {
 	lookup1.run(timer)
 	s.admin.run(ask + "/config/nsqlookupd_tcp_addresses | grep lookup3")
 
-	s.admin.run("lookupctl channel create --skip-nsqds secret by-replica")
-	lookup1.addSettings("RAFTLOOKUPD_CREATE_MISSING_CHANNELS=true\n")
 	lookup1.run("systemctl restart raftlookupd")
 	s.awaitVoters(replicas...)
-	nsqd2.run("systemctl restart nsqd") // Otherwise it takes up to 30 s to reconnect.
+	nsqd2.run("systemctl stop nsqd")
+	s.admin.prints("lookupctl nodes | grep -c nsqd2 || true", "0")
+	s.admin.run("lookupctl channel create --skip-nsqds secret by-replica")
+	nsqd2.run("systemctl start nsqd")
 	s.admin.prints(channels, "by-lookupctl by-replica")
 }

@@ -2,6 +2,15 @@ package channelcheck
 
 import "net/netip"
 
+// Session is an nsqd's connection. It has the same methods as tcpproto.Session.
+type Session interface {
+	Register(topic, channel string) (pending bool, err error)
+	Unregister(topic, channel string) (pending bool, err error)
+	Ping()
+	Close()
+	Detach()
+}
+
 // connection is the session of an nsqd that is connected to this replica.
 type connection struct {
 	Session

@@ -34,8 +34,9 @@ func TestExampleFileShowsEveryOptionWithItsDefault(t *testing.T) {
 	for _, o := range options() {
 		value, ok := settings[o.key()]
 		delete(settings, o.key())
-		if ok != o.inFile() {
-			t.Errorf("%s: in the example: %v, want %v", o.key(), ok, o.inFile())
+		// The previous release rejects the default of create-missing-channels, which would prevent a rollback.
+		if want := o.inFile() && o.name != "create-missing-channels"; ok != want {
+			t.Errorf("%s: in the example: %v, want %v", o.key(), ok, want)
 			continue
 		}
 		if !ok {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -204,35 +205,13 @@ func TestWaitingReplicaDoesNotRewriteItsKeys(t *testing.T) {
 	})
 }
 
-// The simulated nsqd does not fetch the channels of a new topic, like one whose request has failed.
-func TestMissingChannelsAreCreatedOnlyWithTheFlag(t *testing.T) {
-	for flag, want := range map[string][]string{
-		"-create-missing-channels":       {"jobs", "jobs work"},
-		"-create-missing-channels=false": {"jobs"},
-	} {
-		t.Run(flag, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				r := w.startOne(flag)
-				w.create(r, "jobs/work", "jobs/tail#ephemeral", "jobs2/other")
-				nsqd := w.StartNsqd(w.AddMachine("nsqd"), r.TCPAddress())
-				nsqd.Create("jobs", "")
-				time.Sleep(5 * time.Second)
-				if got := nsqd.Registrations(); !slices.Equal(got, want) {
-					w.Errorf("the nsqd has %q, want %q", got, want)
-				}
-			})
-		})
-	}
-}
-
 // The replica trusts the nsqd because of -tls-root-ca-file, and presents -tls-cert to it.
 func TestMissingChannelIsCreatedOnAnNsqdThatRequiresTLS(t *testing.T) {
 	simulate(t, func(w *world) {
 		ours, theirs := w.issueFor("r1"), w.issueFor("nsqd-1")
-		r := w.startOne("-create-missing-channels", "-tls-root-ca-file="+theirs.CA,
-			"-tls-cert="+ours.Cert, "-tls-key="+ours.Key)
+		r := w.startOne("-tls-root-ca-file="+theirs.CA, "-tls-cert="+ours.Cert, "-tls-key="+ours.Key)
 		w.create(r, "jobs/work")
-		w.connect(r, 1, "REGISTER jobs")
+		w.connect(r, 1, "PING", "REGISTER jobs")
 
 		settings := w.clientTLS(certs.Files{Cert: theirs.Cert, Key: theirs.Key, CA: ours.CA})
 		settings.ClientAuth, settings.ClientCAs = tls.RequireAndVerifyClientCert, settings.RootCAs
@@ -242,7 +221,14 @@ func TestMissingChannelIsCreatedOnAnNsqdThatRequiresTLS(t *testing.T) {
 				http.Error(rw, `{"message":"TLS_REQUIRED","https_port":4152}`, http.StatusForbidden)
 				return
 			}
-			request.Store(r.URL.Path + "?" + r.URL.Query().Encode())
+			switch r.URL.Path {
+			case "/info", "/stats":
+				_, _ = io.WriteString(rw, `{"topics":[{"topic_name":"jobs"}]}`)
+			case "/config/broadcast_tcp_port":
+				_, _ = io.WriteString(rw, "4150")
+			default:
+				request.Store(r.URL.Path + "?" + r.URL.Query().Encode())
+			}
 		})}
 		defer func() { _ = server.Close() }()
 		plain, err := w.nsqds[1].Host().Listen("tcp", ":4151")

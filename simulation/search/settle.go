@@ -357,6 +357,10 @@ func (g *group) isTrue(f api.Finding) bool {
 				return d.has(entry{Topic: f.Topics[0], Channel: channel})
 			})
 		})
+	case diag.TopicWaiting:
+		return g.hasTopicWithoutChannels(f.Topics[0])
+	case diag.TopicPaused:
+		return len(g.runningNsqds()) < len(g.nsqds)
 	case diag.RestartBlocked:
 		return slices.ContainsFunc(g.nodes, func(n *node) bool {
 			return n.damaged && slices.Contains(f.Where, n.Name())
