@@ -61,13 +61,17 @@ func (p *program) nodes(ctx context.Context) error {
 	drained := append([]api.Drained{}, registered.Drained...)
 	return p.out.Show(Nodes{nodes, conflicts, drained}, func(pg *output.Page) {
 		rows := [][]output.Cell{output.Head(append(producerHead(), "TOPICS")...)}
-		connected := make(map[string]bool)
+		connected, isDrained := make(map[string]bool), make(map[string]bool)
+		for _, d := range drained {
+			isDrained[d.Producer] = true
+		}
+		connections := nsqds.IndexConnections(registered.Nsqds)
 		for _, n := range nodes {
 			row := output.Cells(append(producerRow(n.Producer), summarizeTopics(n.Topics))...)
 			// Drains and conflicts name an nsqd as it has announced itself.
-			key := nsqds.Announced(n.Producer, registered.Nsqds).DisplayName()
+			key := connections.Announced(n.Producer).DisplayName()
 			connected[key] = true
-			if slices.ContainsFunc(drained, func(d api.Drained) bool { return d.Producer == key }) {
+			if isDrained[key] {
 				row[0] = output.Bold.Cell(n.DisplayName() + " (drained)")
 			}
 			if slices.ContainsFunc(conflicts, func(c api.Conflict) bool { return c.Producer == key }) {

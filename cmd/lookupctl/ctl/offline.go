@@ -45,10 +45,11 @@ func (p *program) retireOffline(ctx context.Context) error {
 	}
 	// The finding outlasts an nsqd's return by a few seconds.
 	connected, _ := p.client.Nsqds(ctx)
-	for _, back := range connected {
-		name := client.RegisteredProducer(back).DisplayName()
-		offline = slices.DeleteFunc(offline, func(n api.OfflineNsqd) bool { return n.Producer == name })
+	isBack := make(map[string]bool)
+	for _, n := range connected {
+		isBack[client.RegisteredProducer(n).DisplayName()] = true
 	}
+	offline = slices.DeleteFunc(offline, func(n api.OfflineNsqd) bool { return isBack[n.Producer] })
 	err = client.ForEach(ctx, p.out, "retiring nsqds", offline, func(ctx context.Context, n api.OfflineNsqd) error {
 		return p.postDrain(ctx, n.Producer, "")
 	})

@@ -199,9 +199,18 @@ func (e *reconfiguration) set(ctx context.Context, list []string) error {
 	return nil
 }
 
-// Without returns the addresses that are not among the omitted ones.
-func Without(addresses, omitted []string) []string {
-	return slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return slices.Contains(omitted, a) })
+// Without returns the names that are not among the omitted ones.
+func Without(names, omitted []string) []string {
+	isOmitted := nameSet(omitted)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isOmitted[name] })
+}
+
+func nameSet(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 func union(a, b []string) []string { return slices.Concat(a, Without(b, a)) }

@@ -64,7 +64,7 @@ func TestAnnounced(t *testing.T) {
 	}
 	for remote, want := range map[string]string{"nat:1": "a:2", "nat:2": "d:2", "nat:3": "outer", "": "outer"} {
 		listed := client.Producer{Node: "outer", RemoteAddress: remote, Hostname: "x"}
-		if got := Announced(listed, registered).Node; got != want {
+		if got := IndexConnections(registered).Announced(listed).Node; got != want {
 			t.Errorf("the nsqd that connects from %q has announced %s, want %s", remote, got, want)
 		}
 	}
