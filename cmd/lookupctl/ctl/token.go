@@ -22,13 +22,19 @@ func (p *program) tokenCommand() *cobra.Command {
 		Short: "Create authentication tokens and check auth files",
 		Long: `token creates the tokens that clients use to authenticate to replicas that have
 an -auth-file. The auth file stores only a hash of each token, so give the token
-itself to the client.`,
+itself to the client.
+
+Tokens protect only the registry, not the nsqds. Whoever can reach an nsqd, as
+nsqadmin does, can still delete its topics, channels and messages there.`,
 		Example: `  lookupctl token create ci --may read,write
   lookupctl token list auth.toml`,
 	}
 	cmd.AddCommand(p.tokenCreate(), p.tokenList())
 	return cmd
 }
+
+const anonymousAdvice = `consumers without a token are locked out, unless the file also has an entry with ` +
+	`name = "anonymous" and may = ["read"]`
 
 func (p *program) tokenCreate() *cobra.Command {
 	var may, topics []string
@@ -38,7 +44,10 @@ func (p *program) tokenCreate() *cobra.Command {
 		Short: "Create a token and its auth file entry",
 		Long: `create prints a new token, followed by the entry to add to the auth file on
 every replica. Replicas reload the file automatically within five seconds. The
-token is shown only once.`,
+token is shown only once.
+
+With an auth file, a client that matches no entry is rejected. Consumers without
+a token need an entry named anonymous, with may = ["read"].`,
 		Example: `  lookupctl token create ci --may read,write
   lookupctl token create reports --may read --topics 'reports-*' --expires 720h`,
 		RunE: p.offline(func(_ context.Context, args []string) error {
@@ -60,6 +69,8 @@ token is shown only once.`,
 			if lasts > 0 {
 				entry += "not_after = " + p.clock().Add(lasts).UTC().Format(time.RFC3339) + "\n"
 			}
+			// As a comment, the note does no harm if it ends up in the auth file.
+			defer p.out.Note("# %s", anonymousAdvice)
 			return p.out.Show(Token{token, entry}, func(pg *output.Page) {
 				pg.Line("%s", token)
 				pg.Line("")

@@ -7,6 +7,16 @@ import (
 	"testing"
 )
 
+func TestTokenCommandsSayWhatAnAuthFileDoesNotDo(t *testing.T) {
+	r := today().do(t, "token", "create", "ci")
+	if !strings.Contains(r.stderr.String(), `"anonymous"`) || strings.Contains(r.stdout.String(), "anonymous") {
+		t.Errorf("stdout:\n%s\nstderr:\n%s", &r.stdout, &r.stderr)
+	}
+	if r := today().do(t, "token", "--help"); !strings.Contains(r.stdout.String(), "not the nsqds") {
+		t.Error(&r.stdout)
+	}
+}
+
 func TestTokenForListsOfPatterns(t *testing.T) {
 	r := today().do(t, "token", "create", "ci", "--may", "read, write", "--topics", "ci-*, ab-*")
 	_, entry, _ := strings.Cut(r.stdout.String(), "\n\n")
