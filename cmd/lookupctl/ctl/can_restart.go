@@ -70,7 +70,7 @@ to NAME stay listed, and reconnect within 30 seconds.`,
 					return err
 				}
 			}
-			return fmt.Errorf("%s is not safe to stop: %s", r.Name, strings.Join(r.Reasons, "; "))
+			return fmt.Errorf("%s is not safe to stop: %s", r.Name, p.withConnectionFlags(strings.Join(r.Reasons, "; ")))
 		}),
 	}
 	f := cmd.Flags()
@@ -110,8 +110,11 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 			p.client.Close()
 		}
 		if reason != shown {
+			if shown == "" {
+				p.out.Note("waiting for up to %s", output.CompactDuration(check.wait))
+			}
 			shown = reason
-			p.out.Note("waiting: %s", reason)
+			p.out.Note("waiting: %s", p.withConnectionFlags(reason))
 		}
 		// Reading a large nsqlookupd puts it under load, so pause for at least as long as the check
 		// took.

@@ -99,7 +99,8 @@ func TestCanRestartWaits(t *testing.T) {
 		},
 	})
 	got := lookupctl(t, a, "can-restart", "--wait=10s", "r2")
-	if got.code != exitDone || !strings.HasSuffix(got.stderr.String(), "waiting: r2 does not vote yet\n") {
+	if got.code != exitDone || !strings.HasSuffix(got.stderr.String(), "waiting: r2 does not vote yet\n") ||
+		!strings.HasPrefix(got.stderr.String(), "waiting for up to ") {
 		t.Errorf("exit code %d: %s", got.code, got.stderr.String())
 	}
 

@@ -51,9 +51,13 @@ func CanRestart(s *api.Status, nsqds []api.Nsqd, name string, single bool) (Rest
 		alive[name], which = true, "any"
 	}
 	if lost := disconnected(nsqds, alive); len(lost) > 0 {
-		r.Reasons = append(r.Reasons,
-			fmt.Sprintf("%s not connected to %s replica: %s",
-				nsqdsAre(len(lost)), which, output.Abbreviate(lost, maxNames)))
+		reason := fmt.Sprintf("%s not connected to %s replica: %s",
+			nsqdsAre(len(lost)), which, output.Abbreviate(lost, maxNames))
+		if !single {
+			reason += " (an nsqd reconnects within 30 s; if it knows no other replica, " +
+				"run `lookupctl enroll --all --keep`, or pass --single if it uses a load balancer)"
+		}
+		r.Reasons = append(r.Reasons, reason)
 	}
 	r.Can = len(r.Reasons) == 0
 	return r, nil

@@ -129,7 +129,7 @@ func TestCanRestart(t *testing.T) {
 		},
 		"an orphan elsewhere": {
 			nsqds: []api.Nsqd{nsqd("a", "r1 orphan", "r2")},
-			want:  "not connected to another replica",
+			want:  "`lookupctl enroll --all --keep`",
 		},
 		"one address, only there": {nsqds: []api.Nsqd{nsqd("a", "r2")}, single: true},
 		"one address, not back": {
