@@ -19,6 +19,7 @@ var ownChecks = map[string]string{
 	stepReach:         diag.CheckHTTP,
 	stepNames:         diag.CheckNames,
 	kindOverlayOff:    diag.CheckNsqds,
+	kindStranded:      diag.CheckNsqds,
 	kindSingleReplica: diag.CheckNsqds,
 }
 
