@@ -195,3 +195,16 @@ func TestInterruptedJoin(t *testing.T) {
 		"contacted h\nwaiting: the cluster has not added it yet\n"+
 			"lookupctl: interrupted; the change may still be applied; check with 'lookupctl status' before retrying\n")
 }
+
+func TestJoinNamesTheSettingsToKeep(t *testing.T) {
+	const members = `,"members":[{"name":"r1","id":"1","role":"leader","addresses":{"gossip":"10.0.0.1:4163"}},` +
+		`{"name":"r4","id":"4","role":"voter","addresses":{"gossip":"10.0.0.4:4163"}}]`
+	a := serve(t, routes{
+		"GET /cluster/status": inOrder(statusOfR4("4", "", "none", ""), statusOfR4("4", "c1", "voter", members)),
+		"POST /cluster/join":  ok(`{"message":"JOINING"}`),
+	})
+	if r := lookupctl(t, a, "join", "r1"); r.code != 0 ||
+		!strings.HasSuffix(r.stderr.String(), ": -join=10.0.0.1:4163,10.0.0.4:4163 -bootstrap-expect=3\n") {
+		t.Errorf("exit code %d, %s", r.code, &r.stderr)
+	}
+}
