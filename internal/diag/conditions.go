@@ -17,8 +17,10 @@ import (
 const Replica = "{replica}"
 
 const (
-	// maxConditionText is the length in bytes to which each text of a condition is truncated.
-	maxConditionText = 600
+	// maxConditionText is the length in bytes to which a condition's texts are truncated. Its advice
+	// gets more, because the commands in it include paths.
+	maxConditionText   = 600
+	maxConditionAdvice = 2 * maxConditionText
 	// maxConditionsSize bounds the JSON of one replica's conditions. A response between replicas is
 	// limited to 64 KiB, and may have to relay the reports of all other replicas.
 	maxConditionsSize = 4 << 10
@@ -76,15 +78,25 @@ func (c *Conditions) put(condition Condition, expires time.Time) {
 		return
 	}
 	condition.Severity = cmp.Or(condition.Severity, DefaultSeverity(api.Finding{Kind: condition.Kind}))
-	for _, text := range []*string{&condition.What, &condition.Why, &condition.Do} {
+	for _, text := range []*string{&condition.What, &condition.Why} {
 		*text = Truncate(*text, maxConditionText)
 	}
+	condition.Do = truncateAdvice(condition.Do)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.active == nil {
 		c.active = make(map[conditionKey]activeCondition)
 	}
 	c.active[conditionKey{condition.Kind, condition.Subject}] = activeCondition{condition, expires}
+}
+
+// truncateAdvice never leaves a part of a command, which could do harm if it were pasted.
+func truncateAdvice(advice string) string {
+	short := Truncate(advice, maxConditionAdvice)
+	if short != advice && strings.Count(short, "`")%2 == 1 {
+		return short[:strings.LastIndexByte(short, '`')] + "…"
+	}
+	return short
 }
 
 // Clear removes a condition, if it is active.
