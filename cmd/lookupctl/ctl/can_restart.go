@@ -70,7 +70,8 @@ to NAME stay listed, and reconnect within 30 seconds.`,
 					return err
 				}
 			}
-			return fmt.Errorf("%s is not safe to stop: %s", r.Name, p.withConnectionFlags(strings.Join(r.Reasons, "; ")))
+			reasons := p.withConnectionFlags(strings.Join(r.Reasons, "; "))
+			return fmt.Errorf("%s is not safe to stop: %s", r.Name, reasons)
 		}),
 	}
 	f := cmd.Flags()

@@ -16,8 +16,10 @@ const kindStranded = "nsqd_stranded"
 func (c *Cluster) checkStranded() []Finding {
 	isUp := make(map[string]bool)
 	for _, m := range c.Status.Members {
-		// The nsqds of a replica behind a load balancer move to another one by themselves.
-		isUp[m.Name] = isUp[m.Name] || m.Alive || c.Status.SharesHTTPAddress(m.ID)
+		if c.Status.SharesHTTPAddress(m.ID) { // Behind a load balancer, nsqds move to another replica by themselves.
+			return nil
+		}
+		isUp[m.Name] = isUp[m.Name] || m.Alive
 	}
 	var stranded []string
 	for _, n := range c.Nsqds {
