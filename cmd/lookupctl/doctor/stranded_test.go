@@ -21,7 +21,7 @@ func TestStrandedNsqds(t *testing.T) {
 		"there is no leader":       {[]string{"r3"}, func(s *api.Status) { s.Leader = "" }, false},
 		"it uses a load balancer": {[]string{"r3"}, func(s *api.Status) {
 			for i := range s.Members {
-				s.Members[i].Addresses.HTTP = "balancer:4161"
+				s.Members[i].ID, s.Members[i].Addresses.HTTP = s.Members[i].Name, "balancer:4161"
 			}
 		}, false},
 	} {
