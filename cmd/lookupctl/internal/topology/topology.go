@@ -197,17 +197,18 @@ func Plan(declared, present Topics, holders Holders, o Options) []Change {
 		if !isThere {
 			changes = append(changes, Change{Create, topic, "", []string{}})
 		}
+		wanted, there = slices.Sorted(slices.Values(wanted)), slices.Sorted(slices.Values(there))
 		for _, channel := range wanted {
 			lacking := []string{}
 			if !o.SkipNsqds {
 				lacking = holders.lacking(topic, channel)
 			}
-			if len(lacking) > 0 || !slices.Contains(there, channel) {
+			if _, found := slices.BinarySearch(there, channel); len(lacking) > 0 || !found {
 				changes = append(changes, Change{Create, topic, channel, lacking})
 			}
 		}
 		for _, channel := range there {
-			if !slices.Contains(wanted, channel) {
+			if _, found := slices.BinarySearch(wanted, channel); !found {
 				superfluous(topic, channel)
 			}
 		}

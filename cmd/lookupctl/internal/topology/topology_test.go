@@ -1,10 +1,12 @@
 package topology
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestParse(t *testing.T) {
@@ -107,5 +109,26 @@ func TestPlan(t *testing.T) {
 		return nil
 	}, Options{Prune: true}); len(changes) != 0 {
 		t.Errorf("plan for a matching registry is not empty: %v", changes)
+	}
+}
+
+// Comparing each channel with every other would take several minutes.
+func TestPlanOfATopicWithManyChannels(t *testing.T) {
+	const n = 300_000
+	channels := make([]string, n+1)
+	for i := range channels {
+		channels[i] = fmt.Sprintf("worker-%06d", i)
+	}
+	planned := make(chan []Change, 1)
+	declared, present := Topics{"t": channels[:n]}, Topics{"t": channels[1:]}
+	go func() { planned <- Plan(declared, present, nil, Options{SkipNsqds: true}) }()
+	select {
+	case changes := <-planned:
+		want := []Change{{Create, "t", channels[0], nil}, {Undeclared, "t", channels[n], nil}}
+		if got := fmt.Sprint(changes); got != fmt.Sprint(want) {
+			t.Errorf("the plan is %.200s", got)
+		}
+	case <-time.After(time.Minute):
+		t.Fatal("there is no plan after a minute")
 	}
 }
