@@ -149,19 +149,24 @@ func TestProbe(t *testing.T) {
 		t.Errorf("the probe ended with %q, %v", rest, err)
 	}
 
+	// A dead machine on the local network fails like this, with "no route to host" after 3 s.
+	conn, hangs = accept(t.Context())
+	time.Sleep(hangTime)
+	conn.Close()
+	if !<-hangs {
+		t.Error("a slow failure does not count as a hang")
+	}
+
 	ctx, cancel := context.WithCancel(t.Context())
+	began := time.Now()
 	_, hangs = accept(ctx)
 	cancel()
-	if <-hangs {
+	if <-hangs; time.Since(began) >= probeTimeout {
 		t.Error("a canceled probe waited for its timeout")
 	}
 
-	if nsqdHangs(t.Context(), ports.Free()) {
-		t.Error("an address that refuses connections hangs")
-	}
-	expired, cancel := context.WithTimeout(t.Context(), 0)
-	defer cancel()
-	if !nsqdHangs(expired, l.Addr().String()) {
-		t.Error("a timeout does not count as a hang")
+	began = time.Now()
+	if nsqdHangs(t.Context(), ports.Free()) && time.Since(began) < 2*hangTime {
+		t.Error("an address that refuses connections at once hangs")
 	}
 }

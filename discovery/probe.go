@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net"
 	"time"
@@ -16,13 +15,14 @@ const (
 	identify = "  V2IDENTIFY\n\x00\x00\x00\x02{}"
 )
 
-// nsqdHangs reports whether an nsqd stays silent. One that fails in another way does not hang, and is
-// left to the consumer, which may reach it by other means.
+// nsqdHangs reports whether an nsqd stays silent, or is slow to fail, as a dead machine on the local
+// network is. One that fails at once is left to the consumer, which may reach it by other means.
 func nsqdHangs(ctx context.Context, address string) bool {
-	failure, isNetError := errors.AsType[net.Error](probe(ctx, address))
+	began := time.Now()
+	hangs := probe(ctx, address) != nil && time.Since(began) >= hangTime
 	// If this nsqd has just resumed, so may that of the hung call. Let that call end first.
 	sleep(ctx, hangTime)
-	return isNetError && failure.Timeout()
+	return hangs
 }
 
 func probe(ctx context.Context, address string) error {
