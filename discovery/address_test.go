@@ -24,6 +24,8 @@ func TestAddressThatEndsInLookup(t *testing.T) {
 		"behind a prefix":           {"http://r1/nsq/lookup", "/nsq", http.StatusOK},
 		"behind a proxy, no /ping":  {"http://r1/lookup", "", http.StatusNotFound},
 		"the prefix of a proxy":     {"http://r1/lookup", "/lookup", http.StatusOK},
+		"a prefix, no /ping":        {"http://r1/lookup", "/lookup", http.StatusNotFound},
+		"a prefix, with a token":    {"http://r1/lookup", "/lookup", http.StatusUnauthorized},
 		"a prefix without the port": {"r1/lookup", "/lookup", http.StatusOK},
 		"the name of the host":      {"http://lookup", "", http.StatusOK},
 	} {

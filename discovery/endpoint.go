@@ -38,7 +38,7 @@ type pingResult struct {
 // final once it has responded. The fallback is used only until then, because it may belong to another
 // program on a machine whose replica is down.
 func (s *source) chooseBase(ctx context.Context, e *endpoint) {
-	preferred, fallback := e.candidates.preferred, e.candidates.fallback
+	preferred, fallback, sameServer := e.candidates.preferred, e.candidates.fallback, e.candidates.sameServer
 	if preferred == "" {
 		return
 	}
@@ -49,7 +49,14 @@ func (s *source) chooseBase(ctx context.Context, e *endpoint) {
 	results := make(chan pingResult, 2)
 	headStart, endHeadStart := context.WithTimeout(ctx, attemptDelay)
 	defer endHeadStart()
-	pings.Go(func() { results <- s.ping(ctx, preferred) })
+	pings.Go(func() {
+		r := s.ping(ctx, preferred)
+		if sameServer && r.responded && !r.isLookupd { // A proxy may not forward /ping, or may want the token.
+			_, err := s.lookup(ctx, s.client, preferred, withoutStream, requestTimeout)
+			r.isLookupd = err == nil
+		}
+		results <- r
+	})
 	pings.Go(func() {
 		<-headStart.Done()
 		if ctx.Err() != nil {
@@ -62,7 +69,7 @@ func (s *source) chooseBase(ctx context.Context, e *endpoint) {
 	e.base = preferred
 	for range 2 {
 		switch r := <-results; {
-		case !r.responded, r.base == preferred && e.candidates.sameServer && !r.isLookupd:
+		case !r.responded, r.base == preferred && sameServer && !r.isLookupd:
 			endHeadStart()
 		case r.base == preferred:
 			*e = endpoint{base: preferred}
