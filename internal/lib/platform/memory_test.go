@@ -58,14 +58,15 @@ func TestMemoryLimit(t *testing.T) {
 func TestGOMEMLIMITOverridesAllButAHardLimit(t *testing.T) {
 	machine := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: 204800 kB\n")}}
 	container := fstest.MapFS{
+		"proc/meminfo":             {Data: []byte("MemTotal: 1048576 kB\n")},
 		"proc/self/cgroup":         {Data: []byte("0::/\n")},
 		"sys/fs/cgroup/memory.max": {Data: []byte("209715200\n")},
 	}
 	for heapTarget, want := range map[int64][2]int64{
-		85 << 20:      {100 << 20, 100 << 20},
+		85 << 20:      {100 << 20, 200 << 20},
 		850 << 20:     {1000 << 20, 200 << 20},
 		math.MaxInt64: {math.MaxInt64, 200 << 20}, // off
-		0:             {minHeapTarget * 100 / HeapPercent, minHeapTarget * 100 / HeapPercent},
+		0:             {minHeapTarget * 100 / HeapPercent, 200 << 20},
 	} {
 		if got := [2]int64{memoryLimit(machine, heapTarget), memoryLimit(container, heapTarget)}; got != want {
 			t.Errorf("with %d: %d, want %d", heapTarget, got, want)
