@@ -22,6 +22,8 @@ func TestNestedKeys(t *testing.T) {
 		"an array of tables":    {"a = 1\n[[" + strings.Repeat("a.", n) + "a]]", "line 2:"},
 		"lists":                 {"a=" + strings.Repeat("[", n), "line 1:"},
 		"a long name of many":   {"[" + strings.Repeat("a", n) + "]\n" + many(n, "a%d=1\n"), "line "},
+		"many keys with dots":   {many(n, "a%d"+strings.Repeat(".a", 18)+"=1\n"), "line "},
+		"many inline tables":    {many(n, "a%d="+strings.Repeat("{a=", 18)+"1"+strings.Repeat("}", 18)+"\n"), "line "},
 		"after a backslash":     {`a = ['C:\', ` + strings.Repeat("[", n), "line 1:"},
 		"a long name in quotes": {"a = [{'" + strings.Repeat("a", n) + "' = {" + many(n, "a%d=1,"), "line 1:"},
 		"after a text of lines": {"a = \"\"\"\n\\\"\"\"\n\"\"\"\"\n" + strings.Repeat("a.", n) + "a = 1", "line 4:"},
