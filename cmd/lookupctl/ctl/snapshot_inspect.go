@@ -22,13 +22,13 @@ a replica. If FILE is -, it reads standard input.`,
 	}
 }
 
-func (p *program) inspect(_ context.Context, args []string) error {
+func (p *program) inspect(ctx context.Context, args []string) error {
 	source, err := p.openSnapshot(args[0])
 	if err != nil {
 		return err
 	}
 	defer func() { _ = source.Close() }()
-	found, err := inspectSnapshot(args[0], source)
+	found, err := interruptible(ctx, func() (Saved, error) { return inspectSnapshot(args[0], source) })
 	if err != nil {
 		return err
 	}
