@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
@@ -102,7 +103,7 @@ func (c enroller) Enroll(ctx context.Context, node string) (AddressChange, error
 	if c.SkipUnchanged && slices.Equal(last, n.Before) {
 		return n, nil
 	}
-	e := &reconfiguration{enroller: c, AddressChange: n, info: info, all: all, unwanted: Without(all, last)}
+	e := &reconfiguration{enroller: c, AddressChange: n, info: info, all: all, unwanted: topology.Without(all, last)}
 
 	sessions, err := e.add(ctx)
 	if err != nil || slices.Equal(all, last) {
@@ -147,7 +148,7 @@ func (e *reconfiguration) remove(ctx context.Context) error {
 		return err
 	}
 	_, last := e.addressLists(e.After)
-	addedByOthers := Without(withoutProbes(e.After), e.all)
+	addedByOthers := topology.Without(withoutProbes(e.After), e.all)
 	if err := e.set(ctx, union(last, addedByOthers)); err != nil {
 		return err
 	}
@@ -199,21 +200,7 @@ func (e *reconfiguration) set(ctx context.Context, list []string) error {
 	return nil
 }
 
-// Without returns the names that are not among the omitted ones.
-func Without(names, omitted []string) []string {
-	isOmitted := nameSet(omitted)
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isOmitted[name] })
-}
-
-func nameSet(names []string) map[string]bool {
-	set := make(map[string]bool, len(names))
-	for _, name := range names {
-		set[name] = true
-	}
-	return set
-}
-
-func union(a, b []string) []string { return slices.Concat(a, Without(b, a)) }
+func union(a, b []string) []string { return slices.Concat(a, topology.Without(b, a)) }
 
 // checkDistinct returns an error if live replicas share an address, because an nsqd opens only one
 // connection per address.
@@ -246,7 +233,7 @@ func (c enroller) addressLists(before []string) (all, last []string) {
 		}
 	}
 	if c.Keep || len(all) == len(last) {
-		last = Without(all, c.Former)
+		last = topology.Without(all, c.Former)
 	}
 	return all, last
 }
@@ -258,7 +245,7 @@ func (c enroller) Dropped(ctx context.Context, node string) ([]string, error) {
 	}
 	before, err := c.Nsqds.Lookupds(ctx, node)
 	_, last := c.addressLists(before)
-	return Without(before, last), err
+	return topology.Without(before, last), err
 }
 
 // connections is what the cluster knows about one nsqd. See registrations for the fields.

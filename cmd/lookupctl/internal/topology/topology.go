@@ -154,36 +154,19 @@ func (c Change) String() string {
 	return "  " + name + " is not in the file"
 }
 
-// Holders returns the nsqds on which a channel exists. If channel is "", it returns the nsqds on
-// which the topic exists.
-type Holders func(topic, channel string) []string
-
-// Options controls what a plan includes.
-type Options struct {
-	// Prune deletes topics and channels that are not declared.
-	Prune bool
-	// SkipNsqds ignores channels that exist in the registry but are missing on an nsqd. By default,
-	// the plan creates such channels on the nsqd. An nsqd fetches a topic's channels only when it
-	// creates the topic, so it never learns of channels that are added to the registry later.
-	// lookupctl always sets it, because package nsqds plans the changes on nsqds.
-	SkipNsqds bool
-}
-
-// Plan returns the changes that make the present topics match the declared ones, sorted by topic
-// and channel. Neither argument may contain ephemeral topics or channels.
-func Plan(declared, present Topics, holders Holders, o Options) []Change {
+// Plan returns the changes that make the present topics match the declared ones, sorted by topic. Neither
+// may contain ephemeral topics or channels. With prune, it deletes what is not declared, unless isHeld
+// reports that an nsqd has it. The channel is "" for a topic itself.
+func Plan(declared, present Topics, prune bool, isHeld func(topic, channel string) bool) []Change {
 	changes := []Change{}
 	superfluous := func(topic, channel string) {
-		c := Change{Undeclared, topic, channel, []string{}}
-		if o.Prune {
-			c.Action = Delete
-			if c.Nsqds = append(c.Nsqds, holders(topic, channel)...); len(c.Nsqds) > 0 {
-				// Deleting the topic or channel would be futile, because an nsqd would register it
-				// again.
-				c.Action = Held
-			}
+		action := Undeclared
+		if prune && isHeld(topic, channel) {
+			action = Held // Deleting it would be futile, because the nsqd would register it again.
+		} else if prune {
+			action = Delete
 		}
-		changes = append(changes, c)
+		changes = append(changes, Change{action, topic, channel, []string{}})
 	}
 	all := maps.Clone(present)
 	maps.Copy(all, declared)
@@ -197,33 +180,27 @@ func Plan(declared, present Topics, holders Holders, o Options) []Change {
 		if !isThere {
 			changes = append(changes, Change{Create, topic, "", []string{}})
 		}
-		wanted, there = slices.Sorted(slices.Values(wanted)), slices.Sorted(slices.Values(there))
-		for _, channel := range wanted {
-			lacking := []string{}
-			if !o.SkipNsqds {
-				lacking = holders.lacking(topic, channel)
-			}
-			if _, found := slices.BinarySearch(there, channel); len(lacking) > 0 || !found {
-				changes = append(changes, Change{Create, topic, channel, lacking})
-			}
+		for _, channel := range Without(wanted, there) {
+			changes = append(changes, Change{Create, topic, channel, []string{}})
 		}
-		for _, channel := range there {
-			if _, found := slices.BinarySearch(wanted, channel); !found {
-				superfluous(topic, channel)
-			}
+		for _, channel := range Without(there, wanted) {
+			superfluous(topic, channel)
 		}
 	}
 	return changes
 }
 
-// lacking returns the nsqds that have the topic but not the channel.
-func (h Holders) lacking(topic, channel string) []string {
-	having := h(topic, channel)
-	lacking := []string{}
-	for _, nsqd := range h(topic, "") {
-		if !slices.Contains(having, nsqd) {
-			lacking = append(lacking, nsqd)
-		}
+// Without returns the names that are not among the omitted ones.
+func Without(names, omitted []string) []string {
+	isOmitted := SetOf(omitted)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isOmitted[name] })
+}
+
+// SetOf returns the names as a set.
+func SetOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
 	}
-	return lacking
+	return set
 }

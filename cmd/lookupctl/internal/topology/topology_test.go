@@ -65,49 +65,22 @@ func TestLasting(t *testing.T) {
 func TestPlan(t *testing.T) {
 	declared := Topics{"new": {"c"}, "same": {"a"}, "changed": {"a", "b"}}
 	present := Topics{"same": {"a"}, "changed": {"b", "old", "used"}, "old": {"c"}, "used": {"c"}}
-	has := map[string][]string{
-		"used:":        {"n1:4151"},
-		"changed:":     {"n1:4151", "n2:4151"},
-		"changed:used": {"n1:4151", "n2:4151"},
-		"changed:b":    {"n1:4151"},
-	}
-	holders := func(topic, channel string) []string { return has[topic+":"+channel] }
-	for options, want := range map[Options]string{
-		{}: `+ channel a of topic changed, also on n1:4151, n2:4151
-+ channel b of topic changed, also on n2:4151
-  channel old of topic changed is not in the file
-  channel used of topic changed is not in the file
-+ topic new
-+ channel c of topic new
-  topic old is not in the file
-  topic used is not in the file`,
-		{Prune: true}: `+ channel a of topic changed, also on n1:4151, n2:4151
-+ channel b of topic changed, also on n2:4151
-- channel old of topic changed
-! channel used of topic changed is not in the file, but exists on n1:4151, n2:4151
-+ topic new
-+ channel c of topic new
-- topic old
-! topic used is not in the file, but exists on n1:4151`,
-		{SkipNsqds: true}: `+ channel a of topic changed
-  channel old of topic changed is not in the file
-  channel used of topic changed is not in the file
-+ topic new
-+ channel c of topic new
-  topic old is not in the file
-  topic used is not in the file`,
+	isHeld := func(topic, channel string) bool { return topic == "used" || channel == "used" }
+	for prune, want := range map[bool]string{
+		false: "create changed/a, undeclared changed/old, undeclared changed/used, create new/, create new/c, " +
+			"undeclared old/, undeclared used/",
+		true: "create changed/a, delete changed/old, held changed/used, create new/, create new/c, " +
+			"delete old/, held used/",
 	} {
-		var lines []string
-		for _, change := range Plan(declared, present, holders, options) {
-			lines = append(lines, change.String())
+		var steps []string
+		for _, c := range Plan(declared, present, prune, isHeld) {
+			steps = append(steps, c.Action+" "+c.Topic+"/"+c.Channel)
 		}
-		if got := strings.Join(lines, "\n"); got != want {
+		if got := strings.Join(steps, ", "); got != want {
 			t.Errorf("planned\n%s\nwant\n%s", got, want)
 		}
 	}
-	if changes := Plan(declared, declared, func(string, string) []string {
-		return nil
-	}, Options{Prune: true}); len(changes) != 0 {
+	if changes := Plan(declared, declared, true, isHeld); len(changes) != 0 {
 		t.Errorf("plan for a matching registry is not empty: %v", changes)
 	}
 }
