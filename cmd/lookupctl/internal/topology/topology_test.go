@@ -94,7 +94,7 @@ func TestPlanOfATopicWithManyChannels(t *testing.T) {
 	}
 	planned := make(chan []Change, 1)
 	declared, present := Topics{"t": channels[:n]}, Topics{"t": channels[1:]}
-	go func() { planned <- Plan(declared, present, nil, Options{SkipNsqds: true}) }()
+	go func() { planned <- Plan(declared, present, false, nil) }()
 	select {
 	case changes := <-planned:
 		want := []Change{{Create, "t", channels[0], nil}, {Undeclared, "t", channels[n], nil}}
