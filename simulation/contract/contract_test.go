@@ -28,6 +28,7 @@ var scenarios = map[string]func(client){
 	"no_quorum":      noQuorum,
 	"bad_disk":       badDisk,
 	"tls_and_tokens": tlsAndTokens,
+	"some_topics":    someTopics,
 }
 
 // unreachable lists what the scenarios need not produce. The tests of httpapi cover these items with
