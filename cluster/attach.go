@@ -35,7 +35,7 @@ const (
 // Attach opens the data path, starts Raft and adds both to the Node. It may block for seconds, because it reads
 // the whole log and the newest snapshot. Each attempt calls openNetwork, which may block too.
 //
-// In overlay mode, Attach waits for a disk that is full, has failed or hangs, while the Node serves its own
+// Attach waits for a disk that is full, has failed or hangs, while the Node serves its own
 // nsqds and the stored registry. To the other replicas, this one is down meanwhile. Only what an operator must
 // fix ends the wait. An error that wraps ErrData describes what is wrong with the data path.
 //
@@ -56,7 +56,7 @@ var errAttached = errors.New("attached")
 // AwaitServing blocks for as long as clients are better off waiting in the kernel's backlog. Scripts written for
 // nsqlookupd expect a standalone replica to work as soon as /ping responds, so they wait until it is ready.
 func (n *Node) AwaitServing(ctx context.Context) {
-	if cfg := &n.settings; cfg.overlays() && (len(cfg.Gossip.Join) > 0 || cfg.BootstrapExpect != 1) {
+	if cfg := &n.settings; len(cfg.Gossip.Join) > 0 || cfg.BootstrapExpect != 1 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, probeLimit+probeGap)
 		defer cancel()
@@ -104,9 +104,6 @@ func (w *diskWait) run(ctx context.Context) error {
 // opening to explain.
 func (w *diskWait) probe(first bool) error {
 	cfg := &w.settings
-	if !cfg.overlays() {
-		return nil
-	}
 	hang := time.AfterFunc(probeLimit, func() { w.report(storage.ErrDiskHangs) })
 	defer hang.Stop()
 	if first {
@@ -128,7 +125,7 @@ func (w *diskWait) probe(first bool) error {
 // checkIdentity returns a fault if the replica's files have gone since Attach began. Otherwise a replica whose
 // volume is unmounted for a repair would start anew on the bare mount point.
 func (w *diskWait) checkIdentity() error {
-	if w.firstStart || !w.settings.overlays() {
+	if w.firstStart {
 		return nil
 	}
 	return storage.CheckIdentity(w.settings.DataPath, *cmp.Or(w.storedID.Load(), new(string)))
@@ -137,7 +134,7 @@ func (w *diskWait) checkIdentity() error {
 // faultOf is like storage.FaultOf, but a read-only file system that has never held this replica is no
 // fault. It is a wrong configuration, such as a container without a volume.
 func (w *diskWait) faultOf(err error) error {
-	if !w.settings.overlays() || (w.firstStart && storage.IsReadOnly(err)) {
+	if w.firstStart && storage.IsReadOnly(err) {
 		return nil
 	}
 	return storage.FaultOf(err)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // Opening the network can take seconds, in which the volume that has passed the probe may be unmounted.
@@ -20,7 +19,6 @@ func TestVolumeIsUnmountedAfterTheProbe(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		cfg.DataPath += "/data"
-		cfg.Mode = api.WithoutQuorumOverlay
 		mustClose(t, openReady(t, cfg))
 
 		n := NewNode(cfg)
@@ -52,7 +50,6 @@ func TestVolumeIsUnmountedAfterTheProbe(t *testing.T) {
 func TestCloseEndsAStartThatRepeatsAWrite(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
-		cfg.Mode = api.WithoutQuorumOverlay
 		r := openReady(t, cfg)
 		if err := r.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)

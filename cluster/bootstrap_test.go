@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -203,22 +202,18 @@ func TestBootstrapWaitsForSpace(t *testing.T) {
 }
 
 // A bootstrap that fails to write its entry has already stored its term. hashicorp/raft then
-// rejects another attempt until the replica has restarted, so the replica shuts down.
-func TestFailedBootstrapShutsTheReplicaDown(t *testing.T) {
+// rejects another attempt until the replica has restarted, so the write itself is repeated.
+func TestFailedBootstrapWaitsForTheDisk(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		disk := withDisk(t, &cfg)
 		disk.failAfter(writesBeforeFirstEntry, diskError("write", syscall.ENOSPC))
 		r := open(t, cfg)
-		checkFailure(t, r, cfg.DataPath, "free up space")
+		time.Sleep(10 * time.Second)
+		if ready, reason := r.Ready(); ready || reason != "its disk is full" {
+			t.Errorf("ready %v, reason %q", ready, reason)
+		}
 		disk.repair()
-		again := raft.Configuration{
-			Servers: []raft.Server{{ID: raft.ServerID(r.data.ID), Address: raft.ServerAddress(r.data.ID)}},
-		}
-		if err := r.raft.BootstrapCluster(again).Error(); err == nil || errors.Is(err, raft.ErrCantBootstrap) {
-			t.Errorf("tried again before the replica has closed: %v", err)
-		}
-		mustClose(t, r)
-		openReady(t, configAt(t, cfg.DataPath))
+		waitReady(t, r)
 	})
 }

@@ -34,8 +34,9 @@ func TestChangeWithoutALeader(t *testing.T) {
 	})
 }
 
-// A call whose context is canceled returns immediately, even though the disk hangs.
-func TestCanceledCallsDoNotWait(t *testing.T) {
+// A read whose context is canceled returns immediately, even though the disk hangs. A write does not, because a
+// client that has only half-closed its connection cancels the context too.
+func TestCanceledReadsDoNotWait(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		disk := withDisk(t, &cfg)
@@ -48,9 +49,6 @@ func TestCanceledCallsDoNotWait(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		start := time.Now()
-		if err := r.Change(ctx, fsm.CreateTopic("other")); !errors.Is(err, api.ErrNotCommitted) {
-			t.Errorf("Change: %v, want ErrNotCommitted", err)
-		}
 		if _, err := r.Read(ctx, ""); err != nil {
 			t.Errorf("Read: %v", err)
 		}
@@ -61,7 +59,7 @@ func TestCanceledCallsDoNotWait(t *testing.T) {
 			t.Errorf("the calls have waited %s", waited)
 		}
 		disk.repair()
-		awaitContents(t, r, "other(true)[] topic(true)[] ")
+		awaitContents(t, r, "topic(true)[] ")
 	})
 }
 

@@ -121,6 +121,7 @@ func TestNoChannelsAreServedWhileChangesAreWithheld(t *testing.T) {
 		disk.hang()
 		time.AfterFunc(confirmWait/10, disk.repair)
 		mustAppend(t, r.journal, topicChange(1), nil)
+		r.local.ServeStored(nil) // This builds the view that a release needs.
 		r.sessions.Release()
 		check(http.StatusServiceUnavailable)
 		time.Sleep(time.Second)

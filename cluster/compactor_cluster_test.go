@@ -83,7 +83,7 @@ func TestIncomingSnapshotIsSpooledInTheDataPath(t *testing.T) {
 		}
 		cluster.MustChange(t, leader, fsm.CreateTopic("topic"))
 		cluster.Compact(t, leader)
-		newcomer := w.AddReplica("r2", withoutOverlay, "-join=r1")
+		newcomer := w.AddReplica("r2", "-join=r1")
 		w.Net.SetLink(w.daemon(leader).Machine, newcomer.Machine, simnet.Link{Bandwidth: 200 << 10})
 		w.start(newcomer)
 		eventually.True(t, eventually.Soon, "the snapshot arrives", func() error {
@@ -104,7 +104,7 @@ func TestSnapshotThatDoesNotFitIsReported(t *testing.T) {
 		cluster.MustChange(t, leader, fsm.CreateTopic("topic"))
 		cluster.Compact(t, leader)
 		var hasRoom atomic.Bool
-		newcomer := w.AddReplica("r2", withoutOverlay, "-join=r1")
+		newcomer := w.AddReplica("r2", "-join=r1")
 		newcomer.AlterHost = func(h *host.Host) {
 			h.SyncHook = func(path string) error {
 				if !hasRoom.Load() && strings.HasPrefix(path, filepath.Join(newcomer.DataPath(), "snapshots")) {

@@ -12,7 +12,7 @@
 //
 //   - An acknowledged change stays in the journal until this replica has applied the change. If the
 //     process dies first, the nsqd loses its connection and registers again.
-//   - Each change is applied exactly once and in order, however often it is sent. In overlay mode,
+//   - Each change is applied exactly once and in order, however often it is sent. But
 //     a replica that cannot commit for a while sends only the net effect of its nsqds' commands.
 //   - A local read waits only for changes made by this replica's own clients. The wait lasts at most
 //     250 ms.

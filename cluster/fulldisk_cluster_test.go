@@ -33,7 +33,7 @@ func TestNoTransferToAReplicaWithAFullDisk(t *testing.T) {
 }
 
 // A leader that knows that its disk is full does not attempt a membership change, because the failed
-// write would shut it down.
+// write would be repeated long after the change was checked.
 func TestMembershipChangeOnAFullDisk(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.startCluster(4, keepDeadVoters)

@@ -15,7 +15,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
-// checkFull waits until the replica reports a full disk, and checks that it accepts no changes then.
+// checkFull waits until the replica reports a full disk, and checks that it accepts only nsqds then.
 func checkFull(t *testing.T, r *Replica, s *local.Session) {
 	t.Helper()
 	eventually.True(t, eventually.Soon, "not ready", func() error {
@@ -24,15 +24,11 @@ func checkFull(t *testing.T, r *Replica, s *local.Session) {
 		}
 		return nil
 	})
-	if _, err := s.Register("refused", ""); !errors.Is(err, api.ErrDiskFull) {
-		t.Errorf("REGISTER: error %v, want ErrDiskFull", err)
-	}
+	register(t, s, "held", "")
 	if err := r.Change(t.Context(), fsm.CreateTopic("refused")); !errors.Is(err, api.ErrDiskFull) {
 		t.Errorf("a change: error %v, want ErrDiskFull", err)
 	}
-	if _, err := r.OpenSession(nsqd(9), func() {}); !errors.Is(err, api.ErrDiskFull) {
-		t.Errorf("IDENTIFY: error %v, want ErrDiskFull", err)
-	}
+	session(t, r, 9)
 }
 
 // A single replica with a full disk keeps serving reads and holds no further elections. It accepts changes again when
@@ -67,7 +63,8 @@ func TestSingleReplicaSurvivesAFullDisk(t *testing.T) {
 			return r.Change(t.Context(), fsm.CreateTopic("after"))
 		})
 		waitReady(t, r)
-		if !lists(read(t, r), "told-ok", 1) {
+		time.Sleep(time.Second) // The sessions send what they have held back.
+		if state := read(t, r); !lists(state, "told-ok", 1) || !lists(state, "held", 1) {
 			t.Error("what was acknowledged before is lost")
 		}
 		if len(r.Failed()) > 0 {

@@ -240,7 +240,7 @@ func TestUnsignedGossipCannotResetAMember(t *testing.T) {
 func TestWhatAReplicaAnnounces(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		voter := w.startCluster(1)[0]
-		reader := w.start(w.AddReplica("r2", withoutOverlay, "-join=r1", "-reader"))
+		reader := w.start(w.AddReplica("r2", "-join=r1", "-reader"))
 		w.ready()
 		cluster.AwaitFormat(t, reader)
 		w.checkGossip()

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -362,20 +361,6 @@ func blocked(t testing.TB, dir, file string) (path string) {
 		t.Error(err)
 	}
 	return path
-}
-
-func checkFailure(t testing.TB, r *Replica, says ...string) {
-	t.Helper()
-	select {
-	case err := <-r.Failed():
-		for _, part := range says {
-			if !strings.Contains(err.Error(), part) {
-				t.Errorf("says %q, without %q", err, part)
-			}
-		}
-	case <-time.After(2 * eventually.Soon):
-		t.Fatal("the replica does not say that its log is bad")
-	}
 }
 
 type fixedPeer port.Peer

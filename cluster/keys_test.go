@@ -103,7 +103,7 @@ func TestNewReplicaWithOldKeys(t *testing.T) {
 		old := w.sharesKeys()
 		old.Step, old.Members = 1000, keys.Ring{}.With(keys.New())
 		raw, err := json.Marshal(old)
-		joining := w.AddReplica("r2", withoutOverlay, "-join=r1")
+		joining := w.AddReplica("r2", "-join=r1")
 		dir := joining.DataPath()
 		if err := errors.Join(err, os.Mkdir(dir, 0o755),
 			os.WriteFile(filepath.Join(dir, storage.KeysFile), raw, 0o600)); err != nil {

@@ -153,7 +153,7 @@ func TestLeavingForgetsPeers(t *testing.T) {
 func TestJoinDuringBootstrap(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		first := w.startCluster(1)[0]
-		joining := w.AddReplica("r2", withoutOverlay, "-bootstrap-expect=1")
+		joining := w.AddReplica("r2", "-bootstrap-expect=1")
 		second := w.start(joining)
 		if _, err := second.Join(t.Context(), first.Gossip().Address); err != nil {
 			t.Fatal(err)

@@ -32,8 +32,7 @@ func (w *world) startWithLittleMemory() []*cluster.Replica { return w.startWithH
 
 func (w *world) startWithHeap(percent int64) []*cluster.Replica {
 	// No test reaches the limit on registrations. It makes sessions consult the limiter; see LimitMemory.
-	daemons := w.AddCluster("r", 3,
-		"-without-quorum=overlay", "-register-window=256", "-max-registrations-per-nsqd=1000000")
+	daemons := w.AddCluster("r", 3, "-register-window=256", "-max-registrations-per-nsqd=1000000")
 	for _, d := range daemons {
 		d.Instruments.Opened = func(r *cluster.Replica) { r.LimitMemory(16<<20, modelHeap{r, percent}) }
 	}

@@ -23,14 +23,8 @@ func TestFollowerWithoutResponsesIsIsolated(t *testing.T) {
 		f := w.follower()
 		w.drop(message.isCall)
 		eventually.True(t, eventually.Soon, "isolated", func() error {
-			if f.Term().Leader == "" || !f.Reads().IsIsolated() {
-				return fmt.Errorf("leader %q, isolated: %v", f.Term().Leader, f.Reads().IsIsolated())
-			}
-			return nil
-		})
-		w.Await("nsqds learn that the leader is silent", func() error {
-			if _, reason := f.Ready(); !strings.Contains(reason, "no response from the leader") {
-				return fmt.Errorf("the reason is %q", reason)
+			if _, reason := f.Ready(); f.Term().Leader == "" || reason != "has been unable to commit for 1s" {
+				return fmt.Errorf("leader %q, reason %q", f.Term().Leader, reason)
 			}
 			return nil
 		})

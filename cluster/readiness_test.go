@@ -10,36 +10,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 )
 
-func TestWhyNsqdsAreRejected(t *testing.T) {
-	for name, c := range map[string]struct {
-		facts nsqdFacts
-		want  error
-	}{
-		"healthy":                       {nsqdFacts{}, nil},
-		"left":                          {nsqdFacts{left: true, connected: true, leaderKnown: true}, api.ErrLeft},
-		"no leader":                     {nsqdFacts{isolated: true}, api.ErrIsolated},
-		"a leader that does not answer": {nsqdFacts{isolated: true, leaderKnown: true}, api.ErrLeaderSilent},
-		"a leader since a moment":       {nsqdFacts{isolated: true, leaderKnown: true, connected: true}, nil},
-	} {
-		if got := c.facts.rejection(); !errors.Is(got, c.want) {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
-	}
-}
-
-func TestNewLeaderAcceptsNsqdsRightAfterIsolation(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		r := openReady(t, testConfig(t))
-		r.reads.Isolated.Store(true) // WatchIsolation clears this only at its next check.
-		if err := r.nsqdRejection(); err != nil {
-			t.Errorf("the leader refuses nsqds: %v", err)
-		}
-		if ok, reason := r.Ready(); !ok {
-			t.Errorf("the leader is not ready: %s", reason)
-		}
-	})
-}
-
 func TestNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := testConfig(t)
@@ -67,23 +37,23 @@ func TestNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	})
 }
 
-// Only the overlay serves lookups on a replica that is not ready, and only while its registry can be trusted.
+// A replica that is not ready serves lookups while its registry can be trusted, unless it stands aside.
 func TestReadyForLookupsWithoutBeingReady(t *testing.T) {
-	const overlay = api.WithoutQuorumOverlay
 	for name, c := range map[string]struct {
 		mode  api.WithoutQuorum
 		fault func(*Replica)
 		want  bool
 	}{
-		"the disk is full":         {overlay, func(*Replica) {}, true},
-		"without the overlay":      {api.WithoutQuorumServe, func(*Replica) {}, false},
-		"the registry differs":     {overlay, func(r *Replica) { r.dispatcher.Diverges.Store(true) }, false},
-		"Raft has stopped":         {overlay, func(r *Replica) { r.raft.Shutdown() }, false},
-		"lookups require a leader": {overlay, func(r *Replica) { r.settings.ReadsNeedLeader = true }, false},
+		"the disk is full":         {fault: func(*Replica) {}, want: true},
+		"for a long time":          {fault: func(*Replica) { time.Sleep(time.Minute) }, want: true},
+		"with a partial view":      {mode: api.WithoutQuorumServe, fault: func(*Replica) { time.Sleep(time.Minute) }},
+		"the registry differs":     {fault: func(r *Replica) { r.dispatcher.Diverges.Store(true) }},
+		"Raft has stopped":         {fault: func(r *Replica) { r.raft.Shutdown() }},
+		"lookups require a leader": {fault: func(r *Replica) { r.settings.ReadsNeedLeader = true }},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			cfg := testConfig(t)
-			cfg.Mode = c.mode
+			cfg.WithoutQuorum = c.mode
 			disk := withDisk(t, &cfg)
 			r := openReady(t, cfg)
 			s := session(t, r, 1)

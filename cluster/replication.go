@@ -32,6 +32,13 @@ func (n replication) DiskError() error {
 	return nil
 }
 
+func (n replication) LostBatchAt() time.Time {
+	if r := n.replica.Load(); r != nil {
+		return r.client.LostBatchAt()
+	}
+	return time.Time{}
+}
+
 func (n replication) Recall() {
 	if r := n.replica.Load(); r != nil {
 		r.router.Recall()

@@ -20,18 +20,14 @@ func TestSessionEndingFacts(t *testing.T) {
 		w.startCluster(3)
 		r := w.follower()
 		r.SetEndingsPaused(func(since time.Time) bool {
-			return wasPaused.Load() && time.Since(since) >= local.RecentContact(r.Config().RaftTimeout)
+			return wasPaused.Load() && time.Since(since) >= local.RecentWindow(r.Config().RaftTimeout)
 		})
 		eventually.True(t, eventually.Soon, "a healthy follower", func() error {
-			if f := r.EndFacts(); f.Leads || !f.Leader || f.Contact <= 0 || f.Contact > f.Recent ||
-				f.Isolated || f.Leaving || f.Lost || f.Unready || f.Paused {
+			if f := r.EndFacts(); f != (local.EndFacts{}) {
 				return fmt.Errorf("%+v", f)
 			}
 			return nil
 		})
-		if f := w.leader().EndFacts(); !f.Leads {
-			t.Errorf("the leader: %+v", f)
-		}
 		r.SetDiverged()
 		if r.EndFacts().Unready {
 			t.Error("no load balancer was told that it is not ready")
@@ -40,10 +36,9 @@ func TestSessionEndingFacts(t *testing.T) {
 			t.Error("load balancers close its connections from now on")
 		}
 		wasPaused.Store(true)
-		r.Reads().Isolated.Store(true)
 		r.SetLeft(true)
 		r.Journal().SetLost(true)
-		if f := r.EndFacts(); !f.Isolated || !f.Leaving || !f.Lost || !f.Paused {
+		if f := r.EndFacts(); !f.Leaving || !f.Lost || !f.Paused {
 			t.Errorf("%+v", f)
 		}
 		r.SetLeft(false)

@@ -52,9 +52,9 @@ func TestJournalIsToldOfPauses(t *testing.T) {
 		mark := time.Now()
 		cfg := testConfig(t)
 		cfg.Paused = func(since time.Time) bool { return since.Equal(mark) }
-		late := openReady(t, cfg).journal.LateClose
-		if !late.Paused(mark) || late.Paused(mark.Add(1)) || late.After != journal.CloseAge {
-			t.Errorf("a close may wait for %s, a pause is seen: %v", late.After, late.Paused(mark))
+		j := openReady(t, cfg).journal
+		if !j.Paused(mark) || j.Paused(mark.Add(1)) {
+			t.Errorf("a pause is seen: %v", j.Paused(mark))
 		}
 	})
 }

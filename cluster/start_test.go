@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -155,9 +156,9 @@ func TestFailedStartReportsItsCauseWhenTheReleaseHangs(t *testing.T) {
 	})
 }
 
-// A replica stops if it cannot record that its log has entries, because the next start could
+// A replica insists on recording that its log has entries, because the next start could
 // otherwise mistake a lost log for a new one.
-func TestReplicaStopsIfItCannotRecordItsFirstEntry(t *testing.T) {
+func TestReplicaWaitsUntilItCanRecordItsFirstEntry(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		r := openReady(t, testConfig(t))
 		if identityOf(t, r.data.Dir).Phase != storage.Member {
@@ -166,15 +167,11 @@ func TestReplicaStopsIfItCannotRecordItsFirstEntry(t *testing.T) {
 		if err := r.data.Update(func(me *storage.Identity) { me.Phase = storage.Admitted }); err != nil {
 			t.Fatal(err)
 		}
-		blocked(t, r.data.Dir, storage.IdentityFile)
+		obstacle := blocked(t, r.data.Dir, storage.IdentityFile)
+		time.AfterFunc(5*time.Second, func() { _ = os.Remove(obstacle) })
 		r.disk.RecordMembership(t.Context(), r.lifecycle.fail)
-		select {
-		case err := <-r.Failed():
-			if !errors.Is(err, ErrData) {
-				t.Errorf("it ends with %v", err)
-			}
-		default:
-			t.Error("it goes on")
+		if len(r.Failed()) > 0 || identityOf(t, r.data.Dir).Phase != storage.Member {
+			t.Error("it has given up")
 		}
 	})
 }

@@ -118,36 +118,24 @@ func (w *world) failAfterTruncation(fault error) (old *cluster.Replica) {
 	return old
 }
 
-// With the overlay, the replica keeps its nsqds, and writes the entries once the disk has room.
-func TestOverlayOutlivesAFullDiskAfterATruncation(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
-		w.startCluster(3, "-without-quorum=overlay")
-		old := w.failAfterTruncation(cluster.DiskError("write", syscall.ENOSPC))
-		time.Sleep(10 * time.Second)
-		if ready, reason := old.Ready(); ready || !strings.Contains(reason, "full") {
-			t.Errorf("ready: %t, reason %q", ready, reason)
-		}
-		w.repairDisk(old)
-		w.checkNoneFailed()
-		w.ready()
-		w.checkSameState()
-	})
-}
-
-// A leader that was cut off has uncommitted entries. Its disk fails while the new leader replaces them.
-func TestReplicaShutsDownIfAWriteFailsAfterATruncation(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
-		w.startCluster(3)
-		old := w.failAfterTruncation(plainraft.ErrInjected)
-		eventually.True(t, eventually.Soon, "it ends", func() error {
-			if w.daemon(old).Running() {
-				return errors.New("it is running")
+// A leader that was cut off has uncommitted entries. Its disk fails while the new leader replaces them. It writes the
+// entries once the disk works.
+func TestReplicaOutlivesAFailedWriteAfterATruncation(t *testing.T) {
+	for want, fault := range map[string]error{
+		"is full":    cluster.DiskError("write", syscall.ENOSPC),
+		"has failed": plainraft.ErrInjected,
+	} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.startCluster(3)
+			old := w.failAfterTruncation(fault)
+			time.Sleep(10 * time.Second)
+			if ready, reason := old.Ready(); ready || !strings.Contains(reason, want) {
+				t.Errorf("ready: %t, reason %q", ready, reason)
 			}
-			return nil
+			w.repairDisk(old)
+			w.checkNoneFailed()
+			w.ready()
+			w.checkSameState()
 		})
-		if err := w.daemon(old).Err(); err == nil || !strings.Contains(err.Error(), "truncated entries") ||
-			!strings.Contains(err.Error(), old.Config().DataPath) {
-			t.Errorf("it ends with %v", err)
-		}
-	})
+	}
 }

@@ -2,19 +2,20 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/port"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
+	"github.com/raftlookupd/raftlookupd/testkit/eventually"
 	"github.com/raftlookupd/raftlookupd/testkit/plainraft"
 )
 
 // The transport writes the term outside Raft's stable store, and the disk watchdog must cover that write too.
-func TestHungWriteOfTheTermShutsTheReplicaDown(t *testing.T) {
+func TestHungWriteOfTheTermIsAFault(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		cfg := testConfig(t)
@@ -30,7 +31,6 @@ func TestHungWriteOfTheTermShutsTheReplicaDown(t *testing.T) {
 			t.Fatal(err)
 		}
 		hangs.Store(true)
-		start := time.Now()
 		err := appendAs(t, r, port.Peer{ID: "leader", Cluster: r.data.Cluster()}, r.ID(), &raft.AppendEntriesRequest{
 			RPCHeader:         plainraft.HeaderOf("leader"),
 			Term:              last.Term + 100,
@@ -41,10 +41,12 @@ func TestHungWriteOfTheTermShutsTheReplicaDown(t *testing.T) {
 		if err == nil {
 			t.Error("the request was accepted before its term was on disk")
 		}
-		checkFailure(t, r, "cannot write the term", "the disk hangs")
-		if took := time.Since(start); took < storage.WriteLimit {
-			t.Errorf("the replica shut down after %s, before the limit of %s", took, storage.WriteLimit)
-		}
+		eventually.True(t, eventually.Soon, "the disk counts as hung", func() error {
+			if fault := r.stores.Space.Fault(); !errors.Is(fault, storage.ErrDiskHangs) {
+				return fmt.Errorf("the fault is %w", fault)
+			}
+			return nil
+		})
 	})
 }
 

@@ -35,15 +35,12 @@ func simulate(t *testing.T, test func(t *testing.T, w *world)) {
 	})
 }
 
-// withoutOverlay makes a replica serve only what is committed, and report when it has no quorum.
-const withoutOverlay = "-without-quorum=serve"
-
 // keepDeadVoters stops the leader from removing a dead voter as soon as the cluster can spare it.
 const keepDeadVoters = "-dead-after=1h"
 
 // addCluster installs r1, r2 and so on, without starting them.
 func (w *world) addCluster(size int, flags ...string) simulation.Cluster {
-	return w.AddCluster("r", size, append([]string{withoutOverlay}, flags...)...)
+	return w.AddCluster("r", size, flags...)
 }
 
 // startCluster starts r1, r2 and so on, and waits until they have formed a cluster.

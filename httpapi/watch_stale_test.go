@@ -73,7 +73,7 @@ func (f *agingReplica) UsesView() bool { return f.usesView.Load() }
 func startAging(t *testing.T) (*running, *agingReplica) {
 	t.Helper()
 	f := &agingReplica{fakeReplica: newFakeReplica(t)}
-	return start(t, Config{Replica: f, Watch: WatchConfig{Heartbeat: time.Hour}}), f
+	return start(t, Config{Replica: f, StreamsYield: true, Watch: WatchConfig{Heartbeat: time.Hour}}), f
 }
 
 // openReady opens a stream of an empty registry, and reads its first event.
@@ -92,6 +92,14 @@ func (c *watchClient) expectStaleEnd(within time.Duration) {
 	if e, err := c.next(); !errors.Is(err, io.EOF) || time.Since(began) > within {
 		c.t.Errorf("got %v, %v after %s, want the end within %s", e, err, time.Since(began), within)
 	}
+}
+
+func TestWatchOfAFreshRegistryOutlastsTheView(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		f := &agingReplica{fakeReplica: newFakeReplica(t)}
+		f.set(contact{usesView: true})
+		openReady(t, start(t, Config{Replica: f}), "?max_stale=1s")
+	})
 }
 
 // A stream ends when its replica becomes stale. A stream that starts at a stale replica continues

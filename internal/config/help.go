@@ -38,8 +38,7 @@ func Examples() []Use {
 		},
 		{
 			Does: "Form a cluster of three. Use the same command on every machine.",
-			Line: "raftlookupd -data-path=/var/lib/raftlookupd -join=lookup1,lookup2,lookup3 " +
-				"-bootstrap-expect=3 -without-quorum=overlay",
+			Line: "raftlookupd -data-path=/var/lib/raftlookupd -join=lookup1,lookup2,lookup3 -bootstrap-expect=3",
 		},
 		{
 			Does: "Read the settings from a file, and override one of them.",

@@ -23,6 +23,7 @@ func (r Report) Public() Report {
 		ConnectFailures:  r.ConnectFailures,
 		GossipKeys:       r.GossipKeys,
 		LookupsFail:      r.LookupsFail,
+		Partial:          r.Partial,
 		WithoutQuorum:    r.WithoutQuorum,
 		RestartLoops:     r.RestartLoops,
 		Strays:           r.Strays,

@@ -57,6 +57,8 @@ type Report struct {
 	FoundLeader bool `json:"-"`
 	// LookupsFail reports that the replica rejects lookups at its default consistency level.
 	LookupsFail bool `json:"lookups_fail,omitempty"`
+	// Partial reports that the replica does not count on seeing all nsqds, and so stands aside when it cannot commit.
+	Partial bool `json:"partial,omitempty"`
 	// WithoutQuorum is the replica's -without-quorum.
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
 	// BootstrapExpect is the replica's -bootstrap-expect.

@@ -26,15 +26,12 @@ func (c *checker) checkFullDisks() {
 		if r.DataPath != "" {
 			command += " " + diag.Quote(r.DataPath)
 		}
-		effect := "turns nsqds away"
-		if r.WithoutQuorum == api.WithoutQuorumOverlay {
-			effect = "lists only its own nsqds and the last known registry"
-		}
 		c.add(api.Finding{
 			Kind:  diag.DiskFull,
 			Where: []string{m.Name},
 			What:  "the disk on " + diag.Replica + " is full",
-			Why:   fmt.Sprintf("%s cannot store changes, so it %s; %s", m.Name, effect, c.impact()),
+			Why: m.Name + " cannot store changes, so it lists only its own nsqds and the last known registry; " +
+				c.impact(),
 			Do: fmt.Sprintf("check the disk usage on %[1]s: `%[2]s`; "+
 				"%[1]s recovers on its own once you free some space", m.Name, command),
 		})

@@ -79,7 +79,7 @@ func (f *Facts) assess() {
 }
 
 // hasCommitTrouble reports whether a replica reports slow or failing commits although the cluster has a leader.
-// Such a replica may well respond, and with -without-quorum=overlay it is even ready.
+// Such a replica may well respond, and may even be ready.
 func hasCommitTrouble(f Facts, m api.Member) bool {
 	r := f.Reports[m.ID]
 	return leaderOf(&f.Status) != "" && (missesLeader(f, m) || r.Overlay || millis(r.PendingMS) >= commitGrace)

@@ -20,6 +20,10 @@ func TestOverlayWithNsqdsThatKnowOneReplica(t *testing.T) {
 	wantFindings(t, f)
 	f.report(1, func(r *diag.Report) { r.WithoutQuorum = api.WithoutQuorumOverlay })
 	wantFindings(t, f, "warning overlay_unsafe r2|1 nsqd is|n1:4150|-without-quorum=serve")
+	f.report(1, func(r *diag.Report) { r.WithoutQuorum, r.Partial = api.WithoutQuorumAuto, true })
+	wantFindings(t, f)
+	f.report(1, func(r *diag.Report) { r.Partial = false })
+	wantFindings(t, f, "warning overlay_unsafe r2")
 	f.lose(2, "gone")
 	wantFindings(t, f, "replica_down")
 }

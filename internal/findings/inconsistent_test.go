@@ -188,7 +188,7 @@ var constants = byType(
 	api.HealthUnresponsive, api.HealthGone, api.HealthOtherCluster,
 	api.Problem, api.Warning, api.Note,
 	api.TLSOff, api.TLSPrefer, api.TLSRequire,
-	api.WithoutQuorumServe, api.WithoutQuorumOverlay,
+	api.WithoutQuorumAuto, api.WithoutQuorumServe, api.WithoutQuorumOverlay,
 	api.CommitOK, api.CommitDelayed, api.CommitFailing,
 	api.CauseDisk, api.CauseNoLeader, api.CauseStalled, api.CauseSlow,
 	api.CauseClusterExpiry, api.CauseClientExpiry, api.CauseDistrust,

@@ -16,7 +16,7 @@ type Settings struct {
 	CommitTimeout time.Duration
 	// ReplicaGrace is how long the nsqds of a lost or restarted replica stay listed.
 	ReplicaGrace time.Duration
-	// IsolationTimeout is how long a replica without a leader keeps its nsqds connected.
+	// IsolationTimeout is how long a replica that cannot commit keeps nsqds that know no other replica.
 	IsolationTimeout time.Duration
 	// DeadAfter is how long a voter must be dead before it is replaced. With zero, the leader removes
 	// the voter as soon as doing so cannot lower the cluster's fault tolerance.

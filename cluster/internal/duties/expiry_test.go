@@ -83,44 +83,43 @@ func TestOrphanExpiry(t *testing.T) {
 
 // Isolation restarts the grace period only where it disconnects nsqds.
 func TestOrphansOfAnIsolatedReplica(t *testing.T) {
-	for _, overlay := range []bool{false, true} {
+	for _, evicts := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			l := leads(t, "y", "z")
-			l.Overlay = overlay
-			l.Isolation = isolated(true)
+			l.Local = fakeLocal{partial: true, evicts: evicts}
 			l.raiseFormat(t.Context())
 			l.registers(t, "z")
 			l.ProposeCommands(fsm.LoseReplica("z", 1))
 			watch := func(ctx context.Context) { _ = l.WatchOrphans(ctx) }
 			leadertest.During(t, watch, func() { time.Sleep(2 * l.ReplicaGrace) })
-			if expired := l.Registry.Head().Counts().Orphans == 0; expired != overlay {
-				t.Errorf("overlay = %v: expired = %v", overlay, expired)
+			if expired := l.Registry.Head().Counts().Orphans == 0; expired == evicts {
+				t.Errorf("evicts = %v: expired = %v", evicts, expired)
 			}
 		})
 	}
 }
 
-// With the overlay, the orphans of a lost replica keep their age when it restarts. Sessions that were live at the
-// restart, or just before it, get a whole grace period.
+// Unless the view is partial, the orphans of a lost replica keep their age when it restarts. Sessions that were
+// live at the restart, or just before it, get a whole grace period.
 func TestOrphansOfARestartedReplica(t *testing.T) {
 	for name, tc := range map[string]struct {
-		overlay, lost bool
+		partial, lost bool
 		// returned is the incarnation that comes back from a loss in the same tick as the restart, or 0.
 		returned uint64
 		// early is set if the restart precedes the first tick, as it may while the log is replayed.
 		early   bool
 		expired bool
 	}{
-		"lost":                    {overlay: true, lost: true, expired: true},
-		"without the overlay":     {lost: true},
-		"never lost":              {overlay: true},
-		"back for a moment":       {overlay: true, lost: true, returned: 1},
-		"lost again at its start": {overlay: true, lost: true, returned: 2, expired: true},
-		"before the first tick":   {overlay: true, lost: true, early: true},
+		"lost":                    {lost: true, expired: true},
+		"partial view":            {partial: true, lost: true},
+		"never lost":              {},
+		"back for a moment":       {lost: true, returned: 1},
+		"lost again at its start": {lost: true, returned: 2, expired: true},
+		"before the first tick":   {lost: true, early: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := leads(t, "y", "z")
-			l.Overlay = tc.overlay
+			l.Local = fakeLocal{partial: tc.partial}
 			if err := l.Proposer.ProposeUnchecked(fsm.EncodeCommands(fsm.RaiseFormat(1)))(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -13,8 +13,13 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/tuning"
 )
 
-// Isolation reports whether this replica has been without a leader for the isolation timeout.
-type Isolation interface{ IsIsolated() bool }
+// Local describes how the nsqds depend on this replica. *local.State implements it.
+type Local interface {
+	// Partial reports whether the nsqds may have only one replica each.
+	Partial() bool
+	// Evicts reports whether this replica is disconnecting its nsqds because it cannot commit.
+	Evicts() bool
+}
 
 // Config holds the settings and dependencies of a Leader.
 type Config struct {
@@ -28,15 +33,13 @@ type Config struct {
 	// update Seen as entries are applied.
 	*Seen
 
-	Members   *gossip.Members
-	Peers     *peers.Table
-	Detector  *peers.FailureDetector
-	Isolation Isolation
+	Members  *gossip.Members
+	Peers    *peers.Table
+	Detector *peers.FailureDetector
+	Local    Local
 	// MaxTopics is -max-topics, or 0.
 	MaxTopics int
-	// Overlay is set with -without-quorum=overlay.
-	Overlay bool
-	Log     *slog.Logger
+	Log       *slog.Logger
 }
 
 // Leader performs the leader's duties while this replica leads.

@@ -31,12 +31,13 @@ func leads(t *testing.T, voters ...string) *leading {
 		Members:    c.Members,
 		Peers:      c.Peers,
 		Detector:   c.Detector,
-		Isolation:  isolated(false),
+		Local:      fakeLocal{},
 		Log:        slog.New(slog.DiscardHandler),
 	})}
 }
 
-// isolated implements Isolation.
-type isolated bool
+// fakeLocal implements Local.
+type fakeLocal struct{ partial, evicts bool }
 
-func (i isolated) IsIsolated() bool { return bool(i) }
+func (l fakeLocal) Partial() bool { return l.partial }
+func (l fakeLocal) Evicts() bool  { return l.evicts }

@@ -22,7 +22,6 @@ func TestLossOfAReplicaThatCannotCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := leads(t, "y", "z")
-				l.Overlay = true
 				l.registers(t, "z")
 				l.Others["z"].Stats.Report.Overlay = true
 				isLostAfterShortTerm := func() bool {
@@ -55,17 +54,15 @@ func TestNewlyLost(t *testing.T) {
 	}
 }
 
-// A replica that gives no report counts as unable to commit only in overlay mode, and only until it is lost.
+// A replica that gives no report counts as unable to commit only until it is lost.
 func TestSilentReplicaIsOnItsOverlay(t *testing.T) {
-	for _, c := range []struct{ overlay, silent, lost, want bool }{
-		{overlay: true, silent: true, want: true},
-		{overlay: true, silent: true, lost: true},
-		{overlay: true},
-		{silent: true},
+	for _, c := range []struct{ silent, lost, want bool }{
+		{silent: true, want: true},
+		{silent: true, lost: true},
+		{},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := leads(t, "y", "z")
-			l.Overlay = c.overlay
 			l.registers(t, "me")
 			l.registers(t, "z")
 			if c.lost {

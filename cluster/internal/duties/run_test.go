@@ -160,16 +160,16 @@ func (e electedAt) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
 	return "me", "me"
 }
 
-// No nsqd can register without a leader, so an outage does not use up the grace period, in either mode.
+// No nsqd can register without a leader, so an outage does not use up the grace period.
 func TestNothingExpiresDuringAnOutage(t *testing.T) {
-	for _, overlay := range []bool{false, true} {
+	for _, partial := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			l, r, j := leads(t), newScriptedRegistry(t), journal.New("me", 1)
 			s := r.connect("a", 4150)
 			r.send(fsm.Register(s, "t#ephemeral", ""), fsm.CloseSession(s))
 			r.send(fsm.Detach(r.connect("b", 4150)))
 			outage := 2 * l.ReplicaGrace
-			l.Overlay, l.Leader.Registry = overlay, r.Registry
+			l.Local, l.Leader.Registry = fakeLocal{partial: partial}, r.Registry
 			l.Leadership = servers.NewLeadership("me", electedAt(time.Now().Add(outage)))
 			if err := l.Proposer.ProposeUnchecked(fsm.EncodeCommands(fsm.RaiseFormat(1)))(t.Context()); err != nil {
 				t.Fatal(err)
@@ -178,7 +178,7 @@ func TestNothingExpiresDuringAnOutage(t *testing.T) {
 			expect := func(after time.Duration, want bool) {
 				time.Sleep(after)
 				if names, orphans := j.Newest() > 0, l.Raft.LastIndex() > before; names != want || orphans != want {
-					t.Errorf("overlay = %t: names expire = %t, orphans = %t, want %t", overlay, names, orphans, want)
+					t.Errorf("partial = %t: names expire = %t, orphans = %t, want %t", partial, names, orphans, want)
 				}
 			}
 			go func() { _ = l.ForgetUnused(t.Context(), j) }()

@@ -11,11 +11,9 @@ import (
 const (
 	// programBytes is the memory that a replica needs with an empty registry.
 	programBytes = 12 << 20
-	// These are the shares of the remaining memory that the registry may occupy. The rest holds its copies,
-	// and leaves the garbage collector room to work. An incoming snapshot needs one copy. The overlay needs
-	// two while it replaces its view.
-	registryPercent            = 36
-	registryPercentWithOverlay = 26
+	// registryPercent is the share of the remaining memory that the registry may occupy. The rest holds a copy,
+	// for an incoming snapshot or for the view, and leaves the garbage collector room to work.
+	registryPercent = 36
 	// minBudget lets a replica with a tiny limit hold a small registry, as it can in practice.
 	minBudget = 2 << 20
 	// warnPercent is the share of the budget at which a replica warns.
@@ -35,15 +33,11 @@ type Memory struct {
 }
 
 // NewMemory returns the Memory of a process that is limited to the given bytes, or unlimited for 0.
-func NewMemory(limit int64, overlay bool) Memory {
+func NewMemory(limit int64) Memory {
 	if limit == 0 {
 		return Memory{}
 	}
-	percent := int64(registryPercent)
-	if overlay {
-		percent = registryPercentWithOverlay
-	}
-	return Memory{limit: limit, budget: max(minBudget, (limit-programBytes)/100*percent)}
+	return Memory{limit: limit, budget: max(minBudget, (limit-programBytes)/100*registryPercent)}
 }
 
 // isAmple reports whether a change fits in the budget even if it and all pending changes add

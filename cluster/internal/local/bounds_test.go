@@ -3,19 +3,19 @@ package local
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
-	"github.com/raftlookupd/raftlookupd/fsm"
 )
 
-// The replica's bound on unapplied changes covers all its sessions together. The next change is
-// reported as pending, and reads do not wait for it, but it stays queued.
+// The replica's bound on unapplied changes covers all its sessions together. The next command waits
+// until commits count as stalled.
 func TestUnappliedChangesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig()
 		cfg.RegisterWindow = journal.MaxUnapplied
 		j := journal.New("id", 1)
-		table := NewSessions(cfg, j, nil, closes)
+		table := NewSessions(cfg, j, closes)
 		var sessions [2]*Session
 		for n := range sessions {
 			var err error
@@ -24,20 +24,16 @@ func TestUnappliedChangesAreBounded(t *testing.T) {
 			}
 		}
 		j.Observe(j.Newest(), ok)
+		began := time.Now()
 		for n := range journal.MaxUnapplied {
 			register(t, sessions[n%2], topicChange(n).Topic, "")
 		}
-		acked := j.Acked.Load()
-		if pending, err := sessions[0].Register("over", ""); !pending || err != nil {
-			t.Fatalf("pending %v, error %v", pending, err)
+		if took := time.Since(began); took != 0 {
+			t.Errorf("the commands within the bound took %s", took)
 		}
-		if j.Acked.Load() != acked || j.Newest() != acked+1 {
-			t.Errorf("change %d is acknowledged and %d is queued, want %d and one more",
-				j.Acked.Load(), j.Newest(), acked)
+		if register(t, sessions[0], "over", ""); time.Since(began) != patience {
+			t.Errorf("the command beyond it took %s, want %s", time.Since(began), patience)
 		}
-		j.Observe(acked, ok)
-		checkQueued(t, j, fsm.Register(sessions[0].Number(), "over", ""))
-		register(t, sessions[1], "again", "")
 	})
 }
 

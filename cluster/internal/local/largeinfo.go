@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/platform"
 )
@@ -58,25 +57,21 @@ func (s *Session) releaseInfo() {
 		return
 	}
 	s.large = 0
-	if budget := &s.sessions.infos; s.detached || time.Since(s.closedAt) > journal.CloseAge/2 {
+	if budget := &s.sessions.infos; s.detached || s.sessions.journal.Paused(s.closedAt) {
 		time.AfterFunc(s.sessions.cfg.ReplicaGrace, func() { budget.release(size) })
 	} else {
 		budget.release(size)
 	}
 }
 
-// awaitLarge blocks until a large IDENTIFY has been applied locally or the commit timeout expires.
+// awaitLarge blocks until a large IDENTIFY has been applied locally, but only briefly.
 // This keeps a client from sending large IDENTIFYs faster than Raft can commit them.
 func (s *Session) awaitLarge(number uint64) {
 	j := s.sessions.journal
 	if s.sessions.unhindered() {
 		return
 	}
-	timeout := s.sessions.cfg.CommitTimeout
-	if s.sessions.cfg.overlays() {
-		timeout = min(timeout, patience)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), min(s.sessions.cfg.CommitTimeout, patience))
 	defer cancel()
 	if j.Wait(ctx, number) != nil {
 		j.GiveUp(number)

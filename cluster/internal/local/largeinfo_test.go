@@ -18,7 +18,7 @@ func TestLargeInfosAreBounded(t *testing.T) {
 		cfg := testConfig()
 		cfg.CommitTimeout, cfg.ReplicaGrace = time.Millisecond, time.Minute
 		j := journal.New("id", 1)
-		ss := NewSessions(cfg, j, nil, closes)
+		ss := NewSessions(cfg, j, closes)
 		apply := func() { j.Observe(j.Newest(), ok) }
 		fill := func() (taken []*Session) {
 			t.Helper()
@@ -51,7 +51,7 @@ func TestLargeInfosAreBounded(t *testing.T) {
 		}
 		all[1].End(fsm.KindDetach)
 		all[2].End(fsm.KindCloseSession)
-		time.Sleep(journal.CloseAge) // This makes the close late, so it is sent as Detach.
+		j.Paused = func(time.Time) bool { return true } // This makes the close late, so it is sent as Detach.
 		apply()
 		if n := len(fill()); n != 0 {
 			t.Errorf("%d are taken while two that were detached are listed", n)
@@ -69,7 +69,7 @@ func TestLargeInfoCountsUntilTheEndIsApplied(t *testing.T) {
 	cfg := testConfig()
 	cfg.CommitTimeout = 0 // Otherwise Open would wait for the commit.
 	j := journal.New("id", 1)
-	ss := NewSessions(cfg, j, nil, closes)
+	ss := NewSessions(cfg, j, closes)
 	s, err := ss.Open(largeNsqd(1), func() {})
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestLargeInfoWaitsForTheLog(t *testing.T) {
 		cfg := testConfig()
 		cfg.CommitTimeout = 700 * time.Millisecond
 		j := journal.New("id", 1)
-		ss := NewSessions(cfg, j, nil, closes)
+		ss := NewSessions(cfg, j, closes)
 		took := func(info fsm.ProducerInfo) time.Duration {
 			t.Helper()
 			start := time.Now()
@@ -103,12 +103,12 @@ func TestLargeInfoWaitsForTheLog(t *testing.T) {
 		if d := took(nsqdInfo(1)); d != 0 {
 			t.Errorf("a small IDENTIFY waited for %s", d)
 		}
-		if d := took(largeNsqd(2)); d != cfg.CommitTimeout {
-			t.Errorf("a large IDENTIFY that is never applied waited for %s, want the commit timeout", d)
-		}
-		time.AfterFunc(time.Millisecond, func() { j.Observe(3, ok) })
-		if d := took(largeNsqd(3)); d != time.Millisecond {
+		time.AfterFunc(time.Millisecond, func() { j.Observe(2, ok) })
+		if d := took(largeNsqd(2)); d != time.Millisecond {
 			t.Errorf("a large IDENTIFY that was applied after 1ms waited for %s", d)
+		}
+		if d := took(largeNsqd(3)); d != patience {
+			t.Errorf("a large IDENTIFY that is never applied waited for %s, want %s", d, patience)
 		}
 	})
 }

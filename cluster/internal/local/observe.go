@@ -31,18 +31,14 @@ func (s *State) Observe(o *fsm.Outcome, entry []byte) {
 		s.checkOrigin(o.Last, entry)
 		j.Observe(o.Last, o.Result)
 	}
-	if s.Overlays() {
-		s.observeDeletions(o)
-	}
+	s.observeDeletions(o)
 }
 
 // ObserveSnapshot is like Observe for a snapshot that has replaced the registry. The entries that it covers
 // produce no events.
 func (s *State) ObserveSnapshot(state *fsm.State) {
 	j, sessions := s.cfg.Journal, s.cfg.Sessions
-	if s.Overlays() {
-		s.observeCoveredDeletions(state)
-	}
+	s.observeCoveredDeletions(state)
 	me, ok := state.Replica(j.ID())
 	isKnown := ok && j.Owns(me.ID, me.Incarnation)
 	if isKnown {
@@ -76,7 +72,5 @@ func (s *State) checkOrigin(last uint64, entry []byte) {
 // no more changes, and must restart as a new incarnation.
 func (s *State) Overtaken() <-chan struct{} { return s.overtaken }
 
-// IsCatchingUp reports whether the entries that are applied now may be old, in overlay mode.
-func (s *State) IsCatchingUp() bool {
-	return s.Overlays() && (s.cfg.Journal.Applied.Load() == 0 || s.Alone())
-}
+// IsCatchingUp reports whether the entries that are applied now may be old.
+func (s *State) IsCatchingUp() bool { return s.cfg.Journal.Applied.Load() == 0 || s.Alone() }

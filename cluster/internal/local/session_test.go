@@ -18,13 +18,13 @@ import (
 )
 
 // closes describes a healthy replica, which closes the sessions of the nsqds that disconnect.
-func closes() EndFacts { return EndFacts{Leads: true} }
+func closes() EndFacts { return EndFacts{} }
 
 // loneSession returns a session whose journal has no Sender.
 func loneSession(t testing.TB, cfg SessionConfig, evict func()) (*Session, *journal.Journal) {
 	t.Helper()
 	j := journal.New("id", 1)
-	s, err := NewSessions(cfg, j, nil, closes).Open(nsqdInfo(1), evict)
+	s, err := NewSessions(cfg, j, closes).Open(nsqdInfo(1), evict)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -513,22 +513,6 @@ func TestViewIsNotRebuiltAtEveryStep(t *testing.T) {
 	})
 }
 
-// In serve mode, an outage neither switches to the view nor keeps clients from waiting for the leader.
-func TestServeModeHasNoView(t *testing.T) {
-	run(t, func(r *replica) {
-		r.register(r.connect(1), "orders", "billing")
-		r.isolate()
-		r.expectPhase(replicating)
-		if own := r.OwnChannels("orders", nil); r.Impaired() || len(own) > 0 {
-			t.Errorf("impaired %v, with the channels %q", r.Impaired(), own)
-		}
-		time.AfterFunc(time.Second, func() { r.setConnected(true) })
-		if err := r.Write(r.t.Context(), fsm.CreateTopic("other")); err != nil {
-			t.Error(err)
-		}
-	}, serveMode)
-}
-
 // The replica switches to the view as soon as a read could no longer find every pending registration.
 func TestBacklogSwitchesToTheView(t *testing.T) {
 	run(t, func(r *replica) {
@@ -612,9 +596,6 @@ func TestConditions(t *testing.T) {
 		r.rejoin()
 		r.stepping.Unlock()
 		expect("rejoining", conditions{serves: true, withholds: true, outdated: true})
-		if start(t, 1, nil, serveMode).IsCatchingUp() {
-			t.Error("a replica in serve mode is catching up")
-		}
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 // A session gains the same topic repeatedly here, as it would gain different topics with one hash.
 func TestTopicIndexFollowsGainsAndLosses(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	ss := &Sessions{index: new(topicIndex)}
+	ss := new(Sessions)
 	sessions := make([]Session, 20)
 	want := make(map[*Session]int)
 	for step := range 5000 {

@@ -15,22 +15,20 @@ const firstWindow = journal.MaxUnapplied / 2
 // hold s.mu.
 func (s *Session) window() int {
 	cfg := &s.sessions.cfg
-	if cfg.WidenFirstWindow && cfg.overlays() && !s.settled {
+	if cfg.WidenFirstWindow && !s.settled {
 		return firstWindow
 	}
 	return cfg.RegisterWindow
 }
 
 // unhindered reports whether commands must be acknowledged without waiting for any commit.
-func (ss *Sessions) unhindered() bool {
-	return ss.Holding() || (ss.cfg.overlays() && ss.journal.Overdue())
-}
+func (ss *Sessions) unhindered() bool { return ss.Holding() || ss.journal.Overdue() }
 
 // awaitWindow blocks until the change with this number may be acknowledged. The session's
 // unapplied changes must then fit into its window, and the replica's into journal.MaxUnapplied. The
 // result is false if the commit timeout, measured from began, expires first.
 //
-// In overlay mode the limits give way when commits stall, unless the operator has asked with a
+// The limits give way when commits stall, unless the operator has asked with a
 // RegisterWindow of 0 that every command wait for its commit.
 func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 	ss, j := s.sessions, s.sessions.journal
@@ -39,7 +37,7 @@ func (s *Session) awaitWindow(number uint64, began time.Time) bool {
 		return true
 	}
 	j.Hurry(number)
-	yields := ss.cfg.overlays() && ss.cfg.RegisterWindow > 0
+	yields := ss.cfg.RegisterWindow > 0
 	nextCheck := func() time.Duration {
 		left := ss.cfg.CommitTimeout - time.Since(began)
 		if yields {

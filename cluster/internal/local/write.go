@@ -16,7 +16,7 @@ import (
 // that.
 const changeWait = 3 * time.Second
 
-// sendWait is how long a replica with the overlay tries to get a write to the leader. It too ends before
+// sendWait is how long a replica tries to get a write to the leader. It too ends before
 // nsqadmin gives up and goes on to the nsqds.
 const sendWait = 4 * time.Second
 
@@ -32,9 +32,8 @@ func (c changeResult) Complete(_ uint64, err error) { c <- err }
 //
 // An error from the fsm package means that the registry rejected the change. api.ErrRejected means
 // that some replica runs a release that does not support the change. After api.ErrNoLeader or
-// api.ErrNotCommitted the change may still be committed. In overlay mode, that happens only if
-// the change has already reached the leader, and an error that wraps api.ErrLocalOnly means that
-// the change has been applied to this replica's view instead.
+// api.ErrNotCommitted the change may still be committed, if it has already reached the leader. An
+// error that wraps api.ErrLocalOnly means that the change has been applied to this replica's view.
 func (s *State) Write(ctx context.Context, c fsm.Change) error {
 	rejection := s.writeRejection()
 	if rejection == nil {
@@ -42,8 +41,6 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 		if err := cmp.Or(s.checkFormat(c), s.cfg.Journal.CheckForClient(c)); err != nil {
 			return err
 		}
-	} else if !s.Overlays() {
-		return rejection
 	}
 	queued := func(uint64) {}
 	if admit := s.cfg.Sessions.cfg.Admit; admit != nil {
@@ -51,13 +48,6 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 		if queued, err = admit(c, 0); err != nil {
 			return err
 		}
-	}
-	if !s.Overlays() {
-		q, err := s.queue(c, queued)
-		if err != nil {
-			return err
-		}
-		return s.await(ctx, q, func() {})
 	}
 	w := s.begin(c)
 	if namesNsqd(c) && rejection == nil {
@@ -76,13 +66,12 @@ func (s *State) Write(ctx context.Context, c fsm.Change) error {
 	return s.awaitOrWithdraw(ctx, w, q)
 }
 
-// writeRejection returns the error for a write that should not be queued, or nil. In serve mode, a write is
-// queued even without a leader.
+// writeRejection returns the error for a write that should not be queued, or nil.
 func (s *State) writeRejection() error {
 	switch c := s.Commit(); {
 	case c.Cause == api.CauseDisk:
 		return cmp.Or[error](s.cfg.Replication.DiskError(), api.ErrNotCommitted)
-	case c.State == api.CommitFailing && s.Overlays():
+	case c.State == api.CommitFailing:
 		return s.timeoutError()
 	}
 	return nil

@@ -40,7 +40,7 @@ func RegisterNode(to prometheus.Registerer, n Node) {
 		metrics.Gauge("raftlookupd_changes_pending", "Changes submitted to this replica that are not applied yet.",
 			metrics.Value(n.Journal.Length)),
 		metrics.Gauge("raftlookupd_overlay",
-			"1 while reads include changes that no quorum has committed (-without-quorum=overlay).",
+			"1 while reads include changes that no quorum has committed.",
 			metrics.Is(n.Local.UsesView)),
 		metrics.Gauge("raftlookupd_finding",
 			"Current findings, as in /cluster/status: 1 for a warning, 2 for a problem, 0 for a note or "+

@@ -3,8 +3,8 @@
 //
 // A local read waits only for the changes that this replica has acknowledged. Stronger consistency
 // levels first get a read index from the leader. The same mechanism, run periodically, yields the
-// replica's freshness and detects when it is isolated from the leader.
+// replica's freshness and tells whether it is connected to the leader.
 //
-// The caller runs KeepFresh, WatchIsolation and the two batchers, and routes the RPCs of other replicas
+// The caller runs KeepFresh and the two batchers, and routes the RPCs of other replicas
 // to the handlers from RegisterHandlers.
 package reads

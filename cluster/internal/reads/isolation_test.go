@@ -25,11 +25,3 @@ func TestIsConnected(t *testing.T) {
 		}
 	}
 }
-
-func TestIsolated(t *testing.T) {
-	for leaderless, want := range map[time.Duration]bool{-2: false, 0: false, 9: false, 10: true, 11: true} {
-		if got := isolated(leaderless, 10); got != want {
-			t.Errorf("%d of 10: %v", leaderless, got)
-		}
-	}
-}

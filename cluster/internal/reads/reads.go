@@ -3,7 +3,6 @@ package reads
 import (
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
@@ -65,20 +64,12 @@ type Reads struct {
 	// pendingVoters holds the IDs of the voters that have been asked for their term and have not
 	// responded yet.
 	pendingVoters sync.Map
-
-	// Leaderless is how long this replica has been without a leader, in nanoseconds.
-	Leaderless atomic.Int64
-	// Isolated is true once Leaderless has reached the isolation timeout.
-	Isolated atomic.Bool
 }
 
-// New returns a Reads. The caller must run KeepFresh, WatchIsolation and both batchers.
+// New returns a Reads. The caller must run KeepFresh and both batchers.
 func New(cfg Config) *Reads {
 	r := &Reads{Config: cfg}
 	r.LeaderIndex = await.NewBatcher(r.askIndex(consistency.Leader))
 	r.LinearizableIndex = await.NewBatcher(r.askIndex(consistency.Linearizable))
 	return r
 }
-
-// IsIsolated reports whether this replica has been without a leader for the isolation timeout.
-func (r *Reads) IsIsolated() bool { return r.Isolated.Load() }

@@ -18,7 +18,7 @@ func TestDeletedTopics(t *testing.T) {
 	tp := newTape(t, "a")
 	id := tp.connect("a", 1, "t")
 	sessions := local.NewSessions(local.SessionConfig{RegisterWindow: 9, CommitTimeout: time.Minute},
-		journal.New("a", 1), nil, nil)
+		journal.New("a", 1), nil)
 	session, err := sessions.Open(nsqdInfo(1), func() {})
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func TestDeletedTopics(t *testing.T) {
 func TestManyDeletedTopics(t *testing.T) {
 	tp := newTape(t, "a")
 	sessions := local.NewSessions(local.SessionConfig{RegisterWindow: 99, CommitTimeout: time.Minute},
-		journal.New("a", 1), nil, nil)
+		journal.New("a", 1), nil)
 	for n := range 9 {
 		session, err := sessions.Open(nsqdInfo(n), func() {})
 		if err != nil {

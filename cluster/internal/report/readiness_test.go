@@ -15,12 +15,8 @@ func TestReadiness(t *testing.T) {
 		"has not caught up since its start":  func(f *Readiness) { f.CaughtUp = false },
 		"has not caught up since its start ": func(f *Readiness) { f.Age = -1 },
 		"was removed from its cluster":       func(f *Readiness) { f.Removed = true },
-		"has had no leader for 30s": func(f *Readiness) {
-			f.Rejection, f.Age = api.ErrIsolated, time.Minute
-		},
-		"has had no response from the leader for 30s": func(f *Readiness) {
-			f.Rejection, f.Age = api.ErrLeaderSilent, time.Minute
-		},
+		"cannot commit, and does not see all nsqds":    func(f *Readiness) { f.Aside, f.Isolated = true, true },
+		"has been unable to commit for 30s":            func(f *Readiness) { f.Isolated, f.Overlay = true, true },
 		"has left its cluster":                         func(f *Readiness) { f.Left, f.CaughtUp = true, false },
 		"is refused by the cluster that it is to join": func(f *Readiness) { f.Rejected, f.CaughtUp = true, false },
 		"its registry differs from the leader's":       func(f *Readiness) { f.Diverges = true },

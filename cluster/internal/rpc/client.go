@@ -49,9 +49,7 @@ type Client struct {
 	unbounded *http.Client
 	wg        await.Group
 
-	// batchLost is the last time that a forwarded batch failed to reach the leader. The field is
-	// reset to nil when the result of a later batch arrives.
-	batchLost atomic.Pointer[time.Time]
+	losses batchLosses
 }
 
 // NewClient returns a Client that dials through p. The caller must call Close.

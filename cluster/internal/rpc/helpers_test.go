@@ -4,9 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/peers"
@@ -48,7 +46,7 @@ func startPort(t *testing.T, m *simnet.Machine, self port.Peer, table *peers.Tab
 
 // startForwarder returns a Forwarder that sends over c. It is closed when the test ends.
 func startForwarder(t *testing.T, c net.Conn) *Forwarder {
-	f := newForwarder(c, new(atomic.Pointer[time.Time]))
+	f := newForwarder(c, new(batchLosses))
 	go f.readResults()
 	t.Cleanup(func() {
 		f.Close()

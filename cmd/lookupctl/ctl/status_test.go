@@ -154,7 +154,7 @@ Addresses    nsqd -, HTTP -
 NAME  ROLE  HEALTH  APPLIED  BEHIND  VERSION  TCP  HTTP  DOWN FOR
 
 PROBLEM      r9 has not joined a cluster: 3 replicas, 1 is there
-  Impact     r9 cannot serve lookups or accept nsqds
+  Impact     r9 lists only the nsqds that are connected to it, and HTTP writes through it do not last
   Fix        r9 keeps trying on its own; to point it at an existing cluster, pass the address of any member: `+
 		"`lookupctl --addr http://a join ADDRESS`"+`
   Kind       no_cluster

@@ -32,7 +32,7 @@ func TestDeploymentNotes(t *testing.T) {
 		"load balancer":           {withoutQuorum: "serve", sessions: all[:1], sharedName: true},
 		"rolling restart":         {withoutQuorum: "overlay", sessions: all[:1], reconnecting: true},
 		"an older release":        {sessions: all},
-		"overlay is off":          {withoutQuorum: "serve", sessions: all, want: []string{kindOverlayOff}},
+		"the default":             {withoutQuorum: "auto", sessions: all},
 		"an nsqd lacks a replica": {withoutQuorum: "overlay", sessions: all[:2], want: []string{kindOverlayUnsafe}},
 		"one plain address":       {withoutQuorum: "serve", sessions: all[:1], want: []string{kindSingleReplica}},
 	} {

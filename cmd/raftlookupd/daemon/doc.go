@@ -10,7 +10,7 @@
 //     waits briefly for a previous process to release the data path and the ports.
 //  2. It builds the node, which needs no disk, and the servers on it.
 //  3. It attaches the replica to the node, in the background. Connections wait in the kernel's backlog meanwhile,
-//     but in overlay mode not for a disk that is unusable; see cluster.Node.AwaitServing.
+//     but not for a disk that is unusable; see cluster.Node.AwaitServing.
 //  4. It serves. At shutdown it disconnects nsqds and then drains HTTP requests, so that no change arrives while the
 //     replica is closing. The nsqds' sessions stay in the registry.
 //
