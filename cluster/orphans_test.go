@@ -73,6 +73,7 @@ func TestDisconnectFromALostReplica(t *testing.T) {
 		r := w.follower()
 		s := connect(t, r, 1)
 		s.Ping()
+		time.Sleep(2 * time.Second) // The replica learns that the nsqd has no other.
 		w.checkSameState()
 		all := w.running()
 		defer watchListed(t, func() []*cluster.Replica { return all }, 1)()
