@@ -343,10 +343,12 @@ func TestRefusedPublishersDoNotSpin(t *testing.T) {
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond, time.Second} {
 		for _, onlyLongPolls := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
-				var requests atomic.Int32
+				var requests, longPolls atomic.Int32
 				runPublishers(t, func(r *http.Request) (*http.Response, error) {
 					requests.Add(1)
-					if onlyLongPolls && !r.URL.Query().Has("wait") {
+					if r.URL.Query().Has("wait") {
+						longPolls.Add(1)
+					} else if onlyLongPolls {
 						return listAfter(r, delay, "a")
 					}
 					sleep(r.Context(), delay)
@@ -355,6 +357,9 @@ func TestRefusedPublishersDoNotSpin(t *testing.T) {
 				time.Sleep(time.Minute)
 				if n := requests.Load(); n > 240 {
 					t.Errorf("delay %v, only long polls refused %v: %d requests in a minute", delay, onlyLongPolls, n)
+				}
+				if n := longPolls.Load(); n > 3*5 || (onlyLongPolls && n < 4) {
+					t.Errorf("delay %v: %d refused long polls in a minute", delay, n)
 				}
 			})
 		}

@@ -65,21 +65,26 @@ func TestLimitOnStreamsFallsBackToPolling(t *testing.T) {
 		net := newNet(t, "r1", "r2", "r3")
 		net.lists(a)
 		var hasRoom atomic.Bool
+		var refusals atomic.Int32
 		consumer, _ := net.begin(t, watchedBy(net, func(r *http.Request) (*http.Response, error) {
 			if hasRoom.Load() {
 				return net.RoundTrip(r)
 			}
+			refusals.Add(1)
 			return fixedResponse{status: http.StatusTooManyRequests, body: `{"message":"LIMIT_REACHED"}`}.RoundTrip(r)
 		}))
 		consumer.expect("+" + a)
 		time.Sleep(time.Minute)
+		if n := refusals.Load(); n > 3*5 { // Each costs the replica a connection.
+			t.Errorf("three replicas have refused %d streams in a minute", n)
+		}
 		net.lists(b)
 		time.Sleep(2 * lastDelay)
 		consumer.expect("+" + b)
 		time.Sleep(time.Minute)
 		consumer.expect("-" + a)
 		hasRoom.Store(true)
-		time.Sleep(2 * lastDelay)
+		time.Sleep(refusalPause + 2*lastDelay)
 		if net.followed() == "" {
 			t.Error("no stream was opened once there was room")
 		}
