@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"io"
+	"iter"
 	"slices"
 
 	"github.com/raftlookupd/raftlookupd/internal/history"
@@ -95,7 +96,7 @@ func (d *decoder) snapshotHeader(version byte) (h snapshotHeader) {
 // seconds, but it does not block the registry from applying entries.
 func (s *State) WriteTo(w io.Writer) (int64, error) { return s.write(w, s.annotations()) }
 
-func (s *State) write(w io.Writer, annotations []history.Record) (int64, error) {
+func (s *State) write(w io.Writer, annotations []iter.Seq[*history.Record]) (int64, error) {
 	f := &frameWriter{Writer: bufio.NewWriterSize(w, 64<<10)}
 	// Read the history first, before new entries evict its oldest records.
 	records := s.History(history.Filter{After: s.historyFrom})
@@ -133,7 +134,11 @@ func (s *State) write(w io.Writer, annotations []history.Record) (int64, error) 
 		return f.frame(topics.append(f.buf[:0], t)) == nil
 	})
 	if h.histories > 0 {
-		_ = f.frame(appendRecords(f.buf[:0], append(records, annotations...)))
+		parts := slices.Insert(annotations, 0, storedRecords(records))
+		var length uint64
+		writeRecords(func(b []byte) { length += uint64(len(b)) }, parts...)
+		_ = f.raw(binary.AppendUvarint(f.buf[:0], length))
+		writeRecords(func(b []byte) { _ = f.raw(b) }, parts...)
 	}
 	for _, d := range s.drained {
 		_ = f.frame(appendDrained(f.buf[:0], d))
