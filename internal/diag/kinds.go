@@ -36,6 +36,7 @@ const (
 	TopicDeleted    = "deleted_topic"
 	ChannelUnheld   = "channel_without_nsqd"
 	ChannelMissing  = "channel_missing"
+	ManyChannels    = "many_channels"
 	TopicWaiting    = "topic_without_channels"
 	TopicPaused     = "topic_paused"
 	SplitBrain      = "split_brain"

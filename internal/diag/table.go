@@ -57,6 +57,7 @@ var kinds = []kind{
 	{ChannelMissing, api.Note, topicReaders, CheckRegistry, noEffect, quiet},
 	{TopicWaiting, api.Warning, topicReaders, CheckRegistry, noEffect, quiet},
 	{TopicPaused, api.Problem, topicReaders, CheckRegistry, noEffect, quiet},
+	{ManyChannels, api.Note, topicReaders, CheckRegistry, noEffect, quiet},
 	{SplitBrain, api.Problem, everyone, CheckMembers, unfit, logsErrors},
 	{Restarting, api.Problem, everyone, CheckMembers, unfit, logsErrors},
 	{TLSHandshakes, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},

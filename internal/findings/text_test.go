@@ -57,6 +57,7 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 				f.Registry.AllDrained.Nsqds = append(f.Registry.AllDrained.Nsqds, "n1:4150")
 				f.Registry.Unheld = append(f.Registry.Unheld, UnheldChannel{Deleted: true}, UnheldChannel{})
 				f.Registry.Partial = append(f.Registry.Partial, PartialChannel{})
+				f.Registry.Crowded = append(f.Registry.Crowded, CrowdedTopic{Channels: 1000})
 			}
 		},
 		func(f *Facts) { f.report(0, func(r *diag.Report) { r.WithoutQuorum = api.WithoutQuorumOverlay }) },
