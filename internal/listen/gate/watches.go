@@ -26,12 +26,13 @@ const topicsPerSlot = 100
 // while it waits. It is safe for concurrent use, and a nil *Watches is unlimited.
 type Watches struct {
 	max int
-	// weighsTopics is set if max stands for an amount of memory, and not for a number of requests.
-	weighsTopics bool
-	log          *slog.Logger
-	counters     *counters.Set
-	open         atomic.Int64
-	lines        logging.Repeats
+	// maxSlots stands for an amount of memory, and is 0 if only the number of requests is limited.
+	maxSlots int
+	log      *slog.Logger
+	counters *counters.Set
+	open     atomic.Int64
+	slots    atomic.Int64
+	lines    logging.Repeats
 }
 
 // NewWatches returns a Watches that allows the given number of concurrent requests, or nil if that
@@ -43,33 +44,35 @@ func NewWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
 	return &Watches{max: max, log: log, counters: c}
 }
 
-// NewWeightedWatches is like NewWatches, but a stream counts once more for every 100 topics that it names.
-func NewWeightedWatches(max int, log *slog.Logger, c *counters.Set) *Watches {
+// NewWeightedWatches is like NewWatches, but also limits the slots that the requests take, unless maxSlots
+// is 0. Each takes one, and a stream another for every 100 topics that it names.
+func NewWeightedWatches(max, maxSlots int, log *slog.Logger, c *counters.Set) *Watches {
 	w := NewWatches(max, log, c)
 	if w != nil {
-		w.weighsTopics = true
+		w.maxSlots = maxSlots
 	}
 	return w
 }
 
-func (w *Watches) slots(topics int) int64 {
-	if !w.weighsTopics {
-		return 1
-	}
-	return int64(1 + topics/topicsPerSlot)
-}
+func slotsFor(topics int) int64 { return int64(1 + topics/topicsPerSlot) }
 
 // Enter counts a request that names the given number of topics, until Leave is called. If the limit has
 // been reached, Enter returns an api.ErrLimit and logs the error, at most once a minute per client.
 // clientAddr has the form host:port.
 func (w *Watches) Enter(kind, clientAddr string, topics int) error {
-	if w == nil || w.open.Add(w.slots(topics)) <= int64(w.max) {
+	if w == nil {
 		return nil
+	}
+	limit := w.max
+	if open, slots := w.open.Add(1), w.slots.Add(slotsFor(topics)); open <= int64(w.max) {
+		if limit = w.maxSlots; limit == 0 || slots <= int64(limit) {
+			return nil
+		}
 	}
 	w.Leave(topics)
 	err := api.Errorf(api.ErrLimit,
 		"this replica has reached its limit of %d watches and long polls (-max-watches): use another replica",
-		w.max)
+		limit)
 	w.counters.Add(counters.Limits, "http", "max-watches")
 	host, _, _ := net.SplitHostPort(clientAddr)
 	if skipped, ok := w.lines.Pass(time.Now(), host); ok {
@@ -82,6 +85,7 @@ func (w *Watches) Enter(kind, clientAddr string, topics int) error {
 // Leave undoes a successful Enter with the same number of topics.
 func (w *Watches) Leave(topics int) {
 	if w != nil {
-		w.open.Add(-w.slots(topics))
+		w.open.Add(-1)
+		w.slots.Add(-slotsFor(topics))
 	}
 }

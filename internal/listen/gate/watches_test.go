@@ -51,7 +51,11 @@ func TestNoLimitOfWatches(t *testing.T) {
 
 func TestOnlyWeightedWatchesCountTopics(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
-	for w, want := range map[*Watches]int{NewWatches(22, log, nil): 22, NewWeightedWatches(22, log, nil): 2} {
+	for w, want := range map[*Watches]int{
+		NewWatches(22, log, nil):              22,
+		NewWeightedWatches(22, 22, log, nil):  2,
+		NewWeightedWatches(5, 1000, log, nil): 5,
+	} {
 		for range 2 {
 			entered := 0
 			for w.Enter(Stream, "", 1000) == nil {
