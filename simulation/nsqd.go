@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -55,6 +56,8 @@ type Nsqd struct {
 type Exchange struct {
 	// Lookupd is the TCP address that the nsqd was given.
 	Lookupd string
+	// Peer is the IP address of the connection. It is invalid after a failed attempt to connect.
+	Peer netip.Addr
 	// Command is a line such as "REGISTER orders", or "IDENTIFY" for an attempt to connect.
 	Command string
 	Began   time.Time
@@ -317,8 +320,13 @@ func (n *Nsqd) connect(ctx context.Context, address string) *Session {
 			commands = append(commands, "REGISTER "+name)
 		}
 	}
+	var peer netip.Addr
+	if err == nil {
+		peer = s.peer()
+	}
 	n.report(ctx, Exchange{
 		Lookupd:      address,
+		Peer:         peer,
 		Command:      "IDENTIFY",
 		Began:        began,
 		Err:          err,
@@ -348,7 +356,7 @@ func (n *Nsqd) exchange(ctx context.Context, s *Session, e Exchange) *Session {
 	if s == nil || ctx.Err() != nil {
 		return s
 	}
-	e.Began = time.Now()
+	e.Peer, e.Began = s.peer(), time.Now()
 	e.Err = s.Command(e.Command)
 	_, responded := errors.AsType[rejection](e.Err)
 	e.Disconnected = e.Err != nil && !responded

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/netip"
 	"os"
 	"strings"
 	"time"
@@ -69,6 +71,11 @@ func (s *Session) exchange(request string) (err error) {
 		return rejection(s.response)
 	}
 	return nil
+}
+
+// peer returns the IP address that the session is connected to.
+func (s *Session) peer() netip.Addr {
+	return s.conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 }
 
 // Disconnected reports whether the replica has closed or reset the connection.

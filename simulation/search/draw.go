@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // Draw generates the plan for a seed. Each plan enables only a few kinds of step, because such
@@ -44,7 +46,34 @@ func Draw(seed uint64) Plan {
 	if recommended && chance(r, 40) {
 		p.Steps = append(p.Steps, drawHalfDeletion(r)...)
 	}
+	if !recommended && chance(r, 30) {
+		p.Clusters = []Cluster{drawSingleHomed(r)}
+		p.Steps = append(drawClientSteps(r, r.IntN(3), 4*time.Second), drawStranding(r, p.Clusters[0])...)
+	} else if chance(r, 30) {
+		p.Steps = append(p.Steps, drawStranding(r, p.Clusters[0])...)
+	}
+	p.Clusters[0].Fallback = chance(r, 50)
 	return p
+}
+
+// drawStranding returns a fault that cuts a replica off from any quorum, often for long enough that a partial view
+// disconnects its nsqds twice. Clients are at work meanwhile, and sometimes another fault overlaps.
+func drawStranding(r *rand.Rand, c Cluster) []Step {
+	fault := pick(r,
+		Step{Action: "partition", Variant: "both ways", Count: 1},
+		Step{Action: "partition", Variant: "both ways", Count: 1},
+		Step{Action: "crash", Variant: pick(r, "kill", "power cut", "SIGTERM"), Count: (c.Voters + 1) / 2},
+		Step{Action: "restart without catching up", Variant: "partition", Count: 1},
+		Step{Action: "blackout", Variant: "kill", Count: 1})
+	fault.After = spread(r, 20*time.Second)
+	fault.Target = r.IntN(4)
+	fault.Lasts = c.isolationTimeout()*time.Duration(1+r.IntN(3)) + time.Duration(5+r.IntN(20))*time.Second
+	fault.Seed = r.Uint64() >> 32
+	steps := append([]Step{fault}, drawClientSteps(r, r.IntN(4), 8*time.Second)...)
+	if chance(r, 30) {
+		steps = append(steps, drawOutages(r)...)
+	}
+	return steps
 }
 
 // drawHalfDeletion returns a deletion that reaches only the lookupds, and an outage that it must survive. They end
@@ -220,9 +249,24 @@ func drawRecommended(r *rand.Rand) Cluster {
 	c := drawCluster(r, 3)
 	c.Recommended = true
 	c.Readers = 0
+	if c.WithoutQuorum == api.WithoutQuorumServe {
+		c.WithoutQuorum = ""
+	}
 	c.Nsqds = slices.Repeat([]NsqdMode{AllAddresses}, 1+r.IntN(3))
 	// An nsqd with a few dozen channels fills a small window, as one with thousands fills the default.
 	c.Flags = pick(r, nil, nil, []string{"-register-window=4"}, []string{"-register-window=16"})
+	return c
+}
+
+// drawSingleHomed returns a deployment in which each nsqd connects to one replica at a time.
+func drawSingleHomed(r *rand.Rand) Cluster {
+	c := drawCluster(r, pick(r, 3, 3, 3, 5))
+	mode := pick(r, OneAddress, Balancer, Balancer)
+	c.Nsqds = slices.Repeat([]NsqdMode{mode}, 1+r.IntN(3))
+	c.SharedName = mode == Balancer && chance(r, 50)
+	if c.WithoutQuorum == api.WithoutQuorumOverlay {
+		c.WithoutQuorum = ""
+	}
 	return c
 }
 
@@ -246,7 +290,7 @@ func drawCluster(r *rand.Rand, voters int) Cluster {
 		c.Flags = append(c.Flags, fmt.Sprint("-register-window=", pick(r, 0, 1, 4)))
 	}
 	if chance(r, 25) {
-		c.Flags = append(c.Flags, "-without-quorum=overlay")
+		c.WithoutQuorum = pick(r, api.WithoutQuorumOverlay, api.WithoutQuorumServe)
 	}
 	if chance(r, 12) {
 		c.Flags = append(c.Flags, slowRemoval)

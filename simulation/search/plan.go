@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // Plan is a world and a timeline. It is plain data, so it can be printed, saved and edited.
@@ -33,9 +35,13 @@ type Plan struct {
 
 // Cluster describes a cluster as the operator first installs it.
 type Cluster struct {
-	// If Recommended is true, the replicas run with -without-quorum=overlay and are compared with nsqlookupd.
-	// Every nsqd must then have the mode AllAddresses.
+	// If Recommended is true, the replicas are compared with nsqlookupd. Every nsqd must then have the mode
+	// AllAddresses.
 	Recommended bool
+	// WithoutQuorum is the value of -without-quorum, or "" for the default.
+	WithoutQuorum api.WithoutQuorum
+	// If SharedName is true, all replicas broadcast the balancer's name.
+	SharedName bool
 	// If Fallback is true, the balancer uses any running replica while none is ready, as our example for HAProxy
 	// does. A Kubernetes Service does not.
 	Fallback bool
@@ -56,7 +62,8 @@ type Cluster struct {
 	// Stagger is the longest pause between the first starts of two replicas.
 	Stagger time.Duration
 	// If Late is true, the cluster is not installed until a "reuse address" step needs it.
-	Late  bool
+	Late bool
+	// Nsqds holds the mode of each first nsqd. Those that start later have one of the same modes.
 	Nsqds []NsqdMode
 	// If Watch is true, a client follows /watch in addition to the clients that poll. In a
 	// recommended deployment, another one uses the discovery package.
@@ -64,6 +71,8 @@ type Cluster struct {
 }
 
 func (c Cluster) grace() time.Duration { return cmp.Or(c.Grace, time.Minute) }
+
+func (c Cluster) isolationTimeout() time.Duration { return c.grace() / 2 }
 
 func (c Cluster) inactiveTimeout() time.Duration { return cmp.Or(c.InactiveTimeout, 5*time.Minute) }
 
@@ -74,11 +83,11 @@ func (c Cluster) tombstoneLifetime() time.Duration {
 // flags returns the part of the command line that is the same on every replica.
 func (c Cluster) flags() []string {
 	var flags []string
-	if c.Recommended {
-		flags = append(flags, "-without-quorum=overlay")
+	if c.WithoutQuorum != "" {
+		flags = append(flags, fmt.Sprint("-without-quorum=", c.WithoutQuorum))
 	}
 	if c.Grace > 0 {
-		flags = append(flags, fmt.Sprint("-replica-grace=", c.Grace), fmt.Sprint("-isolation-timeout=", c.Grace/2))
+		flags = append(flags, fmt.Sprint("-replica-grace=", c.Grace), fmt.Sprint("-isolation-timeout=", c.isolationTimeout()))
 	}
 	if c.InactiveTimeout > 0 {
 		flags = append(flags, fmt.Sprint("-inactive-producer-timeout=", c.InactiveTimeout))

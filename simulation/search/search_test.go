@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
@@ -71,42 +72,58 @@ func TestPlansAreRepeatableAndUseEveryAction(t *testing.T) {
 	}
 }
 
-func TestMostPlansRunTheRecommendedDeployment(t *testing.T) {
+func TestPlansCoverEveryDeployment(t *testing.T) {
 	const seeds = 1000
-	recommended := 0
+	drawn := make(map[string]int)
 	for seed := range uint64(seeds) {
-		if Draw(seed).Clusters[0].Recommended {
-			recommended++
+		c := Draw(seed).Clusters[0]
+		only := func(mode NsqdMode) bool { return slices.Equal(slices.Compact(slices.Clone(c.Nsqds)), []NsqdMode{mode}) }
+		for kind, is := range map[string]bool{
+			"the default": c.WithoutQuorum == "",
+			"recommended": c.Recommended,
+			"one address": c.WithoutQuorum == "" && only(OneAddress),
+			"a balancer":  c.WithoutQuorum == "" && only(Balancer) && !c.SharedName,
+			"shared name": c.WithoutQuorum == "" && c.SharedName,
+			"overlay":     c.WithoutQuorum == api.WithoutQuorumOverlay,
+			"serve":       c.WithoutQuorum == api.WithoutQuorumServe,
+		} {
+			if is {
+				drawn[kind]++
+			}
 		}
 	}
-	if 2*recommended < seeds {
-		t.Errorf("only %d of %d plans do", recommended, seeds)
+	for kind, percent := range map[string]int{
+		"the default": 75, "recommended": 50, "one address": 3, "a balancer": 3, "shared name": 3, "overlay": 3, "serve": 3,
+	} {
+		if drawn[kind]*100 < percent*seeds {
+			t.Errorf("%s: only %d of %d plans, want %d%%", kind, drawn[kind], seeds, percent)
+		}
 	}
 }
 
 // TestComparisonFindsAWorseDeployment passes the mode serve off as the recommended deployment. A partitioned
-// replica then keeps nsqds waiting, omits new ones and lists stopped ones.
+// replica then turns unready, disconnects its nsqds and keeps listing those that stop afterwards.
 func TestComparisonFindsAWorseDeployment(t *testing.T) {
 	t.Parallel()
 	plan := Plan{
 		Clusters: []Cluster{{
-			Recommended: true,
-			Voters:      3,
-			Join:        JoinNames,
-			Security:    Plain,
-			Grace:       8 * time.Second,
-			Flags:       []string{"-without-quorum=serve"},
-			Nsqds:       []NsqdMode{AllAddresses, AllAddresses},
+			Recommended:   true,
+			Voters:        3,
+			Join:          JoinNames,
+			Security:      Plain,
+			Grace:         8 * time.Second,
+			WithoutQuorum: api.WithoutQuorumServe,
+			Nsqds:         []NsqdMode{AllAddresses, AllAddresses},
 		}},
 		Steps: []Step{
 			{After: time.Second, Action: "partition", Variant: "both ways", Target: 1, Lasts: 40 * time.Second},
-			{After: time.Second, Action: "stop an nsqd", Variant: "for good"},
+			{After: 6 * time.Second, Action: "stop an nsqd", Variant: "for good"},
 			{Action: "start nsqds", Variant: "for good", Count: 1},
 		},
 		Ignore: Checks(),
 	}
 	outcome := Run(t, plan, io.Discard)
-	for _, c := range []Check{checkFound, checkWaits, checkUnlistedInTime} {
+	for _, c := range []Check{checkUnlistedInTime, checkCompleteKeeps} {
 		if outcome.Ignored[c] == "" {
 			t.Errorf("%q applied %d times and did not fail; the outcome is %+v", c, outcome.Applied[c], outcome)
 		}

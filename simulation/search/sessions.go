@@ -53,11 +53,11 @@ func (g *group) checkExpiry(cluster string, before *fsm.State, entry *raft.Log) 
 	}
 }
 
-// noteRestart records if a batch restarts a lost replica. Its sessions become the orphans of that entry, but with
-// the overlay their grace period goes on.
+// noteRestart records if a batch restarts a lost replica. Its sessions become the orphans of that entry, but
+// their grace period goes on.
 func (g *group) noteRestart(at position, before *fsm.State, batch fsm.Header) {
 	replica, _ := before.Replica(batch.Replica)
-	if !g.overlays || !replica.Lost || batch.Incarnation <= replica.Incarnation {
+	if !replica.Lost || batch.Incarnation <= replica.Incarnation {
 		return
 	}
 	// The groups are sorted, and the loss made the last one.

@@ -13,9 +13,6 @@ import (
 // watchViews updates node.viewAllowedAt. Only trouble in the cluster can put a replica on its view, so an orphan or a
 // tombstone that comes long after any trouble allows none.
 func (g *group) watchViews() {
-	if !g.overlays {
-		return
-	}
 	now := time.Now()
 	healthy := g.isHealthy(now)
 	for _, n := range g.nodes {

@@ -192,6 +192,19 @@ func (n *Network) HalfOpen(from *Machine, port uint16, to *Machine) bool {
 	})
 }
 
+// Clients returns the remote address of each stream on a machine's port that the server has not closed.
+func (n *Network) Clients(server *Machine, port uint16) []netip.AddrPort {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var clients []netip.AddrPort
+	for _, c := range server.streams() {
+		if c.local.Port() == port && !c.released && c.err == nil {
+			clients = append(clients, c.remote)
+		}
+	}
+	return clients
+}
+
 // packet describes one IP packet, or a burst of packets that is delivered as a unit.
 type packet struct {
 	from, to netip.AddrPort
