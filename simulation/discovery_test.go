@@ -81,7 +81,7 @@ func startNsqdWithOrders(w *simulation.World, name string, lookupds ...string) *
 func TestDiscoveryWithAPartitionedReplica(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3)
 		leader := c.AwaitLeader()
 		isolated := c.Without(leader)[0]
 		startNsqdWithOrders(w, "a", c.TCPAddresses()...)
@@ -104,7 +104,7 @@ func TestDiscoveryWithAPartitionedReplica(t *testing.T) {
 func TestDiscoveryWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3)
 		a := startNsqdWithOrders(w, "a", c.TCPAddresses()...)
 		consumer, publisher := startDiscovery(w, c)
 		awaitNsqds(w, 2*time.Second, "publisher", publisher, "a")

@@ -378,7 +378,7 @@ func TestStalledLeaderYieldsDespiteAnUncommittedRemoval(t *testing.T) {
 func TestSnapshotBringsBackATopicWithoutItsDeletedChannel(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.AddCluster("r", 3, "-without-quorum=overlay")
+		c := w.AddCluster("r", 3)
 		for _, r := range c {
 			r.Instruments.TrailingLogs = 2
 			w.Must(r.Start())

@@ -100,7 +100,7 @@ func TestWrongKeysAreReportedWithoutTLS(t *testing.T) {
 func TestRotationLocksOutARemovedReplica(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(4, "-without-quorum=overlay")
+		c := w.StartCluster(4)
 		time.Sleep(5 * time.Second) // Every replica has the keys, and has called the others.
 		leader := c.AwaitLeader()
 		removed := c.Without(leader)[0]

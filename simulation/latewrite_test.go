@@ -17,7 +17,7 @@ import (
 
 // startWithPausedFollower starts a cluster that has the topic orders, and pauses one of its followers.
 func startWithPausedFollower(w *simulation.World) (c simulation.Cluster, leader, paused *simulation.Replica) {
-	c = w.StartCluster(3, "-without-quorum=overlay")
+	c = w.StartCluster(3)
 	leader = c.AwaitLeader()
 	paused = c.Without(leader)[0]
 	w.Must(leader.Post("/topic/create?topic=orders"))
@@ -92,7 +92,7 @@ func TestWriteThatWaitedInASendBuffer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulation.Run(t, 1, func(w *simulation.World) {
-				c := w.StartCluster(3, "-without-quorum=overlay")
+				c := w.StartCluster(3)
 				leader := c.AwaitLeader()
 				w.StartNsqd(w.AddMachine("nsqd"), leader.TCPAddress()).Create("orders", "")
 				strandWrite(w, c, target)
@@ -145,7 +145,7 @@ func strandWrite(w *simulation.World, c simulation.Cluster, target string) {
 func TestTombstoneThatCommitsLate(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay", "-tombstone-lifetime=20s")
+		c := w.StartCluster(3, "-tombstone-lifetime=20s")
 		leader := c.AwaitLeader()
 		followers := c.Without(leader)
 		w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...).Create("orders", "")
@@ -175,7 +175,7 @@ func TestTombstoneThatCommitsLate(t *testing.T) {
 func TestNamesOutliveABadDisk(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3)
 		r := c.Without(c.AwaitLeader())[0]
 		r.Kill()
 		r.Disk.Fail(syscall.EIO)
@@ -198,45 +198,40 @@ func TestNamesOutliveABadDisk(t *testing.T) {
 // An nsqd dials a paused replica again and again, and then stops. The replica reads those IDENTIFYs afterwards.
 func TestAbandonedIdentifyIsNotListed(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"-without-quorum=overlay", "-without-quorum=serve"} {
-		simulation.Run(t, 1, func(w *simulation.World) {
-			c := w.StartCluster(3, mode)
-			time.Sleep(5 * time.Second)
-			paused := c.Without(c.AwaitLeader())[0]
-			paused.Pause()
-			nsqd := w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...)
-			time.Sleep(1500 * time.Millisecond)
-			nsqd.Stop()
-			paused.Resume()
-			time.Sleep(5 * time.Second)
-			for _, r := range c {
-				nodes, err := r.Get("/nodes")
-				if w.Must(err); strings.Contains(string(nodes.Body), "nsqd") {
-					w.Errorf("with %s, %v lists the stopped nsqd: %s", mode, r, nodes.Body)
-				}
+	simulation.Run(t, 1, func(w *simulation.World) {
+		c := w.StartCluster(3)
+		time.Sleep(5 * time.Second)
+		paused := c.Without(c.AwaitLeader())[0]
+		paused.Pause()
+		nsqd := w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...)
+		time.Sleep(1500 * time.Millisecond)
+		nsqd.Stop()
+		paused.Resume()
+		time.Sleep(5 * time.Second)
+		for _, r := range c {
+			nodes, err := r.Get("/nodes")
+			if w.Must(err); strings.Contains(string(nodes.Body), "nsqd") {
+				w.Errorf("%v lists the stopped nsqd: %s", r, nodes.Body)
 			}
-		})
-	}
+		}
+	})
 }
 
 // A restore is interrupted while its deletions are on their way to the leader. They must not be delivered when
 // the network heals, because the operator may have gone on through another replica.
 func TestInterruptedRestoreDoesNotCommitLate(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		mode   string
-		paused bool
-	}{{"overlay", false}, {"serve", false}, {"overlay", true}} {
-		t.Run(fmt.Sprint(c.mode, ",paused=", c.paused), func(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		t.Run(fmt.Sprint("paused=", paused), func(t *testing.T) {
 			t.Parallel()
-			simulation.Run(t, 1, func(w *simulation.World) { interruptRestore(w, c.mode, c.paused) })
+			simulation.Run(t, 1, func(w *simulation.World) { interruptRestore(w, paused) })
 		})
 	}
 }
 
-func interruptRestore(w *simulation.World, mode string, paused bool) {
+func interruptRestore(w *simulation.World, paused bool) {
 	const topics = 50 // Their deletions do not fit into one packet.
-	c := w.StartCluster(3, "-without-quorum="+mode)
+	c := w.StartCluster(3)
 	leader := c.AwaitLeader()
 	r := c.Without(leader)[0]
 	backup, err := leader.Get("/cluster/snapshot")

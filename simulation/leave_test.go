@@ -105,19 +105,17 @@ func TestStopDuringLeave(t *testing.T) {
 // A replica that has left may respond over HTTP long before it has reopened its data path.
 func TestJoinRightAfterLeave(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"serve", "overlay"} {
-		for _, sync := range []time.Duration{0, 50 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
-			t.Run(fmt.Sprint(mode, "/", sync), func(t *testing.T) {
-				simulation.Run(t, 1, func(w *simulation.World) {
-					c := w.StartCluster(3, "-without-quorum="+mode)
-					leader := c.AwaitLeader()
-					leaving := c.Without(leader)[0]
-					time.Sleep(10 * time.Second) // The replicas finish writing to their data paths.
-					leaving.Disk.Slow(sync)
-					mustLookupctl(w, leaving, "leave")
-					mustLookupctl(w, leaving, "join "+leader.Name())
-				})
+	for _, sync := range []time.Duration{0, 50 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
+		t.Run(fmt.Sprint(sync), func(t *testing.T) {
+			simulation.Run(t, 1, func(w *simulation.World) {
+				c := w.StartCluster(3)
+				leader := c.AwaitLeader()
+				leaving := c.Without(leader)[0]
+				time.Sleep(10 * time.Second) // The replicas finish writing to their data paths.
+				leaving.Disk.Slow(sync)
+				mustLookupctl(w, leaving, "leave")
+				mustLookupctl(w, leaving, "join "+leader.Name())
 			})
-		}
+		})
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestLookupctlAvoidsAReplicaThatCannotCommit(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3)
 		leader := c.AwaitLeader()
 		isolated := c.Without(leader)[0]
 		w.Partition(isolated)
@@ -44,7 +44,7 @@ func TestLookupctlAvoidsAReplicaThatCannotCommit(t *testing.T) {
 func TestSessionsDoNotComeFromTheView(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3)
 		isolated := c.Without(c.AwaitLeader())[0]
 		w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...)
 		time.Sleep(time.Second)

@@ -14,7 +14,7 @@ import (
 // Meanwhile the majority adds the channel "missed" to the topic "orders". seenIndex is the last
 // change to that topic that the follower has seen.
 func isolateWithOverlay(w *simulation.World) (isolated *simulation.Replica, seenIndex string) {
-	c := w.StartCluster(3, "-without-quorum=overlay")
+	c := w.StartCluster(3)
 	leader := c.AwaitLeader()
 	isolated = c.Without(leader)[0]
 	nsqd := w.StartNsqd(w.AddMachine("nsqd"), isolated.TCPAddress())
@@ -77,13 +77,13 @@ func TestMaxStaleHoldsWhileTheOverlayEnds(t *testing.T) {
 	}
 }
 
-// With the overlay, the restart of a lost replica does not prolong the grace period of its sessions, even if the nsqd
+// The restart of a lost replica does not prolong the grace period of its sessions, even if the nsqd
 // has a younger orphan, which must stay.
 func TestRestartDoesNotProlongTheGracePeriod(t *testing.T) {
 	t.Parallel()
 	const grace = 20 * time.Second
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay", "-replica-grace=20s", "-isolation-timeout=10s")
+		c := w.StartCluster(3, "-replica-grace=20s", "-isolation-timeout=10s")
 		leader := c.AwaitLeader()
 		crashed := c.Without(leader)[0]
 		machine := w.AddMachine("nsqd")

@@ -34,7 +34,7 @@ func TestStaleSnapshotIsNoBackup(t *testing.T) {
 func TestSurvivorIsTheReplicaToKeep(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay")
+		c := w.StartCluster(3)
 		c[0].Kill()
 		c[1].Kill()
 		for _, r := range c[:2] {

@@ -174,7 +174,7 @@ func TestUndeleteLeavesOtherTopicsAlone(t *testing.T) {
 func TestUndeletedTopicSurvivesTheLossOfQuorum(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.StartCluster(3, "-without-quorum=overlay", "-replica-grace=40s")
+		c := w.StartCluster(3, "-replica-grace=40s")
 		w.StartNsqd(w.AddMachine("n1"), c.TCPAddresses()...).Create("orders", "billing")
 		w.Await("the nsqd has registered", exports(c, "orders=billing"))
 		time.Sleep(time.Second)
@@ -256,7 +256,7 @@ func TestDoctorReportsATopicWithoutChannels(t *testing.T) {
 func TestUndeleteReachesAHeldRegistrationThroughASnapshot(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		c := w.AddCluster("r", 3, "-without-quorum=overlay")
+		c := w.AddCluster("r", 3)
 		for _, r := range c {
 			r.Instruments.TrailingLogs = 2
 			w.Must(r.Start())

@@ -245,7 +245,7 @@ func TestAddressChangesWhileTheReplicaRuns(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				c := w.startCluster(3, "-without-quorum=overlay")
+				c := w.startCluster(3)
 				moved := move(w, c)
 				time.Sleep(20 * time.Second)
 				for _, r := range moved {
@@ -262,7 +262,7 @@ func TestAddressChangesWhileTheReplicaRuns(t *testing.T) {
 // A restart would close the client ports, and then wait for the disk.
 func TestAddressChangesWhileTheDiskHangs(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		r := follower(c)
 		r.Disk.Hang()
 		time.Sleep(10 * time.Second)
@@ -307,7 +307,7 @@ func TestConfiguredAddressIsLost(t *testing.T) {
 // A replica reaches the others, but they cannot connect to it.
 func TestReplicaThatCannotCommitIsNotHealthy(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, "-without-quorum=overlay")
+		c := w.startCluster(3)
 		r := follower(c)
 		for _, other := range c.Without(r) {
 			w.Net.SetOneWay(other.Machine, r.Machine, simnet.Link{FilteredPorts: []uint16{clusterPort}})

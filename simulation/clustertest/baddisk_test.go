@@ -28,12 +28,16 @@ type diskFault struct {
 	reason, kind string
 }
 
-var fullDisk = diskFault{"full", syscall.ENOSPC, "its disk is full", diag.DiskFull}
+var (
+	hungDisk    = diskFault{"hung", nil, "its disk hangs", diag.SlowDisk}
+	fullDisk    = diskFault{"full", syscall.ENOSPC, "its disk is full", diag.DiskFull}
+	failingDisk = diskFault{"failing", syscall.EIO, "its disk has failed (input/output error)", diag.DiskFailed}
+)
 
 var diskFaults = []diskFault{
-	{"hung", nil, "its disk hangs", diag.SlowDisk},
+	hungDisk,
 	fullDisk,
-	{"failing", syscall.EIO, "its disk has failed (input/output error)", diag.DiskFailed},
+	failingDisk,
 	{"corrupt", syscall.EBADMSG, "its disk has failed (" + syscall.EBADMSG.Error() + ")", diag.DiskFailed},
 	{"read-only", syscall.EROFS, "its disk has failed (read-only file system)", diag.DiskFailed},
 }
@@ -71,11 +75,11 @@ func (w *world) awaitUnready(r replica, f diskFault) {
 
 func TestOverlayOutlivesTheLeadersDisk(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		sick := c.AwaitLeader()
 		other := c.Without(sick)[0]
-		s := w.connect(sick, 1, "REGISTER before")
-		w.awaitApplied(sick)
+		s := w.connectToAll(c, 1, "REGISTER before")[slices.Index(c, sick)]
+		w.agree(c)
 		f.inject(sick)
 		w.create(other, "meanwhile")
 		w.awaitUnready(sick, f)
@@ -105,7 +109,7 @@ func TestOverlayOutlivesTheLeadersDisk(t *testing.T) {
 
 func TestOverlayOutlivesAllDisks(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		f.inject(c...)
 		for _, r := range c {
 			w.connect(r, 1, "REGISTER orders")
@@ -130,8 +134,8 @@ func TestOverlayOutlivesAFailureAtAnyWrite(t *testing.T) {
 	for n := 1; n <= 40; n++ {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			simulate(t, func(w *world) {
-				c := cluster{w.AddReplica("r1", overlayFlag), w.AddReplica("r2", overlayFlag, "-join=r1")}
-				c = append(c, w.AddReplica("r3", overlayFlag, "-join=r1"))
+				c := cluster{w.AddReplica("r1"), w.AddReplica("r2", "-join=r1")}
+				c = append(c, w.AddReplica("r3", "-join=r1"))
 				sick := c[n%2]
 				reached := sick.Disk.HangAt(1 + n/2*2)
 				for _, r := range c {
@@ -154,7 +158,7 @@ func TestOverlayOutlivesAFailureAtAnyWrite(t *testing.T) {
 func TestHungDiskDoesNotCollectGoroutines(t *testing.T) {
 	simulation.Run(t, 1, func(sw *simulation.World) {
 		w := &world{World: sw}
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		sick := follower(c)
 		sick.Disk.Hang()
 		w.create(c.AwaitLeader(), "orders")
@@ -185,7 +189,7 @@ func (w *world) restartOnBadDisk(f diskFault, replicas ...replica) {
 
 func TestOverlayStartsOnBadDisks(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		w.create(c[0], "stored")
 		w.agree(c)
 		w.restartOnBadDisk(f, c...)
@@ -222,7 +226,7 @@ func TestOverlayStartsOnBadDisks(t *testing.T) {
 // Dashboards and alerts must find the same series while a replica waits for its disk.
 func TestStartOnABadDiskKeepsAllMetrics(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		w.restartOnBadDisk(f, r)
 		metrics := w.metrics(r)
 		for _, sample := range []string{"term 0", "voters_alive 0", `gossip_members{state="alive"} 0`,
@@ -242,7 +246,7 @@ func TestStartOnABadDiskKeepsAllMetrics(t *testing.T) {
 // The stored log may never have been committed, so it must not count towards the index of a response.
 func TestIndexDoesNotGoBackWhenTheDiskRecovers(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		w.create(c[0], "stored")
 		w.agree(c)
 		c[1].Kill()
@@ -264,7 +268,7 @@ func TestIndexDoesNotGoBackWhenTheDiskRecovers(t *testing.T) {
 // Neither a slow request nor the start of Raft holds up other clients.
 func TestNoClientWaitsWhenTheDiskRecovers(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		w.restartOnBadDisk(f, r)
 		client := w.AddMachine("client").NewProcess()
 		slow, err := client.DialContext(w.Context(), "tcp", r.HTTPAddress())
@@ -288,7 +292,7 @@ func TestNoClientWaitsWhenTheDiskRecovers(t *testing.T) {
 // A replica that has started on a bad disk does not help the only other voter to a quorum.
 func TestReplicaOnABadDiskDoesNotVote(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		c[2].Kill()
 		w.restartOnBadDisk(f, c[1])
 		time.Sleep(20 * time.Second)
@@ -301,7 +305,7 @@ func TestReplicaOnABadDiskDoesNotVote(t *testing.T) {
 
 func TestFirstStartOnABadDisk(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		r := w.AddReplica("r1", overlayFlag)
+		r := w.AddReplica("r1")
 		f.inject(r)
 		w.Must(r.Start())
 		if errors.Is(f.err, syscall.EROFS) {
@@ -320,7 +324,7 @@ func TestFirstStartOnABadDisk(t *testing.T) {
 
 func TestDiskHangsInTheMiddleOfAStart(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		w.create(r, "stored")
 		w.Must(r.Stop())
 		r.Disk.HangAt(3)
@@ -337,7 +341,7 @@ func TestDiskHangsInTheMiddleOfAStart(t *testing.T) {
 
 func TestBadDiskDoesNotHideAWrongDataPath(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		w.Must(r.Stop())
 		r.Disk.Fail(syscall.EROFS)
 		w.Must(r.Start("-name=another"))
@@ -350,7 +354,7 @@ func TestBadDiskDoesNotHideAWrongDataPath(t *testing.T) {
 
 func TestOverlayStopsCleanlyOnAFailedDisk(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		r.Disk.Fail(syscall.EIO)
 		w.Must(r.Stop())
 	})
@@ -359,7 +363,7 @@ func TestOverlayStopsCleanlyOnAFailedDisk(t *testing.T) {
 // nsqd gives up on a command after one second.
 func TestStartOnAHungDiskKeepsNoNsqdWaiting(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startCluster(3, overlayFlag).AwaitLeader()
+		r := w.startCluster(3).AwaitLeader()
 		for sync := 1; sync <= 6; sync++ {
 			r.Kill()
 			r.Disk.HangAt(sync)
@@ -377,7 +381,7 @@ func TestStartOnAHungDiskKeepsNoNsqdWaiting(t *testing.T) {
 
 func TestVotersWithBadDisksDoNotFloodTheLog(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		leader := c.AwaitLeader()
 		others := c.Without(leader)
 		diskFaults[0].inject(others...)
@@ -397,7 +401,7 @@ func TestVotersWithBadDisksDoNotFloodTheLog(t *testing.T) {
 // A balancer must still route consumers when no replica is fit for a rollout.
 func TestLookupsAreWorthAskingOnBadDisks(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		f.inject(c...)
 		for _, r := range c {
 			w.connect(r, 1, "REGISTER orders")
@@ -421,7 +425,7 @@ func TestLookupsAreWorthAskingOnBadDisks(t *testing.T) {
 // A write that a replica takes while it waits for its disk never reaches the log, however late it ends.
 func TestWriteBeforeRaftAttachesIsNeverSent(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		sick := follower(c)
 		other := c.Without(sick)[0]
 		w.create(other, "orders")
@@ -441,7 +445,7 @@ func TestWriteBeforeRaftAttachesIsNeverSent(t *testing.T) {
 // A script creates a topic as soon as a new standalone replica responds. A slow disk must not cost it that topic.
 func TestFirstStartOnASlowDisk(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.AddReplica("r1", overlayFlag)
+		r := w.AddReplica("r1")
 		r.Disk.Slow(600 * time.Millisecond)
 		w.Must(r.Start())
 		w.Await("it responds", func() error { _, err := r.Get("/ping"); return err })
@@ -455,7 +459,7 @@ func TestFirstStartOnASlowDisk(t *testing.T) {
 // A first start waits for a slow disk without calling that a fault.
 func TestRequestsDoNotWaitForASlowStart(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.AddReplica("r1", overlayFlag, "-join=r2")
+		r := w.AddReplica("r1", "-join=r2")
 		r.Disk.Slow(2 * time.Second)
 		began := time.Now()
 		w.Must(r.Start())
@@ -469,7 +473,7 @@ func TestRequestsDoNotWaitForASlowStart(t *testing.T) {
 // lookupctl goes on to the next replica only after an error that proves that nothing was done.
 func TestOperationsWithoutADiskFindNoLeader(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		r := follower(w.startCluster(3, overlayFlag))
+		r := follower(w.startCluster(3))
 		w.restartOnBadDisk(f, r)
 		if err := r.Post("/cluster/transfer"); err == nil || !strings.Contains(err.Error(), "NO_LEADER") {
 			w.Errorf("got %v", err)
@@ -481,7 +485,7 @@ func TestOperationsWithoutADiskFindNoLeader(t *testing.T) {
 // A replica that waits for its disk knows no other member, but describes itself as it did before.
 func TestStatusOfAReplicaThatWaitsForItsDisk(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		before := w.status(r).Members[0]
 		w.restartOnBadDisk(fullDisk, r)
 		s := w.status(r)
@@ -489,7 +493,7 @@ func TestStatusOfAReplicaThatWaitsForItsDisk(t *testing.T) {
 		if len(s.Members) != 1 || got.Name != before.Name || got.ID != before.ID || got.Version != before.Version ||
 			got.Addresses.TCP != before.Addresses.TCP || got.Addresses.HTTP != before.Addresses.HTTP ||
 			got.Role != api.RoleNone || got.Health != api.Health(fullDisk.reason) ||
-			got.WithoutQuorum != api.WithoutQuorumOverlay {
+			got.WithoutQuorum != api.WithoutQuorumAuto {
 			w.Errorf("the members are %+v, and were %+v", s.Members, before)
 		}
 	})
@@ -498,7 +502,7 @@ func TestStatusOfAReplicaThatWaitsForItsDisk(t *testing.T) {
 // With a full disk, pending changes cannot commit, so waiting for them would only delay the restart.
 func TestReplicaWithAFullDiskStopsAtOnce(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.startOne(overlayFlag)
+		r := w.startOne()
 		fullDisk.inject(r)
 		w.connect(r, 1, "REGISTER orders")
 		w.awaitUnready(r, fullDisk)

@@ -31,6 +31,7 @@ func TestChangeIsAppliedWhenItReturns(t *testing.T) {
 	})
 }
 
+// A change that has timed out is withdrawn, so that it cannot undo a later one.
 func TestChangeTimesOut(t *testing.T) {
 	simulate(t, func(w *world) {
 		r := w.startOne()
@@ -43,7 +44,8 @@ func TestChangeTimesOut(t *testing.T) {
 			w.Errorf("waited %s, want between %s and 10s", waited, changeWait)
 		}
 		r.Disk.Repair()
-		w.awaitContents(r, "topic[]")
+		w.create(r, "later")
+		w.awaitContents(r, "later[]")
 	})
 }
 
@@ -103,38 +105,31 @@ func TestRegisterWindow(t *testing.T) {
 	})
 }
 
-// A change that exceeds the commit timeout is reported as pending. Reads do not wait for it, because
-// it was not acknowledged, but it is applied later.
+// Without a window, a change that exceeds the commit timeout is reported as pending. Reads do not wait
+// for it, because it was not acknowledged, but it is applied later.
 func TestSlowChangeIsPending(t *testing.T) {
-	for _, window := range []int{0, 3} {
-		t.Run(fmt.Sprint(window), func(t *testing.T) {
-			simulate(t, func(w *world) {
-				r := w.startOne(fmt.Sprint("-register-window=", window), "-commit-timeout=30ms")
-				s := w.connect(r, 1)
-				w.awaitApplied(r)
-				r.Disk.Hang()
-				for i := range window {
-					w.send(s, fmt.Sprint("REGISTER early-", i))
-				}
-				for _, command := range []string{
-					"REGISTER late-0", "REGISTER late-1", "REGISTER late-2", "UNREGISTER late-1",
-				} {
-					w.checkError(s.Command(command), "E_PENDING")
-				}
-				start := time.Now()
-				w.checkListed(r, "late-0", 1, false)
-				if waited := time.Since(start); waited >= readWait {
-					w.Errorf("a lookup has waited %s for a change that was not acknowledged", waited)
-				}
-				r.Disk.Repair()
-				w.awaitApplied(r)
-				w.checkListed(r, "late-0", 1, true)
-				w.checkListed(r, "late-1", 1, false)
-				w.checkListed(r, "late-2", 1, true)
-				w.Await("a change is acknowledged again", func() error { return s.Command("REGISTER again") })
-			})
-		})
-	}
+	simulate(t, func(w *world) {
+		r := w.startOne("-register-window=0", "-commit-timeout=30ms")
+		s := w.connect(r, 1)
+		w.awaitApplied(r)
+		r.Disk.Hang()
+		for _, command := range []string{
+			"REGISTER late-0", "REGISTER late-1", "REGISTER late-2", "UNREGISTER late-1",
+		} {
+			w.checkError(s.Command(command), "E_PENDING")
+		}
+		start := time.Now()
+		w.checkListed(r, "late-0", 1, false)
+		if waited := time.Since(start); waited >= readWait {
+			w.Errorf("a lookup has waited %s for a change that was not acknowledged", waited)
+		}
+		r.Disk.Repair()
+		w.awaitApplied(r)
+		w.checkListed(r, "late-0", 1, true)
+		w.checkListed(r, "late-1", 1, false)
+		w.checkListed(r, "late-2", 1, true)
+		w.Await("a change is acknowledged again", func() error { return s.Command("REGISTER again") })
+	})
 }
 
 func TestHistoryHasRequesterAndTime(t *testing.T) {
@@ -261,8 +256,8 @@ func TestFirstRegistrationDoesNotWaitForTheDisk(t *testing.T) {
 		flags []string
 		waits bool
 	}{
-		"by default":          {flags: []string{overlayFlag}},
-		"with a given window": {flags: []string{overlayFlag, "-register-window=256"}, waits: true},
+		"by default":          {},
+		"with a given window": {flags: []string{"-register-window=256"}, waits: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {

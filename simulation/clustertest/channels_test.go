@@ -40,7 +40,7 @@ func (w *world) awaitFailingCommits(r replica) {
 // A new nsqd would create a deleted channel, and register it again for good.
 func TestBadDiskDoesNotListDeletedChannels(t *testing.T) {
 	withEachDiskFault(t, func(w *world, f diskFault) {
-		c := w.startCluster(3, append(w.requireTLS(), overlayFlag)...)
+		c := w.startCluster(3, w.requireTLS()...)
 		leader, sick := c.AwaitLeader(), follower(c)
 		w.create(leader, "jobs/old", "jobs/work")
 		w.agree(c)
@@ -70,7 +70,7 @@ func TestBadDiskDoesNotListDeletedChannels(t *testing.T) {
 // An nsqlookupd keeps a channel that an operator or a stopped nsqd has created, until it is deleted.
 func TestPeersChannelsIncludeTheOverlays(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		leader, sick := c.AwaitLeader(), follower(c)
 		sick.Disk.Fail(syscall.EROFS)
 		w.create(leader, "jobs/work")
@@ -93,7 +93,7 @@ func TestPeersChannelsIncludeTheOverlays(t *testing.T) {
 // A deletion through another replica applies to what the nsqds of this one had registered by then.
 func TestDeletedChannelOfAConnectedNsqdIsNotListed(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		leader, sick := c.AwaitLeader(), follower(c)
 		w.connectToAll(c, 1, "REGISTER jobs old", "REGISTER jobs again", "REGISTER jobs work")
 		w.agree(c)
@@ -118,7 +118,7 @@ func TestDeletedChannelOfAConnectedNsqdIsNotListed(t *testing.T) {
 
 func TestDeletedTopicOfAConnectedNsqdHasNoChannels(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		leader, sick := c.AwaitLeader(), follower(c)
 		w.connectToAll(c, 1, "REGISTER jobs old")
 		w.agree(c)
@@ -130,24 +130,19 @@ func TestDeletedTopicOfAConnectedNsqdHasNoChannels(t *testing.T) {
 	})
 }
 
-// Any replica that can commit will do, in either mode.
+// Any replica that can commit will do.
 func TestChannelsComeFromAFollower(t *testing.T) {
-	t.Parallel()
-	for _, mode := range []string{"serve", "overlay"} {
-		t.Run(mode, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				c := w.startCluster(3, "-without-quorum="+mode)
-				reader := w.startJoining("reader", "-reader", "-without-quorum="+mode)
-				w.awaitReady(reader)
-				leader := c.AwaitLeader()
-				w.create(reader, "jobs/old", "jobs/work")
-				w.Net.SetLink(leader.Machine, reader.Machine, simnet.Link{Down: true})
-				w.delete(leader, "jobs/old")
-				time.Sleep(time.Second)
-				w.checkChannels(reader, "work")
-			})
-		})
-	}
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		reader := w.startJoining("reader", "-reader")
+		w.awaitReady(reader)
+		leader := c.AwaitLeader()
+		w.create(reader, "jobs/old", "jobs/work")
+		w.Net.SetLink(leader.Machine, reader.Machine, simnet.Link{Down: true})
+		w.delete(leader, "jobs/old")
+		time.Sleep(time.Second)
+		w.checkChannels(reader, "work")
+	})
 }
 
 // Without a peer that can commit, a replica lists what it knows, and does not keep publishers waiting.
@@ -164,7 +159,7 @@ func TestChannelsWithoutAHealthyPeer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				c := w.startCluster(3, overlayFlag)
+				c := w.startCluster(3)
 				w.create(c[0], "jobs/work")
 				w.agree(c)
 				fault(w, c)
@@ -183,7 +178,7 @@ func TestChannelsWithoutAHealthyPeer(t *testing.T) {
 // A key file from before 0.4.0 lacks a checksum. Adding one on a hung disk would hold back the stored registry.
 func TestWaitingReplicaDoesNotRewriteItsKeys(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		sick := follower(c)
 		w.create(sick, "jobs/work")
 		w.agree(c)

@@ -121,10 +121,10 @@ func TestOnlyNsqdsOfTheAllowedNetworksConnect(t *testing.T) {
 }
 
 // A load balancer's TCP check sends nothing, so a replica that rejects nsqds must not wait for an IDENTIFY.
-func TestReplicaWithoutAClusterClosesNewConnections(t *testing.T) {
+func TestReplicaThatHasLeftClosesNewConnections(t *testing.T) {
 	simulate(t, func(w *world) {
-		r := w.AddCluster("r", 3, "-isolation-timeout=2s")[0]
-		w.Must(r.Start())
+		r := follower(w.startCluster(3))
+		w.Must(r.Post("/cluster/leave"))
 		time.Sleep(5 * time.Second)
 		c := w.dial(w.Operator, r.TCPAddress()).Conn
 		w.Must(c.SetReadDeadline(time.Now().Add(time.Second)))

@@ -83,24 +83,22 @@ func (w *world) awaitDiskWarning(r, damaged replica) {
 func TestLeaderReplacesACorruptEntry(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		mode   string
 		voters int
 		damage func([]byte) []byte
 	}{
-		"a dead voter is replaced":  {"overlay", 3, changeNeedle},
-		"two voters grow to three":  {"serve", 2, changeNeedle},
-		"the entry does not decode": {"overlay", 2, breakEncoding},
+		"a dead voter is replaced":  {3, changeNeedle},
+		"two voters grow to three":  {2, changeNeedle},
+		"the entry does not decode": {2, breakEncoding},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				mode := "-without-quorum=" + test.mode
-				c := w.startCluster(test.voters, mode)
+				c := w.startCluster(test.voters)
 				leader := c.AwaitLeader()
 				if test.voters == 3 {
 					follower(c).Kill()
 				}
 				w.damageEntries(leader, test.damage)
-				joiner := w.AddReplica("new", "-join="+leader.Name(), mode)
+				joiner := w.AddReplica("new", "-join="+leader.Name())
 				w.start(joiner)
 				w.awaitVoter(joiner, leader)
 				w.create(leader, "later")
@@ -117,14 +115,14 @@ func TestLeaderReplacesACorruptEntry(t *testing.T) {
 // bbolt cannot delete such a page, so the leader works only until it has to compact its log.
 func TestLeaderSurvivesAnUnreadablePage(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		leader := c.AwaitLeader()
 		follower(c).Kill()
 		for i := range 50 { // Keep the damage away from the configurations at the start of the log.
 			w.create(leader, fmt.Sprint("before", i))
 		}
 		w.damageEntries(leader, zeroPages)
-		joiner := w.AddReplica("new", "-join="+leader.Name(), overlayFlag)
+		joiner := w.AddReplica("new", "-join="+leader.Name())
 		w.start(joiner)
 		w.awaitVoter(joiner, leader)
 		w.create(leader, "later")
@@ -145,7 +143,7 @@ func TestLeaderSurvivesAnUnreadablePage(t *testing.T) {
 
 func TestFollowerCatchesUpFromALeaderWithACorruptEntry(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		leader, behind := c.AwaitLeader(), follower(c)
 		w.stop(behind)
 		w.corruptEntry(leader)
@@ -158,26 +156,22 @@ func TestFollowerCatchesUpFromALeaderWithACorruptEntry(t *testing.T) {
 
 // Nobody can take over from a sole voter, and its memory holds the only intact copy of the registry.
 func TestSoleVoterReplacesACorruptEntry(t *testing.T) {
-	for _, mode := range []string{"serve", "overlay"} {
-		t.Run(mode, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				r := w.startOne("-without-quorum=" + mode)
-				w.corruptEntry(r)
-				joiner := w.startJoining("r2")
-				w.awaitLine(r, "corrupt log entry")
-				time.Sleep(10 * time.Second)
-				w.create(r, "later")
-				w.awaitVoter(joiner, r)
-				w.restart(r)
-				w.agree(w.Replicas())
-				topics, err := joiner.Get("/topics")
-				w.Must(err)
-				if !containsAll(string(topics.Body), needle, "later") {
-					w.Errorf("the joiner lacks topics: %.200s", topics.Body)
-				}
-			})
-		})
-	}
+	simulate(t, func(w *world) {
+		r := w.startOne()
+		w.corruptEntry(r)
+		joiner := w.startJoining("r2")
+		w.awaitLine(r, "corrupt log entry")
+		time.Sleep(10 * time.Second)
+		w.create(r, "later")
+		w.awaitVoter(joiner, r)
+		w.restart(r)
+		w.agree(w.Replicas())
+		topics, err := joiner.Get("/topics")
+		w.Must(err)
+		if !containsAll(string(topics.Body), needle, "later") {
+			w.Errorf("the joiner lacks topics: %.200s", topics.Body)
+		}
+	})
 }
 
 func TestLeaderReplacesACorruptSnapshot(t *testing.T) {

@@ -17,8 +17,6 @@ import (
 
 // The tests in this file cover the recommended deployment when replication is in trouble.
 
-const recommended = "-without-quorum=overlay"
-
 // connectToAll is like connect, with a settled session at every replica.
 func (w *world) connectToAll(c cluster, n int, commands ...string) (sessions []*simulation.Session) {
 	for _, r := range c {
@@ -48,7 +46,7 @@ func (w *world) checkQuick(what string, f func()) {
 // catch up must not delay either.
 func TestTroubledReplicaDelaysNobody(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended)
+		c := w.startCluster(3)
 		r := follower(c)
 		w.create(r, "orders/billing")
 		r.Kill()
@@ -86,7 +84,7 @@ func TestRejectedDeletionSparesTheNextTopic(t *testing.T) {
 // deleteAcrossPartition deletes a topic as nsqadmin does, some time after a partition has begun, and uses
 // the topic again.
 func (w *world) deleteAcrossPartition(delay time.Duration) {
-	c := w.startCluster(3, recommended)
+	c := w.startCluster(3)
 	sessions := w.connectToAll(c, 1, "REGISTER orders old")
 	w.agree(c)
 	far := follower(c)
@@ -111,7 +109,7 @@ func (w *world) deleteAcrossPartition(delay time.Duration) {
 // A topic that is deleted at the lookupds but not at its nsqd stays deleted, as it does with nsqlookupd.
 func TestPartitionDoesNotReviveDeletedTopic(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended)
+		c := w.startCluster(3)
 		w.connectToAll(c, 1, "REGISTER orders billing")
 		w.agree(c)
 		w.delete(c[0], "orders")
@@ -130,7 +128,7 @@ func TestPartitionDoesNotReviveDeletedTopic(t *testing.T) {
 
 func TestStoppedNsqdsDoNotReturnAfterPartition(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended)
+		c := w.startCluster(3)
 		far := follower(c)
 		w.Partition(far)
 		for n := range 8 { // Some stop before the replica notices the partition, and some after.
@@ -161,7 +159,7 @@ func TestReplicaThatCannotSendKeepsNoNsqdListed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				c := w.startCluster(3, recommended)
+				c := w.startCluster(3)
 				sessions := w.connectToAll(c, 1, "REGISTER orders")
 				w.agree(c)
 				mute := follower(c)
@@ -186,7 +184,7 @@ func TestReplicaThatCannotSendKeepsNoNsqdListed(t *testing.T) {
 // other replicas become outdated. That is no reason to declare those lost.
 func TestReplicaWithAnOutdatedReportIsNotLost(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended, "-raft-timeout=10s")
+		c := w.startCluster(3, "-raft-timeout=10s")
 		w.connectToAll(c, 1, "REGISTER orders")
 		dead := follower(c)
 		dead.PowerCut()
@@ -199,7 +197,7 @@ func TestReplicaWithAnOutdatedReportIsNotLost(t *testing.T) {
 
 func TestOnlyReplicaToReturnServesItsDisk(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended, "-replica-grace=10s", "-isolation-timeout=5s")
+		c := w.startCluster(3, "-replica-grace=10s", "-isolation-timeout=5s")
 		w.connectToAll(c, 1, "REGISTER orders billing")
 		w.agree(c)
 		for _, r := range c {
@@ -222,7 +220,7 @@ func TestOnlyReplicaToReturnServesItsDisk(t *testing.T) {
 // either back.
 func TestExpiryWithoutQuorum(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended, "-tombstone-lifetime=10s")
+		c := w.startCluster(3, "-tombstone-lifetime=10s")
 		w.connectToAll(c, 1, "REGISTER orders")
 		stopping := w.connectToAll(c, 2, "REGISTER orders")
 		w.agree(c)
@@ -247,7 +245,7 @@ func TestExpiryWithoutQuorum(t *testing.T) {
 
 func TestSlowSyncsHideNoRegistration(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended)
+		c := w.startCluster(3)
 		sessions := w.connectToAll(c, 1)
 		for _, r := range c {
 			r.Disk.Slow(60 * time.Millisecond)
@@ -275,7 +273,7 @@ func TestSlowSyncsHideNoRegistration(t *testing.T) {
 // Without a quorum the limits still hold, but ephemeral names that have come and gone do not use them up.
 func TestLimitsWithoutQuorum(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended, "-max-channels-per-topic=3")
+		c := w.startCluster(3, "-max-channels-per-topic=3")
 		s := w.connect(c[0], 1)
 		w.Partition(c[0])
 		time.Sleep(4 * time.Second)
@@ -291,7 +289,7 @@ func TestLimitsWithoutQuorum(t *testing.T) {
 // A long poll on the view must not fall back to the registry, which lists a stopped nsqd until the overlay ends.
 func TestLongPollDoesNotBypassTheView(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended)
+		c := w.startCluster(3)
 		sessions := w.connectToAll(c, 1, "REGISTER orders")
 		w.agree(c)
 		c[1].PowerCut()
@@ -314,7 +312,7 @@ func TestLongPollDoesNotBypassTheView(t *testing.T) {
 // A write that commits after it was applied to the view is not reported as discarded.
 func TestSlowWriteIsNotDiscarded(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, recommended)
+		c := w.startCluster(3)
 		r := follower(c)
 		r.Disk.Slow(3500 * time.Millisecond)
 		w.Must(r.Post("/topic/create?topic=orders"))
@@ -335,7 +333,7 @@ func TestWriteFollowsTheRegistrationOfItsNsqd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				c := w.startCluster(3, recommended)
+				c := w.startCluster(3)
 				leader := c.AwaitLeader()
 				for _, r := range c.Without(leader) {
 					r.Disk.Fail(syscall.ENOSPC)
@@ -360,38 +358,49 @@ func TestWriteFollowsTheRegistrationOfItsNsqd(t *testing.T) {
 
 // A replica without nsqds of its own knows nothing first-hand. It must not claim that the others have stopped.
 func TestCutOffReaderNeverListsNothing(t *testing.T) {
-	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
-		reader := w.AddReplica("reader", overlayFlag, "-reader", "-join=r1")
-		w.Must(reader.Start())
-		w.awaitReady(reader)
-		w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...).Create("orders", "")
-		time.Sleep(time.Second)
-		observe := func(d time.Duration) (listed, ready bool) {
-			for began := time.Now(); time.Since(began) < d; time.Sleep(50 * time.Millisecond) {
-				nsqds, err := reader.Lookup("orders")
-				if err == nil && len(nsqds) == 0 {
-					w.Fatalf("the reader lists no nsqd")
+	// Each pair says whether the reader lists the nsqd and is ready, after another 25 s.
+	for name, test := range map[string]struct {
+		flags []string
+		want  [][2]bool
+	}{
+		"by default": {nil, [][2]bool{{true, false}, {true, false}, {true, false}}},
+		"overlay":    {[]string{overlayFlag}, [][2]bool{{true, true}, {true, false}, {false, false}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				c := w.startCluster(3)
+				reader := w.AddReplica("reader", append(test.flags, "-reader", "-join=r1")...)
+				w.Must(reader.Start())
+				w.awaitReady(reader)
+				w.StartNsqd(w.AddMachine("nsqd"), c.TCPAddresses()...).Create("orders", "")
+				time.Sleep(time.Second)
+				observe := func(d time.Duration) (listed, ready bool) {
+					for began := time.Now(); time.Since(began) < d; time.Sleep(250 * time.Millisecond) {
+						nsqds, err := reader.Lookup("orders")
+						if err == nil && len(nsqds) == 0 {
+							w.Fatalf("the reader lists no nsqd")
+						}
+						listed = err == nil
+					}
+					_, err := reader.Get("/readyz?for=lookups")
+					if ready = err == nil; ready != (reader.Ready() == nil) {
+						w.Errorf("the two kinds of readiness differ; for lookups: %v", err)
+					}
+					return listed, ready
 				}
-				listed = err == nil
-			}
-			_, err := reader.Get("/readyz?for=lookups")
-			if ready = err == nil; ready != (reader.Ready() == nil) {
-				w.Errorf("the two kinds of readiness differ; for lookups: %v", err)
-			}
-			return listed, ready
-		}
-		for _, r := range c {
-			w.Net.SetLink(r.Machine, reader.Machine, simnet.Link{Down: true})
-		}
-		for i, want := range [][2]bool{{true, true}, {true, false}, {false, false}} {
-			if listed, ready := observe(25 * time.Second); [2]bool{listed, ready} != want {
-				w.Errorf("after %d s: listed %v, ready %v; want %v", 25*(i+1), listed, ready, want)
-			}
-		}
-		w.Net.Heal()
-		if listed, ready := observe(40 * time.Second); !listed || !ready {
-			w.Errorf("after the partition: listed %v, ready %v", listed, ready)
-		}
-	})
+				for _, r := range c {
+					w.Net.SetLink(r.Machine, reader.Machine, simnet.Link{Down: true})
+				}
+				for i, want := range test.want {
+					if listed, ready := observe(25 * time.Second); [2]bool{listed, ready} != want {
+						w.Errorf("after %d s: listed %v, ready %v; want %v", 25*(i+1), listed, ready, want)
+					}
+				}
+				w.Net.Heal()
+				if listed, ready := observe(40 * time.Second); !listed || !ready {
+					w.Errorf("after the partition: listed %v, ready %v", listed, ready)
+				}
+			})
+		})
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -107,12 +108,28 @@ func (w *world) byID(c cluster) cluster {
 	})
 }
 
+// spareProbes exempts the periodic test writes from the faults of a replica's disk.
+func spareProbes(r replica) {
+	r.AlterHost = func(h *host.Host) {
+		sync := h.SyncHook
+		h.SyncHook = func(path string) error {
+			if strings.Contains(path, "incoming-") {
+				return nil
+			}
+			return sync(path)
+		}
+	}
+}
+
 // A replica stalls in the middle of its bootstrap, and is cut off together with one of its founders.
 // The remaining founder and two newcomers are as many as expected, but must not form a second cluster,
 // even after that founder has restarted.
 func TestStalledBootstrapBlocksASecondOne(t *testing.T) {
 	simulate(t, func(w *world) {
 		all := w.addSurplus(5, 3, "r1,r2,r3,r4,r5")
+		for _, r := range all {
+			spareProbes(r)
+		}
 		w.launch(all[:3]...)
 		founders, late := w.byID(all[:3]), all[3:]
 		stalled, torn := founders[0], founders[2]

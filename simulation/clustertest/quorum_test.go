@@ -13,8 +13,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// After the isolation timeout without a leader, a replica is not ready, disconnects its nsqds and
-// accepts no new ones. It accepts them again once there is a leader.
+// After the isolation timeout without a leader, a replica with a partial view is not ready and
+// disconnects its nsqds. It serves those that return.
 func TestIsolation(t *testing.T) {
 	simulate(t, func(w *world) {
 		const timeout = 2 * time.Second
@@ -28,23 +28,23 @@ func TestIsolation(t *testing.T) {
 			w.Errorf("the nsqd was disconnected before the timeout")
 		}
 		w.awaitStatus(r, "isolated", func(s api.Status) bool {
-			return !s.Ready && strings.Contains(s.Reason, "no leader for 2s")
+			return !s.Ready && strings.Contains(s.Reason, "does not see all nsqds")
 		})
-		w.checkRejectsNsqds(r)
 		w.Await("the nsqd is disconnected", func() error {
 			if !s.Disconnected() {
 				return errors.New("it is not")
 			}
 			return nil
 		})
-		w.checkTopics(r, "topic")
+		w.checkListed(r, "topic", 1, true)
+		w.connect(r, 1, "REGISTER topic", "REGISTER new")
+		w.checkListed(r, "new", 1, true)
 		w.Heal()
-		w.awaitReady(r)
-		w.connect(r, 2)
+		w.awaitListed(c, "new", 1, true)
 	})
 }
 
-var withOverlay = []string{"-without-quorum=overlay", "-register-window=2"}
+var withOverlay = []string{overlayFlag, "-register-window=2"}
 
 // servesOverlay reports whether the replica's reads include uncommitted changes.
 func (w *world) servesOverlay(r replica) bool {
@@ -67,8 +67,9 @@ func (w *world) awaitEndOfOverlay(c cluster, r replica, check func()) {
 	check()
 }
 
-// With the overlay, the last of three replicas keeps working as nsqlookupd would. Its reads always
-// include what it has acknowledged, and the other replicas get those changes when they return.
+// With -without-quorum=overlay, the last of three replicas keeps working as nsqlookupd would, although
+// its nsqds know no other. Its reads always include what it has acknowledged, and the other replicas get
+// those changes when they return.
 func TestLastReplicaWithOverlay(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(3, append([]string{"-isolation-timeout=3s"}, withOverlay...)...)
@@ -115,7 +116,7 @@ func TestLastReplicaWithOverlay(t *testing.T) {
 // they have acknowledged, without waiting for the commit.
 func TestBusyClusterDoesNotUseTheView(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, "-without-quorum=overlay")
+		c := w.startCluster(3)
 		r := follower(c)
 		nsqd := w.connect(r, 1)
 		other := w.connect(c.AwaitLeader(), 2)
@@ -172,7 +173,7 @@ func TestLongPartitionWithOverlay(t *testing.T) {
 
 func TestSlowCommitsAreNotReportedAsFailing(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(2, overlayFlag, "-raft-timeout=10s")
+		c := w.startCluster(2, "-raft-timeout=10s")
 		r := follower(c)
 		w.Net.SetLink(c[0].Machine, c[1].Machine, simnet.Link{Delay: time.Second})
 		s := w.connect(r, 1)

@@ -56,8 +56,8 @@ func TestReadAfterPing(t *testing.T) {
 	})
 }
 
-// A read waits for acknowledged changes for at most readWait, and then returns the current state.
-func TestReadGivesUpWaiting(t *testing.T) {
+// A read includes an acknowledged registration without waiting for its commit.
+func TestReadIncludesAPendingRegistration(t *testing.T) {
 	simulate(t, func(w *world) {
 		r := w.startOne()
 		s := w.connect(r, 1)
@@ -65,9 +65,9 @@ func TestReadGivesUpWaiting(t *testing.T) {
 		r.Disk.Hang()
 		w.send(s, "REGISTER topic")
 		start := time.Now()
-		w.checkListed(r, "topic", 1, false)
-		if waited := time.Since(start).Truncate(time.Millisecond); waited != readWait {
-			w.Errorf("waited %s, want %s", waited, readWait)
+		w.checkListed(r, "topic", 1, true)
+		if waited := time.Since(start); waited >= readWait/10 {
+			w.Errorf("the read waited %s", waited)
 		}
 		r.Disk.Repair()
 		w.awaitListed(cluster{r}, "topic", 1, true)
@@ -212,11 +212,11 @@ func TestFingerprintWaitsBriefly(t *testing.T) {
 	})
 }
 
-// In overlay mode, only -read-consistency keeps a replica without a leader from serving lookups.
+// Only -read-consistency keeps a replica without a leader from serving lookups.
 func TestDefaultConsistencyLevel(t *testing.T) {
 	simulate(t, func(w *world) {
 		levels := []string{"local", "leader", "linearizable"}
-		c := w.AddCluster("r", len(levels), overlayFlag)
+		c := w.AddCluster("r", len(levels))
 		for i, r := range c {
 			r.Flags = append(r.Flags, "-read-consistency="+levels[i])
 		}

@@ -11,7 +11,7 @@ import (
 // However generous max_stale is, a replica must not count as fresh if it cannot tell what its client misses.
 func TestUnknownStalenessExceedsAnyLimit(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		mute := follower(c)
 		for _, other := range c.Without(mute) {
 			w.Net.SetOneWay(mute.Machine, other.Machine, simnet.Link{RefusedPorts: []uint16{clusterPort}})

@@ -19,7 +19,7 @@ import (
 // Without its keys, a replica that waits for its disk cannot ask its peers, but still has the stored registry.
 func TestWaitingReplicaWithDamagedKeys(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		sick := follower(c)
 		w.create(sick, "jobs/work")
 		w.agree(c)
@@ -39,7 +39,7 @@ func TestWaitingReplicaWithDamagedKeys(t *testing.T) {
 func TestWaitingReplicaWithAnUntrustedCertificate(t *testing.T) {
 	simulate(t, func(w *world) {
 		files := certstest.New(w.T, "ours").Replica(w.T)
-		c := w.startCluster(3, append(tlsFlags(api.TLSPrefer, files), overlayFlag)...)
+		c := w.startCluster(3, tlsFlags(api.TLSPrefer, files)...)
 		sick := follower(c)
 		w.awaitTLS(c, api.TLSPrefer)
 		sick.Flags = append(sick.Flags, tlsFlags(api.TLSPrefer, certstest.New(w.T, "another").Replica(w.T))...)
@@ -82,7 +82,7 @@ func isClosed(conn net.Conn) bool {
 // The stored addresses and keys become outdated, so a replica uses them only until its disk works.
 func TestStoredPeersAreCalledOnlyUntilTheDiskWorks(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		sick, dials := follower(c), &dialRecorder{}
 		w.create(sick, "jobs/work")
 		w.agree(c)

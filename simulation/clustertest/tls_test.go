@@ -169,7 +169,7 @@ func TestCAIsReplacedWhileAReplicaWaitsForItsDisk(t *testing.T) {
 	simulate(t, func(w *world) {
 		old, next := certstest.New(w.T, "old"), certstest.New(w.T, "new")
 		files := old.Replica(w.T)
-		c := w.startCluster(3, append(tlsFlags(api.TLSRequire, files), overlayFlag)...)
+		c := w.startCluster(3, tlsFlags(api.TLSRequire, files)...)
 		leader, sick := c.AwaitLeader(), follower(c)
 		w.create(leader, "jobs/old", "jobs/work")
 		w.agree(c)

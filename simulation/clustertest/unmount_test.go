@@ -29,7 +29,7 @@ func TestWaitingReplicaKeepsItsIdentity(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				r := w.startOne(overlayFlag)
+				r := w.startOne()
 				w.create(r, "stored")
 				id := w.status(r).ID
 				w.stop(r)
@@ -58,7 +58,7 @@ func TestWaitingReplicaKeepsItsIdentity(t *testing.T) {
 // A change of address reopens the data path, which may have been detached from under the open files.
 func TestReopenedReplicaKeepsItsIdentity(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3, overlayFlag)
+		c := w.startCluster(3)
 		r := follower(c)
 		id := w.status(r).ID
 		mount := w.unmount(r)

@@ -22,9 +22,9 @@ func noCluster(c client) {
 	c.sendAll(r, nil)
 }
 
-// noQuorum sends every request to a replica in overlay mode that has lost the majority.
+// noQuorum sends every request to a replica that has lost the majority.
 func noQuorum(c client) {
-	cluster := c.startWithNsqd(3, "-without-quorum=overlay")
+	cluster := c.startWithNsqd(3)
 	r := cluster.AwaitLeader()
 	snapshot := c.expect(r, "GET /cluster/snapshot", "200").Body
 
