@@ -34,7 +34,8 @@ func balancerOf(t *testing.T, program string, ready, unready *harness.Replica) (
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	var replace []string
 	for ip, r := range map[string]*harness.Replica{"10.0.0.1": ready, "10.0.0.2": unready, "10.0.0.3": unready} {
-		replace = append(replace, ip+":4161", r.HTTP, ip+":4160 check port 4161", r.TCP+" check port "+port(r.HTTP))
+		replace = append(replace, ip+":4161", r.HTTP, ip+":4160 check port 4161", r.TCP+" check port "+port(r.HTTP),
+			ip+":4160 track", r.TCP+" track")
 	}
 	replace = append(replace, "bind :4161", "bind "+http, "bind :4160", "bind "+tcp, "listen 4161", "listen "+http)
 	config = strings.NewReplacer(replace...).Replace(config)
@@ -249,8 +250,8 @@ func TestBalancersRetryAtAnotherReplica(t *testing.T) {
 	}
 }
 
-// TestBalancersFallBackToALiveReplica checks that lookups reach the survivor of a lost quorum, which
-// answers them in serve mode although it is not ready.
+// TestBalancersFallBackToALiveReplica checks that lookups and nsqds reach the survivor of a lost
+// quorum, which serves them although its view is partial and it is not ready.
 func TestBalancersFallBackToALiveReplica(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, "-without-quorum=serve")
@@ -262,14 +263,24 @@ func TestBalancersFallBackToALiveReplica(t *testing.T) {
 	})
 	for _, program := range []string{"nginx", "haproxy"} {
 		t.Run(program, func(t *testing.T) {
-			config, _, address := balancerOf(t, program, survivor, stopped)
+			config, tcp, address := balancerOf(t, program, survivor, stopped)
 			balanced, process := startBalancer(t, program, config, address)
 			if program == "haproxy" {
 				harness.Eventually(t, harness.Timeout, func() error {
-					if !strings.Contains(process.Stderr.String(), "'lookups' has no server available") {
+					if !strings.Contains(process.Stderr.String(), "'lookups' has no server available") ||
+						!strings.Contains(process.Stderr.String(), "'nsqds' has no server available") {
 						return errors.New("HAProxy has not noticed that no replica is ready")
 					}
 					return nil
+				})
+				balanced.TCP = tcp
+				harness.Eventually(t, harness.Timeout, func() error {
+					nsqd, err := harness.Connect(balanced, "nsqd", "new")
+					if err != nil {
+						return err
+					}
+					defer nsqd.Close()
+					return balanced.HasProducers("new", "nsqd:4150")
 				})
 			}
 			if err := errors.Join(servesAll(balanced), balanced.HasTopic("orders")); err != nil {
