@@ -152,18 +152,17 @@ func (ws registrars) listed(l *harness.Lookupd, at []*harness.Replica) error {
 // brokenDisk is a cluster in which the disks of some replicas fail.
 type brokenDisk struct {
 	*harness.Deployment
-	// says is the error that the replica exits with. For noSpace it keeps running instead.
+	// says is the reason for which such a replica is not ready.
 	says string
 }
 
 const (
 	steadyTopic = "steady"
-	noSpace     = "no space left on device"
-	diskHangs   = "the disk hangs"
+	noSpace     = "disk is full"
+	diskHangs   = "disk hangs"
 )
 
-// diskCluster adds a fake nsqd that reconnects when its replica exits. The tests look up its topic
-// continuously.
+// diskCluster adds a fake nsqd, whose topic the tests look up continuously.
 func diskCluster(t *testing.T, c *harness.Cluster, says string) *brokenDisk {
 	t.Helper()
 	b := &brokenDisk{Deployment: &harness.Deployment{Cluster: c}, says: says}
@@ -172,21 +171,14 @@ func diskCluster(t *testing.T, c *harness.Cluster, says string) *brokenDisk {
 	return b
 }
 
-// diskArgs make OK mean committed, and keep sessions for longer than a replica waits for a hung
-// disk.
+// diskArgs make OK mean committed while the disk works, and keep the sessions of a replica for longer
+// than its disk is broken.
 var diskArgs = []string{"-register-window", "0", "-replica-grace", "60s"}
 
-// repairWhenFull waits until v reports a full disk, and then repairs the disk.
-func (b *brokenDisk) repairWhenFull(t *testing.T, v *harness.Replica, repair func()) {
-	t.Helper()
-	harness.Eventually(t, harness.ClusterTimeout, func() error { return v.Unavailable("/readyz", "disk is full") })
-	repair()
-}
-
-// breakDisks breaks the victims' disks one after another while nsqds register at all replicas. It
-// repairs each disk once the replica has exited or has reported that the disk is full.
+// breakDisks breaks the victims' disks one after another while nsqds register at all replicas. Each
+// victim must report the fault, keep serving its nsqd, and resume by itself after the repair.
 func (b *brokenDisk) breakDisks(
-	t, whole *testing.T,
+	t *testing.T,
 	strike func(*harness.Replica) (repair func()),
 	victims ...*harness.Replica,
 ) {
@@ -199,20 +191,14 @@ func (b *brokenDisk) breakDisks(
 		repair = append(repair, strike(v))
 		ws.waitForProgress(t, victims[:i+1]...)
 	}
-	for i, v := range victims {
-		if b.says == noSpace {
-			b.repairWhenFull(t, v, repair[i])
-		} else {
-			expectDiskExit(t, v, v.Process, repair[i], b.says, "then restart")
-		}
+	for _, v := range victims {
+		harness.Eventually(t, harness.ClusterTimeout, func() error { return v.Unavailable("/readyz", b.says) })
+	}
+	ws.waitForProgress(t)
+	for _, f := range repair {
+		f()
 	}
 	b.checkNothingLost(t, ws, victims...)
-	ws.waitForProgress(t, victims...)
-	for _, v := range victims {
-		if b.says != noSpace {
-			v.Launch(whole)
-		}
-	}
 	b.WaitForLeader(t)
 	ws.waitForProgress(t)
 	stop()
@@ -231,7 +217,7 @@ func (b *brokenDisk) converged() error {
 	return errors.Join(b.SameResponse(fmt.Sprintf("/cluster/fingerprint?index=%d", index)), b.SameResponse("/topics"))
 }
 
-// TestClusterDisk breaks the disks of running replicas. A replica takes ten seconds to give up on a
+// TestClusterDisk breaks the disks of running replicas. A replica takes seconds to recognize a
 // hung disk, so that case hangs a follower and the leader in the same cluster.
 func TestClusterDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
@@ -260,13 +246,13 @@ func TestClusterDisk(t *testing.T) {
 			for _, role := range tt.roles {
 				chosen = append(chosen, victims[role])
 			}
-			b.breakDisks(t, t, func(r *harness.Replica) func() { return tt.fault.apply(t, r) }, chosen...)
+			b.breakDisks(t, func(r *harness.Replica) func() { return tt.fault.apply(t, r) }, chosen...)
 		})
 	}
 }
 
 // TestStartOnBrokenDisk starts a new replica, and then one with data, on a disk that is full or
-// failing. A hung disk is not tested, because a starting replica waits for it.
+// failing. It must report the fault, and serve nsqds meanwhile.
 func TestStartOnBrokenDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -274,14 +260,22 @@ func TestStartOnBrokenDisk(t *testing.T) {
 	for _, fault := range diskFaults[:2] {
 		t.Run(fault.name, func(t *testing.T) {
 			r := harness.NewReplica(t, "r1", "-register-window", "0")
-			fails := func() { expectDiskExit(t, r, fault.startOnBroken(t, r), func() {}, fault.says, "check the disk") }
-			fails()
+			servesOnBrokenDisk := func() {
+				p := fault.startOnBroken(t, r)
+				defer p.Kill()
+				harness.Eventually(t, harness.ClusterTimeout, func() error { return r.Unavailable("/readyz", fault.says) })
+				harness.MustConnect(t, r.Lookupd, "early", "new")
+				if err := r.HasProducers("new", "early:4150"); err != nil {
+					t.Error(err)
+				}
+			}
+			servesOnBrokenDisk()
 			r.Start(t)
 			harness.MustConnect(t, r.Lookupd, "nsqd", "kept")
 			if code := r.Stop(t, syscall.SIGTERM); code != 0 {
 				t.Fatalf("exit code %d", code)
 			}
-			fails()
+			servesOnBrokenDisk()
 			r.Start(t)
 			if topics, err := r.Topics(); err != nil || !slices.Contains(topics, "kept") {
 				t.Errorf("topics %v, error %v", topics, err)
@@ -310,7 +304,7 @@ func TestClusterDiskReallyFull(t *testing.T) {
 			b := diskCluster(t, c, noSpace)
 			b.forceRole(t, victim, role)
 			filler := filepath.Join(filepath.Dir(small), "filler")
-			b.breakDisks(t, t, func(*harness.Replica) func() {
+			b.breakDisks(t, func(*harness.Replica) func() {
 				fill(t, filler)
 				return func() {
 					if err := os.Remove(filler); err != nil {
@@ -334,8 +328,8 @@ func (b *brokenDisk) forceRole(t *testing.T, victim *harness.Replica, role strin
 }
 
 // TestLoneReplicaOnAFullDisk fills the disk of a single-replica cluster. The replica keeps serving
-// lookups, reports that it is not ready, acknowledges no change and starts no election. Once there
-// is space, it accepts changes again.
+// nsqds and lookups, reports that it is not ready and starts no election. Once there is space, it
+// commits what it has acknowledged.
 func TestLoneReplicaOnAFullDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -354,20 +348,25 @@ func TestLoneReplicaOnAFullDisk(t *testing.T) {
 	var wg sync.WaitGroup
 	wg.Go(func() { w.run(ctx) })
 	t.Cleanup(func() { cancel(); wg.Wait() })
-	before, told := r.Term(t), len(w.responded())
-	harness.Sleep(ctx, 5*time.Second) // neither an election nor an OK may occur in this time
-	if now, ok := r.Term(t), len(w.responded()); now != before || ok != told {
-		t.Errorf("term %d, then %d; %d REGISTERs were acknowledged", before, now, ok-told)
+	before := r.Term(t)
+	harness.Sleep(ctx, 5*time.Second) // no election may occur in this time
+	if now := r.Term(t); now != before {
+		t.Errorf("term %d, then %d", before, now)
 	}
-	if topics, err := r.Topics(); err != nil || !slices.Contains(topics, "kept") {
-		t.Errorf("topics %v, error %v", topics, err)
+	registrars{w}.waitForProgress(t)
+	if err := harness.HasAllTopics(r.Lookupd, append(w.responded(), "kept")); err != nil {
+		t.Error(err)
 	}
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return r.Get("/readyz", nil) })
 	registrars{w}.waitForProgress(t)
-	if err := harness.HasAllTopics(r.Lookupd, w.responded()); err != nil {
+	told := w.responded()
+	harness.Eventually(t, harness.Timeout, func() error {
+		return r.Get("/lookup?consistency=linearizable&topic="+told[0], nil)
+	})
+	if err := harness.HasAllTopics(r.Lookupd, told); err != nil {
 		t.Error(err)
 	}
 }

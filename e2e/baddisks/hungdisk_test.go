@@ -3,9 +3,9 @@
 package baddisks
 
 import (
+	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,21 +48,9 @@ func launchLogTo(t *testing.T, r *harness.Replica, path string) {
 	r.Process = harness.StartProcessTo(t, f, nil, r.Name, r.Bin, r.Args...)
 }
 
-// refusesConnections checks that r's client ports are closed. The process itself may linger,
-// because a thread that is blocked on a frozen disk cannot be killed.
-func refusesConnections(r *harness.Replica) error {
-	for what, address := range map[string]string{"nsqd": r.Lookupd.TCP, "HTTP": r.Lookupd.HTTP} {
-		if c, err := net.DialTimeout("tcp", address, time.Second); err == nil {
-			_ = c.Close()
-			return fmt.Errorf("%s still accepts %s connections", r.Name, what)
-		}
-	}
-	return nil
-}
-
 // TestDiskHangsWithTheLogOnIt freezes the file system that holds the leader's data path and its log
-// file. The others must elect a new leader and continue, and the old leader must stop leading and
-// serving.
+// file. The others must elect a new leader and continue, and the old leader must keep serving
+// lookups, and resume after the thaw.
 func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
@@ -99,32 +87,26 @@ func TestDiskHangsWithTheLogOnIt(t *testing.T) {
 	})
 	t.Logf("a new leader commits %s after the disk was frozen", time.Since(start))
 	commitTopics(t, c, "frozen")
-	harness.Eventually(t, harness.ClusterTimeout, func() error { return refusesConnections(sick) })
-	t.Logf("the old leader refuses connections %s after the disk was frozen", time.Since(start))
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		return errors.Join(sick.Unavailable("/readyz", diskHangs), sick.Get("/topics", nil))
+	})
 	commitTopics(t, c, "without")
 
 	if err := thaw(); err != nil {
 		t.Fatal(err)
 	}
-	if code := sick.WaitExit(t); code != 1 {
-		t.Errorf("exit code %d, want 1", code)
-	}
 	sick.Unreachable = false
-	launchLogTo(t, sick, log)
 	c.WaitForLeader(t)
 	commitTopics(t, c, "after")
-	if said, err := os.ReadFile(log); err != nil || !strings.Contains(string(said), "the disk hangs") {
-		t.Logf("error %v; its log does not say why it ended: that line waits for the same disk", err)
-	}
 }
 
-// TestOverlayStartsOnAFrozenDisk restarts a replica on a frozen file system. The replica must serve its
+// TestStartOnAFrozenDisk restarts a replica on a frozen file system. The replica must serve its
 // stored registry, and become ready by itself after the thaw.
-func TestOverlayStartsOnAFrozenDisk(t *testing.T) {
+func TestStartOnAFrozenDisk(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	ice := newDisk(t)
-	c := harness.PrepareCluster(t, 1, "-without-quorum", "overlay")
+	c := harness.PrepareCluster(t, 1)
 	r := c.Replicas[0]
 	r.Args[slices.Index(r.Args, r.DataPath)] = filepath.Join(ice.Dir, "data")
 	r.Launch(t)

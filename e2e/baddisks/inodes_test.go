@@ -17,41 +17,36 @@ import (
 func TestDiskWithoutInodesBlocksARestart(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
-	for _, mode := range []string{"serve", "overlay"} {
-		t.Run(mode, func(t *testing.T) {
-			t.Parallel()
-			dir := newDisk(t).Dir
-			c := harness.PrepareCluster(t, 3, "-without-quorum", mode)
-			full := c.Replicas[0]
-			full.Args[slices.Index(full.Args, full.DataPath)] = filepath.Join(dir, "data")
-			c.StartAll(t, c.Replicas...)
-			commitTopics(t, c, "before")
+	dir := newDisk(t).Dir
+	c := harness.PrepareCluster(t, 3)
+	full := c.Replicas[0]
+	full.Args[slices.Index(full.Args, full.DataPath)] = filepath.Join(dir, "data")
+	c.StartAll(t, c.Replicas...)
+	commitTopics(t, c, "before")
 
-			created := 0
-			harness.Eventually(t, harness.ClusterTimeout, func() error {
-				// Repeat this, because the replica may have had a temporary file.
-				for ; ; created++ {
-					err := os.WriteFile(filepath.Join(dir, fmt.Sprint(created)), nil, 0o600)
-					if errors.Is(err, syscall.ENOSPC) {
-						break
-					} else if err != nil {
-						t.Fatal(err)
-					}
-				}
-				out, err := c.Replicas[1].TryLookupctl(t, "can-restart", full.Name)
-				if err == nil || !strings.Contains(err.Error(), "would not work after a restart") {
-					return errors.Join(fmt.Errorf("can-restart does not expect a failed start: %s", out), err)
-				}
-				return nil
-			})
-			commitTopics(t, c, "after")
-
-			for i := range 10 {
-				if err := os.Remove(filepath.Join(dir, fmt.Sprint(i))); err != nil {
-					t.Fatal(err)
-				}
+	created := 0
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		// Repeat this, because the replica may have had a temporary file.
+		for ; ; created++ {
+			err := os.WriteFile(filepath.Join(dir, fmt.Sprint(created)), nil, 0o600)
+			if errors.Is(err, syscall.ENOSPC) {
+				break
+			} else if err != nil {
+				t.Fatal(err)
 			}
-			c.Replicas[1].Lookupctl(t, "can-restart", "--wait", full.Name)
-		})
+		}
+		out, err := c.Replicas[1].TryLookupctl(t, "can-restart", full.Name)
+		if err == nil || !strings.Contains(err.Error(), "would not work after a restart") {
+			return errors.Join(fmt.Errorf("can-restart does not expect a failed start: %s", out), err)
+		}
+		return nil
+	})
+	commitTopics(t, c, "after")
+
+	for i := range 10 {
+		if err := os.Remove(filepath.Join(dir, fmt.Sprint(i))); err != nil {
+			t.Fatal(err)
+		}
 	}
+	c.Replicas[1].Lookupctl(t, "can-restart", "--wait", full.Name)
 }

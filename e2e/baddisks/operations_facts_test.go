@@ -9,8 +9,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
-// TestOperationsFacts compares the text of two pages with the code: the defaults of flags, and the last line of a
-// replica whose disk is broken.
+// TestOperationsFacts compares the defaults of flags on two pages with the code.
 func TestOperationsFacts(t *testing.T) {
 	page, defaults := harness.ReadFile(t, "../../docs/operations.md")+harness.ReadFile(t, "../../docs/emergencies.md"),
 		harness.ReadFile(t, "../../docs/raftlookupd.example.toml")
@@ -23,11 +22,6 @@ func TestOperationsFacts(t *testing.T) {
 		found := regexp.MustCompile(`(?m)^# ` + key + ` = "?([^"\n]+)"?$`).FindStringSubmatch(defaults)
 		if found == nil || !sameValue(found[1], row[2]) {
 			t.Errorf("-%s: the page has %s as the default, the example file %q", row[1], row[2], found)
-		}
-	}
-	for _, fault := range diskFaults {
-		if !strings.Contains(page, fault.says) {
-			t.Errorf("the page does not contain %q", fault.says)
 		}
 	}
 }

@@ -6,11 +6,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
@@ -73,12 +71,12 @@ func strace(t *testing.T, p *harness.Process, args ...string) (*harness.Process,
 type diskFault struct {
 	name   string
 	inject string // argument of strace's -e inject=
-	says   string // expected in the replica's last line
+	says   string // expected in the response of /readyz
 }
 
 var diskFaults = []diskFault{
 	{"full", "pwrite64,write,ftruncate,fallocate:error=ENOSPC", noSpace},
-	{"fsync fails", "fdatasync,fsync:error=EIO", "input/output error"},
+	{"fsync fails", "fdatasync,fsync:error=EIO", "disk has failed (input/output error)"},
 	{"hangs", "fdatasync,fsync:delay_enter=60s", diskHangs},
 }
 
@@ -108,51 +106,11 @@ func (f diskFault) apply(t *testing.T, r *harness.Replica) (repair func()) {
 }
 
 // startOnBroken starts a replica on a broken disk. strace runs as a grandchild (-D), so that the
-// test sees the replica's own exit code.
+// returned process is the replica itself.
 func (f diskFault) startOnBroken(t *testing.T, r *harness.Replica) *harness.Process {
 	t.Helper()
 	args := append([]string{"-D", "-f", "-o", filepath.Join(t.TempDir(), "trace")}, f.args(r)...)
 	return harness.StartProcess(t, r.Name, "strace", append(append(args, r.Bin), r.Args...)...)
-}
-
-// exitMessages returns the lines that raftlookupd prints when it exits with an error. Log lines
-// have a different prefix.
-func exitMessages(p *harness.Process) []string {
-	lines := strings.Split(p.Stderr.String(), "\n")
-	return slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "raftlookupd: ") })
-}
-
-// expectDiskExit waits for the replica to print a one-line error that contains its data path and
-// all of says. It then repairs the disk, because a process under strace cannot exit while a write
-// hangs, and checks the exit code.
-func expectDiskExit(t *testing.T, r *harness.Replica, p *harness.Process, repair func(), says ...string) {
-	t.Helper()
-	limit := harness.ClusterTimeout
-	if slices.Contains(says, diskHangs) {
-		// The replica gives up after 10 s, and its shutdown takes 20 s more to time out. The limit must
-		// stay below the delay that strace injects.
-		limit = 45 * time.Second
-	}
-	harness.Eventually(t, limit, func() error {
-		if !p.HasExited() && len(exitMessages(p)) == 0 {
-			return fmt.Errorf("%s still runs", p.Name)
-		}
-		return nil
-	})
-	repair()
-	code, said := p.WaitExit(t), exitMessages(p)
-	if code != 1 || len(said) != 1 {
-		t.Fatalf("%s: exit code %d, want 1; final messages %q, want one line\n%s", p.Name, code, said, p.Stderr.Tail())
-	}
-	t.Log(said[0])
-	for _, part := range append(says, r.DataPath) {
-		if !strings.Contains(said[0], part) {
-			t.Errorf("%s exited with %q, which does not contain %q", p.Name, said[0], part)
-		}
-	}
-	if strings.Contains(said[0], "move the files out of the data path") {
-		t.Errorf("%s exited with %q, but the data is intact", p.Name, said[0])
-	}
 }
 
 // smallDisk returns a data path on a 4 MB file system, or skips the test. The mount lives in the

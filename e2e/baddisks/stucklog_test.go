@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -344,4 +345,11 @@ func TestLogOnAFullDisk(t *testing.T) {
 	if code := r.Stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
+}
+
+// exitMessages returns the lines that raftlookupd prints when it exits with an error. Log lines
+// have a different prefix.
+func exitMessages(p *harness.Process) []string {
+	lines := strings.Split(p.Stderr.String(), "\n")
+	return slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "raftlookupd: ") })
 }

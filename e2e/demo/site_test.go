@@ -20,7 +20,7 @@ type site struct {
 
 // startReplicas starts the recommended deployment.
 func startReplicas(t *testing.T) (*site, *harness.Cluster) {
-	c := harness.NewCluster(t, 3, append([]string{"-without-quorum", "overlay"}, harness.DefaultTimeouts...)...)
+	c := harness.NewCluster(t, 3, harness.DefaultTimeouts...)
 	s := &site{t: t}
 	for _, r := range c.Replicas {
 		s.lookupds = append(s.lookupds, r.Lookupd)

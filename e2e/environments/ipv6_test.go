@@ -21,7 +21,7 @@ func TestIPv6Only(t *testing.T) {
 	}
 	const script = `ip address add "fd00::$1/64" dev eth0 nodad || exit
 for peer in $2; do ip route add unreachable "$peer"; done
-exec "$0" -data-path "$3" -join "$4" -bootstrap-expect 3 -without-quorum overlay`
+exec "$0" -data-path "$3" -join "$4" -bootstrap-expect 3`
 	for i, r := range f.Replicas {
 		var peers []string
 		for _, other := range f.Replicas {

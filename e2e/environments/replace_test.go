@@ -48,7 +48,7 @@ func joinFlags(machines ...*fleet.Replica) []string {
 	for _, r := range machines {
 		addresses = append(addresses, r.IP)
 	}
-	return []string{"-join", strings.Join(addresses, ","), "-bootstrap-expect", "3", "-without-quorum=overlay"}
+	return []string{"-join", strings.Join(addresses, ","), "-bootstrap-expect", "3"}
 }
 
 // oneCluster checks that the given replicas are ready and are the only members of one cluster, and
@@ -85,7 +85,7 @@ func TestReplaceAllMachines(t *testing.T) {
 		"power-off":   "x+x+x+",
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := harness.NewFleet(t, 3, "-without-quorum=overlay")
+			f := harness.NewFleet(t, 3)
 			ctx := t.Context()
 			must(t, f.Form(ctx))
 			running := slices.Clone(f.Replicas)

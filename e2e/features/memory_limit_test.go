@@ -53,7 +53,7 @@ func TestFullRegistrySurvivesARestart(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
 	group := limitedGroup(t, 48<<20)
-	l := harness.NewRaftlookupd(t, "-without-quorum=overlay")
+	l := harness.NewRaftlookupd(t)
 	startInGroup(t, l, group)
 	harness.Eventually(t, harness.Timeout, l.Serving)
 	harness.MustConnect(t, l, "healthy", "orders billing")

@@ -21,7 +21,7 @@ import (
 // from examples/producer. Each new nsqd is listed while it still waits for the silent replica, and
 // would create the topic without its channels. Both channels must get every message.
 func TestNewNsqdsWhileAMachineIsOff(t *testing.T) {
-	f := harness.NewFleet(t, 3, "-without-quorum=overlay")
+	f := harness.NewFleet(t, 3)
 	ctx := t.Context()
 	bin := filepath.Join(t.TempDir(), "producer")
 	must(t, harness.GoBuild("../../examples", bin, "./producer"))

@@ -36,7 +36,7 @@ type pair struct {
 // newPair starts both sites with two running nsqds each, and prepares as many spare ones as requested.
 func newPair(t *testing.T, topics []string, spareNsqds int, flags ...string) *pair {
 	t.Helper()
-	f := harness.NewFleet(t, 3, append(flags, "-without-quorum=overlay")...)
+	f := harness.NewFleet(t, 3, flags...)
 	var nsqlookupds []*fleet.Replica
 	for i := range f.Replicas {
 		l, err := f.Stock(fmt.Sprint("stock", i+1))
@@ -198,7 +198,7 @@ func testTwoDown(t *testing.T) {
 	p.settle("with two machines down")
 	p.compareDelivery()
 
-	// Without overlay, the last replica would turn nsqds away from here on.
+	// With a partial view, the last replica would disconnect its nsqds from here on.
 	must(t, fleet.Hold(t.Context(), time.Until(isolated)))
 	p.both(func(ctx context.Context, s *site) error {
 		return errors.Join(s.startNsqd(ctx, 2), s.publish(ctx, events))

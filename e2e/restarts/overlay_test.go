@@ -11,12 +11,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
 
-// TestWithoutQuorum kills two of three replicas that run with -without-quorum=overlay. The survivor
-// must serve nsqds and consumers like a standalone nsqlookupd. Once quorum is restored, all
-// replicas must get its registrations, with no missing or stale producer at any point.
+// TestWithoutQuorum kills two of three replicas. The survivor must serve nsqds and consumers like a
+// standalone nsqlookupd. Once quorum is restored, all replicas must get its registrations, with no
+// missing or stale producer at any point.
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 3, "-without-quorum", "overlay")
+	c := harness.NewCluster(t, 3)
 	before := harness.StartNsqdFor(t, c.TCPAddresses()...)
 	if err := before.Publish("before", "x"); err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestWithoutQuorum(t *testing.T) {
 	}
 	// Keep checking for longer than the isolation timeout.
 	harness.Throughout(t, 8*time.Second, func() error {
-		return errors.Join(shown(), left.Get("/readyz", nil))
+		return errors.Join(shown(), left.Get("/readyz?for=lookups", nil))
 	})
 	late := harness.StartNsqd(t, left.Lookupd)
 	if err := late.Publish("late", "x"); err != nil {

@@ -76,7 +76,7 @@ func (o *options) flags() *flag.FlagSet {
 		"run the last release on a minority of the replicas; not with -secure or -scenario")
 	f.BoolVar(&o.race, "race", false, "build raftlookupd with the race detector")
 	f.BoolVar(&o.recommended, "recommended", false,
-		"run the recommended deployment: -without-quorum=overlay, with every real nsqd at all replicas")
+		"run the recommended deployment, with every real nsqd at all replicas")
 	f.BoolFunc("secure",
 		"require TLS and tokens, and enable f17 (default for every third seed, except with -scenario or -program)",
 		func(value string) error {

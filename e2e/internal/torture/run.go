@@ -29,8 +29,7 @@ type Config struct {
 	Faults []string
 	// Secure makes the replicas require TLS and tokens.
 	Secure bool
-	// Recommended runs the replicas with -without-quorum=overlay, and connects every real nsqd to
-	// all of them.
+	// Recommended connects every real nsqd to all replicas.
 	Recommended bool
 	// Older, if set, is the binary that a minority of the replicas run.
 	Older string
@@ -184,9 +183,6 @@ func (c *Config) useNames(f *fleet.Fleet) (*netlab.NameServer, error) {
 
 // choose sets the binaries and settings that the replicas start with.
 func (c *Config) choose(f *fleet.Fleet, script scenario) error {
-	if c.Recommended {
-		f.Configure("-without-quorum", "overlay")
-	}
 	switch {
 	case script.fromLastRelease:
 		return beginOlder(f)

@@ -38,12 +38,7 @@ var scenarios = []scenario{
 		flags: []string{"-log-level", "debug"},
 	},
 	{name: "hungdisk", what: "the disk with the leader's data and log hangs", play: hangDisk},
-	{
-		name:  "overlay",
-		what:  "two of three replicas are killed for 40 s, and the third keeps serving with -without-quorum=overlay",
-		play:  leaveOne,
-		flags: []string{"-without-quorum", "overlay"},
-	},
+	{name: "overlay", what: "two of three replicas are killed for 40 s, and the third keeps serving", play: leaveOne},
 	{
 		name:            "upgrade",
 		what:            "a rolling upgrade from the last release",
