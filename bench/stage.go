@@ -20,7 +20,7 @@ type pair[T any] [2]T
 
 // deployments returns three nsqlookupds and the recommended deployment that replaces them.
 func (b *bench) deployments() pair[starter] {
-	return pair[starter]{b.nsqlookupds(deploymentSize), b.replicas(deploymentSize, "-without-quorum=overlay")}
+	return pair[starter]{b.nsqlookupds(deploymentSize), b.replicas(deploymentSize)}
 }
 
 // stage is a system together with nsqds that are connected to all of its servers.
