@@ -38,6 +38,7 @@ func TestCommandsThatSeeOnlySomeTopics(t *testing.T) {
 			"drain --offline":                 1,
 			"tls status":                      1,
 			"shadow --for 1s --from " + other: 1,
+			"status":                          0,
 			"members":                         0,
 			"topics":                          0,
 			"nodes":                           0,
