@@ -93,6 +93,8 @@ type clientConn struct {
 	// idleSince is when the connection was accepted or finished its last request. It is kept only in
 	// overlay mode.
 	idleSince time.Time
+	// isIdle is set while conns.idle counts the connection.
+	isIdle bool
 	// sentAhead is how many bytes of the next Write sendAhead has already sent.
 	sentAhead atomic.Int32
 	// inserted holds the header lines for the response that the next Write begins, or nil.
@@ -103,6 +105,12 @@ type clientConn struct {
 func (c *clientConn) onState(state http.ConnState) {
 	if c.server.cfg.Overlay && (state == http.StateNew || state == http.StateIdle) {
 		c.idleSince = time.Now()
+	}
+	if c.isIdle {
+		c.server.conns.idle.Add(-1)
+	}
+	if c.isIdle = state == http.StateIdle; c.isIdle {
+		c.server.conns.idle.Add(1)
 	}
 	switch state {
 	case http.StateActive:

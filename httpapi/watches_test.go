@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"bufio"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -85,6 +87,28 @@ func TestRefusedWatchLosesItsConnection(t *testing.T) {
 			if got := c.receive(); !strings.HasPrefix(got, "HTTP/1.1 429") {
 				t.Errorf("%s: %s", request, got)
 			}
+		}
+	})
+}
+
+func TestIdleConnectionsAreLimited(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := start(t, Config{Replica: newFakeReplica(t), MaxIdle: 2})
+		isKept := func(c client) bool {
+			time.Sleep(time.Second)
+			c.send("GET /ping HTTP/1.1\r\nHost: h\r\n\r\n")
+			response, err := http.ReadResponse(bufio.NewReader(c), nil)
+			if err != nil || response.StatusCode != http.StatusOK {
+				t.Fatalf("%v, %v", response, err)
+			}
+			_ = response.Body.Close()
+			return !response.Close
+		}
+		first := dial(t, s.addr)
+		got := []bool{isKept(first), isKept(dial(t, s.addr)), isKept(dial(t, s.addr)), isKept(first)}
+		_ = first.Close()
+		if got = append(got, isKept(dial(t, s.addr))); fmt.Sprint(got) != "[true true false true true]" {
+			t.Errorf("the connections were kept: %v", got)
 		}
 	})
 }
