@@ -127,11 +127,6 @@ func TestDrainRequests(t *testing.T) {
 			t.Errorf("%.80s: %s after %+v, want %s after %+v", c.query, got, last, c.want, c.change)
 		}
 	}
-	f.onChange = func(context.Context) error { return api.Errorf(api.ErrRejected, "upgrade every replica first") }
-	if got := exchange(t, s.addr, "POST /producer/drain?node=one:4151", ""); !strings.Contains(got, "409 Conflict") ||
-		!strings.Contains(got, `{"message":"DRAIN_REFUSED","reason":"upgrade every replica first"}`) {
-		t.Errorf("with a replica too old to drain: %s", got)
-	}
 }
 
 func sessionOfTwo(f *fakeReplica) uint64 {

@@ -35,7 +35,6 @@ var scenarios = map[string]func(client){
 // a fake replica.
 var unreachable = []string{
 	"GET /debug/pprof/profile", // The CPU profiler needs real time.
-	"DRAIN_REFUSED",            // It needs a replica of an older release.
 	"OVERLOADED",               // Work takes no virtual time.
 	"CLOSED",                   // The HTTP server stops before the replica does.
 	"INTERNAL_ERROR",           // It would be a bug.

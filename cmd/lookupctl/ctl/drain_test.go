@@ -21,7 +21,7 @@ func TestDrain(t *testing.T) {
 		"GET /cluster/nsqds":   ok(drainedJSON),
 		"POST /producer/drain": ok(`{"message":"DRAINED"}`),
 		"POST /producer/drain?node=n2%3A4151": reply(http.StatusConflict,
-			`{"message":"DRAIN_REFUSED","reason":"upgrade every replica first"}`),
+			`{"message":"REFUSED","reason":"upgrade every replica first"}`),
 	})
 	for _, c := range []struct {
 		args           []string
@@ -38,7 +38,7 @@ func TestDrain(t *testing.T) {
 		{[]string{"drain", "--undo", "gone:4150"}, "/producer/drain?node=gone%3A4151&undo=true", 0,
 			"gone:4150 is no longer drained\n", ""},
 		{[]string{"drain", "n2"}, "/producer/drain?node=n2%3A4151", 1, "",
-			"lookupctl: http://a returned DRAIN_REFUSED: upgrade every replica first\n"},
+			"lookupctl: http://a returned REFUSED: upgrade every replica first\n"},
 		{[]string{"drain", "n3"}, "", 1, "", "lookupctl: unknown nsqd n3; nsqds: gone:4150, n1:4150, n2:4150\n"},
 		{[]string{"drain", "n1", "--undo", "--wait"}, "", 2, "",
 			"lookupctl: --undo cannot be combined with --wait or --reason; see 'lookupctl drain --help'\n"},
