@@ -406,6 +406,19 @@ func TestInterruptedRepairIsFinished(t *testing.T) {
 			}
 			finished(s, 35*time.Second)
 		},
+		"the quorum is lost, and the nsqd is slow": func(s *site) {
+			s.declare("audit", "billing")
+			s.nsqd.SetLookupds(s.c[0].TCPAddress())
+			s.nsqd.Intercept(func(r *http.Request, serve func()) {
+				if r.URL.Path == "/channel/create" {
+					s.Partition(s.c[0])
+					time.Sleep(3 * time.Second)
+				}
+				serve()
+			})
+			s.publish()
+			s.expect(9*time.Second, repaired)
+		},
 		"the nsqd restarts": func(s *site) {
 			s.halfway(func(*simulation.Replica) {})
 			s.whileDown(func() {})

@@ -33,7 +33,7 @@ func TestTopicInLargeStats(t *testing.T) {
 	nsqd.body = `{"topics":[{"topic_name":"other"},` + strings.Repeat(" ", maxResponse) +
 		`{"topic_name":"orders","paused":true,"depth":7,"channels":[{"channel_name":"billing"}]}]}`
 	got, found, err := nsqd.client().Topic(t.Context(), "nsqd:4151", "orders")
-	if err != nil || !found || !got.Paused || got.Depth != 7 || !got.HasChannel("billing") {
+	if err != nil || !found || !got.Paused || got.Depth != 7 || len(got.Lacking([]string{"billing"})) > 0 {
 		t.Errorf("topic %+v, found %t, error %v", got, found, err)
 	}
 	if _, err := nsqd.client().Info(t.Context(), "nsqd:4151"); err == nil {
