@@ -58,6 +58,8 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 				f.Registry.Unheld = append(f.Registry.Unheld, UnheldChannel{Deleted: true}, UnheldChannel{})
 				f.Registry.Partial = append(f.Registry.Partial, PartialChannel{})
 				f.Registry.Crowded = append(f.Registry.Crowded, CrowdedTopic{Channels: 1000})
+				f.Registry.Paused = append(f.Registry.Paused, TopicOnNsqd{})
+				f.Registry.Waiting = append(f.Registry.Waiting, WaitingTopic{})
 			}
 		},
 		func(f *Facts) { f.report(0, func(r *diag.Report) { r.WithoutQuorum = api.WithoutQuorumOverlay }) },

@@ -325,7 +325,7 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 		`"offline":[{"producer":"n2:4150"},{"producer":"n4:4150"}]}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
 		"lookupctl: warning: offline nsqds do not get t/a: n2:4150, n3:4150, n4:4150; "+
-			"run the command again when they are back\n")
+			"run the command again when they are back, unless the replicas have created the channels by then\n")
 	// No nsqd is meant to get an ephemeral channel.
 	lookupctl(t, a, "channel", "create", "t", "e#ephemeral").want(t, 0, "created channel e#ephemeral of topic t\n", "")
 }
@@ -337,7 +337,7 @@ func TestDrainedNsqdsDoNotHideACrashedOne(t *testing.T) {
 		`{"producer":"a:1"},{"producer":"a:2"},{"producer":"a:3"},{"producer":"b:1"},{"producer":"b:2"}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
 		"lookupctl: warning: offline nsqds do not get t/a: crashed:1, a:1, a:2, a:3, b:1, and 1 more; "+
-			"run the command again when they are back\n")
+			"run the command again when they are back, unless the replicas have created the channels by then\n")
 }
 
 func TestStoppedDrainedNsqdsAreNamed(t *testing.T) {

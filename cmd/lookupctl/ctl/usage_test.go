@@ -18,7 +18,7 @@ func TestUsageErrors(t *testing.T) {
 		{"bogus --help", `unknown command "bogus"`, ""},
 		{"-h statsu", `unknown command "statsu", did you mean status?`, ""},
 		{"topic crate --help", `unknown command "topic crate", did you mean create?`, "topic"},
-		{"topic", "topic requires a subcommand: create, delete, tombstone, undelete", "topic"},
+		{"topic", "topic requires a subcommand: create, delete, resume, tombstone, undelete", "topic"},
 		{"topic crate t", `unknown command "topic crate", did you mean create?`, "topic"},
 		{"channel", "channel requires a subcommand: create, delete, undelete", "channel"},
 		{"snapshot", "snapshot requires a subcommand: inspect, restore, save", "snapshot"},

@@ -23,20 +23,16 @@ type recordedPause struct {
 // recordPause tells the replicas that a step is about to pause its topic. nsqlookupd and a cluster without a quorum
 // cannot be told, which must not cost the backlog.
 func (f *Fleet) recordPause(ctx context.Context, s Step, isPartial bool) recordedPause {
-	for range attempts {
-		p := recordedPause{rand.Text(), time.Now().Add(nsqdapi.PauseLease)}
-		query := client.Params("topic", s.Topic, "id", p.id, "node", s.Nsqd.Node,
-			"partial", strconv.FormatBool(isPartial))
-		err := f.Lookupd.Do(ctx, http.MethodPost, api.RecordPausePath, query, nil)
-		if err == nil && time.Until(p.pauseBy) > nsqdapi.PauseLease/2 {
-			return p
-		}
-		if err != nil {
-			break // If it was recorded after all, the replicas remove the record.
-		}
-		_ = f.ForgetPause(ctx, s.Topic, p.id) // A silent replica has used up the lease.
+	p := recordedPause{rand.Text(), time.Now().Add(nsqdapi.PauseLease)}
+	// The lease leaves no time to fail over. If the pause is recorded late, the replicas remove the record.
+	ctx, cancel := context.WithTimeout(ctx, nsqdapi.PauseLease/2)
+	defer cancel()
+	serving := f.Lookupd.WithAddrs(f.Lookupd.Timeout, f.Lookupd.Serving())
+	query := client.Params("topic", s.Topic, "id", p.id, "node", s.Nsqd.Node, "partial", strconv.FormatBool(isPartial))
+	if serving.Do(ctx, http.MethodPost, api.RecordPausePath, query, nil) != nil {
+		return recordedPause{}
 	}
-	return recordedPause{}
+	return p
 }
 
 // ForgetPause removes the record of a pause.
