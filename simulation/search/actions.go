@@ -338,6 +338,19 @@ var actions = []action{
 		client:   6,
 		do:       (*task).deleteName,
 	},
+	{
+		name: "fail a fetch",
+		variants: []string{
+			"undisturbed", "paused by an operator",
+			"the author crashes", "all replicas crash", "the nsqd crashes", "a link fails",
+		},
+		lasts:  true,
+		weight: 10,
+		alone:  4,
+		client: 2,
+		do:     (*task).failFetch,
+	},
+	{name: "declare while an nsqd is down", lasts: true, alone: 1, client: 1, do: (*task).declareMeantime},
 	{name: "create a channel", client: 1, do: (*task).createChannel},
 	{
 		name:     "tombstone",

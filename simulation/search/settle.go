@@ -47,6 +47,7 @@ func (r *run) settle(linger bool) {
 	r.must(checkListed, r.await(backlogWithin, func() error { return r.eachGroup((*group).nsqdsIdle) }))
 	r.must(checkListed, r.await(convergeWithin, func() error { return r.eachGroup((*group).nsqdsListed) }))
 	r.must(checkSessions, r.await(convergeWithin, func() error { return r.eachGroup((*group).sessionsMatch) }))
+	r.must(checkOwed, r.eachGroup((*group).checkRepairs))
 	r.must(checkFindingsClear, r.await(greenWithin, func() error { return r.eachGroup((*group).green) }))
 	if linger {
 		r.must(checkNoLeftovers, r.eachGroup(func(g *group) error {
