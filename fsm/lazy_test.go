@@ -187,7 +187,7 @@ func TestSessionIndexIsBounded(t *testing.T) {
 			a.send(Unregister(s, name, ""))
 		}
 	}
-	c := l.r.sessions[a.key(s)].cohort
+	c := l.r.cohorts[l.r.sessions[a.key(s)].cohort]
 	if c.topicCount != 30 || len(c.topics) > 3*30+16 {
 		t.Errorf("the cohort holds %d topics and indexes %d names", c.topicCount, len(c.topics))
 	}
