@@ -28,6 +28,8 @@ func (s *State) forkElements() elements {
 		replicas:    s.Replicas(),
 		drained:     s.drained,
 		declared:    declared.Copy(),
+		pauses:      s.pauses,
+		lastTopics:  s.lastTopics,
 	}
 	e.listed.topics, e.listed.nodes = s.allTopics.modifiedIndex, s.allNodes.modifiedIndex
 	for p := range s.producers.Scan {
