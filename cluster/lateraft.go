@@ -69,7 +69,7 @@ type abdicating struct {
 
 func (a abdicating) LeaderWithID() (raft.ServerAddress, raft.ServerID) {
 	address, id := a.lateRaft.LeaderWithID()
-	if string(id) == a.id && a.disk.Space.Tolerant && a.disk.Fault() != nil && !a.disk.SoleVoter() {
+	if string(id) == a.id && a.disk.Fault() != nil && !a.disk.SoleVoter() {
 		return "", ""
 	}
 	return address, id

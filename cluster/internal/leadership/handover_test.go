@@ -115,7 +115,6 @@ func TestSlowLeaderStandsAside(t *testing.T) {
 		l.followersReachEachOther()
 		leadertest.During(t, l.watchPlacement, func() {
 			time.Sleep(2 * slowDiskPoll)
-			l.Disk.Limit = time.Hour
 			log := storage.WatchedLog{LogStore: slowLog{}, DiskWatch: l.Disk}
 			for range 2 {
 				if len(dialed) > 0 {

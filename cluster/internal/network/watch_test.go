@@ -84,7 +84,7 @@ func TestWhenTheWatcherRestarts(t *testing.T) {
 				Conditions: &diag.Conditions{},
 				Log:        slog.New(slog.DiscardHandler),
 			}}
-			s.Space.Tolerant, s.Gossip.Bind = true, "0.0.0.0:4163"
+			s.Gossip.Bind = "0.0.0.0:4163"
 			s.respondAt("10.0.0.2:4163")
 			c.change(&s)
 			s.FindAddress(t.Context(), s.Host, s.Seeds(), s.Resolve)

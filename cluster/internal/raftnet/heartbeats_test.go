@@ -74,7 +74,7 @@ func (slowLog) StoreLogs([]*raft.Log) error {
 func TestHeartbeatWhileWriting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		follower, leader := raftleader.Follower(t, "me", "me", "a"), leadingRaft(t)
-		w := newTestTransport(t, Config{Disk: &storage.DiskWatch{Limit: time.Hour}})
+		w := newTestTransport(t, Config{Disk: &storage.DiskWatch{}})
 		check := func(when string, server *raft.Raft, term uint64, want bool) {
 			t.Helper()
 			w.attach(server)

@@ -14,21 +14,18 @@ func TestAdviceForADiskFault(t *testing.T) {
 	const reset = "if other voters are healthy and have a quorum without it, stop " + diag.Replica + ", " +
 		diag.MoveDataFiles + " and start it again; otherwise, " + storage.RestoreAdvice
 	for _, c := range []struct {
-		err      error
-		tolerant bool
-		role     api.Role
-		advice   string // If it is empty, there is no condition.
+		err    error
+		role   api.Role
+		advice string // If it is empty, there is no condition.
 	}{
-		{nil, true, api.RoleVoter, ""},
-		{syscall.EIO, true, api.RoleVoter, "once the disk takes writes"},
-		{storage.ErrCorruptEntry, true, api.RoleVoter, reset},
-		{storage.ErrUnreadablePage, true, api.RoleVoter, reset},
-		{storage.ErrDiskFull, true, api.RoleVoter, ""},
-		{storage.ErrDiskFull, true, api.RoleNone, "free some space"},
-		{storage.ErrDiskFull, false, api.RoleNone, ""},
+		{nil, api.RoleVoter, ""},
+		{syscall.EIO, api.RoleVoter, "once the disk takes writes"},
+		{storage.ErrCorruptEntry, api.RoleVoter, reset},
+		{storage.ErrUnreadablePage, api.RoleVoter, reset},
+		{storage.ErrDiskFull, api.RoleVoter, ""},
+		{storage.ErrDiskFull, api.RoleNone, "free some space"},
 	} {
 		space := storage.NewSpace()
-		space.Tolerant = c.tolerant
 		space.Note(c.err)
 		var reported diag.Conditions // It truncates a text that is too long for a report.
 		for _, condition := range DiskConditions(space, c.role) {

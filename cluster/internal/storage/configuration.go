@@ -6,17 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ConfigurationWatch shuts a leader down if it fails to write a Raft configuration.
+// ConfigurationWatch keeps a leader from going on after it has failed to write a Raft configuration.
 //
 // hashicorp/raft adopts a new configuration even if it cannot store the entry (raft.go,
 // appendConfigurationEntry). The replica would count votes and commits by a configuration that no log
 // contains, and eventually save that configuration in a snapshot. Only a restart reloads the configuration
 // from the log.
 //
-// A full disk is fatal too, because the change was checked against the voters that were alive when it was
-// requested, and a late change can cost the quorum. On a tolerant Space, serving matters more: the write is
-// repeated once the disk works, which to Raft is no different from a slow write. So is the write of the first
-// entry, which bootstrapping cannot retry.
+// The write is therefore repeated once the disk works, which to Raft is no different from a slow write. So is the
+// write of the first entry, which bootstrapping cannot retry. Only a shutdown ends the wait.
 type ConfigurationWatch struct {
 	raft.LogStore
 	Disk *DiskWatch
@@ -41,7 +39,7 @@ func (w *ConfigurationWatch) StoreLogs(entries []*raft.Log) error {
 	}
 	// A leader writes each configuration on its own.
 	reconfigures := len(entries) == 1 && entries[0].Type == raft.LogConfiguration && w.Leads()
-	for (reconfigures || entries[0].Index == 1) && w.Disk.waitsOut(err) && w.Disk.Space.await() {
+	for (reconfigures || entries[0].Index == 1) && err != nil && w.Disk.Space.await() {
 		err = w.LogStore.StoreLogs(entries)
 	}
 	if err != nil && reconfigures {

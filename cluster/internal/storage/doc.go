@@ -10,16 +10,14 @@
 //
 //	ConfigurationWatch  shuts a leader down if it cannot write a configuration
 //	SpaceGuard          rejects entries while the disk is full or has failed, and repeats reads
-//	TruncationWatch     shuts the replica down if truncated entries cannot be replaced
-//	WatchedLog          shuts the replica down if writes hang, or if reads or writes keep failing
+//	TruncationWatch     repeats the write that replaces truncated entries
+//	WatchedLog          reports the writes that hang or fail to the Space
 //	AnchoredLog         prevents holes, and stands in for the last entry of a snapshot
 //	coveredLog          keeps the term in raft.db ahead of the entries; see VoteStore
 //	CountedLog          tracks the size of the log, and caches the newest entries
 //	checksummedLog      adds and verifies a checksum for each entry
 //	syncedBolt          shields the process from the memory map, and reopens after a failed write
 //	bbolt               raft.db
-//
-// On a tolerant Space, these layers wait for a disk that has failed or hangs, instead of shutting down.
 //
 // The term and the vote go through WatchedStable and VoteStore to a separate file, and snapshots go
 // through SnapshotStore. Several layers work around bugs in hashicorp/raft; their comments name the

@@ -78,13 +78,9 @@ func TestReadOnlyDiskIsAFaultOnceInUse(t *testing.T) {
 	}
 }
 
-func TestTolerantSpaceWaitsOutEveryError(t *testing.T) {
+func TestSpaceWaitsOutEveryError(t *testing.T) {
 	for _, err := range []error{syscall.EBADMSG, syscall.EACCES, errors.New("database not open")} {
 		space := NewSpace()
-		if space.Note(err) {
-			t.Errorf("a Space that is not tolerant waits out %v", err)
-		}
-		space.Tolerant = true
 		if !space.Note(err) || CauseOf(space.Fault()).Error() != err.Error() {
 			t.Errorf("after %v, the fault is %v", err, space.Fault())
 		}

@@ -3,8 +3,6 @@ package storage
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -22,32 +20,16 @@ func watched(b *brokenLog) (*WatchedLog, *[]string) {
 	var stats []string
 	disk := &DiskWatch{
 		Dir:    "/the/data",
-		Limit:  WriteLimit,
 		Failed: func(err error) { stats = append(stats, err.Error()) },
 	}
 	return &WatchedLog{LogStore: b, DiskWatch: disk}, &stats
-}
-
-func TestHungLogIsFatal(t *testing.T) {
-	for takes, want := range map[time.Duration]int{WriteLimit - time.Second: 0, WriteLimit + time.Second: 1} {
-		synctest.Test(t, func(t *testing.T) {
-			w, stats := watched(&brokenLog{takes: takes})
-			if err := w.StoreLog(&raft.Log{Index: 1}); err != nil {
-				t.Error(err)
-			}
-			synctest.Wait()
-			if len(*stats) != want || want > 0 && !strings.Contains((*stats)[0], "the disk hangs") {
-				t.Errorf("a write of %s: %q", takes, *stats)
-			}
-		})
-	}
 }
 
 // A hung append stops the leader's heartbeats. A hung compaction does not, because it only blocks
 // later writes.
 func TestHungLogStopsHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, stats := watched(&brokenLog{takes: WriteLimit - time.Second})
+		w, stats := watched(&brokenLog{takes: 2 * stallLimit})
 		if err := (*DiskWatch)(nil).Stalled(); err != nil {
 			t.Error(err)
 		}
@@ -76,59 +58,18 @@ func TestHungLogStopsHeartbeats(t *testing.T) {
 	})
 }
 
-// A successful write does not reset the count, because the disk may accept only the small entry
-// written after an election.
-func TestRepeatedLogFailuresAreFatal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := &brokenLog{}
-		w, stats := watched(b)
-		fail := func(times int32) {
-			t.Helper()
-			b.fails.Store(times)
-			for range times {
-				if err := w.StoreLog(&raft.Log{Index: 2}); err == nil {
-					t.Fatal("no error")
-				}
-			}
-			if err := w.StoreLog(&raft.Log{Index: 2}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		fail(FailureLimit - 1)
-		time.Sleep(failureSpan)
-		fail(FailureLimit - 1)
-		if len(*stats) > 0 {
-			t.Fatalf("after failures that are far apart: %q", *stats)
-		}
-		fail(1)
-		if len(*stats) != 1 || !strings.Contains((*stats)[0], "free up space") ||
-			!strings.Contains((*stats)[0], "/the/data") {
-			t.Errorf("unexpected shutdown reason %q", *stats)
-		}
-	})
-}
-
-func TestRepeatedVoteFailuresAreFatal(t *testing.T) {
-	b, stats := &brokenStable{InmemStore: raft.NewInmemStore(), fails: FailureLimit}, 0
+func TestFailedVoteIsAFault(t *testing.T) {
 	voted := 0
-	w := &WatchedStable{b, &DiskWatch{
-		Limit: WriteLimit,
-		Failed: func(error) {
-			stats++
-		},
-	}, func(string, time.Duration) { voted++ }}
-	for range FailureLimit {
-		if _, err := w.GetUint64([]byte(termKey)); err != nil && err.Error() != "not found" {
-			t.Errorf("the term cannot be read: %v", err)
-		}
-		if err := w.Set(voteCandidateKey, nil); err == nil {
-			t.Fatal("no error")
-		}
+	w := &WatchedStable{
+		StableStore: &brokenStable{InmemStore: raft.NewInmemStore(), fails: 1},
+		DiskWatch:   &DiskWatch{Space: NewSpace(), Failed: func(error) {}},
+		Voted:       func(string, time.Duration) { voted++ },
 	}
-	if stats != 1 || voted != FailureLimit {
-		t.Errorf("shut the replica down %d times; reported %d of %d votes", stats, voted, FailureLimit)
+	if err := w.Set(voteCandidateKey, nil); err == nil || w.Stalled() == nil || voted != 1 {
+		t.Errorf("error %v, fault %v, %d votes", err, w.Stalled(), voted)
 	}
-	if _, err := w.GetUint64([]byte(termKey)); err == nil || err.Error() == "not found" {
+	w.fail(errRejected)
+	if _, err := w.GetUint64([]byte(termKey)); !errors.Is(err, errRejected) {
 		t.Errorf("a replica that is shutting down can still vote: error %v", err)
 	}
 }
@@ -239,26 +180,10 @@ func TestDamagedEntryIsAFailedReadUnlessApplied(t *testing.T) {
 		{applied + 1, ErrCorruptEntry, ErrCorruptEntry},
 		{applied + 1, ErrUnreadablePage, ErrUnreadablePage},
 	} {
-		w, fatal := watched(&brokenLog{})
+		w, _ := watched(&brokenLog{})
 		w.LogStore, w.Discard = failingReads{err: c.err}, func(index uint64) bool { return index <= applied }
-		for range FailureLimit {
-			if err := w.GetLog(c.index, new(raft.Log)); !errors.Is(err, c.want) {
-				t.Fatalf("%v: error %v", c, err)
-			}
-		}
-		if strings.Contains(fmt.Sprint(*fatal), fmt.Sprint("cannot read entry ", c.index)) != (c.err == c.want) {
-			t.Errorf("%v: the fatal errors are %q", c, *fatal)
-		}
-	}
-}
-
-// Nobody could take over from a sole voter, and its registry is still intact in memory.
-func TestFailedReadsDoNotStopASoleVoter(t *testing.T) {
-	w, fatal := watched(&brokenLog{})
-	w.LogStore, w.SoleVoter = failingReads{err: ErrCorruptEntry}, func() bool { return true }
-	for range FailureLimit {
-		if err := w.GetLog(1, new(raft.Log)); !errors.Is(err, ErrCorruptEntry) || len(*fatal) > 0 {
-			t.Fatalf("error %v, fatal errors %q", err, *fatal)
+		if err := w.GetLog(c.index, new(raft.Log)); !errors.Is(err, c.want) {
+			t.Errorf("%v: error %v", c, err)
 		}
 	}
 }

@@ -30,9 +30,6 @@ const retryInterval = 100 * time.Millisecond
 // Space knows whether the disk is usable; see Fault. A write that fails reports its error with Note.
 // The owner then probes the disk, and calls Clear once a write succeeds. A nil *Space has no faults.
 type Space struct {
-	// Tolerant makes the replica wait for a disk that has failed or hangs, as it waits for a full one.
-	// Otherwise DiskWatch shuts the replica down. It must be set before the first write.
-	Tolerant bool
 	// Broke is signaled when Note records the first fault since NewSpace or the last Clear.
 	Broke chan struct{}
 	// Blocked lets a select statement detect that Raft's main loop may be waiting for the disk
@@ -58,8 +55,8 @@ func NewSpace() *Space {
 	return &Space{Broke: make(chan struct{}, 1), Blocked: make(chan struct{})}
 }
 
-// Fault returns why the disk is unusable, or nil. The error wraps ErrDiskFull, or on a tolerant Space
-// also ErrDiskFailed or ErrDiskHangs. Fault does not block.
+// Fault returns why the disk is unusable, or nil. The error wraps ErrDiskFull, ErrDiskFailed or
+// ErrDiskHangs. Fault does not block.
 func (s *Space) Fault() error {
 	if s.overdue() {
 		return ErrDiskHangs
@@ -82,25 +79,19 @@ func (s *Space) Full() error {
 // Hangs reports whether the disk's fault is ErrDiskHangs.
 func (s *Space) Hangs() bool { return errors.Is(s.Fault(), ErrDiskHangs) }
 
-// WarnOfWrite logs a failed write to the data path, except when the cause is a fault that is already
+// WarnOfWrite logs a failed write to the data path, except when a fault is already
 // known. That fault has been logged once. Logging each failure would repeat the message every few
 // seconds, as the write is retried.
 func (s *Space) WarnOfWrite(log *slog.Logger, what string, err error) {
-	if s.Fault() == nil || !s.Tolerates(err) {
+	if s.Fault() == nil {
 		log.Warn(what, "error", err)
 	}
 }
 
-// Tolerates reports whether the replica waits out an error of its store. A tolerant Space waits out
-// every error, whatever its cause.
-func (s *Space) Tolerates(err error) bool {
-	return s != nil && (IsDiskFull(err) || (s.Tolerant && err != nil))
-}
-
-// Note records the fault that the error of a write reveals, and reports whether the replica tolerates
-// that fault. It ignores any other error.
-func (s *Space) Note(err error) (tolerated bool) {
-	if !s.Tolerates(err) {
+// Note records the fault that the error of a write reveals, whatever its cause, and reports whether
+// there is one.
+func (s *Space) Note(err error) (isFault bool) {
+	if s == nil || err == nil {
 		return false
 	}
 	s.mu.Lock()
@@ -124,6 +115,9 @@ func (s *Space) Clear() {
 // Time monitors a write until the returned function is called. The disk counts as hung from when the
 // write exceeds stallLimit until it ends.
 func (s *Space) Time() (end func()) {
+	if s == nil {
+		return func() {}
+	}
 	done := make(chan struct{})
 	// Whichever comes second, the timer or the end of the write, ends the hang.
 	var second atomic.Bool

@@ -67,7 +67,7 @@ func TestFullDiskIsLoggedOnce(t *testing.T) {
 	space.Note(errNoSpace)
 	space.WarnOfWrite(lines.Logger(), "two", errNoSpace)
 	space.WarnOfWrite(lines.Logger(), "three", syscall.EIO)
-	if all := lines.String(); strings.Count(all, "\n") != 2 || strings.Contains(all, "two") {
+	if all := lines.String(); strings.Count(all, "\n") != 1 || strings.Contains(all, "two") {
 		t.Errorf("unexpected log: %s", all)
 	}
 }
@@ -105,20 +105,18 @@ func TestFullDiskAllowsOnlyCompaction(t *testing.T) {
 	wantEnds(t, log, 9, 9)
 }
 
-// A read waits only for a fault that the replica waits out. Raft must see every other error at once.
+// A read waits for any fault, but Raft must see at once that an entry was compacted.
 func TestWhichFailedReadsWait(t *testing.T) {
 	for name, c := range map[string]struct {
-		err             error
-		tolerant, waits bool
+		err   error
+		waits bool
 	}{
-		"a compacted entry":          {raft.ErrLogNotFound, true, false},
-		"a failed disk":              {syscall.EIO, true, true},
-		"a failure that is fatal":    {syscall.EIO, false, false},
-		"a read behind a hung write": {ErrDiskHangs, false, true},
+		"a compacted entry":          {raft.ErrLogNotFound, false},
+		"a failed disk":              {syscall.EIO, true},
+		"a read behind a hung write": {ErrDiskHangs, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			log := &SpaceGuard{failingReads{err: c.err}, NewSpace()}
-			log.Space.Tolerant = c.tolerant
 			result := make(chan error, 1)
 			go func() { result <- log.GetLog(7, new(raft.Log)) }()
 			select {
@@ -169,7 +167,6 @@ func TestShutdownEndsTheWaitForTheDisk(t *testing.T) {
 			failsOnce.fails.Store(1)
 			w, _ := watched(failsOnce)
 			w.Space = NewSpace()
-			w.Space.Tolerant = true
 			w.Space.Close()
 			if write(w) == nil {
 				t.Errorf("%s: the write was repeated", name)
@@ -189,15 +186,11 @@ func TestUnknownFreeSpaceIsNotProbed(t *testing.T) {
 	})
 }
 
-func TestPersistWaitsOnlyForAFaultThatIsTolerated(t *testing.T) {
+func TestPersistWaitsOnlyForAFaultOfTheDisk(t *testing.T) {
 	failed := DataError("/data", "%w", syscall.EIO)
-	for _, c := range []struct {
-		tolerant  bool
-		err, want error
-	}{{true, failed, nil}, {false, failed, failed}, {true, errRejected, errRejected}} {
+	for _, c := range []struct{ err, want error }{{failed, nil}, {errRejected, errRejected}} {
 		synctest.Test(t, func(t *testing.T) {
 			space, next := NewSpace(), c.err
-			space.Tolerant = c.tolerant
 			err := (&Monitor{Stores: &Stores{Space: space}}).Persist(t.Context(), func() (err error) {
 				err, next = next, nil
 				return err

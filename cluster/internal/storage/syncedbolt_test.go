@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -36,7 +35,6 @@ func fillerEntries(term, first, last uint64) (entries []*raft.Log) {
 func withLog(t *testing.T, use func(s *Stores)) {
 	t.Helper()
 	voting(t, t.TempDir(), func(s *Stores) {
-		s.Space.Tolerant = true
 		if err := s.Bolt.StoreLogs(fillerEntries(1, 1, 200)); err != nil {
 			t.Fatal(err)
 		}
@@ -347,15 +345,9 @@ func TestCompactionThatMeetsDamageNamesIt(t *testing.T) {
 	for want, damage := range map[error]change{ErrUnreadablePage: zeroPage, ErrCorruptEntry: breakEntry} {
 		withLog(t, func(s *Stores) {
 			damageEntry(t, s, 100, damage)
-			w, fatal := watched(&brokenLog{})
-			w.LogStore = s.Log
-			for range FailureLimit {
-				if err := w.DeleteRange(1, 99); err == nil || !errors.Is(asFault(err), want) {
-					t.Errorf("error %v, want %v", err, want)
-				}
-			}
-			if len(*fatal) != 1 || !strings.Contains((*fatal)[0], moveAway) {
-				t.Errorf("the fatal errors are %q", *fatal)
+			w := &WatchedLog{s.Log, &DiskWatch{Space: s.Space}}
+			if err := w.DeleteRange(1, 99); err == nil || !errors.Is(w.Fault(), want) {
+				t.Errorf("error %v, fault %v, want %v", err, w.Fault(), want)
 			}
 		})
 	}

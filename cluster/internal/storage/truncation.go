@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TruncationWatch shuts the replica down if its log was truncated to make way for a new leader's
-// entries and those entries cannot be written.
+// TruncationWatch repeats the write of a new leader's entries for which the log was truncated. If that
+// wait ends without success, it shuts the replica down.
 //
-// In that case, hashicorp/raft still believes that its log holds the truncated entries (raft.go,
+// After such a failure, hashicorp/raft still believes that its log holds the truncated entries (raft.go,
 // appendEntries). As a follower, the replica would reject every leader from then on. As a leader,
 // it would leave a hole in its log and could never start again. A restart reloads the library's
 // state from disk.
@@ -20,7 +20,7 @@ type TruncationWatch struct {
 	Dir string
 	// Failed is called with the reason for shutting down. It must not block.
 	Failed func(error)
-	// Space is used to wait out the faults that it tolerates. If it is nil, every write error is fatal.
+	// Space is used to wait for the disk. If it is nil, every write error is fatal.
 	Space *Space
 	// truncated is true between a truncation and the next successful append.
 	truncated atomic.Bool
@@ -49,12 +49,12 @@ func (w *TruncationWatch) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// retry calls the write function. If the write follows a truncation and the Space tolerates its
-// failure, retry waits for the disk and tries again.
+// retry calls the write function. If the write follows a truncation and fails, retry
+// waits for the disk and tries again.
 func (w *TruncationWatch) retry(write func() error) error {
 	for {
 		err := write()
-		if !w.Space.Tolerates(err) || !w.truncated.Load() || !w.Space.await() {
+		if err == nil || !w.truncated.Load() || !w.Space.await() {
 			return err
 		}
 	}

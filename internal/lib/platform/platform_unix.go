@@ -37,12 +37,6 @@ func FreeSpace(dir string) (int64, error) {
 	return int64(s.Bavail) * int64(s.Bsize), err
 }
 
-// IsOutOfInodes reports whether the file system of dir has a fixed number of inodes, and none is free.
-func IsOutOfInodes(dir string) bool {
-	var s unix.Statfs_t
-	return unix.Statfs(dir, &s) == nil && s.Files > 0 && s.Ffree <= 0
-}
-
 // OpenFiles returns the limit on open files. The Go runtime has already raised the soft limit to
 // the hard limit.
 func OpenFiles() (uint64, error) {

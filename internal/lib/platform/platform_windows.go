@@ -64,9 +64,6 @@ func FreeSpace(dir string) (int64, error) {
 	return int64(free), err
 }
 
-// IsOutOfInodes returns false, because Windows has no such limit.
-func IsOutOfInodes(string) bool { return false }
-
 // OpenFiles returns errors.ErrUnsupported, because Windows has no such limit.
 func OpenFiles() (uint64, error) { return 0, errors.ErrUnsupported }
 
