@@ -18,7 +18,6 @@ const (
 var ownChecks = map[string]string{
 	stepReach:         diag.CheckHTTP,
 	stepNames:         diag.CheckNames,
-	kindOverlayOff:    diag.CheckNsqds,
 	kindStranded:      diag.CheckNsqds,
 	kindSingleReplica: diag.CheckNsqds,
 }

@@ -13,7 +13,6 @@ import (
 
 // The kinds of notes about the deployment.
 const (
-	kindOverlayOff    = "overlay_off"
 	kindOverlayUnsafe = diag.OverlayUnsafe
 	kindSingleReplica = "nsqd_single_replica"
 )
@@ -41,17 +40,6 @@ func (c *Cluster) checkDeployment() []Finding {
 	}
 
 	var notes []Finding
-	if without := namesWith(voters, api.WithoutQuorumServe); len(partial) == 0 && len(without) > 0 {
-		notes = append(notes, Finding{
-			Severity: api.Note,
-			Kind:     kindOverlayOff,
-			Where:    without,
-			What: "this cluster could use -without-quorum=overlay: every nsqd is connected to every voter, " +
-				"but -without-quorum=serve is set on " + output.Abbreviate(without, maxNames),
-			Why: "with serve, lookups do not show new topics or nsqds while quorum is lost; with overlay, they do",
-			Do:  "restart the replicas one at a time with: `-without-quorum=overlay`",
-		})
-	}
 	warned := slices.ContainsFunc(c.Status.Findings, func(f api.Finding) bool { return f.Kind == kindOverlayUnsafe })
 	if with := namesWith(voters, api.WithoutQuorumOverlay); len(partial) > 0 && len(with) > 0 && !warned {
 		notes = append(notes, Finding{
