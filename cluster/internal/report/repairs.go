@@ -20,18 +20,8 @@ func pausedTopics(state *fsm.State) (paused []findings.TopicOnNsqd) {
 
 // waitingTopics returns the topics that have no channel on a connected nsqd, although some channel is wanted there.
 func waitingTopics(state *fsm.State, deleted map[fsm.Name]uint64) (waiting []findings.WaitingTopic) {
-	type place struct {
-		topic string
-		nsqd  fsm.ProducerKey
-	}
 	origins := sync.OnceValue(state.Origins)
-	lackedAt := sync.OnceValue(func() map[place]uint64 {
-		indexes := make(map[place]uint64)
-		for a := range state.Arrivals {
-			indexes[place{a.Topic, a.Nsqd}] = max(indexes[place{a.Topic, a.Nsqd}], a.LackedAt)
-		}
-		return indexes
-	})
+	lackedAt := sync.OnceValue(func() map[place]uint64 { return newTopics(state) })
 	for topic, nsqds := range state.NsqdsWithoutChannels {
 		channelsAt := func(index uint64) []string {
 			return slices.DeleteFunc(state.DurableChannelsAt(topic, index, origins()), func(channel string) bool {
@@ -43,7 +33,9 @@ func waitingTopics(state *fsm.State, deleted map[fsm.Name]uint64) (waiting []fin
 		for _, nsqd := range nsqds {
 			wanted := everywhere
 			if index := lackedAt()[place{topic, nsqd}]; len(wanted) == 0 && index > 0 {
-				wanted = channelsAt(index) // The nsqd has failed to fetch these.
+				if wanted = channelsAt(index); len(wanted) == 0 { // The nsqd has failed to fetch these.
+					wanted = competing(state, topic, state.DurableChannelsAt(topic, index, origins()))
+				}
 			}
 			if len(wanted) > 0 {
 				at := findings.TopicOnNsqd{Topic: topic, Nsqd: nsqd.String()}
@@ -52,6 +44,40 @@ func waitingTopics(state *fsm.State, deleted map[fsm.Name]uint64) (waiting []fin
 		}
 	}
 	return waiting
+}
+
+// place is a topic on an nsqd.
+type place struct {
+	topic string
+	nsqd  fsm.ProducerKey
+}
+
+// newTopics returns the Arrival.LackedAt of the topics of which their nsqd has certainly deleted no channel since.
+func newTopics(state *fsm.State) map[place]uint64 {
+	indexes := make(map[place]uint64)
+	for _, a := range slices.Collect(state.Arrivals) {
+		if at := (place{a.Topic, a.Nsqd}); !state.MayLackDeletionsSince(history.At(a.Millis)) {
+			indexes[at] = max(indexes[at], a.LackedAt)
+		}
+	}
+	for _, r := range state.DeletionsOnNsqds() {
+		if at := (place{r.Topic, fsm.ProducerKey(r.Producer)}); r.Index >= indexes[at] {
+			delete(indexes, at)
+		}
+	}
+	return indexes
+}
+
+// competing selects the channels that some nsqd has, if there are several. Each was once deleted on an nsqd, which
+// prevents a repair, but may have a consumer that would lose the backlog to another.
+func competing(state *fsm.State, topic string, channels []string) []string {
+	channels = slices.DeleteFunc(channels, func(channel string) bool {
+		return state.ChannelHolders(fsm.Name{Topic: topic, Channel: channel}) == 0
+	})
+	if len(channels) < 2 {
+		return nil
+	}
+	return channels
 }
 
 // wantedEverywhere selects the channels of a topic that do not belong on one host: those that are declared, or that
