@@ -71,7 +71,6 @@ func TestReplicaWithoutClusterKeepsItsClientsPrivate(t *testing.T) {
 			s.Unauthorized = []diag.UnauthorizedClient{{Address: "private"}}
 			s.ClientTLS.Plain = []api.PlainClient{{Address: "private"}}
 			s.Deleted = []diag.Deleted{{Topic: "private"}}
-			s.DeniedNsqds = []string{"private"}
 			s.ExpiringNetworks, s.ExpiringCredentials = []string{"private"}, []string{"private"}
 		}
 		r := open(t, cfg)

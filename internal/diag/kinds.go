@@ -44,7 +44,6 @@ const (
 	TLSHandshakes   = "tls_handshakes_failing"
 	BackupOverdue   = "backup_overdue"
 	Unauthorized    = "clients_unauthorized"
-	NsqdDenied      = "nsqd_unauthorized"
 	OverlayUnsafe   = "overlay_unsafe"
 	DrainUnclear    = "drain_unclear"
 	AllNsqdsDrained = "all_nsqds_drained"

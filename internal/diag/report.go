@@ -82,8 +82,6 @@ type Report struct {
 	// ExpiringNetworks and ExpiringCredentials describe some of the auth entries that expire within a week.
 	ExpiringNetworks    []string `json:"expiring_networks,omitempty"`
 	ExpiringCredentials []string `json:"expiring_credentials,omitempty"`
-	// DeniedNsqds describes some of the connected nsqds whose addresses lack the read permission.
-	DeniedNsqds []string `json:"denied_nsqds,omitempty"`
 	// Unauthorized lists the clients that got 401 most often in the last minutes.
 	Unauthorized []UnauthorizedClient `json:"unauthorized,omitempty"`
 

@@ -70,7 +70,6 @@ var kinds = []kind{
 	{RegistrationLimit, api.Warning, everyone, CheckRegistry, noEffect, quiet},
 	{BackupOverdue, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{Unauthorized, api.Warning, topicReaders, CheckHTTP, noEffect, quiet},
-	{NsqdDenied, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
 	{OverlayUnsafe, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},
 	{DrainUnclear, varies, topicReaders, CheckNsqds, noEffect, quiet},
 	{AllNsqdsDrained, api.Warning, topicReaders, CheckNsqds, noEffect, quiet},

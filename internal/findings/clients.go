@@ -55,23 +55,6 @@ func (c *checker) collect(listOf func(diag.Report) []string) (items, replicas []
 	return distinct(items), replicas
 }
 
-// checkDeniedNsqds reports nsqds that will get 401 when they create a topic.
-func (c *checker) checkDeniedNsqds() {
-	nsqds, replicas := c.collect(func(r diag.Report) []string { return r.DeniedNsqds })
-	if len(nsqds) == 0 {
-		return
-	}
-	c.add(api.Finding{
-		Kind:  diag.NsqdDenied,
-		Where: replicas,
-		What:  "the auth file denies the read permission to nsqds: they include " + joinNames(nsqds),
-		Why: "such an nsqd cannot fetch the channels of a new topic, so those channels may miss messages, " +
-			"unless it reaches the replicas' broadcast addresses from another network that may read",
-		Do: "grant read to the networks from which they connect, including IPv6 and any second interface; " +
-			"to list all of these nsqds, search the log: `journalctl -u raftlookupd | grep channels`",
-	})
-}
-
 // checkAuthExpiry announces the end of auth entries. Tokens and certificates get only a note, because they
 // may be short-lived on purpose.
 func (c *checker) checkAuthExpiry() {
@@ -81,7 +64,7 @@ func (c *checker) checkAuthExpiry() {
 			Kind:     diag.AuthExpiring,
 			Where:    replicas,
 			What:     "auth entries for networks expire within a week: they include " + joinNames(entries),
-			Why:      "their clients then lose access, and nsqds create new topics without their channels",
+			Why:      "their clients then lose access",
 			Do:       "change or remove not_after in the auth file, or delete the entries if no client needs them",
 		})
 	}

@@ -81,12 +81,7 @@ func TestClientsThatKeepGetting401(t *testing.T) {
 	wantFindings(t, f, "warning clients_unauthorized r1,r2,r3|10.0.0.9|auth_secret")
 }
 
-func TestDeniedNsqds(t *testing.T) {
-	f := threeVoters()
-	for i := range 2 {
-		f.report(i, func(r *diag.Report) { r.DeniedNsqds = []string{"n1:4150 (connected from 2001:db8::5)"} })
-	}
-	wantFindings(t, f, "warning nsqd_unauthorized r1,r2|include n1:4150 (connected from 2001:db8::5)|IPv6")
+func TestAbridgeBoundsAReport(t *testing.T) {
 	if got := Abridge(slices.Repeat([]string{strings.Repeat("x", 1000)}, 1000)); len(strings.Join(got, "")) > 1000 {
 		t.Errorf("a report would hold %q", got)
 	}

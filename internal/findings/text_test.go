@@ -48,7 +48,6 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 			f.Status.Members[0].ClientTLS.Failed = []api.FailedHandshakes{{Address: "2001:db8::7", Count: 9}}
 			f.report(0, func(r *diag.Report) {
 				r.Unauthorized = []diag.UnauthorizedClient{{Address: "2001:db8::7", Count: 9}}
-				r.DeniedNsqds = []string{"n1:4150 (connected from 2001:db8::7)"}
 				r.ExpiringNetworks, r.ExpiringCredentials = []string{"nsqds at noon"}, []string{"ci at noon"}
 				r.UncoveredAddress = "lookup-1.messaging.eu-west-1.prod.example.com"
 			})
