@@ -17,8 +17,8 @@ import (
 // refers to sessions and to its own channels by position.
 const (
 	snapshotMagic = "RLKS"
-	// snapshotVersion is written in entry format 0. It is the only version that release 0.1.0
-	// reads.
+	// snapshotVersion is written in entry format 0. A snapshot may be taken before the format
+	// has been raised.
 	snapshotVersion = 1
 	// historyVersion is written in entry format 1. It adds the entry format and the number of
 	// history frames to the header, and the fields "since" and "detached" to each session. Early
