@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/bytesize"
 )
 
 const (
@@ -121,7 +121,7 @@ func (b *limitedBody) read(p []byte) (int, error) {
 	// declaring a large Content-Length.
 	if b.rule.isBuffered && !b.server.buffered.grow(&b.charged, int64(n)) {
 		return 0, api.Errorf(api.ErrOverloaded,
-			"the bodies of concurrent requests exceed the limit of %s; try again", formatBytes(maxBufferedBytes))
+			"the bodies of concurrent requests exceed the limit of %s; try again", bytesize.Format(maxBufferedBytes))
 	}
 	return n, err
 }
@@ -142,10 +142,10 @@ func (b *limitedBody) explain(err error) error {
 		if b.rule.isLarge {
 			kind = errBodyTooLarge
 		}
-		return api.Errorf(kind, "the request body exceeds the limit of %s", formatBytes(b.rule.maxBytes))
+		return api.Errorf(kind, "the request body exceeds the limit of %s", bytesize.Format(b.rule.maxBytes))
 	case tooSlow && b.rule.isLarge:
 		return api.Errorf(errBadBody, "the request body arrived too slowly: the limit is %s for each %s",
-			timeout, formatBytes(bodyChunk))
+			timeout, bytesize.Format(bodyChunk))
 	case tooSlow:
 		return api.Errorf(errBadBody, "the request body did not arrive within the limit of %s", timeout)
 	}
@@ -186,15 +186,4 @@ func (b *bodyBudget) release(share int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used -= share
-}
-
-// formatBytes formats a limit in the unit that the documentation uses.
-func formatBytes(n int64) string {
-	switch {
-	case n%(1<<20) == 0:
-		return fmt.Sprintf("%d MiB", n>>20)
-	case n%(1<<10) == 0:
-		return fmt.Sprintf("%d KiB", n>>10)
-	}
-	return fmt.Sprintf("%d bytes", n)
 }

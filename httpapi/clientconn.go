@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/lib/bytesize"
 	"github.com/raftlookupd/raftlookupd/internal/listen/gate"
 )
 
@@ -140,7 +141,7 @@ func (c *clientConn) Read(p []byte) (int, error) {
 func (c *clientConn) Write(p []byte) (int, error) {
 	if bytes.Equal(p, stockHeaderTooLarge) {
 		c.reject(http.StatusRequestHeaderFieldsTooLarge, "HEADER_TOO_LARGE",
-			"the request line and header exceed the limit of "+formatBytes(int64(c.server.cfg.MaxHeaderBytes)))
+			"the request line and header exceed the limit of "+bytesize.Format(int64(c.server.cfg.MaxHeaderBytes)))
 	}
 	if c.phase.Load() == phaseRejected {
 		return len(p), nil

@@ -22,6 +22,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/httpapi/openapi/openapitest"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
+	"github.com/raftlookupd/raftlookupd/internal/lib/bytesize"
 )
 
 // These tests compare openapi/openapi.yaml with the code, in both directions. simulation/contract
@@ -242,9 +243,9 @@ func TestReferenceHasTheLimits(t *testing.T) {
 	c := defaultConfig()
 	for _, row := range []string{
 		fmt.Sprintf("| request line and header | %d KiB, %v to arrive |", c.MaxHeaderBytes>>10, c.ReadHeaderTimeout),
-		fmt.Sprintf("| body | %s, %v to arrive |", formatBytes(c.MaxBodyBytes), c.BodyTimeout),
-		fmt.Sprintf("| body of /topics/apply | %s, %v for each 64 KiB |", formatBytes(maxApplyBytes), c.BodyTimeout),
-		fmt.Sprintf("| body of /cluster/restore | %s, %v for each", formatBytes(c.MaxSnapshotBytes), c.BodyTimeout),
+		fmt.Sprintf("| body | %s, %v to arrive |", bytesize.Format(c.MaxBodyBytes), c.BodyTimeout),
+		fmt.Sprintf("| body of /topics/apply | %s, %v for each 64 KiB |", bytesize.Format(maxApplyBytes), c.BodyTimeout),
+		fmt.Sprintf("| body of /cluster/restore | %s, %v for each", bytesize.Format(c.MaxSnapshotBytes), c.BodyTimeout),
 		fmt.Sprintf("| response | %v for the client to read it |", c.WriteTimeout),
 		fmt.Sprintf("| idle connection | %v |", c.IdleTimeout),
 	} {

@@ -217,14 +217,14 @@ func TestShadow(t *testing.T) {
 		return c.Replicas[0].TryLookupctl(t, "shadow", "--from", strings.Join(harness.HTTPAddresses(old), ","),
 			"--for", "2s", "--every", "200ms")
 	}
-	if out, err := shadow(); err != nil || out != "0 differences in 2 s, safe to cut over\n" {
+	if out, err := shadow(); err != nil || out != "0 differences in 2s, safe to cut over\n" {
 		t.Errorf("%s%v", out, err)
 	}
 	if err := old[1].Post("/topic/create?topic=forgotten"); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := shadow(); err == nil || !strings.Contains(out, "nsqlookupd  topic forgotten in /topics") ||
-		!strings.Contains(out, "1 difference in 2 s") {
+		!strings.Contains(out, "1 difference in 2s") {
 		t.Errorf("%s%v", out, err)
 	}
 }

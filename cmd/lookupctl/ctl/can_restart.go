@@ -112,7 +112,7 @@ func (p *program) awaitRestartable(ctx context.Context, check restartCheck) (doc
 		}
 		if reason != shown {
 			if shown == "" {
-				p.out.Note("waiting for up to %s", output.CompactDuration(check.wait))
+				p.out.Note("waiting for up to %s", output.HumanDuration(check.wait))
 			}
 			shown = reason
 			p.out.Note("waiting: %s", p.withConnectionFlags(reason))

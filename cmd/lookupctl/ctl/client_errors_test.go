@@ -125,7 +125,7 @@ func TestOversizedResponses(t *testing.T) {
 		}
 	}
 	each(t, endless, "snapshot watch", func(_, path string) string {
-		return "http://a returned more than 1000 B for " + path + "; check that this is a raftlookupd HTTP address"
+		return "http://a returned more than 1000 bytes for " + path + "; check that this is a raftlookupd HTTP address"
 	})
 	// lookupctl reads only the start of an error response.
 	each(t, func(w http.ResponseWriter, r *http.Request) {

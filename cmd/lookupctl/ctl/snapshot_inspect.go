@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
+	"github.com/raftlookupd/raftlookupd/internal/lib/bytesize"
 )
 
 func (p *program) snapshotInspect() *cobra.Command {
@@ -34,7 +35,7 @@ func (p *program) inspect(ctx context.Context, args []string) error {
 	}
 	return p.out.Show(found, func(pg *output.Page) {
 		h := found.Snapshot
-		pg.Fact("File", output.Plain, "%s, %s, verified", found.File, output.HumanBytes(found.Bytes))
+		pg.Fact("File", output.Plain, "%s, %s, verified", found.File, bytesize.Format(found.Bytes))
 		pg.Fact("Format", output.Plain, "%d", h.Format)
 		pg.Fact("Cluster", output.Plain, "%s", output.OrDash(h.ClusterID))
 		pg.Fact("Index", output.Plain, "%d", h.Index)

@@ -64,14 +64,14 @@ func TestSaveNamesASilentReplica(t *testing.T) {
 		b := saves(t, ok(string(snapshotBytes(t, "body"))))
 		r := (&run{}).do(t, "--addr", a.URL, "--addr", b.URL, "snapshot", "save", "-")
 		if said := r.stderr.String(); r.code != 0 || !strings.HasPrefix(said, "waiting for "+a.host()+"\n") ||
-			strings.Contains(said, "received 0 B") {
+			strings.Contains(said, "received 0 bytes") {
 			t.Errorf("exit code %d, %s", r.code, said)
 		}
 	})
 }
 
 func TestProgress(t *testing.T) {
-	const line = "received 100 B\n"
+	const line = "received 100 bytes\n"
 	seen := make(chan struct{})
 	whole := string(snapshotBytes(t, "body"))
 	a := saves(t, func(w http.ResponseWriter, _ *http.Request) {

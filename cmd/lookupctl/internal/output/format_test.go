@@ -27,35 +27,6 @@ func TestHumanDuration(t *testing.T) {
 	}
 }
 
-func TestHumanBytes(t *testing.T) {
-	for n, want := range map[int64]string{
-		0:         "0 B",
-		1023:      "1023 B",
-		1024:      "1.0 KiB",
-		1 << 20:   "1.0 MiB",
-		3 << 29:   "1.5 GiB",
-		1<<63 - 1: "8.0 EiB",
-	} {
-		if got := HumanBytes(n); got != want {
-			t.Errorf("%d: %s, want %s", n, got, want)
-		}
-	}
-}
-
-func TestCompactDuration(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		24 * time.Hour:     "24 h",
-		90 * time.Minute:   "90 min",
-		5 * time.Second:    "5 s",
-		0:                  "0 s",
-		61*time.Second + 1: "1m1s",
-	} {
-		if got := CompactDuration(d); got != want {
-			t.Errorf("%s: %s, want %s", d, got, want)
-		}
-	}
-}
-
 func TestWrap(t *testing.T) {
 	if got := strings.Join(Wrap("unbreakable a b cd `x y z`", 3), "|"); got != "unbreakable|a b|cd|`x y z`" {
 		t.Error(got)
