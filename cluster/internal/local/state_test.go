@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/cluster/internal/journal"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 func TestNextPhase(t *testing.T) {
@@ -492,6 +493,37 @@ func TestStoredRegistryIsServedAtOnce(t *testing.T) {
 		r := start(before.t, 2, nil)
 		r.ServeStored(before.cfg.Registry.State())
 		r.expectChannels("orders", "billing")
+	})
+}
+
+// A tombstone from the disk keeps its age, whether the stored registry has it or only the log that follows.
+func TestStoredTombstoneKeepsItsAge(t *testing.T) {
+	run(t, func(before *replica) {
+		before.connectToPeer(1, "orders", "clicks")
+		before.atPeer(fsm.Tombstone("orders", nodeOf(1)))
+		stored := before.cfg.Registry.State()
+		before.atPeer(fsm.Tombstone("clicks", nodeOf(1)))
+		before.setConnected(false)
+		time.Sleep(lifetime - 5*time.Second)
+
+		r := start(before.t, 2, slices.Clone(before.log))
+		for position, at := range before.appendedAt {
+			r.setAppendedAt(position, at)
+		}
+		r.stepping.Lock()
+		r.cfg.TombstoneSince = func(state *fsm.State, e fsm.Event) time.Time {
+			if found := state.History(history.Filter{Kind: history.Tombstoned, Topic: e.Topic}); len(found) > 0 {
+				return found[0].Time
+			}
+			return time.Now()
+		}
+		r.stepping.Unlock()
+		r.ServeStored(stored)
+		r.expect(0, "orders")
+		r.expect(0, "clicks")
+		time.Sleep(6 * time.Second)
+		r.expect(0, "orders", 1)
+		r.expect(0, "clicks", 1)
 	})
 }
 
