@@ -52,7 +52,6 @@ func TestWhatADeletionOnAnNsqdProves(t *testing.T) {
 			s.declare("retired")
 			subscribe(s.nsqd, "retired")
 			s.nsqd.Delete("orders", "retired")
-			time.Sleep(2 * time.Minute) // A topic that is still new gets what a fetch would give it.
 			s.evictDeletions()
 			s.expectWarning(false)
 			s.whileDown(func() { s.declare("audit") })
