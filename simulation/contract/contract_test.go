@@ -24,6 +24,7 @@ var scenarios = map[string]func(client){
 	"rejections":     rejections,
 	"membership":     membership,
 	"backups":        backups,
+	"pauses":         pauses,
 	"no_cluster":     noCluster,
 	"no_quorum":      noQuorum,
 	"bad_disk":       badDisk,

@@ -18,6 +18,7 @@ var sampleValues = map[string]string{
 	"topic":   "orders",
 	"channel": "archive",
 	"node":    "web1:4151",
+	"id":      "first",
 	"address": "nowhere",
 	"action":  "rotate",
 }
@@ -56,6 +57,8 @@ func (c client) sendAll(r *simulation.Replica, snapshot []byte) {
 		switch {
 		case o.Path == "/cluster/remove":
 			query.Set("name", "r3")
+		case o.Path == "/topic/record-pause":
+			query.Set("node", sampleValues["node"])
 		case o.Path == "/topics/apply":
 			body = `{"action":"create","topic":"payments"}`
 		case o.RequestBody != nil:
