@@ -130,10 +130,10 @@ func TestAbandonedWrites(t *testing.T) {
 			postRequest(applyPath, "HTTP/1.1", `{"action":"delete","topic":"t"}`),
 			postRequest(restorePath, "HTTP/1.1", "backup"),
 		} {
-			if writes, _ := sendLate(t, Config{Overlay: true}, secure, request, false); writes != 0 {
+			if writes, _ := sendLate(t, Config{}, secure, request, false); writes != 0 {
 				t.Errorf("%q ran although its client had gone", request)
 			}
-			writes, response := sendLate(t, Config{Overlay: true}, secure, request, true)
+			writes, response := sendLate(t, Config{}, secure, request, true)
 			// The drain names an unknown nsqd.
 			responded := strings.Contains(response, " 200 OK\r\n") || strings.Contains(response, "NODE_NOT_FOUND")
 			if writes != 1 || !strings.HasPrefix(response, "HTTP/1.") || !responded {
@@ -151,14 +151,10 @@ func TestAbandonedWrites(t *testing.T) {
 
 func TestWritesThatOutliveTheirClient(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		for target, overlay := range map[string]bool{
-			"/topic/create?topic=u":             true,
-			"/channel/create?topic=u&channel=c": true,
-			"/topic/delete?topic=t":             false,
-		} {
+		for _, target := range []string{"/topic/create?topic=u", "/channel/create?topic=u&channel=c"} {
 			request := postRequest(target, "HTTP/1.1", "")
-			if writes, _ := sendLate(t, Config{Overlay: overlay}, nil, request, false); writes != 1 {
-				t.Errorf("%s with overlay %v: %d writes, want 1", target, overlay, writes)
+			if writes, _ := sendLate(t, Config{}, nil, request, false); writes != 1 {
+				t.Errorf("%s: %d writes, want 1", target, writes)
 			}
 		}
 	})
@@ -174,7 +170,7 @@ func TestCloseArrivesAfterDelayedWrite(t *testing.T) {
 	} {
 		inVirtualTime(t, func(t *testing.T) {
 			replica := newFakeReplica(t)
-			c := dial(t, start(t, Config{Replica: replica, Overlay: true}).addr)
+			c := dial(t, start(t, Config{Replica: replica}).addr)
 			c.send(parts[0])
 			time.Sleep(2 * suspectSilence)
 			c.send(parts[1])
@@ -199,7 +195,7 @@ func TestClientClosesDuringWrite(t *testing.T) {
 				result <- ctx.Err()
 				return ctx.Err()
 			}
-			c := dial(t, start(t, Config{Replica: replica, Overlay: true, Paused: paused}).addr)
+			c := dial(t, start(t, Config{Replica: replica, Paused: paused}).addr)
 			c.send(postRequest("/topic/delete?topic=t", "HTTP/1.1", ""))
 			synctest.Wait()
 			time.Sleep(probeWait / 2)
@@ -221,7 +217,7 @@ func TestWritesAfterAPause(t *testing.T) {
 		t.Helper()
 		replica := newFakeReplica(t)
 		paused := func(time.Time) bool { return true }
-		c := dial(t, start(t, Config{Replica: replica, Overlay: true, Paused: paused}).addr)
+		c := dial(t, start(t, Config{Replica: replica, Paused: paused}).addr)
 		const target = "/topic/delete?topic=t"
 		c.send(strings.Repeat(postRequest(target, "HTTP/1.1", ""), 6) + postRequest(target, "HTTP/1.0", ""))
 		responses := c.receive()
@@ -238,7 +234,7 @@ func TestWritesAfterAPause(t *testing.T) {
 func TestUploadAfterAPauseIsNotProbed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		paused := func(time.Time) bool { return true }
-		c := dial(t, start(t, Config{Replica: newFakeReplica(t), Overlay: true, Paused: paused}).addr)
+		c := dial(t, start(t, Config{Replica: newFakeReplica(t), Paused: paused}).addr)
 		c.send(strings.TrimSuffix(postRequest(applyPath, "HTTP/1.1", `{"action":"delete","topic":"t"}`), "}"))
 		_ = c.Conn.SetReadDeadline(time.Now().Add(2 * probeWait))
 		if n, err := c.Conn.Read(make([]byte, 1)); n > 0 {
@@ -257,7 +253,7 @@ func (opaqueSocket) Control(func(uintptr)) error         { return nil }
 
 // Where the kernel cannot tell, a client that has closed its sending side is gone only if sending fails.
 func TestAbandonedWriteWithoutTheKernelsHelp(t *testing.T) {
-	s := New(Config{Replica: newFakeReplica(t), Overlay: true})
+	s := New(Config{Replica: newFakeReplica(t)})
 	defer func() { _ = s.Close(t.Context()) }()
 	for _, gone := range []bool{false, true} {
 		near, far := net.Pipe()
@@ -289,7 +285,7 @@ func TestClientHalfClosesAfterTheWriteTimeout(t *testing.T) {
 			time.Sleep(4 * ample)
 			return ctx.Err()
 		}
-		c := dial(t, start(t, Config{Replica: replica, Overlay: true, WriteTimeout: ample}).addr)
+		c := dial(t, start(t, Config{Replica: replica, WriteTimeout: ample}).addr)
 		c.send(postRequest("/topic/delete?topic=t", "HTTP/1.1", ""))
 		time.Sleep(2 * ample)
 		c.closeWrite()

@@ -74,12 +74,11 @@ func TestConcurrentAppliesShareTheirSlots(t *testing.T) {
 			return nil
 		}
 		s := New(Config{Replica: f})
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
+		defer s.Close(t.Context())
 		for range 3 {
 			go func() {
 				body := strings.NewReader(strings.Repeat(paddedChange(40), 2*maxApplying))
-				if w := recordPost(ctx, s, applyPath, body); w.Code == http.StatusOK {
+				if w := recordPost(t.Context(), s, applyPath, body); w.Code == http.StatusOK {
 					t.Errorf("a canceled request reported success: %s", w.Body)
 				}
 			}()

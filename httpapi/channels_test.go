@@ -12,7 +12,7 @@ import (
 )
 
 // An nsqd that creates a topic gets a linearizable list of channels, provided that a majority
-// confirms it within half a second.
+// confirms it within half a second. With the default level local, Replica.Confirm sets that limit.
 func TestChannelsWaitForAMajority(t *testing.T) {
 	f := newFakeReplica(t)
 	asked, least, most := time.Now(), time.Duration(0), time.Duration(0)
@@ -24,20 +24,20 @@ func TestChannelsWaitForAMajority(t *testing.T) {
 		least, most = time.Until(end), end.Sub(asked)
 		return nil
 	}
-	s := start(t, Config{Replica: f})
+	s := start(t, Config{Replica: f, Consistency: consistency.Leader})
 	get(t, s, "/channels?topic=t")
 	if least > channelsWait || most < 500*time.Millisecond {
 		t.Errorf("the timeout for confirmation is between %s and %s", least, most)
 	}
 }
 
-// With the overlay, /channels falls back to a local read only if that is the default level.
-func TestChannelsWithTheOverlayKeepTheDefaultLevel(t *testing.T) {
+// /channels falls back to a local read only if that is the default level.
+func TestChannelsKeepTheDefaultLevel(t *testing.T) {
 	for level, want := range map[consistency.Level]int{consistency.Local: 200, consistency.Leader: 503} {
 		f := newFakeReplica(t)
 		f.apply(t, fsm.CreateChannel("t", "c"))
 		f.onFresh = func(context.Context, consistency.Level) error { return api.ErrNotReady }
-		s := start(t, Config{Replica: f, Overlay: true, Consistency: level})
+		s := start(t, Config{Replica: f, Consistency: level})
 		if a := get(t, s, "/channels?topic=t"); a.code != want {
 			t.Errorf("level %v: %d %s, want %d", level, a.code, a.body, want)
 		}

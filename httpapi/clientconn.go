@@ -91,8 +91,7 @@ type clientConn struct {
 	// hasUnreadInput is set if the client may still be sending its request although the response
 	// has been written.
 	hasUnreadInput atomic.Bool
-	// idleSince is when the connection was accepted or finished its last request. It is kept only in
-	// overlay mode.
+	// idleSince is when the connection was accepted or finished its last request.
 	idleSince time.Time
 	// isIdle is set while conns.idle counts the connection.
 	isIdle bool
@@ -104,7 +103,7 @@ type clientConn struct {
 
 // onState follows net/http's view of the connection.
 func (c *clientConn) onState(state http.ConnState) {
-	if c.server.cfg.Overlay && (state == http.StateNew || state == http.StateIdle) {
+	if state == http.StateNew || state == http.StateIdle {
 		c.idleSince = time.Now()
 	}
 	if c.isIdle {

@@ -126,13 +126,12 @@ func TestWaitingRequestsAreCounted(t *testing.T) {
 		`raftlookupd_http_request_duration_seconds_count{path="/watch"} 0`)
 }
 
-// Each read is counted by level and result. A failed attempt is counted separately.
+// Each read is counted by level and result.
 func TestReadsAreCounted(t *testing.T) {
 	for _, c := range []struct{ path, want string }{
 		{"/topics", `{level="local",result="ok"} 1`},
 		{"/topics?max_stale=1s", `{level="local",result="stale"} 1`},
 		{"/topics?consistency=linearizable", `{level="linearizable",result="failed"} 1`},
-		{"/channels?topic=greetings", `{level="linearizable",result="failed"} 1`},
 		{"/channels?topic=greetings", `{level="local",result="unconfirmed"} 1`},
 	} {
 		replica := withNsqds(t, "greetings")

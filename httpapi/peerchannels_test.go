@@ -16,7 +16,6 @@ func TestChannelsFromAPeer(t *testing.T) {
 		peer.apply(t, fsm.CreateChannel("t", "peer"))
 		s := start(t, Config{
 			Replica: own,
-			Overlay: true,
 			PeerChannels: func(_ context.Context, topic string) *fsm.State {
 				if topic != "t" {
 					return nil
