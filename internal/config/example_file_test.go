@@ -5,6 +5,7 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/BurntSushi/toml"
@@ -34,8 +35,9 @@ func TestExampleFileShowsEveryOptionWithItsDefault(t *testing.T) {
 	for _, o := range options() {
 		value, ok := settings[o.key()]
 		delete(settings, o.key())
-		// The previous release rejects the default of create-missing-channels, which would prevent a rollback.
-		if want := o.inFile() && o.name != "create-missing-channels"; ok != want {
+		// The previous release has no value for these defaults, and a file that it rejects prevents a rollback.
+		isShown := !slices.Contains([]string{"create-missing-channels", "max-watches", "without-quorum"}, o.name)
+		if want := o.inFile() && isShown; ok != want {
 			t.Errorf("%s: in the example: %v, want %v", o.key(), ok, want)
 			continue
 		}
