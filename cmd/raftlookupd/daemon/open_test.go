@@ -17,8 +17,10 @@ func TestStopWhileTheDataPathHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := simnet.New(1).Add("machine", "10.0.0.1").Host()
 		repaired := make(chan struct{})
-		h.SyncHook = func(string) error {
-			<-repaired
+		h.SyncHook = func(path string) error {
+			if strings.Contains(path, "replica.json") { // The test write before the opening succeeds.
+				<-repaired
+			}
 			return nil
 		}
 		cfg := config.Default("machine")
