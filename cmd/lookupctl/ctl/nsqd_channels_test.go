@@ -153,7 +153,7 @@ func TestPruneReadsDebugOnlyIfItMust(t *testing.T) {
 		{silent, ok(`{"topic:t:":[{"broadcast_address":"n1"}]}`), "1 not deleted"},
 		{silent, reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), restart},
 		{silent, large, restart},
-		{old, large, "returned more than 1000 B; with --skip-nsqds and without --prune, apply needs no /debug"},
+		{old, large, "returned more than 1000 bytes; with --skip-nsqds and without --prune, apply needs no /debug"},
 	} {
 		a := replicaOf(t, "n1:4151", "")
 		a.set("GET /debug", c.debug)

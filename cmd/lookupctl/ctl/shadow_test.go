@@ -39,12 +39,12 @@ func TestShadow(t *testing.T) {
 		a := shadowed(t, "10.0.0.1:5", `"x","y"`)
 		x, y := shadowed(t, "10.0.0.1:6", `"x"`), shadowed(t, "10.0.0.1:7", `"y"`)
 		if r := compare(t, a, x.URL, y.URL); r.code != 0 ||
-			r.stdout.String() != "0 differences in 0s, safe to cut over\n" {
+			r.stdout.String() != "0 differences in 50ms, safe to cut over\n" {
 			t.Errorf("exit code %d, %s%s", r.code, r.stdout.String(), r.stderr.String())
 		}
 		r := compare(t, a, x.URL)
 		for _, want := range []string{"raftlookupd  channel y of topic t in /channels  ",
-			"raftlookupd  channel y of topic t in /lookup ", "\n2 differences in 0s\n"} {
+			"raftlookupd  channel y of topic t in /lookup ", "\n2 differences in 50ms\n"} {
 			if !strings.Contains(r.stdout.String(), want) {
 				t.Errorf("%q is not in\n%s", want, r.stdout.String())
 			}
