@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"iter"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftlookupd/raftlookupd/cluster/internal/local"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/raftnet"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -90,6 +92,9 @@ type Inspection struct {
 	// Servers is the latest configuration. It maps the ID of each server to whether it votes.
 	Servers  map[string]bool
 	Registry *fsm.State
+	// Stored yields the entries after an index that were on disk at the start. Registry lacks them until a leader
+	// has confirmed them.
+	Stored func(after uint64) iter.Seq[local.StoredEntry]
 	// Pending counts the replica's own changes that have not been applied.
 	Pending     int
 	Divergences int64
@@ -117,6 +122,7 @@ func (r *Replica) Inspect() Inspection {
 		LastTerm:    raftnet.LastTerm(r.raft),
 		Servers:     servers,
 		Registry:    r.registry.State(),
+		Stored:      r.storedEntries,
 		Pending:     r.journal.Length(),
 		Divergences: r.dispatcher.Divergences.Load(),
 	}
