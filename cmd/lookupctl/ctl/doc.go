@@ -6,6 +6,6 @@
 //
 // The package makes no decisions about the cluster: the replicas decide whether a leave, a removal
 // or a restore is safe. The only state that it keeps between runs is the file of `enroll --state-file`,
-// and no goroutine outlives Run. The JSON output is a stable interface, defined by the exported types of
-// this package and of the api package.
+// and no goroutine outlives Run, unless it is blocked on input or on a disk. The JSON output is a stable
+// interface, defined by the exported types of this package and of the api package.
 package ctl
