@@ -18,19 +18,27 @@ func TestMachines(t *testing.T) {
 	s.form(t)
 	s.inject(t, []fault{
 		// With TLS, the replica would fetch the correct keys by itself.
-		{"a replica has other keys", "problem other_keys r3", 0, (*scene).changeKeys, nil},
+		{"a replica has other keys", "problem other_keys r3", 0, func(s *scene) error {
+			s.overlays.may = []string{"r3"}
+			return s.changeKeys()
+		}, nil},
 		{"a replica is dead", "problem replica_down r3", 0, kill(3), nil},
 		{"a replica hangs", "problem replica_down r3", 0, func(s *scene) error {
 			s.hung = s.Replicas[2]
 			return s.hung.Process.Pause()
 		}, nil},
-		{"two replicas are dead", "problem replica_down r2 r3", 0, kill(2, 3), nil},
+		{"two replicas are dead", "problem replica_down r2 r3", 0, func(s *scene) error {
+			s.overlays.must = []string{"r1"}
+			return kill(2, 3)(s)
+		}, nil},
 		{"a disk is full", "problem disk_full r2", 0, func(s *scene) error {
+			s.overlays.must = []string{"r2"}
 			free, err := own.Fill()
 			s.end = free
 			return errors.Join(err, s.change())
 		}, (*scene).runEnd},
 		{"a disk hangs", "problem slow_disk r3", 0, func(s *scene) error {
+			s.overlays.may = []string{"r3"}
 			faster := s.Replicas[2].SlowSyncs(1500 * time.Millisecond)
 			s.end = func() error { faster(); return s.change() }
 			return s.change()
@@ -49,9 +57,11 @@ func TestLinks(t *testing.T) {
 	s.form(t)
 	s.inject(t, []fault{
 		{"a certificate has expired", "problem certificate r3", 0, func(s *scene) error {
+			s.overlays.may = []string{"r3"}
 			return errors.Join(s.Security.Reissue(func(p *fleet.Credentials) { p.Expired = "r3" }), s.restart(3))
 		}, func(s *scene) error { return s.Security.Reissue(func(p *fleet.Credentials) { p.Expired = "" }) }},
 		{"a clock is outside the validity of the certificates", "problem wrong_clock r3", 0, func(s *scene) error {
+			s.overlays.must = []string{"r3"}
 			err := setClock(3, -20*365*24*time.Hour)(s)
 			// Restart the peers, because only new connections are rejected.
 			for _, r := range s.Replicas[:2] {
@@ -61,6 +71,7 @@ func TestLinks(t *testing.T) {
 			return err
 		}, setClock(3, 0)},
 		{"a link is cut", "problem cut_link r1 r2", 0, func(s *scene) (err error) {
+			s.overlays.may = []string{"r1", "r2"}
 			s.end, err = s.Lab.Cut(netlab.Between(s.Replicas[0].Node, s.Replicas[1].Node))
 			return err
 		}, (*scene).runEnd},

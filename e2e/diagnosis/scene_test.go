@@ -17,6 +17,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/e2e/internal/fleet"
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
 const (
@@ -36,6 +37,25 @@ type fault struct {
 	mayFail int    // voter failures that the cluster still tolerates
 	begin   func(*scene) error
 	end     func(*scene) error // repair needed besides the finding's command, or nil
+}
+
+// overlays names the replicas that a fault keeps from committing. Only they may be reported as serving
+// their overlay, beside the fault's own finding.
+type overlays struct {
+	must []string // these have to report it themselves
+	may  []string // for these it depends on timing, or on which replica leads
+}
+
+// without returns the findings other than the expected warnings about overlays.
+func (o overlays) without(all []api.Finding) []api.Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f api.Finding) bool {
+		return slices.ContainsFunc(slices.Concat(o.must, o.may), func(name string) bool { return isOverlay(f, name) })
+	})
+}
+
+// isOverlay reports whether f is the warning that the named replica serves its overlay.
+func isOverlay(f api.Finding, name string) bool {
+	return f.Kind == diag.Overlay && f.Severity == api.Warning && slices.Equal(f.Where, []string{name})
 }
 
 // followAdvice runs the first command in a finding's advice, on the last replica named before it.
@@ -94,6 +114,8 @@ type scene struct {
 	tools string       // directory of stand-in commands for runOn
 	end   func() error // undoes the current fault
 	hung  *fleet.Replica
+	// overlays is what the current fault has declared.
+	overlays overlays
 }
 
 // reporting returns the replicas that are expected to report findings: those that are running, not
@@ -151,8 +173,8 @@ func (s *scene) awaitUnlisted(topic string) error {
 	return err
 }
 
-// inject runs the faults one after another. Every replica must report each fault, and nothing else,
-// until it is repaired.
+// inject runs the faults one after another. Every replica must report each fault, and nothing else
+// but its overlays, until it is repaired.
 func (s *scene) inject(t *testing.T, faults []fault) {
 	t.Helper()
 	for _, f := range faults {
@@ -164,6 +186,7 @@ func (s *scene) inject(t *testing.T, faults []fault) {
 			}
 			found := s.waitForFinding(t, f.want, f.mayFail)
 			t.Logf("%s. %s. Do: %s", found.What, found.Why, found.Do)
+			s.overlays = overlays{}
 			err := s.followAdvice(found)
 			if f.end != nil {
 				err = errors.Join(err, f.end(s))
@@ -195,8 +218,8 @@ func (s *scene) allCleared() error {
 	return nil
 }
 
-// waitForFinding waits until every reporting replica shows want as its only finding, or none if
-// want is empty. It returns the first replica's finding.
+// waitForFinding waits until every reporting replica shows want as its only finding beside the
+// expected overlays, or none if want is empty. It returns the first replica's finding.
 func (s *scene) waitForFinding(t *testing.T, want string, mayFail int) (found api.Finding) {
 	t.Helper()
 	var before error // the last mismatch
@@ -262,16 +285,21 @@ func (s *scene) checkReplica(r *fleet.Replica, want string, mayFail int) (found 
 			return found, err
 		}
 	}
-	for at, s := range map[string]api.Status{"status": status, "overview": overview.Status} {
-		if got := list(s.Findings); got != want || s.Voting.MayFail != mayFail {
+	for at, said := range map[string]api.Status{"status": status, "overview": overview.Status} {
+		if got := list(s.overlays.without(said.Findings)); got != want || said.Voting.MayFail != mayFail {
 			return found, fmt.Errorf("the %s of %s reports %q with a failure tolerance of %d, want %q and %d",
-				at, r.Name(), got, s.Voting.MayFail, want, mayFail)
+				at, r.Name(), got, said.Voting.MayFail, want, mayFail)
+		}
+		if slices.Contains(s.overlays.must, r.Name()) &&
+			!slices.ContainsFunc(said.Findings, func(f api.Finding) bool { return isOverlay(f, r.Name()) }) {
+			return found, fmt.Errorf("the %s of %s does not report its overlay", at, r.Name())
 		}
 	}
 	if want == "" {
 		return found, nil
 	}
-	return status.Findings[0], s.checkMetrics(r, status.Findings[0])
+	found = s.overlays.without(status.Findings)[0]
+	return found, s.checkMetrics(r, found)
 }
 
 // checkLookupctl fails the test unless lookupctl, pointed at r, shows the same finding.
@@ -288,7 +316,7 @@ func (s *scene) checkLookupctl(t *testing.T, r *fleet.Replica, want string) {
 			// machine's clock.
 			return f.Since.IsZero() && f.Severity != "problem"
 		})
-		if got := list(said.Findings); got != want {
+		if got := list(s.overlays.without(said.Findings)); got != want {
 			t.Errorf("lookupctl %s at %s reports %q, want %q: %s", command, r.Name(), got, want, out)
 		}
 	}
