@@ -158,8 +158,7 @@ func (p *pair) replaceNsqd(old, spare int) {
 	})
 }
 
-// TestSideBySide takes three nsqlookupds and three replicas through the same events. The subtests
-// whose names begin with "limit" cover the documented cases in which the replicas do worse.
+// TestSideBySide takes three nsqlookupds and three replicas through the same events.
 func TestSideBySide(t *testing.T) {
 	t.Parallel()
 	t.Run("leader down", func(t *testing.T) { testOneDown(t, 0) })
@@ -173,8 +172,8 @@ func TestSideBySide(t *testing.T) {
 	t.Run("nsqd churn", testChurn)
 	t.Run("delete and restore", testDeleteAndRestore)
 	t.Run("delete and restart", testDeleteAndRestart)
-	t.Run("limit nsqd stops without quorum", testNsqdStopsWithoutQuorum)
-	t.Run("limit one of three returns", testOneOfThreeReturns)
+	t.Run("nsqd stops without quorum", testNsqdStopsWithoutQuorum)
+	t.Run("one of three returns", testOneOfThreeReturns)
 }
 
 func testOneDown(t *testing.T, machine int) {
@@ -316,21 +315,19 @@ func testDeleteAndRestart(t *testing.T) {
 	p.compareDelivery()
 }
 
-// A replica without a majority cannot tell an nsqd that stopped from one that moved to the other
-// replicas, so it keeps listing it. That must end one grace period after the majority is back.
+// A replica with a complete view needs no majority to unlist an nsqd that has stopped.
 func testNsqdStopsWithoutQuorum(t *testing.T) {
 	harness.Long(t)
 	p := newPair(t, []string{events}, 1)
 	powerOn := p.powerOff(0, 1)
 	p.replaceNsqd(0, 2)
 	p.compareDelivery()
-	t.Log("without a majority:", p.noWorse())
+	p.compare("without a majority", defaultGrace+2*lag)
 	powerOn()
 	p.compare("when the majority is back", defaultGrace+2*lag)
 }
 
-// A replica that starts without a majority serves nothing, because its registry may be arbitrarily
-// old. It must serve as soon as a second replica is back.
+// A replica that starts without a majority serves the nsqds that return to it, as an nsqlookupd does.
 func testOneOfThreeReturns(t *testing.T) {
 	harness.Long(t)
 	p := newPair(t, []string{events, late}, 0)
@@ -339,7 +336,8 @@ func testOneOfThreeReturns(t *testing.T) {
 	p.powerOff(0)
 	last()
 	must(t, p.stock.awaitRegistrations(t.Context()))
-	t.Log("with one machine back:", p.noWorse())
+	// The two sides' nsqds may reconnect a PING apart.
+	p.compare("with one machine back", 15*time.Second+lag)
 	second()
 	p.settle("with two machines back")
 	p.publish(late)
