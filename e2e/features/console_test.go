@@ -39,7 +39,7 @@ func TestConsole(t *testing.T) {
 	c.Replicas[2].Stop(t, syscall.SIGKILL)
 	p.Shows("#banner .problem", "r3 ", "No fault tolerance")
 	c.Replicas[1].Stop(t, syscall.SIGKILL)
-	p.Shows("#banner .outage", "No quorum: serving the last known registry")
+	p.Shows("#banner .outage", "No quorum: lookups work, but HTTP writes do not last")
 	p.Shows("#events", "Leader lost")
 	p.Await(`[...document.querySelectorAll("#events li.problem p")].map((e) => e.innerText).join().startsWith("r2,r3")`)
 	p.Await(`document.querySelector(".charts .leaderless") != null && document.querySelector(".charts path") != null`)

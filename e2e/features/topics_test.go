@@ -141,10 +141,10 @@ func TestChannelDeclaredWhileAnNsqdIsDown(t *testing.T) {
 		"-data-path", t.TempDir(), "-lookupd-tcp-address", l.TCP}
 	n.Process = harness.StartProcess(t, "nsqd", harness.Program("nsqd"), args...)
 	harness.Eventually(t, harness.Timeout, func() error { return n.Post("/topic/create?topic=orders", "") })
-	err := errors.Join(n.Post("/channel/create?topic=orders&channel=billing", ""),
-		n.Post("/channel/create?topic=orders&channel=retired", ""))
+	err := n.Post("/channel/create?topic=orders&channel=retired", "")
 	harness.Eventually(t, harness.Timeout, func() error { return l.HasChannel("orders", "retired") })
-	err = errors.Join(err, n.Post("/channel/delete?topic=orders&channel=retired", ""))
+	err = errors.Join(err, n.Post("/channel/create?topic=orders&channel=billing", ""),
+		n.Post("/channel/delete?topic=orders&channel=retired", ""))
 	n.Stop(t, syscall.SIGTERM)
 	harness.Eventually(t, harness.Timeout, func() error { return l.HasProducers("orders") })
 	if err = errors.Join(err, l.Post("/channel/create?topic=orders&channel=audit")); err != nil {
