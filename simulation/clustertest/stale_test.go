@@ -8,10 +8,11 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// However generous max_stale is, a replica must not count as fresh if it cannot tell what its client misses.
+// However generous max_stale is, a replica must not count as fresh if it cannot tell what its client misses. Streams
+// yield to the overlay only with -without-quorum=overlay.
 func TestUnknownStalenessExceedsAnyLimit(t *testing.T) {
 	simulate(t, func(w *world) {
-		c := w.startCluster(3)
+		c := w.startCluster(3, overlayFlag)
 		mute := follower(c)
 		for _, other := range c.Without(mute) {
 			w.Net.SetOneWay(mute.Machine, other.Machine, simnet.Link{RefusedPorts: []uint16{clusterPort}})
