@@ -1,4 +1,6 @@
 // Package quantity formats measurements for tables and plots.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package quantity
 
 import (

@@ -1,5 +1,7 @@
 // Package svg draws the diagrams and plots in the documentation. Each picture has its own
 // background and follows the reader's color scheme, so it is legible on light and dark pages.
+//
+// This package is not a stable API and may change in any release. Only package discovery is stable.
 package svg
 
 import (
