@@ -497,11 +497,11 @@ func TestDefaultPort(t *testing.T) {
 		"https://lookup1": "https://lookup1",
 	} {
 		if got, err := parseAddress(address, false); cmp.Or(got.candidates.preferred, got.base) != want || err != nil {
-			t.Errorf("%q became %q, %v; want %q first", address, got, err, want)
+			t.Errorf("%q became %+v, %v; want %q first", address, got, err, want)
 		}
 	}
 	got, _ := parseAddress("lookup1", true)
 	if got.candidates.preferred != "https://lookup1:4161" || got.candidates.fallback != "https://lookup1" {
-		t.Errorf("with TLS: %q", got)
+		t.Errorf("with TLS: %+v", got)
 	}
 }

@@ -74,7 +74,8 @@ func checkProducerDiffs(t *rapid.T, older, newer *State) {
 		}
 		diff, found := newer.DiffProducers(older, name)
 		if found != exists || (found && (diff.Before != len(before.Producers) ||
-			!slices.Equal(diff.Unlisted, unlisted) || diff.Changed == slices.Equal(before.Producers, after.Producers))) {
+			!slices.Equal(diff.Unlisted, unlisted) ||
+			diff.Changed == slices.Equal(before.Producers, after.Producers))) {
 			t.Fatalf("%s from %v to %v: %+v", name, before.Producers, after.Producers, diff)
 		}
 	}

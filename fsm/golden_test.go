@@ -224,7 +224,8 @@ func TestGoldenIsRead(t *testing.T) {
 		}
 	}
 	repair := restored(t, bytesOf["snapshot with a repair"])
-	if len(repair.pauses) != 1 || !repair.lastTopics[0].has("t") || repair.State().Origins()[Name{"t", "c"}].Declared() {
+	if len(repair.pauses) != 1 || !repair.lastTopics[0].has("t") ||
+		repair.State().Origins()[Name{"t", "c"}].Declared() {
 		t.Errorf("the snapshot with a repair has the pauses %+v, or has lost another fact", repair.pauses)
 	}
 	removal, _ := restored(t, bytesOf["snapshot with deleted names"]).State().LastRemoval(Name{Topic: "gone"}, 0)

@@ -244,7 +244,8 @@ func TestReferenceHasTheLimits(t *testing.T) {
 	for _, row := range []string{
 		fmt.Sprintf("| request line and header | %d KiB, %v to arrive |", c.MaxHeaderBytes>>10, c.ReadHeaderTimeout),
 		fmt.Sprintf("| body | %s, %v to arrive |", bytesize.Format(c.MaxBodyBytes), c.BodyTimeout),
-		fmt.Sprintf("| body of /topics/apply | %s, %v for each 64 KiB |", bytesize.Format(maxApplyBytes), c.BodyTimeout),
+		fmt.Sprintf("| body of /topics/apply | %s, %v for each 64 KiB |",
+			bytesize.Format(maxApplyBytes), c.BodyTimeout),
 		fmt.Sprintf("| body of /cluster/restore | %s, %v for each", bytesize.Format(c.MaxSnapshotBytes), c.BodyTimeout),
 		fmt.Sprintf("| response | %v for the client to read it |", c.WriteTimeout),
 		fmt.Sprintf("| idle connection | %v |", c.IdleTimeout),

@@ -263,7 +263,8 @@ func TestStartOnBrokenDisk(t *testing.T) {
 			servesOnBrokenDisk := func() {
 				p := fault.startOnBroken(t, r)
 				defer p.Kill()
-				harness.Eventually(t, harness.ClusterTimeout, func() error { return r.Unavailable("/readyz", fault.says) })
+				harness.Eventually(t, harness.ClusterTimeout,
+					func() error { return r.Unavailable("/readyz", fault.says) })
 				harness.MustConnect(t, r.Lookupd, "early", "new")
 				if err := r.HasProducers("new", "early:4150"); err != nil {
 					t.Error(err)

@@ -60,7 +60,8 @@ var (
 	ErrInvalid      = unavailable("INVALID_ARGUMENT", "a string exceeds the registry's length limit")
 	ErrTooLarge     = unavailable("TOO_LARGE", "the change is too large for the Raft log")
 	ErrClosed       = unavailable("CLOSED", "this replica is stopping")
-	ErrLeft         = unavailable("ISOLATED", "this replica is rejecting nsqds because it is leaving or has left its cluster")
+	ErrLeft         = unavailable("ISOLATED",
+		"this replica is rejecting nsqds because it is leaving or has left its cluster")
 )
 
 // ErrLimit is passed to Errorf to reject a change that would exceed one of the limits on clients.

@@ -304,7 +304,7 @@ func TestBadFiles(t *testing.T) {
 		"[[entry]]\nname=\"a\"\nmay=[]\n": "may is empty",
 		"[[entry]]\nname=\"a\"\nmay=[\"x\"]": "expected read, write, " +
 			"admin or debug",
-		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"":                        "network must be in CIDR notation",
+		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\nnetwork=\"10\"":                        "must be in CIDR notation",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken_sha256=\"ab\"":                   "64 hexadecimal digits",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]\ntoken=\"ab\"":                          "unknown key entry.token",
 		"[[entry]]\nname=\"a\"\nmay=[\"read\"]":                                        "one of token_sha256",

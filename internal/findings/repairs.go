@@ -56,7 +56,8 @@ func (c *checker) checkPausedTopics() {
 		What: fmt.Sprintf("an interrupted repair may have left %s paused: %s", Count(len(places), "topic"),
 			joinFirst(places[:min(len(places), maxTopics)], len(places), ", ")),
 		Why: "a paused topic keeps its messages and delivers nothing, and no replica has been able to unpause it",
-		Do:  "while the nsqd is running, finish the repair from a machine that reaches it: " + strings.Join(commands, "; "),
+		Do: "while the nsqd is running, finish the repair from a machine that reaches it: " +
+			strings.Join(commands, "; "),
 	})
 }
 
@@ -83,7 +84,8 @@ func (c *checker) checkWaitingTopics() {
 		Topics: repair.topics,
 		What: fmt.Sprintf("%s none of the registered channels: %s",
 			Count(len(waiting), "topic")+plural(len(waiting), " has", " have"), joinFirst(places, len(waiting), ", ")),
-		Why: "the first consumer that connects to that nsqd takes all the waiting messages, and the other channels miss them",
+		Why: "the first consumer that connects to that nsqd takes all the waiting messages, " +
+			"and the other channels miss them",
 		Do: "create the channels now, so that each gets those messages: " + repair.commands() +
 			"; if the topic does not belong on that nsqd, delete it there",
 	})

@@ -34,10 +34,14 @@ func TestRepairEndsItsPauseUnlessAChannelWouldLose(t *testing.T) {
 		"the unpause fails":    {never, "unpause", "pause a b unpause; may be paused: true"},
 		"the lease is over":    {whilePaused(time.Unix(1, 0)), "", "unpause; may be paused: true"},
 
-		"finish":                  {finish(Topic{Channels: []Channel{{"a"}}}, false), "", "b unpause; may be paused: false"},
-		"finish, and one fails":   {finish(Topic{}, false), "b", "a b; may be paused: true"},
-		"finish a partial one":    {finish(Topic{}, true), "", "unpause; may be paused: false"},
-		"the same with a backlog": {finish(Topic{Queue: Queue{Depth: 1}}, true), "", "a b unpause; may be paused: false"},
+		"finish": {
+			finish(Topic{Channels: []Channel{{"a"}}}, false), "", "b unpause; may be paused: false",
+		},
+		"finish, and one fails": {finish(Topic{}, false), "b", "a b; may be paused: true"},
+		"finish a partial one":  {finish(Topic{}, true), "", "unpause; may be paused: false"},
+		"the same with a backlog": {
+			finish(Topic{Queue: Queue{Depth: 1}}, true), "", "a b unpause; may be paused: false",
+		},
 	} {
 		requests := make(chan string, 10)
 		nsqd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

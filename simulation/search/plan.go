@@ -87,7 +87,8 @@ func (c Cluster) flags() []string {
 		flags = append(flags, fmt.Sprint("-without-quorum=", c.WithoutQuorum))
 	}
 	if c.Grace > 0 {
-		flags = append(flags, fmt.Sprint("-replica-grace=", c.Grace), fmt.Sprint("-isolation-timeout=", c.isolationTimeout()))
+		flags = append(flags, fmt.Sprint("-replica-grace=", c.Grace),
+			fmt.Sprint("-isolation-timeout=", c.isolationTimeout()))
 	}
 	if c.InactiveTimeout > 0 {
 		flags = append(flags, fmt.Sprint("-inactive-producer-timeout=", c.InactiveTimeout))

@@ -312,7 +312,7 @@ func (g *group) checkRepairs() error {
 			g.verify(checkPausesLast, m.Paused, "a replica has unpaused %s on %s", topic, c.nsqd.name())
 			continue
 		}
-		lostSome := slices.ContainsFunc(owedChannels, func(channel string) bool { return m.Received[channel] != backlog })
+		lostSome := slices.ContainsFunc(owedChannels, func(name string) bool { return m.Received[name] != backlog })
 		g.verify(checkBacklog, m.Waiting == backlog || !lostSome, "%s on %s has %+v", topic, c.nsqd.name(), m)
 		g.must(checkOwed, g.await(repairWithin, func() error {
 			if err := c.isRepaired(); err != nil && !g.reportsBacklog() {
@@ -331,7 +331,8 @@ func (g *group) nothingIsPaused() error {
 		for name := range d.names {
 			c := d.repairCases[name.Topic]
 			// A recovery can lose the record of a pause.
-			isExcused := (c == nil && !g.comparedSince.IsZero()) || (c != nil && (c.pausedByOperator || c.hasLostRegistry()))
+			isExcused := (c == nil && !g.comparedSince.IsZero()) ||
+				(c != nil && (c.pausedByOperator || c.hasLostRegistry()))
 			if name.Channel == "" && !isExcused && d.process.Messages(name.Topic).Paused {
 				return fmt.Errorf("%s is paused on %s", name, d.name())
 			}
@@ -354,6 +355,8 @@ func (g *group) reportsBacklog() bool {
 func (g *group) hasTopicWithoutChannels(topic string) bool {
 	return slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool {
 		return d.has(entry{Topic: topic}) &&
-			!slices.ContainsFunc(sortedEntries(d.names), func(e entry) bool { return e.Topic == topic && e.Channel != "" })
+			!slices.ContainsFunc(sortedEntries(d.names), func(e entry) bool {
+				return e.Topic == topic && e.Channel != ""
+			})
 	})
 }

@@ -77,7 +77,9 @@ func TestPlansCoverEveryDeployment(t *testing.T) {
 	drawn := make(map[string]int)
 	for seed := range uint64(seeds) {
 		c := Draw(seed).Clusters[0]
-		only := func(mode NsqdMode) bool { return slices.Equal(slices.Compact(slices.Clone(c.Nsqds)), []NsqdMode{mode}) }
+		only := func(mode NsqdMode) bool {
+			return slices.Equal(slices.Compact(slices.Clone(c.Nsqds)), []NsqdMode{mode})
+		}
 		for kind, is := range map[string]bool{
 			"the default": c.WithoutQuorum == "",
 			"recommended": c.Recommended,
@@ -93,7 +95,8 @@ func TestPlansCoverEveryDeployment(t *testing.T) {
 		}
 	}
 	for kind, percent := range map[string]int{
-		"the default": 75, "recommended": 50, "one address": 3, "a balancer": 3, "shared name": 3, "overlay": 3, "serve": 3,
+		"the default": 75, "recommended": 50, "one address": 3, "a balancer": 3, "shared name": 3,
+		"overlay": 3, "serve": 3,
 	} {
 		if drawn[kind]*100 < percent*seeds {
 			t.Errorf("%s: only %d of %d plans, want %d%%", kind, drawn[kind], seeds, percent)

@@ -13,7 +13,8 @@ import (
 // pausedTopics returns the recorded pauses.
 func pausedTopics(state *fsm.State) (paused []findings.TopicOnNsqd) {
 	for _, p := range state.Pauses() {
-		paused = append(paused, findings.TopicOnNsqd{Topic: p.Topic, Nsqd: p.Nsqd.String(), Since: history.At(p.Millis)})
+		paused = append(paused,
+			findings.TopicOnNsqd{Topic: p.Topic, Nsqd: p.Nsqd.String(), Since: history.At(p.Millis)})
 	}
 	return paused
 }

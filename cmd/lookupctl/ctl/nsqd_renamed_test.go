@@ -116,7 +116,10 @@ func TestWhoIsAtAnAddressWithAnotherHostname(t *testing.T) {
 				"GET /config/broadcast_tcp_port":       okJSON(c.announcedPort),
 			})
 			listed := strings.TrimSuffix(row(on, 4150, 4151, "old")+","+c.listed, ",")
-			cluster := routes{"GET /nodes": ok(`{"producers":[` + listed + `]}`), "POST /producer/drain": ok(`{"message":"DRAINED"}`)}
+			cluster := routes{
+				"GET /nodes":           ok(`{"producers":[` + listed + `]}`),
+				"POST /producer/drain": ok(`{"message":"DRAINED"}`),
+			}
 			if !c.isNsqlookupd {
 				// The drain of the neighbor lets this one be drained alone.
 				cluster["GET /cluster/nsqds"] = ok(`{"nsqds":[` + c.silent + `],"drained":[{"producer":"box:4250"}]}`)

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-
-	"github.com/raftlookupd/raftlookupd/simulation/storeddata"
 )
 
 func TestStateFilesOfEarlierReleases(t *testing.T) {
@@ -25,10 +23,15 @@ func TestStateFilesOfEarlierReleases(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer archive.Close()
-			var content storeddata.Content
+			var content struct {
+				Replicas []struct {
+					ClusterID string `json:"cluster_id"`
+					Addresses struct{ TCP string }
+				}
+			}
 			path := filepath.Join(t.TempDir(), "state")
 			state, stateErr := fs.ReadFile(archive, "stopped/enroll-state")
-			text, textErr := fs.ReadFile(archive, "stopped/"+storeddata.ContentFile)
+			text, textErr := fs.ReadFile(archive, "stopped/content.json")
 			err = errors.Join(stateErr, textErr, json.Unmarshal(text, &content), os.WriteFile(path, state, 0o600))
 			if err != nil {
 				t.Fatal(err)

@@ -59,7 +59,8 @@ func (f *Fleet) InterruptedRepairs(ctx context.Context, topic string) (repairs [
 			HTTPPort:         p.HTTPPort,
 			Hostname:         p.Hostname,
 		})
-		repairs = append(repairs, InterruptedRepair{Step{Nsqd: n, Topic: p.Topic, Channels: p.Channels}, p.ID, p.Partial})
+		step := Step{Nsqd: n, Topic: p.Topic, Channels: p.Channels}
+		repairs = append(repairs, InterruptedRepair{step, p.ID, p.Partial})
 	}
 	return repairs, err
 }
