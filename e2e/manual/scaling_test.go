@@ -1,8 +1,6 @@
 package manual
 
 import (
-	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
@@ -12,13 +10,6 @@ func TestDeletingManyChannels(t *testing.T) {
 	s := newCluster(t, "nsqadmin", "app")
 	blocks := steps(t, "docs/scaling.md#deleting-many-channels", 2)
 	list, deleteListed := blocks[0], blocks[1]
-
-	// On Debian, awk is a link through /etc/alternatives, which the machines do not have.
-	awk, err := exec.LookPath("awk")
-	harness.Needs(t, err)
-	awk, err = filepath.EvalSymlinks(awk)
-	must(t, err)
-	s.admin.addProgram(awk, "/bin/awk")
 
 	s.admin.run(`curl -fsS -X POST nsqd1:4151/topic/create?topic=events
 		for channel in archive worker-1 worker-2 worker-3 worker-live; do
@@ -46,7 +37,6 @@ func TestDeletingManyChannels(t *testing.T) {
 	s.admin.prints(channels, "archive:depth=1,clients=0 worker-live:depth=1,clients=1")
 	s.awaitAll(replicas, "lookup events", ".channels | sort[]", "archive worker-live")
 
-	// The list is now empty, for which grep exits with 1.
-	s.admin.fails(1, list)
+	s.admin.follow(list)
 	s.admin.prints("cat unused.txt", "")
 }
