@@ -153,7 +153,8 @@ func TestStuckLogReader(t *testing.T) {
 	floodLog(t, leader, readers[leader])
 	commitTopics(t, c, "stuck")
 
-	lost := c.Follower(t)
+	// Do not ask for a follower: on a busy machine, the replica with the stuck log may have become one.
+	lost := c.Replicas[slices.IndexFunc(c.Replicas, func(r *harness.Replica) bool { return r != leader })]
 	lost.Kill()
 	commitTopics(t, c, "alone")
 	for _, path := range []string{"/readyz", "/ping", "/topics", "/cluster/status"} {
@@ -271,16 +272,14 @@ func TestStuckLogAtExit(t *testing.T) {
 }
 
 // TestSecondSignal checks that a second signal terminates a replica immediately. The graceful
-// shutdown after the first one hangs, because opening the data path blocks on a FIFO.
+// shutdown after the first one hangs, because reading the auth file blocks on a FIFO.
 func TestSecondSignal(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		r := harness.NewReplica(t, "r1")
-		if err := os.Mkdir(r.DataPath, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		fifo := filepath.Join(r.DataPath, "replica.json")
+		fifo := filepath.Join(t.TempDir(), "auth.toml")
+		r.Args = append(r.Args, "-auth-file", fifo, "-cluster-tls", "off")
 		if err := unix.Mkfifo(fifo, 0o600); err != nil {
 			t.Fatal(err)
 		}
