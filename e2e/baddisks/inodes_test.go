@@ -25,16 +25,19 @@ func TestDiskWithoutInodesBlocksARestart(t *testing.T) {
 	commitTopics(t, c, "before")
 
 	created := 0
-	harness.Eventually(t, harness.ClusterTimeout, func() error {
-		// Repeat this, because the replica may have had a temporary file.
+	useUpInodes := func() {
 		for ; ; created++ {
 			err := os.WriteFile(filepath.Join(dir, fmt.Sprint(created)), nil, 0o600)
 			if errors.Is(err, syscall.ENOSPC) {
-				break
+				return
 			} else if err != nil {
 				t.Fatal(err)
 			}
 		}
+	}
+	useUpInodes() // This has no deadline, because a busy machine is slow at it.
+	harness.Eventually(t, harness.ClusterTimeout, func() error {
+		useUpInodes() // The replica may have had a temporary file.
 		out, err := c.Replicas[1].TryLookupctl(t, "can-restart", full.Name)
 		if err == nil || !strings.Contains(err.Error(), "would not work after a restart") {
 			return errors.Join(fmt.Errorf("can-restart does not expect a failed start: %s", out), err)
