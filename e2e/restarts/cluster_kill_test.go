@@ -82,7 +82,8 @@ func TestClusterKill(t *testing.T) {
 			two := slices.Clone(w.Replicas[:2])
 			kill(t, two...)
 			left := w.Replicas[2]
-			harness.Eventually(t, harness.Timeout, func() error { return left.Unavailable("/readyz", "no leader") })
+			// It "cannot commit" or is "unable to commit": a new replica may take the nsqds that move to it for shared.
+			harness.Eventually(t, harness.Timeout, func() error { return left.Unavailable("/readyz", " commit") })
 			stillLists(t, w, left)
 			restart(t, two...)
 		}},
