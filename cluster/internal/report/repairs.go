@@ -57,7 +57,7 @@ type place struct {
 func newTopics(state *fsm.State) map[place]uint64 {
 	indexes := make(map[place]uint64)
 	for _, a := range slices.Collect(state.Arrivals) {
-		if at := (place{a.Topic, a.Nsqd}); !state.MayLackDeletionsSince(history.At(a.Millis)) {
+		if at := (place{a.Topic, a.Nsqd}); !state.MayLackDeletionsSince(a.Millis) {
 			indexes[at] = max(indexes[at], a.LackedAt)
 		}
 	}
