@@ -19,11 +19,13 @@ const (
 	// listedWithin is how long an nsqd may stay unlisted once it can reach a replica that has a
 	// quorum.
 	listedWithin = 16 * time.Second
+	// slowOpening is how long a replica may serve without its stored registry if its disk is slow.
+	slowOpening = 8 * time.Second
 )
 
 // absences finds live nsqds that were missing from a replica's listing. An absence is allowed only
 // if faults kept the nsqd without a session for longer than the grace period, or if the replica has
-// lost its data and so knows only the nsqds that have reconnected to it.
+// lost its data, or has yet to read it from a slow disk, and so knows only the nsqds that have reconnected to it.
 func absences(run *history.Run) []Violation {
 	replicas := map[string]bool{}
 	for _, s := range run.Statuses {
@@ -46,7 +48,7 @@ func absences(run *history.Run) []Violation {
 		if a.Shared {
 			session, within = steady(run, a, replicas), reconnecting
 		}
-		if a.BeforeCatchUp && wiped(run, a.Replica, a.Start) {
+		if a.BeforeCatchUp && (wiped(run, a.Replica, a.Start) || startsSlowly(run, a)) {
 			session = false
 		}
 		reached := longestWhile(run, a.Start, a.Start+a.Length, func(near []history.Fault) bool {
@@ -72,6 +74,14 @@ func wiped(run *history.Run, replica string, at history.Moment) bool {
 			return r.Votes && f.Start < r.Start && r.Start+r.Took < at
 		})
 		return f.Wipes && slices.Contains(f.Replicas, replica) && f.Start < at && !rejoined
+	})
+}
+
+// startsSlowly reports whether an absence began while its replica's disk was slow, and was no longer than it can
+// take to open a data path on such a disk. docs/limits.md states this limit as "A slow start".
+func startsSlowly(run *history.Run, a history.Absence) bool {
+	return a.Length <= slowOpening && slices.ContainsFunc(run.Faults, func(f history.Fault) bool {
+		return f.SlowsDisks && slices.Contains(f.Replicas, a.Replica) && f.Start < a.Start && a.Start < f.End
 	})
 }
 

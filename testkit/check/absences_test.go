@@ -50,7 +50,20 @@ func plantedAbsences() []planted {
 		r.Recoveries = recoveries
 		return r
 	}
+	onSlowDisk := func(r history.Run, replica string, length time.Duration) history.Run {
+		r.Absences[0].Length = length
+		r.Faults = append(r.Faults,
+			history.Fault{Replicas: []string{replica}, SlowsDisks: true, Start: 39 * second, End: 50 * second})
+		return r
+	}
+	slowStart := func() history.Run { return onSlowDisk(restarted(false, true), "r1", second) }
 	return []planted{
+		{"nsqd missing after a restart, though only another replica's disk is slow", "i6",
+			slowStart(), onSlowDisk(restarted(false, true), "r2", second)},
+		{"nsqd missing from a replica with a slow disk, though that has caught up", "i6",
+			slowStart(), onSlowDisk(restarted(false, false), "r1", second)},
+		{"nsqd missing for longer than a slow start takes", "i6",
+			slowStart(), onSlowDisk(restarted(false, true), "r1", 9*second)},
 		{"nsqd missing after a restart, though the replica has kept its data", "i6",
 			restarted(true, true), restarted(false, true)},
 		{"nsqd missing from a wiped replica, though that has caught up", "i6",

@@ -203,8 +203,10 @@ type Fault struct {
 	// Joins is set if an additional replica is a voter during the fault.
 	Joins bool `json:"joins,omitempty"`
 	// Wipes is set if the affected replica may lose its data.
-	Wipes bool   `json:"wipes,omitempty"`
-	Start Moment `json:"start"`
+	Wipes bool `json:"wipes,omitempty"`
+	// SlowsDisks is set if the fault slows the disks of the affected replicas.
+	SlowsDisks bool   `json:"slows_disks,omitempty"`
+	Start      Moment `json:"start"`
 	// Mending is when healing began.
 	Mending Moment `json:"mending,omitempty"`
 	// End is 0 if the fault never ended.

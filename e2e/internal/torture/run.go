@@ -279,12 +279,13 @@ func (r *run) injectGroup(ctx context.Context) error {
 func (r *run) inject(ctx context.Context, f fault.Fault) error {
 	f.Kind = cmp.Or(f.Kind, r.Scenario)
 	record := history.Fault{
-		Kind:     f.Kind,
-		What:     f.What,
-		Replicas: f.Replicas,
-		Joins:    f.Joins,
-		Wipes:    f.Wipes,
-		Start:    time.Since(r.begin),
+		Kind:       f.Kind,
+		What:       f.What,
+		Replicas:   f.Replicas,
+		Joins:      f.Joins,
+		Wipes:      f.Wipes,
+		SlowsDisks: f.SlowsDisks,
+		Start:      time.Since(r.begin),
 	}
 	r.Log.Info("inject", "fault", f.Kind, "what", f.What, "for", f.Length.Round(time.Millisecond).String())
 	end, err := f.Begin(ctx)

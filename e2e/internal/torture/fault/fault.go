@@ -24,9 +24,11 @@ type Fault struct {
 	// Joins is true if the fault temporarily adds a voter to the cluster.
 	Joins bool
 	// Wipes is true if the affected replica may lose its data.
-	Wipes  bool
-	Length time.Duration
-	Begin  func(ctx context.Context) (end func() error, err error)
+	Wipes bool
+	// SlowsDisks is true if the fault slows the disks of the affected replicas.
+	SlowsDisks bool
+	Length     time.Duration
+	Begin      func(ctx context.Context) (end func() error, err error)
 }
 
 // Scene is a fleet together with the state that its faults share.

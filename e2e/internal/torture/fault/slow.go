@@ -17,8 +17,9 @@ func slowDown(s *Scene, r *rand.Rand) Fault {
 	return Fault{
 		What: fmt.Sprintf("slow disk (%v more for a sync) at %s",
 			by.Round(time.Millisecond), strings.Join(names(victims), ", ")),
-		Replicas: names(victims),
-		Length:   s.Longest/4 + time.Duration(r.Int64N(int64(s.Longest)*3/4)),
+		Replicas:   names(victims),
+		SlowsDisks: true,
+		Length:     s.Longest/4 + time.Duration(r.Int64N(int64(s.Longest)*3/4)),
 		Begin: func(context.Context) (func() error, error) {
 			var ends []func()
 			for _, v := range victims {
