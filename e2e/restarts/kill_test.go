@@ -12,7 +12,9 @@ import (
 
 const (
 	registrations = 10_000
-	defaultWindow = 256 // the default of -register-window
+	// These are the windows without -register-window. An nsqd has the first until it sends a PING.
+	firstWindow   = 4096
+	defaultWindow = 256
 )
 
 func topicNumber(i int) string { return fmt.Sprintf("topic-%05d", i) }
@@ -22,24 +24,28 @@ func topicNumber(i int) string { return fmt.Sprintf("topic-%05d", i) }
 func TestKillInTheMiddleOfRegisters(t *testing.T) {
 	harness.SkipForNsqlookupd(t)
 	t.Parallel()
-	t.Run("window 0", func(t *testing.T) {
-		l := harness.StartRaftlookupd(t, "-log-level", "warn", "-register-window", "0")
-		responded := registerUntilKilled(t, l, registrations/2)
-		l.Start(t)
-		if kept := keptInOrder(t, l); kept < responded {
-			t.Errorf("%d topics were acknowledged, but only %d remain", responded, kept)
-		}
-	})
-	t.Run("default window", func(t *testing.T) {
-		l := harness.StartRaftlookupd(t, "-log-level", "warn")
-		responded := registerUntilKilled(t, l, registrations/2)
-		l.Start(t)
-		if kept := keptInOrder(t, l); kept < responded-defaultWindow {
-			t.Errorf("%d topics were acknowledged and %d remain: lost more than the window of %d",
-				responded, kept, defaultWindow)
-		}
-		registerAgain(t, l)
-	})
+	for name, c := range map[string]struct {
+		flags  []string
+		pings  bool
+		window int
+	}{
+		"window 0":      {flags: []string{"-register-window", "0"}},
+		"starting nsqd": {window: firstWindow},
+		"running nsqd":  {pings: true, window: defaultWindow},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := harness.StartRaftlookupd(t, append([]string{"-log-level", "warn"}, c.flags...)...)
+			responded := registerUntilKilled(t, l, c.pings)
+			l.Start(t)
+			if kept := keptInOrder(t, l); kept < responded-c.window {
+				t.Errorf("%d topics were acknowledged and %d remain: lost more than the window of %d",
+					responded, kept, c.window)
+			}
+			if c.pings {
+				registerAgain(t, l)
+			}
+		})
+	}
 }
 
 // On a slow disk the replica is killed after registerAfter, however far the nsqd has got, so that
@@ -51,10 +57,16 @@ const (
 )
 
 // registerUntilKilled registers topics one at a time, as nsqd does, and kills the replica after
-// enough of them. It returns the number that were acknowledged.
-func registerUntilKilled(t *testing.T, l *harness.Lookupd, enough int) int {
+// half of them. It returns the number that were acknowledged.
+func registerUntilKilled(t *testing.T, l *harness.Lookupd, pingsFirst bool) int {
 	t.Helper()
+	const enough = registrations / 2
 	c := harness.MustConnect(t, l, "nsqd-killed")
+	if pingsFirst {
+		if err := c.ExpectOK("PING"); err != nil {
+			t.Fatal(err)
+		}
+	}
 	var responded atomic.Int64
 	ended := make(chan error, 1)
 	go func() {
