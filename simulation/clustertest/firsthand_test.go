@@ -199,10 +199,10 @@ func TestOnlyReplicaToReturnServesItsDisk(t *testing.T) {
 	simulate(t, func(w *world) {
 		c := w.startCluster(3, "-replica-grace=10s", "-isolation-timeout=5s")
 		w.connectToAll(c, 1, "REGISTER orders billing")
-		time.Sleep(time.Second) // All three sessions commit, so the disk shows that the view is complete.
-		w.agree(c)
-		// A simulated leader logs the end of its own session as its power fails, which makes its view partial.
-		returning := follower(c)
+		time.Sleep(learningTime)
+		// A simulated leader logs the end of its own session as its power fails, so only its memory tells it
+		// that its view is complete.
+		returning := c.AwaitLeader()
 		c = append(simulation.Cluster{returning}, c.Without(returning)...)
 		for _, r := range c {
 			r.PowerCut()
