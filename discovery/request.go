@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -52,8 +51,8 @@ func (s *source) newRequest(ctx context.Context, client *http.Client, address st
 	}
 	host := req.URL.Host
 	_, req.Close = s.timedOut.LoadAndDelete(host)
-	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		if conn, ok := info.Conn.(*tls.Conn); !ok || conn.ConnectionState().NegotiatedProtocol != "h2" || req.Close {
+	trace := &httptrace.ClientTrace{WroteHeaderField: func(name string, _ []string) {
+		if isHTTP2 := name == ":method"; !isHTTP2 || req.Close {
 			return
 		}
 		context.AfterFunc(ctx, func() {

@@ -27,7 +27,7 @@ func (c mortalConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// balancer speaks HTTP/2, and lists one nsqd.
+// balancer speaks HTTP/2, with TLS or without, and lists one nsqd.
 type balancer struct {
 	client *http.Client
 
@@ -36,12 +36,21 @@ type balancer struct {
 	conns []*atomic.Bool
 }
 
-func startBalancer(t *testing.T, nsqd string) *balancer {
+func startBalancer(t *testing.T, scheme, nsqd string) *balancer {
 	b := &balancer{nsqd: nsqd}
 	listener := pipeListener{conns: make(chan net.Conn), done: t.Context().Done()}
 	server := &httptest.Server{Listener: addressed{listener}, EnableHTTP2: true, Config: &http.Server{Handler: b}}
-	server.StartTLS()
+	var unencrypted *http.Protocols
+	if scheme == "https" {
+		server.StartTLS()
+	} else {
+		unencrypted = new(http.Protocols)
+		unencrypted.SetUnencryptedHTTP2(true)
+		server.Config.Protocols = unencrypted
+		server.Start()
+	}
 	transport := server.Client().Transport.(*http.Transport)
+	transport.Protocols = unencrypted
 	transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		isDead := new(atomic.Bool)
@@ -96,24 +105,28 @@ func (b *balancer) replace(nsqd string) int {
 }
 
 func TestConsumerLeavesADeadHTTP2Connection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		lb := startBalancer(t, a)
-		consumer, _ := newNet(t).begin(t, func(cfg *Config) {
-			cfg.Addresses, cfg.Client = []string{"https://example.com"}, lb.client
+	for _, scheme := range []string{"https", "http"} {
+		t.Run(scheme, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				lb := startBalancer(t, scheme, a)
+				consumer, _ := newNet(t).begin(t, func(cfg *Config) {
+					cfg.Addresses, cfg.Client = []string{scheme + "://example.com"}, lb.client
+				})
+				time.Sleep(time.Minute)
+				consumer.expect("+" + a)
+				if n := lb.replace(b); n != 1 {
+					t.Errorf("%d connections while all was well", n)
+				}
+				time.Sleep(10 * time.Second)
+				consumer.expect("+" + b)
+			})
 		})
-		time.Sleep(time.Minute)
-		consumer.expect("+" + a)
-		if n := lb.replace(b); n != 1 {
-			t.Errorf("%d connections while all was well", n)
-		}
-		time.Sleep(10 * time.Second)
-		consumer.expect("+" + b)
-	})
+	}
 }
 
 func TestPublishersLeaveADeadHTTP2Connection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lb := startBalancer(t, a)
+		lb := startBalancer(t, "https", a)
 		list, err := NewPublishers(Config{Addresses: []string{"https://example.com"}, Client: lb.client})
 		if err != nil {
 			t.Fatal(err)
