@@ -37,6 +37,11 @@ func TestAddressThatEndsInLookup(t *testing.T) {
 					switch route, _ := strings.CutPrefix(r.URL.Path, tt.prefix); {
 					case route == "/ping":
 						return fixedResponse{status: tt.pingStatus, body: http.StatusText(tt.pingStatus)}.RoundTrip(r)
+					case r.URL.Path == tt.prefix+"/publishers":
+						const list = `{"publishers":[{"broadcast_address":"n1","tcp_port":4150}]}`
+						return fixedResponse{status: http.StatusOK, body: list}.RoundTrip(r)
+					case r.URL.Path == tt.prefix+"/lookup" && !r.URL.Query().Has("topic"):
+						return fixedResponse{status: http.StatusBadRequest}.RoundTrip(r)
 					case r.URL.Path != tt.prefix+"/watch" && r.URL.Path != tt.prefix+"/lookup":
 						return fixedResponse{status: http.StatusNotFound}.RoundTrip(r)
 					default:
@@ -52,6 +57,16 @@ func TestAddressThatEndsInLookup(t *testing.T) {
 				consumer.expect("+" + a)
 				if net.followed() != "r1" {
 					t.Error("there is no stream")
+				}
+
+				client := &http.Client{Transport: roundTripFunc(proxy)}
+				list, err := NewPublishers(Config{Addresses: []string{tt.address}, Client: client})
+				if err != nil {
+					t.Fatal(err)
+				}
+				go func() { _ = list.Run(t.Context()) }()
+				if synctest.Wait(); len(list.Addresses()) != 1 {
+					t.Error("a Publishers without a topic finds no nsqd")
 				}
 			})
 		})

@@ -36,8 +36,9 @@ type pingResult struct {
 
 // chooseBase sets e.base for an address with two meanings. The preferred URL has a head start, and is
 // final once it has responded. The fallback is used only until then, because it may belong to another
-// program on a machine whose replica is down.
-func (s *source) chooseBase(ctx context.Context, e *endpoint) {
+// program on a machine whose replica is down. serves reports whether the caller's own request succeeds
+// at a URL.
+func (s *source) chooseBase(ctx context.Context, e *endpoint, serves func(ctx context.Context, base string) bool) {
 	preferred, fallback, sameServer := e.candidates.preferred, e.candidates.fallback, e.candidates.sameServer
 	if preferred == "" {
 		return
@@ -52,8 +53,7 @@ func (s *source) chooseBase(ctx context.Context, e *endpoint) {
 	pings.Go(func() {
 		r := s.ping(ctx, preferred)
 		if sameServer && r.responded && !r.isLookupd { // A proxy may not forward /ping, or may want the token.
-			_, err := s.lookup(ctx, s.client, preferred, withoutStream, requestTimeout)
-			r.isLookupd = err == nil
+			r.isLookupd = serves(ctx, preferred)
 		}
 		results <- r
 	})
@@ -81,6 +81,16 @@ func (s *source) chooseBase(ctx context.Context, e *endpoint) {
 			e.base = fallback // A load balancer need not forward /ping.
 		}
 	}
+}
+
+func (s *source) servesLookups(ctx context.Context, base string) bool {
+	_, err := s.lookup(ctx, s.client, base, withoutStream, requestTimeout)
+	return err == nil
+}
+
+func (p *Publishers) servesLists(ctx context.Context, base string) bool {
+	_, err := p.fetch(ctx, base+"/publishers", "", "publishers", requestTimeout)
+	return err == nil
 }
 
 // ping requests /ping, without the token.
