@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -27,10 +26,10 @@ func (r *Restorer) Preview(
 	if err != nil {
 		return api.RestoreReport{}, err
 	}
-	state, err := replica.ReadFresh(ctx, consistency.Linearizable, "")
-	if err != nil {
+	if _, err := replica.ReadFresh(ctx, consistency.Linearizable, ""); err != nil {
 		return api.RestoreReport{}, err
 	}
+	state := r.Registry.State() // A read can include uncommitted changes, and such a state cannot be forked.
 	p := restoration{listCreated: true}
 	after, err := simulate(state, changesFor(o, state, wanted), p.count)
 	if err != nil {
@@ -42,17 +41,11 @@ func (r *Restorer) Preview(
 	return p.done, nil
 }
 
-// simulate applies changes to a private copy of state, passes each result to the count callback,
-// and returns the final state of the copy.
+// simulate applies changes to a fork of state, passes each result to the count callback,
+// and returns the final state of the fork.
 func simulate(state *fsm.State, changes iter.Seq[fsm.Change], count func(restoredChange) error) (*fsm.State, error) {
-	var snapshot bytes.Buffer
-	if _, err := state.WriteTo(&snapshot); err != nil {
-		return nil, err
-	}
-	scratch := fsm.New()
-	if err := scratch.Restore(&snapshot); err != nil {
-		return nil, err
-	}
+	scratch := state.Fork()
+	scratch.SetBudget(1) // Keep no removed names, since nothing is undeleted here.
 	header := fsm.Header{Replica: "preview", Incarnation: 1, First: 1}
 	apply := func(batch ...fsm.Change) (*fsm.Outcome, error) {
 		var encoded []byte
