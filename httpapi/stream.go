@@ -47,18 +47,33 @@ func (s *Server) streamed(f form, body fsm.Stream) response {
 // streamList is like Server.encode for a value with a long list. The named field of v must be an empty
 // list, and the items take its place. Encoding stops when the client disconnects.
 func streamList[T any](s *Server, v any, field string, items iter.Seq[T]) response {
+	return streamLists(s, v, longList[T]{field, items})
+}
+
+// longList holds the items of a field.
+type longList[T any] struct {
+	field string
+	items iter.Seq[T]
+}
+
+// streamLists is like streamList for several lists, which must be in the order of their fields.
+func streamLists[T any](s *Server, v any, lists ...longList[T]) response {
 	return s.streamed(formJSON, func(out *bufio.Writer) {
-		before, after := splitAtList(v, field)
-		_, _ = out.Write(before)
-		separator := ""
-		for item := range items {
-			_, _ = out.WriteString(separator)
-			if _, err := out.Write(encodeKnown(item)); err != nil {
-				return
+		written := 0
+		for _, list := range lists {
+			before, _ := splitAtList(v, list.field)
+			_, _ = out.Write(before[written:])
+			written = len(before)
+			separator := ""
+			for item := range list.items {
+				_, _ = out.WriteString(separator)
+				if _, err := out.Write(encodeKnown(item)); err != nil {
+					return
+				}
+				separator = ","
 			}
-			separator = ","
 		}
-		_, _ = out.Write(after)
+		_, _ = out.Write(encodeKnown(v)[written:])
 	})
 }
 

@@ -14,22 +14,22 @@ type RestoreOptions struct {
 // ErrNotInBackup is passed to Errorf if a pattern in RestoreOptions.Topics matches no topic.
 var ErrNotInBackup = &Error{Code: http.StatusNotFound, Message: "TOPIC_NOT_FOUND"}
 
-// RestoreReport is the result of a restore, or of its preview.
+// RestoreReport is the result of a restore, or of its preview. An empty list of names that is not nil
+// is encoded, because the server streams the names into it.
 type RestoreReport struct {
 	Restored
 	// DryRun reports that nothing was changed. In that case, the other fields describe what a
 	// restore would do, and Index is the registry index with which the file was compared.
 	DryRun bool `json:"dry_run,omitempty"`
 	// Created lists the topics and channels that were missing, each topic before its channels. It is
-	// set only in a dry run and in a restore of chosen topics. An empty list that is not nil is
-	// encoded, because the server streams the names into it.
+	// set only in a dry run and in a restore of chosen topics.
 	Created []RegistryName `json:"created,omitzero"`
 	// Channels lists the durable channels that the file has for the chosen topics, whether or not they
 	// were missing. It is not set in a dry run or a whole restore.
-	Channels []RegistryName `json:"channels,omitempty"`
+	Channels []RegistryName `json:"channels,omitzero"`
 	// Removed lists the topics and channels that the restore removed, sorted by topic. A removed
 	// topic is listed after its channels.
-	Removed []RegistryName `json:"removed,omitempty"`
+	Removed []RegistryName `json:"removed,omitzero"`
 	// OverLimits describes each of the replica's limits that the registry exceeds after the
 	// restore.
 	OverLimits []string `json:"over_limits,omitempty"`
