@@ -28,6 +28,7 @@ const (
 	ShortTimeout    = "short_raft_timeout"
 	TempDataPath    = "temporary_data_path"
 	ClosedPorts     = "closed_cluster_ports"
+	NoJoin          = "no_join"
 	NsqdGone        = "nsqd_gone"
 	NsqdAddress     = "nsqd_address"
 	NsqdChannels    = "nsqd_without_channels"

@@ -63,6 +63,8 @@ type Report struct {
 	WithoutQuorum api.WithoutQuorum `json:"without_quorum,omitempty"`
 	// BootstrapExpect is the replica's -bootstrap-expect.
 	BootstrapExpect int `json:"bootstrap_expect,omitempty"`
+	// NoJoin reports that the replica was started without -join.
+	NoJoin bool `json:"no_join,omitempty"`
 	// RestartLoops holds, by ID, the peers that this replica has observed restarting repeatedly.
 	RestartLoops map[string]RestartLoop `json:"restart_loops,omitempty"`
 	Strays       []Stray                `json:"strays,omitempty"`

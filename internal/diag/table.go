@@ -47,6 +47,7 @@ var kinds = []kind{
 	{ShortTimeout, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{TempDataPath, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{ClosedPorts, api.Warning, everyone, CheckMembers, noEffect, quiet},
+	{NoJoin, api.Warning, everyone, CheckMembers, noEffect, quiet},
 	{NsqdGone, varies, topicReaders, CheckNsqds, noEffect, quiet},
 	{NsqdAddress, varies, topicReaders, CheckNsqds, noEffect, quiet},
 	{NsqdChannels, api.Problem, everyone, CheckRegistry, noEffect, quiet},

@@ -50,6 +50,7 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 				r.Unauthorized = []diag.UnauthorizedClient{{Address: "2001:db8::7", Count: 9}}
 				r.ExpiringNetworks, r.ExpiringCredentials = []string{"nsqds at noon"}, []string{"ci at noon"}
 				r.UncoveredAddress = "lookup-1.messaging.eu-west-1.prod.example.com"
+				r.NoJoin = true
 			})
 			f.Registry.Drains = []UnclearDrain{{Name: "n1:4150"}, {Name: "n2:4150", Moved: true}}
 			for range 1200 {

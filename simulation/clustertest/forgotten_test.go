@@ -126,6 +126,8 @@ func TestNsqdsAreNotEnrolledAfterGrowing(t *testing.T) {
 		n := w.startNsqd("n1", old)
 		c := cluster{old, w.startJoining("r2", overlayFlag), w.startJoining("r3", overlayFlag)}
 		w.Await("the cluster grows", c.Healthy)
+		w.restart(old, "-join=r2,r3")
+		w.awaitAllWell(c)
 		w.checkNoWarning(stillSilent-10*time.Second, c...)
 		w.awaitWarning(reportedBy, old, diag.NotEnrolled, "r3")
 		n.SetLookupds(c.TCPAddresses()...)

@@ -87,6 +87,8 @@ func TestFounderThatFormsASecondClusterReportsTheFirst(t *testing.T) {
 		w.reset(c[0])
 		w.awaitProblem(c[0], "another cluster keeps contacting r1", "expects r1", "lookupctl join 10.")
 		w.Must(join(c[0], "r2"))
+		w.AwaitWithin(time.Minute, "the cluster is healthy", c.Healthy)
+		w.restart(c[0], "-join=r2")
 		w.awaitAllWell(c)
 	})
 }
@@ -95,7 +97,7 @@ func TestResetReplicaWithoutJoinRejoins(t *testing.T) {
 	inPlainAndTLS(t, func(w *world, flags ...string) {
 		c := w.startAround("-bootstrap-expect=3", flags...)
 		w.reset(c[0])
-		w.awaitAllWell(c)
+		w.AwaitWithin(time.Minute, "the cluster is healthy", c.Healthy)
 
 		c[0].Flags = append(c[0].Flags, "-join=r1")
 		w.reset(c[0])
