@@ -187,6 +187,8 @@ type Saved struct {
 	File     string          `json:"file"`
 	Bytes    int64           `json:"bytes"`
 	Snapshot snapfile.Header `json:"snapshot"`
+	// Drained is set only by inspect.
+	Drained []api.Drained `json:"drained,omitempty"`
 }
 
 // Version is what `version` prints.

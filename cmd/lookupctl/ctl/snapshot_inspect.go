@@ -49,5 +49,12 @@ func (p *program) inspect(ctx context.Context, args []string) error {
 		pg.Fact("Contents", output.Plain, "%s, %s, %s from %s",
 			findings.Count(h.Topics, "topic"), findings.Count(h.Channels, "channel"),
 			findings.Count(h.Producers, "producer"), findings.Count(h.Sessions, "session"))
+		if n := len(found.Drained); n > 0 {
+			pg.Fact("Drained", output.Plain, "%s; a restore drops drains, so repeat those that still apply:",
+				findings.Count(n, "nsqd"))
+		}
+		for _, d := range found.Drained {
+			pg.Line("  %s", p.drainAgain(d))
+		}
 	})
 }

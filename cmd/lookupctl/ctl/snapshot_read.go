@@ -9,6 +9,9 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/output"
+	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
@@ -44,11 +47,22 @@ func loadSnapshot(path string, source io.Reader) (Saved, *io.SectionReader, erro
 // inspectSnapshot verifies and describes the snapshot that source reads from the named file.
 func inspectSnapshot(path string, source io.Reader) (Saved, error) {
 	var n atomic.Int64
-	header, err := verifySnapshot(&client.ProgressReader{Reader: source, N: &n, OnProgress: func() {}})
+	var drained []fsm.Drained
+	f, err := snapfile.NewReader(&client.ProgressReader{Reader: source, N: &n, OnProgress: func() {}})
+	if err == nil {
+		// The checksum decides whether the file is intact. Only a later release writes another kind of body.
+		drained, _ = fsm.ReadDrained(f)
+		_, err = io.Copy(io.Discard, f)
+	}
 	if err != nil {
 		return Saved{}, fmt.Errorf("read snapshot %s: %w", path, err)
 	}
-	return Saved{path, n.Load(), header}, nil
+	found := Saved{File: path, Bytes: n.Load(), Snapshot: f.Header}
+	for _, d := range drained {
+		name := history.Producer(d.Producer).String()
+		found.Drained = append(found.Drained, api.Drained{Producer: name, Node: d.Node, Reason: d.Reason})
+	}
+	return found, nil
 }
 
 // verifySnapshot verifies a snapshot by reading r to the end, and returns its header.
