@@ -155,7 +155,7 @@ func TestJoinDuringBootstrap(t *testing.T) {
 		first := w.startCluster(1)[0]
 		joining := w.AddReplica("r2", "-bootstrap-expect=1")
 		second := w.start(joining)
-		if _, err := second.Join(t.Context(), first.Gossip().Address); err != nil {
+		if _, err := second.Join(t.Context(), first.Gossip().Address, ""); err != nil {
 			t.Fatal(err)
 		}
 		if second.Data().Cluster() != "" && second.Data().Cluster() != first.Data().Cluster() {

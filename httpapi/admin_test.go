@@ -27,7 +27,13 @@ func withOperations(t *testing.T, o Operations) *fakeReplica {
 	return f
 }
 
-func (f fakeAdmin) Join(_ context.Context, address string) (bool, error) {
+func (f fakeAdmin) Join(_ context.Context, address, discard string) (bool, error) {
+	if address == "full:1" && discard != "d" {
+		return false, &api.OwnRegistryError{
+			Rejection:   api.Errorf(api.ErrRejected, "why"),
+			Destination: api.Destination{ID: "1", HTTP: "full:2"},
+		}
+	}
 	return address == "member:1", f.err
 }
 
@@ -55,6 +61,9 @@ func TestAdministration(t *testing.T) {
 	for _, c := range []struct{ request, code, body string }{
 		{"/cluster/join?address=a:1", "200", `{"message":"JOINING"}`},
 		{"/cluster/join?address=member:1", "200", `{"message":"MEMBER"}`},
+		{"/cluster/join?address=full:1", "409",
+			`{"destination":{"id":"1","http":"full:2"},"message":"JOIN_REFUSED","reason":"why"}`},
+		{"/cluster/join?address=full:1&discard=d", "200", `{"message":"JOINING"}`},
 		{"/cluster/join", "400", `{"message":"MISSING_ARG_ADDRESS"}`},
 		{"/cluster/join?address=", "400", `{"message":"MISSING_ARG_ADDRESS"}`},
 		{"/cluster/join?address=%zz", "400", `{"message":"INVALID_REQUEST"}`},

@@ -1,12 +1,16 @@
 package membership
 
 import (
+	"errors"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftlookupd/raftlookupd/cluster/internal/gossip"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // otherCluster starts gossip for a member of the cluster "theirs".
@@ -23,7 +27,7 @@ func TestJoinAsBlankStaysUnknown(t *testing.T) {
 	t.Parallel()
 	r := newReplica(t, nil, own)
 	there, members := otherCluster(t)
-	if member, err := r.Join(t.Context(), there.Address); member || err != nil {
+	if member, err := r.Join(t.Context(), there.Address, ""); member || err != nil {
 		t.Fatalf("member %v, error %v", member, err)
 	}
 	<-r.Restart()
@@ -44,7 +48,7 @@ func TestJoinAsBlankLosesNothing(t *testing.T) {
 			once.Do(func() { r.hasTopic(t) })
 		}
 	}))
-	_, err := r.Join(t.Context(), there.Address)
+	_, err := r.Join(t.Context(), there.Address, "")
 	if err == nil || !strings.Contains(err.Error(), "registry of 1 topics") || r.restarts() || r.Left.Load() {
 		t.Errorf("error %v, restarts %v, leaves %v", err, r.restarts(), r.Left.Load())
 	}
@@ -55,7 +59,42 @@ func TestJoinAsBlankKeepsAcknowledgedChanges(t *testing.T) {
 	there, _ := otherCluster(t)
 	number, _ := r.Journal.Append(fsm.CreateTopic("topic"), nil)
 	r.Journal.Ack(number)
-	if _, err := r.Join(t.Context(), there.Address); err == nil || r.restarts() {
+	if _, err := r.Join(t.Context(), there.Address, ""); err == nil || r.restarts() {
 		t.Errorf("error %v, restarts %v", err, r.restarts())
+	}
+}
+
+func TestJoinDiscardsOnlyTheComparedRegistry(t *testing.T) {
+	t.Parallel()
+	there, _ := otherCluster(t)
+	compared := api.RegistryDigest(map[string][]string{"topic": nil, "t#ephemeral": nil}, nil)
+	for name, c := range map[string]struct {
+		voters        []raft.ServerID
+		discard, want string
+		late          bool // a change is acknowledged once the replica has announced that it is leaving
+	}{
+		"the same":         {discard: compared},
+		"not compared":     {want: "would lose its own registry"},
+		"another":          {discard: api.RegistryDigest(nil, nil), want: "not the one that was compared"},
+		"a late change":    {discard: compared, late: true, want: "not the one that was compared"},
+		"others are in it": {voters: []raft.ServerID{"z"}, discard: compared, want: "of 2 replicas"},
+	} {
+		r := newReplica(t, nil, append(c.voters, own)...)
+		r.hasTopic(t)
+		r.learns.Store(new(func(m gossip.Member) {
+			if m.Left && c.late {
+				number, _ := r.Journal.Append(fsm.CreateTopic("late"), nil)
+				r.Journal.Ack(number)
+			}
+		}))
+		_, err := r.Join(t.Context(), there.Address, c.discard)
+		if joins := c.want == ""; r.restarts() != joins || r.Left.Load() != joins || (err == nil) != joins ||
+			(err != nil && !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%s: error %v, restarts %v, leaves %v", name, err, r.restarts(), r.Left.Load())
+		}
+		own, ok := errors.AsType[*api.OwnRegistryError](err)
+		if c.discard == "" && (!ok || own.Destination.ID != "other") {
+			t.Errorf("%s: %#v does not name the destination", name, err)
+		}
 	}
 }

@@ -50,7 +50,7 @@ func TestFindCopies(t *testing.T) {
 			t.Errorf("%s: %q", c.name, r.Copied())
 		}
 	}
-	if _, err := r.Join(t.Context(), lookalike.Address); err == nil || !strings.Contains(err.Error(), r.Copied()) {
+	if _, err := r.Join(t.Context(), lookalike.Address, ""); err == nil || !strings.Contains(err.Error(), r.Copied()) {
 		t.Errorf("a copy was told to join: %v", err)
 	}
 	member := newReplica(t, nil, own, "z")

@@ -57,9 +57,14 @@ func (p *program) changeMembership(
 	if err = p.checkLeadsToOneReplica(ctx, verb, before); err != nil {
 		return nil, response, err
 	}
-	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Serving())
-	err = c.Do(ctx, http.MethodPost, "/cluster/"+verb, query, &response)
+	response, err = p.postMembership(ctx, verb, query)
 	return before, response, err
+}
+
+func (p *program) postMembership(ctx context.Context, verb string, query url.Values) (r adminResponse, err error) {
+	c := p.client.WithAddrs(p.flags.longTimeout, p.client.Serving())
+	err = c.Do(ctx, http.MethodPost, "/cluster/"+verb, query, &r)
+	return r, err
 }
 
 // checkLeadsToOneReplica returns a usage error if --addr also leads to a replica other than
