@@ -101,6 +101,12 @@ func newest(records []history.Record) map[string]history.Record {
 // bareTopics returns the topics that have nsqds but no channel, because a recent deletion removed
 // channels that were in use. After nsqadmin deletes a busy topic, publishers recreate it that way.
 func bareTopics(state *fsm.State, now time.Time) (found []findings.BareTopic) {
+	deletions := slices.DeleteFunc(local.DeletionsIn(state), func(r history.Record) bool {
+		return now.Sub(r.Time) >= findings.GoneFor
+	})
+	if len(deletions) == 0 { // Sizes visits every nsqd of every topic.
+		return nil
+	}
 	bare := make(map[string]bool)
 	state.Sizes(func(topic string, channels, producers int) bool {
 		if channels == 0 && producers > 0 && !fsm.IsEphemeral(topic) {
@@ -108,10 +114,9 @@ func bareTopics(state *fsm.State, now time.Time) (found []findings.BareTopic) {
 		}
 		return true
 	})
-	deletions := local.DeletionsIn(state)
 	slices.SortFunc(deletions, func(a, b history.Record) int { return cmp.Compare(b.Index, a.Index) })
 	for _, r := range deletions {
-		if !bare[r.Topic] || now.Sub(r.Time) >= findings.GoneFor || len(found) == maxReportedTopics {
+		if !bare[r.Topic] || len(found) == maxReportedTopics {
 			continue
 		}
 		// A bare topic may have been deleted again, so the newest deletion may have removed no channel.
