@@ -106,9 +106,9 @@ func TestApplyInOneRequest(t *testing.T) {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
 	}
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	// Three GETs ask what the nsqds have, two what they lack, one whether the replica can commit, and two
-	// which nsqds are offline.
-	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 10 || len(posts) != 1 {
+	// Three GETs ask what the nsqds have, two what they lack, one whether the replica can commit, two
+	// which nsqds are offline, and one whether export may read all topics.
+	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 11 || len(posts) != 1 {
 		t.Errorf("asked %q, posted %q", gets, posts)
 	}
 }

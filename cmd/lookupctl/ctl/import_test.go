@@ -93,7 +93,8 @@ func TestImport(t *testing.T) {
 			t.Error("import fetched the channels of a topic that it does not import")
 		}
 		path, _, _ := strings.Cut(call, "?")
-		takesLevel := !slices.Contains([]string{client.StatusPath, client.DebugPath, api.MissingChannelsPath}, path)
+		takesLevel := !slices.Contains(
+			[]string{"/info", client.StatusPath, client.DebugPath, api.MissingChannelsPath}, path)
 		if takesLevel && !strings.Contains(call, "consistency=linearizable") {
 			t.Errorf("%s is not a linearizable read", call)
 		}

@@ -111,3 +111,29 @@ func TestHiddenTopicIsNotAbsent(t *testing.T) {
 		}
 	}
 }
+
+func TestFilteredReadThatIsNotMarked(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			probe http.HandlerFunc
+			code  int
+		}{
+			"a token is limited":        {reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), 1},
+			"a network is limited":      {unauthorized, 1},
+			"a proxy rejects the route": {fromProxy(http.StatusForbidden), 0},
+			"the replica has stopped":   {hangUp, 0},
+		} {
+			whole, limited := limitedReplica(t, "c1", false), limitedReplica(t, "c2", false)
+			limited.set("GET /info?topic=%2A", c.probe)
+			for _, r := range []*run{
+				lookupctl(t, limited, "export"),
+				lookupctl(t, limited, "import", "--from", whole.URL),
+				lookupctl(t, whole, "import", "--from", limited.URL),
+			} {
+				if r.code != c.code || strings.Contains(r.stderr.String(), "--partial") != (c.code == 1) {
+					t.Errorf("%s: exit code %d, %s", name, r.code, &r.stderr)
+				}
+			}
+		}
+	})
+}

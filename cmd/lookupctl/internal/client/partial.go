@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 
@@ -24,6 +25,21 @@ func (c *Client) Partial() error {
 
 func (c *Client) notePartial(base string, h http.Header) {
 	if h.Get(api.PartialHeader) == "true" {
+		c.partial.Store(&PartialError{base})
+	}
+}
+
+// ProbeScope makes Partial notice a limit whose header is missing, as from version 1.4.4 or through some proxies.
+// Every route checks the permission for its topic parameter, and only a client without limits may read "*".
+// Any other failure tells nothing, and is ignored.
+func (c *Client) ProbeScope(ctx context.Context) {
+	if c.Partial() != nil {
+		return
+	}
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	base := c.Serving()
+	if HasCode(c.fetch(ctx, http.MethodGet, base, "/info", Params("topic", "*"), nil).err, "FORBIDDEN", "UNAUTHORIZED") {
 		c.partial.Store(&PartialError{base})
 	}
 }
