@@ -40,6 +40,8 @@ func TestWhoGetsTheTokenInPlaintext(t *testing.T) {
 		"a replica that requires TLS":       {requiresTLS, 0},
 		"a proxy that redirects to HTTPS":   {withHeader("Location", "https://a/", fromProxy(301)), 0},
 		"an nsqlookupd":                     {fromNSQ(404), 0},
+		"an nsqd that requires TLS":         {fromNSQ(403), 0},
+		"a proxy that speaks only TLS":      {fromProxy(400), 0},
 		"a proxy that forwards some routes": {fromProxy(404), 1},
 		"a proxy that wants the token":      {fromProxy(401), 1},
 	} {
@@ -78,6 +80,13 @@ func TestFailedProbeSendsNothing(t *testing.T) {
 	b := serve(t, routes{"POST /cluster/transfer": ok(`{"message":"TRANSFERRED","leader":"r2"}`)})
 	r := (&run{}).do(t, "--addr", a.URL+","+b.URL, "--token-file", tokenFile(t), "transfer")
 	if r.code != 0 || len(a.asked("POST")) != 0 || !strings.Contains(r.stdout.String(), "r2") {
+		t.Errorf("exit code %d, %s", r.code, &r.stderr)
+	}
+}
+
+func TestAdviceAtAProxyThatSpeaksOnlyTLS(t *testing.T) {
+	r := lookupctl(t, serve(t, routes{"GET /topics": fromProxy(400)}), "topics")
+	if r.code != 1 || !strings.Contains(r.stderr.String(), "try an https:// address") {
 		t.Errorf("exit code %d, %s", r.code, &r.stderr)
 	}
 }

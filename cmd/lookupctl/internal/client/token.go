@@ -45,7 +45,7 @@ func (a *authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // takesToken reports whether the request should carry the token. Over plain HTTP, it first probes the
-// server without the token, which it withholds from an nsqlookupd and from a server that redirects to HTTPS.
+// server without the token, which it withholds from NSQ's programs and from a server that wants HTTPS.
 // A replica rejects the probe's method, and so does not count it as unauthorized.
 func (a *authorizer) takesToken(r *http.Request) (bool, error) {
 	if a.token == "" || r.URL.Scheme == "https" {
@@ -71,9 +71,12 @@ func (a *authorizer) takesToken(r *http.Request) (bool, error) {
 	}
 	_ = resp.Body.Close()
 	// A 404 without these headers comes from a proxy, which may forward other routes to a replica.
-	isNsqlookupd := resp.StatusCode == http.StatusNotFound && hasLookupdHeaders(resp.Header)
-	redirectsToTLS := strings.HasPrefix(resp.Header.Get("Location"), "https://")
-	v := verdict{takesToken: !isNsqlookupd && !redirectsToTLS, at: time.Now()}
+	// An nsqd that requires TLS responds with 403.
+	isNSQ := hasLookupdHeaders(resp.Header) &&
+		(resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusForbidden)
+	// nginx and Go's servers respond with 400 to plaintext at an HTTPS port.
+	wantsTLS := resp.StatusCode == http.StatusBadRequest || strings.HasPrefix(resp.Header.Get("Location"), "https://")
+	v := verdict{takesToken: !isNSQ && !wantsTLS, at: time.Now()}
 	a.verdicts.Store(base, v)
 	return v.takesToken, nil
 }
