@@ -13,7 +13,10 @@ import (
 
 // writeAtomically creates or replaces the file that path leads to, and syncs it. fill writes the content
 // to a temporary file named .NAME.DIGITS, which has the given mode. If fill fails, nothing is changed.
-func writeAtomically(path string, mode fs.FileMode, fill func(temp *os.File) error) error {
+// install gives that file its name, and is os.Rename or renameToNew.
+func writeAtomically(
+	path string, mode fs.FileMode, install func(temp, target string) error, fill func(temp *os.File) error,
+) error {
 	target, err := platform.FollowLinks(path)
 	if err != nil {
 		return err
@@ -25,11 +28,11 @@ func writeAtomically(path string, mode fs.FileMode, fill func(temp *os.File) err
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	defer func() { _ = os.Remove(name) }() // After the rename, there is nothing left to remove.
+	defer func() { _ = os.Remove(name) }() // After install, there is nothing left to remove.
 	if err := errors.Join(fill(temp), temp.Sync(), temp.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(name, target); err != nil {
+	if err := install(name, target); err != nil {
 		return err
 	}
 	d, err := os.Open(dir)
@@ -37,4 +40,16 @@ func writeAtomically(path string, mode fs.FileMode, fill func(temp *os.File) err
 		return err
 	}
 	return errors.Join(platform.Sync(d), d.Close())
+}
+
+// renameToNew is like os.Rename, but fails with errFileExists instead of replacing a file. Where the file system
+// has no hard links, it can miss a file that appears at the same moment.
+func renameToNew(temp, target string) error {
+	if os.Link(temp, target) == nil {
+		return os.Remove(temp)
+	}
+	if err := checkFileIsNew(target, false); err != nil {
+		return err
+	}
+	return os.Rename(temp, target)
 }

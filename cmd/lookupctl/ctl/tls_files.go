@@ -92,7 +92,7 @@ func writePair(dir, name string, pair certs.Pair) error {
 // owner, its mode and any symbolic link to it, so that the service can still read a key that root
 // has renewed.
 func replaceFile(path string, content []byte, mode fs.FileMode) error {
-	return writeAtomically(path, mode, func(temp *os.File) error {
+	return writeAtomically(path, mode, os.Rename, func(temp *os.File) error {
 		// An unprivileged user cannot preserve another user's ownership, and becomes the owner instead.
 		err := platform.CopyOwnerAndMode(temp, path)
 		if err == nil || errors.Is(err, fs.ErrPermission) {
