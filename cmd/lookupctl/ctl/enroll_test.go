@@ -51,7 +51,7 @@ This change is lost when an nsqd restarts. To make it permanent, use these flags
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 	if r := lookupctl(t, a, "enroll", strings.TrimPrefix(dead(t), "http://")); r.code != 1 ||
-		!strings.Contains(r.stderr.String(), "connection refused") {
+		!strings.Contains(r.stderr.String(), "connection refused; make its HTTP port reachable") {
 		t.Errorf("exit code %d, %s", r.code, r.stderr.String())
 	}
 }
