@@ -67,6 +67,29 @@ func TestOverlayResponses(t *testing.T) {
 	}
 }
 
+type partiallyOverlaid struct{ *overlaid }
+
+func (partiallyOverlaid) HasPartialView() bool { return true }
+
+func TestPartialViewIsMarked(t *testing.T) {
+	o := &overlaid{fakeReplica: newFakeReplica(t), more: newFakeReplica(t)}
+	o.apply(t, fsm.CreateTopic("t"))
+	complete, partial := start(t, Config{Replica: o}), start(t, Config{Replica: partiallyOverlaid{o}})
+	for _, tt := range []struct {
+		s            *running
+		target, want string
+	}{
+		{partial, "/lookup?topic=t", "partial"},
+		{partial, "/topics", "partial"},
+		{partial, "/lookup?topic=t&consistency=linearizable", ""},
+		{complete, "/lookup?topic=t", ""},
+	} {
+		if got := get(t, tt.s, tt.target).header.Get(headerView); got != tt.want {
+			t.Errorf("%s: the view is %q, want %q", tt.target, got, tt.want)
+		}
+	}
+}
+
 // A stream sends only committed changes, because its client may resume at a replica that lacks the
 // uncommitted ones. It also ignores the overlay's base, which may be outdated.
 func TestWatchIgnoresOverlay(t *testing.T) {
