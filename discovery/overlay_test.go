@@ -172,6 +172,29 @@ func TestDeletedTopicStaysDeletedWithoutQuorum(t *testing.T) {
 	}
 }
 
+// The only replica that is left was cut off before the nsqd started, and the nsqd does not connect to it.
+func TestPartialViewUnlistsNoProducer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNet(t, "r1", "r2")
+		net.set("r1", func(r *fakeReplica) { r.producers = []string{a} })
+		net.set("r2", func(r *fakeReplica) { r.overlay, r.producers = true, []string{b} })
+		consumer, _ := net.begin(t, func(cfg *Config) {
+			cfg.Client.Transport = roundTripFunc(func(r *http.Request) (*http.Response, error) {
+				resp, err := net.RoundTrip(r)
+				if err == nil && isOverlay(resp.Header) {
+					resp.Header.Set("X-Raftlookup-View", "partial")
+				}
+				return resp, err
+			})
+		})
+		time.Sleep(time.Minute)
+		consumer.expect("+"+a, "+"+b)
+		net.set("r1", func(r *fakeReplica) { r.down = true })
+		time.Sleep(time.Hour)
+		consumer.expect()
+	})
+}
+
 // After the topic is recreated, its producers are ordinary ones again. Each deletion has its own
 // producers and its own time.
 func TestOverlayAfterTheTopicIsRecreated(t *testing.T) {
