@@ -339,6 +339,13 @@ func (g *group) isTrue(f api.Finding) bool {
 	case diag.Voters:
 		voters := g.voters()
 		return len(voters)%2 == 0 || (len(voters) == 1 && voters[0].bootstrapExpect > 1)
+	case diag.NoJoin:
+		// The first machine of a cluster that has grown gets -join only when it needs it.
+		return !slices.ContainsFunc(g.nodes, func(n *node) bool {
+			return slices.Contains(f.Where, n.Name()) && slices.ContainsFunc(n.Flags, func(flag string) bool {
+				return strings.HasPrefix(flag, "-join=")
+			})
+		})
 	case diag.Missing:
 		// The named machine was retired, and the operator has not confirmed its removal.
 		return !slices.ContainsFunc(g.nodes, func(n *node) bool { return slices.Contains(f.Where, n.Name()) })
