@@ -1,6 +1,9 @@
 package check
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +12,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // withPolicy returns the values of a release with both jobs, and with these settings of the NetworkPolicy.
@@ -82,11 +87,12 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 		{false, true, "require", "", ""},
 		{false, false, "", "", ""},
 		{false, false, "prefer", "", ""},
-		{false, true, "", "", "-cluster-tls=off"},
+		{false, true, "", "", "-cluster-firewalled"},
+		{false, true, "", "-cluster-firewalled", ""},
 		{false, true, "", "-cluster-tls=off", ""},
 		{false, true, "prefer", "", "-cluster-firewalled"},
 		{false, true, "prefer", "-cluster-firewalled", ""},
-		{false, false, "", "-allow-nsqd=10.0.0.0/8", "-cluster-tls=off"},
+		{false, false, "", "-allow-nsqd=10.0.0.0/8", "-cluster-firewalled"},
 	} {
 		values := map[string]any{
 			"networkPolicy": map[string]any{"enabled": c.hasPolicy},
@@ -110,6 +116,27 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 		}
 		if err != nil {
 			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+// The chart's variables override a configuration file, so they must not state what the values leave open.
+func TestChartKeepsTheClusterTLSOfAConfigurationFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "raftlookupd.toml")
+	for _, mode := range []api.TLSMode{api.TLSPrefer, api.TLSRequire} {
+		text := fmt.Sprintf("cluster_tls = %q\ncluster_tls_ca = 'ca'\ncluster_tls_cert = 'c'\ncluster_tls_key = 'k'", mode)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		m, err := manifestsOf(set("nsqlookupd", map[string]any{
+			"auth":      map[string]any{"existingSecret": "auth"},
+			"extraArgs": []any{"-config=" + file},
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if program, err := parsed(m.commandLine(0)); err != nil || program.ClusterTLS.Mode != mode {
+			t.Errorf("with %s in the file, a replica has %q: %v", mode, program.ClusterTLS.Mode, err)
 		}
 	}
 }

@@ -21,7 +21,7 @@
 {{- $isDecided := regexMatch "-cluster-tls[= ](off|require)|-cluster-firewalled|-gossip-key-file" $args -}}
 {{- $clusterTLS := include "raftlookupd.clusterTLS" . -}}
 {{- if and $isRestricted (not (or $isDecided $v.networkPolicy.enabled (eq $clusterTLS "require"))) -}}
-  {{- fail (printf "clients are restricted, but any pod could join through ports 4162 and 4163, and read or change everything: set nsqlookupd.networkPolicy.enabled=true, or add %s to nsqlookupd.extraArgs if your own policy closes those ports" (empty $clusterTLS | ternary "-cluster-tls=off" "-cluster-firewalled")) -}}
+  {{- fail "clients are restricted, but any pod could join through ports 4162 and 4163, and read or change everything: set nsqlookupd.networkPolicy.enabled=true, or add -cluster-firewalled to nsqlookupd.extraArgs if your own policy closes those ports" -}}
 {{- end -}}
 {{- end }}
 
