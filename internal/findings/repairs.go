@@ -38,10 +38,12 @@ type WaitingTopic struct {
 // checkPausedTopics reports the repairs that no replica has finished.
 func (c *checker) checkPausedTopics() {
 	var places, topics, commands []string
+	seen := make(map[string]bool) // Several replicas may have recorded a pause of the same topic.
 	for _, p := range c.Registry.Paused {
-		if c.Now.Sub(p.Since) < PausedFor {
+		if c.Now.Sub(p.Since) < PausedFor || seen[p.String()] {
 			continue
 		}
+		seen[p.String()] = true
 		if places = append(places, p.String()); len(topics) < maxTopics && !slices.Contains(topics, p.Topic) {
 			topics = append(topics, p.Topic)
 			commands = append(commands, "`lookupctl topic resume "+quoteArgs(p.Topic)+"`")
