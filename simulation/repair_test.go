@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -209,6 +210,29 @@ func TestOwedChannelsAreCreated(t *testing.T) {
 			s.publish()
 			subscribe(s.nsqd, "billing")
 			s.expect(2*time.Second, "audit:0 billing:10")
+			if !slices.ContainsFunc(s.c, func(r *simulation.Replica) bool { return strings.Contains(r.Log(), "missed=10") }) {
+				s.Errorf("no replica has logged the loss")
+			}
+		},
+		"a backlog from before it connected, and a quick consumer": func(s *site) {
+			s.declare("audit", "billing")
+			s.nsqd.SetLookupds()
+			time.Sleep(time.Second)
+			s.publish()
+			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
+			time.Sleep(300 * time.Millisecond)
+			subscribe(s.nsqd, "billing")
+			s.expect(2*time.Second, repaired)
+		},
+		"by a slow fetch, which needs no warning": func(s *site) {
+			s.declare("audit", "billing")
+			s.setLinks(simnet.Link{RefusedPorts: []uint16{4151}})
+			s.nsqd.Create("orders", "")
+			time.Sleep(1500 * time.Millisecond)
+			subscribe(s.nsqd, "audit", "billing")
+			if time.Sleep(5 * time.Second); strings.Contains(s.c[0].Log(), "cannot create missing channels") {
+				s.Errorf("the replica has warned")
+			}
 		},
 		"a new nsqd, whose first message waits for the fetch to time out": func(s *site) {
 			subscribe(s.start("other"), "audit", "billing")
