@@ -210,7 +210,8 @@ func TestOwedChannelsAreCreated(t *testing.T) {
 			s.publish()
 			subscribe(s.nsqd, "billing")
 			s.expect(2*time.Second, "audit:0 billing:10")
-			if !slices.ContainsFunc(s.c, func(r *simulation.Replica) bool { return strings.Contains(r.Log(), "missed=10") }) {
+			warned := func(r *simulation.Replica) bool { return strings.Contains(r.Log(), "missed=10") }
+			if !slices.ContainsFunc(s.c, warned) {
 				s.Errorf("no replica has logged the loss")
 			}
 		},
