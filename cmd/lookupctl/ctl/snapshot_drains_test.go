@@ -10,7 +10,7 @@ import (
 // snapshotWithDrains returns a snapshot in which n1 and n2 are drained, the first with a reason.
 func snapshotWithDrains(t *testing.T) string {
 	registry := fsm.New()
-	changes := []fsm.Change{fsm.OpenReplica("r1"), fsm.CreateTopic("t")}
+	changes := []fsm.Change{fsm.OpenReplica("r1"), fsm.CreateChannel("t", "a")}
 	for _, name := range []string{"n1", "n2"} {
 		info := fsm.ProducerInfo{BroadcastAddress: name, TCPPort: 4150, HTTPPort: 4151}
 		changes = append(changes, fsm.OpenSession(info))

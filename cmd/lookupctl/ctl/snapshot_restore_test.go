@@ -9,15 +9,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
 func TestRestore(t *testing.T) {
-	path := snapshotFile(t)
-	want, err := os.ReadFile(path)
-	if err != nil {
+	var body strings.Builder
+	if _, err := fsm.New().State().WriteTo(&body); err != nil {
 		t.Fatal(err)
 	}
+	want := snapshotBytes(t, body.String())
+	path := writeFile(t, string(want))
 	var got []byte
 	takes := func(w http.ResponseWriter, r *http.Request) {
 		got, _ = io.ReadAll(r.Body)
@@ -139,6 +141,18 @@ func TestRestoreDeletesOnlyWithPrune(t *testing.T) {
 		if posted := strings.Join(a.asked("POST"), " "); r.code != c.code || posted != c.posted ||
 			len(nsqd.asked("POST")) > 0 {
 			t.Errorf("%+v: exit code %d, posted %q and %q: %s", c, r.code, posted, nsqd.asked("POST"), &r.stderr)
+		}
+	}
+}
+
+func TestRestoreDryRunNamesTheChannelsForNsqds(t *testing.T) {
+	a := serve(t, routes{"POST /cluster/restore/topics": ok(
+		`{"message":"PREVIEWED","dry_run":true,"channels_created":1,"created":[{"topic":"t","channel":"a"}]}`)})
+	for flag, says := range map[string]bool{"--force": true, "--skip-nsqds": false} {
+		r := &run{stdin: strings.NewReader(snapshotWithDrains(t))}
+		r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", flag, "-")
+		if r.code != 0 || strings.Contains(r.stderr.String(), "if a live nsqd still has them: t/a\n") != says {
+			t.Errorf("%s: exit code %d\n%s", flag, r.code, &r.stderr)
 		}
 	}
 }

@@ -133,7 +133,7 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 		return Plan{}, err
 	}
 	plan := Plan{JustLeft: justLeft}
-	wanted, pruned := setOf(w.Channels), setOf(w.Pruned)
+	wanted, pruned := SetOf(w.Channels), SetOf(w.Pruned)
 	for _, g := range gaps {
 		step := Step{Nsqd: g.nsqd, Topic: g.topic, IsGuess: g.isGuess, state: g.state}
 		for _, channel := range slices.Compact(slices.Sorted(slices.Values(g.missing))) {
@@ -153,7 +153,8 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 	return plan, nil
 }
 
-func setOf(topics topology.Topics) map[api.RegistryName]bool {
+// SetOf returns the names of the given channels.
+func SetOf(topics topology.Topics) map[api.RegistryName]bool {
 	set := make(map[api.RegistryName]bool)
 	for topic, channels := range topics {
 		for _, channel := range channels {
