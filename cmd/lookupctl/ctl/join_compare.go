@@ -47,36 +47,43 @@ func readJoinSide(ctx context.Context, c *client.Client) (s joinSide, err error)
 }
 
 // checkNothingIsLost compares the registry of the named replica at --addr with that of the cluster at a gossip
-// address. If the cluster lacks nothing, it returns the digest that lets the replica discard its own.
-func (p *program) checkNothingIsLost(ctx context.Context, name, address string, to api.Destination) (string, error) {
+// address. If the cluster lacks nothing, it returns the digest that lets the replica discard its own, and
+// the channels that the replica's nsqds have missed.
+func (p *program) checkNothingIsLost(ctx context.Context, name, address string, to api.Destination,
+) (digest string, missed missedChannels, err error) {
 	unread := func(which string, err error) error {
 		return fmt.Errorf("nothing was changed: %s has its own registry, which it discards only if the cluster "+
 			"has all of it, and %s cannot be read: %w", name, which, err)
 	}
 	ours, err := readJoinSide(ctx, p.client)
 	if err != nil {
-		return "", unread("that registry", err)
+		return "", missed, unread("that registry", err)
 	}
 	there, err := p.reachDestination(ctx, address, to)
 	if err != nil {
-		return "", unread("the cluster's", err)
+		return "", missed, unread("the cluster's", err)
 	}
 	theirs, err := readJoinSide(ctx, there)
 	if err != nil {
-		return "", unread("the cluster's", err)
+		return "", missed, unread("the cluster's", err)
 	}
 	strangers, err := unknownNsqds(ctx, there, ours, theirs)
 	if err != nil {
-		return "", unread("the cluster's", err)
+		return "", missed, unread("the cluster's", err)
 	}
 	if lost, cure := p.firstLoss(ours, theirs, strangers); lost != "" {
-		return "", fmt.Errorf("JOIN_REFUSED, and nothing was changed: %[1]s has what the cluster at %[2]s lacks: "+
-			"%[3]s; to add a new replica to %[1]s's cluster, reverse the command, "+
+		return "", missed, fmt.Errorf("JOIN_REFUSED, and nothing was changed: "+
+			"%[1]s has what the cluster at %[2]s lacks: %[3]s; "+
+			"to add a new replica to %[1]s's cluster, reverse the command, "+
 			"as in lookupctl --addr NEW_REPLICA join %[1]s; "+
 			"to move %[1]s into the other cluster, run this and repeat join: %[4]s",
 			name, address, lost, p.pastable("lookupctl --addr "+diag.Quote(there.Serving())+" "+cure))
 	}
-	return api.RegistryDigest(ours.topics, ours.drained), nil
+	if missed, err = p.findMissedChannels(ctx, ours, theirs, there); err != nil {
+		return "", missed, fmt.Errorf("nothing was changed: find the channels that the nsqds of %s lack: %w; "+
+			"to join without creating them, pass --skip-nsqds", name, err)
+	}
+	return api.RegistryDigest(ours.topics, ours.drained), missed, nil
 }
 
 // firstLoss describes the first kind of entry that only our side has, and returns the arguments of the command

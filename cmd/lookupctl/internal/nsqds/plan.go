@@ -132,7 +132,13 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	plan := Plan{JustLeft: justLeft}
+	plan := planFor(gaps, w)
+	plan.JustLeft = justLeft
+	return plan, nil
+}
+
+// planFor makes a step for each gap that has a wanted channel.
+func planFor(gaps []gap, w Want) (plan Plan) {
 	wanted, pruned := SetOf(w.Channels), SetOf(w.Pruned)
 	for _, g := range gaps {
 		step := Step{Nsqd: g.nsqd, Topic: g.topic, IsGuess: g.isGuess, state: g.state}
@@ -150,7 +156,7 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 	slices.SortFunc(plan.Steps, func(a, b Step) int {
 		return cmp.Or(compare(a.Nsqd, b.Nsqd), strings.Compare(a.Topic, b.Topic))
 	})
-	return plan, nil
+	return plan
 }
 
 // SetOf returns the names of the given channels.
