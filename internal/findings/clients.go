@@ -40,6 +40,7 @@ func (c *checker) checkUnauthorized() {
 		What:  "clients keep getting 401 Unauthorized: their addresses are " + joinNames(distinct(addresses)),
 		Why:   "their token is missing, unknown or expired; a consumer that gets 401 finds no nsqd",
 		Do: "give them a valid token, or add an entry for their network to the auth file; " +
+			`to admit all consumers without a token, add an entry with name = "anonymous" and may = ["read"]; ` +
 			"go-nsq sends its auth_secret as the token; to see their requests: `journalctl -u raftlookupd | grep 401`",
 	})
 }

@@ -78,7 +78,7 @@ func TestClientsThatKeepGetting401(t *testing.T) {
 			r.Unauthorized = []diag.UnauthorizedClient{{Address: "10.0.0.9", Count: 1}}
 		})
 	}
-	wantFindings(t, f, "warning clients_unauthorized r1,r2,r3|10.0.0.9|auth_secret")
+	wantFindings(t, f, "warning clients_unauthorized r1,r2,r3|10.0.0.9|auth_secret|anonymous")
 }
 
 func TestAbridgeBoundsAReport(t *testing.T) {

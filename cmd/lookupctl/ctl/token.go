@@ -33,8 +33,15 @@ nsqadmin does, can still delete its topics, channels and messages there.`,
 	return cmd
 }
 
-const anonymousAdvice = `consumers without a token are locked out, unless the file also has an entry with ` +
-	`name = "anonymous" and may = ["read"]`
+// tokenAdvice follows a new token on stderr, so that it is seen even if stdout goes to a file. As a comment, it
+// does no harm if it ends up in the auth file.
+const tokenAdvice = `# The output has two parts, which go into different files:
+#   - Its first line is the token. Give only that to the client, as in lookupctl's --token-file.
+#   - The [[entry]] goes into the replicas' -auth-file, without the first line.
+# Consumers without a token are locked out, unless the auth file also has this entry:
+#   [[entry]]
+#   name = "anonymous"
+#   may = ["read"]`
 
 func (p *program) tokenCreate() *cobra.Command {
 	var may, topics []string
@@ -42,14 +49,26 @@ func (p *program) tokenCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create CLIENT",
 		Short: "Create a token and its auth file entry",
-		Long: `create prints a new token, followed by the entry to add to the auth file on
-every replica. Replicas reload the file automatically within five seconds. The
-token is shown only once.
+		Long: `create prints two things, which go into different files. The first line is the
+token, which is for the client, and is shown only once. The rest is the entry to
+add to the auth file on every replica, which reloads it within five seconds.
+
+Each permission stands alone:
+  read    lookups, status and metrics
+  write   changing topics and channels, and draining nsqds
+  admin   backups, restores, membership changes and key rotation
+  debug   /debug, which can slow a replica down
 
 With an auth file, a client that matches no entry is rejected. Consumers without
-a token need an entry named anonymous, with may = ["read"].`,
+a token need an entry named anonymous, with may = ["read"].
+
+A replica of a cluster starts with an auth file only if its cluster ports are
+protected too: by -cluster-tls=require, a gossip key, a private address, or a
+firewall that you confirm with -cluster-tls=off.`,
 		Example: `  lookupctl token create ci --may read,write
-  lookupctl token create reports --may read --topics 'reports-*' --expires 720h`,
+  lookupctl token create reports --may read --topics 'reports-*' --expires 720h
+  umask 077; lookupctl token create ops --may read,write,admin >new   # then split it:
+  head -n 1 new >ops.token && tail -n +2 new >>auth.toml && rm new`,
 		RunE: p.offline(func(_ context.Context, args []string) error {
 			if lasts < 0 {
 				return usagef("--expires must not be negative")
@@ -69,8 +88,7 @@ a token need an entry named anonymous, with may = ["read"].`,
 			if lasts > 0 {
 				entry += "not_after = " + p.clock().Add(lasts).UTC().Format(time.RFC3339) + "\n"
 			}
-			// As a comment, the note does no harm if it ends up in the auth file.
-			defer p.out.Note("# %s", anonymousAdvice)
+			defer p.out.WriteStderr(tokenAdvice)
 			return p.out.Show(Token{token, entry}, func(pg *output.Page) {
 				pg.Line("%s", token)
 				pg.Line("")

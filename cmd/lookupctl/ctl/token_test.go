@@ -12,6 +12,9 @@ func TestTokenCommandsSayWhatAnAuthFileDoesNotDo(t *testing.T) {
 	if !strings.Contains(r.stderr.String(), `"anonymous"`) || strings.Contains(r.stdout.String(), "anonymous") {
 		t.Errorf("stdout:\n%s\nstderr:\n%s", &r.stdout, &r.stderr)
 	}
+	if !strings.Contains(r.stderr.String(), "first line is the token") || !strings.HasPrefix(r.stdout.String(), "rl_") {
+		t.Errorf("stdout:\n%s\nstderr:\n%s", &r.stdout, &r.stderr)
+	}
 	if r := today().do(t, "token", "--help"); !strings.Contains(r.stdout.String(), "not the nsqds") {
 		t.Error(&r.stdout)
 	}
