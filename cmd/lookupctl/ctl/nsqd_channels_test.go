@@ -77,6 +77,9 @@ func steps(nsqd *fake) string {
 	return short.Replace(strings.Join(nsqd.asked("POST"), " "))
 }
 
+const offlineAdvice = "run the command again when they are back, unless the replicas have created the channels by " +
+	"then; two minutes after their return, `lookupctl --addr http://a doctor` names any that are still missing\n"
+
 const backlogged = `{"topic_name":"t","depth":5}`
 
 // channelCommands returns the commands that create channels a and b of topic t on nsqds.
@@ -325,9 +328,14 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 		`"offline":[{"producer":"n2:4150"},{"producer":"n4:4150"}]}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
 		"lookupctl: warning: offline nsqds do not get t/a: n2:4150, n3:4150, n4:4150; "+
-			"run the command again when they are back, unless the replicas have created the channels by then\n")
+			offlineAdvice)
 	// No nsqd is meant to get an ephemeral channel.
 	lookupctl(t, a, "channel", "create", "t", "e#ephemeral").want(t, 0, "created channel e#ephemeral of topic t\n", "")
+	// No nsqd has had a new topic.
+	a.set("GET /lookup", inOrder(reply(http.StatusNotFound, `{"message":"TOPIC_NOT_FOUND"}`), ok(`{}`)))
+	if r := lookupctl(t, a, "channel", "create", "t", "a", "b"); r.code != 0 || r.stderr.String() != "" {
+		t.Errorf("exit code %d\n%s", r.code, &r.stderr)
+	}
 }
 
 func TestDrainedNsqdsDoNotHideACrashedOne(t *testing.T) {
@@ -337,7 +345,7 @@ func TestDrainedNsqdsDoNotHideACrashedOne(t *testing.T) {
 		`{"producer":"a:1"},{"producer":"a:2"},{"producer":"a:3"},{"producer":"b:1"},{"producer":"b:2"}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
 		"lookupctl: warning: offline nsqds do not get t/a: crashed:1, a:1, a:2, a:3, b:1, and 1 more; "+
-			"run the command again when they are back, unless the replicas have created the channels by then\n")
+			offlineAdvice)
 }
 
 func TestStoppedDrainedNsqdsAreNamed(t *testing.T) {
