@@ -364,7 +364,7 @@ func testTrustingTheNsqdsCA(t *testing.T, s *site) {
 	)
 	s.admin.eventually(ask + "/topic/create?topic=secret -X POST")
 	s.awaitAll(replicas, "lookup secret", ".producers | length", "1")
-	s.admin.run(create)
+	s.admin.fails(1, create)
 	s.admin.prints(channels, "")
 	lookup1.fails(1, timer)
 
