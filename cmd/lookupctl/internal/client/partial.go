@@ -39,7 +39,8 @@ func (c *Client) ProbeScope(ctx context.Context) {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	base := c.Serving()
-	if HasCode(c.fetch(ctx, http.MethodGet, base, "/info", Params("topic", "*"), nil).err, "FORBIDDEN", "UNAUTHORIZED") {
+	probe := c.fetch(ctx, http.MethodGet, base, "/info", Params("topic", "*"), nil)
+	if HasCode(probe.err, "FORBIDDEN", "UNAUTHORIZED") {
 		c.partial.Store(&PartialError{base})
 	}
 }
