@@ -129,13 +129,19 @@ linters:
           files: ["${config-path}/cmd/lookupctl/**"]
           list-mode: lax
           deny:
-          - {pkg: *module, desc: lookupctl only uses the HTTP API}
+          - {pkg: *module, desc: &onlyapi lookupctl only uses the HTTP API and reads backups}
           allow:
           - github.com/raftlookupd/raftlookupd/cmd/lookupctl
           - github.com/raftlookupd/raftlookupd/cmd/internal
           - github.com/raftlookupd/raftlookupd/httpapi/networks
+          - github.com/raftlookupd/raftlookupd/fsm$
           - *internal
           - *testkit
+        lookupctl-online:
+          files: ["${config-path}/cmd/lookupctl/**", "!${config-path}/cmd/lookupctl/ctl/snapshot_*.go"]
+          list-mode: lax
+          deny:
+          - {pkg: github.com/raftlookupd/raftlookupd/fsm, desc: *onlyapi}
         daemon:
           files: ["${config-path}/cmd/{raftlookupd,internal}/**"]
           list-mode: lax
