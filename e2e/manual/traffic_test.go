@@ -114,9 +114,11 @@ func isDown(err error) bool {
 // keepBusy makes an nsqd send commands to its lookupds, so that it reconnects to a restarted one
 // immediately. An idle nsqd takes up to 30 seconds.
 func (s *site) keepBusy(nsqd string) (stop func()) {
-	c := s.newClient("http", nil)
+	c, n := s.newClient("http", nil), 0
 	return s.repeat(250*time.Millisecond, func() error {
-		const query = "?topic=orders&channel=busy%23ephemeral"
+		// If the name were always the same, shadow could catch it in several polls and report it.
+		n++
+		query := fmt.Sprintf("?topic=orders&channel=busy-%d%%23ephemeral", n)
 		_, createErr := c.do(http.MethodPost, nsqd+":4151/channel/create"+query, "")
 		_, deleteErr := c.do(http.MethodPost, nsqd+":4151/channel/delete"+query, "")
 		return errors.Join(createErr, deleteErr)
