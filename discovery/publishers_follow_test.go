@@ -82,6 +82,7 @@ func TestTimeUntilTheFirstList(t *testing.T) {
 	recovering := func(r *http.Request) (*http.Response, error) {
 		return view{nsqds: "a", hasRecovered: true}.respond(r, true)
 	}
+	emptyAgain := func(r *http.Request) (*http.Response, error) { return view{hasRecovered: true}.respond(r, true) }
 	// The connection fails after a second, which is no timeout.
 	refusing := func(r *http.Request) (*http.Response, error) {
 		if r.URL.Query().Has("max_stale") {
@@ -107,6 +108,7 @@ func TestTimeUntilTheFirstList(t *testing.T) {
 		"no quorum":                     {overlay, overlay, overlay, 0, 0},
 		"no quorum, and one is silent":  {silent, overlay, overlay, 5 * s, 5 * s},
 		"the quorum returns":            {silent, recovering, recovering, 5 * s, 5 * s},
+		"it returns, without nsqds":     {silent, emptyAgain, emptyAgain, 5 * s, 5 * s},
 		"no quorum, and two are silent": {silent, silent, overlay, 10 * s, 10400 * ms},
 		"no quorum, and no nsqds":       {silent, emptyOverlay, emptyOverlay, 10 * s, 10 * s},
 		"no quorum, and two refuse":     {refusing, refusing, overlay, s, 1400 * ms},
