@@ -124,7 +124,8 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 func TestChartKeepsTheClusterTLSOfAConfigurationFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "raftlookupd.toml")
 	for _, mode := range []api.TLSMode{api.TLSPrefer, api.TLSRequire} {
-		text := fmt.Sprintf("cluster_tls = %q\ncluster_tls_ca = 'ca'\ncluster_tls_cert = 'c'\ncluster_tls_key = 'k'", mode)
+		text := fmt.Sprintf("cluster_tls = %q\n", mode) +
+			"cluster_tls_ca = 'ca'\ncluster_tls_cert = 'c'\ncluster_tls_key = 'k'"
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
