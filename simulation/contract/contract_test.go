@@ -27,6 +27,7 @@ var scenarios = map[string]func(client){
 	"pauses":         pauses,
 	"no_cluster":     noCluster,
 	"no_quorum":      noQuorum,
+	"partial_view":   partialView,
 	"bad_disk":       badDisk,
 	"tls_and_tokens": tlsAndTokens,
 	"some_topics":    someTopics,

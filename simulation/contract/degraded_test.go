@@ -45,6 +45,21 @@ func noQuorum(c client) {
 	c.sendAll(r, snapshot)
 }
 
+// partialView asks a replica without a quorum for an nsqd that knows only another replica.
+func partialView(c client) {
+	cluster := c.StartCluster(3)
+	r := cluster[0]
+	c.StartNsqd(c.AddMachine("web1"), cluster[1].TCPAddress()).Create("orders", "")
+	c.awaitProducer(r, "orders")
+	for _, other := range cluster.Without(r) {
+		other.PowerCut()
+	}
+	time.Sleep(5 * time.Second)
+	if view := c.expect(r, "GET /lookup?topic=orders", "200").Header.Get("X-Raftlookup-View"); view != "partial" {
+		c.Errorf("the view is %q", view)
+	}
+}
+
 // badDisk sends a change to a follower whose disk hangs, and every request while its disk is full.
 func badDisk(c client) {
 	cluster := c.startWithNsqd(3)
