@@ -130,8 +130,8 @@ func TestTLSWithNSQ(t *testing.T) {
 	}
 }
 
-// TestNsqdWithoutTheCA runs an nsqd that neither trusts the replica's CA nor is exempt. It creates a
-// topic without its channels, and the replica must log a warning.
+// TestNsqdWithoutTheCA runs an nsqd that neither trusts the replica's CA nor is exempt. It cannot
+// fetch a topic's channels, so the replica must create them, and log a warning.
 func TestNsqdWithoutTheCA(t *testing.T) {
 	t.Parallel()
 	harness.SkipForNsqlookupd(t)
@@ -149,10 +149,8 @@ func TestNsqdWithoutTheCA(t *testing.T) {
 		}
 		return nil
 	})
-	harness.Eventually(t, harness.Timeout, func() error { return n.Publish("events", "lost") })
-	if err := n.HasChannels("events"); err != nil {
-		t.Error(err)
-	}
+	harness.Eventually(t, harness.Timeout, func() error { return n.Publish("events", "first") })
+	harness.Eventually(t, harness.Timeout, func() error { return n.HasChannels("events", "archive") })
 	harness.Eventually(t, harness.Timeout, func() error {
 		var status struct {
 			Registry struct {
