@@ -29,7 +29,7 @@ func (s joinSide) contents() contents {
 }
 
 func readJoinSide(ctx context.Context, c *client.Client) (s joinSide, err error) {
-	s.topics, err = c.ChannelsOf(ctx, client.Linearizable, "from "+c.Serving(), func(string) bool { return true })
+	s.topics, err = c.ChannelsOf(ctx, client.Linearizable, "from "+c.Serving(), anyTopic)
 	if err != nil {
 		return s, err
 	}
