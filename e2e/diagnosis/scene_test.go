@@ -42,8 +42,10 @@ type fault struct {
 // overlays names the replicas that a fault keeps from committing. Only they may be reported as serving
 // their overlay, beside the fault's own finding.
 type overlays struct {
-	must []string // these have to report it themselves
-	may  []string // for these it depends on timing, or on which replica leads
+	// must holds the replicas that have to report their own overlay.
+	must []string
+	// may holds those whose report depends on timing, or on which replica leads.
+	may []string
 }
 
 // without returns the findings other than the expected warnings about overlays.
