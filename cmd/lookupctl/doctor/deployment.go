@@ -34,7 +34,7 @@ func (c *Cluster) checkDeployment() []Finding {
 		if slices.ContainsFunc(voters, func(m api.Member) bool { return !connectedTo(n, m) }) {
 			partial = append(partial, name)
 		}
-		if c.dependsOnOneReplica(n) {
+		if c.dependsOnOneReplica(n) && !c.warnsOfReplicaOf(n) {
 			single = append(single, name)
 		}
 	}
@@ -74,6 +74,15 @@ func (c *Cluster) checkDeployment() []Finding {
 func (c *Cluster) dependsOnOneReplica(n api.Nsqd) bool {
 	replicas := slices.DeleteFunc(slices.Clone(c.Status.Members), func(m api.Member) bool { return !connectedTo(n, m) })
 	return len(replicas) == 1 && !c.Status.SharesHTTPAddress(replicas[0].ID)
+}
+
+// warnsOfReplicaOf reports whether the cluster already warns that nsqds are connected only to the
+// replica of an nsqd.
+func (c *Cluster) warnsOfReplicaOf(n api.Nsqd) bool {
+	return slices.ContainsFunc(c.Status.Findings, func(f api.Finding) bool {
+		return f.Kind == kindOverlayUnsafe &&
+			slices.ContainsFunc(n.Sessions, func(s api.Session) bool { return slices.Contains(f.Where, s.Replica) })
+	})
 }
 
 func connectedTo(n api.Nsqd, m api.Member) bool {

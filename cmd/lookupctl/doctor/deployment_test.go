@@ -26,6 +26,7 @@ func TestDeploymentNotes(t *testing.T) {
 		sessions      []string
 		sharedName    bool
 		reconnecting  bool
+		warnedAt      []string // the replicas that the cluster's own warning names
 		want          []string
 	}{
 		"recommended":             {withoutQuorum: "overlay", sessions: all},
@@ -35,10 +36,26 @@ func TestDeploymentNotes(t *testing.T) {
 		"the default":             {withoutQuorum: "auto", sessions: all},
 		"an nsqd lacks a replica": {withoutQuorum: "overlay", sessions: all[:2], want: []string{kindOverlayUnsafe}},
 		"one plain address":       {withoutQuorum: "serve", sessions: all[:1], want: []string{kindSingleReplica}},
+		"the replicas warn of it": {
+			withoutQuorum: "auto",
+			sessions:      all[:1],
+			warnedAt:      all[:1],
+			want:          []string{kindOverlayUnsafe},
+		},
+		"they warn of another nsqd": {
+			withoutQuorum: "auto",
+			sessions:      all[:1],
+			warnedAt:      all[1:],
+			want:          []string{kindOverlayUnsafe, kindSingleReplica},
+		},
 	} {
 		cluster := reachable()
 		cluster.Nsqds = []api.Nsqd{nsqd("n1", c.sessions...)}
 		cluster.Reconnecting = c.reconnecting
+		if c.warnedAt != nil {
+			cluster.Status.Findings = []Finding{{Severity: api.Warning, Kind: kindOverlayUnsafe, Where: c.warnedAt}}
+		}
+		warnings := len(cluster.Status.Findings)
 		for i := range cluster.Status.Members {
 			m := &cluster.Status.Members[i]
 			m.ID = m.Name
@@ -52,7 +69,7 @@ func TestDeploymentNotes(t *testing.T) {
 		for _, f := range r.Findings {
 			kinds = append(kinds, f.Kind)
 		}
-		if !slices.Equal(kinds, c.want) || r.Notes != len(c.want) || r.Problems+r.Warnings > 0 {
+		if !slices.Equal(kinds, c.want) || r.Notes != len(c.want)-warnings || r.Problems+r.Warnings != warnings {
 			t.Errorf("%s: %+v, want %q", name, r, c.want)
 		}
 	}
