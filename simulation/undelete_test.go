@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
@@ -239,6 +240,7 @@ func TestDoctorReportsATopicWithoutChannels(t *testing.T) {
 				return
 			}
 			mustLookupctl(w, c[0], undo+" --skip-nsqds")
+			time.Sleep(findings.CreationTime)
 			if out := doctor(); !strings.Contains(out, "channel create orders billing") ||
 				strings.Contains(out, "delete orders") {
 				w.Errorf("with the channel in the registry only, doctor printed:\n%s", out)

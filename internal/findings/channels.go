@@ -18,6 +18,8 @@ type UnheldChannel struct {
 	Deleted bool
 	// New is true if the channel was created or restored within GoneFor.
 	New bool
+	// Since is when this replica first saw that no nsqd holds the channel.
+	Since time.Time
 }
 
 // PartialChannel is a channel that some nsqds of its topic hold, and others lack.
@@ -37,6 +39,10 @@ func (p *PartialChannel) Add(nsqd string) bool {
 	p.Nsqds = append(p.Nsqds, nsqd)
 	return len(p.Nsqds) < maxNames
 }
+
+// CreationTime is how long lookupctl or the repair may take to create a channel on the nsqds. It
+// allows for a second attempt of the repair, which comes after 15 s.
+const CreationTime = 30 * time.Second
 
 // MissingFor is how long a channel may be missing on some nsqds before that is reported. A consumer
 // creates its channel on a new nsqd at its next poll, which takes a minute by default.
@@ -139,7 +145,7 @@ func (c *checker) checkUnheldChannels() {
 	for _, channel := range c.Registry.Unheld {
 		if channel.Deleted {
 			deleted = append(deleted, channel)
-		} else {
+		} else if c.Now.Sub(channel.Since) >= CreationTime && !c.registryIsStale() {
 			declared = append(declared, channel)
 		}
 	}

@@ -38,10 +38,14 @@ func (c *checker) nsqdsHadTime() bool {
 	})
 }
 
+// registryIsStale reports whether the nsqds may have registered topics and channels that this
+// replica's registry lacks, because it holds only committed changes.
+func (c *checker) registryIsStale() bool { return c.Status.Leader == "" || c.Status.Registry.Overlay }
+
 // checkIdleTopics adds a note about topics that have channels but no nsqd. It skips topics that are
 // already explained by an offline nsqd.
 func (c *checker) checkIdleTopics() {
-	if !c.nsqdsHadTime() {
+	if !c.nsqdsHadTime() || c.registryIsStale() {
 		return
 	}
 	explained := make(map[string]bool)

@@ -253,6 +253,20 @@ func TestUnusedForAWhile(t *testing.T) {
 	}
 }
 
+func TestUnheldChannelsKeepTheirAge(t *testing.T) {
+	tp := newTape(t, "a")
+	tp.connect("a", 1, "t")
+	tp.send("a", fsm.CreateChannel("t", "first"))
+	w := &Watcher{}
+	w.registryOf(tp.State())
+	w.registry.Unheld[0].Since = begun
+	tp.send("a", fsm.CreateChannel("t", "second"))
+	w.computedAt = w.computedAt.Add(-longestPause)
+	if got := w.registryOf(tp.State()).Unheld; len(got) != 2 || got[0].Since != begun || !got[1].Since.After(begun) {
+		t.Errorf("got %+v", got)
+	}
+}
+
 // A channel counts as missing since the first scan that found it so, until one finds it everywhere.
 func TestPartialChannelsKeepTheirAge(t *testing.T) {
 	tp := newTape(t, "a")
