@@ -124,6 +124,24 @@ func TestValidateReportsEverythingAtOnce(t *testing.T) {
 	wantLines(t, c.Validate(), []string{"-tcp-address: ", "-name: ", "-join: must be", "-commit-timeout: "})
 }
 
+func TestPortsThatStopTheStart(t *testing.T) {
+	for line, want := range map[string]string{
+		"-tcp-address=:7000 -cluster-address=:7000":                "-tcp-address and -cluster-address: both are 7000",
+		"-http-address=:4163 -join=a":                              "-http-address and -gossip-address: both are 4163",
+		"-http-address=:04160":                                     "-tcp-address and -http-address: both are 4160",
+		"-gossip-address=:https":                                   "-gossip-address: the port must be a number",
+		"-gossip-advertise-address=a:https":                        "-gossip-advertise-address: the port must be a",
+		"-gossip-address=10.0.0.1:70 -cluster-address=10.0.0.2:70": "",
+		"-tcp-address=:0 -cluster-address=:0":                      "",
+		"-tcp-address=:4162 -http-address=:4163":                   "", // A standalone replica does without them.
+	} {
+		_, err := Parse(strings.Fields(line), nil, io.Discard)
+		if (err == nil) != (want == "") || (err != nil && !strings.HasPrefix(err.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
+		}
+	}
+}
+
 func TestJoinWithoutAPortBesideAMovedGossipPort(t *testing.T) {
 	for line, want := range map[string]string{
 		"-join=a -gossip-address=:5163":                                  "-join: a has no port",
