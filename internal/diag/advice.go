@@ -17,6 +17,13 @@ const MoveDataFiles = "move the files out of its data path (only " + DataFiles +
 // that also succeeds in the wrong direction, and doctor and the console would add their own --addr to it.
 const MergeAdvice = "merge the clusters as docs/emergencies.md describes for a split brain"
 
+// ReverseJoinAdvice is for an operator who has sent join to the named replica of the existing cluster
+// by mistake.
+func ReverseJoinAdvice(name string) string {
+	return "to add a new replica to " + name + "'s cluster, reverse the command, " +
+		"as in lookupctl --addr NEW_REPLICA join " + name
+}
+
 // ResetNeedsQuorum precedes the advice to reset a replica that still votes. That the cluster has a leader
 // proves nothing then, because the leader may depend on this replica's vote.
 const ResetNeedsQuorum = "resetting the replica is safe only if the other voters are healthy and have a " +

@@ -73,11 +73,10 @@ func (p *program) checkNothingIsLost(ctx context.Context, name, address string, 
 	}
 	if lost, cure := p.firstLoss(ours, theirs, strangers); lost != "" {
 		return "", missed, fmt.Errorf("JOIN_REFUSED, and nothing was changed: "+
-			"%[1]s has what the cluster at %[2]s lacks: %[3]s; "+
-			"to add a new replica to %[1]s's cluster, reverse the command, "+
-			"as in lookupctl --addr NEW_REPLICA join %[1]s; "+
-			"to move %[1]s into the other cluster, run this and repeat join: %[4]s",
-			name, address, lost, p.pastable("lookupctl --addr "+diag.Quote(there.Serving())+" "+cure))
+			"%[1]s has what the cluster at %[2]s lacks: %[3]s; %[4]s; "+
+			"to move %[1]s into the other cluster, run this and repeat join: %[5]s",
+			name, address, lost, diag.ReverseJoinAdvice(name),
+			p.pastable("lookupctl --addr "+diag.Quote(there.Serving())+" "+cure))
 	}
 	if missed, err = p.findMissedChannels(ctx, ours, theirs, there); err != nil {
 		return "", missed, fmt.Errorf("nothing was changed: find the channels that the nsqds of %s lack: %w; "+
@@ -154,15 +153,8 @@ func (p *program) reachDestination(ctx context.Context, address string, to api.D
 		host = strings.Trim(address, "[]")
 	}
 	_, port, _ := net.SplitHostPort(to.HTTP)
-	candidates := []string{net.JoinHostPort(host, port), to.HTTP}
-	if own.Port() != "" { // Replicas are usually set up alike, and HTTPS may have a port of its own.
-		candidates = append(candidates, net.JoinHostPort(host, own.Port()))
-	}
 	var first error
-	for i, hostPort := range candidates {
-		if slices.Contains(candidates[:i], hostPort) {
-			continue
-		}
+	for _, hostPort := range slices.Compact([]string{net.JoinHostPort(host, port), to.HTTP}) {
 		c := p.client.WithAddrs(p.flags.timeout, own.Scheme+"://"+hostPort)
 		s, err := c.Status(ctx)
 		if err == nil && slices.ContainsFunc(s.Members, func(m api.Member) bool {
