@@ -55,11 +55,13 @@ type memoryWatch struct {
 	refreshedAt time.Time
 
 	mu sync.Mutex
-	// live is the last measurement of the heap.
-	live int64
-	// allowed holds the footprints that the last two measurements allow. The larger one counts, so that a
-	// large response or a snapshot in progress causes no rejections.
+	// live is the last measurement of the heap, and newest is the footprint that it allows.
+	live, newest int64
+	// allowed holds the largest footprint that was allowed in each of the last two periods with a measurement.
+	// The larger one counts, so that a large response or a snapshot in progress causes no rejections.
 	allowed [2]int64
+	// periodEnded is set if the next measurement begins a new period.
+	periodEnded bool
 }
 
 func newMemoryWatch(memory Memory, heap Heap) *memoryWatch {
@@ -78,13 +80,37 @@ func (w *memoryWatch) measure(registry *fsm.Registry) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if live := w.heap.Live(); live != w.live {
-		w.live = live
 		free := w.memory.budget - live
-		w.allowed = [2]int64{registry.Head().Footprint() + free, w.allowed[0]}
+		w.live, w.newest = live, registry.Head().Footprint()+free
+		if w.periodEnded {
+			w.allowed, w.periodEnded = [2]int64{w.newest, w.allowed[0]}, false
+		}
+		w.allowed[0] = max(w.allowed[0], w.newest)
 	}
-	// An operator cannot shorten the history, so it never takes the whole budget.
-	estimated := w.memory.budget - min(registry.HistoryBytes(), w.memory.budget/2)
-	w.budget.Store(max(estimated, w.allowed[0], w.allowed[1]))
+	w.budget.Store(max(w.estimated(registry), w.allowed[0], w.allowed[1]))
+}
+
+// estimated returns the footprint that is allowed whatever the size of the heap. An operator cannot shorten the
+// history, so it never takes the whole budget.
+func (w *memoryWatch) estimated(registry *fsm.Registry) int64 {
+	return w.memory.budget - min(registry.HistoryBytes(), w.memory.budget/2)
+}
+
+// endPeriod lets the next measurement replace older ones. A garbage collection counts what is allocated while it
+// runs as live, so a burst of garbage inflates several in a row. If the last one would make the replica reject
+// names, endPeriod therefore measures again first.
+func (w *memoryWatch) endPeriod(registry *fsm.Registry) {
+	needed := registry.Head().Footprint() + nameBytes
+	w.mu.Lock()
+	isAboutToReject := max(w.estimated(registry), w.newest) < needed && needed <= w.budget.Load()
+	w.mu.Unlock()
+	if isAboutToReject {
+		w.heap.Collect()
+		w.measure(registry)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.periodEnded = true
 }
 
 // refresh has the heap measured, at most once per refreshInterval.
