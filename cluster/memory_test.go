@@ -31,8 +31,7 @@ func (modelHeap) Collect() {}
 func (w *world) startWithLittleMemory() []*cluster.Replica { return w.startWithHeap(100) }
 
 func (w *world) startWithHeap(percent int64) []*cluster.Replica {
-	// No test reaches the limit on registrations. It makes sessions consult the limiter; see LimitMemory.
-	daemons := w.AddCluster("r", 3, "-register-window=256", "-max-registrations-per-nsqd=1000000")
+	daemons := w.AddCluster("r", 3, "-register-window=256")
 	for _, d := range daemons {
 		d.Instruments.Opened = func(r *cluster.Replica) { r.LimitMemory(16<<20, modelHeap{r, percent}) }
 	}
