@@ -84,6 +84,8 @@ type Inspection struct {
 	VotedIn uint64
 	Leads   bool
 	Ready   bool
+	// PartialView is true while the replica serves a view that it does not take for complete.
+	PartialView bool
 	// Left is true while the replica is leaving or has left its cluster.
 	Left bool
 	// LastIndex and LastTerm identify the last entry in the log or in the newest snapshot.
@@ -117,6 +119,7 @@ func (r *Replica) Inspect() Inspection {
 		VotedIn:     votedIn,
 		Leads:       r.raft.State() == raft.Leader,
 		Ready:       ready,
+		PartialView: r.local.UsesView() && r.local.Partial(),
 		Left:        r.self.left.Load(),
 		LastIndex:   r.raft.LastIndex(),
 		LastTerm:    raftnet.LastTerm(r.raft),
