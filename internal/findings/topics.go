@@ -98,7 +98,8 @@ func (c *checker) checkDeletedTopics() {
 			Topics:   []string{topic},
 			What: fmt.Sprintf("a topic was deleted from the registry but still exists on nsqds: %s on %s",
 				topic, joinNames(at)),
-			Why: "consumers cannot find the topic's messages until the topic is restored or those nsqds restart",
+			Why: "consumers cannot find the topic's messages until the topic is restored or those nsqds restart; " +
+				"meanwhile other nsqds create it without its channels, which then miss messages",
 			Do: "to undo the deletion, which puts the topic's nsqds and channels back into lookups: " +
 				"`" + Undelete(topic, "") + "`; " +
 				"only if you meant to delete the topic and its messages, delete it on each nsqd too: " +

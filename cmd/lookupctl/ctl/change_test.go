@@ -86,7 +86,8 @@ func TestDeleteWarnsIfNsqdsStillHaveIt(t *testing.T) {
 			"\n  to delete it and its messages, run for each nsqd: curl -X POST "
 	}
 	lookupctl(t, a, "topic", "delete", "t1").want(t, 0, "deleted topic t1\n",
-		"lookupctl: warning: topic t1 still exists on n2:4150, but consumers no longer find its messages"+
+		"lookupctl: warning: topic t1 still exists on n2:4150, but consumers no longer find its messages, "+
+			"and other nsqds create it without its channels, which then miss messages"+
 			advice("topic undelete t1")+"'http://n2:4151/topic/delete?topic=t1'\n")
 	lookupctl(t, a, "channel", "delete", "t1", "held").want(t, 0, "deleted channel held of topic t1\n",
 		"lookupctl: warning: channel held still exists on ::1:4150, "+effect+
