@@ -156,7 +156,8 @@ func TestDoctorAllowsForReconnecting(t *testing.T) {
 					`{"records":[{"kind":"replica_started","time":"2024-02-29T` + started + `Z"}]}`),
 			})
 			out := lookupctl(t, a, "doctor").stdout.String()
-			if strings.Contains(out, "not connected to every voter") != warns {
+			if strings.Contains(out, "not connected to every voter") != warns ||
+				strings.Contains(out, "Not checked: whether each nsqd knows") == warns {
 				t.Errorf("a replica started at %s:\n%s", started, out)
 			}
 		})
