@@ -69,10 +69,14 @@ func lengthenLog(t *testing.T, c *harness.Cluster, replicas ...*harness.Replica)
 	if err := raftlog.Lengthen(3*trailingLogs/2, logs...); err != nil {
 		t.Fatal(err)
 	}
-	c.StartAll(t, replicas...)
-	harness.Eventually(t, harness.ClusterTimeout, func() error {
+	for _, r := range replicas {
+		r.Launch(t)
+	}
+	// A replica is ready only once it has applied them all, which takes far longer than an ordinary start.
+	harness.Eventually(t, 4*harness.ClusterTimeout, func() error {
 		return harness.HasSnapshotAt(trailingLogs+1000, replicas...)
 	})
+	c.WaitConverged(t)
 }
 
 // restartsTwice restarts a replica after SIGTERM, and then after SIGKILL.
