@@ -41,8 +41,8 @@ func (c *checker) checkUnauthorized() {
 		Why:   "their token is missing, unknown or expired; a consumer that gets 401 finds no nsqd",
 		Do: "give them a valid token, or add an entry for their network to the auth file; " +
 			`to admit all consumers without a token, add an entry with name = "anonymous" and may = ["read"]; ` +
-			"go-nsq sends its auth_secret as the token; to see their requests: `journalctl -u raftlookupd | grep 401`; " +
-			"this finding clears five minutes after the last 401",
+			"go-nsq sends its auth_secret as the token; to see their requests: " +
+			"`journalctl -u raftlookupd | grep 401`; this finding clears five minutes after the last 401",
 	})
 }
 
