@@ -12,7 +12,7 @@ import (
 )
 
 // An nsqd reboots while a channel is created, and no replica may repair it. The replica says so at once, and doctor
-// warns of the channel soon after the nsqd is back, until the command that it advises has run.
+// names the channel a few minutes after the nsqd is back, until the command that it advises has run.
 func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
@@ -37,16 +37,15 @@ func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 			for _, r := range c {
 				out, err := r.Lookupctl("doctor")
 				if err != nil || want != strings.Contains(out, "orders/audit on "+rebooting.Name()) ||
-					want != strings.Contains(out, "1 warning") ||
 					want != strings.Contains(out, "channel create orders audit") {
 					w.Errorf("doctor at %s, want the finding %t: %v\n%s", r.Name(), want, err, out)
 				}
 			}
 		}
 		start(w.StartNsqd(rebooting.Machine, c.TCPAddresses()...))
-		time.Sleep(findings.CreationTime / 2)
+		time.Sleep(findings.MissingFor / 2)
 		wantNamed(false)
-		time.Sleep(findings.CreationTime/2 + 5*time.Second)
+		time.Sleep(findings.MissingFor/2 + 5*time.Second)
 		wantNamed(true)
 
 		_, err = c[0].Lookupctl("channel", "create", "orders", "audit")

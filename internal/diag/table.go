@@ -55,7 +55,7 @@ var kinds = []kind{
 	{TopicIdle, api.Note, topicReaders, CheckRegistry, noEffect, quiet},
 	{TopicDeleted, varies, topicReaders, CheckRegistry, noEffect, quiet},
 	{ChannelUnheld, varies, topicReaders, CheckRegistry, noEffect, quiet},
-	{ChannelMissing, varies, topicReaders, CheckRegistry, noEffect, quiet},
+	{ChannelMissing, api.Note, topicReaders, CheckRegistry, noEffect, quiet},
 	{TopicWaiting, api.Warning, topicReaders, CheckRegistry, noEffect, quiet},
 	{TopicPaused, api.Problem, topicReaders, CheckRegistry, noEffect, quiet},
 	{ManyChannels, api.Note, topicReaders, CheckRegistry, noEffect, quiet},

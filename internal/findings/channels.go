@@ -30,10 +30,7 @@ type PartialChannel struct {
 	Lacking int
 	// Deleted is true if the channel was deleted within GoneFor, in the registry or on some nsqds.
 	Deleted bool
-	// Wanted is true if a client has declared the channel, and a connected nsqd in the topic's lookups
-	// lacks it.
-	Wanted bool
-	// Since is when this replica first saw that the channel was missing, with this value of Wanted.
+	// Since is when this replica first saw that the channel was missing.
 	Since time.Time
 }
 
@@ -47,41 +44,19 @@ func (p *PartialChannel) Add(nsqd string) bool {
 // allows for a second attempt of the repair, which comes after 15 s.
 const CreationTime = 30 * time.Second
 
-// MissingFor is how long a channel may be missing on some nsqds before it gets a note. A consumer
+// MissingFor is how long a channel may be missing on some nsqds before that is reported. A consumer
 // creates its channel on a new nsqd at its next poll, which takes a minute by default.
 const MissingFor = 2 * time.Minute
 
-// checkPartialChannels reports channels that only some nsqds of their topic have. That can be
-// deliberate, so it is a warning only for the channels that are wanted on every nsqd.
+// checkPartialChannels adds a note about channels that only some nsqds of their topic have, which can
+// be deliberate.
 func (c *checker) checkPartialChannels() {
-	if c.registryIsStale() {
+	channels := slices.DeleteFunc(slices.Clone(c.Registry.Partial), func(p PartialChannel) bool {
+		return c.Now.Sub(p.Since) < MissingFor
+	})
+	if len(channels) == 0 {
 		return
 	}
-	waiting := make(map[string]bool) // checkWaitingTopics warns of these, with the same command.
-	for _, w := range c.Registry.Waiting {
-		waiting[w.Topic] = true
-	}
-	var wanted, others []PartialChannel
-	for _, p := range c.Registry.Partial {
-		switch age := c.Now.Sub(p.Since); {
-		case p.Wanted && age >= CreationTime && !waiting[p.Topic]:
-			wanted = append(wanted, p)
-		case age >= MissingFor:
-			others = append(others, p)
-		}
-	}
-	if len(wanted) > 0 {
-		f := partialFinding(wanted, api.Warning, "declared channel")
-		f.Do += "; if it belongs on only some nsqds, run that too, and then delete the channel on the others"
-		c.add(f)
-	}
-	if len(others) > 0 {
-		c.add(partialFinding(others, api.Note, "channel"))
-	}
-}
-
-// partialFinding returns a finding about channels that some nsqds lack. Its headline counts them with noun.
-func partialFinding(channels []PartialChannel, severity api.Severity, noun string) api.Finding {
 	// The newest go first, so that deliberate ones cannot crowd out a new mistake.
 	slices.SortStableFunc(channels, func(a, b PartialChannel) int { return b.Since.Compare(a.Since) })
 	var places []string
@@ -92,15 +67,14 @@ func partialFinding(channels []PartialChannel, severity api.Severity, noun strin
 			places = append(places, p.Topic+"/"+p.Channel+" on "+joinFirst(p.Nsqds, p.Lacking, ", "))
 		}
 	}
-	return api.Finding{
-		Severity: severity,
-		Kind:     diag.ChannelMissing,
-		Topics:   all.topics,
+	c.add(api.Finding{
+		Kind:   diag.ChannelMissing,
+		Topics: all.topics,
 		What: fmt.Sprintf("%s %s missing on some nsqds: %s",
-			Count(len(channels), noun), isOrAre(len(channels)), joinFirst(places, len(channels), "; ")),
+			Count(len(channels), "channel"), isOrAre(len(channels)), joinFirst(places, len(channels), "; ")),
 		Why: "a channel receives none of the messages that are published to an nsqd that lacks it",
 		Do:  partialAdvice(channels),
-	}
+	})
 }
 
 // partialAdvice says how to create the channels everywhere, and how to delete them. No command includes

@@ -42,35 +42,6 @@ func TestPartialChannels(t *testing.T) {
 	}
 }
 
-func TestDeclaredChannelThatAnNsqdLacks(t *testing.T) {
-	const warning = "warning channel_missing|1 declared channel is missing|`lookupctl channel create orders a`"
-	for name, c := range map[string]struct {
-		age    time.Duration
-		change func(*Facts)
-		want   []string
-	}{
-		"the repair may still come": {age: CreationTime - time.Second},
-		"it has not come":           {age: CreationTime, want: []string{warning}},
-		"no note follows":           {age: MissingFor, want: []string{warning}},
-		"the registry is stale":     {MissingFor, func(f *Facts) { f.Status.Registry.Overlay = true }, nil},
-		"beside a channel on one host": {CreationTime, func(f *Facts) {
-			f.Registry.Partial = append(f.Registry.Partial, PartialChannel{Topic: "orders", Channel: "own"})
-		}, []string{warning, "note channel_missing|1 channel is missing on some nsqds: orders/own"}},
-		"the nsqd has no channel at all": {CreationTime, func(f *Facts) {
-			f.Registry.Waiting = []WaitingTopic{{TopicOnNsqd{Topic: "orders"}, []string{"a"}}}
-		}, []string{"topic_without_channels|`lookupctl channel create orders a`"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := threeVoters()
-			f.Registry.Partial = []PartialChannel{{Topic: "orders", Channel: "a", Wanted: true, Since: now.Add(-c.age)}}
-			if c.change != nil {
-				c.change(&f)
-			}
-			wantFindings(t, f, c.want...)
-		})
-	}
-}
-
 func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
 	f := threeVoters()
 	f.Registry.Partial = []PartialChannel{{Topic: "orders", Channel: "email"}}

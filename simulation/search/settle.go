@@ -365,9 +365,6 @@ func (g *group) isTrue(f api.Finding) bool {
 				return d.has(entry{Topic: f.Topics[0], Channel: channel})
 			})
 		})
-	case diag.ChannelMissing:
-		// A client has declared a channel only at the lookupds, after an nsqd had created the topic.
-		return g.hasPartialChannel(f.Topics[0])
 	case diag.AllNsqdsDrained:
 		// The operator has not repeated an undoing that failed.
 		return !slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool { return !d.drainUnknown })
@@ -379,19 +376,6 @@ func (g *group) isTrue(f api.Finding) bool {
 		return slices.ContainsFunc(g.nodes, func(n *node) bool {
 			return n.damaged && slices.Contains(f.Where, n.Name())
 		})
-	}
-	return false
-}
-
-// hasPartialChannel reports whether one running nsqd of a topic lacks a channel that another has.
-func (g *group) hasPartialChannel(topic string) bool {
-	nsqds := slices.DeleteFunc(g.runningNsqds(), func(d *nsqd) bool { return !d.has(entry{Topic: topic}) })
-	for _, d := range nsqds {
-		for name := range d.names {
-			if name.Topic == topic && slices.ContainsFunc(nsqds, func(other *nsqd) bool { return !other.has(name) }) {
-				return true
-			}
-		}
 	}
 	return false
 }

@@ -86,50 +86,6 @@ func TestRecentDeletionsOfPartialChannels(t *testing.T) {
 	}
 }
 
-// In each case two nsqds have the topic t, and only the first has the channel d.
-func TestWantedPartialChannels(t *testing.T) {
-	client := fsm.Requester{Address: "10.0.0.9"}
-	declare := fsm.CreateChannel("t", "d").AskedBy(client)
-	for name, c := range map[string]struct {
-		changes func(second uint64) []fsm.Change
-		want    bool
-	}{
-		"a client declared it":  {func(uint64) []fsm.Change { return []fsm.Change{declare} }, true},
-		"a consumer created it": {func(uint64) []fsm.Change { return nil }, false},
-		"it was imported": {func(uint64) []fsm.Change {
-			return []fsm.Change{declare.AskedBy(client.AsCopy())}
-		}, false},
-		"it was deleted on the second": {func(second uint64) []fsm.Change {
-			return []fsm.Change{declare, fsm.Register(second, "t", "d"), fsm.Unregister(second, "t", "d")}
-		}, false},
-		"the second is tombstoned": {func(uint64) []fsm.Change {
-			return []fsm.Change{declare, fsm.Tombstone("t", "n2:4151")}
-		}, false},
-		"the second has lost its connection": {func(second uint64) []fsm.Change {
-			return []fsm.Change{declare, fsm.Detach(second)}
-		}, false},
-	} {
-		tp := newTape(t, "a")
-		first := tp.connect("a", 1, "t")
-		for _, change := range c.changes(tp.connect("a", 2, "t")) {
-			tp.send("a", change)
-		}
-		tp.send("a", fsm.Register(first, "t", "d"))
-		if got := registryOf(tp.State(), tp.now).Partial; len(got) != 1 || got[0].Wanted != c.want {
-			t.Errorf("%s: %+v, want Wanted to be %t", name, got, c.want)
-		}
-	}
-}
-
-// The repair needs its time after an nsqd is back, however long the channel has been missing there.
-func TestWantedChannelStartsANewWait(t *testing.T) {
-	current := []findings.PartialChannel{{Topic: "t", Channel: "d", Wanted: true}}
-	datePartial(current, []findings.PartialChannel{{Topic: "t", Channel: "d", Since: begun}}, went)
-	if current[0].Since != went {
-		t.Errorf("got %+v", current)
-	}
-}
-
 // The nsqd that brought a deleted channel back leaves again, so that no nsqd has the channel.
 func TestUnheldChannelThatCameBackIsNotNew(t *testing.T) {
 	tp := newTape(t, "a")

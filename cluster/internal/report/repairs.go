@@ -20,9 +20,8 @@ func pausedTopics(state *fsm.State) (paused []findings.TopicOnNsqd) {
 }
 
 // waitingTopics returns the topics that have no channel on a connected nsqd, although some channel is wanted there.
-func waitingTopics(
-	state *fsm.State, deleted map[fsm.Name]uint64, origins func() map[fsm.Name]fsm.Origin,
-) (waiting []findings.WaitingTopic) {
+func waitingTopics(state *fsm.State, deleted map[fsm.Name]uint64) (waiting []findings.WaitingTopic) {
+	origins := sync.OnceValue(state.Origins)
 	lackedAt := sync.OnceValue(func() map[place]uint64 { return newTopics(state) })
 	for topic, nsqds := range state.NsqdsWithoutChannels {
 		channelsAt := func(index uint64) []string {
