@@ -30,3 +30,19 @@ func TestCrowdIsCheckedOnceASecond(t *testing.T) {
 		}
 	}
 }
+
+func TestCrowdDelaysNoRepairThatHasBegun(t *testing.T) {
+	r := New(Config{})
+	s := r.Watch(fsm.ProducerInfo{BroadcastAddress: "first"}, nil).(*session)
+	began := time.Now().Add(time.Hour)
+	taken, _ := r.takeDue(began)
+	s.drop(taken[0].due[0])
+	s.queue(jobKey{declared, "orders"}, nil)
+	s.release()
+	for i := range crowd + 1 {
+		r.Watch(fsm.ProducerInfo{BroadcastAddress: fmt.Sprint("nsqd", i)}, nil)
+	}
+	if taken, _ = r.takeDue(began.Add(batchTime)); len(taken) != 1 || taken[0].session != s {
+		t.Errorf("%d nsqds were taken, want only the one whose repair has begun", len(taken))
+	}
+}
