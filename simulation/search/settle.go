@@ -366,8 +366,8 @@ func (g *group) isTrue(f api.Finding) bool {
 			})
 		})
 	case diag.AllNsqdsDrained:
-		// The operator has not repeated an undoing that failed.
-		return !slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool { return !d.drainUnknown })
+		running := g.runningNsqds()
+		return len(running) > 0 && !slices.ContainsFunc(running, func(d *nsqd) bool { return !d.undrainFailed })
 	case diag.TopicWaiting:
 		return g.hasTopicWithoutChannels(f.Topics[0])
 	case diag.TopicPaused:
