@@ -47,6 +47,7 @@ func (f *fault) end() {
 		f.group.Logf("the network fault from %s ago ends", time.Since(f.began))
 		f.group.applyLinks()
 	}
+	f.group.endStrandings()
 }
 
 // applyLinks sets every link to the combination of the active faults.
