@@ -17,8 +17,9 @@ func (n deployment) SharesAddress() bool {
 	}
 	own := r.self.meta()
 	return slices.ContainsFunc(r.members.All(), func(m gossip.Member) bool {
-		// A predecessor on this machine has the same cluster address too.
-		return m.Alive && m.Host == own.Host && m.HTTP == own.HTTP && m.ClusterAddress() != own.ClusterAddress()
+		// Gossip takes a while to notice that the replica that this one replaces is dead.
+		isPredecessor := m.Name == own.Name || m.ClusterAddress() == own.ClusterAddress()
+		return m.Alive && m.Host == own.Host && m.HTTP == own.HTTP && !isPredecessor
 	})
 }
 

@@ -58,3 +58,23 @@ func TestRestartedReplicaRemembersItsPartialView(t *testing.T) {
 		})
 	}
 }
+
+// Gossip still lists the replaced machine, which had the same broadcast address, as replicas behind a balancer do.
+func TestReplacementDoesNotShareItsPredecessorsAddress(t *testing.T) {
+	simulate(t, func(w *world) {
+		c := w.startCluster(3)
+		w.connectToAll(c[:2], 1, "REGISTER orders")
+		replaced := c[2]
+		replaced.PowerCut()
+		replaced.Wipe()
+		replaced.Move()
+		w.Must(replaced.Start())
+		w.connect(replaced, 1, "REGISTER orders")
+		for range 100 {
+			time.Sleep(100 * time.Millisecond)
+			if state, _ := replaced.Inspect(); state.PartialView {
+				w.Fatalf("%s takes its view for partial", replaced)
+			}
+		}
+	})
+}
