@@ -173,6 +173,8 @@ func (f *fakeReplica) Confirm(ctx context.Context) error {
 
 func (f *fakeReplica) UsesView() bool { return false }
 
+func (f *fakeReplica) CannotCommit() bool { return false }
+
 func (f *fakeReplica) HasPartialView() bool { return false }
 
 func (f *fakeReplica) Watch(keys ...fsm.WatchKey) *fsm.Watcher { return f.registry.Watch(keys...) }
