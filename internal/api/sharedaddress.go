@@ -9,7 +9,9 @@ func (s *Status) SharesHTTPAddress(id string) bool {
 	if i < 0 || s.Members[i].Addresses.HTTP == "" {
 		return false
 	}
+	own := s.Members[i]
 	return slices.ContainsFunc(s.Members, func(m Member) bool {
-		return m.ID != id && m.Role != RoleNone && m.Addresses.HTTP == s.Members[i].Addresses.HTTP
+		// A replica has the name and the address of the one that it replaces.
+		return m.Name != own.Name && m.Role != RoleNone && m.Addresses.HTTP == own.Addresses.HTTP
 	})
 }
