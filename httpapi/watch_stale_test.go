@@ -88,7 +88,7 @@ func openReady(t *testing.T, s *running, query string) *watchClient {
 func (c *watchClient) expectStaleEnd(within time.Duration) {
 	c.t.Helper()
 	began := time.Now()
-	c.expectLines(": this replica has lost contact with the leader and may be stale; try another replica", "")
+	c.expectLines(": this replica has no leader or cannot commit, and may be stale; try another replica", "")
 	if e, err := c.next(); !errors.Is(err, io.EOF) || time.Since(began) > within {
 		c.t.Errorf("got %v, %v after %s, want the end within %s", e, err, time.Since(began), within)
 	}
