@@ -21,10 +21,10 @@ import (
 func TestDiscoveryAfterDeletion(t *testing.T) {
 	t.Parallel()
 	config := nsq.NewConfig()
-	var linger time.Duration
+	var linger, pollInterval time.Duration
 	if os.Getenv("E2E_LONG") == "" {
 		config.LookupdPollInterval = 6 * time.Second
-		linger = 2 * time.Second
+		linger, pollInterval = 2*time.Second, time.Second
 	}
 	l := harness.StartRaftlookupd(t)
 	n := harness.StartNsqd(t, l)
@@ -42,6 +42,7 @@ func TestDiscoveryAfterDeletion(t *testing.T) {
 			Topic:            topic,
 			AlreadyConnected: nsq.ErrAlreadyConnected,
 			Linger:           linger,
+			PollInterval:     pollInterval,
 		})
 		if err != nil {
 			t.Fatal(err)
