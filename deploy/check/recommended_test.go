@@ -12,8 +12,9 @@ import (
 
 func overlays(program config.Config) bool { return program.Reads.WithoutQuorum == "overlay" }
 
-// TestEveryDeploymentIsTheRecommendedOne checks that everything we ship runs its replicas with
-// -without-quorum=overlay, and gives its nsqds the addresses of all replicas.
+// TestEveryDeploymentIsTheRecommendedOne checks that everything we ship gives its nsqds the addresses
+// of all replicas, and says so with -without-quorum=overlay. The local cluster of `make cluster` leaves
+// that flag out, because it shows the README's claims, which are about the default settings.
 func TestEveryDeploymentIsTheRecommendedOne(t *testing.T) {
 	runsOverlay := func(name string, args, env []string) {
 		t.Helper()
@@ -52,8 +53,11 @@ func TestEveryDeploymentIsTheRecommendedOne(t *testing.T) {
 	if err := errors.Join(plainErr, secureErr); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(plain), "-without-quorum overlay") {
-		t.Error("cluster.sh does not set -without-quorum")
+	if strings.Contains(string(plain), "-without-quorum") {
+		t.Error("cluster.sh sets -without-quorum, want the default")
+	}
+	if !strings.Contains(string(plain), "Point nsqd at 127.0.0.1:4160, 127.0.0.1:4170 and 127.0.0.1:4180") {
+		t.Error("cluster.sh does not suggest all three replicas for nsqd")
 	}
 	if !strings.Contains(string(secure), "-tls-exempt-nsqd=auto") {
 		t.Error("secure/cluster.sh suggests an nsqd without the CA, but does not set -tls-exempt-nsqd")
