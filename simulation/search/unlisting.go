@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqlookupd"
@@ -73,6 +74,9 @@ func unregisterCommand(name entry) string {
 // stopCleanly stops the nsqd, and checks that closing its connections unlists it.
 func (d *nsqd) stopCleanly() {
 	g, stopped := d.group, time.Now()
+	if slices.ContainsFunc(g.nodes, d.mayLookMovedFrom) {
+		d.troubled = stopped
+	}
 	expected := g.isHealthy(stopped) && d.isAccountedFor(stopped) && d.closeUnlists()
 	d.stop()
 	if !expected {
@@ -109,6 +113,13 @@ func (d *nsqd) closeUnlists() bool {
 		return d.isConnectedTo(n) && c.lastPing.After(c.connectedAt)
 	})
 	return pinged || len(registry.History(history.Filter{Producer: d.name(), Kind: history.NsqdCut})) == 0
+}
+
+// mayLookMovedFrom reports whether the node may take the end of the nsqd's connection for the work of a load balancer,
+// because it has just been unready and may not know yet that it sees all nsqds.
+func (d *nsqd) mayLookMovedFrom(n *node) bool {
+	return d.isConnectedTo(n) && time.Since(n.unreadyAt) < time.Second+monitorInterval &&
+		d.group.setup.WithoutQuorum != api.WithoutQuorumOverlay && n.recollection.sharingFor < learningTime
 }
 
 // returnWithOrphans makes an nsqd stop while its sessions become orphans, and return to a healthy cluster within the
