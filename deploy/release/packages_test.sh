@@ -75,21 +75,25 @@ test -s /var/lib/raftlookupd-enroll/replicas
 journalctl --sync
 test -z "$(journalctl -qu raftlookupd-enroll.service)"
 
-: A crash, and a raft.db that is cut under the running program
+: A crash
 restarts() { systemctl show -P NRestarts raftlookupd; }
 restarted() { until test "$(restarts)" -gt "$1"; do sleep 0.2; done; }
 before=$(restarts)
 systemctl kill --signal=ABRT raftlookupd
 restarted "$before"
 serves /usr/bin/raftlookupd
+
+: A raft.db that is cut under the running program, which waits for its disk instead of exiting
 systemctl stop raftlookupd
 cp -a $data/raft.db /tmp/raft.db
 systemctl start raftlookupd
 serves /usr/bin/raftlookupd
-before=$(restarts)
+pid=$(systemctl show -P MainPID raftlookupd)
 truncate --size 4096 $data/raft.db
-lookupctl topic create lost || true
-restarted "$before"
+if lookupctl topic create lost; then exit 1; fi
+if lookupctl doctor >/tmp/said; then exit 1; fi
+grep 'the disk on lookup1 has failed' /tmp/said
+test "$(systemctl show -P MainPID raftlookupd)" = "$pid"
 systemctl stop raftlookupd
 cp -a /tmp/raft.db $data/raft.db
 
