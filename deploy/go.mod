@@ -2,7 +2,7 @@
 // and Kubernetes have hundreds of dependencies.
 module github.com/raftlookupd/raftlookupd/deploy
 
-go 1.26.4
+go 1.27.0
 
 replace (
 	github.com/raftlookupd/raftlookupd => ..

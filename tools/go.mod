@@ -3,7 +3,7 @@
 // on what they need.
 module github.com/raftlookupd/raftlookupd/tools
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/raftlookupd/raftlookupd => ..
 

@@ -64,14 +64,3 @@ jobs:
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with: {go-version: "1.27", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: bash scripts/smoke.sh
-
-  # The users of package discovery, and anyone who builds from source, may have the Go that go.mod names.
-  oldest-go:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    steps:
-    - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-      with: {persist-credentials: false}
-    - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
-    - run: make build test

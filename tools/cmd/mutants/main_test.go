@@ -59,7 +59,7 @@ func TestSurvivors(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("go.mod", "module example.com/m\n\ngo 1.26\n")
+	write("go.mod", "module example.com/m\n\ngo 1.27\n")
 	write("p/p.go", committed)
 	write("user/user_test.go", tests)
 	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com commit -m first"} {
@@ -109,7 +109,7 @@ func TestSurvivors(t *testing.T) {
 func TestFieldsAndUncheckedCalls(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
-		"go.mod": "module example.com/m\n\ngo 1.26\n",
+		"go.mod": "module example.com/m\n\ngo 1.27\n",
 		"p.go": `package p
 
 import "io"

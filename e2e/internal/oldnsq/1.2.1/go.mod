@@ -1,7 +1,7 @@
 // Programs of NSQ 1.2.1, which tests build.
 module github.com/raftlookupd/raftlookupd/e2e/internal/oldnsq/1.2.1
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/nsqio/nsq/apps/nsqadmin
