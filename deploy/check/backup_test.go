@@ -13,7 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -193,19 +194,19 @@ func TestBackupJobCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, values := range map[string]chartutil.Values{
+	for name, values := range map[string]common.Values{
 		"plain":       {},
 		"certificate": secured,
-		"token": chartutil.CoalesceTables(
+		"token": util.CoalesceTables(
 			set("nsqlookupd.auth.existingSecret", "token-auth"),
 			set("nsqlookupd.backup.tokenSecret", "backup-token")),
 		// `helm upgrade --reuse-values` from a chart that lacks the defaults.
 		"reused values": set("nsqlookupd.backup", map[string]any{"keep": nil, "schedule": nil, "persistence": nil}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			values = chartutil.MergeTables(values, set("nsqlookupd.backup.enabled", true))
-			values = chartutil.MergeTables(values, set("nsqlookupd.replicaCount", 1))
-			values = chartutil.MergeTables(values, set("nsqlookupd.persistence.enabled", false))
+			values = util.MergeTables(values, set("nsqlookupd.backup.enabled", true))
+			values = util.MergeTables(values, set("nsqlookupd.replicaCount", 1))
+			values = util.MergeTables(values, set("nsqlookupd.persistence.enabled", false))
 			m, err := manifestsOf(values)
 			if err := errors.Join(err, m.checkBackup()); err != nil {
 				t.Fatal(err)

@@ -16,11 +16,13 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chart/loader"
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
-	"helm.sh/helm/v3/pkg/lint"
-	"helm.sh/helm/v3/pkg/lint/support"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/chart/v2/lint"
+	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
+	"helm.sh/helm/v4/pkg/engine"
 
 	"github.com/raftlookupd/raftlookupd/internal/version"
 )
@@ -31,18 +33,18 @@ var update = flag.Bool("update", false, "write the manifests that come from the 
 
 // render returns the output of `helm template raftlookupd -n nsq` by template name, omitting
 // templates that render nothing.
-func render(values chartutil.Values) (map[string]string, error) {
+func render(values common.Values) (map[string]string, error) {
 	return renderOver(values, runningObjects(nil))
 }
 
 // renderOver is like render, for a cluster that the templates can look into.
-func renderOver(values chartutil.Values, cluster engine.ClientProvider) (map[string]string, error) {
+func renderOver(values common.Values, cluster engine.ClientProvider) (map[string]string, error) {
 	c, err := loader.LoadDir(chart)
 	if err != nil {
 		return nil, err
 	}
-	release := chartutil.ReleaseOptions{Name: "raftlookupd", Namespace: "nsq", Revision: 1, IsInstall: true}
-	all, err := chartutil.ToRenderValues(c, values, release, chartutil.DefaultCapabilities)
+	release := common.ReleaseOptions{Name: "raftlookupd", Namespace: "nsq", Revision: 1, IsInstall: true}
+	all, err := util.ToRenderValues(c, values, release, common.DefaultCapabilities)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +59,7 @@ func renderOver(values chartutil.Values, cluster engine.ClientProvider) (map[str
 }
 
 // manifestsOf returns the manifests of the chart with these values.
-func manifestsOf(values chartutil.Values) (m manifests, err error) {
+func manifestsOf(values common.Values) (m manifests, err error) {
 	files, err := render(values)
 	for name, text := range files {
 		if name != "NOTES.txt" {
@@ -68,8 +70,8 @@ func manifestsOf(values chartutil.Values) (m manifests, err error) {
 }
 
 // securedValues returns the values of deploy/secure, with its auth file.
-func securedValues() (chartutil.Values, error) {
-	values, err := chartutil.ReadValuesFile(deploy + "/secure/values.yaml")
+func securedValues() (common.Values, error) {
+	values, err := common.ReadValuesFile(deploy + "/secure/values.yaml")
 	rules, readErr := os.ReadFile(deploy + "/secure/auth.toml")
 	if err := errors.Join(err, readErr); err != nil {
 		return nil, err
@@ -98,8 +100,8 @@ func TestManifestsComeFromTheChart(t *testing.T) {
 	}
 	want["secure/kubernetes.yaml"] = strings.Join(documents, "---\n")
 	// The CronJobs are optional, so no kustomization lists them.
-	for dir, values := range map[string]chartutil.Values{"kubernetes": {}, "secure": values} {
-		files, err := render(chartutil.CoalesceTables(set("nsqlookupd.backup.enabled", true), values))
+	for dir, values := range map[string]common.Values{"kubernetes": {}, "secure": values} {
+		files, err := render(util.CoalesceTables(set("nsqlookupd.backup.enabled", true), values))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -121,15 +123,15 @@ func TestManifestsComeFromTheChart(t *testing.T) {
 
 // valuesFiles returns the sets of values to test: the examples, and the files in the chart's ci
 // directory, which Helm's own tools also use.
-func valuesFiles(t *testing.T) map[string]chartutil.Values {
+func valuesFiles(t *testing.T) map[string]common.Values {
 	t.Helper()
 	secured, err := securedValues()
-	sets := map[string]chartutil.Values{"secure": secured}
+	sets := map[string]common.Values{"secure": secured}
 	for _, pattern := range []string{chart + "/ci/*-values.yaml", root + "/examples/helm/*.yaml"} {
 		files, globErr := filepath.Glob(pattern)
 		err = errors.Join(err, globErr, unless(len(files) > 0, "no file is %s", pattern))
 		for _, file := range files {
-			values, readErr := chartutil.ReadValuesFile(file)
+			values, readErr := common.ReadValuesFile(file)
 			err = errors.Join(err, readErr)
 			sets[strings.TrimSuffix(filepath.Base(file), ".yaml")] = values
 		}
@@ -146,7 +148,7 @@ func TestChart(t *testing.T) {
 	stops := stopLimit(t)
 	for name, values := range valuesFiles(t) {
 		t.Run(name, func(t *testing.T) {
-			for _, m := range lint.AllWithKubeVersionAndSchemaValidation(chart, values, "nsq", nil, false).Messages {
+			for _, m := range lint.RunAll(chart, values, "nsq").Messages {
 				if m.Severity >= support.WarningSev {
 					t.Error(m)
 				}
@@ -186,7 +188,7 @@ func TestChartArchive(t *testing.T) {
 }
 
 // set returns values that override only the one at the given path.
-func set(path string, value any) chartutil.Values {
+func set(path string, value any) common.Values {
 	keys := strings.Split(path, ".")
 	for _, key := range slices.Backward(keys) {
 		value = map[string]any{key: value}
@@ -229,7 +231,7 @@ func TestChartRejectsWhatCannotWork(t *testing.T) {
 // their template changes.
 func TestAddingReplicasRestartsNone(t *testing.T) {
 	three, err := manifestsOf(nil)
-	five, fiveErr := manifestsOf(chartutil.Values{
+	five, fiveErr := manifestsOf(common.Values{
 		"nsqlookupd": map[string]any{"replicaCount": 5, "bootstrapExpect": 3},
 	})
 	if err := errors.Join(err, fiveErr); err != nil {
@@ -262,7 +264,7 @@ func TestChartAcceptsTheConditionOfAParent(t *testing.T) {
 func TestPreStopSleep(t *testing.T) {
 	const key = "nsqlookupd.preStopSleepSeconds"
 	for name, c := range map[string]struct {
-		values       chartutil.Values
+		values       common.Values
 		sleep, grace int64
 	}{
 		"the default":                      {nil, 20, 55},
@@ -284,14 +286,14 @@ func TestPreStopSleep(t *testing.T) {
 }
 
 func TestNsqdExemption(t *testing.T) {
-	enabled := func() chartutil.Values { return set("nsqlookupd.tls.enabled", true) }
-	secure := func() chartutil.Values { return valuesFiles(t)["secure"] }
-	off := func() chartutil.Values {
+	enabled := func() common.Values { return set("nsqlookupd.tls.enabled", true) }
+	secure := func() common.Values { return valuesFiles(t)["secure"] }
+	off := func() common.Values {
 		return set("nsqlookupd.tls", map[string]any{"enabled": true, "exemptNsqd": false})
 	}
 	older := set("nsqlookupd.tls", map[string]any{"enabled": true, "exemptNsqd": nil})
 	for name, c := range map[string]struct {
-		values    chartutil.Values
+		values    common.Values
 		extraArgs []any
 		want      bool
 	}{
@@ -395,7 +397,7 @@ func TestNotesWarnWithoutPersistence(t *testing.T) {
 
 func TestCertificateCoversTheSuggestedAddresses(t *testing.T) {
 	for _, mode := range []string{"replicas", "service"} {
-		values := chartutil.MergeTables(set("nsqlookupd.tls.enabled", true), set("nsqlookupd.nsqdsConnectTo", mode))
+		values := util.MergeTables(set("nsqlookupd.tls.enabled", true), set("nsqlookupd.nsqdsConnectTo", mode))
 		files, err := render(values)
 		m, manifestsErr := manifestsOf(values)
 		if err := errors.Join(err, manifestsErr); err != nil {

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
@@ -17,8 +18,8 @@ import (
 )
 
 // withPolicy returns the values of a release with both jobs, and with these settings of the NetworkPolicy.
-func withPolicy(settings map[string]any) chartutil.Values {
-	return chartutil.Values{"nsqlookupd": map[string]any{
+func withPolicy(settings map[string]any) common.Values {
+	return common.Values{"nsqlookupd": map[string]any{
 		"backup":        map[string]any{"enabled": true},
 		"upgradeCheck":  map[string]any{"enabled": true},
 		"networkPolicy": settings,
@@ -29,7 +30,7 @@ func TestClosedClientPortsAdmitOnlyOurPods(t *testing.T) {
 	// The names of the jobs are shortened to fit.
 	for _, name := range []string{"raftlookupd", strings.Repeat("x", 50)} {
 		values := withPolicy(map[string]any{"allowExternal": false})
-		m, err := manifestsOf(chartutil.MergeTables(values, set("nsqlookupd.fullnameOverride", name)))
+		m, err := manifestsOf(util.MergeTables(values, set("nsqlookupd.fullnameOverride", name)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -185,7 +186,7 @@ func TestChartDoesNotOpenAClosedNamespaceUnasked(t *testing.T) {
 		},
 	} {
 		values := withPolicy(map[string]any{"allowExternal": c.allow})
-		_, err := renderOver(chartutil.MergeTables(values, set("nsqlookupd.podLabels.team", "queues")), c.running)
+		_, err := renderOver(util.MergeTables(values, set("nsqlookupd.podLabels.team", "queues")), c.running)
 		if (err != nil) != c.fails || (c.fails && !strings.Contains(err.Error(), "allowExternal=false")) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/raftlookupd/raftlookupd/testkit/eventually"
@@ -160,7 +160,7 @@ func TestUnitStarts(t *testing.T) {
 func TestPodsFormACluster(t *testing.T) {
 	t.Parallel()
 	plain, err := readManifests(deploy + "/kubernetes")
-	values, valuesErr := chartutil.ReadValuesFile(root + "/examples/helm/three-zones.yaml")
+	values, valuesErr := common.ReadValuesFile(root + "/examples/helm/three-zones.yaml")
 	zones, zonesErr := manifestsOf(values)
 	if err := errors.Join(err, valuesErr, zonesErr); err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -215,7 +215,7 @@ func TestRecoveryDeletesNothingUnlessTheSurvivorStops(t *testing.T) {
 
 // The pod that recovers the volume must be able to run wherever the survivor ran.
 func TestRecoveryPodResemblesTheSurvivor(t *testing.T) {
-	for _, values := range []chartutil.Values{nil, valuesFiles(t)["moved-values"]} {
+	for _, values := range []common.Values{nil, valuesFiles(t)["moved-values"]} {
 		m, err := manifestsOf(values)
 		if err != nil {
 			t.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 )
@@ -73,7 +73,7 @@ func TestPodsSpreadOverNodesWithoutZones(t *testing.T) {
 				{weight: 7, podAffinityTerm: {topologyKey: row, labelSelector: {matchLabels: {app: nsqd}}}}]}}`: {
 			byHost, "never share rack", "avoid row 7 map[app:nsqd]", avoidHost, avoidZone},
 	} {
-		values, err := chartutil.ReadValues([]byte("nsqlookupd: {" + settings + "}"))
+		values, err := common.ReadValues([]byte("nsqlookupd: {" + settings + "}"))
 		if err != nil {
 			t.Fatal(err)
 		}

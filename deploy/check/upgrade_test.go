@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -49,7 +49,7 @@ func TestUpgradeKeepsTheModeOfTheRunningPods(t *testing.T) {
 	const key = "nsqlookupd.nsqdsConnectTo"
 	for name, c := range map[string]struct {
 		running runningObjects
-		values  chartutil.Values
+		values  common.Values
 		want    []string
 	}{
 		"a new installation":       {nil, nil, replicas},

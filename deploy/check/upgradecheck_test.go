@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -23,7 +24,7 @@ import (
 
 // upgradeCheck returns the job that runs before an upgrade from one set of values to another, or nil.
 // It also returns the manifests of the running release.
-func upgradeCheck(t *testing.T, from, to chartutil.Values) (*batchv1.Job, manifests) {
+func upgradeCheck(t *testing.T, from, to common.Values) (*batchv1.Job, manifests) {
 	t.Helper()
 	running, err := manifestsOf(from)
 	object, convertErr := runtime.DefaultUnstructuredConverter.ToUnstructured(&running.set)
@@ -32,7 +33,7 @@ func upgradeCheck(t *testing.T, from, to chartutil.Values) (*batchv1.Job, manife
 	}
 	statefulSet := &unstructured.Unstructured{Object: object}
 	statefulSet.SetNamespace("nsq")
-	files, err := renderOver(chartutil.MergeTables(set("nsqlookupd.upgradeCheck.enabled", true), to),
+	files, err := renderOver(util.MergeTables(set("nsqlookupd.upgradeCheck.enabled", true), to),
 		runningObjects{statefulSet})
 	var m manifests
 	if text := files["upgradecheck.yaml"]; text != "" {
@@ -45,10 +46,10 @@ func upgradeCheck(t *testing.T, from, to chartutil.Values) (*batchv1.Job, manife
 }
 
 func TestUpgradeCheckSuitsTheRunningPods(t *testing.T) {
-	size := func(n int) chartutil.Values { return set("nsqlookupd.replicaCount", n) }
-	tls := func() chartutil.Values { return set("nsqlookupd.tls.enabled", true) }
+	size := func(n int) common.Values { return set("nsqlookupd.replicaCount", n) }
+	tls := func() common.Values { return set("nsqlookupd.tls.enabled", true) }
 	for name, c := range map[string]struct {
-		from, to chartutil.Values
+		from, to common.Values
 		pods     int
 		want     []string // besides the address
 	}{
@@ -123,11 +124,11 @@ func TestUpgradeCheckFailsWhileAPodIsDown(t *testing.T) {
 // blindCheck returns the pod of the check as Argo CD renders it, without a view of the running pods.
 func blindCheck(t *testing.T, settings string) corev1.PodSpec {
 	t.Helper()
-	values, err := chartutil.ReadValues([]byte("nsqlookupd: {" + settings + "}"))
+	values, err := common.ReadValues([]byte("nsqlookupd: {" + settings + "}"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := manifestsOf(chartutil.MergeTables(set("nsqlookupd.upgradeCheck.enabled", true), values))
+	m, err := manifestsOf(util.MergeTables(set("nsqlookupd.upgradeCheck.enabled", true), values))
 	if err != nil || m.upgradeCheck == nil {
 		t.Fatalf("{%s}: there is no check: %v", settings, err)
 	}

@@ -3,8 +3,6 @@ package features
 import (
 	"context"
 	"errors"
-	"io"
-	"log"
 	"os"
 	"testing"
 	"time"
@@ -20,7 +18,7 @@ import (
 // E2E_LONG=1 all intervals are the defaults; otherwise they are scaled down.
 func TestDiscoveryAfterDeletion(t *testing.T) {
 	t.Parallel()
-	config := nsq.NewConfig()
+	config := harness.QuietConfig()
 	var linger, pollInterval time.Duration
 	if os.Getenv("E2E_LONG") == "" {
 		config.LookupdPollInterval = 6 * time.Second
@@ -34,7 +32,6 @@ func TestDiscoveryAfterDeletion(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		consumer.SetLogger(log.New(io.Discard, "", 0), nsq.LogLevelError)
 		consumer.AddHandler(nsq.HandlerFunc(func(*nsq.Message) error { return nil }))
 		t.Cleanup(consumer.Stop)
 		d, err := discovery.New(discovery.Config{

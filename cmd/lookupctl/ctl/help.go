@@ -1,6 +1,25 @@
 package ctl
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+func init() { cobra.AddTemplateFunc("flagUsages", FlagUsages) }
+
+// FlagUsages describes the flags in lines of the given width. It leaves out the "[=true|false]" that pflag would add
+// to every switch.
+func FlagUsages(width int, flags *pflag.FlagSet) string {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.VisitAll(func(f *pflag.Flag) {
+		plain := *f
+		if f.Value.Type() == "bool" {
+			plain.Value = struct{ pflag.Value }{f.Value} // This hides the method by which pflag knows a switch.
+		}
+		shown.AddFlag(&plain)
+	})
+	return shown.FlagUsagesWrapped(width)
+}
 
 func helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{

@@ -68,6 +68,12 @@ func TestHelp(t *testing.T) {
 	}
 }
 
+func TestHelpShowsSwitchesWithoutAValue(t *testing.T) {
+	if help := (&run{}).do(t, "doctor", "--help").stdout.String(); !strings.Contains(help, "--strict    also exit") {
+		t.Errorf("want a plain --strict, got\n%s", help)
+	}
+}
+
 func TestHelpBeginsWithTheEssentialCommands(t *testing.T) {
 	help := (&run{}).do(t, "--help").stdout.String()
 	first := strings.Join(strings.SplitN(help, "\n", 9)[:8], "\n")

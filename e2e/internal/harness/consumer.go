@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -50,7 +48,7 @@ func (a *Arrivals) TimeOf(message string) (time.Time, error) {
 // is stopped when the test ends.
 func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals) {
 	t.Helper()
-	config := nsq.NewConfig()
+	config := QuietConfig()
 	// If MaxInFlight works out to fewer than 2,500 messages per nsqd, go-nsq sometimes takes 5 s to
 	// start reading from a new nsqd (consumer.go, updateRDY).
 	config.MaxInFlight = 10_000
@@ -61,7 +59,6 @@ func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.SetLogger(log.New(io.Discard, "", 0), nsq.LogLevelError)
 	in := &Arrivals{times: map[string]time.Time{}}
 	c.AddHandler(in)
 	t.Cleanup(func() {
@@ -113,7 +110,7 @@ const RedeliveryDelay = 5 * time.Second
 // messages to the Inbox. The consumer runs until the returned function is called or the test ends.
 func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *Inbox) (stop func()) {
 	t.Helper()
-	config := nsq.NewConfig()
+	config := QuietConfig()
 	config.LookupdPollInterval = 100 * time.Millisecond
 	config.MaxInFlight = 10
 	config.MsgTimeout = RedeliveryDelay
@@ -121,7 +118,6 @@ func ConsumeInto(t *testing.T, topic, channel string, addresses []string, in *In
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.SetLogger(log.New(io.Discard, "", 0), nsq.LogLevelError)
 	c.AddHandler(in)
 	if err := c.ConnectToNSQLookupds(addresses); err != nil {
 		t.Fatal(err)
@@ -179,7 +175,7 @@ func (i *Inbox) Includes(want ...string) error {
 // StartConsumer starts a consumer that polls l for topic, which need not exist yet.
 func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 	t.Helper()
-	config := nsq.NewConfig()
+	config := QuietConfig()
 	config.LookupdPollInterval = 100 * time.Millisecond
 	// If MaxInFlight were less than the number of nsqds, go-nsq would read from each nsqd in turn
 	// for 5 s.
@@ -188,7 +184,6 @@ func StartConsumer(t *testing.T, l *Lookupd, topic, channel string) *Inbox {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.SetLogger(log.New(io.Discard, "", 0), nsq.LogLevelError)
 	in := &Inbox{}
 	c.AddHandler(in)
 	if err := c.ConnectToNSQLookupd(l.HTTP); err != nil {
@@ -219,4 +214,11 @@ func ReadLines(dirs ...string) *Inbox {
 		}
 	}
 	return in
+}
+
+// QuietConfig returns go-nsq's default settings, without its log.
+func QuietConfig() *nsq.Config {
+	config := nsq.NewConfig()
+	config.Logger = slog.New(slog.DiscardHandler)
+	return config
 }

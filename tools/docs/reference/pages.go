@@ -92,6 +92,7 @@ func functions(root string) template.FuncMap {
 		"commands":    config.Commands,
 		"examples":    config.Examples,
 		"refused":     rejectionRow,
+		"flagUsages":  ctl.FlagUsages,
 		"emergencies": func() ([]emergency, error) { return emergencies(filepath.Join(root, "docs/README.md")) },
 		"help": func(file string) (string, error) {
 			return helpText(filepath.Join(root, "cmd/raftlookupd", file))
