@@ -17,11 +17,11 @@ const clockTick = 10 * time.Millisecond
 func parseCPU(stat string) (time.Duration, error) {
 	// first is the number of the first field after the name.
 	const first = 3
-	end := strings.LastIndex(stat, ") ")
-	if end < 0 {
+	_, afterName, found := strings.CutLast(stat, ") ")
+	if !found {
 		return 0, fmt.Errorf("no name in %q", stat)
 	}
-	fields := strings.Fields(stat[end+2:])
+	fields := strings.Fields(afterName)
 	if len(fields) <= 15-first {
 		return 0, fmt.Errorf("%d fields in %q", len(fields), stat)
 	}

@@ -77,7 +77,7 @@ func TestPeerWithoutKeysIsRejected(t *testing.T) {
 		if _, err := client.Get(t.Context(), victim.ID(), rpc.KeysPath); err == nil {
 			t.Error("a stranger gets the keys")
 		}
-		for _, path := range strings.Fields("/reach /ended /access /probe /grants /channels /term /read-index") {
+		for path := range strings.FieldsSeq("/reach /ended /access /probe /grants /channels /term /read-index") {
 			_, get := client.Get(t.Context(), victim.ID(), path)
 			_, post := client.Post(t.Context(), victim.ID(), path, nil)
 			if strings.Count(fmt.Sprint(get, post), "403 Forbidden") != 2 {

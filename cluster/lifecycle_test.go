@@ -134,8 +134,7 @@ func TestCloseUnderLoad(t *testing.T) {
 							err = r.Change(context.Background(), fsm.CreateTopic(fmt.Sprintf("topic-%d-%d", n, i)))
 						}
 					}
-					var known *api.Error
-					if !errors.As(err, &known) {
+					if _, ok := errors.AsType[*api.Error](err); !ok {
 						t.Errorf("a client got %v", err)
 					}
 				})

@@ -198,8 +198,7 @@ func TestUncommittedNsqds(t *testing.T) {
 			for _, step := range steps {
 				state.Store(&step.partition)
 				for left := nextPoll; left > 0; left -= publishersPause {
-					time.Sleep(publishersPause)
-					synctest.Wait()
+					synctest.Sleep(publishersPause)
 					if got := sorted(list); got != step.want && (got != previous || left <= publishersPause) {
 						t.Fatalf("%s: the list is %q, want %q", step.name, got, step.want)
 					}

@@ -12,8 +12,7 @@ import (
 
 // show changes the list, and returns at the moment when Publishers receives it.
 func (p *pool) show(having, others string) {
-	time.Sleep(publishersPause)
-	synctest.Wait()
+	synctest.Sleep(publishersPause)
 	p.set(having, others)
 	synctest.Wait()
 }

@@ -391,8 +391,7 @@ func TestDeletionWhileDNSIsDown(t *testing.T) {
 				}
 				time.Sleep(50 * time.Second)
 				dns.target.Store(nil)
-				time.Sleep(at)
-				synctest.Wait()
+				synctest.Sleep(at)
 				old.set(func() { old.nsqds = "" })
 				next.set(func() { next.nsqds = "" })
 				before := consumer.attemptsAt(a) + consumer.attemptsAt(b)

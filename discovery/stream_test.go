@@ -141,8 +141,7 @@ func TestNsqlookupdKeepsItsConnectionOnlyWhilePollsFail(t *testing.T) {
 		}))
 		for _, isDown := range []bool{false, true, false} {
 			net.set("l1", func(r *fakeReplica) { r.down = isDown })
-			time.Sleep(2 * nextPoll)
-			synctest.Wait()
+			synctest.Sleep(2 * nextPoll)
 			if isRead := body.Len() == 0; isRead != isDown {
 				t.Errorf("polls fail: %t; the body is read: %t", isDown, isRead)
 			}

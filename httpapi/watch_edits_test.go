@@ -118,8 +118,7 @@ func (e *editedStream) setTopics(patterns string) {
 // ID, its kind, its topic and the hosts of its nsqds.
 func (e *editedStream) expect(after time.Duration, want string) {
 	e.t.Helper()
-	time.Sleep(after)
-	synctest.Wait()
+	synctest.Sleep(after)
 	text := e.body.String()[e.taken:]
 	e.taken += len(text)
 	var events []string

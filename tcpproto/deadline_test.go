@@ -111,8 +111,7 @@ func TestThousandsOfSilentConnections(t *testing.T) {
 		if got := s.conns.Len(); got != n {
 			t.Fatalf("%d connections, want %d", got, n)
 		}
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Second)
 		if got := s.conns.Len(); got != 0 {
 			t.Fatalf("%d connections after the deadline, want 0", got)
 		}
@@ -225,8 +224,7 @@ func TestCloseEndsTheBackOff(t *testing.T) {
 			l.errs <- syscall.EMFILE
 		}
 		s := serve(t, Config{Open: (&fakeReplica{}).open}, l)
-		time.Sleep(2 * time.Second) // The backoff has reached one second by now.
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second) // The backoff has reached one second by now.
 		begin := time.Now()
 		if err := s.Close(); err != nil {
 			t.Fatal(err)

@@ -171,11 +171,11 @@ func footprintOf(l *harness.Lookupd) (footprint, error) {
 		}
 	}
 	for line := range strings.Lines(bodies["/metrics"]) {
-		space := strings.LastIndexByte(line, ' ')
-		if line[0] == '#' || space < 0 {
+		series, value, found := strings.CutLast(line, " ")
+		if line[0] == '#' || !found {
 			continue
 		}
-		f.metrics[line[:space]], _ = strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
+		f.metrics[series], _ = strconv.ParseFloat(strings.TrimSpace(value), 64)
 		// A route's series appear at its first request, and their number is fixed.
 		if !strings.Contains(line, `route="`) {
 			f.series++

@@ -37,8 +37,7 @@ func TestCheck(t *testing.T) {
 		go func() { _ = c.Run(ctx) }()
 		expect := func(lacking, warnings int) {
 			t.Helper()
-			time.Sleep(2 * followTime)
-			synctest.Wait()
+			synctest.Sleep(2 * followTime)
 			if got := c.Lacking(); got != lacking || strings.Count(log.String(), "level=WARN") != warnings {
 				t.Errorf("%d lack channels, want %d; and %d warnings:\n%s", got, lacking, warnings, log.String())
 			}

@@ -61,7 +61,7 @@ func TestRestrictedClientsNeedProtectedClusterPorts(t *testing.T) {
 func TestAdviceOnClusterPortsIsAccepted(t *testing.T) {
 	for _, mode := range []string{"", "CLUSTER_TLS=prefer CLUSTER_TLS_CA=a CLUSTER_TLS_CERT=c CLUSTER_TLS_KEY=k"} {
 		var environ []string
-		for _, setting := range strings.Fields("JOIN=a AUTH_FILE=f " + mode) {
+		for setting := range strings.FieldsSeq("JOIN=a AUTH_FILE=f " + mode) {
 			environ = append(environ, envPrefix+setting)
 		}
 		_, err := Parse(nil, environ, io.Discard)

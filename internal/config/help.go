@@ -157,7 +157,7 @@ func (h *helpText) paragraph(indent, text string) { h.wrap(strings.Fields(text),
 // command writes a command line that can be pasted into a shell, without breaking a quoted value.
 func (h *helpText) command(line string) {
 	var words []string
-	for _, word := range strings.Fields(line) {
+	for word := range strings.FieldsSeq(line) {
 		if n := len(words); n > 0 && strings.Count(words[n-1], `"`)%2 == 1 {
 			words[n-1] += " " + word
 		} else {

@@ -124,9 +124,9 @@ func (p Producer) MarshalText() ([]byte, error) { return []byte(p.String()), nil
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (p *Producer) UnmarshalText(text []byte) (err error) {
 	*p = Producer{}
-	if colon := bytes.LastIndexByte(text, ':'); colon >= 0 {
-		p.Address = string(text[:colon])
-		p.Port, err = strconv.Atoi(string(text[colon+1:]))
+	if address, port, found := bytes.CutLast(text, []byte(":")); found {
+		p.Address = string(address)
+		p.Port, err = strconv.Atoi(string(port))
 	}
 	return err
 }

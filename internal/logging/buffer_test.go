@@ -352,8 +352,7 @@ func TestMemoryIsGivenBackAfterABurst(t *testing.T) {
 		if memory() <= keptSize {
 			t.Fatal("there was no burst")
 		}
-		time.Sleep(keptFor + time.Second)
-		synctest.Wait()
+		synctest.Sleep(keptFor + time.Second)
 		if n := memory(); n > keptSize {
 			t.Errorf("%d bytes are kept", n)
 		}

@@ -48,7 +48,7 @@ func (c *Coordinator) ServeReach(w http.ResponseWriter, req *http.Request) {
 	defer cancel()
 	servers := c.Servers.All()
 	var ids []string
-	for _, id := range strings.Split(query.Get("ids"), ",") {
+	for id := range strings.SplitSeq(query.Get("ids"), ",") {
 		if s, in := servers[id]; in && s.Suffrage == raft.Voter && id != c.ID && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}

@@ -56,8 +56,7 @@ func TestLargeInfosAreBounded(t *testing.T) {
 		if n := len(fill()); n != 0 {
 			t.Errorf("%d are taken while two that were detached are listed", n)
 		}
-		time.Sleep(cfg.ReplicaGrace)
-		synctest.Wait()
+		synctest.Sleep(cfg.ReplicaGrace)
 		if n := len(fill()); n != 2 {
 			t.Errorf("%d are taken after the grace of two", n)
 		}

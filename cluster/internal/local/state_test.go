@@ -535,8 +535,7 @@ func TestViewIsNotRebuiltAtEveryStep(t *testing.T) {
 		indexes := make(map[uint64]bool)
 		for range steps {
 			r.command(fsm.RaiseFormat(fsm.MaxFormat))
-			time.Sleep(period)
-			synctest.Wait()
+			synctest.Sleep(period)
 			indexes[r.origin.Load().index] = true
 		}
 		if most := 1 + int(steps*period/minViewAge); len(indexes) < 2 || len(indexes) > most {

@@ -60,8 +60,8 @@ func (s *EntrySizes) sizeAfter(index uint64) int {
 // it fits already. The last entry is always kept.
 func (s *EntrySizes) trimIndex(bytes int) uint64 {
 	sum := 0
-	for i := len(s.bytes) - 1; i >= 0; i-- {
-		if sum += int(s.bytes[i]); sum > bytes && i < len(s.bytes)-1 {
+	for i, size := range slices.Backward(s.bytes) {
+		if sum += int(size); sum > bytes && i < len(s.bytes)-1 {
 			return s.firstIndex + uint64(i)
 		}
 	}

@@ -14,8 +14,7 @@ import (
 )
 
 func wait(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func all(Holding) bool { return true }

@@ -69,7 +69,7 @@ func (p *program) measure(ctx context.Context, pattern string, parallelism int) 
 	if err != nil {
 		return fmt.Errorf("list the tests: %w", err)
 	}
-	for _, name := range strings.Fields(string(list)) {
+	for name := range strings.FieldsSeq(string(list)) {
 		if strings.HasPrefix(name, "Test") || strings.HasPrefix(name, "Fuzz") {
 			p.tests = append(p.tests, test{name: name, reaches: map[int]bool{}})
 		}
@@ -92,7 +92,7 @@ func (p *program) profile(ctx context.Context, t *test) error {
 	}
 	t.took = time.Since(start)
 	ids, err := os.ReadFile(log)
-	for _, text := range strings.Fields(string(ids)) {
+	for text := range strings.FieldsSeq(string(ids)) {
 		id, _ := strconv.Atoi(text)
 		t.reaches[id] = true
 	}

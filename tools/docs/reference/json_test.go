@@ -55,8 +55,7 @@ func TestJSONPageHasCommandsAndFields(t *testing.T) {
 		}
 		seen[is.Name()] = true
 		var fields, rows []string
-		for i := range is.NumField() {
-			f := is.Field(i)
+		for f := range is.Fields() {
 			if f.Tag.Get("json") == "-" || !f.IsExported() {
 				continue
 			}

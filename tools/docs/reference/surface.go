@@ -181,7 +181,7 @@ func documents(page string) []string {
 		}
 		name, _, _ := strings.Cut(strings.TrimPrefix(r.cells[1], "["), "]")
 		is := types[strings.ToLower(name)]
-		for _, command := range strings.Split(r.cells[0], ", ") {
+		for command := range strings.SplitSeq(r.cells[0], ", ") {
 			lines = append(lines, fieldsOf(is, command+" -o json ")...)
 		}
 	}

@@ -14,8 +14,7 @@ func TestAfterFunc(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var called atomic.Bool
 			stop := AfterFunc(time.Second, func() { called.Store(true) })
-			time.Sleep(time.Second - 1)
-			synctest.Wait()
+			synctest.Sleep(time.Second - 1)
 			if called.Load() {
 				t.Error("called too early")
 			}
@@ -23,8 +22,7 @@ func TestAfterFunc(t *testing.T) {
 				stop()
 				stop()
 			}
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			if called.Load() == stops {
 				t.Errorf("stopped: %v, called: %v", stops, called.Load())
 			}
