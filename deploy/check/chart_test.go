@@ -1,6 +1,7 @@
 package check
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/x509"
 	"errors"
@@ -175,8 +176,12 @@ func TestChartArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	folder, err := loader.LoadDir(chart)
-	if err != nil || !reflect.DeepEqual(c.Templates, folder.Templates) || !reflect.DeepEqual(c.Values, folder.Values) {
-		t.Errorf("the archive differs from the folder: %v", err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	same := func(a, b *common.File) bool { return a.Name == b.Name && bytes.Equal(a.Data, b.Data) }
+	if !slices.EqualFunc(c.Templates, folder.Templates, same) || !reflect.DeepEqual(c.Values, folder.Values) {
+		t.Error("the archive differs from the folder")
 	}
 	if c.Metadata.Version != version.Binary || c.Metadata.AppVersion != version.Binary {
 		t.Errorf("Chart.yaml has the versions %s and %s, want %s",
