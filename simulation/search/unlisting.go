@@ -75,7 +75,9 @@ func unregisterCommand(name entry) string {
 func (d *nsqd) stopCleanly() {
 	g, stopped := d.group, time.Now()
 	if slices.ContainsFunc(g.nodes, d.mayLookMovedFrom) {
-		d.troubled = stopped
+		d.lookedMoved = stopped
+		d.stop()
+		return
 	}
 	expected := g.isHealthy(stopped) && d.isAccountedFor(stopped) && d.closeUnlists()
 	d.stop()
@@ -116,7 +118,7 @@ func (d *nsqd) closeUnlists() bool {
 }
 
 // mayLookMovedFrom reports whether the node may take the end of the nsqd's connection for the work of a load balancer,
-// because it has just been unready and may not know yet that it sees all nsqds.
+// because it has just been unready, and does not know that it sees all nsqds.
 func (d *nsqd) mayLookMovedFrom(n *node) bool {
 	return d.isConnectedTo(n) && time.Since(n.unreadyAt) < time.Second+monitorInterval &&
 		d.group.setup.WithoutQuorum != api.WithoutQuorumOverlay && n.recollection.sharingFor < learningTime
