@@ -49,7 +49,7 @@ func TestUsageErrors(t *testing.T) {
 		{"-o xml status", `-o must be table or json, not "xml"`, "status"},
 		{"--timeout 0 status", "--timeout must be a positive duration, such as 10s, not 0s", "status"},
 		{"--timeout -1s status", "--timeout must be a positive duration, such as 10s, not -1s", "status"},
-		{"--timeout 7 status", `invalid argument "7" for "--timeout" flag: time: missing unit in duration "7"`,
+		{"--timeout 7 status", `invalid argument "7" for "--timeout" flag: must be a duration like "30s" or "5m"`,
 			"status"},
 		{"--addr , status", "missing address; expected one such as 127.0.0.1:4161", "status"},
 		{"--addr a:b status",

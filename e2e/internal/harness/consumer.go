@@ -49,8 +49,8 @@ func (a *Arrivals) TimeOf(message string) (time.Time, error) {
 func NewConsumer(t *testing.T, topic, channel string) (*nsq.Consumer, *Arrivals) {
 	t.Helper()
 	config := QuietConfig()
-	// If MaxInFlight works out to fewer than 2,500 messages per nsqd, go-nsq sometimes takes 5 s to
-	// start reading from a new nsqd (consumer.go, updateRDY).
+	// If the other nsqds have used up MaxInFlight, go-nsq takes 5 s to start reading from a new one
+	// (consumer.go, updateRDY).
 	config.MaxInFlight = 10_000
 	// Use the shortest buffer timeout that nsqd allows. By default, nsqd buffers messages for 250
 	// ms.
