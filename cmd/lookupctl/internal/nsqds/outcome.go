@@ -77,7 +77,7 @@ func (o Outcome) Advice() string {
 // the replica verifies clients, so the nsqds' CA must stay out of it.
 func adviceOnTLS(err error) string {
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
-		return "; name the CA that signed its certificate in SSL_CERT_FILE, or on macOS and Windows with --cacert"
+		return "; name the CA that signed its certificate in SSL_CERT_FILE"
 	}
 	return client.AdviceOnTLS(err)
 }
