@@ -51,9 +51,15 @@ func (w twins) both(f func(*harness.Lookupd) error) error {
 	return nil
 }
 
-// readWait is how long a read in raftlookupd waits for acknowledged changes to be applied. A read
+// readWait returns how long a read in raftlookupd waits for acknowledged changes to be applied. A read
 // that took longer, as on a slow disk, may be stale, so request repeats it.
-const readWait = 250 * time.Millisecond
+func readWait(target string) time.Duration {
+	if target == "/debug" {
+		// After this long, a read adds the pending registrations itself, but not which nsqds have a channel.
+		return 10 * time.Millisecond
+	}
+	return 250 * time.Millisecond
+}
 
 // request sends the same request to both twins and compares the responses.
 func (w twins) request(method, target, body string) error {
@@ -67,7 +73,8 @@ func (w twins) request(method, target, body string) error {
 			return err
 		}
 		differ := compare(fmt.Sprintf("%s %s (after %v)", method, target, took), theirs, ours)
-		if differ == nil || method != http.MethodGet || took < readWait || time.Since(start) > harness.Timeout {
+		mayBeStale := method == http.MethodGet && took >= readWait(target)
+		if differ == nil || !mayBeStale || time.Since(start) > harness.Timeout {
 			return differ
 		}
 	}
