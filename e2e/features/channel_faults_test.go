@@ -271,15 +271,18 @@ func (s *channelScene) prepare(t *testing.T, topics map[string]channelCommand) {
 			must(n.Post("/topic/delete?topic="+topic, ""))
 		}
 	}
-	for topic, c := range topics {
+	for topic := range topics {
 		for _, n := range s.nsqds {
 			must(n.Post("/mpub?topic="+topic, strings.Repeat("m\n", waitingMessages)))
 		}
+	}
+	// If a channel were declared before an nsqd has registered the topic, the replica would create it there.
+	s.awaitListed(t, topics, s.nsqds[0].TCP, s.nsqds[1].TCP)
+	for topic, c := range topics {
 		for _, channel := range c.registered {
 			must(s.lookupd.Post("/channel/create?access_token=operator&topic=" + topic + "&channel=" + channel))
 		}
 	}
-	s.awaitListed(t, topics, s.nsqds[0].TCP, s.nsqds[1].TCP)
 }
 
 func (s *channelScene) awaitListed(t *testing.T, topics map[string]channelCommand, nsqds ...string) {
