@@ -30,7 +30,7 @@ type Cluster struct {
 }
 
 // NewCluster starts n replicas named r1, r2 and so on, and waits until all are ready, agree on a
-// leader and use the newest log format.
+// leader, use the newest log format and read from the replicated registry.
 func NewCluster(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
 	c := PrepareCluster(t, n, args...)
@@ -41,7 +41,23 @@ func NewCluster(t testing.TB, n int, args ...string) *Cluster {
 	// Until the newest log format is active, the nsqds of a failed replica may disappear from
 	// lookups.
 	Eventually(t, ClusterTimeout, func() error { return c.HasFormat(NewestFormat) })
+	Eventually(t, ClusterTimeout, c.usesNoOverlay)
 	return c
+}
+
+// usesNoOverlay checks that all replicas have left their overlay. If a cluster is slow to form, they keep it for a
+// moment after they turn ready, and cannot confirm /channels meanwhile.
+func (c *Cluster) usesNoOverlay() error {
+	for _, r := range c.Running() {
+		s, err := r.Status()
+		if err != nil {
+			return err
+		}
+		if s.Registry.Overlay {
+			return fmt.Errorf("%s still serves its overlay", r.Name)
+		}
+	}
+	return nil
 }
 
 // PrepareCluster is like NewCluster, but does not start the replicas. Both functions shorten

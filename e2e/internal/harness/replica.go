@@ -59,6 +59,7 @@ type Status struct {
 	Registry               struct {
 		Index   uint64
 		Pending int
+		Overlay bool
 	}
 	Members []Member
 }
