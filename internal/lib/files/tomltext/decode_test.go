@@ -3,6 +3,8 @@ package tomltext
 import (
 	"fmt"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -34,10 +36,16 @@ func TestNestedKeys(t *testing.T) {
 			!strings.Contains(err.Error(), "nested too deeply") {
 			t.Errorf("%s: %.100v", name, err)
 		}
-		if took := allocated() - before; took > 1<<20 {
+		if took := allocated() - before; took > 1<<20 && !hasRaceDetector() {
 			t.Errorf("%s: took %d bytes", name, took)
 		}
 	}
+}
+
+// hasRaceDetector reports whether a sync.Pool drops items at random, so that package regexp allocates anew.
+func hasRaceDetector() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 func many(n int, format string) string {
