@@ -32,7 +32,7 @@ func TestConsumersCannotResolveAnNsqd(t *testing.T) {
 	const often = "lookupd_poll_interval,1s"
 	received := app.startConsumer("plain", "orders", often)
 	s.admin.run("curl -fsS -d one nsqd1:4151/pub?topic=orders")
-	app.eventually("grep 'nsqd1:4150.*error connecting' /var/log/plain.log")
+	app.eventually("grep 'error connecting to nsqd.*nsqd1:4150' /var/log/plain.log")
 	app.prints(received, "")
 
 	pid := s.on("nsqd1").read("/var/run/nsqd.pid")
