@@ -32,6 +32,7 @@ func (s *scenario) observe(ctx context.Context) {
 	for pause(ctx, 500*time.Millisecond) {
 		var offered []string
 		var ready simulation.Cluster
+		overlays := make(map[*simulation.Replica][]string)
 		fresh := 0
 		for _, replica := range s.c.Running() {
 			r := s.read(replica)
@@ -40,14 +41,18 @@ func (s *scenario) observe(ctx context.Context) {
 			}
 			if r.isFresh {
 				fresh++
-			}
-			if r.isFresh || r.isOverlay {
 				offered = append(offered, r.offered...)
+			} else if r.isOverlay {
+				overlays[replica] = r.offered
 			}
 		}
 		s.mu.Lock()
 		if len(ready) > 0 {
 			s.backends = ready
+		}
+		// A partial view turns unready, and then no publisher reaches it through a balancer.
+		for _, replica := range s.backends {
+			offered = append(offered, overlays[replica]...)
 		}
 		track(&s.servingSince, len(offered) > 0)
 		track(&s.freshSince, fresh > 0)
