@@ -13,10 +13,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/httpapi/console/consoletest"
 )
 
-func wait(d time.Duration) {
-	synctest.Sleep(d)
-}
-
 func all(Holding) bool { return true }
 
 func TestSeriesCoverTheLastHour(t *testing.T) {
@@ -30,7 +26,7 @@ func TestSeriesCoverTheLastHour(t *testing.T) {
 		lookups.Add(50)
 		c.Connect("a", "t1", "t2", "t3", "t4") // five changes on each of three replicas
 		c.Elect("lookup1")
-		wait(2 * Interval)
+		synctest.Sleep(2 * Interval)
 		a := s.Activity()
 		if got := fmt.Sprint(a.Lookups, a.Changes, a.Nsqds); got != "[10 0] [3 0] [1 1]" || !a.End.Equal(time.Now()) {
 			t.Errorf("the series are %s, and end at %v", got, a.End)
@@ -40,7 +36,7 @@ func TestSeriesCoverTheLastHour(t *testing.T) {
 		}
 
 		c.Elect("")
-		wait(2 * time.Hour)
+		synctest.Sleep(2 * time.Hour)
 		a = s.Activity()
 		if len(a.Lookups) != 720 || slices.Max(a.Lookups) != 0 {
 			t.Errorf("after two hours there are %d points, with the maximum %v", len(a.Lookups), slices.Max(a.Lookups))
@@ -56,10 +52,10 @@ func TestStopEndsSampling(t *testing.T) {
 		s := New(consoletest.New(t, time.Now()), func() uint64 { return 0 })
 		s.Start()
 		s.Start()
-		wait(Interval)
+		synctest.Sleep(Interval)
 		s.Stop()
 		s.Start()
-		wait(time.Minute)
+		synctest.Sleep(time.Minute)
 		if got := len(s.Activity().Lookups); got != 1 {
 			t.Errorf("%d points, want 1", got)
 		}
@@ -87,7 +83,7 @@ func TestReplayedLogIsNotActivity(t *testing.T) {
 		defer s.Stop()
 		r.Connect("a", "t")
 		r.done.Store(true)
-		wait(Interval)
+		synctest.Sleep(Interval)
 		if a := s.Activity(); a.Changes[0] != 0 || a.Nsqds[0] != 1 {
 			t.Errorf("activity: %+v", a)
 		}
