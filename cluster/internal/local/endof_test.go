@@ -10,6 +10,8 @@ import (
 func TestEndOf(t *testing.T) {
 	for f, want := range map[EndFacts]fsm.Kind{
 		{}:                             fsm.KindCloseSession,
+		{Alone: true}:                  fsm.KindCloseSession,
+		{Partial: true, Alone: true}:   fsm.KindDetach,
 		{Leaving: true}:                fsm.KindDetach,
 		{Paused: true}:                 fsm.KindDetach,
 		{Unready: true, Lost: true}:    fsm.KindCloseSession,
