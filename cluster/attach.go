@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+	"github.com/raftlookupd/raftlookupd/internal/lib/platform/pause"
 )
 
 const (
@@ -104,8 +105,9 @@ func (w *diskWait) run(ctx context.Context) error {
 // opening to explain.
 func (w *diskWait) probe(first bool) error {
 	cfg := &w.settings
-	hang := time.AfterFunc(probeLimit, func() { w.report(storage.ErrDiskHangs) })
-	defer hang.Stop()
+	reportHang := func() { w.report(storage.ErrDiskHangs) }
+	stop := pause.AfterFunc(probeLimit, reportHang)
+	defer stop()
 	if first {
 		_, err := os.Stat(filepath.Join(cfg.DataPath, storage.IdentityFile))
 		w.firstStart = errors.Is(err, fs.ErrNotExist) && !cfg.Reopened
@@ -114,7 +116,8 @@ func (w *diskWait) probe(first bool) error {
 		return fault
 	}
 	if w.firstStart { // There is nothing to serve yet, and a slow disk must not cost the first writes.
-		hang.Reset(standaloneLimit)
+		stop()
+		defer pause.AfterFunc(standaloneLimit, reportHang)()
 	}
 	if err := os.MkdirAll(cfg.DataPath, 0o755); err != nil {
 		return w.faultOf(err)
