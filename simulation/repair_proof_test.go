@@ -98,3 +98,44 @@ func TestNsqdThatHasTakenOverAnAddressIsNotRepaired(t *testing.T) {
 		},
 	})
 }
+
+// A load balancer can give a restarted nsqd another replica, which has never heard from it.
+func TestDeclarationWhileAStoppedNsqdIsStillListed(t *testing.T) {
+	// move connects the nsqd to the first replica, and later restarts it at the second.
+	move := func(s *site, inBetween func()) {
+		s.nsqd.Stop()
+		s.nsqd = s.StartNsqd(s.AddMachine("balanced"), s.c[0].TCPAddress())
+		subscribe(s.nsqd, "billing")
+		time.Sleep(2 * time.Minute)
+		inBetween()
+		earlier := s.nsqd
+		s.nsqd = s.StartNsqd(earlier.Machine)
+		s.nsqd.Load(earlier)
+		s.nsqd.SetLookupds(s.c[1].TCPAddress())
+		time.Sleep(2 * time.Second)
+		s.publish()
+	}
+	stopDuringAnOutage := func(s *site) {
+		s.Partition(s.c[0])
+		time.Sleep(5 * time.Second)
+		s.nsqd.Stop()
+		s.Heal()
+		time.Sleep(10 * time.Second)
+	}
+	runSites(t, 3, map[string]func(*site){
+		"is repaired": func(s *site) {
+			move(s, func() {
+				stopDuringAnOutage(s)
+				s.declare("audit")
+			})
+			s.expect(time.Second, repaired)
+		},
+		"proves nothing about an earlier one": func(s *site) {
+			move(s, func() {
+				s.declare("audit")
+				stopDuringAnOutage(s)
+			})
+			s.expect(5*time.Second, "billing:10")
+		},
+	})
+}
