@@ -240,6 +240,19 @@ func (s *nameSet) all() iter.Seq2[string, []string] {
 	}
 }
 
+// topicNames is like all, but skips the channels.
+func (s *nameSet) topicNames(yield func(string) bool) {
+	for _, b := range s.buckets {
+		for at := 0; at < len(b); {
+			name, isTopic, next := b.record(at)
+			if isTopic && !yield(string(name)) {
+				return
+			}
+			at = next
+		}
+	}
+}
+
 // coveredBy yields the names in the set that a deletion removes.
 func (s *nameSet) coveredBy(d fsm.Deletion) iter.Seq[name] {
 	return func(yield func(name) bool) {

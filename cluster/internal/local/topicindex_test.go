@@ -3,7 +3,9 @@ package local
 import (
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 )
@@ -42,4 +44,30 @@ func TestTopicIndexFollowsGainsAndLosses(t *testing.T) {
 	if b := ss.index.bucketOf("orders"); len(b.gained)+len(b.lost) > 0 {
 		t.Errorf("the index keeps %d sessions that have no topic", len(b.gained))
 	}
+}
+
+func TestSessionIsIndexedFromTheFirstDeletionUntilItsEnd(t *testing.T) {
+	run(t, func(r *replica) {
+		ss := r.cfg.Sessions
+		expect := func(topic string, want ...*Session) {
+			t.Helper()
+			if got := ss.affectedBy(fsm.Deletion{Topic: topic}); !slices.Equal(got, want) {
+				t.Errorf("a deletion of %s affects %d sessions, want %d", topic, len(got), len(want))
+			}
+		}
+		early, _ := r.connectEvictable(2, "orders")
+		early.Close()
+		s, _ := r.connectEvictable(1, "orders")
+		time.Sleep(time.Second)
+		expect("orders", s)
+		if _, err := s.Unregister("orders", ""); err != nil {
+			t.Fatal(err)
+		}
+		expect("orders")
+		r.register(s, "events", "audit")
+		expect("events", s)
+		s.Close()
+		time.Sleep(time.Second)
+		expect("events")
+	})
 }
