@@ -46,10 +46,11 @@ func (s *State) DiffProducers(earlier *State, name string) (*ProducerDiff, bool)
 }
 
 func (s *State) listedIn(t *topic) *listedProducers {
-	if t.cache.listed.Load() == nil {
-		t.cache.listed.CompareAndSwap(nil, &listedProducers{sessions: s.visibleSessions(t)})
+	listed := &t.cache.rareResponses().listed
+	if listed.Load() == nil {
+		listed.CompareAndSwap(nil, &listedProducers{sessions: s.visibleSessions(t)})
 	}
-	return t.cache.listed.Load()
+	return listed.Load()
 }
 
 // compareListed compares two lists that are sorted by producer.

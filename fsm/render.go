@@ -111,7 +111,7 @@ func (s *State) Topics() []byte {
 func (s *State) Channels(name string) []byte {
 	render := func() []byte { return marshal(map[string][]string{"channels": s.ChannelNames(name)}) }
 	if t, ok := s.topics.Get(name); ok && name != AllTopics {
-		return cached(&t.cache.channels, render)
+		return cached(&t.cache.rareResponses().channels, render)
 	}
 	return render()
 }

@@ -34,9 +34,21 @@ func newTopic(name string, index uint64) *topic {
 }
 
 type responseCache struct {
-	lookup   atomic.Pointer[LookupBody]
+	lookup atomic.Pointer[LookupBody]
+	// rare is allocated on first use. One more word would move a topic to Go's next size class.
+	rare atomic.Pointer[rareResponses]
+}
+
+type rareResponses struct {
 	channels atomic.Pointer[[]byte]
 	listed   atomic.Pointer[listedProducers]
+}
+
+func (c *responseCache) rareResponses() *rareResponses {
+	if c.rare.Load() == nil {
+		c.rare.CompareAndSwap(nil, new(rareResponses))
+	}
+	return c.rare.Load()
 }
 
 type tombstone struct {
