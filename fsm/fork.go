@@ -31,6 +31,7 @@ func (s *State) forkElements() elements {
 		pauses:      s.pauses,
 		lastTopics:  s.lastTopics,
 	}
+	e.sessionsModified = s.sessionsModified
 	e.listed.topics, e.listed.nodes = s.allTopics.modifiedIndex, s.allNodes.modifiedIndex
 	for p := range s.producers.Scan {
 		for _, o := range p.sessions {

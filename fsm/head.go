@@ -13,6 +13,8 @@ type Head struct {
 	fingerprint Fingerprint
 	counts      Counts
 	ephemeral   int
+	// sessionsModified is the result of SessionsModified.
+	sessionsModified uint64
 	// holderBytes is the part of the Footprint that records which nsqds hold which names.
 	holderBytes int64
 	// budget is the argument of Registry.SetBudget, or 0.
@@ -59,17 +61,18 @@ func (r *Registry) newHead() *Head {
 		}
 	}
 	h := &Head{
-		index:        r.index,
-		format:       r.format,
-		fingerprint:  r.sum,
-		counts:       r.counts,
-		ephemeral:    r.ephemeral,
-		holderBytes:  r.holderBytes,
-		budget:       r.budget.Load(),
-		replicas:     r.roster.snapshot,
-		liveReplicas: make([]Replica, len(r.roster.livePositions)),
-		drained:      r.drained,
-		pauses:       r.pauses,
+		index:            r.index,
+		format:           r.format,
+		fingerprint:      r.sum,
+		counts:           r.counts,
+		ephemeral:        r.ephemeral,
+		sessionsModified: r.sessionsModified,
+		holderBytes:      r.holderBytes,
+		budget:           r.budget.Load(),
+		replicas:         r.roster.snapshot,
+		liveReplicas:     make([]Replica, len(r.roster.livePositions)),
+		drained:          r.drained,
+		pauses:           r.pauses,
 	}
 	for i, at := range r.roster.livePositions {
 		h.liveReplicas[i] = r.replicas[at]
@@ -80,6 +83,9 @@ func (r *Registry) newHead() *Head {
 
 // Index returns the index of the last entry.
 func (h *Head) Index() uint64 { return h.index }
+
+// SessionsModified returns an index since which State.Sessions has not changed. Replicas can differ in it.
+func (h *Head) SessionsModified() uint64 { return h.sessionsModified }
 
 // Format returns the current entry format. Entries that contain a kind from a newer format are
 // rejected.

@@ -3,7 +3,10 @@ package fsm
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
+
+	"pgregory.net/rapid"
 )
 
 // The registry keeps a record of every replica that was ever replaced. The cost of an entry must
@@ -31,5 +34,33 @@ func TestLostReplicasDoNotSlowDownEntries(t *testing.T) {
 		if got, _ := head.Replica("a"); got.Last != want || head.Replicas()[0] != got {
 			t.Errorf("at index %d: %+v and %+v, want Last %d", head.Index(), got, head.Replicas()[0], want)
 		}
+	}
+}
+
+func TestSessionsModified(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld()
+		w.maybeRaise(t)
+		before, actions := w.r.State(), w.actions()
+		actions[""] = func(t *rapid.T) {
+			now := w.r.State()
+			if now.SessionsModified() == before.SessionsModified() &&
+				!slices.Equal(slices.Collect(now.Sessions), slices.Collect(before.Sessions)) {
+				t.Fatalf("the sessions have changed after index %d", now.SessionsModified())
+			}
+			before = now
+		}
+		t.Repeat(actions)
+	})
+}
+
+func TestRegistrationModifiesNoSession(t *testing.T) {
+	l := newTape(t)
+	j := l.journal("a")
+	session := j.identify(nsqd("h"))
+	want := l.r.Head().Index()
+	j.send(Register(session, "orders", "audit"))
+	if got := l.r.Head().SessionsModified(); got != want {
+		t.Errorf("the sessions were modified at %d, want %d", got, want)
 	}
 }
