@@ -99,43 +99,59 @@ func TestNsqdThatHasTakenOverAnAddressIsNotRepaired(t *testing.T) {
 	})
 }
 
-// A load balancer can give a restarted nsqd another replica, which has never heard from it.
+// moveBetweenReplicas connects the nsqd to the first replica alone, and stops it while that replica is cut off, which
+// leaves it listed. The nsqd then starts at the second replica, as it could behind a load balancer.
+func (s *site) moveBetweenReplicas(whileUp, whileDown func()) {
+	s.nsqd.Stop()
+	earlier := s.StartNsqd(s.AddMachine("balanced"), s.c[0].TCPAddress())
+	subscribe(earlier, "billing")
+	time.Sleep(2 * time.Minute)
+	whileUp()
+	s.Partition(s.c[0])
+	time.Sleep(5 * time.Second)
+	earlier.Stop()
+	s.Heal()
+	time.Sleep(10 * time.Second)
+	whileDown()
+	s.nsqd = s.StartNsqd(earlier.Machine)
+	s.nsqd.Load(earlier)
+	s.nsqd.SetLookupds(s.c[1].TCPAddress())
+	time.Sleep(2 * time.Second)
+	s.publish()
+}
+
 func TestDeclarationWhileAStoppedNsqdIsStillListed(t *testing.T) {
-	// move connects the nsqd to the first replica, and later restarts it at the second.
-	move := func(s *site, inBetween func()) {
-		s.nsqd.Stop()
-		s.nsqd = s.StartNsqd(s.AddMachine("balanced"), s.c[0].TCPAddress())
-		subscribe(s.nsqd, "billing")
-		time.Sleep(2 * time.Minute)
-		inBetween()
-		earlier := s.nsqd
-		s.nsqd = s.StartNsqd(earlier.Machine)
-		s.nsqd.Load(earlier)
-		s.nsqd.SetLookupds(s.c[1].TCPAddress())
-		time.Sleep(2 * time.Second)
-		s.publish()
-	}
-	stopDuringAnOutage := func(s *site) {
-		s.Partition(s.c[0])
-		time.Sleep(5 * time.Second)
-		s.nsqd.Stop()
-		s.Heal()
-		time.Sleep(10 * time.Second)
-	}
 	runSites(t, 3, map[string]func(*site){
-		"is repaired": func(s *site) {
-			move(s, func() {
-				stopDuringAnOutage(s)
+		"the nsqd returns within the grace period": func(s *site) {
+			s.moveBetweenReplicas(func() {}, func() { s.declare("audit") })
+			s.expect(time.Second, repaired)
+		},
+		"the nsqd returns after it": func(s *site) {
+			s.moveBetweenReplicas(func() {}, func() {
 				s.declare("audit")
+				time.Sleep(3 * time.Minute)
 			})
 			s.expect(time.Second, repaired)
 		},
-		"proves nothing about an earlier one": func(s *site) {
-			move(s, func() {
-				s.declare("audit")
-				stopDuringAnOutage(s)
-			})
+		"an earlier declaration is no proof": func(s *site) {
+			s.moveBetweenReplicas(func() { s.declare("audit") }, func() {})
 			s.expect(5*time.Second, "billing:10")
+		},
+		// The replicas notice the end of the old connections only after the nsqd has returned.
+		"a reboot begins no lasting absence": func(s *site) {
+			subscribe(s.nsqd, "billing")
+			time.Sleep(time.Minute)
+			s.nsqd.Machine.PowerOff()
+			s.whileDown(s.nsqd.Machine.PowerOn)
+			time.Sleep(time.Minute)
+			s.declare("retired")
+			subscribe(s.nsqd, "retired")
+			s.nsqd.SetLookupds()
+			time.Sleep(time.Second)
+			s.nsqd.Delete("orders", "retired")
+			time.Sleep(time.Second)
+			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
+			s.expect(5*time.Second, "billing:0")
 		},
 	})
 }
