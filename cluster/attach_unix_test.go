@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,17 +28,19 @@ func TestPauseDuringAStartIsNoDiskFault(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(cfg.DataPath, storage.IdentityFile), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	paused := false
 	cfg.Host.SyncHook = func(string) error {
+		paused = true
 		for began := time.Now(); time.Since(began) <= probeLimit; {
 			_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
 			time.Sleep(10 * time.Millisecond) // Let the timers that are due fire.
 		}
-		return nil
+		return errors.New("skip the sync, which may really be slow")
 	}
 	n := NewNode(cfg)
 	defer n.Close()
-	if err := (&diskWait{Node: n, end: func(error) {}}).probe(true); err != nil {
-		t.Fatal(err)
+	if _ = (&diskWait{Node: n, end: func(error) {}}).probe(true); !paused {
+		t.Fatal("the probe has not reached its sync")
 	}
 	if fault := n.diskFault(); fault != nil {
 		t.Errorf("the replica reports %q", fault)
