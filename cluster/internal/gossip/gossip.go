@@ -141,7 +141,7 @@ type Callbacks struct {
 // lookups of the configured addresses. The caller must call Close.
 func Start(cfg Config, callbacks Callbacks, ms *Members, log *slog.Logger) (*Gossip, error) {
 	me := callbacks.Describe()
-	if _, err := me.encode(); err != nil {
+	if err := me.Check(); err != nil {
 		return nil, err
 	}
 	g := &Gossip{

@@ -76,6 +76,12 @@ func (m Meta) encode() ([]byte, error) {
 	return b, nil
 }
 
+// Check returns an error if m is too long to be announced.
+func (m Meta) Check() error {
+	_, err := m.encode()
+	return err
+}
+
 // decodeMeta is the inverse of encode. It rejects input that is longer than maxMeta, or lacks an ID
 // or a name.
 func decodeMeta(b []byte) (Meta, error) {

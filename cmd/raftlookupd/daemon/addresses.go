@@ -96,6 +96,16 @@ func advertiseAddress(given, bound, broadcast string) string {
 	return cmp.Or(given, broadcast)
 }
 
+// CheckAnnouncement returns an error if the replica's name and addresses are too long for gossip.
+func CheckAnnouncement(cfg config.Config) error {
+	given := cfg.ClusterAdvertiseAddress
+	if given == cfg.BroadcastAddress && !cfg.Given("cluster-advertise-address") {
+		given = ""
+	}
+	advertised := advertiseAddress(given, cfg.ClusterAddress, cfg.BroadcastAddress)
+	return cluster.CheckAnnouncement(cfg.Name, cfg.BroadcastAddress, hostaddr.HostOf(advertised))
+}
+
 // isSet reports whether the user has set an option explicitly, even to its default value.
 // defaultValue is the default value.
 func (d *Daemon) isSet(name, value, defaultValue string) bool {
