@@ -103,7 +103,7 @@ func CheckAnnouncement(cfg config.Config) error {
 		given = ""
 	}
 	advertised := advertiseAddress(given, cfg.ClusterAddress, cfg.BroadcastAddress)
-	return cluster.CheckAnnouncement(cfg.Name, cfg.BroadcastAddress, hostaddr.HostOf(advertised))
+	return cluster.CheckAnnouncement(cfg.Name, cfg.BroadcastAddress, hostaddr.HostOf(advertised), cfg.Reader)
 }
 
 // isSet reports whether the user has set an option explicitly, even to its default value.
