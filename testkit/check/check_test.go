@@ -223,6 +223,13 @@ func plantedListings() []planted {
 	}
 	cut := history.Fault{Kind: "f3", Replicas: []string{"r1"}, Start: 10 * second, End: 20 * second}
 	healed := []history.Recovery{{Start: 20 * second, Took: second}}
+	failsAfter := func(kind, command string, at history.Moment) history.Run {
+		return history.Run{
+			Faults:      []history.Fault{{Kind: kind, Start: cut.Start, End: cut.End}},
+			Recoveries:  healed,
+			Invocations: []history.Invocation{{Text: command, Start: at, End: at, Majority: true, Failure: "x"}},
+		}
+	}
 	return []planted{
 		{"event that was skipped", "i5",
 			history.Run{Events: []history.Event{event("topic", 3, "c"), event("gone", 4), event("end", 0)}},
@@ -299,6 +306,10 @@ func plantedListings() []planted {
 				Recoveries:  healed,
 				Invocations: []history.Invocation{{Start: 22 * second, End: 23 * second, Majority: true, Failure: "x"}},
 			}},
+		{"verify fails long after a move", "i17",
+			failsAfter(move, "verify", 22*second), failsAfter(move, "verify", 25*second)},
+		{"verify fails after another fault", "i17", history.Run{}, failsAfter("f3", "verify", 22*second)},
+		{"a write fails after a move", "i17", history.Run{}, failsAfter(move, "topic create t", 22*second)},
 		{"message for a drained nsqd", "i19", history.Run{},
 			history.Run{Misdirected: []history.Misdirection{{Nsqd: "n"}}}},
 		{"lost message", "i14",

@@ -3,16 +3,28 @@ package check
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/testkit/history"
 )
+
+// move is the kind of fault that gives replicas new addresses.
+const move = "f8"
+
+// gossipTime is how long after healing a replica may still name the old HTTP address of one that has moved. Raft
+// does not carry that address, and verify connects to it.
+const gossipTime = 3 * time.Second
 
 // invocations finds lookupctl commands that failed although no fault explains the failure.
 func invocations(run *history.Run) []Violation {
 	var found []Violation
 	for _, i := range run.Invocations {
 		excused := slices.ContainsFunc(run.Faults, func(f history.Fault) bool {
-			return f.Start <= i.End && healed(run, f) >= i.Start && (i.Majority || touches(f, i.Replica))
+			start := i.Start
+			if f.Kind == move && i.Text == "verify" {
+				start -= gossipTime
+			}
+			return f.Start <= i.End && healed(run, f) >= start && (i.Majority || touches(f, i.Replica))
 		})
 		if i.Failure != "" && !excused {
 			found = append(found,
