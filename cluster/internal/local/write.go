@@ -169,7 +169,7 @@ func (s *State) awaitOrWithdraw(ctx context.Context, w *write, q queuedWrite) er
 	if w.removedHeld && errors.Is(err, fsm.ErrChannelNotFound) {
 		err = nil
 	}
-	s.noteApplied(w, err == nil)
+	s.noteApplied(w, q.number, err == nil)
 	return err
 }
 
