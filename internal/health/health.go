@@ -31,7 +31,7 @@ const Overdue = "has just stopped responding"
 // Facts is what is known about one replica.
 type Facts struct {
 	Responds bool
-	// Overdue is true if the latest calls have failed, but it is too early to report that.
+	// Overdue is true if the latest calls got no response, but it is too early to report that.
 	Overdue bool
 	// Unready is the reason why the replica is not ready, or "".
 	Unready string

@@ -107,11 +107,23 @@ func (d *FailureDetector) Survey(ctx context.Context) map[string]Seen {
 			if !calls.isAbsent() {
 				seen.Stats = d.statsCache.recent(id)
 			}
-			seen.Overdue = !calls.failingSince.IsZero() && !d.statsCache.relayedContactSince(id, calls.failingSince)
+			if calls.failingSince.IsZero() {
+				seen.Overdue = probed && d.missedProbe(calls)
+			} else {
+				seen.Overdue = !d.statsCache.relayedContactSince(id, calls.failingSince)
+			}
 		}
 		all[id] = seen
 	}
 	return all
+}
+
+// missedProbe reports whether a replica has been silent for as long as a probe waits. That does not follow from
+// callResults.failingSince, because Table.Failed ignores a probe's timeout on a long link. The result is false if
+// the link is so long that a live replica would often miss a probe too.
+func (d *FailureDetector) missedProbe(calls callResults) bool {
+	timeout := d.Table.ScaleTimeout(probeTimeout)
+	return time.Since(calls.lastContact) >= timeout && 2*calls.trips.smallest() <= timeout
 }
 
 // StatsOf requests the Stats of the given replicas concurrently, and returns the responses by ID.
