@@ -73,8 +73,8 @@ type Seen struct {
 	// Last holds the replica's most recent Stats, however old. Survey sets this field when the
 	// replica did not respond.
 	Last Stats
-	// Overdue is true if the replica has missed a probe or calls to it are failing, unless another replica has
-	// reported a later contact. Only Survey sets this field.
+	// Overdue is true if the replica has just missed a probe, or if calls to it are failing and no replica has
+	// heard from it since the first failure. Only Survey sets this field.
 	Overdue bool
 }
 
