@@ -11,8 +11,8 @@ import (
 
 const kindStranded = "nsqd_stranded"
 
-// checkStranded names the nsqds whose only replicas are down. The cluster lists them for the grace
-// period, and reports them as offline only after that.
+// checkStranded names the nsqds whose only replicas are down or have been replaced. The cluster lists them for
+// the grace period, and reports them as offline only after that.
 func (c *Cluster) checkStranded() []Finding {
 	isUp := make(map[string]bool)
 	for _, m := range c.Status.Members {
@@ -25,7 +25,8 @@ func (c *Cluster) checkStranded() []Finding {
 	for _, n := range c.Nsqds {
 		mayWork := func(s api.Session) bool {
 			up, isMember := isUp[s.Replica]
-			return up || !isMember
+			// A replica that the status lacks has just joined, or has been removed and has left orphans.
+			return up || (!isMember && !s.Orphan)
 		}
 		if len(n.Sessions) > 0 && !slices.ContainsFunc(n.Sessions, mayWork) {
 			stranded = append(stranded, client.RegisteredProducer(n).DisplayName())

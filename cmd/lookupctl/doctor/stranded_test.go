@@ -19,6 +19,8 @@ func TestStrandedNsqds(t *testing.T) {
 		"it has another":           {[]string{"r2", "r3"}, func(*api.Status) {}, false},
 		"its replica is up":        {[]string{"r2"}, func(*api.Status) {}, false},
 		"there is no leader":       {[]string{"r3"}, func(s *api.Status) { s.Leader = "" }, false},
+		"its replica was replaced": {[]string{"replaced"}, func(*api.Status) {}, true},
+		"its replica just joined":  {[]string{"new"}, func(*api.Status) {}, false},
 		"it uses a load balancer": {[]string{"r3"}, func(s *api.Status) {
 			for i := range s.Members {
 				s.Members[i].ID, s.Members[i].Addresses.HTTP = s.Members[i].Name, "balancer:4161"
@@ -30,7 +32,7 @@ func TestStrandedNsqds(t *testing.T) {
 		c.change(&cluster.Status)
 		n := api.Nsqd{BroadcastAddress: "a", TCPPort: 4150}
 		for _, replica := range c.replicas {
-			n.Sessions = append(n.Sessions, api.Session{Replica: replica})
+			n.Sessions = append(n.Sessions, api.Session{Replica: replica, Orphan: replica == "replaced"})
 		}
 		cluster.Nsqds = []api.Nsqd{n}
 		isNamed := slices.ContainsFunc(cluster.Examine(t.Context(), time.Second).Findings, func(f Finding) bool {
