@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -68,5 +69,25 @@ func TestUnusualResponses(t *testing.T) {
 	}
 	if _, err := c.Info(t.Context(), "evil.example/path?x="); err == nil {
 		t.Error("Info accepted an invalid address")
+	}
+}
+
+// Operators copy an nsqd's name from lookupctl's output, and that has the TCP port.
+func TestTCPPortIsNamedAsTheCause(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			_, _ = conn.Read(make([]byte, 4096))
+			_, _ = io.WriteString(conn, "\x00\x00\x00\x12\x00\x00\x00\x01E_BAD_PROTOCOL")
+			_ = conn.Close()
+		}
+	}()
+	_, err = Client{HTTP: &http.Client{}}.Info(t.Context(), l.Addr().String())
+	if err == nil || !strings.Contains(err.Error(), "this is a TCP port; use the nsqd's HTTP port") {
+		t.Errorf("error = %v", err)
 	}
 }
