@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -9,20 +10,21 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/nsqdapi"
 )
 
-// serveInfo serves /info of a fake nsqd at an address, and returns its port. The start time tells the nsqds apart.
-func serveInfo(t *testing.T, ip string, port int, hostname string, started int64) int {
+// serveInfo serves /info of a fake nsqd at an address, and returns its port.
+func serveInfo(t *testing.T, ip string, port int, info nsqdapi.Info) int {
 	l, err := net.Listen("tcp", fmt.Sprintf("%s:%d", ip, port))
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/info" {
+		if r.URL.Path == "/info" {
+			_ = json.NewEncoder(w).Encode(info)
+		} else {
 			_, _ = fmt.Fprint(w, "0")
-			return
 		}
-		_, _ = fmt.Fprintf(w, `{"version":"1.3.0","hostname":%q,"tcp_port":4150,"start_time":%d}`, hostname, started)
 	})}
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(func() { _ = server.Close() })
@@ -31,39 +33,35 @@ func serveInfo(t *testing.T, ip string, port int, hostname string, started int64
 
 // An nsqd on a replica's machine connects from a loopback address, whichever address it listens on.
 func TestLocalNsqdIsFoundWhereItListens(t *testing.T) {
-	const (
-		source, broadcast     = "127.41.0.1", "127.41.0.2"
-		atSource, atBroadcast = 1, 2
-	)
+	const source, broadcast = "127.41.0.1", "127.41.0.2"
+	nsqd := nsqdapi.Info{Hostname: "here", BroadcastAddress: broadcast, TCPPort: 4150}
+	neighbor := nsqdapi.Info{Hostname: "here", BroadcastAddress: source, TCPPort: 4150}
+	balanced := nsqdapi.Info{Hostname: "elsewhere", BroadcastAddress: broadcast, TCPPort: 4150}
 	for name, c := range map[string]struct {
-		// These are the hostnames of the nsqds at the two addresses, or "" for none.
-		source, broadcast string
-		want              int64
+		listening map[string]nsqdapi.Info
+		isFound   bool
 	}{
-		"only at its broadcast address":           {"", "here", atBroadcast},
-		"beside an nsqd with the same ports":      {"here", "here", atBroadcast},
-		"only on loopback":                        {"here", "", atSource},
-		"a balancer at its broadcast address":     {"here", "elsewhere", atSource},
-		"behind a balancer that leads to another": {"", "elsewhere", 0},
+		"only at its broadcast address":       {map[string]nsqdapi.Info{broadcast: nsqd}, true},
+		"beside an nsqd with the same ports":  {map[string]nsqdapi.Info{source: neighbor, broadcast: nsqd}, true},
+		"only on loopback":                    {map[string]nsqdapi.Info{source: nsqd}, true},
+		"a balancer at its broadcast address": {map[string]nsqdapi.Info{source: nsqd, broadcast: balanced}, true},
+		"only the balancer responds":          {map[string]nsqdapi.Info{broadcast: balanced}, false},
+		"only its neighbor responds":          {map[string]nsqdapi.Info{source: neighbor}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			port := 0
-			if c.source != "" {
-				port = serveInfo(t, source, port, c.source, atSource)
-			}
-			if c.broadcast != "" {
-				port = serveInfo(t, broadcast, port, c.broadcast, atBroadcast)
-			}
 			s := &session{
 				repairer: New(Config{}),
-				nsqd:     fsm.ProducerInfo{Hostname: "here", BroadcastAddress: broadcast, TCPPort: 4150, HTTPPort: port},
+				nsqd:     fsm.ProducerInfo{Hostname: nsqd.Hostname, BroadcastAddress: broadcast, TCPPort: nsqd.TCPPort},
 				source:   netip.MustParseAddr(source),
 				opened:   time.Now(),
 			}
-			api, info, err := s.reach(t.Context(), nil)
+			for ip, info := range c.listening {
+				s.nsqd.HTTPPort = serveInfo(t, ip, s.nsqd.HTTPPort, info)
+			}
+			api, found, err := s.reach(t.Context(), nil)
 			api.HTTP.CloseIdleConnections()
-			if (err == nil) != (c.want > 0) || (err == nil && info.StartTime != c.want) {
-				t.Errorf("found nsqd %d with error %v, want nsqd %d", info.StartTime, err, c.want)
+			if (err == nil) != c.isFound || (err == nil && found != nsqd) {
+				t.Errorf("found %+v with error %v", found, err)
 			}
 		})
 	}
