@@ -11,7 +11,7 @@ import (
 
 const kindStranded = "nsqd_stranded"
 
-// checkStranded names the nsqds whose only replicas are down or have been replaced. The cluster lists them for
+// checkStranded names the nsqds whose only replicas are down or have been removed. The cluster lists them for
 // the grace period, and reports them as offline only after that.
 func (c *Cluster) checkStranded() []Finding {
 	isUp := make(map[string]bool)
