@@ -9,13 +9,18 @@ import (
 
 // snapshotWithDrains returns a snapshot in which n1 and n2 are drained, the first with a reason.
 func snapshotWithDrains(t *testing.T) string {
-	registry := fsm.New()
 	changes := []fsm.Change{fsm.OpenReplica("r1"), fsm.CreateChannel("t", "a")}
 	for _, name := range []string{"n1", "n2"} {
 		info := fsm.ProducerInfo{BroadcastAddress: name, TCPPort: 4150, HTTPPort: 4151}
 		changes = append(changes, fsm.OpenSession(info))
 	}
 	changes = append(changes, fsm.Drain("n1:4151", "bad disk"), fsm.Drain("n2:4151", ""))
+	return snapshotAfter(t, changes...)
+}
+
+// snapshotAfter returns a snapshot of a registry that has applied the changes of one replica.
+func snapshotAfter(t *testing.T, changes ...fsm.Change) string {
+	registry := fsm.New()
 	var batch []byte
 	for _, c := range changes {
 		batch = fsm.AppendChange(batch, &c)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
@@ -153,6 +154,31 @@ func TestRestoreDryRunNamesTheChannelsForNsqds(t *testing.T) {
 		r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", flag, "-")
 		if r.code != 0 || strings.Contains(r.stderr.String(), "if a live nsqd still has them: t/a\n") != says {
 			t.Errorf("%s: exit code %d\n%s", flag, r.code, &r.stderr)
+		}
+	}
+}
+
+func TestRestoreOfAChannelThatWasDeclaredAhead(t *testing.T) {
+	file := snapshotAfter(t, fsm.OpenReplica("r1"),
+		fsm.CreateChannel("t", "a").AskedBy(fsm.Requester{Address: "10.0.0.9"}))
+	for _, c := range []struct {
+		flag          string
+		history       http.HandlerFunc
+		created, says string
+	}{
+		{"--force", ok(`{"records":[]}`), "a", "no nsqd had these channels before: t/a; "},
+		{"--force", reply(500, `{"message":"INTERNAL_ERROR"}`), "", "only named, because the history is unavailable"},
+		{"--dry-run", ok(`{"records":[]}`), "", "unless an nsqd is known to have deleted them: t/a\n"},
+	} {
+		nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"b"}]}`)
+		a := replicaOf(t, nsqd.host(), `{"topic":"t","missing":["a"]}`)
+		a.set("POST "+restoreTopicsPath,
+			ok(`{"message":"RESTORED","channels_created":1,"created":[{"topic":"t","channel":"a"}]}`))
+		a.set("GET "+client.HistoryPath, c.history)
+		r := &run{stdin: strings.NewReader(file)}
+		r.do(t, "--addr", a.URL, "snapshot", "restore", c.flag, "-")
+		if r.code != 0 || steps(nsqd) != c.created || !strings.Contains(r.stderr.String(), c.says) {
+			t.Errorf("want %q: exit code %d, created %q\n%s", c.says, r.code, steps(nsqd), &r.stderr)
 		}
 	}
 }
