@@ -81,81 +81,49 @@ func TestWholeRestoreCreatesTheChannelsThatAreInUse(t *testing.T) {
 
 // A channel that is declared before its topic's first message is on no nsqd when the backup is taken.
 func TestWholeRestoreCreatesTheChannelsThatAwaitedTheirTopic(t *testing.T) {
-	// launch is the first use of the topic, while the registry lacks the channel audit.
-	launch := func(s *site) {
-		subscribe(s.nsqd, "billing")
-		time.Sleep(5 * time.Second)
-	}
-	after := func(want string, flags ...string) func(*site) {
+	// after loses the cluster after the preparation and a backup. An nsqd then creates the topic without audit.
+	after := func(prepare func(*site), want string, flags ...string) func(*site) {
 		return func(s *site) {
-			s.declare("audit", "billing")
-			file := s.saveAndDelete("audit")
-			launch(s)
-			s.lookupctl(append([]string{"snapshot", "restore", file}, flags...)...)
+			prepare(s)
+			file := s.saveAndDelete()
+			s.nsqd.Stop()
+			s.c = simulation.Cluster{s.AddReplica("new")}
+			s.Must(s.c[0].Start())
+			s.addNewcomer()
+			s.lookupctl(append([]string{"snapshot", "restore", "--force", file}, flags...)...)
 			s.publish()
 			s.expect(5*time.Second, want)
 		}
 	}
+	declare := func(s *site) { s.declare("audit", "billing") }
+	use := func(s *site) {
+		declare(s)
+		subscribe(s.nsqd, "audit", "billing")
+	}
 	runSites(t, 3, map[string]func(*site){
-		"deleted by mistake": after(repaired),
-		"pruning":            after(repaired, "--prune"),
-		"dry run":            after("billing:10", "--dry-run"),
-		"skipping nsqds":     after("billing:10", "--skip-nsqds"),
-		"into a new cluster": func(s *site) {
-			s.declare("audit", "billing")
-			file := s.saveAndDelete()
-			s.c = simulation.Cluster{s.AddReplica("new")}
-			s.Must(s.c[0].Start())
-			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
-			time.Sleep(5 * time.Second)
-			launch(s)
-			s.lookupctl("snapshot", "restore", "--force", file)
-			s.publish()
-			s.expect(5*time.Second, repaired)
-		},
-		"used and retired since": func(s *site) {
-			s.declare("audit", "billing")
-			file := s.saveAndDelete()
-			subscribe(s.nsqd, "audit", "billing")
-			s.nsqd.Delete("orders", "audit")
-			s.lookupctl("channel", "delete", "orders", "audit")
-			s.lookupctl("snapshot", "restore", file)
-			s.expect(5*time.Second, "billing:0")
-		},
-		"tried out before it was declared": func(s *site) {
-			subscribe(s.nsqd, "audit")
-			s.nsqd.Delete("orders", "")
-			time.Sleep(time.Second)
-			s.lookupctl("topic", "delete", "orders")
-			time.Sleep(time.Second)
-			after(repaired)(s)
-		},
-		"imported": func(s *site) {
+		"declared":             after(declare, repaired),
+		"pruning":              after(declare, repaired, "--prune"),
+		"dry run":              after(declare, "billing:10", "--dry-run"),
+		"skipping nsqds":       after(declare, "billing:10", "--skip-nsqds"),
+		"in use at the backup": after(use, "billing:10"),
+		"used before the backup": after(func(s *site) {
+			use(s)
+			s.nsqd.Stop()
+			s.nsqd = s.start("idle")
+		}, "billing:10"),
+		"imported": after(func(s *site) {
 			old := s.AddReplica("old")
 			s.Must(old.Start())
 			s.Await("it takes writes", func() error { return old.Post("/channel/create?topic=orders&channel=audit") })
 			s.lookupctl("import", "--from", old.HTTPAddress())
-			file := s.saveAndDelete("audit")
-			launch(s)
-			s.lookupctl("snapshot", "restore", file)
-			s.expect(5*time.Second, "billing:0")
-		},
-		"used before the backup": func(s *site) {
-			s.declare("audit")
-			subscribe(s.nsqd, "audit")
-			s.nsqd.Stop()
-			file := s.saveAndDelete("audit")
-			s.addNewcomer()
-			s.lookupctl("snapshot", "restore", file)
-			s.expect(5*time.Second, "billing:0")
-		},
-		"in use at the backup, by an nsqd that is gone": func(s *site) {
-			s.declare("audit")
-			subscribe(s.nsqd, "audit")
-			file := s.saveAndDelete("audit")
-			s.nsqd.Stop()
-			s.addNewcomer()
-			s.lookupctl("snapshot", "restore", file)
+		}, "billing:10"),
+		"retired with nsqadmin in the same cluster": func(s *site) {
+			declare(s)
+			file := s.saveAndDelete()
+			subscribe(s.nsqd, "audit", "billing")
+			s.lookupctl("channel", "delete", "orders", "audit")
+			s.nsqd.Delete("orders", "audit")
+			s.lookupctl("snapshot", "restore", "--force", file)
 			s.expect(5*time.Second, "billing:0")
 		},
 	})

@@ -162,19 +162,17 @@ func TestRestoreOfAChannelThatWasDeclaredAhead(t *testing.T) {
 	file := snapshotAfter(t, fsm.OpenReplica("r1"),
 		fsm.CreateChannel("t", "a").AskedBy(fsm.Requester{Address: "10.0.0.9"}))
 	for _, c := range []struct {
-		flag          string
-		history       http.HandlerFunc
-		created, says string
+		flag, cluster, created, says string
 	}{
-		{"--force", ok(`{"records":[]}`), "a", "no nsqd had these channels before: t/a; "},
-		{"--force", reply(500, `{"message":"INTERNAL_ERROR"}`), "", "only named, because the history is unavailable"},
-		{"--dry-run", ok(`{"records":[]}`), "", "unless an nsqd is known to have deleted them: t/a\n"},
+		{"--force", "new", "a", "no live nsqd had these channels: t/a; "},
+		{"--force", "c1", "", "channel a of topic t is missing on "},
+		{"--dry-run", "new", "", "declared for an unused topic: t/a\n"},
 	} {
 		nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"b"}]}`)
 		a := replicaOf(t, nsqd.host(), `{"topic":"t","missing":["a"]}`)
 		a.set("POST "+restoreTopicsPath,
 			ok(`{"message":"RESTORED","channels_created":1,"created":[{"topic":"t","channel":"a"}]}`))
-		a.set("GET "+client.HistoryPath, c.history)
+		a.set("GET "+client.StatusPath, ok(`{"id":"1","cluster_id":"`+c.cluster+`"}`))
 		r := &run{stdin: strings.NewReader(file)}
 		r.do(t, "--addr", a.URL, "snapshot", "restore", c.flag, "-")
 		if r.code != 0 || steps(nsqd) != c.created || !strings.Contains(r.stderr.String(), c.says) {
