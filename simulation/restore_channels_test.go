@@ -117,6 +117,17 @@ func TestWholeRestoreCreatesTheChannelsThatAwaitedTheirTopic(t *testing.T) {
 			s.Await("it takes writes", func() error { return old.Post("/channel/create?topic=orders&channel=audit") })
 			s.lookupctl("import", "--from", old.HTTPAddress())
 		}, "billing:10"),
+		"retired with nsqadmin in the new cluster": func(s *site) {
+			var file string
+			after(func(s *site) {
+				declare(s)
+				file = s.saveAndDelete()
+			}, repaired)(s)
+			s.lookupctl("channel", "delete", "orders", "audit")
+			s.nsqd.Delete("orders", "audit")
+			s.lookupctl("snapshot", "restore", "--force", "--prune", file)
+			s.expect(5*time.Second, "billing:10")
+		},
 		"retired with nsqadmin in the same cluster": func(s *site) {
 			declare(s)
 			file := s.saveAndDelete()

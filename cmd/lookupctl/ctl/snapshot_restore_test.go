@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
@@ -161,20 +162,32 @@ func TestRestoreDryRunNamesTheChannelsForNsqds(t *testing.T) {
 func TestRestoreOfAChannelThatWasDeclaredAhead(t *testing.T) {
 	file := snapshotAfter(t, fsm.OpenReplica("r1"),
 		fsm.CreateChannel("t", "a").AskedBy(fsm.Requester{Address: "10.0.0.9"}))
+	const named, unchecked = "channel a of topic t is missing on ", "whether this cluster has deleted t/a, "
+	empty := ok(`{"records":[]}`)
+	partial := func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.PartialHeader, "true")
+		empty(w, r)
+	}
 	for _, c := range []struct {
-		flag, cluster, created, says string
+		flags         string
+		history       http.HandlerFunc
+		created, says string
 	}{
-		{"--force", "new", "a", "no live nsqd had these channels: t/a; "},
-		{"--force", "c1", "", "channel a of topic t is missing on "},
-		{"--dry-run", "new", "", "declared for an unused topic: t/a\n"},
+		{"--force", empty, "a", "no live nsqd had these channels: t/a\n"},
+		{"", empty, "", named},
+		{"--force", ok(`{"records":[{"kind":"topic_deleted","topic":"t"}]}`), "", named},
+		{"--force", ok(`{"records":[{"kind":"topic_deleted","topic":"*"}]}`), "", named},
+		{"--force", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), "", unchecked},
+		{"--force", partial, "", unchecked},
+		{"--force --dry-run", empty, "", "on any nsqd that has their topic: t/a\n"},
 	} {
 		nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"b"}]}`)
 		a := replicaOf(t, nsqd.host(), `{"topic":"t","missing":["a"]}`)
 		a.set("POST "+restoreTopicsPath,
 			ok(`{"message":"RESTORED","channels_created":1,"created":[{"topic":"t","channel":"a"}]}`))
-		a.set("GET "+client.StatusPath, ok(`{"id":"1","cluster_id":"`+c.cluster+`"}`))
+		a.set("GET "+client.HistoryPath, c.history)
 		r := &run{stdin: strings.NewReader(file)}
-		r.do(t, "--addr", a.URL, "snapshot", "restore", c.flag, "-")
+		r.do(t, append([]string{"--addr", a.URL, "snapshot", "restore", "-"}, strings.Fields(c.flags)...)...)
 		if r.code != 0 || steps(nsqd) != c.created || !strings.Contains(r.stderr.String(), c.says) {
 			t.Errorf("want %q: exit code %d, created %q\n%s", c.says, r.code, steps(nsqd), &r.stderr)
 		}
