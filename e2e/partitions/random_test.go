@@ -23,8 +23,10 @@ const (
 // TestRandomHistoryUnderPartitions partitions three replicas at random, in one or both directions,
 // while nsqds and HTTP clients make changes. In the end every replica must list exactly what the
 // nsqds have. E2E_SEED selects another history, but does not fix its timing.
+//
+// It does not run in parallel, because its Raft traffic passes through proxies in this process. Beside the suite's
+// other clusters, a slow machine delays the heartbeats so much that the healed cluster cannot keep a leader.
 func TestRandomHistoryUnderPartitions(t *testing.T) {
-	t.Parallel()
 	seed, ok := harness.EnvNumber(t, "E2E_SEED")
 	if !ok {
 		seed = 1
