@@ -44,7 +44,9 @@ func strace(t *testing.T, p *harness.Process, args ...string) (*harness.Process,
 	t.Helper()
 	args = append([]string{"-f", "-p", fmt.Sprint(p.Cmd.Process.Pid), "-o", filepath.Join(t.TempDir(), "trace")},
 		args...)
-	s := harness.StartProcess(t, "strace", "strace", args...)
+	// Each system call of p waits for strace, so a starved strace cuts p off from its cluster. Without the
+	// privilege, nice only warns.
+	s := harness.StartProcess(t, "strace", "nice", append([]string{"-n", "-20", "strace"}, args...)...)
 	err := harness.Poll(harness.Timeout, func() error {
 		said := s.Stderr.String()
 		switch {
