@@ -50,7 +50,10 @@ func testListedOnce(t *testing.T, w twins) {
 		t.Error(err)
 	}
 	newest := ours[1].LocalAddr().String()
-	if a, err := w.ours.Lookup(topic); err != nil || a.Producers[0].RemoteAddress != newest {
+	// A local read does not wait for a slow commit, and the second connection adds no producer that it must list.
+	var a harness.LookupResponse
+	err := w.ours.Get("/lookup?consistency=linearizable&topic="+topic, &a)
+	if err != nil || a.Producers[0].RemoteAddress != newest {
 		t.Errorf("listed %+v, %v; want the newest connection, %s", a.Producers, err, newest)
 	}
 	ours[1].Close()
