@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/harness"
 )
@@ -106,6 +107,19 @@ func (s *trial) passesCheck(name string) bool {
 func shortShadow(t *testing.T, block string) string {
 	t.Helper()
 	return replace(t, block, "--for 24h", "--for 3s --every 500ms")
+}
+
+// awaitNoEphemeralChannels waits until the channels of keepBusy are gone. If the replicas were restarting when an nsqd
+// deleted one, it stays for the grace period, and shadow reports it.
+func (s *trial) awaitNoEphemeralChannels() {
+	s.t.Helper()
+	harness.Eventually(s.t, 2*time.Minute, func() error {
+		channels, err := s.admin.try("curl -fsS 'lookup1:4161/channels?topic=orders'")
+		if err == nil && strings.Contains(channels, "#ephemeral") {
+			return fmt.Errorf("orders has the channels %s", channels)
+		}
+		return err
+	})
 }
 
 // deliver publishes 100 messages on each nsqd, and waits until the consumer has all that were ever sent.
@@ -231,6 +245,7 @@ func TestMigratingAfterATrial(t *testing.T) {
 
 	move := steps(t, "docs/migrating.md#move-to-other-machines-or-ports", 4)
 	s.admin.follow(move[0])
+	s.awaitNoEphemeralChannels()
 	s.admin.follow(shortShadow(t, move[1]))
 	s.awaitClicks = s.consume("clicks", "count", "lookup1")
 	s.admin.follow(move[2])
