@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/certstest"
@@ -91,7 +92,10 @@ func TestToleranceDropsAsSoonAsAProbeFails(t *testing.T) {
 
 // clusterTLSFlags returns the flags that enable TLS between replicas, and nowhere else.
 func clusterTLSFlags(w *simulation.World, mode api.TLSMode) []string {
-	files := certstest.New(w.T, "ca").Replica(w.T)
+	return clusterTLSFlagsFor(mode, certstest.New(w.T, "ca").Replica(w.T))
+}
+
+func clusterTLSFlagsFor(mode api.TLSMode, files certs.Files) []string {
 	return []string{
 		"-cluster-tls=" + string(mode),
 		"-cluster-tls-name=" + certstest.Cluster,

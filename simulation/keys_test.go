@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/certstest"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
@@ -127,31 +129,77 @@ func TestRotationLocksOutARemovedReplica(t *testing.T) {
 }
 
 // A rotation closes every connection between the replicas. That costs no election, write or read, and
-// raises no finding.
+// raises no finding, even where a new connection takes longer than the leader's lease.
 func TestRotationDisturbsNothing(t *testing.T) {
 	t.Parallel()
+	for _, roundTrip := range []time.Duration{4 * time.Millisecond, 80 * time.Millisecond} {
+		t.Run(roundTrip.String(), func(t *testing.T) {
+			t.Parallel()
+			simulation.Run(t, 1, func(w *simulation.World) {
+				w.Net.SetNormal(simnet.Link{Delay: roundTrip / 2})
+				c := w.StartCluster(3)
+				time.Sleep(5 * time.Second)
+				leader := c.AwaitLeader()
+				follower, term := c.Without(leader)[0], statusOf(w, leader).Term
+				for round := range 5 {
+					w.Must(follower.Post("/cluster/keyring?action=rotate"))
+					checkUndisturbed(w, c, term, round)
+				}
+			})
+		})
+	}
+}
+
+// Removing the old CA closes every connection too. One follower removes it before the leader, and one afterwards.
+func TestReplacingTheCADisturbsNothing(t *testing.T) {
+	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
-		w.Net.SetNormal(simnet.Link{Delay: 2 * time.Millisecond})
-		c := w.StartCluster(3)
-		time.Sleep(5 * time.Second)
+		w.Net.SetNormal(simnet.Link{Delay: 40 * time.Millisecond})
+		old, next := certstest.New(w.T, "old"), certstest.New(w.T, "next")
+		c := w.AddCluster("r", 3)
+		files := make([]certs.Files, len(c))
+		for i, r := range c {
+			files[i] = old.Replica(w.T)
+			w.Must(r.Start(clusterTLSFlagsFor(api.TLSRequire, files[i])...))
+		}
+		w.AwaitWithin(time.Minute, "the cluster forms", c.Healthy)
+		time.Sleep(10 * time.Second)
 		leader := c.AwaitLeader()
-		follower, term := c.Without(leader)[0], statusOf(w, leader).Term
-		for round := range 5 {
-			w.Must(follower.Post("/cluster/keyring?action=rotate"))
-			var clients sync.WaitGroup
+		term := statusOf(w, leader).Term
+		install := func(r *simulation.Replica, signer certstest.Authority, trusted []byte) {
+			issued := signer.Issue(w.T, time.Now(), certs.RoleOf(certstest.Cluster))
+			certstest.Write(w.T, files[slices.Index(c, r)], issued, trusted)
+			r.Reload()
+		}
+		for _, signer := range []certstest.Authority{old, next} {
 			for _, r := range c {
-				clients.Go(func() {
-					for i := range 20 {
-						_, err := r.Get("/topics?consistency=linearizable")
-						err = errors.Join(err, r.Post(fmt.Sprintf("/topic/create?topic=%s-%d-%d", r.Name(), round, i)))
-						s, _ := r.Status()
-						if err != nil || s.Term != term || len(findings.WithoutNotes(s.Findings)) > 0 {
-							w.Errorf("%s: error %v, term %d after %d, findings %+v", r, err, s.Term, term, s.Findings)
-						}
-					}
-				})
+				install(r, signer, slices.Concat(old.Cert, next.Cert))
 			}
-			clients.Wait()
+		}
+		for round, r := range slices.Insert(c.Without(leader), 1, leader) {
+			time.Sleep(time.Second)
+			install(r, next, next.Cert)
+			checkUndisturbed(w, c, term, round)
 		}
 	})
+}
+
+// checkUndisturbed reads and writes at all replicas at once. Each must respond without an error, stay in the given
+// term and have no finding. round makes the names of the new topics unique.
+func checkUndisturbed(w *simulation.World, c simulation.Cluster, term uint64, round int) {
+	var clients sync.WaitGroup
+	for _, r := range c {
+		clients.Go(func() {
+			for i := range 20 {
+				_, err := r.Get("/topics?consistency=linearizable")
+				err = errors.Join(err, r.Post(fmt.Sprintf("/topic/create?topic=%s-%d-%d", r.Name(), round, i)))
+				s, _ := r.Status()
+				if err != nil || s.Term != term || len(findings.WithoutNotes(s.Findings)) > 0 {
+					w.Errorf("%s: error %v, term %d after %d, findings %+v", r, err, s.Term, term, s.Findings)
+					return
+				}
+			}
+		})
+	}
+	clients.Wait()
 }

@@ -27,8 +27,19 @@ const (
 // at most HandshakeTimeout. Use IsAbsent and IsRejected to classify its error.
 //
 // If an address is a host name, Dial first tries the IP addresses cached for that name, so that
-// dialing works during a DNS outage.
+// dialing works during a DNS outage. For KindRaft, it may return a connection that was opened
+// moments ago to replace a revoked one.
 func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error) {
+	if kind == KindRaft {
+		if c, ok := p.takeSpare(id); ok {
+			return c, nil
+		}
+	}
+	return p.dialAny(ctx, kind, id)
+}
+
+// dialAny is like Dial, but always opens a new connection.
+func (p *Port) dialAny(ctx context.Context, kind byte, id string) (net.Conn, error) {
 	addresses := p.Peers.Addresses(id)
 	good := p.Peers.LastIPs(addresses)
 	addresses = append(good, addresses...)

@@ -3,6 +3,7 @@ package port
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster/internal/keys"
 	"github.com/raftlookupd/raftlookupd/cluster/internal/storage"
@@ -162,6 +163,9 @@ func TestConnectionsCloseWithTheirKey(t *testing.T) {
 				}
 			}
 			setKeys(t, rotating.Keys, k)
+			if side == "dialer" {
+				time.Sleep(HandshakeTimeout) // It tries to replace the connection first.
+			}
 			if echoes(c) == nil {
 				t.Error("the connection has outlived its key")
 			}

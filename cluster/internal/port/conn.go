@@ -20,11 +20,14 @@ type trackedConn struct {
 	// dialed is true if this side has opened the connection.
 	dialed bool
 	// id and start describe the peer, and are zero until the handshake has identified it. Port.mu
-	// guards them and key.
+	// guards them and the fields below.
 	id    string
 	start storage.Start
 	// key is the fingerprint of the cluster key with which the peer has authenticated, or "".
-	key string
+	key  string
+	raft raftUse
+	// replaced is set when raft becomes beingReplaced, and is closed when that has ended.
+	replaced chan struct{}
 }
 
 // track registers a connection so that Port.Close closes it. If the port is already closed, track

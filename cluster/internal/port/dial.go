@@ -38,6 +38,9 @@ func (p *Port) dialOnce(ctx context.Context, kind byte, id, address string, secu
 		return nil, fmt.Errorf("handshake with replica %.8s… at %s: %w",
 			id, address, errors.Join(err, ctx.Err(), c.Close()))
 	}
+	if kind == KindRaft {
+		p.changeUse(c, notSendingRaft, sendingRaft)
+	}
 	return c, nil
 }
 

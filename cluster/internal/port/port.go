@@ -91,7 +91,8 @@ type Handlers struct {
 	Call    Handler
 
 	// IsServer reports whether a replica is in Raft's configuration. If IsServer is nil, the Port
-	// treats every replica as a possible server, which must authenticate.
+	// treats every replica as a possible server, which must authenticate. The callback must not
+	// block or call the Port.
 	IsServer func(id string) bool
 	// Invited is called when a cluster opens a Raft connection to this replica while the replica
 	// belongs to no cluster. The callback either makes the replica join that cluster, or returns the
@@ -129,7 +130,7 @@ type Port struct {
 
 	// open holds every connection, accepted or dialed.
 	open connset.Set[*trackedConn]
-	// mu guards the identity of the peer in each trackedConn.
+	// mu guards the identity of the peer in each trackedConn, and what the connection is used for.
 	mu sync.Mutex
 	// repeats rate-limits log messages about failed connections.
 	repeats logging.Repeats

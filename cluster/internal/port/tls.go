@@ -148,12 +148,13 @@ func (p *Port) withoutTLS() map[string]bool {
 
 // ApplyCertificates must be called after new certificates have been loaded. It closes the connections
 // that depend on a CA that is not trusted any more. It also closes the plaintext connections with
-// replicas that support TLS, because the new certificates may have made TLS possible.
+// replicas that support TLS, because the new certificates may have made TLS possible. Raft connections
+// are replaced first; see revoke.
 func (p *Port) ApplyCertificates() {
 	p.dropPlain(func(string) bool { return true })
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open.CloseIf(func(c *trackedConn) bool {
+	p.revoke(func(c *trackedConn) bool {
 		// The TLS handshake is over once the peer is identified, so reading its state does not block.
 		if c.id == "" {
 			return false
@@ -168,7 +169,7 @@ func (p *Port) ApplyCertificates() {
 func (p *Port) dropPlain(match func(id string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open.CloseIf(func(c *trackedConn) bool {
+	p.revoke(func(c *trackedConn) bool {
 		return c.isPlain() && match(c.id) && p.Peers.Get(c.id).TLS != certs.NoTLS
 	})
 }

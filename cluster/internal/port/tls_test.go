@@ -276,6 +276,9 @@ func TestConnectionsCloseWithTheirCA(t *testing.T) {
 					t.Fatalf("Reload returned %v, %v", changed, err)
 				}
 				rotating.ApplyCertificates()
+				if side == "dialer" {
+					time.Sleep(HandshakeTimeout) // It tries to replace the connection first.
+				}
 				if err := echoes(c); (err == nil) != (i == 0) {
 					t.Errorf("after reload %d: error %v", i+1, err)
 				}

@@ -45,6 +45,8 @@ func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys
 	if err != nil {
 		return has, err
 	}
+	// Once the replica has these keys, it closes the connections that they revoke.
+	c.port.AwaitReplacements(id)
 	response, err := exchange(ctx, conn, http.MethodPost, body)
 	if err != nil || len(response) == 0 {
 		return k, err
