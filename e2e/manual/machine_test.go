@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -255,8 +257,10 @@ func (m *machine) startService(name, command string) {
 	m.run("systemctl restart " + name)
 }
 
+var successfulRequest = regexp.MustCompile(` INFO: 200 [A-Z]+ /`)
+
 // checkLogs fails the test if a service logged a panic or a secret. After any failure, it prints the
-// end of each log.
+// end of each log, without the successful requests.
 func (m *machine) checkLogs() {
 	logs, _ := filepath.Glob(m.node.Dir + "/var/log/*.log") // The pattern is well-formed.
 	for _, path := range logs {
@@ -265,7 +269,7 @@ func (m *machine) checkLogs() {
 			m.t.Errorf("%s logged %q", m.node.Name, line)
 		}
 		if m.t.Failed() {
-			lines := strings.SplitAfter(text, "\n")
+			lines := slices.DeleteFunc(strings.SplitAfter(text, "\n"), successfulRequest.MatchString)
 			m.t.Logf("%s on %s:\n%s", filepath.Base(path), m.node.Name, strings.Join(lines[max(0, len(lines)-10):], ""))
 		}
 	}
