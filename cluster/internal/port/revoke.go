@@ -1,6 +1,7 @@
 package port
 
 import (
+	"context"
 	"net"
 	"sync"
 	"time"
@@ -10,9 +11,9 @@ import (
 
 // revoke closes the connections that match. It does not block, and the caller must hold p.mu.
 //
-// A connection over which this replica sends Raft requests stays open until it has been replaced, for at
-// most HandshakeTimeout. A leader loses all such connections at once, and on a slow link new handshakes
-// would outlast its lease.
+// A connection over which this replica sends Raft requests to a server stays open until it has been
+// replaced, for at most HandshakeTimeout. A leader can lose all such connections at once, and on a slow
+// link new handshakes would outlast its lease.
 func (p *Port) revoke(match func(*trackedConn) bool) {
 	for _, c := range p.open.All() {
 		switch {
@@ -63,9 +64,9 @@ func (p *Port) replace(old *trackedConn) {
 	}
 }
 
-// AwaitReplacements blocks until this replica has stopped using its revoked Raft connections to another
-// one. That takes at most HandshakeTimeout.
-func (p *Port) AwaitReplacements(id string) {
+// AwaitReplacements blocks until this replica has stopped using its revoked Raft connections to the replica
+// with the given ID, which takes at most HandshakeTimeout. It returns an error only if ctx ends first.
+func (p *Port) AwaitReplacements(ctx context.Context, id string) error {
 	var pending []chan struct{}
 	p.mu.Lock()
 	for _, c := range p.open.All() {
@@ -75,8 +76,13 @@ func (p *Port) AwaitReplacements(id string) {
 	}
 	p.mu.Unlock()
 	for _, replaced := range pending {
-		<-replaced
+		select {
+		case <-replaced:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
+	return nil
 }
 
 // takeSpare returns a spare Raft connection to a replica, if there is one.

@@ -1,6 +1,7 @@
 package port
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,9 +45,8 @@ func TestRevokedRaftConnectionIsReplaced(t *testing.T) {
 		if err := echoes(old); err != nil {
 			t.Errorf("the connection was closed before it had a replacement: %v", err)
 		}
-		r.from.AwaitReplacements(r.to.id)
-		if echoes(old) == nil {
-			t.Error("the replaced connection is still open")
+		if err := r.from.AwaitReplacements(t.Context(), r.to.id); err != nil || echoes(old) == nil {
+			t.Errorf("the replaced connection is still open; error %v", err)
 		}
 		if _, ok := r.from.takeSpare("c"); ok {
 			t.Error("the replacement was used for another replica")
@@ -55,7 +55,7 @@ func TestRevokedRaftConnectionIsReplaced(t *testing.T) {
 			began := time.Now()
 			c, err := r.from.Dial(t.Context(), kind, r.to.id)
 			if took := time.Since(began); err != nil || (took == 0) != (i == 1) {
-				t.Fatalf("dial %d took %s, error %v; only the first one for Raft should get the replacement", i, took, err)
+				t.Fatalf("dial %d took %s, error %v; only dial 1 should get the replacement", i, took, err)
 			}
 			defer func() {
 				if err := echoes(c); err != nil {
@@ -119,9 +119,14 @@ func TestRevokedConnectionClosesWhileItsReplacementHangs(t *testing.T) {
 		r.from.Local = hanging{r.from.Local}
 		r.retireKey()
 		began := time.Now()
-		r.from.AwaitReplacements(r.to.id)
-		if took := time.Since(began); took > HandshakeTimeout || echoes(old) == nil {
-			t.Errorf("the connection stayed open for %s or longer", took)
+		impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if r.from.AwaitReplacements(impatient, r.to.id) == nil {
+			t.Error("the wait has outlasted its context")
+		}
+		err := r.from.AwaitReplacements(t.Context(), r.to.id)
+		if took := time.Since(began); err != nil || took > HandshakeTimeout || echoes(old) == nil {
+			t.Errorf("the connection stayed open for %s or longer; error %v", took, err)
 		}
 	})
 }

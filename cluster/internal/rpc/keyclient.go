@@ -46,7 +46,9 @@ func (c *Client) GiveKeys(ctx context.Context, id string, k keys.Keys) (has keys
 		return has, err
 	}
 	// Once the replica has these keys, it closes the connections that they revoke.
-	c.port.AwaitReplacements(id)
+	if err := c.port.AwaitReplacements(ctx, id); err != nil {
+		return has, err
+	}
 	response, err := exchange(ctx, conn, http.MethodPost, body)
 	if err != nil || len(response) == 0 {
 		return k, err
