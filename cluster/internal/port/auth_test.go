@@ -158,6 +158,7 @@ func TestConnectionsCloseWithTheirKey(t *testing.T) {
 			c := from.mustDial(t, KindRaft, to)
 			for k = k.Rotated(); k.Rotating(); k, _ = k.Next() {
 				setKeys(t, rotating.Keys, k)
+				time.Sleep(HandshakeTimeout) // A revoked connection would have closed by now.
 				if err := echoes(c); err != nil {
 					t.Fatalf("the connection was closed while its key was valid: %v", err)
 				}
