@@ -222,7 +222,10 @@ func (c *Cluster) sameListings() error {
 	}
 	for _, topic := range topics {
 		query := "?topic=" + url.QueryEscape(topic)
-		if err := errors.Join(c.SameResponse("/lookup"+query), c.SameResponse("/channels"+query)); err != nil {
+		// /channels fails if a quorum takes over 200 ms to confirm it. On a busy machine that happens to one of
+		// many topics, so repeat only that comparison instead of starting over.
+		channels := Poll(time.Second, func() error { return c.SameResponse("/channels" + query) })
+		if err := errors.Join(c.SameResponse("/lookup"+query), channels); err != nil {
 			return err
 		}
 	}
