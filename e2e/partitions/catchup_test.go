@@ -31,7 +31,7 @@ func TestCatchUpAfterLongPartition(t *testing.T) {
 }
 
 func catchUpAfterPartition(t *testing.T, cut time.Duration) {
-	s := newScene(t, 3)
+	s := newPrioritizedScene(t, 3)
 	s.nsqds(1, s.Replicas...)
 	leader, follower := s.leaderAndFollower()
 	fresh := s.followFreshness(follower)
@@ -71,7 +71,7 @@ func TestCatchUpAfterKill(t *testing.T) {
 	t.Parallel()
 	for name, away := range map[string]time.Duration{"8s": 8 * time.Second, "25s": 25 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t, 3)
+			s := newPrioritizedScene(t, 3)
 			s.nsqds(1, s.Replicas...)
 			leader, follower := s.leaderAndFollower()
 			fresh := s.followFreshness(follower)

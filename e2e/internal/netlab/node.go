@@ -15,6 +15,8 @@ type Node struct {
 	Name, IP string
 	// Dir is the working directory of the node's programs.
 	Dir string
+	// Prioritized gives the programs that start from now on priority over the other tests.
+	Prioritized bool
 
 	namespace string
 	mac       string

@@ -23,6 +23,9 @@ type Process struct {
 // when the lab is closed or the calling process exits.
 func (n *Node) Start(name, program string, args ...string) (*Process, error) {
 	program, args = n.withUptime(n.withHostname(program, args))
+	if n.Prioritized {
+		program, args = "nice", append([]string{"-n", "-10", program}, args...)
+	}
 	cmd := n.command(program, args...)
 	cmd.Dir = n.Dir
 	if n.log != nil {
