@@ -131,8 +131,8 @@ func TestRotationLocksOutARemovedReplica(t *testing.T) {
 // On a link with this round trip, a new connection takes longer than the leader's lease.
 const slowRoundTrip = 80 * time.Millisecond
 
-// A rotation closes every connection between the replicas. That costs no election or write, and raises no
-// finding. On a fast link, it costs no read either.
+// A rotation closes every connection between the replicas. That costs no election, write or read, and
+// raises no finding.
 func TestRotationDisturbsNothing(t *testing.T) {
 	t.Parallel()
 	for _, roundTrip := range []time.Duration{4 * time.Millisecond, slowRoundTrip} {
@@ -148,7 +148,7 @@ func TestRotationDisturbsNothing(t *testing.T) {
 					var before, after api.Keyring
 					w.Must(leader.GetJSON("/cluster/keyring", &before))
 					w.Must(follower.Post("/cluster/keyring?action=rotate"))
-					checkUndisturbed(w, c, term, round, roundTrip)
+					checkUndisturbed(w, c, term, round, 0)
 					w.Must(leader.GetJSON("/cluster/keyring", &after))
 					unchanged := after.Keys[0].Fingerprint == before.Keys[0].Fingerprint
 					if unchanged || after.Replacing || len(after.Waiting) > 0 {
@@ -199,22 +199,25 @@ func replaceCA(w *simulation.World, leadersTurn int) {
 	for round, r := range slices.Insert(c.Without(leader), leadersTurn, leader) {
 		time.Sleep(time.Second)
 		install(r, next, next.Cert)
-		checkUndisturbed(w, c, term, round, slowRoundTrip)
+		// A read has one second, which may not be enough for two TLS handshakes in a row.
+		checkUndisturbed(w, c, term, round, 1)
 	}
 }
 
 // checkUndisturbed reads and writes at all replicas at once. Each must respond without an error, stay in the given
-// term and have no finding. round makes the names of the new topics unique.
-func checkUndisturbed(w *simulation.World, c simulation.Cluster, term uint64, round int, roundTrip time.Duration) {
+// term and have no finding. round makes the names of the new topics unique. At each replica, up to
+// unconfirmedReads reads may time out.
+func checkUndisturbed(w *simulation.World, c simulation.Cluster, term uint64, round, unconfirmedReads int) {
 	var clients sync.WaitGroup
 	for _, r := range c {
 		clients.Go(func() {
+			excuses := unconfirmedReads
 			for i := range 20 {
-				const read = "/topics?consistency=linearizable"
-				_, err := r.Get(read)
-				if err != nil && roundTrip == slowRoundTrip {
-					// The read has only a second, in which the follower and then the leader may have to reconnect.
-					_, err = r.Get(read)
+				_, err := r.Get("/topics?consistency=linearizable")
+				e, ok := errors.AsType[*api.Error](err)
+				if ok && e.Message == api.ErrNotConfirmed.Message && excuses > 0 {
+					excuses--
+					err = nil
 				}
 				err = errors.Join(err, r.Post(fmt.Sprintf("/topic/create?topic=%s-%d-%d", r.Name(), round, i)))
 				s, _ := r.Status()
