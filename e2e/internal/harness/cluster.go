@@ -191,6 +191,8 @@ func (c *Cluster) CaughtUp() (uint64, error) {
 	return index, nil
 }
 
+var errUnavailable = errors.New("status 503")
+
 // SameResponse checks that all running replicas return the same body for a GET of path.
 func (c *Cluster) SameResponse(path string) error {
 	var first []byte
@@ -198,6 +200,9 @@ func (c *Cluster) SameResponse(path string) error {
 		a, err := Request(r.Client, http.MethodGet, "http://"+r.HTTP+path, "")
 		if err != nil {
 			return err
+		}
+		if a.Status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%s: GET %s: %w %s", r.Name, path, errUnavailable, a.Body)
 		}
 		if a.Status != http.StatusOK && a.Status != http.StatusNotFound {
 			return fmt.Errorf("%s: GET %s: %d %s", r.Name, path, a.Status, a.Body)
@@ -220,11 +225,15 @@ func (c *Cluster) sameListings() error {
 	if err != nil {
 		return err
 	}
+	// For a topic without channels, /channels returns 503 unless a quorum confirms the read within
+	// 200 ms. On a busy machine, that happens to a few of many topics in every pass.
+	repeats := len(topics) / 20
 	for _, topic := range topics {
 		query := "?topic=" + url.QueryEscape(topic)
-		// /channels fails if a quorum takes over 200 ms to confirm it. On a busy machine that happens to one of
-		// many topics, so repeat only that comparison instead of starting over.
-		channels := Poll(time.Second, func() error { return c.SameResponse("/channels" + query) })
+		channels := c.SameResponse("/channels" + query)
+		for ; errors.Is(channels, errUnavailable) && repeats > 0; repeats-- {
+			channels = c.SameResponse("/channels" + query)
+		}
 		if err := errors.Join(c.SameResponse("/lookup"+query), channels); err != nil {
 			return err
 		}
