@@ -31,7 +31,7 @@ func TestCatchUpAfterLongPartition(t *testing.T) {
 }
 
 func catchUpAfterPartition(t *testing.T, cut time.Duration) {
-	s := newPrioritizedScene(t, 3)
+	s := newScene(t, 3)
 	s.nsqds(1, s.Replicas...)
 	leader, follower := s.leaderAndFollower()
 	fresh := s.followFreshness(follower)
@@ -71,7 +71,7 @@ func TestCatchUpAfterKill(t *testing.T) {
 	t.Parallel()
 	for name, away := range map[string]time.Duration{"8s": 8 * time.Second, "25s": 25 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			s := newPrioritizedScene(t, 3)
+			s := newScene(t, 3)
 			s.nsqds(1, s.Replicas...)
 			leader, follower := s.leaderAndFollower()
 			fresh := s.followFreshness(follower)
@@ -80,6 +80,8 @@ func TestCatchUpAfterKill(t *testing.T) {
 			s.makeTopic(leader)
 			fresh.acknowledged()
 			s.hold(away - away/2)
+			// Otherwise it can spend most of its time limit waiting for a processor.
+			follower.Prioritized = true
 			s.must(follower.Start())
 			started := time.Now()
 			s.within("a follower is ready", 2*time.Second, recoveryTimeout, func() error {

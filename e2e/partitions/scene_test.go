@@ -29,23 +29,7 @@ type scene struct {
 // newScene forms a cluster and starts a watcher. It marks the test as parallel.
 func newScene(t *testing.T, replicas int, args ...string) *scene {
 	t.Helper()
-	return formScene(t, harness.NewFleet(t, replicas, args...))
-}
-
-// newPrioritizedScene is like newScene, for a time limit so short that a replica cannot meet it while it waits
-// for a processor. Use it sparingly, because the other tests then wait longer.
-func newPrioritizedScene(t *testing.T, replicas int) *scene {
-	t.Helper()
-	f := harness.NewFleet(t, replicas)
-	for _, r := range f.Replicas {
-		r.Prioritized = true
-	}
-	return formScene(t, f)
-}
-
-func formScene(t *testing.T, f *fleet.Fleet) *scene {
-	t.Helper()
-	s := &scene{T: t, Fleet: f, ctx: t.Context()}
+	s := &scene{T: t, Fleet: harness.NewFleet(t, replicas, args...), ctx: t.Context()}
 	s.must(s.Form(s.ctx))
 	_, err := fleet.Until(s.ctx, recoveryTimeout, func() error { return s.FormatActive(s.ctx) })
 	s.must(err)

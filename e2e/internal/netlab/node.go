@@ -16,6 +16,7 @@ type Node struct {
 	// Dir is the working directory of the node's programs.
 	Dir string
 	// Prioritized gives the programs that start from now on priority over the other tests.
+	// Without CAP_SYS_NICE it has no effect.
 	Prioritized bool
 
 	namespace string
