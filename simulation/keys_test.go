@@ -171,8 +171,8 @@ func TestReplacingTheCADisturbsNothing(t *testing.T) {
 	}
 }
 
-// replaceCA replaces the CA of a cluster with slow links, and removes the old one under traffic. leadersTurn
-// followers remove it before the leader does.
+// replaceCA replaces the CA of a cluster with slow links, and removes the old one under traffic.
+// leadersTurn followers remove it before the leader does.
 func replaceCA(w *simulation.World, leadersTurn int) {
 	w.Net.SetNormal(simnet.Link{Delay: slowRoundTrip / 2})
 	old, next := certstest.New(w.T, "old"), certstest.New(w.T, "next")
@@ -204,9 +204,9 @@ func replaceCA(w *simulation.World, leadersTurn int) {
 	}
 }
 
-// checkUndisturbed reads and writes at all replicas at once. Each must respond without an error, stay in the given
-// term and have no finding. round makes the names of the new topics unique. At each replica, up to
-// unconfirmedReads reads may time out.
+// checkUndisturbed reads and writes at all replicas at once. Each must respond without an error,
+// stay in the given term and have no finding. round makes the names of the new topics unique. At
+// each replica, up to unconfirmedReads reads may time out.
 func checkUndisturbed(w *simulation.World, c simulation.Cluster, term uint64, round, unconfirmedReads int) {
 	var clients sync.WaitGroup
 	for _, r := range c {

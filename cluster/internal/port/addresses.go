@@ -35,11 +35,11 @@ func (p *Port) Dial(ctx context.Context, kind byte, id string) (net.Conn, error)
 			return c, nil
 		}
 	}
-	return p.dialAny(ctx, kind, id)
+	return p.dialNew(ctx, kind, id)
 }
 
-// dialAny is like Dial, but always opens a new connection.
-func (p *Port) dialAny(ctx context.Context, kind byte, id string) (net.Conn, error) {
+// dialNew is like Dial, but always opens a new connection.
+func (p *Port) dialNew(ctx context.Context, kind byte, id string) (net.Conn, error) {
 	addresses := p.Peers.Addresses(id)
 	good := p.Peers.LastIPs(addresses)
 	addresses = append(good, addresses...)

@@ -12,8 +12,8 @@ import (
 // revoke closes the connections that match. It does not block, and the caller must hold p.mu.
 //
 // A connection over which this replica sends Raft requests to a server stays open until it has been
-// replaced, for at most HandshakeTimeout. A leader can lose all such connections at once, and on a slow
-// link new handshakes would outlast its lease.
+// replaced, for at most HandshakeTimeout. A leader can lose all such connections at once, and on a
+// slow link new handshakes would outlast its lease.
 func (p *Port) revoke(match func(*trackedConn) bool) {
 	for _, c := range p.open.All() {
 		switch {
@@ -32,7 +32,8 @@ func (p *Port) revoke(match func(*trackedConn) bool) {
 type raftUse int
 
 const (
-	// notSendingRaft is a connection that was accepted, is of another kind, or is still in its handshake.
+	// notSendingRaft is a connection that was accepted, is of another kind, or is still in its
+	// handshake.
 	notSendingRaft raftUse = iota
 	sendingRaft
 	// beingReplaced is a revoked connection whose replacement is being dialed.
@@ -41,8 +42,8 @@ const (
 	spare
 )
 
-// replace dials a spare connection for the next call of Dial, and then closes old, whether or not the dial has
-// succeeded. It closes the spare too if nobody takes it within HandshakeTimeout.
+// replace dials a spare connection for the next call of Dial, and then closes old, whether or not
+// the dial has succeeded. It closes the spare too if nobody takes it within HandshakeTimeout.
 func (p *Port) replace(old *trackedConn) {
 	timeout := p.Peers.ScaleTimeout(HandshakeTimeout)
 	closeOld := sync.OnceFunc(func() {
@@ -51,7 +52,7 @@ func (p *Port) replace(old *trackedConn) {
 	})
 	// A dial can outlast its timeout while it writes peers.json.
 	defer time.AfterFunc(timeout, closeOld).Stop()
-	conn, err := p.dialAny(p.running, KindRaft, old.id)
+	conn, err := p.dialNew(p.running, KindRaft, old.id)
 	c, ok := layerOf[*trackedConn](conn)
 	ready := err == nil && ok && p.changeUse(c, sendingRaft, spare)
 	closeOld()
@@ -64,8 +65,9 @@ func (p *Port) replace(old *trackedConn) {
 	}
 }
 
-// AwaitReplacements blocks until this replica has stopped using its revoked Raft connections to the replica
-// with the given ID, which takes at most HandshakeTimeout. It returns an error only if ctx ends first.
+// AwaitReplacements blocks until this replica has stopped using its revoked Raft connections to the
+// replica with the given ID, which takes at most HandshakeTimeout. It returns an error only if ctx
+// ends first.
 func (p *Port) AwaitReplacements(ctx context.Context, id string) error {
 	var pending []chan struct{}
 	p.mu.Lock()

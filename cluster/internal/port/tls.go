@@ -146,10 +146,10 @@ func (p *Port) withoutTLS() map[string]bool {
 	return plain
 }
 
-// ApplyCertificates must be called after new certificates have been loaded. It closes the connections
-// that depend on a CA that is not trusted any more. It also closes the plaintext connections with
-// replicas that support TLS, because the new certificates may have made TLS possible. This replica's own
-// Raft connections to servers are replaced first; see revoke.
+// ApplyCertificates must be called after new certificates have been loaded. It closes the
+// connections that depend on a CA that is not trusted any more. It also closes the plaintext
+// connections with replicas that support TLS, because the new certificates may have made TLS
+// possible. This replica's own Raft connections to servers are replaced first; see revoke.
 func (p *Port) ApplyCertificates() {
 	p.dropPlain(func(string) bool { return true })
 	p.mu.Lock()

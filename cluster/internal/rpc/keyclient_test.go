@@ -15,8 +15,8 @@ import (
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// A follower closes the leader's Raft connection when it retires a key, so it must not be told to do so while the
-// leader is still dialing the replacement.
+// A follower closes the leader's Raft connection when it retires a key, so it must not be told to
+// do so while the leader is still dialing the replacement.
 func TestKeysWaitForTheNewRaftConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, table, own, theirs := simnet.New(1), peers.NewTable(), new(keys.Store), new(keys.Store)
