@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/auth"
 	"github.com/raftlookupd/raftlookupd/internal/certs"
 	"github.com/raftlookupd/raftlookupd/simulation"
@@ -21,16 +22,11 @@ func tlsFlags(w *simulation.World) (flags []string, files certs.Files) {
 	ca := certstest.New(w.T, "ca")
 	files = ca.Replica(w.T)
 	certstest.Write(w.T, files, ca.Issue(w.T, time.Now(), certs.RoleOf(certstest.Cluster), "r1", "r2", "r3"), nil)
-	return []string{
-		"-cluster-tls=require",
-		"-cluster-tls-name=" + certstest.Cluster,
-		"-cluster-tls-ca=" + files.CA,
-		"-cluster-tls-cert=" + files.Cert,
-		"-cluster-tls-key=" + files.Key,
+	return append(clusterTLSFlagsFor(api.TLSRequire, files),
 		"-tls-required=true",
-		"-tls-cert=" + files.Cert,
-		"-tls-key=" + files.Key,
-	}, files
+		"-tls-cert="+files.Cert,
+		"-tls-key="+files.Key,
+	), files
 }
 
 func TestClusterWithTLSAndTokens(t *testing.T) {
