@@ -80,7 +80,7 @@ func TestCatchUpAfterKill(t *testing.T) {
 			s.makeTopic(leader)
 			fresh.acknowledged()
 			s.hold(away - away/2)
-			// Otherwise it can spend most of its time limit waiting for a processor.
+			// Without priority, the follower can spend most of its time limit waiting for a processor.
 			follower.Prioritized = true
 			s.must(follower.Start())
 			started := time.Now()

@@ -226,7 +226,7 @@ func (c *Cluster) sameListings() error {
 		return err
 	}
 	// For a topic without channels, /channels returns 503 unless a quorum confirms the read within
-	// 200 ms. On a busy machine, that happens to a few of many topics in every pass.
+	// 200 ms. A busy machine can miss that limit, so one comparison in twenty may be repeated.
 	repeats := len(topics) / 20
 	for _, topic := range topics {
 		query := "?topic=" + url.QueryEscape(topic)
