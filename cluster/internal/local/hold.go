@@ -69,6 +69,9 @@ func (ss *Sessions) holdQueued(writes writeSummary) {
 		n := w.name
 		if s := w.session; s != nil {
 			s.mu.Lock()
+			if w.number == s.lastRegister && !writes.needs(s) {
+				s.lastRegister = 0
+			}
 			if h := s.hold(); s.wants(n) {
 				h.added.add(n.topic, n.channel)
 			} else if s.wants(name{n.topic, ""}) { // The REGISTER of a channel has added the topic too.
@@ -89,6 +92,7 @@ type withdrawnAddition struct {
 	// session is nil for a change that only creates the name.
 	session *Session
 	name    name
+	number  uint64
 }
 
 // withdrawAdditions withdraws and returns the queued changes that add a name on behalf of an nsqd. It
@@ -109,7 +113,7 @@ func (ss *Sessions) withdrawAdditions(writes writeSummary) (withdrawn []withdraw
 			ss.durable.add(kept, ss.queuedBy(q.Number))
 		}
 		if s == nil || !writes.needs(s) || writes.shownDeletions.surviving(n, q.Number) != n {
-			withdrawn = append(withdrawn, withdrawnAddition{s, n})
+			withdrawn = append(withdrawn, withdrawnAddition{s, n, q.Number})
 			ss.journal.Withdraw(q.Number)
 		}
 	}
