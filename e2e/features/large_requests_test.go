@@ -2,7 +2,6 @@ package features
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -28,19 +27,18 @@ func startCapped(t *testing.T, limit int, args ...string) *harness.Lookupd {
 	return l
 }
 
-// pacedRequest is a raw HTTP request that is sent in parts: first text, then piece the given number
-// of times with a pause before each, then end.
-type pacedRequest struct {
+// rawRequest is an HTTP request that is sent in parts: first text, then piece the given number of
+// times, then end.
+type rawRequest struct {
 	text  string
 	piece string
 	times int
-	pause time.Duration
 	end   string
 }
 
 // postRepeated returns a POST whose body is piece repeated the given number of times.
-func postRepeated(target, piece string, times int) pacedRequest {
-	return pacedRequest{
+func postRepeated(target, piece string, times int) rawRequest {
+	return rawRequest{
 		text:  fmt.Sprintf("POST %s HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n", target, len(piece)*times),
 		piece: piece,
 		times: times,
@@ -48,8 +46,8 @@ func postRepeated(target, piece string, times int) pacedRequest {
 }
 
 // postChunked is like postRepeated, but uses chunked encoding.
-func postChunked(target, piece string, times int) pacedRequest {
-	return pacedRequest{
+func postChunked(target, piece string, times int) rawRequest {
+	return rawRequest{
 		text:  "POST " + target + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n",
 		piece: fmt.Sprintf("%x\r\n%s\r\n", len(piece), piece),
 		times: times,
@@ -59,8 +57,8 @@ func postChunked(target, piece string, times int) pacedRequest {
 
 // getWithHeader returns a GET with one header whose value is piece repeated the given number of
 // times.
-func getWithHeader(target, piece string, times int) pacedRequest {
-	return pacedRequest{
+func getWithHeader(target, piece string, times int) rawRequest {
+	return rawRequest{
 		text:  "GET " + target + " HTTP/1.1\r\nHost: h\r\nX: ",
 		piece: piece,
 		times: times,
@@ -68,14 +66,15 @@ func getWithHeader(target, piece string, times int) pacedRequest {
 	}
 }
 
-func (r pacedRequest) every(pause time.Duration) pacedRequest {
-	r.pause = pause
+// unfinished returns the request without its last piece and its end.
+func (r rawRequest) unfinished() rawRequest {
+	r.times, r.end = r.times-1, ""
 	return r
 }
 
 // send returns the response's status code and body, or the text of an error. Like many clients, it
 // reads nothing until it has written the whole request.
-func (r pacedRequest) send(address string) string {
+func (r rawRequest) send(address string) string {
 	c, err := net.Dial("tcp", address)
 	if err != nil {
 		return err.Error()
@@ -84,7 +83,6 @@ func (r pacedRequest) send(address string) string {
 	_ = c.SetDeadline(time.Now().Add(2 * time.Minute))
 	_, err = io.WriteString(c, r.text)
 	for i := 0; i < r.times && err == nil; i++ {
-		harness.Sleep(context.Background(), r.pause) // the slow client is what is being tested
 		_, err = io.WriteString(c, r.piece)
 	}
 	if err == nil {
@@ -104,7 +102,7 @@ func (r pacedRequest) send(address string) string {
 	return fmt.Sprintf("%d %s", response.StatusCode, body)
 }
 
-func watchOf(topics, nameLength int) pacedRequest {
+func watchOf(topics, nameLength int) rawRequest {
 	var query strings.Builder
 	for i := range topics {
 		fmt.Fprintf(&query, "&topic=%0*d", nameLength, i)
@@ -112,8 +110,9 @@ func watchOf(topics, nameLength int) pacedRequest {
 	return getWithHeader("/watch?heartbeat=1s"+query.String(), "x", 1)
 }
 
-// TestRequestLimits concurrently sends requests just below and far above each size and time limit
-// to a replica under a memory cap. Every rejection must reach the client and name the limit.
+// TestRequestLimits concurrently sends requests just below and far above each size limit, and requests
+// that never end, to a replica under a memory cap. Every rejection must reach the client and name the
+// limit. A busy machine cannot pace a request, so httpapi tests slow requests in virtual time.
 func TestRequestLimits(t *testing.T) {
 	t.Parallel()
 	l := startCapped(t, 128*mebibyte)
@@ -122,23 +121,28 @@ func TestRequestLimits(t *testing.T) {
 	const object = `{"action":"create","topic":"t"}`
 	change := func(size int) string { return mib[:size-len(object)] + object }
 	drain := "/producer/drain?node=n:1&reason="
-	expect := func(name string, request pacedRequest, code, limit string) {
+	expect := func(name string, request rawRequest, code, limit string) {
 		got := request.send(l.HTTP)
 		namesLimit := strings.Contains(got, "limit") && strings.Contains(got, limit)
 		if !strings.HasPrefix(got, code) || namesLimit != (limit != "") {
 			t.Errorf("%s: %.200s; want %s %s", name, got, code, limit)
 		}
 	}
+	expectTimeout := func(name string, request rawRequest, code, limit string) {
+		began := time.Now()
+		expect(name, request.unfinished(), code, limit)
+		if took := time.Since(began); took < 10*time.Second {
+			t.Errorf("%s: rejected after only %v", name, took)
+		}
+	}
 
 	var wg sync.WaitGroup
 	for name, test := range map[string]struct {
-		request     pacedRequest
+		request     rawRequest
 		code, limit string
 	}{
 		"header below":       {getWithHeader("/ping", kib, 95), "200", ""},
 		"header above":       {getWithHeader("/ping", kib, 20<<10), "431", "96 KiB"},
-		"header slow":        {getWithHeader("/ping", "x", 7).every(time.Second), "200", ""},
-		"header too slow":    {getWithHeader("/ping", "x", 12).every(time.Second), "408", "10s"},
 		"query below":        {postRepeated(create+strings.Repeat("&a", 9_999), "", 0), "200", ""},
 		"query above":        {postRepeated(create+strings.Repeat("&a", 40_000), "", 0), "400", "10000 parameters"},
 		"watch below":        {watchOf(1000, 64), "200", ""},
@@ -148,20 +152,21 @@ func TestRequestLimits(t *testing.T) {
 		"body below":         {postRepeated(create, mib, 1), "200", ""},
 		"body above":         {postRepeated(create, mib, 30), "400", "1 MiB"},
 		"body above chunked": {postChunked(create, mib, 30), "400", "1 MiB"},
-		"body slow":          {postRepeated(create, "x", 7).every(time.Second), "200", ""},
-		"body too slow":      {postRepeated(create, "x", 12).every(time.Second), "400", "10s"},
 		"apply above":        {postRepeated(apply, mib, 130), "413", "32 MiB"},
-		"apply slow":         {postRepeated(apply, change(16<<10), 12).every(time.Second), "200", ""},
-		"apply too slow":     {postRepeated(apply, change(40), 12).every(time.Second), "400", "10s for each 64 KiB"},
 		"object below":       {postRepeated(apply, change(mebibyte), 1), "200", ""},
 		"object above":       {postRepeated(apply, mib, 30), "413", "1 MiB"},
 	} {
 		wg.Go(func() { expect(name, test.request, test.code, test.limit) })
 	}
+	wg.Go(func() { expectTimeout("header unfinished", getWithHeader("/ping", "x", 2), "408", "10s") })
+	wg.Go(func() { expectTimeout("body unfinished", postRepeated(create, "x", 2), "400", "10s") })
+	wg.Go(func() {
+		expectTimeout("apply unfinished", postRepeated(apply, change(40), 2), "400", "10s for each 64 KiB")
+	})
 	// Only one restore runs at a time, and two of the largest bodies would use up the shared budget.
 	wg.Go(func() {
 		expect("restore above", postRepeated(restore, mib, 300), "413", "256 MiB")
-		expect("restore too slow", postRepeated(restore, "x", 12).every(time.Second), "400", "10s for each 64 KiB")
+		expectTimeout("restore unfinished", postRepeated(restore, "x", 2), "400", "10s for each 64 KiB")
 	})
 	expect("apply below", postRepeated(apply, change(64<<10), 512), "200", "")
 	expect("apply above chunked", postChunked(apply, change(mebibyte), 200), "413", "32 MiB")
