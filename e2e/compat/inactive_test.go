@@ -31,6 +31,23 @@ func TestInactiveAndTombstone(t *testing.T) {
 	}
 }
 
+// beforeExpiry runs attempt, which starts a lifetime and checks that it has not ended, and returns when
+// the successful attempt began. A failed attempt is repeated only if it took the whole lifetime, because
+// it then proves nothing.
+func beforeExpiry(t *testing.T, attempt func() error) time.Time {
+	t.Helper()
+	var began time.Time
+	harness.Eventually(t, harness.Timeout, func() error {
+		began = time.Now()
+		err := attempt()
+		if err != nil && time.Since(began) < lifetime-precision {
+			t.Fatal(err)
+		}
+		return err
+	})
+	return began
+}
+
 // waitForExpiry polls expired until it returns nil, for a lifetime that began at some time between
 // start and now. It fails the test if the expiry was observed too early, or if a check that began
 // too late still did not observe it. Delays in the test itself can therefore not fail it.
@@ -51,7 +68,7 @@ func testInactive(t *testing.T, l *harness.Lookupd) {
 	visible := func() error { return errors.Join(l.HasProducers(topic, key), l.HasNodes(key)) }
 	gone := func() error { return errors.Join(l.HasProducers(topic), l.HasNodes()) }
 
-	lastPing := time.Time{}
+	var lastPing time.Time
 	harness.Throughout(t, 2*lifetime, func() error {
 		if time.Since(lastPing) > lifetime/5 {
 			lastPing = time.Now()
@@ -59,7 +76,10 @@ func testInactive(t *testing.T, l *harness.Lookupd) {
 				return err
 			}
 		}
-		return visible()
+		if err := visible(); err != nil && time.Since(lastPing) < lifetime-precision {
+			return err
+		}
+		return nil
 	})
 
 	lastPing = time.Now()
@@ -77,9 +97,7 @@ func testInactive(t *testing.T, l *harness.Lookupd) {
 	if err := errors.Join(c.ExpectOK("REGISTER "+topic+" channel2"), gone()); err != nil {
 		t.Error(err)
 	}
-	if err := errors.Join(c.ExpectOK("PING"), visible()); err != nil {
-		t.Errorf("after the PING: %v", err)
-	}
+	beforeExpiry(t, func() error { return errors.Join(c.ExpectOK("PING"), visible()) })
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -107,28 +125,14 @@ func stillKnown(l *harness.Lookupd, topic, key string) error {
 func testTombstone(t *testing.T, l *harness.Lookupd) {
 	const topic, key = "tombstoned", "nsqd-t:4150"
 	c := harness.MustConnect(t, l, "nsqd-t", topic+" channel", "other channel")
-	start := time.Now()
-	if err := l.Post("/topic/tombstone?topic=" + topic + "&node=nsqd-t:4151"); err != nil {
-		t.Fatal(err)
-	}
-	lastPing := time.Now()
-	for _, check := range []error{l.HasProducers(topic), l.HasProducers("other", key), hasTombstone(l, topic, true)} {
-		if check != nil {
-			t.Error(check)
-		}
-	}
-	waitForExpiry(t, "expiry of the tombstone", start, func() error {
-		if time.Since(lastPing) > lifetime/5 {
-			lastPing = time.Now()
-			if err := c.ExpectOK("PING"); err != nil {
-				return err
-			}
-		}
-		return l.HasProducers(topic, key)
+	start := beforeExpiry(t, func() error {
+		return errors.Join(c.ExpectOK("PING"), l.Post("/topic/tombstone?topic="+topic+"&node=nsqd-t:4151"),
+			l.HasProducers(topic), l.HasProducers("other", key), hasTombstone(l, topic, true))
 	})
-	if err := hasTombstone(l, topic, false); err != nil {
-		t.Error(err)
-	}
+	waitForExpiry(t, "expiry of the tombstone", start, func() error {
+		return errors.Join(c.ExpectOK("PING"), l.HasProducers(topic, key))
+	})
+	beforeExpiry(t, func() error { return errors.Join(c.ExpectOK("PING"), hasTombstone(l, topic, false)) })
 }
 
 // hasTombstone checks that /nodes lists one producer, and that its tombstone for topic equals want.

@@ -190,11 +190,13 @@ func nsqChannelUnregister(t *testing.T, l *harness.Lookupd) {
 func nsqTombstoneRecover(t *testing.T, l *harness.Lookupd) {
 	const topic, key = "tombstone_recover", "nsqd-r:4150"
 	c := harness.MustConnect(t, l, "nsqd-r", topic+" channel1", topic+"2 channel2")
-	expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"&node=nsqd-r:4151", 200, "")
-	if err := errors.Join(l.HasProducers(topic), l.HasProducers(topic+"2", key)); err != nil {
-		t.Error(err)
-	}
-	harness.Eventually(t, harness.Timeout, func() error { return l.HasProducers(topic, key) })
+	beforeExpiry(t, func() error {
+		expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"&node=nsqd-r:4151", 200, "")
+		return errors.Join(c.ExpectOK("PING"), l.HasProducers(topic), l.HasProducers(topic+"2", key))
+	})
+	harness.Eventually(t, harness.Timeout, func() error {
+		return errors.Join(c.ExpectOK("PING"), l.HasProducers(topic, key))
+	})
 	leave(t, c, l, key)
 }
 
@@ -203,12 +205,17 @@ func nsqTombstoneRecover(t *testing.T, l *harness.Lookupd) {
 func nsqTombstoneUnregister(t *testing.T, l *harness.Lookupd) {
 	const topic, key = "tombstone_unregister", "nsqd-t:4150"
 	c := harness.MustConnect(t, l, "nsqd-t", topic+" channel1", topic+"2 channel2")
-	expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"&node=nsqd-t:4151", 200, "")
-	expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"2&node=nsqd-t:4151", 200, "")
-	if err := errors.Join(l.HasProducers(topic), c.ExpectOK("UNREGISTER "+topic)); err != nil {
+	beforeExpiry(t, func() error {
+		expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"&node=nsqd-t:4151", 200, "")
+		expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"2&node=nsqd-t:4151", 200, "")
+		return l.HasProducers(topic)
+	})
+	if err := c.ExpectOK("UNREGISTER " + topic); err != nil {
 		t.Error(err)
 	}
-	harness.Eventually(t, harness.Timeout, func() error { return l.HasProducers(topic+"2", key) })
+	harness.Eventually(t, harness.Timeout, func() error {
+		return errors.Join(c.ExpectOK("PING"), l.HasProducers(topic+"2", key))
+	})
 	if err := l.HasProducers(topic); err != nil {
 		t.Error(err)
 	}
@@ -221,10 +228,10 @@ func nsqTombstonedNodes(t *testing.T, l *harness.Lookupd) {
 	if err := hasTombstone(l, topic, false); err != nil {
 		t.Error(err)
 	}
-	expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"&node=nsqd-n:4151", 200, "")
-	if err := hasTombstone(l, topic, true); err != nil {
-		t.Error(err)
-	}
+	beforeExpiry(t, func() error {
+		expect(t, l, http.MethodPost, "/topic/tombstone?topic="+topic+"&node=nsqd-n:4151", 200, "")
+		return errors.Join(c.ExpectOK("PING"), hasTombstone(l, topic, true))
+	})
 	leave(t, c, l, "nsqd-n:4150")
 }
 

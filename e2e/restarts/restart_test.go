@@ -77,7 +77,12 @@ func testStaysAway(t *testing.T) {
 	started := time.Now()
 	l.Start(t)
 	// The grace period starts when the replica becomes leader, so it cannot end before this.
-	harness.Throughout(t, time.Until(started.Add(grace)), func() error { return l.HasProducers("t1", "nsqd-r:4150") })
+	harness.Throughout(t, time.Until(started.Add(grace)), func() error {
+		if err := l.HasProducers("t1", "nsqd-r:4150"); err != nil && time.Since(started) < grace {
+			return err
+		}
+		return nil
+	})
 	harness.Eventually(t, harness.Timeout, func() error { return errors.Join(l.HasProducers("t1"), l.HasNodes()) })
 	if err := hasTopics(l, "t1"); err != nil {
 		t.Error(err)
