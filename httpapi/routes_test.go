@@ -54,15 +54,16 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-// A profile may run for longer than the WriteTimeout.
+// A profile may run for longer than the WriteTimeout. That timeout is also the time that a busy machine
+// has to send the profile.
 func TestLongProfiles(t *testing.T) {
 	t.Parallel()
 	expect := func(t *testing.T, path string) {
 		const gzip = "\x1f\x8b"
-		expectProfile(t, start(t, Config{Replica: newFakeReplica(t), WriteTimeout: 900 * time.Millisecond}), path, gzip)
+		expectProfile(t, start(t, Config{Replica: newFakeReplica(t), WriteTimeout: 5 * time.Second}), path, gzip)
 	}
-	inVirtualTime(t, func(t *testing.T) { expect(t, "/debug/pprof/goroutine?seconds=1") })
-	expect(t, "/debug/pprof/profile?seconds=1") // The CPU profiler needs real time.
+	inVirtualTime(t, func(t *testing.T) { expect(t, "/debug/pprof/goroutine?seconds=6") })
+	expect(t, "/debug/pprof/profile?seconds=6") // The CPU profiler needs real time.
 }
 
 func expectProfile(t *testing.T, s *running, path, want string) {

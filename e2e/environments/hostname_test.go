@@ -29,7 +29,7 @@ func TestHostnameIsLoopback(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lab.Close() })
-	client := lab.Client(2 * time.Second)
+	client := lab.Client(harness.Timeout)
 	t.Cleanup(client.CloseIdleConnections)
 	var nodes []*netlab.Node
 	for _, name := range []string{"lookup1", "lookup2", "lookup3"} {

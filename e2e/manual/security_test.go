@@ -263,7 +263,7 @@ func TestKeyRotationWaitsForEveryReplica(t *testing.T) {
 	s := newSecureCluster(t)
 	s.on("lookup3").run("systemctl stop raftlookupd")
 	rotate := step(t, "docs/rotation.md#rotating-cluster-keys")
-	s.admin.fails(124, "timeout 3 "+rotate)
+	s.admin.fails(124, "timeout 10 "+rotate)
 	s.admin.eventually("lookupctl -o json keyring status | jq -e '.waiting != []'")
 	s.start("lookup3")
 	s.admin.run(rotate)

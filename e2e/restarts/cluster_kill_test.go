@@ -29,10 +29,11 @@ func newDeployment(t *testing.T, c *harness.Cluster, n int) *harness.Deployment 
 // servedBy returns the replica that c is connected to.
 func servedBy(t *testing.T, w *harness.Deployment, c *harness.FakeNsqd) *harness.Replica {
 	t.Helper()
-	at, err := c.ConnectedTo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	var at string
+	harness.Eventually(t, harness.Timeout, func() (err error) {
+		at, err = c.ConnectedTo()
+		return err
+	})
 	i := slices.Index(w.TCPAddresses(), at)
 	return w.Replicas[i]
 }

@@ -12,7 +12,7 @@ import (
 // clocks returns the wall clock of the node's server, and the uptime as a new program sees it.
 func clocks(t *testing.T, l *Lab, n *Node) (wall time.Time, up time.Duration) {
 	t.Helper()
-	client := l.Client(time.Second)
+	client := l.Client(patience)
 	defer client.CloseIdleConnections()
 	resp, err := client.Get("http://" + n.IP + ":80")
 	if err != nil {

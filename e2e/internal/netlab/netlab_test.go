@@ -19,6 +19,9 @@ import (
 // These environment variables turn the test binary into an HTTP server or client inside a node.
 const serveAt, askFor = "NETLAB_SERVE", "NETLAB_ASK"
 
+// patience is the timeout of a request that must succeed, however busy the machine is.
+const patience = 30 * time.Second
+
 func TestMain(m *testing.M) {
 	switch {
 	case os.Getenv(serveAt) != "":
@@ -154,7 +157,7 @@ func reaches(t *testing.T, from, to *Node, port int, expected bool) bool {
 func TestCuts(t *testing.T) {
 	l, nodes := lab(t, "a", "b", "c")
 	a, b, c := nodes[0], nodes[1], nodes[2]
-	client := l.Client(time.Second)
+	client := l.Client(patience)
 	defer client.CloseIdleConnections()
 	for _, test := range []struct {
 		name       string
