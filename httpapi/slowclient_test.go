@@ -14,10 +14,14 @@ func TestDefaultTimeLimits(t *testing.T) {
 	const (
 		inTime = 9900 * time.Millisecond
 		late   = 10100 * time.Millisecond
-		parts  = 8
+		// veryLate leaves several parts to be sent after the rejection.
+		veryLate = 15 * time.Second
+		parts    = 8
 
-		header  = "GET /ping HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX: "
-		tooSlow = "the request body arrived too slowly: the limit is 10s for each 64 KiB"
+		header     = "GET /ping HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX: "
+		slowHeader = "the request line and header did not arrive within the limit of 10s"
+		slowBody   = "the request body did not arrive within the limit of 10s"
+		slowChunk  = "the request body arrived too slowly: the limit is 10s for each 64 KiB"
 	)
 	post := func(target string, size int) string {
 		return fmt.Sprintf("POST %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: %d\r\n\r\n",
@@ -33,16 +37,16 @@ func TestDefaultTimeLimits(t *testing.T) {
 		status   string
 		reason   string
 	}{
-		"header in time": {header, []string{"xxxx\r\n\r\n"}, inTime, "200", ""},
-		"header late": {header, []string{"xxxx\r\n\r\n"}, late, "408",
-			"the request line and header did not arrive within the limit of 10s"},
-		"body in time": {post("/topic/create?topic=t", parts), []string{small}, inTime, "200", ""},
-		"body late": {post("/topic/create?topic=t", parts), []string{small}, late, "400",
-			"the request body did not arrive within the limit of 10s"},
-		"apply in time":   {post(applyPath, 4*bodyChunk), large, inTime, "200", ""},
-		"apply late":      {post(applyPath, bodyChunk), []string{chunk}, late, "400", tooSlow},
-		"restore in time": {post(restorePath, 4*bodyChunk), large, inTime, "200", ""},
-		"restore late":    {post(restorePath, bodyChunk), []string{chunk}, late, "400", tooSlow},
+		"header in time":   {header, []string{"xxxx\r\n\r\n"}, inTime, "200", ""},
+		"header late":      {header, []string{"xxxx\r\n\r\n"}, late, "408", slowHeader},
+		"header very late": {header, []string{"xxxx\r\n\r\n"}, veryLate, "408", slowHeader},
+		"body in time":     {post("/topic/create?topic=t", parts), []string{small}, inTime, "200", ""},
+		"body late":        {post("/topic/create?topic=t", parts), []string{small}, late, "400", slowBody},
+		"body very late":   {post("/topic/create?topic=t", parts), []string{small}, veryLate, "400", slowBody},
+		"apply in time":    {post(applyPath, 4*bodyChunk), large, inTime, "200", ""},
+		"apply late":       {post(applyPath, bodyChunk), []string{chunk}, late, "400", slowChunk},
+		"restore in time":  {post(restorePath, 4*bodyChunk), large, inTime, "200", ""},
+		"restore late":     {post(restorePath, bodyChunk), []string{chunk}, late, "400", slowChunk},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
