@@ -21,15 +21,25 @@ fi
 alone='^TestContainers$'
 
 status=0
-if [[ -n ${E2EPACKAGES:-} ]]; then
-	run -p "$E2EPACKAGES" -skip "$alone" ./... || status=$?
+packages=$(go list ./...)
+# The suites mostly wait, so they run in two lanes. Those that start ten clusters at a time share the
+# first lane, because two of them together overload two cores. upgrade is there to even out the lanes.
+first=(partitions diagnosis parity environments slowio upgrade)
+if [[ ${E2E_LONG:-} == 1 ]]; then
+	first+=(manual)
 else
-	# The suites mostly wait, so they run in two lanes. Those that start ten clusters at a time share one
-	# lane, because two of them together overload two cores.
-	wide=(partitions diagnosis parity environments slowio manual)
-	mapfile -t others < <(go list ./... | grep -vE "/e2e/($(IFS='|' && echo "${wide[*]}"))$")
-	run -p 1 "${wide[@]/#/./}" &
-	run -p 1 -skip "$alone" "${others[@]}" || status=$?
+	# The manual's recipes take longest by far, so only check that each of them has a test.
+	run -run '^TestEveryProcedureIsRun$' ./manual || status=$?
+	packages=$(grep -v '/e2e/manual$' <<<"$packages")
+fi
+
+if [[ -n ${E2EPACKAGES:-} ]]; then
+	mapfile -t suites <<<"$packages"
+	run -p "$E2EPACKAGES" -skip "$alone" "${suites[@]}" || status=$?
+else
+	mapfile -t second < <(grep -vE "/e2e/($(IFS='|' && echo "${first[*]}"))$" <<<"$packages")
+	run -p 1 "${first[@]/#/./}" &
+	run -p 1 -skip "$alone" "${second[@]}" || status=$?
 	wait $! || status=$?
 fi
 run -run "$alone" ./features || status=$?

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the manual's recipes twice, with real nsqds and counted messages. This includes the longer
-# ones that `make e2e` skips. Requires root, Docker and `make test-tools`.
+# ones that need E2E_LONG=1. Requires root, Docker and `make test-tools`.
 source "$(dirname "$0")/common.bash"
 
 # lifecycle-check.sh runs the first, and the others repeat nothing.

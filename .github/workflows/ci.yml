@@ -23,6 +23,7 @@ jobs:
         - test
         - test RACE=1
         - e2e
+        - e2e E2ESUITES=./manual
         - e2e E2ESUITES=./upgrade E2E_LONG=1
         - lifecycle-check
         - recipes-check
