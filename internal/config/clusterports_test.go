@@ -45,11 +45,30 @@ func TestRestrictedClientsNeedProtectedClusterPorts(t *testing.T) {
 
 		auth + "-cluster-address=10.0.0.1:4162":                 "-auth-file: ",
 		auth + "-gossip-address=10.0.0.1:4163":                  "-auth-file: ",
-		auth + at("10.0.0.1"):                                   "",
+		auth + at("10.0.0.1"):                                   "-auth-file: ",
+		auth + at("[fd00::1]"):                                  "-auth-file: ",
+		auth + at("lookup1"):                                    "-auth-file: ",
+		auth + at("127.0.0.1"):                                  "",
+		auth + at("localhost"):                                  "",
+		auth + "-cluster-address=127.0.0.1:4162":                "-auth-file: ",
+		auth + "-gossip-address=127.0.0.1:4163":                 "-auth-file: ",
+		auth + "-cluster-firewalled " + at("10.0.0.1"):          "",
 		auth + at("0.0.0.0"):                                    "-auth-file: ",
 		auth + at("[::]"):                                       "-auth-file: ",
 		auth + at("198.51.100.1"):                               "-auth-file: ",
 		"-http-address=198.51.100.1:4161 " + at("198.51.100.1"): "",
+
+		"-allow-nsqd=10.0.0.0/24 " + at("10.0.0.1"):                               "-allow-nsqd: ",
+		certs + "-tls-client-auth-policy=require -tls-required " + at("10.0.0.1"): "-tls-client-auth-policy: ",
+
+		"-http-address=127.0.0.1:4161 " + at("10.0.0.1"):   "-http-address: ",
+		"-tcp-address=127.0.0.1:4160 " + at("10.0.0.1"):    "-tcp-address: ",
+		"-http-address=10.0.0.1:4161 " + at("10.0.0.1"):    "",
+		"-http-address=10.0.0.1:4161 " + at("lookup1"):     "-http-address: ",
+		"-http-address=inner:4161 " + at("lookup1"):        "-http-address: ",
+		"-http-address=Lookup1:4161 " + at("lookup1"):      "",
+		"-http-address=lookup1:4161 " + at("10.0.0.1"):     "",
+		"-http-address=198.51.100.1:4161 " + at("lookup1"): "",
 	} {
 		_, err := Parse(strings.Fields(line), nil, io.Discard)
 		if (err == nil) != (want == "") || (err != nil && !strings.HasPrefix(err.Error(), want+"restricts clients")) {
@@ -71,7 +90,7 @@ func TestAdviceOnClusterPortsIsAccepted(t *testing.T) {
 		_, advice, _ := strings.Cut(err.Error(), "confirm that with ")
 		advice, _, _ = strings.Cut(advice, " ")
 		c, err := Parse(nil, append(environ, advice), io.Discard)
-		if err != nil || c.ClusterTLS.Mode.Enabled() != (mode != "") {
+		if err != nil || !c.ClusterFirewalled {
 			t.Errorf("%q with %q: %v", environ, advice, err)
 		}
 	}

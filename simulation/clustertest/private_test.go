@@ -43,8 +43,8 @@ func TestLoopbackOnlyReplicaStaysPrivate(t *testing.T) {
 		w.startPrivate(r)
 		w.checkClusterPorts(r.Machine.Addr(), false)
 		stranger := w.startJoining("r2")
-		w.awaitWaitingFor(stranger, "-cluster-address", "-gossip-address")
-		w.checkError(join(w.startSingle("r3"), "r1"), "-cluster-address", "-gossip-address")
+		w.awaitWaitingFor(stranger, "-bootstrap-expect=1", "-cluster-firewalled")
+		w.checkError(join(w.startSingle("r3"), "r1"), "-bootstrap-expect=1", "-cluster-firewalled")
 
 		// A replica on the same machine can join, and that does not open the ports at the next start.
 		second := w.Install(r.Machine, append(secondPorts, "-join=127.0.0.1:4163")...)
@@ -100,8 +100,8 @@ func TestRestrictedStandaloneReplicaCanGrow(t *testing.T) {
 		w.checkClusterPorts(r.Machine.Addr(), false)
 		w.checkNoWarning(10*time.Second, r)
 
-		w.restart(r, "-cluster-tls=off")
-		peer := w.AddReplica("r2", token, "-cluster-tls=off", "-join=r1")
+		w.restart(r, "-cluster-firewalled")
+		peer := w.AddReplica("r2", token, "-cluster-firewalled", "-join=r1")
 		peer.Token = "secret"
 		w.start(peer)
 		w.awaitVoter(peer, r)
@@ -149,11 +149,11 @@ func TestStoredPeersNeedProtectedClusterPorts(t *testing.T) {
 				r.Kill()
 				r.Flags = []string{"-http-address=127.0.0.1:4161"}
 				w.Must(r.Start())
-				err := w.awaitExit(r, "belongs to a cluster", "-cluster-tls=off")
+				err := w.awaitExit(r, "belongs to a cluster", "-cluster-firewalled")
 				if !errors.As(err, new(daemon.FileError)) {
 					w.Errorf("a supervisor would restart the replica after %v", err)
 				}
-				r.Flags = append(r.Flags, "-cluster-tls=off")
+				r.Flags = append(r.Flags, "-cluster-firewalled")
 				w.startPrivate(r)
 				w.checkClusterPorts(r.Machine.Addr(), true)
 				w.create(peer, "orders")
@@ -169,18 +169,18 @@ func TestRefusalOfTheNextStartIsAnnounced(t *testing.T) {
 		r := w.Install(m, fmt.Sprint("-http-address=", m.Addr(), ":4161"))
 		w.start(r)
 		w.awaitVoter(w.startJoining("r2"), r)
-		w.awaitReport(r, diag.RestartBlocked, "belongs to a cluster", "-cluster-tls=off")
+		w.awaitReport(r, diag.RestartBlocked, "belongs to a cluster", "-cluster-firewalled")
 	})
 }
 
 func TestRestrictedReplicaJoinsOnlyWithProtectedPorts(t *testing.T) {
 	simulate(t, func(w *world) {
 		member, r := w.startOne(), w.startSingle("r2", "-allow-nsqd=10.0.0.0/8")
-		w.checkError(join(r, "r1"), "-allow-nsqd", "-cluster-tls=off")
+		w.checkError(join(r, "r1"), "-allow-nsqd", "-cluster-firewalled")
 		time.Sleep(announceTime)
 		w.checkClusterPorts(r.Machine.Addr(), false)
 
-		w.restart(r, "-cluster-tls=off")
+		w.restart(r, "-cluster-firewalled")
 		w.Must(join(r, "r1"))
 		w.awaitVoter(r, member)
 	})

@@ -132,7 +132,7 @@ func (g *Gossip) hasFound(contacts []Contact) bool {
 
 // PrivatePortsHint is the advice for a join address that refuses connections.
 const PrivatePortsHint = "if a standalone replica with restricted clients runs there, it keeps this port closed " +
-	"until you set its -cluster-address and -gossip-address to a private address"
+	"until it has -bootstrap-expect=1, and mTLS, a gossip key or a firewall with -cluster-firewalled"
 
 // diagnose logs at the given level why no replica responds, and keeps the reason for JoinProblem.
 func (g *Gossip) diagnose(ctx context.Context, contacts []Contact, level slog.Level) {

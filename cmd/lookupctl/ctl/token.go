@@ -63,8 +63,8 @@ With an auth file, a client that matches no entry is rejected. Consumers without
 a token need an entry named anonymous, with may = ["read"].
 
 A replica of a cluster starts with an auth file only if its cluster ports are
-protected too: by -cluster-tls=require, a gossip key, binding both ports to a
-private address, or a firewall that you confirm with -cluster-tls=off.`,
+protected too: by -cluster-tls=require, a gossip key, or a firewall that you
+confirm with -cluster-firewalled.`,
 		Example: `  lookupctl token create ci --may read,write
   lookupctl token create reports --may read --topics 'reports-*' --expires 720h
   umask 077; lookupctl token create ops --may read,write,admin >new   # then split it:
