@@ -7,7 +7,7 @@ import (
 )
 
 // Binary is the version of raftlookupd and lookupctl, as semver without a leading v.
-const Binary = "1.5.0"
+const Binary = "1.6.0"
 
 // NSQLookupd is the nsqlookupd version that raftlookupd reports in /info and in the IDENTIFY
 // response. Clients use it to decide which routes to request. For example, if the version were

@@ -13,5 +13,5 @@ func TestVersion(t *testing.T) {
 			t.Errorf("%s: %q", arg, r.stdout.String())
 		}
 	}
-	(&run{}).do(t, "-o", "json", "version").want(t, 0, `{"version":"1.5.0"}`+"\n", "")
+	(&run{}).do(t, "-o", "json", "version").want(t, 0, `{"version":"1.6.0"}`+"\n", "")
 }
