@@ -20,7 +20,7 @@ import (
 )
 
 // releases holds the releases that have an archive. The list keeps one from going missing unnoticed.
-var releases = []string{"v0.1.0", "v0.2.0", "v0.3.0", "v0.4.0", "v0.5.0", "v1.0.0", "v1.0.1", "v1.4.4"}
+var releases = []string{"v0.1.0", "v0.2.0", "v0.3.0", "v0.4.0", "v0.5.0", "v1.0.0", "v1.0.1", "v1.4.4", "v1.5.0"}
 
 // fixture is a directory of an archive.
 type fixture struct {
@@ -56,17 +56,21 @@ func forFixtures(t *testing.T, file string, test func(fixture)) {
 			f := fixture{release: strings.TrimSuffix(filepath.Base(name), ".zip"), scenario: path.Dir(match)}
 			t.Run(f.release+"/"+f.scenario, func(t *testing.T) {
 				t.Parallel()
-				stopped, err := f.load(archive)
-				if err != nil {
-					t.Fatal(err)
-				}
-				simulation.RunAt(t, stopped.Add(5*time.Second), func(w *simulation.World) {
-					f.World = w
-					test(f)
-				})
+				f.simulate(t, archive, test)
 			})
 		}
 	}
+}
+
+func (f fixture) simulate(t *testing.T, archive fs.FS, test func(fixture)) {
+	stopped, err := f.load(archive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	simulation.RunAt(t, stopped.Add(5*time.Second), func(w *simulation.World) {
+		f.World = w
+		test(f)
+	})
 }
 
 func (f *fixture) load(archive fs.FS) (stopped time.Time, err error) {

@@ -23,7 +23,7 @@ import (
 
 const patience = time.Minute
 
-// cluster runs a release's replicas on loopback. It uses only flags that every release has.
+// cluster runs a release's replicas on loopback.
 type cluster struct {
 	tag      string
 	program  string
@@ -57,6 +57,10 @@ func newCluster(tag, program, dir string, size int) *cluster {
 		r.flags = []string{"-name=" + name, "-data-path=" + r.dataPath, "-broadcast-address=127.0.0.1",
 			"-tcp-address=" + r.tcp, "-http-address=" + r.http, "-gossip-address=" + r.gossip,
 			"-cluster-address=" + ports.Free(), fmt.Sprint("-bootstrap-expect=", size)}
+		if c.isAtLeast(1, 5) {
+			// A repair would call whatever listens at the played nsqds' port on this machine.
+			r.flags = append(r.flags, "-create-missing-channels=false")
+		}
 		c.replicas = append(c.replicas, r)
 		join = append(join, r.gossip)
 	}

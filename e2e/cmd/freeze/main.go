@@ -1,7 +1,7 @@
 // Command freeze lets the programs of a release write their stored data, and packs it into the archive
 // that the tests in simulation/storeddata open. Run it in the e2e directory:
 //
-//	go run ./cmd/freeze v1.4.4
+//	go run ./cmd/freeze v1.5.0
 //
 // Package storeddata describes the archive.
 package main

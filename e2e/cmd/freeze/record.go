@@ -46,6 +46,14 @@ func (c *cluster) read() (content storeddata.Content, err error) {
 		content.Keys = keyring.Keys
 		content.Drained = nsqds.Drained
 	}
+	if c.isAtLeast(1, 5) {
+		const target = "/cluster/pauses?topic=orders"
+		var listed struct{ Pauses []any }
+		if err := first.request(http.MethodGet, target, &listed); len(listed.Pauses) == 0 {
+			return content, errors.Join(err, errors.New("the pause is not listed yet"))
+		}
+		targets = append(targets, target)
+	}
 	content.Responses = make(map[string]any)
 	for _, target := range targets {
 		var response any

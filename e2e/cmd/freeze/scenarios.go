@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/raftlookupd/raftlookupd/e2e/internal/raftlog"
+	"github.com/raftlookupd/raftlookupd/simulation/storeddata"
 	"github.com/raftlookupd/raftlookupd/testkit/nsqdconn"
 )
 
@@ -41,7 +42,7 @@ func stopped(c *cluster) error {
 }
 
 func killed(c *cluster) error {
-	return steps(c.startAll, c.fill, func() error { return c.finish(os.Kill) })
+	return steps(c.startAll, c.fill, c.shareNsqds, func() error { return c.finish(os.Kill) })
 }
 
 // snapshot leaves a snapshot that holds nearly everything, and a few entries after it.
@@ -117,6 +118,10 @@ func (c *cluster) fill() error {
 	if c.isAtLeast(0, 2) {
 		changes = append(changes, "/producer/drain?node=web2:4151&reason=old+disk")
 	}
+	if c.isAtLeast(1, 5) {
+		// The pause stays recorded, because these replicas call no nsqd.
+		changes = append(changes, "/topic/record-pause?topic=orders&id=frozen&node=web1:4151")
+	}
 	if err := errors.Join(gone.Close(), first.post(changes...)); err != nil {
 		return err
 	}
@@ -127,6 +132,32 @@ func (c *cluster) fill() error {
 			err = errors.New("a disconnected nsqd is still listed")
 		}
 		return err
+	})
+}
+
+// shareNsqds connects web1 and web2 to every replica, and waits until each has stored that layout, as it does
+// since 1.5.0.
+func (c *cluster) shareNsqds() error {
+	if !c.isAtLeast(1, 5) {
+		return nil
+	}
+	for name, others := range map[string][]*replica{"web1": c.replicas[1:], "web2": c.replicas[:len(c.replicas)-1]} {
+		for _, r := range others {
+			conn, err := r.connect(name, "REGISTER orders billing")
+			if err != nil {
+				return err
+			}
+			c.nsqds = append(c.nsqds, conn)
+		}
+	}
+	return await(func() error {
+		for _, r := range c.replicas {
+			layout, err := storeddata.Layout(os.DirFS(r.dataPath))
+			if layout != "shared" {
+				return errors.Join(err, fmt.Errorf("%s has stored the layout %q", r.name, layout))
+			}
+		}
+		return nil
 	})
 }
 
