@@ -34,7 +34,7 @@ type Report struct {
 	SilentFor int64 `json:"names_silent_ms,omitempty"`
 	// Commit tells whether the replica can commit.
 	Commit api.Commit `json:"commit,omitzero"`
-	// PendingMS is how long the replica's pending changes have been waiting without any commit.
+	// PendingMS repeats Commit.PendingMS for the findings of 1.5.0, and can go in the release after 1.6.0.
 	PendingMS int64 `json:"pending_ms,omitempty"`
 	// Overlay reports that the replica serves its overlay because its commits have been in trouble for 2 s.
 	Overlay bool `json:"overlay,omitempty"`

@@ -82,7 +82,7 @@ func (f *Facts) assess() {
 // Such a replica may well respond, and may even be ready.
 func hasCommitTrouble(f Facts, m api.Member) bool {
 	r := f.Reports[m.ID]
-	return leaderOf(&f.Status) != "" && (missesLeader(f, m) || r.Overlay || millis(r.PendingMS) >= commitGrace)
+	return leaderOf(&f.Status) != "" && (missesLeader(f, m) || r.Overlay || millis(r.Commit.PendingMS) >= commitGrace)
 }
 
 // missesLeader reports whether m is this replica, and has not heard from a leader for longer than an
