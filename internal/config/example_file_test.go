@@ -5,7 +5,6 @@ import (
 	"os"
 	"reflect"
 	"regexp"
-	"slices"
 	"testing"
 
 	"github.com/BurntSushi/toml"
@@ -35,13 +34,11 @@ func TestExampleFileShowsEveryOptionWithItsDefault(t *testing.T) {
 	for _, o := range options() {
 		value, ok := settings[o.key()]
 		delete(settings, o.key())
-		// The previous release has no value for these defaults, and a file that it rejects prevents a rollback.
-		isShown := !slices.Contains([]string{"create-missing-channels", "max-watches", "without-quorum"}, o.name)
-		if want := o.inFile() && isShown; ok != want {
+		if want := o.inFile(); ok != want {
 			t.Errorf("%s: in the example: %v, want %v", o.key(), ok, want)
 			continue
 		}
-		if !ok {
+		if isComputed := o.computedDefault != "" && value == ""; !ok || isComputed {
 			continue
 		}
 		shown := Default("not the default")
