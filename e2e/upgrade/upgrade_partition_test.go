@@ -111,19 +111,14 @@ func (s *site) replaceAround(partitioned *fleet.Replica, program string) {
 	for _, group := range [][]*fleet.Replica{majority, {partitioned}} {
 		heal, err := s.Lab.Cut(s.Isolate(partitioned))
 		s.must(err)
-		s.checkDiscovery(partitioned.Name()+" is partitioned", majority, s.Replicas)
+		s.checkDiscovery(partitioned.Name()+" is partitioned", majority)
 		for _, r := range group {
 			s.replace(r, program)
-			serving := s.Replicas
-			if r == partitioned && program != harness.Programs.Raftlookupd {
-				// After a restart, the last release serves only once it has caught up.
-				serving = majority
-			}
-			s.checkDiscovery(r.Name()+" is replaced", majority, serving)
+			s.checkDiscovery(r.Name()+" is replaced", majority)
 		}
 		s.must(heal())
 		s.await("all replicas vote", s.AllVote)
-		s.checkDiscovery(partitioned.Name()+" has rejoined", s.Replicas, s.Replicas)
+		s.checkDiscovery(partitioned.Name()+" has rejoined", s.Replicas)
 		s.await("the fingerprints agree", func(ctx context.Context) error {
 			_, err := partitioned.Lookupctl(ctx, "verify")
 			return err
@@ -144,8 +139,8 @@ func (s *site) replace(r *fleet.Replica, program string) {
 }
 
 // checkDiscovery creates a topic on every nsqd. Each committing replica must accept a write, and
-// each serving replica must list all nsqds for that topic.
-func (s *site) checkDiscovery(step string, committing, serving []*fleet.Replica) {
+// every replica must list all nsqds for that topic.
+func (s *site) checkDiscovery(step string, committing []*fleet.Replica) {
 	s.t.Helper()
 	start := time.Now()
 	s.checks++
@@ -156,7 +151,7 @@ func (s *site) checkDiscovery(step string, committing, serving []*fleet.Replica)
 	for _, r := range committing {
 		s.await(step+": "+r.Name()+" commits", func(ctx context.Context) error { return r.Create(ctx, "written") })
 	}
-	for _, r := range serving {
+	for _, r := range s.Replicas {
 		s.await(step+": "+r.Name()+" lists a new topic", func(ctx context.Context) error {
 			if n, err := r.Producers(ctx, topic); n != len(s.Nsqds) {
 				return errors.Join(err, fmt.Errorf("it lists %d nsqds", n))

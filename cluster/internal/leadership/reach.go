@@ -60,7 +60,5 @@ func (c *Coordinator) ServeReach(w http.ResponseWriter, req *http.Request) {
 		_, err := c.Client.Stats(ctx, id)
 		return struct{}{}, err
 	})
-	own := c.ownReport(slices.Collect(maps.Keys(reached))...)
-	own.Probed = probe > 0
-	serveReport(w, own)
+	serveReport(w, c.ownReport(slices.Collect(maps.Keys(reached))...))
 }

@@ -29,7 +29,7 @@ func (c *Client) notePartial(base string, h http.Header) {
 	}
 }
 
-// ProbeScope makes Partial notice a limit whose header is missing, as from version 1.4.4 or through some proxies.
+// ProbeScope makes Partial notice a limit whose header is missing, as it is behind some proxies.
 // Every route checks the permission for its topic parameter, and only a client without limits may read "*".
 // Any other failure tells nothing, and is ignored.
 func (c *Client) ProbeScope(ctx context.Context) {
