@@ -13,7 +13,7 @@ func (s *State) Fork() *Registry {
 
 func (s *State) forkElements() elements {
 	// Copying a tree writes to it, and other readers use the trees of s, so copy their headers first.
-	topics, producers, declared := *s.topics, *s.producers, *s.declared
+	topics, producers, spared := *s.topics, *s.producers, *s.spared
 	e := elements{
 		format:      s.format,
 		serial:      s.serial,
@@ -27,7 +27,7 @@ func (s *State) forkElements() elements {
 		cohorts:     make(map[*cohort]*cohortState),
 		replicas:    s.Replicas(),
 		drained:     s.drained,
-		declared:    declared.Copy(),
+		spared:      spared.Copy(),
 		pauses:      s.pauses,
 		lastTopics:  s.lastTopics,
 	}

@@ -202,7 +202,7 @@ func (r *Registry) raiseFormat(format uint64) {
 	r.format = format
 	if wasFirst {
 		r.notes.from = r.index
-		r.guessDeclared(nil)
+		r.guessSpared(nil)
 	}
 	r.add(r.hash.format(r.format))
 	r.event(Event{Kind: FormatRaised, ID: format})

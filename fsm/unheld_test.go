@@ -75,7 +75,7 @@ func TestVacancyChangesOnlyWhenItIsInterrupted(t *testing.T) {
 	}
 }
 
-func TestWhatAnOperatorDeclaredIsNotVacant(t *testing.T) {
+func TestWhatAnOperatorCreatedIsNotVacant(t *testing.T) {
 	const e = "e#ephemeral"
 	operator := Requester{Address: "10.0.0.9"}
 	l := newTape(t)
@@ -104,8 +104,8 @@ func TestWhatAnOperatorDeclaredIsNotVacant(t *testing.T) {
 	want(Name{Topic: e}, Name{Topic: "migrated#ephemeral"})
 }
 
-// The snapshots of earlier releases do not say what was declared.
-func TestDeclaredChannelsAreGuessedFromTheHistory(t *testing.T) {
+// The snapshots of earlier releases do not say what is spared.
+func TestSparedChannelsAreGuessedFromTheHistory(t *testing.T) {
 	l := newTape(t)
 	l.decide(RaiseFormat(MaxFormat))
 	a := l.journal("a")
@@ -119,7 +119,7 @@ func TestDeclaredChannelsAreGuessedFromTheHistory(t *testing.T) {
 		{nil, nil},
 	} {
 		r := restored(t, snapshot(t, l.r.State()))
-		r.declared.Clear()
+		r.spared.Clear()
 		r.annotate(c.records)
 		r.latestState.Store(r.buildState(r.Head(), nil))
 		wantVacant(t, r, c.want...)

@@ -6,9 +6,9 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// A name is declared if an operator created it, although it is ephemeral or belongs to an ephemeral
-// topic. Expiry spares such names, because it removes only what nsqds left behind. Like the history,
-// declarations are not covered by the fingerprint, and only the leader acts on them. Format 0
+// A name is spared if an operator created it, although it is ephemeral or belongs to an ephemeral
+// topic. Expiry leaves such names alone, because it removes only what nsqds left behind. Like the
+// history, they are not covered by the fingerprint, and only the leader acts on them. Format 0
 // has none, because its snapshots could not store them.
 
 func newNameSet() *btree.BTreeG[Name] {
@@ -22,9 +22,9 @@ func (n Name) isEphemeral() bool {
 	return IsEphemeral(n.Channel) || (n.Channel == "" && IsEphemeral(n.Topic))
 }
 
-// declare records that a change has created a name, or has asked for one that exists. An ephemeral
+// spare records that a change has created a name, or has asked for one that exists. An ephemeral
 // name counts only if a client asked for it, and not if a migration copied it from an nsqlookupd.
-func (r *Registry) declare(n Name, requested bool) {
+func (r *Registry) spare(n Name, requested bool) {
 	t := r.topics.byName[n.Topic]
 	if t == nil || r.format == 0 || (!IsEphemeral(n.Topic) && !IsEphemeral(n.Channel)) {
 		return
@@ -36,32 +36,32 @@ func (r *Registry) declare(n Name, requested bool) {
 		return
 	}
 	if !n.isEphemeral() || (requested && holders.empty()) {
-		r.declared.Set(Name{t.name, keep(n.Channel)})
+		r.spared.Set(Name{t.name, keep(n.Channel)})
 	}
 }
 
-// undeclare is called when a name is removed.
-func (r *Registry) undeclare(n Name) {
-	if r.declared.Len() > 0 && r.isDeclared(n) {
-		r.declared.Delete(n)
+// unspare is called when a name is removed.
+func (r *Registry) unspare(n Name) {
+	if r.spared.Len() > 0 && r.isSpared(n) {
+		r.spared.Delete(n)
 	}
 }
 
 // adopt is called when an nsqd registers a name. An ephemeral name then goes with its last nsqd.
 func (r *Registry) adopt(n Name) {
-	if r.declared.Len() > 0 && n.isEphemeral() {
-		r.undeclare(n)
+	if r.spared.Len() > 0 && n.isEphemeral() {
+		r.unspare(n)
 	}
 }
 
-func (r *Registry) isDeclared(n Name) bool {
-	_, found := r.declared.Get(n)
+func (r *Registry) isSpared(n Name) bool {
+	_, found := r.spared.Get(n)
 	return found
 }
 
-// guessDeclared derives the declarations from the history, for a registry that has not tracked them.
+// guessSpared derives the spared names from the history, for a registry that has not tracked them.
 // In doubt, it spares a durable channel, whose loss would lose messages.
-func (r *Registry) guessDeclared(records []history.Record) {
+func (r *Registry) guessSpared(records []history.Record) {
 	if r.ephemeral == 0 {
 		return
 	}
@@ -75,7 +75,7 @@ func (r *Registry) guessDeclared(records []history.Record) {
 		for c := range t.channels.all {
 			n := Name{t.name, c.name}
 			if rec := created[n]; rec == nil || rec.Producer == (history.Producer{}) {
-				r.declare(n, false)
+				r.spare(n, false)
 			}
 		}
 	}
