@@ -12,7 +12,7 @@ import (
 // pause it is, so the repair records it here first, and any replica can finish a repair that was interrupted.
 //
 // Like Resync, both changes are encoded as a Prune of a channel that cannot exist. They touch no topic, listing
-// or history record, the fingerprint does not cover them, and a release that does not know them ignores them.
+// or history record, and the fingerprint does not cover them.
 
 // MaxPauses bounds the recorded pauses. A BeginPause beyond it has no effect.
 const MaxPauses = 1024

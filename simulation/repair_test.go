@@ -507,21 +507,7 @@ func TestInterruptedRepairIsFinished(t *testing.T) {
 	})
 }
 
-// The next process may be of a release that knows no pauses.
 func TestStoppingReplicaEndsItsPause(t *testing.T) {
-	stop := func(s *site, want string, pauses int) {
-		began := time.Now()
-		s.Must(s.c[0].Stop())
-		if s.expect(0, want); time.Since(began) > 6*time.Second {
-			s.Errorf("the shutdown took %s", time.Since(began))
-		}
-		if got := strings.Count(s.c[0].Log(), "may have left a topic paused"); got != pauses {
-			s.Errorf("%d warnings, want %d", got, pauses)
-		}
-		s.Must(s.c[0].Start())
-		time.Sleep(time.Second)
-		s.expectPauses(pauses)
-	}
 	runSites(t, 1, map[string]func(*site){
 		"in progress": func(s *site) {
 			s.declare("audit", "billing")
@@ -533,15 +519,19 @@ func TestStoppingReplicaEndsItsPause(t *testing.T) {
 			})
 			s.publish()
 			s.await(reached)
-			stop(s, repaired, 0)
+			s.Must(s.c[0].Stop())
+			s.expect(0, repaired)
 		},
-		"after a failed request": func(s *site) {
-			s.halfway(func(*simulation.Replica) {})
-			stop(s, repaired, 0)
-		},
-		"or warns if it cannot": func(s *site) {
+		"or leaves it to the next process": func(s *site) {
 			s.halfway(func(*simulation.Replica) { s.setLinks(simnet.Link{BlockedPorts: []uint16{4151}}) })
-			stop(s, "audit:0 10 waiting paused", 1)
+			began := time.Now()
+			if s.Must(s.c[0].Stop()); time.Since(began) > 6*time.Second {
+				s.Errorf("the shutdown took %s", time.Since(began))
+			}
+			s.Heal()
+			s.Must(s.c[0].Start())
+			s.expect(30*time.Second, repaired)
+			s.expectPauses(0)
 		},
 	})
 }
