@@ -4,9 +4,9 @@ package fsm
 // and a Restore leaves them alone.
 const arrivalsKept = 8192
 
-// Arrival says that an nsqd has registered a topic that it was not known to have, and that already had channels.
+// RecentArrival says that an nsqd has registered a topic that it was not known to have, and that already had channels.
 // If the nsqd has just created the topic, it has tried to fetch those channels.
-type Arrival struct {
+type RecentArrival struct {
 	Topic string
 	Nsqd  ProducerKey
 	// Index and Millis are those of the entry with the registration.
@@ -21,14 +21,14 @@ type Arrival struct {
 
 // noteArrival is called before a session registers a topic that no session of its nsqd has.
 func (r *Registry) noteArrival(s *liveSession, t *topic) {
-	a := Arrival{Topic: t.name, Nsqd: s.producer, Index: r.index, Millis: r.notes.millis}
+	a := RecentArrival{Topic: t.name, Nsqd: s.producer, Index: r.index, Millis: r.notes.millis}
 	for _, other := range r.producer(s.producer).sessions {
 		// Another machine may have taken over the address.
 		if other.settled && other.info.Hostname == s.info.Hostname {
-			a.LackedAt = max(a.LackedAt, r.currentAt(other))
+			a.LackedAt = max(a.LackedAt, other.currentAt(r.index))
 		}
 	}
-	if last := r.lastTopicsOf(s.session); last != nil && a.LackedAt == 0 {
+	if last := r.lastTopics.of(s.info); last != nil && a.LackedAt == 0 {
 		if last.has(t.name) {
 			return
 		}
@@ -40,16 +40,8 @@ func (r *Registry) noteArrival(s *liveSession, t *topic) {
 	r.arrivals.add(r.index, a)
 }
 
-// currentAt returns the last index at which the registry took a session for connected.
-func (r *Registry) currentAt(s *session) uint64 {
-	if s.orphan {
-		return s.orphanedIndex
-	}
-	return r.index
-}
-
 // Arrivals yields the recent arrivals, newest first. The loop body must not block.
-func (s *State) Arrivals(yield func(Arrival) bool) {
+func (s *State) Arrivals(yield func(RecentArrival) bool) {
 	for at, a := range s.arrivals.newestFirst {
 		if at <= s.index && !yield(a) {
 			return

@@ -51,10 +51,11 @@ func (r *Removal) merge(other Removal) {
 		positions[n.Name] = i
 	}
 	for _, n := range other.Names {
-		if i, known := positions[n.Name]; !known {
+		if i, isKnown := positions[n.Name]; !isKnown {
 			r.Names = append(r.Names, n)
-		} else if n.Held {
-			r.Names[i] = n
+		} else {
+			known := &r.Names[i]
+			known.Held, known.Declared = known.Held || n.Held, known.Declared || n.Declared
 		}
 	}
 }

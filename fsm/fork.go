@@ -15,23 +15,25 @@ func (s *State) forkElements() elements {
 	// Copying a tree writes to it, and other readers use the trees of s, so copy their headers first.
 	topics, producers, spared := *s.topics, *s.producers, *s.spared
 	e := elements{
-		format:      s.format,
-		serial:      s.serial,
-		sum:         s.fingerprint,
-		counts:      s.counts,
-		ephemeral:   s.ephemeral,
-		holderBytes: s.holderBytes,
-		topics:      topicSet{byName: make(map[string]*topic, topics.Len()), tree: topics.Copy()},
-		producers:   producers.Copy(),
-		sessions:    make(map[SessionKey]*liveSession),
-		cohorts:     make(map[*cohort]*cohortState),
-		replicas:    s.Replicas(),
-		drained:     s.drained,
-		spared:      spared.Copy(),
-		pauses:      s.pauses,
-		lastTopics:  s.lastTopics,
+		format:       s.format,
+		serial:       s.serial,
+		sum:          s.fingerprint,
+		counts:       s.counts,
+		ephemeral:    s.ephemeral,
+		holderBytes:  s.holderBytes,
+		topics:       topicSet{byName: make(map[string]*topic, topics.Len()), tree: topics.Copy()},
+		producers:    producers.Copy(),
+		sessions:     make(map[SessionKey]*liveSession),
+		cohorts:      make(map[*cohort]*cohortState),
+		replicas:     s.Replicas(),
+		drained:      s.drained,
+		spared:       spared.Copy(),
+		pauses:       s.pauses,
+		lastTopics:   s.lastTopics,
+		deletedNames: s.deletedNames.fork(),
 	}
 	e.sessionsModified = s.sessionsModified
+	e.declarations, e.factsModified = s.declarations, s.factsModified
 	e.listed.topics, e.listed.nodes = s.allTopics.modifiedIndex, s.allNodes.modifiedIndex
 	for p := range s.producers.Scan {
 		for _, o := range p.sessions {

@@ -5,10 +5,13 @@ import (
 	"encoding/hex"
 	"flag"
 	"fmt"
+	"iter"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 var update = flag.Bool("update", false, "write testdata/golden.txt")
@@ -130,8 +133,18 @@ func sampleRepair(t testing.TB) *Registry {
 	a := l.journal("a")
 	s := a.identify(nsqd("h1"))
 	a.send(Register(s, "t", ""), Settle(s), BeginPause(NewPause("id", "t", nsqd("h1"))), CloseSession(s),
-		CreateChannel("t", "c").AskedBy(Requester{"10.0.0.9", "ci"}.AsCopy()))
+		CreateChannel("t", "c").AskedBy(Requester{"10.0.0.9", "ci"}.With(Copy)))
 	return l.r
+}
+
+// sampleDeclarations returns a registry with a declared, a dropped and a deleted channel, and an nsqd that has left
+// with a channel.
+func sampleDeclarations(t testing.TB) *Registry {
+	a := currentJournal(t)
+	s := a.identify(nsqd("h1"))
+	a.send(declare("t", "declared"), declare("t", "dropped"), declare("gone", "c"), DeleteTopic("gone"),
+		Register(s, "t", "declared"), Unregister(s, "t", "dropped"), Settle(s), CloseSession(s))
+	return a.r
 }
 
 // golden returns the named encodings that must never change, because existing logs and snapshots
@@ -157,10 +170,28 @@ func golden(t testing.TB) []string {
 	}
 	withoutLastTopics := *sampleDrained(t).State()
 	withoutLastTopics.lastTopics = nil
-	line("snapshot with annotations", snapshot(t, &withoutLastTopics))
-	line("snapshot with deleted names", snapshot(t, sampleDeleted(t).State()))
-	line("snapshot with a repair", snapshot(t, sampleRepair(t).State()))
+	line("snapshot with annotations", snapshotWithoutFacts(t, &withoutLastTopics))
+	line("snapshot with deleted names", snapshotWithoutFacts(t, sampleDeleted(t).State()))
+	line("snapshot with a repair", snapshotWithoutFacts(t, sampleRepair(t).State()))
+	line("snapshot with declarations", snapshot(t, sampleDeclarations(t).State()))
 	return lines
+}
+
+// snapshotWithoutFacts returns the snapshot that 1.5.0 writes of a state.
+func snapshotWithoutFacts(t testing.TB, s *State) []byte {
+	var records []history.Record
+	for _, part := range s.annotations() {
+		for r := range part {
+			if r.Kind != factsKind && r.Kind != withChannelsKind {
+				records = append(records, *r)
+			}
+		}
+	}
+	var b bytes.Buffer
+	if _, err := s.write(&b, []iter.Seq[*history.Record]{storedRecords(records)}); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
 }
 
 func TestGolden(t *testing.T) {
@@ -224,12 +255,16 @@ func TestGoldenIsRead(t *testing.T) {
 		}
 	}
 	repair := restored(t, bytesOf["snapshot with a repair"])
-	if len(repair.pauses) != 1 || !repair.lastTopics[0].has("t") ||
-		repair.State().Origins()[Name{"t", "c"}].Declared() {
+	if len(repair.pauses) != 1 || !repair.lastTopics[0].hadBare("t") || standings(repair.State(), "t") != "c" {
 		t.Errorf("the snapshot with a repair has the pauses %+v, or has lost another fact", repair.pauses)
 	}
+	declared := restored(t, bytesOf["snapshot with declarations"]).State()
+	if got := standings(declared, "t"); got != "declared! dropped!-h1" || !declared.WasDeleted(Name{"gone", "c"}) ||
+		!declared.lastTopics[0].has("t") || declared.lastTopics[0].hadBare("t") {
+		t.Errorf("the snapshot with declarations has %q, or has lost another fact", got)
+	}
 	removal, _ := restored(t, bytesOf["snapshot with deleted names"]).State().LastRemoval(Name{Topic: "gone"}, 0)
-	want := []RemovedName{{Name{"gone", ""}, false}, {Name{"gone", "held"}, true}, {Name{"gone", "unheld"}, false}}
+	want := []RemovedName{{Name: Name{"gone", ""}}, {Name: Name{"gone", "held"}, Held: true}, {Name: Name{"gone", "unheld"}}}
 	if !slices.Equal(removal.Names, want) {
 		t.Errorf("the deleted names are %v, want %v", removal.Names, want)
 	}

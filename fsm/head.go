@@ -26,8 +26,10 @@ type Head struct {
 	// liveReplicas holds the up-to-date records of the replicas that are not lost, sorted by ID.
 	liveReplicas []Replica
 	// drained is sorted by producer.
-	drained []Drained
-	pauses  []Pause
+	drained       []Drained
+	pauses        []Pause
+	declarations  int
+	factsModified uint64
 }
 
 // Counts holds the number of elements of each type in the registry.
@@ -73,6 +75,8 @@ func (r *Registry) newHead() *Head {
 		liveReplicas:     make([]Replica, len(r.roster.livePositions)),
 		drained:          r.drained,
 		pauses:           r.pauses,
+		declarations:     r.declarations,
+		factsModified:    r.factsModified,
 	}
 	for i, at := range r.roster.livePositions {
 		h.liveReplicas[i] = r.replicas[at]

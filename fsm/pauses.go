@@ -56,6 +56,9 @@ func NewPause(id, topic string, nsqd ProducerInfo) Pause {
 // HasHostname reports whether the paused nsqd had the given hostname.
 func (p Pause) HasHostname(hostname string) bool { return p.Hostname == shortHostname(hostname) }
 
+// Arrival returns the arrival under which the paused topic is owed the channels that were registered at the time.
+func (p Pause) Arrival() Arrival { return Arrival{LackedAt: p.Index} }
+
 // BeginPause records a pause. The change has no effect in format 0 or beyond MaxPauses, so the author must check
 // Head.HasPause before it relies on it. The requester holds part of the pause, and must not be replaced.
 func BeginPause(p Pause) Change {
@@ -72,18 +75,6 @@ func (h *Head) Pauses() []Pause { return h.pauses }
 // HasPause reports whether a pause is recorded.
 func (h *Head) HasPause(topic, id string) bool {
 	return slices.ContainsFunc(h.pauses, func(p Pause) bool { return p.Topic == topic && p.ID == id })
-}
-
-// OwedTo returns the channels with which to finish the repair of a pause: those that were registered at the time or
-// have been declared since, and that no nsqd has deleted.
-func (s *State) OwedTo(p Pause) []string {
-	origins := s.Origins()
-	atTheTime := s.DurableChannelsAt(p.Topic, p.Index, origins)
-	return slices.DeleteFunc(s.DurableChannelsAt(p.Topic, s.index, origins), func(channel string) bool {
-		_, existed := slices.BinarySearch(atTheTime, channel)
-		origin := origins[Name{p.Topic, channel}]
-		return origin.Deleted || (!existed && !origin.Declared())
-	})
 }
 
 // applyPause applies a BeginPause or an EndPause, and ignores any other Prune.

@@ -11,7 +11,7 @@ import (
 )
 
 // currentJournal returns a journal of a registry in the newest format.
-func currentJournal(t *testing.T) *journal {
+func currentJournal(t testing.TB) *journal {
 	l := newTape(t)
 	l.decide(RaiseFormat(MaxFormat))
 	return l.journal("r1")

@@ -26,9 +26,23 @@ const AllTopics = "*"
 // Address.
 const Expiry = "expiry"
 
-// CopySuffix ends the Caller of a change that only copies a name, in log entries and snapshots. A Log replaces it
-// with Record.Copied.
-const CopySuffix = " (copy)"
+// In log entries and snapshots, one of these suffixes may end the Caller of a change; see fsm.Intent. A Log removes
+// them, and sets Record.Copied for CopySuffix.
+const (
+	CopySuffix         = " (copy)"
+	DeclareSuffix      = " (declare)"
+	DeclareIfNewSuffix = " (declare if new)"
+)
+
+// CutIntent splits a Caller into the name and the suffix, which may be empty.
+func CutIntent(caller string) (name, suffix string) {
+	for _, suffix := range [...]string{CopySuffix, DeclareSuffix, DeclareIfNewSuffix} {
+		if name, found := strings.CutSuffix(caller, suffix); found {
+			return name, suffix
+		}
+	}
+	return caller, ""
+}
 
 // Record describes one change. Fields that do not apply to the record's kind are empty.
 type Record struct {
@@ -192,8 +206,8 @@ func (l *Log) add(r *Record) {
 	if !r.Kind.known() {
 		return
 	}
-	if caller, isCopy := strings.CutSuffix(r.Caller, CopySuffix); isCopy {
-		r.Caller, r.Copied = caller, true
+	if caller, suffix := CutIntent(r.Caller); suffix != "" {
+		r.Caller, r.Copied = caller, suffix == CopySuffix
 	}
 	for _, text := range [...]*string{&r.Producer.Address, &r.Address, &r.Caller, &r.Replica, &r.Nsqd.Hostname} {
 		if len(*text) > maxText {

@@ -1,0 +1,50 @@
+package fsm
+
+import (
+	"github.com/tidwall/btree"
+	"github.com/zeebo/xxh3"
+)
+
+// deletedNamesKept is the number of deleted channels that the registry is sure to remember. It remembers at most twice
+// as many.
+const deletedNamesKept = 1 << 15
+
+// deletedNames holds the hashes of the durable channels that clients have deleted, and have not declared since. When
+// recent is full, it replaces older.
+type deletedNames struct {
+	recent, older *btree.Set[uint64]
+}
+
+func newDeletedNames() deletedNames {
+	return deletedNames{new(btree.Set[uint64]), new(btree.Set[uint64])}
+}
+
+func hashOfName(n Name) uint64 { return xxh3.HashStringSeed(n.Channel, xxh3.HashString(n.Topic)) }
+
+func (d deletedNames) has(n Name) bool {
+	hash := hashOfName(n)
+	return d.recent.Contains(hash) || d.older.Contains(hash)
+}
+
+func (d *deletedNames) add(n Name) {
+	if d.recent.Insert(hashOfName(n)); d.recent.Len() >= deletedNamesKept {
+		d.recent, d.older = new(btree.Set[uint64]), d.recent
+	}
+}
+
+func (d deletedNames) remove(n Name) {
+	if hash := hashOfName(n); d.has(n) {
+		d.recent.Delete(hash)
+		d.older.Delete(hash)
+	}
+}
+
+// copy returns an independent copy. It writes to the headers of both sets, so only their owner may call it.
+func (d deletedNames) copy() deletedNames { return deletedNames{d.recent.Copy(), d.older.Copy()} }
+
+// fork is like copy for the names of a State, which other readers use.
+func (d deletedNames) fork() deletedNames { return deletedNames{new(*d.recent), new(*d.older)}.copy() }
+
+// WasDeleted reports whether a client has deleted a durable channel, by itself or with its topic, and nobody has
+// declared it since. An nsqd or a copy may have created it again.
+func (s *State) WasDeleted(name Name) bool { return s.deletedNames.has(name) }
