@@ -13,6 +13,7 @@ import (
 	"math/big"
 	"net"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/files/pemfile"
@@ -68,26 +69,42 @@ func ReadAuthority(p Pair) (*Authority, error) {
 	return &Authority{pair.Leaf, key}, nil
 }
 
-// Leaf describes a certificate for a replica or a client.
+// Leaf describes a certificate for a replica, a client or another server.
 type Leaf struct {
 	// Name is the common name.
 	Name string
 	// Hosts lists DNS names, IP addresses and URIs. It is empty for a client.
 	Hosts []string
+	// ServerOnly makes the certificate invalid for client authentication. Its holder can then neither join
+	// a cluster nor match an entry of an auth file.
+	ServerOnly bool
 }
 
-// Issue creates a key and a certificate. The certificate is always valid for client authentication,
-// and also for server authentication if l has Hosts.
+// LeafOf returns the description with which Issue would renew c.
+func LeafOf(c *x509.Certificate) Leaf {
+	return Leaf{
+		Name:       c.Subject.CommonName,
+		Hosts:      Hosts(c),
+		ServerOnly: slices.Equal(c.ExtKeyUsage, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}),
+	}
+}
+
+// Issue creates a key and a certificate. The certificate is valid for server authentication if l has
+// Hosts, and for client authentication unless l is ServerOnly.
 func (a *Authority) Issue(l Leaf, now time.Time) (Pair, error) {
 	template := &x509.Certificate{
-		Subject:     pkix.Name{CommonName: l.Name},
-		NotBefore:   now.Add(-backdate),
-		NotAfter:    now.Add(LeafValidity),
-		KeyUsage:    x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Subject:   pkix.Name{CommonName: l.Name},
+		NotBefore: now.Add(-backdate),
+		NotAfter:  now.Add(LeafValidity),
+		KeyUsage:  x509.KeyUsageDigitalSignature,
 	}
-	if len(l.Hosts) > 0 {
-		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	switch {
+	case l.ServerOnly:
+		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	case len(l.Hosts) > 0:
+		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth}
+	default:
+		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
 	for _, host := range l.Hosts {
 		if ip := net.ParseIP(host); ip != nil {

@@ -135,6 +135,9 @@ func packBundle(files []bundleFile, now time.Time) ([]byte, error) {
 // a replica certificate. "tls init" lists the DNS name replica.CLUSTER directly after localhost.
 // That position distinguishes the name from an ordinary hostname such as replica.example.com.
 func clusterOf(leaf certs.Leaf) (string, bool) {
+	if leaf.ServerOnly {
+		return "", false
+	}
 	for _, host := range leaf.Hosts[slices.Index(leaf.Hosts, "localhost")+1:] {
 		if cluster, ok := strings.CutPrefix(host, certs.RoleOf("")); ok {
 			return cluster, true

@@ -50,7 +50,7 @@ func readLeaf(dir, name string) (certs.Leaf, error) {
 	if all[0].IsCA {
 		return certs.Leaf{}, fmt.Errorf("%s.pem %w", name, errIsAuthority)
 	}
-	return certs.Leaf{Name: all[0].Subject.CommonName, Hosts: certs.Hosts(all[0])}, nil
+	return certs.LeafOf(all[0]), nil
 }
 
 func checkFileName(name string) error {
