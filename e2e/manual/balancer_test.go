@@ -206,7 +206,7 @@ func (s *balancedSite) loseQuorum() {
 func (s *balancedSite) rollBack() {
 	topics := s.declare()
 	for _, name := range balancedNsqds {
-		s.startNsqd(name)
+		s.admin.run(replace(s.t, step(s.t, "docs/migrating.md#changing-a-running-nsqds-addresses"), "nsqd1", name))
 	}
 	for _, name := range replicas {
 		s.on(name).write("/etc/systemd/system/nsqlookupd.service",

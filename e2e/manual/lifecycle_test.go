@@ -148,7 +148,7 @@ func (l *lifecycle) migrate() {
 	l.configure(replicas...)
 	l.on("lookup1").followAgain(installSteps(l.t).install)
 	l.began = time.Now()
-	l.admin.run(step(l.t, "docs/migrating.md#replace-them-in-place"))
+	l.admin.run(swapStep(l.t))
 	l.admin.eventually(installSteps(l.t).check)
 }
 

@@ -22,16 +22,53 @@ func (s *site) startNsqlookupds(names ...string) {
 	s.awaitOrders(urls, "nsqd1")
 }
 
+// inPlaceSteps returns the blocks that connect the nsqds to all nsqlookupds, and that swap the services.
+func inPlaceSteps(t *testing.T) (connect, swap string) {
+	t.Helper()
+	blocks := steps(t, "docs/migrating.md#replace-them-in-place", 2)
+	return blocks[0], blocks[1]
+}
+
+func swapStep(t *testing.T) string {
+	t.Helper()
+	_, swap := inPlaceSteps(t)
+	return swap
+}
+
+// TestChangingRunningNsqds starts with two nsqds that each lack some nsqlookupds, and must not restart them.
+func TestChangingRunningNsqds(t *testing.T) {
+	s := newSite(t, "nsqd2")
+	s.startNsqlookupds(replicas...)
+	// This nsqd knows lookup2 under another name, and must not be given it twice.
+	address := s.on("lookup2").node.IP + ":4160"
+	s.on("nsqd2").startService("nsqd", "nsqd -lookupd-tcp-address "+address)
+	s.createOrders("nsqd2")
+	set := step(t, "docs/migrating.md#changing-a-running-nsqds-addresses")
+	s.admin.run(replace(t, set, `"lookup2:4160", `, ""))
+	s.awaitOrders([]string{"lookup2"}, "nsqd2")
+
+	connect, _ := inPlaceSteps(t)
+	s.admin.keeps(services, connect, func() { s.admin.run(connect) })
+	s.awaitOrders(replicas, "nsqd1", "nsqd2")
+	s.admin.prints("curl -fsS nsqd{1,2}:4151/config/nsqlookupd_tcp_addresses | jq -r '.[]'",
+		"lookup1:4160 lookup2:4160 lookup3:4160 "+address+" lookup1:4160 lookup3:4160")
+	if out := s.admin.run(connect); out != "" {
+		t.Errorf("with nothing to do, the block printed:\n%s", out)
+	}
+}
+
 func TestMigratingInPlace(t *testing.T) {
 	s := newSite(t)
 	s.startNsqlookupds(replicas...)
-	s.admin.run("lookupctl --addr lookup3 channel create ahead archive")
+	// Only the first nsqlookupd has one channel, and only the last has the other.
+	s.admin.run(`lookupctl --addr lookup1 channel create early audit
+		lookupctl --addr lookup3 channel create ahead archive`)
 	s.declareTopics(replicas...)
 	s.keepBusy("nsqd1")
 
 	s.configure(replicas...)
 	// The first attempt ends with two voters, neither of which is safe to stop.
-	swap := step(t, "docs/migrating.md#replace-them-in-place")
+	swap := swapStep(t)
 	s.admin.run(replace(t, swap, "lookup2 lookup3", "lookup2"))
 	s.awaitVoters("lookup1", "lookup2")
 	s.admin.follow(swap)
@@ -39,6 +76,7 @@ func TestMigratingInPlace(t *testing.T) {
 	s.awaitVoters(replicas...)
 	s.awaitOrders(replicas, "nsqd1")
 	s.admin.prints("lookupctl --addr lookup1 channels ahead", "archive")
+	s.admin.prints("lookupctl --addr lookup1 channels early", "audit")
 
 	// A channel that was deleted on the nsqd stays in the registry, but must not return to the nsqd.
 	s.admin.run("curl -fsS -X POST 'nsqd1:4151/channel/create?topic=orders&channel=retired'")
@@ -101,7 +139,7 @@ func (s *site) migrateAgain() {
 	for _, name := range replicas {
 		s.on(name).followOnce(empty)
 	}
-	s.admin.follow(step(s.t, "docs/migrating.md#replace-them-in-place"))
+	s.admin.follow(swapStep(s.t))
 	s.awaitVoters(replicas...)
 	s.awaitOrders(replicas, "nsqd1")
 	s.on("lookup1").refuses(empty)
@@ -150,7 +188,7 @@ func TestMigratingWithoutALostMachine(t *testing.T) {
 	s.setting("RAFTLOOKUPD_JOIN", "lookup1,lookup2", "lookup1", "lookup2")
 	s.setting("RAFTLOOKUPD_BOOTSTRAP_EXPECT", "2", "lookup1", "lookup2")
 	s.on("lookup1").run("systemctl restart raftlookupd")
-	swap := replace(t, step(t, "docs/migrating.md#replace-them-in-place"), "lookup2 lookup3", "lookup2")
+	swap := replace(t, swapStep(t), "lookup2 lookup3", "lookup2")
 	s.admin.run(swap)
 	s.publishFirst()
 	s.awaitVoters("lookup1", "lookup2")
