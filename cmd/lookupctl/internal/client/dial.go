@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net"
 	"net/url"
-	"sync"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
@@ -73,9 +72,9 @@ func dial(ctx context.Context, h host.Host, request time.Duration, network, addr
 // PinHost makes c connect to the given host, regardless of the host in the URL.
 // Certificates are still verified against the URL.
 func (c *Client) PinHost(host string) {
-	auth := *c.HTTP.Transport.(*authorizer)
+	shared := c.HTTP.Transport.(*authorizer)
+	auth := newAuthorizer(shared.Clone(), shared.token, shared.bases)
 	dial := auth.DialContext
-	auth.Transport, auth.verdicts = auth.Clone(), &sync.Map{}
 	auth.DisableKeepAlives = true
 	auth.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		_, port, err := net.SplitHostPort(address)
@@ -85,6 +84,6 @@ func (c *Client) PinHost(host string) {
 		return dial(ctx, network, net.JoinHostPort(host, port))
 	}
 	pinned := *c.HTTP
-	pinned.Transport = &auth
+	pinned.Transport = auth
 	c.HTTP = &pinned
 }
