@@ -159,7 +159,10 @@ linters:
           list-mode: lax
           deny:
           - {pkg: *module, desc: consumers import discovery and it only uses the HTTP API}
-          allow: [github.com/raftlookupd/raftlookupd/internal/lib/files, github.com/raftlookupd/raftlookupd/internal/lib/sse]
+          allow:
+          - github.com/raftlookupd/raftlookupd/internal/lib/files
+          - github.com/raftlookupd/raftlookupd/internal/lib/sse
+          - github.com/raftlookupd/raftlookupd/internal/tokenguard
         product:
           files:
           - "${config-path}/{cmd,cluster,discovery,fsm,httpapi,internal,tcpproto}/**"

@@ -88,6 +88,10 @@ func TestInvalidAddressKeepsItsSecret(t *testing.T) {
 func TestCredentialsAreSentButNotLogged(t *testing.T) {
 	var hasStreamed atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead {
+			w.WriteHeader(http.StatusMethodNotAllowed)
+			return
+		}
 		user, password, _ := r.BasicAuth()
 		if user != "secret" || password != "secret/2" {
 			t.Errorf("%s came from %q with %q", r.URL, user, password)

@@ -99,7 +99,7 @@ func (s *source) ping(ctx context.Context, base string) pingResult {
 	if err != nil {
 		return pingResult{base: base}
 	}
-	resp, err := s.client.Do(req)
+	resp, err := do(s.client, req)
 	if err != nil {
 		return pingResult{base: base}
 	}

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/tokenguard"
 )
 
 // get sends a GET request for the topic. extraQuery is appended to the query.
@@ -27,7 +30,17 @@ func (s *source) get(
 	if s.d.cfg.Token != "" {
 		req.Header.Set("Authorization", "Bearer "+s.d.cfg.Token)
 	}
-	return client.Do(req)
+	return do(client, req)
+}
+
+// do sends a request for one of a server's routes. It withholds the credentials if they would travel in plaintext
+// to a server that has no use for them.
+func do(client *http.Client, req *http.Request) (*http.Response, error) {
+	address, _, _ := strings.Cut(req.URL.String(), "?")
+	base, _, _ := strings.CutLast(address, "/")
+	guarded := *client
+	guarded.Transport = tokenguard.New(cmp.Or(client.Transport, http.DefaultTransport), base)
+	return guarded.Do(req)
 }
 
 // newRequest returns a GET request for the client to send.

@@ -105,12 +105,12 @@ func (b *balancer) replace(nsqd string) int {
 }
 
 func TestConsumerLeavesADeadHTTP2Connection(t *testing.T) {
-	for _, scheme := range []string{"https", "http"} {
-		t.Run(scheme, func(t *testing.T) {
+	for _, c := range []struct{ scheme, token string }{{"https", ""}, {"http", ""}, {"http", "secret"}} {
+		t.Run(c.scheme+" "+c.token, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				lb := startBalancer(t, scheme, a)
+				lb := startBalancer(t, c.scheme, a)
 				consumer, _ := newNet(t).begin(t, func(cfg *Config) {
-					cfg.Addresses, cfg.Client = []string{scheme + "://example.com"}, lb.client
+					cfg.Addresses, cfg.Client, cfg.Token = []string{c.scheme + "://example.com"}, lb.client, c.token
 				})
 				time.Sleep(time.Minute)
 				consumer.expect("+" + a)
