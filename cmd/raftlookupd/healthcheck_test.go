@@ -101,6 +101,25 @@ func TestHealthcheckOverTLS(t *testing.T) {
 	}
 }
 
+func TestHealthcheckWithholdsItsTokenFromAServerThatWantsTLS(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "" {
+			t.Errorf("%s %s has the token", r.Method, r.URL)
+		}
+		if r.URL.Path != "/readyz" {
+			http.Redirect(w, r, "https://"+r.Host+r.URL.Path, http.StatusTemporaryRedirect)
+		}
+	}))
+	defer server.Close()
+	token := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(token, []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := healthcheck(systemd.Layout{}, []string{"-token-file=" + token, server.URL}, nil, nil); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestHealthcheckWithoutTheServicesFile(t *testing.T) {
 	dir := t.TempDir()
 	layout := systemd.Layout{Defaults: filepath.Join(dir, "raftlookupd")}
