@@ -2,6 +2,7 @@ package diag
 
 import (
 	"fmt"
+	"net"
 	"strings"
 )
 
@@ -17,11 +18,23 @@ const MoveDataFiles = "move the files out of its data path (only " + DataFiles +
 // that also succeeds in the wrong direction, and doctor and the console would add their own --addr to it.
 const MergeAdvice = "merge the clusters as docs/emergencies.md describes for a split brain"
 
+// MovedGossipPort returns the port of a gossip address, or "" if it is the one that an address without a port means.
+func MovedGossipPort(address string) string {
+	if _, port, _ := net.SplitHostPort(address); port != "4163" {
+		return port
+	}
+	return ""
+}
+
 // ReverseJoinAdvice is for an operator who has sent join to the named replica of the existing cluster
-// by mistake.
-func ReverseJoinAdvice(name string) string {
+// by mistake. gossip is that replica's gossip address.
+func ReverseJoinAdvice(name, gossip string) string {
+	address := name
+	if MovedGossipPort(gossip) != "" { // The name alone could lead to another cluster on that machine.
+		address = Quote(gossip)
+	}
 	return "to add a new replica to " + name + "'s cluster, reverse the command, " +
-		"as in lookupctl --addr NEW_REPLICA join " + name
+		"as in lookupctl --addr NEW_REPLICA join " + address
 }
 
 // ResetNeedsQuorum precedes the advice to reset a replica that still votes. That the cluster has a leader

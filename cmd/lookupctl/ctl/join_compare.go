@@ -46,11 +46,12 @@ func readJoinSide(ctx context.Context, c *client.Client) (s joinSide, err error)
 	return s, requireWhole(c)
 }
 
-// checkNothingIsLost compares the registry of the named replica at --addr with that of the cluster at a gossip
+// checkNothingIsLost compares the registry of the replica at --addr with that of the cluster at a gossip
 // address. If the cluster lacks nothing, it returns the digest that lets the replica discard its own, and
 // the channels that the replica's nsqds have missed.
-func (p *program) checkNothingIsLost(ctx context.Context, name, address string, to api.Destination,
+func (p *program) checkNothingIsLost(ctx context.Context, own *api.Status, address string, to api.Destination,
 ) (digest string, missed missedChannels, err error) {
+	name := own.Name
 	unread := func(which string, err error) error {
 		return fmt.Errorf("nothing was changed: %s has its own registry, which it discards only if the cluster "+
 			"has all of it, and %s cannot be read: %w", name, which, err)
@@ -75,7 +76,7 @@ func (p *program) checkNothingIsLost(ctx context.Context, name, address string, 
 		return "", missed, fmt.Errorf("JOIN_REFUSED, and nothing was changed: "+
 			"%[1]s has what the cluster at %[2]s lacks: %[3]s; %[4]s; "+
 			"to move %[1]s into the other cluster, run this and repeat join: %[5]s",
-			name, address, lost, diag.ReverseJoinAdvice(name),
+			name, address, lost, diag.ReverseJoinAdvice(name, own.Addresses.Gossip),
 			p.pastable("lookupctl --addr "+diag.Quote(there.Serving())+" "+cure))
 	}
 	if missed, err = p.findMissedChannels(ctx, ours, theirs, there); err != nil {

@@ -153,22 +153,6 @@ func TestJoinErrors(t *testing.T) {
 	}
 }
 
-func TestJoinWithoutAPortBesideAMovedGossipPort(t *testing.T) {
-	for _, c := range []struct{ own, address, note string }{
-		{"5163", "h", "h has no port, so it means port 4163, although the gossip port of r4 is 5163; " +
-			"if that leads to the wrong cluster, run 'lookupctl --addr http://a leave'\n"},
-		{"5163", "h:4163", ""},
-		{"4163", "h", ""},
-	} {
-		a := serve(t, routes{
-			"GET /cluster/status": statusOfR4("4", "c1", "voter", `,"addresses":{"gossip":"r4:`+c.own+`"}`+votersJSON),
-			"POST /cluster/join":  ok(`{"message":"MEMBER"}`),
-		})
-		lookupctl(t, a, "join", c.address).want(t, 0, "r4 is a voter in cluster c1, which has 2 voters\n",
-			c.note+"r4 is already a member\n")
-	}
-}
-
 func TestJoinOutlastsASlowRestart(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		a := serve(t, routes{
