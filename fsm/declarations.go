@@ -87,13 +87,11 @@ func (r *Registry) createChannel(c *Change) {
 		return
 	}
 	r.deletedNames.remove(name)
-	if ch := t.channels.get(c.Channel); !ch.isInForce() {
-		if ch.declaredMillis == 0 {
-			r.declarations++
-		}
-		ch = r.editFacts(t.name, ch.name)
-		ch.declaredMillis, ch.drops = max(r.notes.millis, 1), nil
+	ch := r.editFacts(t.name, c.Channel)
+	if ch.declaredMillis == 0 {
+		r.declarations++
 	}
+	ch.declaredMillis, ch.drops = max(r.notes.millis, 1), nil
 }
 
 // noteDrop records a session's UNREGISTER of a channel, before it is applied. The session need not have registered the
@@ -147,7 +145,7 @@ func (r *Registry) editFacts(topicName, name string) *channel {
 
 // ChannelFacts is what the registry knows about the purpose of a channel.
 type ChannelFacts struct {
-	// DeclaredMillis is the Unix time of the declaration, or 0 if the channel is not declared.
+	// DeclaredMillis is the Unix time of the last declaration, or 0 if the channel is not declared.
 	DeclaredMillis int64
 	// DroppedBy holds up to eight nsqds that have deleted the channel, but not its topic. The caller must not modify
 	// the slice.

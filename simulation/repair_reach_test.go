@@ -8,17 +8,21 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/internal/lib/host"
 	"github.com/raftlookupd/raftlookupd/simulation"
+	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
-// hiddenMachine uses another machine's network, and has a hostname that is not in DNS.
-type hiddenMachine struct{ host.Network }
+// renamedMachine uses a machine's network under another hostname.
+type renamedMachine struct {
+	host.Network
+	name string
+}
 
-func (hiddenMachine) Hostname() (string, error) { return "hidden", nil }
+func (m renamedMachine) Hostname() (string, error) { return m.name, nil }
 
 // connectThrough registers a topic of an nsqd without a DNS name, which has connected through the machine of s.nsqd.
 func (s *site) connectThrough(topic string) {
 	h := s.nsqd.Machine.NewProcess().Host()
-	h.Network = hiddenMachine{h.Network}
+	h.Network = renamedMachine{h.Network, "hidden"}
 	session, err := simulation.Identify(s.Context(), h, s.c[0].TCPAddress())
 	s.Must(err)
 	s.Must(session.Command("REGISTER " + topic))
@@ -34,7 +38,7 @@ func (s *site) expectRequests(want int32) {
 	}
 }
 
-func TestRepairDoesNotWaitForDNS(t *testing.T) {
+func TestNsqdIsCalledWhereItConnectedFrom(t *testing.T) {
 	runSites(t, 1, map[string]func(*site){
 		"the name has the old address": func(s *site) {
 			subscribe(s.nsqd, "billing")
@@ -43,6 +47,14 @@ func TestRepairDoesNotWaitForDNS(t *testing.T) {
 		},
 		"the name is not there yet": func(s *site) {
 			s.Net.SetName("nsqd")
+			s.declare("audit", "billing")
+			s.publish()
+			s.expect(2*time.Second, repaired)
+		},
+		"the name leads to another machine": func(s *site) {
+			other := s.StartNsqd(s.AddMachine("other"))
+			other.Intercept(func(r *http.Request, _ func()) { s.Errorf("the other machine got the request %s", r.URL) })
+			s.Net.SetName("nsqd", other.Machine.Addr().String())
 			s.declare("audit", "billing")
 			s.publish()
 			s.expect(2*time.Second, repaired)
@@ -58,6 +70,74 @@ func TestRepairDoesNotWaitForDNS(t *testing.T) {
 			s.declare("audit", "billing")
 			s.connectThrough("orders")
 			s.expectRequests(1)
+		},
+	})
+}
+
+// The first message of a declared topic arrives. An nsqd that is not repaired must get no request at all, and its
+// topic must be listed at once.
+func TestNsqdsThatAreNotCalled(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		flag      string
+		behindNAT bool
+		want      string
+	}{
+		"turned off":                   {flag: "-create-missing-channels=false", want: untouched},
+		"in a trial":                   {flag: "-http-address=127.0.0.1:4161", want: untouched},
+		"behind a NAT":                 {flag: "-create-missing-channels=auto", behindNAT: true, want: untouched},
+		"behind a NAT, and allowed to": {flag: "-create-missing-channels", behindNAT: true, want: repaired},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulation.Run(t, 1, func(w *simulation.World) {
+				r := w.AddReplica("r1", c.flag)
+				w.Must(r.Start())
+				time.Sleep(5 * time.Second)
+				s := &site{World: w, c: simulation.Cluster{r}}
+				subscribe(s.start("other"), "audit", "billing")
+				m := w.AddMachine("nsqd")
+				s.nsqd = w.StartNsqd(m)
+				s.nsqd.Intercept(func(r *http.Request, serve func()) {
+					if serve(); c.want == untouched {
+						w.Errorf("the nsqd got the request %s", r.URL)
+					}
+				})
+				from := m.NewProcess().Host()
+				if c.behindNAT {
+					from = w.AddMachine("nat").NewProcess().Host()
+					from.Network = renamedMachine{from.Network, m.Name()}
+				}
+				session, err := simulation.Identify(w.Context(), from, r.TCPAddress())
+				w.Must(err)
+				w.Must(session.Command("PING"))
+				s.publish()
+				w.Must(session.Command("REGISTER orders"))
+				s.expect(1500*time.Millisecond, c.want)
+				s.expectListed(true)
+			})
+		})
+	}
+}
+
+func TestNsqdThatHasTakenOverAnAddressIsNotRepaired(t *testing.T) {
+	runSites(t, 1, map[string]func(*site){
+		"while the old session lasts": func(s *site) {
+			s.declare("audit", "billing")
+			s.setLinks(simnet.Link{RefusedPorts: []uint16{4151}})
+			s.publish()
+			time.Sleep(3 * time.Second)
+			address := s.nsqd.Machine.Addr().String()
+			s.nsqd.Machine.PowerOff()
+			s.nsqd.Machine.SetAddrs("10.9.9.9")
+			s.Net.SetName("nsqd", address)
+			m := s.AddMachine("stranger")
+			m.SetAddrs(address)
+			s.nsqd = s.StartNsqd(m)
+			s.publish()
+			asked := s.at("/info", func(_ *http.Request, serve func()) { serve() })
+			s.await(asked)
+			s.expect(5*time.Second, untouched)
 		},
 	})
 }

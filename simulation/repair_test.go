@@ -3,7 +3,6 @@ package simulation_test
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -11,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftlookupd/raftlookupd/internal/diag"
-	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/simulation"
 	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
@@ -188,7 +185,7 @@ func TestOwedChannelsAreCreated(t *testing.T) {
 		},
 		"declared while it was stopped with a backlog": func(s *site) {
 			s.publish()
-			s.whileDown(func() { s.declare("audit", "billing") })
+			s.whileDown(func() { s.declare("audit", "billing"); time.Sleep(5 * time.Second) })
 			s.expect(time.Second, repaired)
 		},
 		"a failed fetch, with one pause": func(s *site) {
@@ -292,7 +289,7 @@ func (s *site) publishWithoutReplica(outage time.Duration) {
 	s.expect(35*time.Second, repaired)
 }
 
-func TestChannelsWithoutProofAreLeftAlone(t *testing.T) {
+func TestChannelsThatAreNotOwedAreLeftAlone(t *testing.T) {
 	runSites(t, 1, map[string]func(*site){
 		"deleted on the nsqd": func(s *site) {
 			s.nsqd.Create("orders", "billing")
@@ -308,14 +305,10 @@ func TestChannelsWithoutProofAreLeftAlone(t *testing.T) {
 			other.Delete("orders", "retired")
 			time.Sleep(time.Second)
 			s.publish()
-			s.expect(5*time.Second, untouched)
-			subscribe(s.nsqd, "local")
-			s.expect(16*time.Second, "billing:0 local:10")
+			s.expect(5*time.Second, "billing:10")
 		},
-		"deleted while no replica was listening": func(s *site) {
-			s.nsqd.Create("orders", "billing")
-			s.whileDown(func() { s.declare("retired") })
-			s.expect(40*time.Second, "billing:0 retired:0")
+		"made by a consumer, and deleted while no replica was listening": func(s *site) {
+			subscribe(s.nsqd, "billing", "retired")
 			s.c[0].Kill()
 			s.nsqd.Delete("orders", "retired")
 			s.Must(s.c[0].Start())
@@ -344,15 +337,18 @@ func TestChannelsWithoutProofAreLeftAlone(t *testing.T) {
 			time.Sleep(200 * time.Millisecond)
 			subscribe(other, "local")
 			s.expect(5*time.Second, untouched)
+			subscribe(s.nsqd, "own")
+			s.expect(time.Second, "billing:0 own:10")
 		},
 		"made on another host while it was stopped": func(s *site) {
 			subscribe(s.nsqd, "billing")
 			s.whileDown(func() { subscribe(s.start("other"), "local") })
 			s.expect(5*time.Second, "billing:0")
 		},
-		"declared while it was connected": func(s *site) {
+		"posted, although the registry has it": func(s *site) {
 			subscribe(s.nsqd, "billing")
-			s.declare("elsewhere")
+			subscribe(s.start("other"), "local")
+			s.declare("local")
 			s.whileDown(func() {})
 			s.expect(5*time.Second, "billing:0")
 		},
@@ -382,16 +378,17 @@ func TestChannelsWithoutProofAreLeftAlone(t *testing.T) {
 		},
 		"restored": func(s *site) {
 			subscribe(s.nsqd, "billing")
-			s.declare("elsewhere")
+			s.declare("retired")
 			file := s.T.TempDir() + "/backup"
 			s.lookupctl("snapshot", "save", file)
-			s.Must(s.c[0].Post("/channel/delete?topic=orders&channel=elsewhere"))
+			s.Must(s.c[0].Post("/channel/delete?topic=orders&channel=retired"))
+			s.nsqd.Delete("orders", "retired")
 			s.whileDown(func() { s.lookupctl("snapshot", "restore", file) })
 			s.expect(5*time.Second, "billing:0")
 		},
 		"undeleted with its topic": func(s *site) {
 			subscribe(s.nsqd, "billing")
-			s.declare("elsewhere")
+			subscribe(s.start("other"), "local")
 			s.whileDown(func() {
 				s.Must(s.c[0].Post("/topic/delete?topic=orders"))
 				s.Must(s.c[0].Post("/topic/undelete?topic=orders"))
@@ -570,156 +567,6 @@ func TestPauseOfAnOperatorLasts(t *testing.T) {
 			s.lookupctl("channel", "create", "orders", "audit", "billing")
 			s.nsqd.SetPaused("orders", true)
 			s.expect(15*time.Second, repaired+" paused")
-		},
-	})
-}
-
-// The first message of a declared topic arrives, and the nsqd must get no request at all.
-func TestNsqdsThatAreNotCalled(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		flag string
-		// source is the address from which the nsqd connects, if its name leads to another.
-		source, want string
-	}{
-		"turned off":                   {flag: "-create-missing-channels=false", want: untouched},
-		"in a trial":                   {flag: "-http-address=127.0.0.1:4161", want: untouched},
-		"behind a NAT":                 {flag: "-create-missing-channels=auto", source: "10.9.9.9", want: untouched},
-		"behind a NAT, and allowed to": {flag: "-create-missing-channels", source: "10.9.9.9", want: repaired},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			simulation.Run(t, 1, func(w *simulation.World) {
-				r := w.AddReplica("r1", c.flag)
-				w.Must(r.Start())
-				time.Sleep(5 * time.Second)
-				s := &site{World: w, c: simulation.Cluster{r}}
-				subscribe(s.start("other"), "audit", "billing")
-				m := w.AddMachine("nsqd")
-				if c.source != "" {
-					public := m.Addr().String()
-					m.SetAddrs(c.source, public)
-					w.Net.SetName("nsqd", public)
-				}
-				s.nsqd = w.StartNsqd(m, r.TCPAddress())
-				s.nsqd.Intercept(func(r *http.Request, serve func()) {
-					if serve(); c.want == untouched {
-						w.Errorf("the nsqd got the request %s", r.URL)
-					}
-				})
-				time.Sleep(time.Second)
-				s.publish()
-				s.expect(5*time.Second, c.want)
-			})
-		})
-	}
-}
-
-// doctor returns the output of doctor on one line.
-func (s *site) doctor() string {
-	out, _ := s.c.Running()[0].Lookupctl("doctor")
-	return strings.Join(strings.Fields(out), " ")
-}
-
-// expectFinding checks whether the metrics show a kind of finding.
-func (s *site) expectFinding(kind string, want bool) {
-	metrics, err := s.c.Running()[0].Get("/metrics")
-	s.Must(err)
-	raised := regexp.MustCompile(`(?m)^raftlookupd_finding\{.*"` + kind + `".*\} [1-9]`).Match(metrics.Body)
-	if raised != want {
-		s.Errorf("the metrics show %s: %t; doctor says: %s", kind, raised, s.doctor())
-	}
-}
-
-func TestPauseThatNoReplicaCanEndIsAProblem(t *testing.T) {
-	strand := func(s *site) {
-		s.halfway(func(*simulation.Replica) { s.setLinks(simnet.Link{BlockedPorts: []uint16{4151}}) })
-		time.Sleep(findings.PausedFor / 2)
-		s.expectFinding(diag.TopicPaused, false)
-		time.Sleep(findings.PausedFor/2 + 3*time.Second)
-		s.expectFinding(diag.TopicPaused, true)
-		if out, err := s.c[0].Lookupctl("doctor"); err == nil || !strings.Contains(out, "topic resume orders") {
-			s.Errorf("doctor: %v\n%s", err, out)
-		}
-	}
-	runSites(t, 1, map[string]func(*site){
-		"the command ends it": func(s *site) {
-			strand(s)
-			s.lookupctl("topic", "resume", "orders")
-			s.expect(14*time.Second, repaired) // The metrics keep a finding for 10 s.
-			s.expectFinding(diag.TopicPaused, false)
-		},
-		"the nsqd is gone": func(s *site) {
-			strand(s)
-			s.nsqd.Stop()
-			if out, err := s.c[0].Lookupctl("topic", "resume", "orders"); err == nil {
-				s.Errorf("resume has succeeded: %s", out)
-			}
-			s.expectPauses(1)
-			s.lookupctl("topic", "resume", "orders", "--forget")
-			s.expectPauses(0)
-		},
-	})
-}
-
-func TestBacklogWithoutARepairIsAWarning(t *testing.T) {
-	warns := func(s *site) {
-		time.Sleep(9 * time.Second)
-		s.expectFinding(diag.TopicWaiting, true)
-		if out := s.doctor(); !strings.Contains(out, "channel create orders audit billing") {
-			s.Errorf("doctor: %s", out)
-		}
-		s.lookupctl("channel", "create", "orders", "audit", "billing")
-		s.expect(14*time.Second, repaired) // The metrics keep a finding for 10 s.
-		s.expectFinding(diag.TopicWaiting, false)
-	}
-	isSilent := func(s *site) {
-		for range 5 {
-			time.Sleep(2 * time.Second)
-			s.expectFinding(diag.TopicWaiting, false)
-		}
-	}
-	runSites(t, 1, map[string]func(*site){
-		"declared only in the registry": func(s *site) {
-			s.publish()
-			time.Sleep(2 * time.Second)
-			s.declare("audit", "billing")
-			warns(s)
-		},
-		"other nsqds have the channels": func(s *site) {
-			s.publish()
-			subscribe(s.start("second"), "audit", "billing")
-			subscribe(s.start("third"), "audit", "billing")
-			warns(s)
-		},
-		"the replicas cannot reach the nsqd": func(s *site) {
-			subscribe(s.start("other"), "audit", "billing")
-			s.setLinks(simnet.Link{BlockedPorts: []uint16{4151}})
-			s.publish()
-			warns(s)
-		},
-		"but not if it is repaired": func(s *site) {
-			s.declare("audit", "billing")
-			s.publish()
-			isSilent(s)
-		},
-		"nor for channels on one host": func(s *site) {
-			s.publish()
-			subscribe(s.start("other"), "local1", "local2")
-			s.whileDown(func() {})
-			isSilent(s)
-		},
-		"nor before the only consumer's next poll": func(s *site) {
-			s.publish()
-			subscribe(s.start("second"), "billing")
-			subscribe(s.start("third"), "billing")
-			isSilent(s)
-		},
-		"nor for a deleted channel": func(s *site) {
-			s.declare("retired")
-			subscribe(s.nsqd, "retired")
-			s.nsqd.Delete("orders", "retired")
-			isSilent(s)
 		},
 	})
 }

@@ -58,8 +58,9 @@ func TestLocalNsqdIsFoundWhereItListens(t *testing.T) {
 			for ip, info := range c.listening {
 				s.nsqd.HTTPPort = serveInfo(t, ip, s.nsqd.HTTPPort, info)
 			}
-			api, found, err := s.reach(t.Context(), nil)
-			api.HTTP.CloseIdleConnections()
+			api, err := s.reach(t.Context())
+			defer api.HTTP.CloseIdleConnections()
+			found, _ := api.Info(t.Context(), s.httpAddress())
 			if (err == nil) != c.isFound || (err == nil && found != nsqd) {
 				t.Errorf("found %+v with error %v", found, err)
 			}

@@ -24,7 +24,8 @@ func TestWhereAnNsqdIsCalled(t *testing.T) {
 			nsqd:     fsm.ProducerInfo{BroadcastAddress: c.broadcast},
 			source:   netip.MustParseAddr(c.source),
 		}
-		got, err := s.locate(t.Context(), nil)
+		s.sawStranger.Store(true) // This keeps it from probing the source.
+		got, err := s.locate(t.Context())
 		if want, _ := netip.ParseAddr(c.want); got != want || errors.Is(err, errElsewhere) == want.IsValid() {
 			t.Errorf("%s, connected from %s, is called at %s with error %v, want %q",
 				c.broadcast, c.source, got, err, c.want)

@@ -1,0 +1,131 @@
+package repair
+
+import (
+	"errors"
+	"time"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
+	"github.com/raftlookupd/raftlookupd/internal/lib/await"
+)
+
+const (
+	// holdTime is the longest that a topic stays unlisted.
+	holdTime = time.Minute
+	// quorumPatience is how long it stays unlisted while the registry cannot be read. It covers an election.
+	quorumPatience = 3 * time.Second
+	// distrustTime is how long no topic of an nsqd is held after a request to that nsqd has failed.
+	distrustTime = time.Minute
+)
+
+// hold is the REGISTER of a topic without a channel, which the nsqd has been told is done, but which the registry does
+// not have yet. The first consumer to find the topic would take its whole backlog.
+//
+// A hold ends when the nsqd registers a channel of the topic, which after a successful fetch is at once. It also ends
+// when its job is done, blocked or has failed. session.mu guards its fields.
+type hold struct {
+	began, until time.Time
+	// isTaken is set once some goroutine has undertaken to end the hold, and ended is closed when it has.
+	isTaken bool
+	ended   chan struct{}
+	// precedesPing is set if the session's first PING waits for the hold.
+	precedesPing bool
+}
+
+func newHold(now time.Time) *hold {
+	return &hold{began: now, until: now.Add(holdTime), ended: make(chan struct{})}
+}
+
+// mayHold reports whether a repair can be expected to follow soon.
+func (s *session) mayHold() bool {
+	s.mu.Lock()
+	hasFailed := !s.failedAt.IsZero() && time.Since(s.failedAt) < distrustTime
+	s.mu.Unlock()
+	return !hasFailed && !s.repairer.cfg.Registry.CannotCommit()
+}
+
+// limitHold makes the hold of a topic, if there is one, last no longer than limit in all. The caller must hold s.mu.
+func (s *session) limitHold(topic string, limit time.Duration) {
+	if h := s.holds[topic]; h != nil && h.until.Sub(h.began) > limit {
+		h.until = h.began.Add(limit)
+		await.Wake(s.repairer.wake)
+	}
+}
+
+// takeHold returns the hold of a topic, which the caller must then end. It returns nil if there is none, or if another
+// goroutine is ending it.
+func (s *session) takeHold(topic string) *hold {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.holds[topic]
+	if h == nil || h.isTaken {
+		return nil
+	}
+	h.isTaken = true
+	return h
+}
+
+// endHold ends a hold that the caller has taken. It does nothing if h is nil.
+func (s *session) endHold(topic string, h *hold) {
+	if h == nil {
+		return
+	}
+	s.mu.Lock()
+	delete(s.holds, topic)
+	if h.precedesPing {
+		s.holdsBeforePing--
+	}
+	isPingDue := h.precedesPing && s.holdsBeforePing == 0
+	s.mu.Unlock()
+	if close(h.ended); isPingDue {
+		s.Session.Ping()
+	}
+}
+
+// awaitHold waits until another goroutine has passed a topic on, so that the next command follows that REGISTER.
+func (s *session) awaitHold(topic string) {
+	s.mu.Lock()
+	h := s.holds[topic]
+	s.mu.Unlock()
+	if h != nil {
+		<-h.ended
+	}
+}
+
+// passOnHolds registers the topics whose holds are over.
+func (s *session) passOnHolds(topics []string) {
+	for _, topic := range topics {
+		if !s.isOverdue(topic) { // The topic was deleted and created again meanwhile.
+			continue
+		}
+		if h := s.takeHold(topic); h != nil {
+			s.registerHeld(topic)
+			s.endHold(topic, h)
+		}
+	}
+}
+
+func (s *session) isOverdue(topic string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.holds[topic]
+	return h != nil && !h.until.After(time.Now())
+}
+
+// registerHeld can no longer tell the nsqd of a failure, so it makes the nsqd register everything again.
+func (s *session) registerHeld(topic string) {
+	if _, err := s.Session.Register(topic, ""); err != nil && !errors.Is(err, api.ErrLimit) {
+		s.Evict()
+	}
+}
+
+// holdPing makes the first PING wait for the current holds, and reports whether there are any. That PING tells the
+// registry that it has all the nsqd's topics, so it would take an old one that is still held for new.
+func (s *session) holdPing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.holds {
+		h.precedesPing = true
+	}
+	s.holdsBeforePing = len(s.holds)
+	return s.holdsBeforePing > 0
+}
