@@ -97,12 +97,23 @@ func (p *Peers) Trusts(chains [][]*x509.Certificate) bool {
 	})
 }
 
-// Reload rereads the files and reports whether they changed. On error, the previous settings stay
-// in use. If the new certificate has expired or is not valid yet, the CA file is still applied, provided
-// that it verifies the certificate in use.
+// Reload rereads the files and reports whether they changed. On error, the previous certificate stays
+// in use. The CA file is still applied, provided that it verifies that certificate.
 func (p *Peers) Reload() (changed bool, err error) {
 	p.reloading.Lock()
 	defer p.reloading.Unlock()
+	if changed, err = p.reloadAll(); err == nil || !p.hasCAsInUse() {
+		return changed, err
+	}
+	if l := (&loaded{pair: p.current.Load().Certificates[0]}); l.readCAs(p.files.CA) == nil {
+		if _, untrusted := p.verify(l); untrusted == nil {
+			changed = p.replaceCAs(l)
+		}
+	}
+	return changed, err
+}
+
+func (p *Peers) reloadAll() (changed bool, err error) {
 	l, err := p.files.load(p.sum)
 	if l == nil {
 		return false, err
@@ -112,7 +123,7 @@ func (p *Peers) Reload() (changed bool, err error) {
 		return false, fmt.Errorf("use certificate %s for replicas: %s; the certificate is %s",
 			p.files.Cert, ForReplicas.rule(err, l.pair.Leaf), Describe(l.pair.Leaf))
 	}
-	changed, err = p.replace(l, ownChains{all: chains}, &tls.Config{
+	return p.replace(l, ownChains{all: chains}, &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{l.pair},
 		ClientCAs:              l.roots,
@@ -120,13 +131,6 @@ func (p *Peers) Reload() (changed bool, err error) {
 		VerifyConnection:       p.checkRole,
 		SessionTicketsDisabled: true,
 	})
-	if err != nil {
-		l.pair = p.current.Load().Certificates[0]
-		if _, untrusted := p.verify(l); untrusted == nil {
-			changed = p.replaceCAs(l)
-		}
-	}
-	return changed, err
 }
 
 // checkRole rejects a client whose certificate is signed by the CA but does not belong to a
