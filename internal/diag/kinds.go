@@ -59,4 +59,5 @@ const (
 	MemoryLimit        = "memory_limit"
 	RegistrationLimit  = "registration_limit"
 	StaleMount         = "stale_mount"
+	FileRejected       = "file_rejected"
 )

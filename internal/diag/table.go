@@ -66,6 +66,7 @@ var kinds = []kind{
 	{CopyFailed, api.Problem, everyone, CheckRegistry, noEffect, logsErrors},
 	{RestartBlocked, api.Problem, topicReaders, CheckMembers, staysDown, quiet},
 	{StaleMount, api.Warning, topicReaders, CheckMembers, noEffect, quiet},
+	{FileRejected, api.Problem, topicReaders, CheckMembers, noEffect, quiet},
 	{RepeatedErrors, varies, topicReaders, CheckMembers, noEffect, quiet},
 	{MemoryLimit, varies, everyone, CheckMembers, noEffect, quiet},
 	{RegistrationLimit, api.Warning, everyone, CheckRegistry, noEffect, quiet},

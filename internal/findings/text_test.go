@@ -36,7 +36,7 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 	seen := []string{
 		diag.DiskFailed, diag.CorruptEntry, diag.ReplicationStalled, diag.CopyFailed, diag.RestartBlocked,
 		diag.MemoryLimit, diag.RegistrationLimit,
-		diag.StaleMount,
+		diag.StaleMount, diag.FileRejected,
 	}
 	faults := []func(*Facts){
 		func(f *Facts) {

@@ -3,7 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"os"
+	"errors"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cluster"
@@ -17,7 +17,8 @@ import (
 
 // loadFiles reads the files that the configuration names, and returns the first error.
 func (d *Daemon) loadFiles() error {
-	d.mounts = newMountCheck(d.cfg, os.Stat)
+	d.mounts = newMountCheck(d.cfg, reload.MountTable)
+	d.access = newAccessFiles(d.cfg.Security)
 	files, errs := startfiles.Load(d.cfg)
 	if len(errs) > 0 {
 		return errs[0]
@@ -28,6 +29,7 @@ func (d *Daemon) loadFiles() error {
 		d.peers.Required = d.cfg.ClusterTLS.Mode == api.TLSRequire
 		d.peers.Counters = &d.counters
 	}
+	d.checkFiles()
 	return nil
 }
 
@@ -59,7 +61,13 @@ type clientCertificate struct {
 // Reload implements certificate.
 func (c clientCertificate) Reload() (changed bool, err error) {
 	defer c.daemon.publishCAFile() // The CA file may have changed even if the certificate has not.
-	return c.Server.Reload()
+	changed, err = c.Server.Reload()
+	if errors.As(err, new(certs.CAFileError)) {
+		c.daemon.access.clientCAs.recordReload(err)
+	} else {
+		c.daemon.access.clientCAs.recordReload(nil)
+	}
+	return changed, err
 }
 
 // publishCAFile tells the console which CA file lookupctl needs in order to trust this replica.
@@ -94,6 +102,12 @@ func (d *Daemon) watchCertificate(what, file string, c certificate) reload.Sourc
 	}
 }
 
+func (d *Daemon) reloadAuth() (changed bool, err error) {
+	changed, err = d.auth.Reload()
+	d.access.auth.recordReload(err)
+	return changed, err
+}
+
 // watchFiles reloads files when they change and when Reload is called, until ctx is canceled.
 func (d *Daemon) watchFiles(ctx context.Context) error {
 	var sources []reload.Source
@@ -111,10 +125,10 @@ func (d *Daemon) watchFiles(ctx context.Context) error {
 		sources = append(sources, reload.Source{What: "gossip keys", Reload: d.node.Reload})
 	}
 	if d.auth != nil {
-		sources = append(sources, reload.Source{What: "auth file", Reload: d.auth.Reload})
+		sources = append(sources, reload.Source{What: "auth file", Reload: d.reloadAuth})
 	}
 	if d.cfg.Security.NetworksFile != "" {
 		sources = append(sources, reload.Source{What: "networks file", Reload: d.networks.Reload})
 	}
-	return reload.Watch(ctx, d.log, d.reloadRequests, d.withFileWarnings(sources)...)
+	return reload.Watch(ctx, d.log, d.reloadRequests, d.checkFiles, d.withFileWarnings(sources)...)
 }

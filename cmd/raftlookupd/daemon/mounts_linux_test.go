@@ -12,6 +12,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/config"
 	"github.com/raftlookupd/raftlookupd/internal/diag"
+	"github.com/raftlookupd/raftlookupd/internal/lib/files/reload"
 )
 
 // mountedFile creates a file. Like a mount of that file, which needs root, the path in /proc keeps leading
@@ -59,7 +60,7 @@ func TestReplacedMountsAreReported(t *testing.T) {
 		cfg.Security.Cert, cfg.ClusterTLS.Mode = filepath.Join(t.TempDir(), "missing"), api.TLSRequire
 		onHost, mounted := mountedFile(t)
 		*field(&cfg) = mounted
-		m := newMountCheck(cfg, os.Stat)
+		m := newMountCheck(cfg, reload.MountTable)
 		if got := reported(m); len(got) > 0 {
 			t.Errorf("%s is unchanged, but reported: %+v", name, got)
 		}
@@ -68,9 +69,19 @@ func TestReplacedMountsAreReported(t *testing.T) {
 			!strings.HasSuffix(got[0].Do, "never the directory itself") {
 			t.Errorf("%s was replaced, but the conditions are %+v", name, got)
 		}
-		if got := m.authIsStale.Load(); got != (name == "auth-file") {
-			t.Errorf("%s was replaced, and the auth file counts as stale: %t", name, got)
-		}
+	}
+}
+
+// The link count of a file that stays as a backup does not change.
+func TestRenamedMountIsReported(t *testing.T) {
+	var cfg config.Config
+	dir, table := t.TempDir(), filepath.Join(t.TempDir(), "mountinfo")
+	cfg.Security.AuthFile = filepath.Join(dir, "auth.toml")
+	writeFile(t, table, "31 2 254:0 /conf "+dir+" rw - ext4 /dev/vda rw\n")
+	m := newMountCheck(cfg, table)
+	writeFile(t, table, "31 2 254:0 /conf.old "+dir+" rw - ext4 /dev/vda rw\n")
+	if got := reported(m); len(got) != 1 || got[0].Kind != diag.StaleMount {
+		t.Errorf("conditions %+v", got)
 	}
 }
 
@@ -84,7 +95,7 @@ func TestOtherReplacedFilesAreNotReported(t *testing.T) {
 	cfg.Security.NetworksFile = mounted
 	replaceFile(t, uncounted)
 
-	m := newMountCheck(cfg, os.Stat)
+	m := newMountCheck(cfg, reload.MountTable)
 	replaceFile(t, inDirectory)
 	replaceFile(t, unused)
 	if got := reported(m); len(got) > 0 {
@@ -100,7 +111,7 @@ func TestLookupDuringARenameIsNoStaleMount(t *testing.T) {
 		defer func() { found = slices.Delete(found, 0, 1) }()
 		return os.Stat(found[0])
 	}}
-	if m.isStale(onHost) {
+	if m.isUnlinked(onHost) {
 		t.Error("the file counts as stale")
 	}
 }

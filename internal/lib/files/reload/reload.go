@@ -21,8 +21,9 @@ type Source struct {
 }
 
 // Watch reloads the sources periodically and whenever the given channel receives a signal, until
-// ctx is canceled. Watch logs every change. It logs each distinct error only once.
-func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources ...Source) error {
+// ctx is canceled. Watch logs every change. It logs each distinct error only once. It calls done
+// after each round.
+func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, done func(), sources ...Source) error {
 	tick := time.Tick(Every)
 	failures := make([]string, len(sources))
 	for {
@@ -47,5 +48,6 @@ func Watch(ctx context.Context, log *slog.Logger, now <-chan struct{}, sources .
 				failures[i] = err.Error()
 			}
 		}
+		done()
 	}
 }
