@@ -32,6 +32,12 @@ func RequestAccepting(ctx context.Context, from *simnet.Process, method, url, ac
 		return Response{}, err
 	}
 	request.Header.Set("Accept", accept)
+	return Send(from, request)
+}
+
+// Send is like Request for a request that the caller has built.
+func Send(from *simnet.Process, request *http.Request) (Response, error) {
+	ctx := request.Context()
 	deadline := time.Now().Add(nsqRequestTimeout)
 	dialing, cancel := context.WithTimeout(ctx, nsqConnectTimeout)
 	defer cancel()

@@ -143,10 +143,7 @@ func (t *task) beginCase() *repairCase {
 // declare creates channels in the registry, and reports whether all were acknowledged.
 func (t *task) declare(c *repairCase, channels ...string) bool {
 	return !slices.ContainsFunc(channels, func(channel string) bool {
-		name := entry{Topic: c.topic, Channel: channel}
-		t.lastCreated[name], t.lastCreated[entry{Topic: c.topic}] = never, never
-		_, err := t.anyNode().post("/channel/create?topic=" + c.topic + "&channel=" + channel)
-		return err != nil
+		return !t.createWith("", t.anyNode(), entry{Topic: c.topic, Channel: channel})
 	})
 }
 

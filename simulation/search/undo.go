@@ -23,9 +23,9 @@ type mistake struct {
 	check   Check
 	began   time.Time
 	cluster string
-	// The nsqds have the topic and its channel held. Only the registry has the channel declared, and the channel
-	// newer is created after the deletion.
-	topic, held, declared, newer entry
+	// The nsqds have the topic and its channel held. Only the registry has the channel copied, and the channel
+	// newer is copied after the deletion.
+	topic, held, copied, newer entry
 	// listed holds the nsqds that were listed under the topic before the deletion.
 	listed []*nsqd
 	// order keeps the topic out of the comparison, because nsqlookupd cannot undo a deletion.
@@ -37,27 +37,27 @@ type mistake struct {
 func (t *task) prepareMistake(c Check, at *node) (m *mistake, ok bool) {
 	topic := fmt.Sprint(mistakePrefix, t.Seed)
 	m = &mistake{
-		task:     t,
-		check:    c,
-		began:    time.Now(),
-		cluster:  t.id,
-		topic:    entry{Topic: topic},
-		held:     entry{Topic: topic, Channel: "c0"},
-		declared: entry{Topic: topic, Channel: "declared"},
-		newer:    entry{Topic: topic, Channel: "newer"},
-		order:    &order{began: time.Now(), ended: never},
+		task:    t,
+		check:   c,
+		began:   time.Now(),
+		cluster: t.id,
+		topic:   entry{Topic: topic},
+		held:    entry{Topic: topic, Channel: "c0"},
+		copied:  entry{Topic: topic, Channel: "copied"},
+		newer:   entry{Topic: topic, Channel: "newer"},
+		order:   &order{began: time.Now(), ended: never},
 	}
 	t.orders[m.topic] = m.order
 	for _, d := range t.nsqdsWhere((*nsqd).isLive) {
 		d.create(m.held)
 	}
 	t.sleep(atOnce)
-	if at.command("/channel/create?"+query(m.declared)) != nil {
+	if !t.createWith(api.CopyHeader, at, m.copied) {
 		return m, false
 	}
 	shows := m.lookUp(at)
 	m.listed = t.nsqdsWhere(func(d *nsqd) bool { return shows[entry{Topic: topic, Nsqd: d.name()}] })
-	return m, shows[m.held] && shows[m.declared]
+	return m, shows[m.held] && shows[m.copied]
 }
 
 // lookUp returns what a linearizable lookup of the topic shows. It returns nil if the lookup fails, or if the
@@ -92,7 +92,7 @@ func (m *mistake) delete(name entry) bool {
 		return false
 	}
 	m.sleep(m.Lasts)
-	return m.anyNode().command("/channel/create?"+query(m.newer)) == nil
+	return m.createWith(api.CopyHeader, m.anyNode(), m.newer)
 }
 
 func kindOf(name entry) string {
@@ -113,7 +113,7 @@ func (m *mistake) checkUndone(keepsNewer bool, ownFault *fault) {
 	if shows == nil {
 		return
 	}
-	m.verify(m.check, shows[m.held] && shows[m.declared] && shows[m.newer] == keepsNewer,
+	m.verify(m.check, shows[m.held] && shows[m.copied] && shows[m.newer] == keepsNewer,
 		"after the step %q, %s shows %q", m.Step, at, sortedEntries(shows))
 	if !m.isFormed(m.began) || !m.undisturbed(m.began, ownFault) {
 		return

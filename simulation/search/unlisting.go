@@ -112,7 +112,7 @@ func (d *nsqd) closeUnlists() bool {
 	}
 	pinged := slices.ContainsFunc(g.nodes, func(n *node) bool {
 		c := d.contact(n)
-		return d.isConnectedTo(n) && c.lastPing.After(c.connectedAt)
+		return d.isConnectedTo(n) && c.lastPing.After(c.connectedAt) && !d.mayHoldAny(n, c.lastPing)
 	})
 	return pinged || len(registry.History(history.Filter{Producer: d.name(), Kind: history.NsqdCut})) == 0
 }
