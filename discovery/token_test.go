@@ -32,7 +32,8 @@ func (s *tokenServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	case s.needsToken && !hasToken:
 		return fixedResponse{status: http.StatusUnauthorized}.RoundTrip(r)
 	}
-	return fixedResponse{status: http.StatusOK, body: `{"producers":` + list + `,"publishers":` + list + `}`}.RoundTrip(r)
+	const body = `{"producers":` + list + `,"publishers":` + list + `}`
+	return fixedResponse{status: http.StatusOK, body: body}.RoundTrip(r)
 }
 
 // redirectTo returns an intercept function that redirects the requests with any other scheme.

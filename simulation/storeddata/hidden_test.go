@@ -44,9 +44,10 @@ func TestRecordsForRepairsSurviveASnapshot(t *testing.T) {
 	if _, err := registry.State().WriteTo(&rewritten); err != nil {
 		t.Fatal(err)
 	}
+	const pause = "#pause frozen 4150 4151 false"
 	hash := string(binary.BigEndian.AppendUint32(nil, uint32(xxh3.HashString("idle"))))
 	for what, record := range map[string][]byte{
-		"the pause":              encodeRecord(250, "", 0, "orders", "#pause frozen 4150 4151 false", "", "web1", "web1"),
+		"the pause":              encodeRecord(250, "", 0, "orders", pause, "", "web1", "web1"),
 		"the nsqd that has left": encodeRecord(249, "gone", 4150, "", "", "", "gone", ""),
 		"the topics that it had": encodeRecord(248, "", 0, hash, "", "", "", ""),
 	} {
