@@ -163,19 +163,30 @@ func (n *Nsqd) Create(topic, channel string) {
 	n.deliver(topic)
 }
 
-// Delete deletes a channel or, if channel is "", a topic with all its channels.
-func (n *Nsqd) Delete(topic, channel string) {
+// Delete deletes a channel or, if channel is "", a topic with all its channels. It unregisters the topic last.
+func (n *Nsqd) Delete(topic, channel string) { n.DeleteInOrder(topic, channel, nil) }
+
+// DeleteInOrder is like Delete, but permutes the UNREGISTERs, which the real nsqd sends in any order. It ignores a
+// permutation of another length than the number of deleted names.
+func (n *Nsqd) DeleteInOrder(topic, channel string, permutation []int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	target := strings.TrimSpace(topic + " " + channel)
+	var deleted []string
 	// The reverse order puts a topic's channels before the topic.
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(n.registered))) {
 		if name == target || strings.HasPrefix(name, target+" ") {
 			delete(n.registered, name)
 			delete(n.messages, name)
 			delete(n.messages[topic].Received, channel)
-			n.enqueue("UNREGISTER " + name)
+			deleted = append(deleted, name)
 		}
+	}
+	for i, name := range deleted {
+		if len(permutation) == len(deleted) {
+			name = deleted[permutation[i]]
+		}
+		n.enqueue("UNREGISTER " + name)
 	}
 }
 
