@@ -220,6 +220,21 @@ func TestDropSuspendsADeclaration(t *testing.T) {
 	})
 }
 
+func TestDeletionOfATopicDropsNoChannel(t *testing.T) {
+	cases := make(map[string]func(*site))
+	for name, order := range map[string][]int{"first": {2, 0, 1}, "in between": {0, 2, 1}, "last": {0, 1, 2}} {
+		cases["if the topic is unregistered "+name] = func(s *site) {
+			s.declare("audit", "billing")
+			subscribe(s.nsqd, "audit", "billing")
+			s.nsqd.DeleteInOrder("orders", "", order)
+			time.Sleep(time.Second)
+			s.publish()
+			s.expect(2*time.Second, repaired)
+		}
+	}
+	runSites(t, 3, cases)
+}
+
 // crashAndReturnEmpty replaces the nsqd with one that has no data, without closing its connections.
 func (s *site) crashAndReturnEmpty() {
 	m := s.nsqd.Machine
