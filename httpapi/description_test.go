@@ -183,6 +183,7 @@ var responseTypes = map[string]reflect.Type{
 	"Overview":      reflect.TypeFor[overview](),
 	"LeaveResult":   reflect.TypeFor[api.Left](),
 	"Keyring":       reflect.TypeFor[api.Keyring](),
+	"ChannelStates": reflect.TypeFor[api.ChannelStates](),
 	"Undeleted":     reflect.TypeFor[api.Undeleted](),
 	"RestoreReport": reflect.TypeFor[restoreResult](),
 	"Registrations": reflect.TypeFor[map[string][]debugRow](),

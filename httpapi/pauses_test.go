@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strconv"
@@ -107,26 +106,4 @@ func TestPauseIsListedOnceItsAuthorHasHadTimeToFinish(t *testing.T) {
 			t.Errorf("another topic has %+v", got)
 		}
 	})
-}
-
-func TestCopiedChannelIsNotDeclared(t *testing.T) {
-	f := withTwoNsqds(t)
-	s := New(Config{Replica: f})
-	defer func() { _ = s.Close(t.Context()) }()
-	for channel, isCopy := range map[string]bool{"declared": false, "copied": true} {
-		for topic, r := range map[string]*http.Request{
-			"single": httptest.NewRequest(http.MethodPost, "/channel/create?topic=single&channel="+channel, nil),
-			"bulk": httptest.NewRequest(http.MethodPost, "/topics/apply",
-				strings.NewReader(`{"action":"create","topic":"bulk","channel":"`+channel+`"}`)),
-		} {
-			if isCopy {
-				r.Header.Set(api.CopyHeader, "true")
-			}
-			s.handler.ServeHTTP(httptest.NewRecorder(), r)
-			origin := f.registry.State().Origins()[fsm.Name{Topic: topic, Channel: channel}]
-			if origin.Created == nil || origin.Declared() == isCopy {
-				t.Errorf("%s/%s was created by %+v", topic, channel, origin.Created)
-			}
-		}
-	}
 }

@@ -93,6 +93,7 @@ func table() []entry {
 		onGet(Read, "/cluster/history", withQuery((*Server).history)),
 		onGet(Read, "/cluster/fingerprint", withQuery((*Server).fingerprint)),
 		onGet(Read, "/cluster/nsqds", (*Server).nsqds),
+		onGet(Read, api.ChannelStatesPath, withQuery((*Server).channelStates)),
 		onGet(Read, api.MissingChannelsPath, withQuery((*Server).missingChannels)),
 		onGet(Read, api.PausesPath, withTopic((*Server).pauses)),
 		{Route: Route{http.MethodGet, overviewPath, Read}, respond: (*Server).overview, quiet: true},

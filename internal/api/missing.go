@@ -29,6 +29,10 @@ type LackingNsqd struct {
 type LackingTopic struct {
 	Topic   string   `json:"topic"`
 	Missing []string `json:"missing"`
+	// Owed holds those of Missing that the replicas create on the nsqd if they can.
+	Owed []string `json:"owed,omitempty"`
+	// Dropped holds those of Missing that this nsqd has deleted, or that another has deleted and none has.
+	Dropped []string `json:"dropped,omitempty"`
 	// HasChannel reports whether the nsqd has any channel of the topic.
 	HasChannel bool `json:"has_channel"`
 }

@@ -9,13 +9,6 @@ const (
 	RecordPausePath = "/topic/record-pause"
 )
 
-// CopyHeader says that a request only copies channels from another registry. Replicas do not take such a channel for
-// declared, because it may belong on one host, or have been deleted on the nsqds.
-const CopyHeader = "X-Raftlookup-Copy"
-
-// DeclareHeader makes a request declare the channels that it creates, even those that the registry has or has deleted.
-const DeclareHeader = "X-Raftlookup-Declare"
-
 // Pauses lists the repairs that were interrupted, and may have left a topic paused on an nsqd.
 type Pauses struct {
 	Pauses []Pause `json:"pauses"`

@@ -9,6 +9,8 @@ type RestoreOptions struct {
 	// Topics restricts the restore to the topics that match one of these patterns, in the syntax of
 	// path.Match. Such a restore deletes nothing.
 	Topics []string
+	// OnlyCopy leaves out the backup's declarations.
+	OnlyCopy bool
 }
 
 // ErrNotInBackup is passed to Errorf if a pattern in RestoreOptions.Topics matches no topic.
@@ -25,8 +27,13 @@ type RestoreReport struct {
 	// set only in a dry run and in a restore of chosen topics.
 	Created []RegistryName `json:"created,omitzero"`
 	// Channels lists the durable channels that the file has for the chosen topics, whether or not they
-	// were missing. It is not set in a dry run or a whole restore.
+	// were missing, except those that had been deleted on the nsqds. It is not set in a dry run or a
+	// whole restore.
 	Channels []RegistryName `json:"channels,omitzero"`
+	// Declared lists the channels that the restore declared, whether or not they were missing.
+	Declared []RegistryName `json:"declared,omitzero"`
+	// Shared lists the channels that were missing, and that no nsqd of their topic lacked in the file.
+	Shared []RegistryName `json:"shared,omitzero"`
 	// Removed lists the topics and channels that the restore removed, sorted by topic. A removed
 	// topic is listed after its channels.
 	Removed []RegistryName `json:"removed,omitzero"`

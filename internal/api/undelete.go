@@ -18,6 +18,8 @@ type Undeleted struct {
 	Created []RegistryName `json:"created"`
 	// Channels lists the channels that nsqds had until the deletion.
 	Channels []RegistryName `json:"channels,omitempty"`
+	// Declared lists the channels that are declared again.
+	Declared []RegistryName `json:"declared,omitempty"`
 	// Partial reports that the history does not know all that the deletion removed.
 	Partial bool `json:"partial"`
 	// Nsqds lists the nsqds that have the topic or channel now, as broadcast_address:tcp_port.

@@ -18,6 +18,9 @@ func pauses(c client) {
 	c.expect(r, record+"&id=a", "MISSING_ARG_NODE")
 	c.expect(r, record+"&id=a&node=none:1", "NODE_NOT_FOUND")
 	c.expectOf(r, withHeader("POST /channel/create?topic=orders&channel=copied", api.CopyHeader, "true"), "200")
+	c.expectOf(r, withHeader("POST /channel/create?topic=orders&channel=copied", api.DeclareHeader, "true"), "200")
+	c.expect(r, "GET /cluster/channels?topic=orders", "200")
+	c.expect(r, "GET /cluster/missing-channels", "200")
 
 	c.expect(r, record+"&id=a&node=web1:4151&partial=true", "200")
 	time.Sleep(nsqdapi.PauseLease + time.Second)

@@ -16,13 +16,15 @@ type topicContents struct {
 	exists bool
 	// channels is sorted.
 	channels []string
+	// facts is set only for the topics of a backup.
+	facts channelFacts
 }
 
 // contentsOf returns the topics of a state, sorted by name.
 func contentsOf(s *fsm.State) []topicContents {
 	all := make([]topicContents, 0, s.Counts().Topics)
 	s.Contents(func(topic string, exists bool, channels []string) bool {
-		all = append(all, topicContents{topic, exists, channels})
+		all = append(all, topicContents{name: topic, exists: exists, channels: channels})
 		return true
 	})
 	return all
@@ -38,19 +40,7 @@ func chosenTopics(o api.RestoreOptions, wanted []topicContents) (names []string)
 	return names
 }
 
-// chosenChannels returns the channels to restore, or nil if the whole backup is restored.
-func chosenChannels(o api.RestoreOptions, wanted []topicContents) (names []api.RegistryName) {
-	if len(o.Topics) > 0 {
-		for c := range additionsTo(nil, wanted) {
-			if c.Channel != "" {
-				names = append(names, api.RegistryName{Topic: c.Topic, Channel: c.Channel})
-			}
-		}
-	}
-	return names
-}
-
-// changesFor returns the changes of a restore.
+// changesFor returns the changes of a restore, except its declarations.
 func changesFor(o api.RestoreOptions, state *fsm.State, wanted []topicContents) iter.Seq[fsm.Change] {
 	present := contentsOf(state)
 	if len(o.Topics) == 0 {

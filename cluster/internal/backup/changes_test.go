@@ -17,7 +17,7 @@ func topicsOf(text string) []topicContents {
 			continue
 		}
 		bare := strings.Trim(name, "()")
-		all = append(all, topicContents{bare, bare == name, strings.Fields(channels)})
+		all = append(all, topicContents{name: bare, exists: bare == name, channels: strings.Fields(channels)})
 	}
 	return all
 }

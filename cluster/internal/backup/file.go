@@ -47,10 +47,11 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 		return file.Header, nil, badBackup(err)
 	}
 	contents := contentsOf(registry.State())
-	for _, t := range contents {
+	for i, t := range contents {
 		if err := checkNames(t); err != nil {
 			return file.Header, nil, badBackup(err)
 		}
+		contents[i].facts = factsOf(registry.State(), t.name)
 	}
 	return file.Header, contents, nil
 }

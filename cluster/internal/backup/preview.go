@@ -35,6 +35,10 @@ func (r *Restorer) Preview(
 	if err != nil {
 		return api.RestoreReport{}, fmt.Errorf("preview restore: %w", err)
 	}
+	for c := range declarationsFor(o, after, wanted) {
+		p.done.Declared = append(p.done.Declared, api.RegistryName{Topic: c.Topic, Channel: c.Channel})
+	}
+	p.done.Shared = sharedAndMissing(state, wanted)
 	p.done.DryRun = true
 	p.done.Index = state.Index()
 	p.done.OverLimits = r.exceededLimits(after)

@@ -2,9 +2,9 @@
 
 import { undo } from "./commands.js";
 import { byWhom } from "./events.js";
-import { number } from "./format.js";
+import { count, number, separated } from "./format.js";
 import {
-  card, chips, empty, filterBox, filterTabs, heading, name, pager, quiet, sortedBy, table, tag, topicLink,
+  card, chips, empty, filterBox, filterTabs, heading, name, nsqdLink, pager, quiet, sortedBy, table, tag, topicLink,
 } from "./widgets.js";
 
 export function topicList({ topic_list: { counts, topics } }, route) {
@@ -47,13 +47,26 @@ export function topicTable(topics, sorting) {
   ], topics, (t) => t.name, sorting);
 }
 
+const declarations = {
+  declared: () => [tag("ok", "declared"), " "],
+  suspended: () => [tag("warning", "suspended"), " "],
+};
+
+// drops names the nsqds that have deleted a channel.
+function drops({ dropped_by: nsqds = [], dropped_by_more: more }) {
+  if (nsqds.length === 0) {
+    return more && ", deleted on some nsqds";
+  }
+  return [", deleted on ", separated(nsqds.map(nsqdLink), ", "), more && " and others"];
+}
+
 export function channelTable(channels, { withTopic, sorting }) {
   const channelName = (c) => [withTopic && [topicLink(c.topic), quiet(" / ")], name(c.name)];
   const state = (c) => {
     if (c.deleted) {
       return [deletion(c.deleted), c.deleted.kind === "topic_deleted" && ", with its topic", undo(c.deleted, c.topic)];
     }
-    return c.nsqds > 0 ? `on ${number(c.nsqds)} ${c.nsqds === 1 ? "nsqd" : "nsqds"}` : quiet("on no nsqd");
+    return [declarations[c.declaration]?.(), c.nsqds > 0 ? `on ${count(c.nsqds, "nsqd")}` : quiet("on no nsqd"), drops(c)];
   };
   return table([
     { title: "Channel", style: "name", sort: "name", cell: channelName },

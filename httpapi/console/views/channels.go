@@ -2,20 +2,51 @@ package views
 
 import (
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
+// StateOf describes a channel to clients.
+func StateOf(c fsm.ChannelState) api.ChannelState {
+	state := api.ChannelState{
+		RegistryName:  api.RegistryName(c.Name),
+		Declaration:   api.Undeclared,
+		Nsqds:         c.Holders,
+		DroppedBy:     []string{},
+		DroppedByMore: c.DroppedByMore,
+		Shared:        c.IsShared,
+		Abandoned:     c.IsAbandoned,
+	}
+	if c.IsInForce() {
+		state.Declaration = api.Declared
+	} else if c.IsDeclared() {
+		state.Declaration = api.Suspended
+	}
+	for _, nsqd := range c.DroppedBy {
+		state.DroppedBy = append(state.DroppedBy, nsqd.String())
+	}
+	return state
+}
+
+// channel describes a channel that exists.
+func (b *builder) channel(name fsm.Name) Channel {
+	facts, _ := b.State.ChannelFacts(name)
+	state := StateOf(fsm.ChannelState{Name: name, ChannelFacts: facts})
+	return Channel{
+		Topic:         name.Topic,
+		Name:          name.Channel,
+		Nsqds:         state.Nsqds,
+		Declaration:   state.Declaration,
+		DroppedBy:     state.DroppedBy,
+		DroppedByMore: state.DroppedByMore,
+	}
+}
+
 // channelsOf returns the channels of the requested topic, followed by its deleted channels.
 func (b *builder) channelsOf(held fsm.TopicDetail) []Channel {
-	holders := make(map[string]int)
-	for i := range held.Producers {
-		for _, channel := range held.Producers[i].Channels {
-			holders[channel]++
-		}
-	}
 	var channels []Channel
 	for _, name := range held.Channels {
-		channels = append(channels, Channel{Topic: b.topic, Name: name, Nsqds: holders[name]})
+		channels = append(channels, b.channel(fsm.Name{Topic: b.topic, Channel: name}))
 	}
 	return append(channels, b.deletedChannels(func(e *Event) bool { return e.Topic == b.topic })...)
 }
@@ -25,7 +56,7 @@ func (b *builder) findChannels(skip, limit int) ([]Channel, int) {
 	rows, found := b.State.FindChannels(fsm.Search{Text: b.text, Skip: skip, Limit: limit, Visible: b.Visible})
 	channels := make([]Channel, len(rows))
 	for i, row := range rows {
-		channels[i] = Channel{Topic: row.Topic, Name: row.Channel, Nsqds: row.Producers}
+		channels[i] = b.channel(fsm.Name{Topic: row.Topic, Channel: row.Channel})
 	}
 	return channels, found
 }

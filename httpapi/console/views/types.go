@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/httpapi/console/sampler"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
@@ -119,6 +120,10 @@ type Channel struct {
 	Name  string `json:"name"`
 	// Nsqds is the number of nsqds that hold the channel.
 	Nsqds int `json:"nsqds"`
+	// Declaration, DroppedBy and DroppedByMore are as in api.ChannelState. A deleted channel has none of them.
+	Declaration   api.Declaration `json:"declaration,omitempty"`
+	DroppedBy     []string        `json:"dropped_by,omitempty"`
+	DroppedByMore bool            `json:"dropped_by_more,omitempty"`
 	// Deleted is the event that deleted the channel or its topic. It is set only if the channel no
 	// longer exists.
 	Deleted *Event `json:"deleted,omitempty"`
