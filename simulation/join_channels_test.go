@@ -13,12 +13,21 @@ func TestJoinCreatesTheChannelsThatAnAbandonedClusterLacked(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		flags     []string
+		prepare   func(one, other *simulation.Nsqd)
 		isRefused bool
 		want      string
 	}{
 		"by default":          {want: "audit:0 billing:0"},
 		"skipping nsqds":      {flags: []string{"--skip-nsqds"}, want: "billing:0"},
 		"refused by the nsqd": {isRefused: true, want: "billing:0"},
+		// With no nsqd left to lack local, the strayed one gets it, as it would have by its own fetch.
+		"deleted on the nsqds": {want: "billing:0 local:0", prepare: func(one, other *simulation.Nsqd) {
+			one.Delete("orders", "audit")
+			other.Delete("orders", "audit")
+			time.Sleep(time.Second)
+			one.Stop()
+			other.Stop()
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -29,6 +38,9 @@ func TestJoinCreatesTheChannelsThatAnAbandonedClusterLacked(t *testing.T) {
 				subscribe(one, "audit", "billing")
 				subscribe(other, "audit", "billing")
 				subscribe(one, "local")
+				if c.prepare != nil {
+					c.prepare(one, other)
+				}
 				s.nsqd = s.start("strayed")
 
 				lone := w.AddReplica("lone")

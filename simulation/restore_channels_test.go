@@ -79,8 +79,8 @@ func TestWholeRestoreCreatesTheChannelsThatAreInUse(t *testing.T) {
 	})
 }
 
-// A channel that is declared before its topic's first message is on no nsqd when the backup is taken.
-func TestWholeRestoreCreatesTheChannelsThatAwaitedTheirTopic(t *testing.T) {
+// No live nsqd has the channel, so only its declaration shows that it is wanted.
+func TestWholeRestoreCreatesTheDeclaredChannels(t *testing.T) {
 	// after loses the cluster after the preparation and a backup. An nsqd then creates the topic without audit.
 	after := func(prepare func(*site), want string, flags ...string) func(*site) {
 		return func(s *site) {
@@ -105,11 +105,11 @@ func TestWholeRestoreCreatesTheChannelsThatAwaitedTheirTopic(t *testing.T) {
 		"pruning":              after(declare, repaired, "--prune"),
 		"dry run":              after(declare, "billing:10", "--dry-run"),
 		"skipping nsqds":       after(declare, "billing:10", "--skip-nsqds"),
-		"in use at the backup": after(use, "billing:10"),
-		"used before the backup": after(func(s *site) {
+		"in use at the backup": after(use, repaired),
+		"never declared":       after(func(s *site) { subscribe(s.nsqd, "audit", "billing") }, "billing:10"),
+		"suspended at the backup": after(func(s *site) {
 			use(s)
-			s.nsqd.Stop()
-			s.nsqd = s.start("idle")
+			s.nsqd.Delete("orders", "audit")
 		}, "billing:10"),
 		"imported": after(func(s *site) {
 			old := s.AddReplica("old")

@@ -106,8 +106,8 @@ func TestApplyInOneRequest(t *testing.T) {
 		t.Errorf("%s%sposted\n%s", r.stdout.String(), r.stderr.String(), body)
 	}
 	lookupctl(t, a, "export").want(t, 0, "[topics]\nchanged = [\"old\", \"used\"]\nold = []\nsame = [\"a\"]\n", "")
-	// Three GETs ask what the nsqds have, two what they lack, one whether the replica can commit, two
-	// which nsqds are offline, and one whether export may read all topics.
+	// Three GETs ask what the nsqds have, two what they lack, one which channels are declared, one whether the
+	// replica can commit, one which nsqds are offline, and one whether export may read all topics.
 	if gets, posts := a.asked("GET"), a.asked("POST"); len(gets) != 11 || len(posts) != 1 {
 		t.Errorf("asked %q, posted %q", gets, posts)
 	}

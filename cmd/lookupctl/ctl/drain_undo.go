@@ -33,7 +33,7 @@ func (p *program) undoDrain(ctx context.Context, name string, force bool) error 
 }
 
 // checkChannels returns an error unless a drained nsqd is seen to have the registered channels of its topics.
-// It lacks those that were declared while it was stopped, until somebody creates them there.
+// It may lack those that were added while it was stopped.
 func (p *program) checkChannels(ctx context.Context, n *nsqds.Target) error {
 	missing, err := p.fleet.MissingOn(ctx, n.Nsqd)
 	if err := cmp.Or(n.Unseen, err, requireWhole(p.client)); err != nil {

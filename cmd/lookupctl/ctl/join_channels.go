@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/nsqds"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // missedChannels holds the channels of the cluster to join that the nsqds of an abandoned cluster lack, because
@@ -17,8 +19,8 @@ type missedChannels struct {
 	// listed until they reconnect.
 	plan   nsqds.Plan
 	wanted topology.Topics
-	// doubtful holds the channels that an nsqd of the other cluster lacks too. They may be meant for some
-	// hosts only, so they are only named.
+	// doubtful holds the channels that are not declared there, and that an nsqd of the other cluster lacks or
+	// has deleted. They may be meant for some hosts only, so they are only named.
 	doubtful topology.Topics
 }
 
@@ -41,22 +43,46 @@ func (p *program) findMissedChannels(ctx context.Context, ours, theirs joinSide,
 	for name := range holders.Plan(registered, registered).Lacking() {
 		missed[name.Topic] = append(missed[name.Topic], name.Channel)
 	}
-	theirPlan, err := p.fleet.Through(there.Serving()).Plan(ctx, nsqds.Want{Channels: missed, UseDebug: true})
+	states, err := p.statesThere(ctx, there, missed)
 	if err != nil {
 		return m, err
 	}
-	lackingThere := theirPlan.Lacking()
 	m.wanted, m.doubtful = topology.Topics{}, topology.Topics{}
-	for name := range nsqds.SetOf(missed) {
-		kind := m.wanted
-		if lackingThere[name] != nil {
-			kind = m.doubtful
+	isMissed := nsqds.SetOf(missed)
+	for _, c := range states {
+		switch {
+		case !isMissed[c.RegistryName]:
+		case c.Abandoned: // It must not share a backlog either.
+			registered[c.Topic] = topology.Without(registered[c.Topic], []string{c.Channel})
+		case c.Declaration == api.Declared || c.Shared:
+			m.wanted[c.Topic] = append(m.wanted[c.Topic], c.Channel)
+		default:
+			m.doubtful[c.Topic] = append(m.doubtful[c.Topic], c.Channel)
 		}
-		kind[name.Topic] = append(kind[name.Topic], name.Channel)
-		slices.Sort(kind[name.Topic])
 	}
 	m.plan = holders.Plan(m.wanted, registered)
 	return m, nil
+}
+
+// statesThere returns the states of at least the missed channels in the cluster to join, sorted by name. A cluster that
+// stores no declarations still says which channels its nsqds lack.
+func (p *program) statesThere(ctx context.Context, there *client.Client, missed topology.Topics,
+) ([]api.ChannelState, error) {
+	if len(missed) == 0 {
+		return nil, nil
+	}
+	fleet := p.fleet.Through(there.Serving())
+	states, err := fleet.Lookupd.ChannelStates(ctx, "", client.Linearizable)
+	if !client.IsUnavailableRoute(err) {
+		return states, err
+	}
+	plan, err := fleet.Plan(ctx, nsqds.Want{Channels: missed, UseDebug: true})
+	lacking := plan.Lacking()
+	for name := range nsqds.SetOf(missed) {
+		states = append(states, api.ChannelState{RegistryName: name, Shared: lacking[name] == nil})
+	}
+	slices.SortFunc(states, func(a, b api.ChannelState) int { return strings.Compare(a.Channel, b.Channel) })
+	return states, err
 }
 
 // putMissedChannels creates the missed channels once the named replica has joined.

@@ -327,8 +327,12 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 	a.set("GET "+client.StatusPath, ok(`{"id":"1","summary":{"title":"x"},"findings":[{"kind":"nsqd_gone",`+
 		`"offline":[{"producer":"n2:4150"},{"producer":"n4:4150"}]}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
-		"lookupctl: warning: offline nsqds do not get t/a: n2:4150, n3:4150, n4:4150; "+
-			offlineAdvice)
+		"the replicas create t/a on these offline nsqds when they are back with the topic: n2:4150, n3:4150, n4:4150\n")
+	// These channels are not declared.
+	if out := lookupctl(t, a, "topic", "undelete", "t").stderr.String(); !strings.HasSuffix(
+		strings.ReplaceAll(out, a.host(), "a"), "do not get t/a, t/b: n2:4150, n3:4150, n4:4150; "+offlineAdvice) {
+		t.Errorf("topic undelete printed:\n%s", out)
+	}
 	// No nsqd is meant to get an ephemeral channel.
 	lookupctl(t, a, "channel", "create", "t", "e#ephemeral").want(t, 0, "created channel e#ephemeral of topic t\n", "")
 	// No nsqd has had a new topic.
@@ -338,35 +342,12 @@ func TestOfflineNsqdsAreNamed(t *testing.T) {
 	}
 }
 
-func TestDrainedNsqdsDoNotHideACrashedOne(t *testing.T) {
+func TestRetiredNsqdsAreNotNamed(t *testing.T) {
 	a := oldReplicaOf(t, "n1:4151")
-	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["a:1","b:1","crashed:1"]}`))
-	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[],"drained":[`+
-		`{"producer":"a:1"},{"producer":"a:2"},{"producer":"a:3"},{"producer":"b:1"},{"producer":"b:2"}]}`))
+	a.set(missingRoute, ok(`{"nsqds":[],"just_left":["a:1","crashed:1"]}`))
+	a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[],"drained":[{"producer":"a:1"},{"producer":"a:2"}]}`))
 	lookupctl(t, a, "channel", "create", "t", "a").want(t, 0, "created channel a of topic t\n",
-		"lookupctl: warning: offline nsqds do not get t/a: crashed:1, a:1, a:2, a:3, b:1, and 1 more; "+
-			offlineAdvice)
-}
-
-func TestStoppedDrainedNsqdsAreNamed(t *testing.T) {
-	for _, args := range [][]string{
-		{"channel", "create", "t", "a"},
-		{"channel", "undelete", "t", "a"},
-		{"topic", "undelete", "t"},
-		{"apply", "-f", writeFile(t, "[topics]\nt = ['a']")},
-		{"snapshot", "restore", "--topic", "t", snapshotFile(t)},
-	} {
-		inBubble(t, func(t *testing.T) {
-			a := replicaOf(t, nsqdWith(t, backlogged).host(), lacksAll)
-			// The first drained nsqd is running, and the second is back in time to get the channel.
-			a.set("GET "+client.NsqdsPath, ok(`{"nsqds":[{"broadcast_address":"fd00::1","tcp_port":4150}],"drained":[`+
-				`{"producer":"fd00::1:4150"},{"producer":"127.0.0.1:4150"},{"producer":"fd00::1:5150"}]}`))
-			r := lookupctl(t, a, args...)
-			if r.code != 0 || !strings.Contains(r.stderr.String(), ": fd00::1:5150; run the command again when") {
-				t.Errorf("%q: exit code %d\n%s", args, r.code, &r.stderr)
-			}
-		})
-	}
+		"the replicas create t/a on these offline nsqds when they are back with the topic: crashed:1\n")
 }
 
 func TestInvalidChannelIsTheOnlyOneSent(t *testing.T) {
@@ -414,7 +395,7 @@ func TestCopyingARegistryOnlyNamesMissingChannels(t *testing.T) {
 	a := replicaOf(t, nsqd.host(), lacksAll)
 	for _, args := range [][]string{{"snapshot", "restore", snapshotFile(t)}, {"import", "--from", a.URL}} {
 		r := lookupctl(t, a, args...)
-		if out := r.stderr.String(); r.code != 0 || len(nsqd.calls) > 0 || !strings.Contains(out, "apply -f -") ||
+		if out := r.stderr.String(); r.code != 0 || len(nsqd.calls) > 0 || strings.Contains(out, "apply") ||
 			!strings.Contains(out, "channel b of topic t is missing on 127.0.0.1:4150") {
 			t.Errorf("%s: exit code %d, and the nsqd got %q\n%s", args, r.code, nsqd.calls, out)
 		}

@@ -9,9 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/fsm"
-	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/internal/snapfile"
 )
 
@@ -149,7 +147,7 @@ func TestRestoreDeletesOnlyWithPrune(t *testing.T) {
 
 func TestRestoreDryRunNamesTheChannelsForNsqds(t *testing.T) {
 	a := serve(t, routes{"POST /cluster/restore/topics": ok(
-		`{"message":"PREVIEWED","dry_run":true,"channels_created":1,"created":[{"topic":"t","channel":"a"}]}`)})
+		`{"message":"PREVIEWED","dry_run":true,"channels_created":1,"shared":[{"topic":"t","channel":"a"}]}`)})
 	for flag, says := range map[string]bool{"--force": true, "--skip-nsqds": false} {
 		r := &run{stdin: strings.NewReader(snapshotWithDrains(t))}
 		r.do(t, "--addr", a.URL, "snapshot", "restore", "--dry-run", flag, "-")
@@ -159,37 +157,19 @@ func TestRestoreDryRunNamesTheChannelsForNsqds(t *testing.T) {
 	}
 }
 
-func TestRestoreOfAChannelThatWasDeclaredAhead(t *testing.T) {
-	file := snapshotAfter(t, fsm.OpenReplica("r1"),
-		fsm.CreateChannel("t", "a").AskedBy(fsm.Requester{Address: "10.0.0.9"}))
-	const named, unchecked = "channel a of topic t is missing on ", "whether this cluster has deleted t/a, "
-	empty := ok(`{"records":[]}`)
-	partial := func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(api.PartialHeader, "true")
-		empty(w, r)
-	}
-	for _, c := range []struct {
-		flags         string
-		history       http.HandlerFunc
-		created, says string
-	}{
-		{"--force", empty, "a", "no live nsqd had these channels: t/a\n"},
-		{"", empty, "", named},
-		{"--force", ok(`{"records":[{"kind":"topic_deleted","topic":"t"}]}`), "", named},
-		{"--force", ok(`{"records":[{"kind":"topic_deleted","topic":"*"}]}`), "", named},
-		{"--force", reply(http.StatusForbidden, `{"message":"FORBIDDEN"}`), "", unchecked},
-		{"--force", partial, "", unchecked},
-		{"--force --dry-run", empty, "", "on any nsqd that has their topic: t/a\n"},
+func TestWholeRestoreCreatesWhatTheResponseNames(t *testing.T) {
+	for _, c := range []struct{ field, flags, created, says string }{
+		{"declared", "", "a", "declared for every nsqd of their topics: t/a\n"},
+		{"declared", "--force", "a", "delete it again with nsqadmin"},
+		{"declared", "--dry-run", "", "t/a\n"},
+		{"shared", "", "", "channel a of topic t is missing on "}, // No live nsqd has it.
 	} {
 		nsqd := nsqdWith(t, `{"topic_name":"t","channels":[{"channel_name":"b"}]}`)
 		a := replicaOf(t, nsqd.host(), `{"topic":"t","missing":["a"]}`)
-		a.set("POST "+restoreTopicsPath,
-			ok(`{"message":"RESTORED","channels_created":1,"created":[{"topic":"t","channel":"a"}]}`))
-		a.set("GET "+client.HistoryPath, c.history)
-		r := &run{stdin: strings.NewReader(file)}
-		r.do(t, append([]string{"--addr", a.URL, "snapshot", "restore", "-"}, strings.Fields(c.flags)...)...)
+		a.set("POST "+restoreTopicsPath, ok(`{"message":"RESTORED","`+c.field+`":[{"topic":"t","channel":"a"}]}`))
+		r := lookupctl(t, a, append([]string{"snapshot", "restore", snapshotFile(t)}, strings.Fields(c.flags)...)...)
 		if r.code != 0 || steps(nsqd) != c.created || !strings.Contains(r.stderr.String(), c.says) {
-			t.Errorf("want %q: exit code %d, created %q\n%s", c.says, r.code, steps(nsqd), &r.stderr)
+			t.Errorf("%+v: exit code %d, created %q\n%s", c, r.code, steps(nsqd), &r.stderr)
 		}
 	}
 }

@@ -31,10 +31,10 @@ warning and exits with 0. 'lookupctl topic undelete' undoes a deletion.`,
 		Use:   "undelete TOPIC",
 		Short: "Bring back a deleted topic with its channels and nsqds",
 		Long: `undelete undoes the last deletion of a topic. It creates the topic and the
-channels that it had, and lists the connected nsqds that still have it. It needs
-no backup and deletes nothing. The history keeps the last 1024 deletions.
-Repeating it later also brings back any of those channels that have been deleted
-since.
+channels that it had, and lists the connected nsqds that still have it. The
+channels that were declared are declared again. It needs no backup and deletes
+nothing. The history keeps the last 1024 deletions. Repeating it later also
+brings back any of those channels that have been deleted since.
 
 If the topic was deleted on the nsqds too, as nsqadmin does, its messages are
 gone. The nsqds get back the channels that were in use.` + nsqdChannelsHelp + `

@@ -2,7 +2,9 @@ package ctl
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,6 +29,9 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 		if index > 0 {
 			query.Set("index", strconv.FormatUint(index, 10))
 		}
+		if p.flags.skipNsqds { // Otherwise the replica knows what to declare.
+			p.client.AsCopy()
+		}
 		var done api.Undeleted
 		c := p.client.WithLongTimeout(p.flags.longTimeout)
 		if err := c.Do(ctx, http.MethodPost, path, query, &done); err != nil {
@@ -39,7 +44,9 @@ func (p *program) undeleteCommand(path string, cmd *cobra.Command) *cobra.Comman
 			p.out.Warn("the history does not have all the names that this deletion removed, so only what nsqds still " +
 				"have is back; for the rest, use a backup with 'lookupctl snapshot restore --topic'")
 		}
-		want := nsqds.Want{Channels: nsqds.ChannelsOf(append(done.Channels, name)), Seen: done.Missing}
+		wanted := nsqds.SetOf(nsqds.ChannelsOf(slices.Concat(done.Channels, done.Declared, []api.RegistryName{name})))
+		p.declares = len(wanted) == len(done.Declared)
+		want := nsqds.Want{Channels: nsqds.ChannelsOf(slices.Collect(maps.Keys(wanted))), Seen: done.Missing}
 		_, err := p.putChannels(ctx, want, true)
 		return err
 	})

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/raftlookupd/raftlookupd/internal/api"
 )
 
 // maxBody limits the size of a response, in bytes. The largest response is that of /debug.
@@ -35,6 +37,7 @@ func (r *run) request(method, target string) (response, error) {
 		return response{}, err
 	}
 	maps.Copy(req.Header, r.header)
+	req.Header.Set(api.CopyHeader, "true") // A replica would call the imitated nsqds to create a declared channel.
 	resp, err := r.Client.Do(req)
 	if err != nil {
 		return response{}, err

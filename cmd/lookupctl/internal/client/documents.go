@@ -20,6 +20,8 @@ type Topics struct {
 type Channels struct {
 	Topic    string   `json:"topic"`
 	Channels []string `json:"channels"`
+	// States describes the channels. It is omitted if there are none, or if the lookupd stores no declarations.
+	States []api.ChannelState `json:"states,omitempty"`
 }
 
 // Lookup is the response of /lookup, with its topic.

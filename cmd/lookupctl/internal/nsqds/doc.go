@@ -8,6 +8,7 @@
 //	renamed.go               whether an nsqd with another hostname is still the registered one
 //	plan.go, gaps.go         the steps that give nsqds the wanted channels, from one source of gaps
 //	repair.go, outcome.go    how a step is carried out, and its typed outcome
+//	await.go                 the wait for the replicas to complete a step that has failed
 //	holders.go               which nsqds have a topic or channel that is about to be deleted
 //	empty.go, left.go        the wait for a drained nsqd
 //	enroll.go, enroll_*.go   which nsqds to point at which replicas, and which addresses to remove

@@ -29,6 +29,8 @@ type Result int
 const (
 	// Done means that the nsqd has the channels now.
 	Done Result = iota
+	// DoneByReplicas means that the step failed with Err, but the registry shows the channels on the nsqd now.
+	DoneByReplicas
 	// NothingToDo means that the nsqd already had the channels, or no longer has the topic.
 	NothingToDo
 	// Failed means that channels are missing, and that repeating the command is enough.
@@ -38,6 +40,9 @@ const (
 	// LeftPaused means that the topic may deliver nothing until the operator finishes the step.
 	LeftPaused
 )
+
+// HasFailed reports whether channels are missing, and repeating the command is enough.
+func (o Outcome) HasFailed() bool { return o.Result == Failed || o.Result == Skipped }
 
 // Pause is what a step has learned about a pause of its topic.
 type Pause int

@@ -55,10 +55,12 @@ type Step struct {
 	Channels []string
 	// IsGuess is set if the nsqd may have had the channels all along.
 	IsGuess bool
-	// forBacklog holds the other registered channels that the nsqd lacks. They are created only to
-	// share waiting messages.
+	// forBacklog holds the other registered channels that the nsqd lacks, except dropped ones. They are
+	// created only to share waiting messages.
 	forBacklog []string
-	state      topicState
+	// owed holds the channels that the replicas also try to create.
+	owed  []string
+	state topicState
 }
 
 // topicState is what the lookupd knows about a topic on one nsqd.
@@ -77,8 +79,10 @@ type gap struct {
 	nsqd    Nsqd
 	topic   string
 	missing []string
-	state   topicState
-	isGuess bool
+	// owed and dropped are described at api.LackingTopic. Only replicas know them.
+	owed, dropped []string
+	state         topicState
+	isGuess       bool
 }
 
 // gapSource says what the nsqds of the wanted topics lack. It may report other topics too.
@@ -141,11 +145,12 @@ func makePlan(ctx context.Context, source gapSource, w Want) (Plan, error) {
 func planFor(gaps []gap, w Want) (plan Plan) {
 	wanted, pruned := SetOf(w.Channels), SetOf(w.Pruned)
 	for _, g := range gaps {
-		step := Step{Nsqd: g.nsqd, Topic: g.topic, IsGuess: g.isGuess, state: g.state}
+		step := Step{Nsqd: g.nsqd, Topic: g.topic, IsGuess: g.isGuess, owed: g.owed, state: g.state}
+		isDropped := topology.SetOf(g.dropped)
 		for _, channel := range slices.Compact(slices.Sorted(slices.Values(g.missing))) {
 			if name := (api.RegistryName{Topic: g.topic, Channel: channel}); wanted[name] {
 				step.Channels = append(step.Channels, channel)
-			} else if !pruned[name] {
+			} else if !pruned[name] && !isDropped[channel] {
 				step.forBacklog = append(step.forBacklog, channel)
 			}
 		}

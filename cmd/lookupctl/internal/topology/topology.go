@@ -122,6 +122,7 @@ func (t Topics) String() string {
 // These are the values of Change.Action.
 const (
 	Create     = "create"
+	Declare    = "declare" // on every nsqd, but not declared, or suspended
 	Delete     = "delete"
 	Undeclared = "undeclared" // not in the file, and kept because Prune is off
 	// not in the file, but kept because the topic or channel still exists on an nsqd
@@ -146,6 +147,8 @@ func (c Change) String() string {
 		return "+ " + name + ", also on " + nsqds
 	case c.Action == Create:
 		return "+ " + name
+	case c.Action == Declare:
+		return "~ " + name + " exists, and needs to be declared"
 	case c.Action == Delete:
 		return "- " + name
 	case c.Action == Held:
