@@ -13,7 +13,7 @@ import (
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
 
-// expectDeclarations checks what lookupctl says about the channels of orders, as in "audit:declared billing:undeclared".
+// expectDeclarations checks what lookupctl says about the topic orders, as in "audit:declared billing:undeclared".
 func (s *site) expectDeclarations(want string) {
 	time.Sleep(time.Second)
 	var shown struct {
@@ -60,7 +60,9 @@ func TestCommandsDeclareUnlessTheySkipTheNsqds(t *testing.T) {
 	}
 	runSites(t, 1, map[string]func(*site){
 		"create": run(func(*site) []string { return []string{"channel", "create", "orders", "audit"} }),
-		"apply":  run(func(s *site) []string { return []string{"apply", "-f", s.topicsFile("topics.orders = ['audit']")} }),
+		"apply": run(func(s *site) []string {
+			return []string{"apply", "-f", s.topicsFile("topics.orders = ['audit']")}
+		}),
 		"undelete": run(func(s *site) []string {
 			s.lookupctl("channel", "delete", "orders", "audit")
 			return []string{"channel", "undelete", "orders", "audit"}

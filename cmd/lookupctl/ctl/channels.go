@@ -55,7 +55,8 @@ func showChannelStates(pg *output.Page, states []api.ChannelState) {
 		if c.DroppedByMore {
 			droppers = strings.TrimPrefix(droppers+", others", ", ")
 		}
-		rows = append(rows, output.Cells(c.Channel, string(c.Declaration), strconv.Itoa(c.Nsqds), output.OrDash(droppers)))
+		rows = append(rows,
+			output.Cells(c.Channel, string(c.Declaration), strconv.Itoa(c.Nsqds), output.OrDash(droppers)))
 	}
 	pg.Table(rows)
 }

@@ -59,7 +59,7 @@ func TestEveryFailedNsqdIsNamed(t *testing.T) {
 		a := oldReplicaOf(t, "n1:4151")
 		a.set(missingRoute, ok(`{"nsqds":[`+strings.Join(rows, ",")+`]}`))
 		r := lookupctl(t, a, "channel", "create", "t", "a")
-		if want := "nsqds 127.0.0.1:1, 127.0.0.1:2, 127.0.0.1:3 did not get"; !strings.Contains(r.stderr.String(), want) {
+		if !strings.Contains(r.stderr.String(), "nsqds 127.0.0.1:1, 127.0.0.1:2, 127.0.0.1:3 did not get") {
 			t.Errorf("exit code %d\n%s", r.code, &r.stderr)
 		}
 	})

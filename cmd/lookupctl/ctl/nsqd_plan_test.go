@@ -185,7 +185,9 @@ func TestApplyAsksOnlyForTheGapsOfItsTopics(t *testing.T) {
 			"channels": registered})
 		a := serve(t, routes{"GET /topics": ok(string(topics)), missingRoute: ok(`{"nsqds":[]}`)})
 		r := lookupctl(t, a, "apply", "-f", writeFile(t, declared.String()))
-		asked := a.asked("GET")[1:]
+		asked := slices.DeleteFunc(a.asked("GET"), func(uri string) bool {
+			return !strings.HasPrefix(uri, api.MissingChannelsPath)
+		})
 		askedForAll := slices.Contains(asked, api.MissingChannelsPath)
 		if r.code != 0 || len(asked) != c.requests || askedForAll != (c.requests < c.declared) {
 			t.Errorf("%+v: exit code %d after %q\n%s", c, r.code, asked, &r.stderr)

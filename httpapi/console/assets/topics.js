@@ -66,7 +66,8 @@ export function channelTable(channels, { withTopic, sorting }) {
     if (c.deleted) {
       return [deletion(c.deleted), c.deleted.kind === "topic_deleted" && ", with its topic", undo(c.deleted, c.topic)];
     }
-    return [declarations[c.declaration]?.(), c.nsqds > 0 ? `on ${count(c.nsqds, "nsqd")}` : quiet("on no nsqd"), drops(c)];
+    const holders = c.nsqds > 0 ? `on ${count(c.nsqds, "nsqd")}` : quiet("on no nsqd");
+    return [declarations[c.declaration]?.(), holders, drops(c)];
   };
   return table([
     { title: "Channel", style: "name", sort: "name", cell: channelName },
