@@ -361,7 +361,8 @@ func checkOutput(t *testing.T, n *harness.Nsqd, topic string, wanted []string, o
 		t.Errorf("topic %s is paused on %s after:\n%s", topic, n.TCP, output)
 	}
 	_, warnings, _ := strings.Cut(output, "warning: ")
-	if err := n.HasChannels(topic, wanted...); err != nil && isTold && !strings.Contains(warnings, topic) {
+	isNamed := strings.Contains(warnings, topic) || strings.Contains(output, "the replicas create "+topic+"/")
+	if err := n.HasChannels(topic, wanted...); err != nil && isTold && !isNamed {
 		t.Errorf("%v after:\n%s", err, output)
 	}
 }

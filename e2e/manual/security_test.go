@@ -382,7 +382,7 @@ func testTrustingTheNsqdsCA(t *testing.T, s *site) {
 	s.awaitVoters(replicas...)
 	nsqd2.run("systemctl stop nsqd")
 	s.admin.prints("lookupctl nodes | grep -c nsqd2 || true", "0")
-	s.admin.run("lookupctl channel create --skip-nsqds secret by-replica")
+	s.admin.run("lookupctl channel create secret by-replica")
 	nsqd2.run("systemctl start nsqd")
 	s.admin.prints(channels, "by-lookupctl by-replica")
 }
