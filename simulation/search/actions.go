@@ -341,8 +341,8 @@ var actions = []action{
 	{
 		name: "fail a fetch",
 		variants: []string{
-			"undisturbed", "paused by an operator",
-			"the author crashes", "all replicas crash", "the nsqd crashes", "a link fails",
+			"undisturbed", "a consumer waits", "after a deletion", "paused by an operator",
+			"the author crashes", "all replicas crash", "the nsqd crashes", "the nsqd is renamed", "a link fails",
 		},
 		lasts:  true,
 		weight: 10,
@@ -350,8 +350,30 @@ var actions = []action{
 		client: 2,
 		do:     (*task).failFetch,
 	},
-	{name: "declare while an nsqd is down", lasts: true, alone: 1, client: 1, do: (*task).declareMeantime},
-	{name: "create a channel", client: 1, do: (*task).createChannel},
+	{
+		name:     "declare while an nsqd is down",
+		variants: []string{"and keeps its name", "and renamed"},
+		lasts:    true,
+		alone:    1,
+		client:   1,
+		do:       (*task).declareMeantime,
+	},
+	{
+		name:     "declare for a running nsqd",
+		variants: []string{"one by one", "beside a local channel", "from an old list", "after a deletion in the registry"},
+		alone:    2,
+		client:   1,
+		do:       (*task).declareForRunning,
+	},
+	{
+		name:     "return empty",
+		variants: []string{"declared channels", "channels of consumers"},
+		lasts:    true,
+		alone:    1,
+		client:   1,
+		do:       (*task).returnEmpty,
+	},
+	{name: "create a channel", variants: []string{"only", "and declare it"}, client: 2, do: (*task).createChannel},
 	{
 		name:     "tombstone",
 		variants: []string{"only", "only", "and delete"},

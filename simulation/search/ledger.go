@@ -119,7 +119,12 @@ func (l *ledger) applying(replica, cluster string, entry *raft.Log) {
 			replica, entry.Term, entry.Index, first.Term)
 		return
 	}
-	l.entries[at] = raft.Log{Index: entry.Index, Term: entry.Term, Data: bytes.Clone(entry.Data)}
+	l.entries[at] = raft.Log{
+		Index:      entry.Index,
+		Term:       entry.Term,
+		Data:       bytes.Clone(entry.Data),
+		AppendedAt: entry.AppendedAt,
+	}
 	if entry.Index > l.newest[cluster].Index {
 		l.newest[cluster] = l.entries[at]
 		if entry.Type == raft.LogCommand {

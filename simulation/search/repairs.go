@@ -12,12 +12,12 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 	"github.com/raftlookupd/raftlookupd/simulation"
-	"github.com/raftlookupd/raftlookupd/testkit/simnet"
 )
 
 // The repair of missing channels.
 var (
 	checkOwed        = newCheck("owed channels are created")
+	checkDeclared    = newCheck("declared channels are on every nsqd")
 	checkBacklog     = newCheck("repairs share the backlog")
 	checkPausesEnd   = newCheck("no topic stays paused")
 	checkPausesLast  = newCheck("an operator's pause lasts")
@@ -30,14 +30,18 @@ const (
 	repairWithin = time.Minute
 	// backlog is the number of messages that wait for a repair.
 	backlog = 10
+	// declarationsWithin is how far apart the first channels of a topic may be declared, and still share its backlog.
+	declarationsWithin = 5 * time.Second
 )
 
-// owedChannels are declared for the topic of a repairCase. Its other channels must never be created by a replica.
+// owedChannels are those that the nsqd of a repairCase must get.
 var owedChannels = []string{"audit", "billing"}
 
 const (
-	deletedChannel = "retired"
+	// firstChannel is created by a consumer of the case's nsqd, and localChannel by one of another nsqd.
+	firstChannel   = "first"
 	localChannel   = "local"
+	deletedChannel = "retired"
 )
 
 // repairCase is a topic that only one step uses, so that the ground truth says exactly what a replica may do to it.
@@ -47,9 +51,11 @@ type repairCase struct {
 	began time.Time
 	// clusterID is that of the group when the case began.
 	clusterID string
-	// hasBacklog is set if messages were published before the topic had a channel.
+	// wasHealthy is set if the cluster worked and was up to date at that time.
+	wasHealthy bool
+	// hasBacklog is set if messages were published before the topic had a channel, and owedChannels must share them.
 	hasBacklog bool
-	// isDeleted is set once every replica has applied the deletion of deletedChannel on the nsqd.
+	// isDeleted is set once every replica has applied the deletion of deletedChannel.
 	isDeleted        bool
 	pausedByOperator bool
 	// lostName is set once the nsqd has deleted the topic or one of its channels, except deletedChannel.
@@ -60,6 +66,9 @@ type repairCase struct {
 	isAfter     bool
 	interrupt   func(author *node)
 }
+
+// name returns a channel of the case's topic, or the topic if channel is "".
+func (c *repairCase) name(channel string) entry { return entry{Topic: c.topic, Channel: channel} }
 
 // serveReplicas keeps the ground truth current when a replica changes the nsqd. It also gives a new process the
 // pauses and messages of the last one.
@@ -84,6 +93,7 @@ func (d *nsqd) serveReplicas(process *simulation.Nsqd) {
 			if name.Channel != "" && d.has(entry{Topic: name.Topic}) && !d.has(name) {
 				g.Logf("a replica gives %s the channel %s", d.name(), name)
 				c.checkCreation(name.Channel)
+				d.checkNotDropped(name)
 				d.create(name)
 			}
 		}
@@ -124,146 +134,6 @@ func (c *repairCase) isVoid() bool {
 	return c.lostName || c.hasLostRegistry() || slices.ContainsFunc(sortedEntries(c.nsqd.group.orders), isOfTopic)
 }
 
-// beginCase claims a running nsqd, and returns nil if there is none.
-func (t *task) beginCase() *repairCase {
-	d := t.claimNsqd()
-	if d == nil {
-		return nil
-	}
-	if d.repairCases == nil {
-		d.repairCases = make(map[string]*repairCase)
-	}
-	c := &repairCase{topic: fmt.Sprint(d.name(), "-", len(d.repairCases)), nsqd: d, began: time.Now(), clusterID: t.id}
-	d.repairCases[c.topic] = c
-	d.ping()
-	t.sleep(time.Second)
-	return c
-}
-
-// declare creates channels in the registry, and reports whether all were acknowledged.
-func (t *task) declare(c *repairCase, channels ...string) bool {
-	return !slices.ContainsFunc(channels, func(channel string) bool {
-		return !t.createWith("", t.anyNode(), entry{Topic: c.topic, Channel: channel})
-	})
-}
-
-// failFetch makes an nsqd create a declared topic without its channels. The variant says what interrupts the repair.
-func (t *task) failFetch() {
-	c := t.beginCase()
-	if c == nil {
-		return
-	}
-	d := c.nsqd
-	defer func() { d.claimed = false }()
-	wasHealthy := t.converged() == nil && t.nsqdsListed() == nil
-	if !t.declare(c, owedChannels...) {
-		return
-	}
-	authors := make(chan *node, 1)
-	if t.Variant != "undisturbed" && t.Variant != "paused by an operator" {
-		// A repair sends four requests: a pause, two creations and an unpause.
-		c.at, c.isAfter = 1+t.rand.IntN(4), chance(t.rand, 50)
-		c.interrupt = func(author *node) { authors <- author }
-	}
-	d.create(entry{Topic: c.topic})
-	d.process.Publish(c.topic, backlog)
-	c.hasBacklog = true
-	if c.pausedByOperator = t.Variant == "paused by an operator"; c.pausedByOperator {
-		d.process.SetPaused(c.topic, true)
-	}
-	var own *fault
-	if c.interrupt != nil {
-		var author *node
-		t.block(func() {
-			select {
-			case author = <-authors:
-			case <-time.After(5 * time.Second):
-			}
-		})
-		if author != nil {
-			own = t.interruptRepair(c, author)
-		}
-	}
-	err := t.await(repairWithin, c.isRepaired)
-	if wasHealthy && !c.isVoid() && t.undisturbed(c.began, own) && t.acceptedBefore(c.began) {
-		t.verify(checkOwed, err == nil, "%v", err)
-	}
-}
-
-// acceptedBefore reports whether no operator's command, such as a leave, has been at work since a time.
-func (g *group) acceptedBefore(since time.Time) bool {
-	return g.activeCommands == 0 && g.lastAccepted.Before(since.Add(-aftermath))
-}
-
-// interruptRepair injects the fault of the step's variant for Step.Lasts.
-func (t *task) interruptRepair(c *repairCase, author *node) *fault {
-	d, f := c.nsqd, &fault{}
-	if t.Variant == "a link fails" {
-		f.side, f.clients = []*node{author}, []*simnet.Machine{d.machine}
-		f.clientLinks = map[[2]*simnet.Machine]simnet.Link{
-			{author.Machine, d.machine}: {Down: true},
-			{d.machine, author.Machine}: {Down: true},
-		}
-	}
-	defer t.inject(f).end()
-	switch t.Variant {
-	case "the author crashes", "all replicas crash":
-		victims := []*node{author}
-		if t.Variant == "all replicas crash" {
-			victims = slices.Clone(t.nodes)
-		}
-		how := pick(t.rand, "kill", "power cut")
-		t.together(victims, func(n *node) {
-			if n.claim() {
-				n.halt(how)
-				t.sleep(t.Lasts)
-				n.release()
-			}
-		})
-	case "the nsqd crashes":
-		d.abort()
-		t.sleep(t.Lasts)
-		d.start()
-	default:
-		t.sleep(t.Lasts)
-	}
-	return f
-}
-
-// declareMeantime declares channels while an nsqd of their topic is down, beside one that it has deleted and one that
-// belongs on another nsqd. It deletes that first channel again after the repair, and restarts the nsqd once more.
-func (t *task) declareMeantime() {
-	c := t.beginCase()
-	if c == nil {
-		return
-	}
-	d := c.nsqd
-	defer func() { d.claimed = false }()
-	wasHealthy := t.converged() == nil && t.nsqdsListed() == nil
-	d.create(entry{Topic: c.topic, Channel: "first"})
-	t.sleep(time.Second)
-	d.stopCleanly()
-	t.sleep(time.Second)
-	isDeclared := t.declare(c, owedChannels...) && t.declare(c, deletedChannel)
-	if others := t.nsqdsWhere((*nsqd).isLive); len(others) > 0 {
-		others[0].create(entry{Topic: c.topic, Channel: localChannel})
-	}
-	t.sleep(t.Lasts)
-	d.start()
-	err := t.await(repairWithin, c.isRepaired)
-	if isDeclared && wasHealthy && !c.isVoid() && t.undisturbed(c.began, nil) && t.acceptedBefore(c.began) {
-		t.verify(checkOwed, err == nil, "%v", err)
-	}
-	t.sleep(time.Second)
-	if name := (entry{Topic: c.topic, Channel: deletedChannel}); d.has(name) {
-		d.remove(name)
-		c.isDeleted = t.await(5*time.Second, c.isDeletionApplied) == nil && !d.has(name)
-	}
-	d.stopCleanly()
-	d.start()
-	t.sleep(2 * time.Second)
-}
-
 // isDeletionApplied returns nil if every replica's history has the deletion of deletedChannel.
 func (c *repairCase) isDeletionApplied() error {
 	g := c.nsqd.group
@@ -286,15 +156,34 @@ func (c *repairCase) isRepaired() error {
 			return fmt.Errorf("%s lacks %s/%s", d.name(), c.topic, channel)
 		}
 	}
-	if !c.pausedByOperator && d.stored.Messages(c.topic).Paused {
+	if !c.pausedByOperator && d.stored.Messages(c.topic).Paused && !d.mayKeepPause(c.topic) {
 		return fmt.Errorf("%s is paused on %s", c.topic, d.name())
 	}
 	return nil
 }
 
-// checkRepairs checks a group that has healed. Whatever has happened to it, no repair may be half done, and a backlog
-// that no replica has repaired must be reported.
+// mayKeepPause reports whether the nsqd has returned under a new name with a paused topic, and nothing shows that a
+// repair has paused it. The evidence is a missing channel, which another fault can make a replica create in vain.
+func (d *nsqd) mayKeepPause(topic string) bool {
+	lackedChannel, wasPaused := d.pausedAtRename[topic]
+	c := d.repairCases[topic]
+	if !wasPaused || c == nil {
+		return wasPaused
+	}
+	isInterrupted := d.started.After(d.renamedAt) || !d.group.undisturbed(d.renamedAt, d.renamingFault)
+	return !lackedChannel || (isInterrupted && !c.lacksChannel())
+}
+
+func (c *repairCase) lacksChannel() bool {
+	return slices.ContainsFunc(owedChannels, func(channel string) bool { return !c.nsqd.has(c.name(channel)) })
+}
+
+// checkRepairs checks a group that has healed. Whatever has happened to it, every declaration must be met, no repair
+// may be half done, and a backlog that no replica has repaired must be reported.
 func (g *group) checkRepairs() error {
+	if err := g.await(repairWithin, g.declarationsAreMet); err != nil {
+		g.must(checkDeclared, err)
+	}
 	g.must(checkPausesEnd, g.await(repairWithin, g.nothingIsPaused))
 	var cases []*repairCase
 	for _, d := range g.runningNsqds() {
@@ -309,10 +198,18 @@ func (g *group) checkRepairs() error {
 			g.verify(checkPausesLast, m.Paused, "a replica has unpaused %s on %s", topic, c.nsqd.name())
 			continue
 		}
+		if m.Paused { // nothingIsPaused has accepted it.
+			g.must(checkPausesEnd, g.await(greenWithin, func() error {
+				if c.nsqd.process.Messages(topic).Paused && !g.reports(diag.TopicPaused) {
+					return fmt.Errorf("%s is paused on %s, and no finding says so", topic, c.nsqd.name())
+				}
+				return nil
+			}))
+		}
 		lostSome := slices.ContainsFunc(owedChannels, func(name string) bool { return m.Received[name] != backlog })
 		g.verify(checkBacklog, m.Waiting == backlog || !lostSome, "%s on %s has %+v", topic, c.nsqd.name(), m)
 		g.must(checkOwed, g.await(repairWithin, func() error {
-			if err := c.isRepaired(); err != nil && !g.reportsBacklog() {
+			if err := c.isRepaired(); err != nil && !g.reports(diag.TopicWaiting) {
 				return fmt.Errorf("%w, and no finding says so", err)
 			}
 			return nil
@@ -328,7 +225,7 @@ func (g *group) nothingIsPaused() error {
 		for name := range d.names {
 			c := d.repairCases[name.Topic]
 			// A recovery can lose the record of a pause.
-			isExcused := (c == nil && !g.comparedSince.IsZero()) ||
+			isExcused := d.mayKeepPause(name.Topic) || (c == nil && !g.comparedSince.IsZero()) ||
 				(c != nil && (c.pausedByOperator || c.hasLostRegistry()))
 			if name.Channel == "" && !isExcused && d.process.Messages(name.Topic).Paused {
 				return fmt.Errorf("%s is paused on %s", name, d.name())
@@ -343,17 +240,14 @@ func (g *group) nothingIsPaused() error {
 	return nil
 }
 
-func (g *group) reportsBacklog() bool {
+func (g *group) reports(kind string) bool {
 	status, _ := g.nodes[0].status()
-	return slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Kind == diag.TopicWaiting })
+	return slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Kind == kind })
 }
 
 // hasTopicWithoutChannels reports whether a running nsqd has a topic without any channel.
 func (g *group) hasTopicWithoutChannels(topic string) bool {
 	return slices.ContainsFunc(g.runningNsqds(), func(d *nsqd) bool {
-		return d.has(entry{Topic: topic}) &&
-			!slices.ContainsFunc(sortedEntries(d.names), func(e entry) bool {
-				return e.Topic == topic && e.Channel != ""
-			})
+		return d.has(entry{Topic: topic}) && !d.hasChannelOf(topic)
 	})
 }

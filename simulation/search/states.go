@@ -17,6 +17,8 @@ const stateInterval = 3 * time.Second
 type stateSample struct {
 	cluster string
 	state   *fsm.State
+	// nsqds holds the names of those that existed.
+	nsqds   []string
 	reads   map[string]any
 	takenAt time.Time
 }
@@ -27,7 +29,11 @@ func (n *node) sampleState() {
 	if !n.isOpen || state == n.sampled.state || time.Since(n.sampled.takenAt) < stateInterval {
 		return
 	}
-	next := stateSample{cluster: n.inspection.Cluster, state: state, reads: readIndexes(state), takenAt: time.Now()}
+	next := stateSample{cluster: n.inspection.Cluster, state: state, takenAt: time.Now()}
+	for _, d := range n.group.nsqds {
+		next.nsqds = append(next.nsqds, d.name())
+	}
+	next.reads = readIndexes(state, next.nsqds)
 	if n.sampled.state != nil {
 		n.checkSnapshot(n.sampled, next)
 	}
@@ -35,7 +41,7 @@ func (n *node) sampleState() {
 }
 
 // readIndexes reads a state through each of its indexes, counters and caches. The keys describe the reads.
-func readIndexes(s *fsm.State) map[string]any {
+func readIndexes(s *fsm.State, nsqds []string) map[string]any {
 	reads := map[string]any{
 		"the fingerprint":      s.Fingerprint(),
 		"the format":           s.Format(),
@@ -44,6 +50,8 @@ func readIndexes(s *fsm.State) map[string]any {
 		"HasEphemeral":         s.HasEphemeral(),
 		"the replicas":         s.Replicas(),
 		"the drained nsqds":    append([]fsm.Drained(nil), s.Drained()...),
+		"the pauses":           append([]fsm.Pause(nil), s.Pauses()...),
+		"the declarations":     s.Declarations(),
 		"the orphans":          s.Orphans(),
 		"the tombstones":       slices.Collect(s.Tombstones),
 		"the unheld channels":  slices.Collect(s.UnheldChannels),
@@ -61,15 +69,49 @@ func readIndexes(s *fsm.State) map[string]any {
 	for session := range s.Sessions {
 		reads["the sessions of "+session.Producer.Address], _ = s.Producer(session.Producer)
 	}
-	s.Contents(func(topic string, _ bool, _ []string) bool {
+	s.Contents(func(topic string, _ bool, channels []string) bool {
 		body, _ := s.Lookup(topic)
 		_, modified := s.LookupModified(topic)
 		reads["/lookup of "+topic] = string(body)
 		reads["/channels of "+topic] = string(s.Channels(topic))
 		reads["the index of "+topic] = modified
+		reads["the facts of "+topic] = readFacts(s, topic, channels, nsqds)
 		return true
 	})
 	return reads
+}
+
+// topicFacts is what the repair reads about a topic. The fingerprint covers none of it.
+type topicFacts struct {
+	channels []fsm.ChannelFacts
+	deleted  []string
+	// older holds the channels that existed a few entries ago.
+	older []string
+	// forecasts depend on the topics with which each nsqd has left.
+	forecasts []fsm.Forecast
+}
+
+// deletableChannels holds the durable channels that clients delete in the registry.
+var deletableChannels = []string{"c0", "c1", "audit", firstChannel, deletedChannel}
+
+func readFacts(s *fsm.State, topic string, channels, nsqds []string) (f topicFacts) {
+	const fewEntries = 8
+	for _, channel := range channels {
+		facts, _ := s.ChannelFacts(fsm.Name{Topic: topic, Channel: channel})
+		f.channels = append(f.channels, facts)
+	}
+	for _, channel := range deletableChannels {
+		if s.WasDeleted(fsm.Name{Topic: topic, Channel: channel}) {
+			f.deleted = append(f.deleted, channel)
+		}
+	}
+	earlier := fsm.Arrival{LackedAt: s.Index() - min(s.Index(), fewEntries)}
+	f.older = s.Debt(fsm.ProducerKey{}, topic, earlier, nil).Owed
+	for _, name := range nsqds {
+		nsqd := fsm.ProducerInfo{BroadcastAddress: name, Hostname: name, TCPPort: nsqdPort}
+		f.forecasts = append(f.forecasts, s.Forecast(fsm.Mention{Nsqd: nsqd, Topic: topic}))
+	}
+	return f
 }
 
 // checkSnapshot checks what fingerprints cannot show, because the registry updates them as it goes: that later
@@ -90,7 +132,7 @@ func (n *node) checkSnapshot(sample, next stateSample) {
 	entries := g.ledger.entriesAfter(next.cluster, state.Index(), next.state.Index())
 	if sample.cluster == next.cluster && len(entries) > 0 {
 		for _, e := range entries {
-			_, err := registry.Apply(e.Index, e.Data)
+			_, err := registry.ApplyAt(e.AppendedAt.UnixMilli(), e.Index, e.Data)
 			g.Must(err)
 		}
 		n.compareIndexes(next, registry.State())
@@ -100,7 +142,7 @@ func (n *node) checkSnapshot(sample, next stateSample) {
 
 // compareIndexes compares a sample with the state at the same log index of a registry that was restored.
 func (n *node) compareIndexes(sample stateSample, restored *fsm.State) {
-	reads := readIndexes(restored)
+	reads := readIndexes(restored, sample.nsqds)
 	if reflect.DeepEqual(reads, sample.reads) {
 		n.group.verify(checkSnapshots, true, "")
 		return

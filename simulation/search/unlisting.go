@@ -47,12 +47,9 @@ func (d *nsqd) checkUnregistered(process *simulation.Nsqd, name entry, deleted t
 	if !applies() {
 		return
 	}
+	d.noteHeard(name, deleted)
 	for _, n := range g.nodes {
-		registry := n.inspection.Registry
-		holds := slices.ContainsFunc(d.detail(registry).Sessions, func(s fsm.SessionRow) bool {
-			return registry.Registered(d.key(), s.SessionKey, name.Topic, name.Channel)
-		})
-		g.verify(checkUnregisters, !holds,
+		g.verify(checkUnregisters, !d.isRegistered(n.inspection.Registry, name),
 			"in a healthy cluster, %s still has %s for %s, which deleted it at %s\n    %s",
 			n, name, d.name(), g.clock(deleted), g.describeSessions(n))
 	}
@@ -65,6 +62,13 @@ func (d *nsqd) checkUnregistered(process *simulation.Nsqd, name entry, deleted t
 			"in a healthy cluster, %s lists %s under %s, which it deleted at %s",
 			s.node, d.name(), name, g.clock(deleted))
 	}
+}
+
+// isRegistered reports whether any session of the nsqd has a name in a registry.
+func (d *nsqd) isRegistered(registry *fsm.State, name entry) bool {
+	return slices.ContainsFunc(d.detail(registry).Sessions, func(s fsm.SessionRow) bool {
+		return registry.Registered(d.key(), s.SessionKey, name.Topic, name.Channel)
+	})
 }
 
 func unregisterCommand(name entry) string {
