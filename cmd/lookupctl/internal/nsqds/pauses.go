@@ -3,8 +3,10 @@ package nsqds
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
@@ -63,6 +65,32 @@ func (f *Fleet) InterruptedRepairs(ctx context.Context, topic string) (repairs [
 		repairs = append(repairs, InterruptedRepair{step, p.ID, p.Partial})
 	}
 	return repairs, err
+}
+
+// Redirect returns the repairs of the nsqd that had one name, for the listed nsqd that has the other.
+func (f *Fleet) Redirect(ctx context.Context, all []InterruptedRepair, from, to string) ([]InterruptedRepair, error) {
+	listed, err := f.List(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("list the nsqds: %w", err)
+	}
+	successor, err := f.findFromHere(ctx, WithTopic(listed, all[0].Topic), to)
+	if err != nil {
+		return nil, err
+	} else if successor == nil {
+		return nil, fmt.Errorf("no nsqd of topic %s is called %s", all[0].Topic, to)
+	}
+	var redirected []InterruptedRepair
+	var names []string
+	for _, repair := range all {
+		if names = append(names, repair.Nsqd.DisplayName()); repair.Nsqd.DisplayName() == from {
+			repair.Nsqd = *successor
+			redirected = append(redirected, repair)
+		}
+	}
+	if redirected == nil {
+		return nil, fmt.Errorf("no repair was interrupted on %s, only on %s", from, strings.Join(names, ", "))
+	}
+	return redirected, nil
 }
 
 // Finish creates the channels of an interrupted repair, and unpauses the topic. The result is NothingToDo if the topic
