@@ -185,3 +185,17 @@ func (h *Head) Declarations() int { return h.declarations }
 // FactsModified returns the index of the last entry that changed a declaration or a drop without modifying the topic.
 // State.ChangedSince does not report such a change.
 func (h *Head) FactsModified() uint64 { return h.factsModified }
+
+// SuspendedChannels yields, in name order, the declared channels that an nsqd has dropped. It scans all topics.
+func (s *State) SuspendedChannels(yield func(Name) bool) {
+	if s.declarations == 0 {
+		return
+	}
+	for name, t := range s.topics.Scan {
+		for c := range t.channels.all {
+			if c.declaredMillis != 0 && c.drops != nil && !yield(Name{name, c.name}) {
+				return
+			}
+		}
+	}
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // An nsqd reboots while a channel is created, and no replica may repair it. The replica says so at once, and doctor
-// names the channel a few minutes after the nsqd is back, until the command that it advises has run.
+// names the channel soon after the nsqd is back, until the command that it advises has run.
 func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 	t.Parallel()
 	simulation.Run(t, 1, func(w *simulation.World) {
@@ -35,17 +35,19 @@ func TestChannelThatARebootingNsqdMissed(t *testing.T) {
 
 		wantNamed := func(want bool) {
 			for _, r := range c {
-				out, err := r.Lookupctl("doctor")
-				if err != nil || want != strings.Contains(out, "orders/audit on "+rebooting.Name()) ||
-					want != strings.Contains(out, "channel create orders audit") {
+				out, err := r.Lookupctl("doctor", "--strict")
+				text := strings.Join(strings.Fields(out), " ")
+				if want != (err != nil) || want != strings.Contains(text, rebooting.Name()+":4150 lacks audit") ||
+					want != strings.Contains(text, "the repair is off") ||
+					want != strings.Contains(text, "channel create orders audit") {
 					w.Errorf("doctor at %s, want the finding %t: %v\n%s", r.Name(), want, err, out)
 				}
 			}
 		}
 		start(w.StartNsqd(rebooting.Machine, c.TCPAddresses()...))
-		time.Sleep(findings.MissingFor / 2)
+		time.Sleep(5 * time.Second)
 		wantNamed(false)
-		time.Sleep(findings.MissingFor/2 + 5*time.Second)
+		time.Sleep(8 * time.Second)
 		wantNamed(true)
 
 		_, err = c[0].Lookupctl("channel", "create", "orders", "audit")
@@ -80,7 +82,7 @@ func TestChannelThatARebootingNsqdBroughtBack(t *testing.T) {
 
 		out, err := c[0].Lookupctl("doctor")
 		if text := strings.Join(strings.Fields(out), " "); err != nil ||
-			!strings.Contains(text, "recent deletion of orders/audit") ||
+			!strings.Contains(text, "a deletion of orders/audit") ||
 			!strings.Contains(text, "channel create orders email") || strings.Contains(text, "create orders audit") {
 			w.Errorf("doctor: %v\n%s", err, out)
 		}

@@ -37,6 +37,7 @@ const (
 	TopicDeleted    = "deleted_topic"
 	ChannelUnheld   = "channel_without_nsqd"
 	ChannelMissing  = "channel_missing"
+	Suspended       = "declaration_suspended"
 	ManyChannels    = "many_channels"
 	TopicWaiting    = "topic_without_channels"
 	TopicPaused     = "topic_paused"

@@ -43,6 +43,8 @@ type Report struct {
 	UncoveredAddress string `json:"uncovered_address,omitempty"`
 	// Lacking counts the nsqds that failed to fetch the channels of a new topic from the replica.
 	Lacking int `json:"lacking,omitempty"`
+	// Repair describes the replica's repair of missing channels.
+	Repair Repair `json:"repair,omitzero"`
 
 	// ConnectFailures holds, by replica ID, the reason why this replica cannot connect to a peer.
 	// The reason is a kind of finding, or one of the constants Silent, Expired and SeenExpired.

@@ -11,13 +11,7 @@ import (
 // network, and operators paste commands that contain those names into a shell. A word that looks
 // like a flag is preceded by "--".
 func Quote(text string) string {
-	text = strings.Map(func(r rune) rune {
-		// Escape backticks too, because they delimit the command in a finding's Do field.
-		if r == '`' || !unicode.IsPrint(r) {
-			return '?'
-		}
-		return r
-	}, text)
+	text = Printable(text)
 	switch {
 	case text == "" || strings.ContainsFunc(text, needsQuotes):
 		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
@@ -25,6 +19,17 @@ func Quote(text string) string {
 		return "-- " + text
 	}
 	return text
+}
+
+// Printable replaces the characters with which text from the network could control a terminal, or pose as a command.
+// Backticks delimit the commands in a finding.
+func Printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '`' || !unicode.IsPrint(r) {
+			return '?'
+		}
+		return r
+	}, text)
 }
 
 func needsQuotes(r rune) bool {

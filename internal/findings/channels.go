@@ -10,26 +10,30 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/diag"
 )
 
-// UnheldChannel is a channel that no nsqd holds, although some nsqd holds its topic.
+// UnheldChannel is a channel that no nsqd holds and none is owed, although some nsqd holds its topic.
 type UnheldChannel struct {
 	Topic, Channel string
-	// Deleted is true if the channel was deleted on the nsqds, or came back after a recent deletion.
+	// Deleted is true if the channel was deleted on the nsqds, or came back after a deletion.
 	// It is false if the channel was never created there.
 	Deleted bool
+	// DroppedBy names the nsqds that have deleted the channel, if it is declared.
+	DroppedBy []string
 	// New is true if the channel was created or restored within GoneFor.
 	New bool
 	// Since is when this replica first saw that no nsqd holds the channel.
 	Since time.Time
 }
 
-// PartialChannel is a channel that some nsqds of its topic hold, and others lack.
+// PartialChannel is an undeclared channel that some nsqds of its topic hold, and others lack.
 type PartialChannel struct {
 	Topic, Channel string
 	// Nsqds names the first few nsqds that lack the channel, and Lacking counts all of them.
 	Nsqds   []string
 	Lacking int
-	// Deleted is true if the channel was deleted within GoneFor, in the registry or on some nsqds.
+	// Deleted is true if the channel was deleted, in the registry or on some nsqds.
 	Deleted bool
+	// IsOnOneHost is true if one nsqd holds the channel, and several lack it.
+	IsOnOneHost bool
 	// Since is when this replica first saw that the channel was missing.
 	Since time.Time
 }
@@ -40,13 +44,15 @@ func (p *PartialChannel) Add(nsqd string) bool {
 	return len(p.Nsqds) < maxNames
 }
 
-// CreationTime is how long lookupctl or the repair may take to create a channel on the nsqds. It
-// allows for a second attempt of the repair, which comes after 15 s.
+// CreationTime is how long a channel that was copied into the registry may be on no nsqd before that is
+// reported. Its consumers or lookupctl may be about to create it.
 const CreationTime = 30 * time.Second
 
 // MissingFor is how long a channel may be missing on some nsqds before that is reported. A consumer
 // creates its channel on a new nsqd at its next poll, which takes a minute by default.
 const MissingFor = 2 * time.Minute
+
+const missingChannelHarm = "a channel receives none of the messages that are published to an nsqd that lacks it"
 
 // checkPartialChannels adds a note about channels that only some nsqds of their topic have, which can
 // be deliberate.
@@ -68,37 +74,45 @@ func (c *checker) checkPartialChannels() {
 		}
 	}
 	c.add(api.Finding{
-		Kind:   diag.ChannelMissing,
-		Topics: all.topics,
+		Severity: api.Note,
+		Kind:     diag.ChannelMissing,
+		Topics:   all.topics,
 		What: fmt.Sprintf("%s %s missing on some nsqds: %s",
 			Count(len(channels), "channel"), isOrAre(len(channels)), joinFirst(places, len(channels), "; ")),
-		Why: "a channel receives none of the messages that are published to an nsqd that lacks it",
+		Why: missingChannelHarm,
 		Do:  partialAdvice(channels),
 	})
 }
 
 // partialAdvice says how to create the channels everywhere, and how to delete them. No command includes
-// a channel that was recently deleted, because every nsqd would then queue messages that nobody reads.
+// a deleted or a one-host channel, because every nsqd would then queue messages that nobody reads.
 // lookupctl cannot delete a channel on the nsqds, so that step needs nsqadmin.
 func partialAdvice(channels []PartialChannel) string {
 	var repair creations
-	var deleted, advice []string
+	var deleted, onOneHost, advice []string
 	for _, p := range channels {
-		if p.Deleted {
+		switch {
+		case p.Deleted:
 			deleted = append(deleted, p.Topic+"/"+p.Channel)
-		} else {
+		case p.IsOnOneHost:
+			onOneHost = append(onOneHost, p.Topic+"/"+p.Channel)
+		default:
 			repair.add(p.Topic, p.Channel)
 		}
 	}
 	if n := len(deleted); n > 0 {
 		names := joinFirst(deleted[:min(n, maxTopics)], n, ", ")
-		advice = append(advice, "the history shows a recent deletion of "+names,
+		advice = append(advice, "the registry knows of a deletion of "+names,
 			"to finish a deletion, delete the channel in nsqadmin while all its nsqds are running",
 			"to undo one, create the channel again with lookupctl")
 	}
+	if n := len(onOneHost); n > 0 {
+		advice = append(advice, "a single nsqd has "+joinFirst(onOneHost[:min(n, maxTopics)], n, ", "),
+			"leave a channel that belongs there alone, and declare one that does not with lookupctl")
+	}
 	if len(repair.topics) > 0 {
 		advice = append(advice, "if nobody reads a channel any more, delete it in nsqadmin",
-			"if consumers need it on every nsqd, run "+repair.commands())
+			"if consumers need it on every nsqd, declare it: "+repair.commands())
 	}
 	return strings.Join(advice, "; ")
 }
@@ -125,7 +139,7 @@ func (c *creations) add(topic, channel string) {
 	if i := slices.Index(c.topics, topic); i < 0 && len(c.topics) < maxTopics {
 		c.topics, c.channels = append(c.topics, topic), append(c.channels, []string{channel})
 	} else if i >= 0 && len(c.channels[i]) < maxCreated {
-		c.channels[i] = append(c.channels[i], channel)
+		c.channels[i] = appendNew(c.channels[i], channel)
 	}
 }
 
@@ -141,12 +155,12 @@ func (c *creations) commands() string {
 // checkUnheldChannels reports channels that exist in the registry but not on any nsqd. They matter
 // because any nsqd that later creates their topic will create them too.
 func (c *checker) checkUnheldChannels() {
-	var deleted, declared []UnheldChannel
+	var deleted, copied []UnheldChannel
 	for _, channel := range c.Registry.Unheld {
 		if channel.Deleted {
 			deleted = append(deleted, channel)
 		} else if c.Now.Sub(channel.Since) >= CreationTime && !c.registryIsStale() {
-			declared = append(declared, channel)
+			copied = append(copied, channel)
 		}
 	}
 	if len(deleted) > 0 {
@@ -154,9 +168,9 @@ func (c *checker) checkUnheldChannels() {
 		f.Severity = api.Warning
 		c.add(f)
 	}
-	if len(declared) > 0 {
-		state := plural(len(declared), "exists", "exist") + " in the registry but not on any nsqd"
-		c.add(unheldFinding(declared, state))
+	if len(copied) > 0 {
+		state := plural(len(copied), "exists", "exist") + " in the registry but not on any nsqd"
+		c.add(unheldFinding(copied, state))
 	}
 }
 
@@ -167,15 +181,17 @@ func unheldFinding(channels []UnheldChannel, statePhrase string) api.Finding {
 	var repair creations
 	for i, c := range channels {
 		repair.add(c.Topic, c.Channel)
-		if i < maxTopics {
+		if i < maxTopics && len(c.DroppedBy) > 0 {
+			names = append(names, describeSuspension(c.Topic, c.Channel, c.DroppedBy))
+		} else if i < maxTopics {
 			names = append(names, c.Topic+"/"+c.Channel)
 		}
 		if i < maxCommands && !c.New {
 			deletions = append(deletions, "`lookupctl channel delete "+quoteArgs(c.Topic, c.Channel)+"`")
 		}
 	}
-	do := "if consumers need " + plural(len(channels), "the channel, create it", "the channels, create them") +
-		" on the nsqds: " + repair.commands()
+	do := "if consumers need " + plural(len(channels), "the channel", "all these channels") +
+		" on every nsqd of the topic, declare " + plural(len(channels), "it: ", "them: ") + repair.commands()
 	if len(deletions) > 0 {
 		do += "; if not, clean up the registry: " + strings.Join(deletions, "; ")
 	} else {

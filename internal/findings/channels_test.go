@@ -52,12 +52,17 @@ func TestAdviceForMissingChannelsGivesBothWaysOut(t *testing.T) {
 
 	deleted := PartialChannel{Topic: "orders", Channel: "audit", Deleted: true}
 	f.Registry.Partial = append(f.Registry.Partial, deleted)
-	wantFindings(t, f, "note channel_missing|recent deletion of orders/audit;|`lookupctl channel create orders email`")
+	wantFindings(t, f, "note channel_missing|a deletion of orders/audit;|`lookupctl channel create orders email`")
 
 	f.Registry.Partial = []PartialChannel{deleted}
 	found := wantFindings(t, f, "note channel_missing|delete the channel in nsqadmin|create the channel").Findings[0]
 	if strings.Contains(found.Do, "`") || strings.Contains(found.Do, "consumers") || len(found.Topics) != 1 {
 		t.Errorf("for a deleted channel alone: %+v", found)
+	}
+
+	f.Registry.Partial = []PartialChannel{{Topic: "orders", Channel: "local", IsOnOneHost: true}}
+	if found := wantFindings(t, f, "note channel_missing|a single nsqd").Findings[0]; strings.Contains(found.Do, "`") {
+		t.Errorf("for a one-host channel: %+v", found)
 	}
 
 	f.Registry = Registry{Unheld: []UnheldChannel{{Topic: "orders", Channel: "new", New: true}}}

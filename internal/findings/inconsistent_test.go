@@ -183,6 +183,7 @@ func (g *generator) text(field string) string {
 
 // constants holds the values of each named string type. A repeated value is drawn more often.
 var constants = byType(
+	diag.RepairOn, diag.RepairOff, diag.RepairLocal,
 	api.RoleLeader, api.RoleVoter, api.RoleVoter, api.RoleVoter, api.RoleJoining, api.RoleReader, api.RoleNone,
 	api.HealthHealthy, api.HealthHealthy, api.HealthNotInGossip, api.HealthNotInGossip, api.HealthNotSeen,
 	api.HealthUnresponsive, api.HealthGone, api.HealthOtherCluster,

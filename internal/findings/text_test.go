@@ -58,8 +58,9 @@ func TestHeadlinesFitOnOneLine(t *testing.T) {
 				f.Registry.Unheld = append(f.Registry.Unheld, UnheldChannel{Deleted: true}, UnheldChannel{})
 				f.Registry.Partial = append(f.Registry.Partial, PartialChannel{})
 				f.Registry.Crowded = append(f.Registry.Crowded, CrowdedTopic{Channels: 1000})
-				f.Registry.Paused = append(f.Registry.Paused, TopicOnNsqd{})
-				f.Registry.Waiting = append(f.Registry.Waiting, WaitingTopic{})
+				f.Registry.Paused = append(f.Registry.Paused, PausedTopic{})
+				f.Registry.Gaps = append(f.Registry.Gaps, Gap{}, Gap{IsBare: true})
+				f.Registry.Suspended = append(f.Registry.Suspended, SuspendedChannel{})
 			}
 		},
 		func(f *Facts) { f.report(0, func(r *diag.Report) { r.WithoutQuorum = api.WithoutQuorumOverlay }) },

@@ -355,7 +355,7 @@ func (g *group) isTrue(f api.Finding) bool {
 		return !slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode == AllAddresses })
 	case diag.OverlayUnsafe:
 		return slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode != AllAddresses })
-	case diag.ChannelUnheld:
+	case diag.ChannelUnheld, diag.Suspended:
 		// The nsqds delete channels that the registry keeps.
 		return len(g.nsqds) > 0
 	case diag.TopicDeleted:

@@ -7,7 +7,6 @@ import (
 
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
-	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // Every channel is missing on nearly every nsqd, but the scan must not visit each such pair.
@@ -33,7 +32,7 @@ func TestScanOfPerNsqdChannelsIsLinear(t *testing.T) {
 }
 
 // In each case two nsqds start with t/c. In the end, n1 has the channel and another nsqd lacks it.
-func TestRecentDeletionsOfPartialChannels(t *testing.T) {
+func TestDeletionsOfPartialChannels(t *testing.T) {
 	after := func(changes ...fsm.Change) func(*tape, uint64) {
 		return func(tp *tape, second uint64) {
 			for _, c := range changes {
@@ -48,21 +47,14 @@ func TestRecentDeletionsOfPartialChannels(t *testing.T) {
 		then func(tp *tape, second uint64)
 		want bool
 	}{
-		"the channel was deleted":           {after(deletion), true},
-		"its topic was deleted":             {after(fsm.DeleteTopic("t")), true},
-		"all topics were deleted":           {after(fsm.DeleteTopic(fsm.AllTopics)), true},
-		"it has expired":                    {after(deletion.AskedBy(fsm.Requester{Caller: history.Expiry})), false},
-		"the deletion was undone":           {after(deletion, fsm.CreateChannel("t", "c")), false},
-		"it was deleted after the undelete": {after(deletion, fsm.CreateChannel("t", "c"), deletion), true},
+		"the channel was deleted":    {after(deletion), true},
+		"its topic was deleted":      {after(fsm.DeleteTopic("t")), true},
+		"all topics were deleted":    {after(fsm.DeleteTopic(fsm.AllTopics)), true},
+		"a copy has brought it back": {after(deletion, fsm.CreateChannel("t", "c")), true},
 		"the deletion was days ago": {func(tp *tape, second uint64) {
 			after(deletion)(tp, second)
 			tp.now = tp.now.Add(findings.GoneFor)
-		}, false},
-		"its topic was deleted without it": {func(tp *tape, second uint64) {
-			tp.send("a", deletion)
-			tp.now = tp.now.Add(findings.GoneFor)
-			after(fsm.DeleteTopic("t"))(tp, second)
-		}, false},
+		}, true},
 		"it was deleted on the nsqd that lacks it": {func(tp *tape, second uint64) {
 			tp.send("a", fsm.Unregister(second, "t", "c"))
 		}, true},
@@ -97,14 +89,14 @@ func TestUnheldChannelThatCameBackIsNotNew(t *testing.T) {
 	}
 }
 
-// That deletes no channel on the other nsqds, but nobody has asked for the channel since.
+// Deleting a topic on an nsqd deletes none of its channels.
 func TestUnheldChannelOfAnNsqdThatGaveUpTheTopic(t *testing.T) {
 	tp := newTape(t, "a")
 	session := tp.connect("a", 1, "t")
 	tp.send("a", fsm.Unregister(session, "t", "c"))
 	tp.send("a", fsm.Unregister(session, "t", ""))
 	tp.send("a", fsm.Register(session, "t", ""))
-	if got := registryOf(tp.State(), tp.now).Unheld; len(got) != 1 || !got[0].Deleted || got[0].New {
+	if got := registryOf(tp.State(), tp.now).Unheld; len(got) != 1 || got[0].Deleted || got[0].New {
 		t.Errorf("got %+v", got)
 	}
 }

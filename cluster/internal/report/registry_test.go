@@ -102,7 +102,7 @@ var registries = map[string]struct {
 		tp.send("a", fsm.CloseSession(s))
 		tp.send("a", fsm.CloseSession(tp.connectPod("h1", 7)))
 	}, findings.Registry{Idle: []string{"t"}, Gone: []findings.GoneNsqd{{Name: "n7:4150", At: went}}}},
-	"it deleted a channel, and another was declared": {func(tp *tape, s uint64) {
+	"it deleted a channel, and another was copied": {func(tp *tape, s uint64) {
 		tp.send("a", fsm.Unregister(s, "t", "c"))
 		tp.send("a", fsm.CreateChannel("t", "new"))
 	}, findings.Registry{
@@ -111,7 +111,7 @@ var registries = map[string]struct {
 			{Topic: "t", Channel: "new", New: true},
 		},
 	}},
-	"a channel was declared days ago": {func(tp *tape, _ uint64) {
+	"a channel was copied days ago": {func(tp *tape, _ uint64) {
 		tp.send("a", fsm.CreateChannel("t", "old"))
 		tp.now = tp.now.Add(findings.GoneFor)
 	}, findings.Registry{Unheld: []findings.UnheldChannel{{Topic: "t", Channel: "old"}}}},

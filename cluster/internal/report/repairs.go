@@ -1,110 +1,68 @@
 package report
 
 import (
+	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
+	"github.com/raftlookupd/raftlookupd/internal/diag"
 	"github.com/raftlookupd/raftlookupd/internal/findings"
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // pausedTopics returns the recorded pauses.
-func pausedTopics(state *fsm.State) (paused []findings.TopicOnNsqd) {
+func pausedTopics(state *fsm.State) (paused []findings.PausedTopic) {
 	for _, p := range state.Pauses() {
-		paused = append(paused,
-			findings.TopicOnNsqd{Topic: p.Topic, Nsqd: p.Nsqd.String(), Since: history.At(p.Millis)})
+		at := findings.TopicOnNsqd{Topic: p.Topic, Nsqd: p.Nsqd.String(), Since: history.At(p.Millis)}
+		paused = append(paused, findings.PausedTopic{TopicOnNsqd: at, ID: p.ID})
 	}
 	return paused
 }
 
-// waitingTopics returns the topics that have no channel on a connected nsqd, although some channel is wanted there.
-func waitingTopics(state *fsm.State, deleted map[fsm.Name]uint64) (waiting []findings.WaitingTopic) {
-	origins := sync.OnceValue(state.Origins)
-	lackedAt := sync.OnceValue(func() map[place]uint64 { return newTopics(state) })
-	for topic, nsqds := range state.NsqdsWithoutChannels {
-		channelsAt := func(index uint64) []string {
-			return slices.DeleteFunc(state.DurableChannelsAt(topic, index, origins()), func(channel string) bool {
-				name := fsm.Name{Topic: topic, Channel: channel}
-				return deleted[name] > 0 || origins()[name].Deleted
-			})
-		}
-		everywhere := wantedEverywhere(state, topic, channelsAt(state.Index()), origins())
-		for _, nsqd := range nsqds {
-			wanted := everywhere
-			if index := lackedAt()[place{topic, nsqd}]; len(wanted) == 0 && index > 0 {
-				if wanted = channelsAt(index); len(wanted) == 0 { // The nsqd has failed to fetch these.
-					wanted = competing(state, topic, state.DurableChannelsAt(topic, index, origins()))
-				}
+// withFailures returns the gaps that the replicas report, followed by those that only the registry shows. A replica
+// knows more: which topics are new, and why it cannot call an nsqd. That cause holds for all gaps of the nsqd.
+func withFailures(gaps []findings.Gap, state *fsm.State, reports map[string]diag.Report) (all []findings.Gap) {
+	isReported, failedCalls := make(map[string]bool), make(map[string]findings.Gap)
+	for _, id := range slices.Sorted(maps.Keys(reports)) {
+		for _, f := range reports[id].Repair.Failures {
+			g := failedGap(state, f)
+			if isReported[g.String()] || !isStillOpen(state, f) {
+				continue
 			}
-			if len(wanted) > 0 {
-				at := findings.TopicOnNsqd{Topic: topic, Nsqd: nsqd.String()}
-				waiting = append(waiting, findings.WaitingTopic{TopicOnNsqd: at, Channels: wanted})
+			if isReported[g.String()], all = true, append(all, g); g.Cause == findings.CallFailed {
+				failedCalls[g.Nsqd] = g
 			}
 		}
 	}
-	return waiting
-}
-
-// place is a topic on an nsqd.
-type place struct {
-	topic string
-	nsqd  fsm.ProducerKey
-}
-
-// newTopics returns the Arrival.LackedAt of the topics of which their nsqd has certainly deleted no channel since.
-func newTopics(state *fsm.State) map[place]uint64 {
-	indexes := make(map[place]uint64)
-	for _, a := range slices.Collect(state.Arrivals) {
-		if at := (place{a.Topic, a.Nsqd}); !state.MayLackDeletionsSince(a.Millis) {
-			indexes[at] = max(indexes[at], a.LackedAt)
+	for _, g := range gaps {
+		if failed, found := failedCalls[g.Nsqd]; found && g.Cause == findings.Unrepaired {
+			g.Cause, g.Reason, g.Advice = failed.Cause, failed.Reason, failed.Advice
+		}
+		if !isReported[g.String()] {
+			all = append(all, g)
 		}
 	}
-	for _, r := range state.DeletionsOnNsqds() {
-		if at := (place{r.Topic, fsm.ProducerKey(r.Producer)}); r.Index >= indexes[at] {
-			delete(indexes, at)
-		}
-	}
-	return indexes
+	return all
 }
 
-// competing selects the channels that some nsqd has, if there are several. Each was once deleted on an nsqd, which
-// prevents a repair, but may have a consumer that would lose the backlog to another.
-func competing(state *fsm.State, topic string, channels []string) []string {
-	channels = slices.DeleteFunc(channels, func(channel string) bool {
-		return state.ChannelHolders(fsm.Name{Topic: topic, Channel: channel}) == 0
-	})
-	if len(channels) < 2 {
-		return nil
-	}
-	return channels
-}
-
-// wantedEverywhere selects the channels of a topic that do not belong on one host: those that are declared, or that
-// several nsqds have. A topic's only channel needs a declaration, because its consumer finds the nsqd at the next poll.
-func wantedEverywhere(state *fsm.State, topic string, channels []string, origins map[fsm.Name]fsm.Origin) []string {
-	hasSeveral := len(channels) > 1
-	return slices.DeleteFunc(channels, func(channel string) bool {
-		name := fsm.Name{Topic: topic, Channel: channel}
-		return !origins[name].Declared() && (!hasSeveral || state.ChannelHolders(name) < 2)
+// isStillOpen reports whether a connection of the nsqd lacks a channel of a failed repair. A replica may take until its
+// next attempt to notice that someone else has created or deleted the channels.
+func isStillOpen(state *fsm.State, f diag.FailedRepair) bool {
+	nsqd := fsm.ProducerKey(f.Nsqd)
+	row, _ := state.Producer(nsqd)
+	return slices.ContainsFunc(f.Channels, func(channel string) bool {
+		_, exists, _ := state.Size(f.Topic, channel)
+		return exists && slices.ContainsFunc(row.Sessions, func(s fsm.SessionRow) bool {
+			return !s.Orphan && !state.Registered(nsqd, s.SessionKey, f.Topic, channel)
+		})
 	})
 }
 
-// dateWaiting sets the Since field of each current topic, from the previous scan if that had it too.
-func dateWaiting(current, previous []findings.WaitingTopic, now time.Time) {
-	since := make(map[string]time.Time)
-	for _, w := range previous {
-		since[w.String()] = w.Since
+func failedGap(state *fsm.State, f diag.FailedRepair) findings.Gap {
+	g := newGap(state, fsm.ProducerKey(f.Nsqd), f.Topic, f.Channels, f.Blockers)
+	g.IsBare, g.Wanted = f.IsBare, f.Owed
+	if f.Reason != "" {
+		g.Cause, g.Reason, g.Advice = findings.CallFailed, diag.Printable(f.Reason), diag.Printable(f.Advice)
 	}
-	for i, w := range current {
-		current[i].Since = sinceWhen(since[w.String()], now, true)
-	}
-}
-
-// lasting returns the topics that have been waiting for long enough at a time when they were seen to.
-func lasting(waiting []findings.WaitingTopic, seenAt time.Time) []findings.WaitingTopic {
-	return slices.DeleteFunc(slices.Clone(waiting), func(w findings.WaitingTopic) bool {
-		return seenAt.Sub(w.Since) < findings.WaitingFor
-	})
+	return g
 }

@@ -27,6 +27,7 @@ const (
 func (s *session) choose(state *fsm.State, j *job, present []string) ([]string, error) {
 	arrival := s.arrivalOf(j)
 	j.setDebt(s.debt(state, j.topic, arrival, present))
+	j.isBare = len(present) == 0
 	isNew := arrival.LackedAt > 0 && time.Since(j.at) < declarationTime
 	switch {
 	case len(j.debt.Owed) == 0 || len(present) > 0:

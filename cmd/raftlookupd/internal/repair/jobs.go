@@ -43,6 +43,8 @@ type job struct {
 
 	// Only the goroutine that works on the job uses the remaining fields.
 	debt fsm.Debt
+	// isBare is set if the topic had no channel on the nsqd when debt was computed.
+	isBare bool
 	// declaredAt is the time of debt.DeclaredMillis, as far as this replica can tell.
 	declaredAt time.Time
 	// retryAt is the earliest time to call the nsqd again.
@@ -57,6 +59,8 @@ type Failure struct {
 	Topic string
 	// Debt is what the nsqd lacked at the last attempt.
 	Debt fsm.Debt
+	// IsBare is set if the topic had no channel there.
+	IsBare bool
 	// Err is why the nsqd could not be called. It is nil if the topic has no channel there, and Debt.Blockers keep it
 	// from getting any.
 	Err error
@@ -201,7 +205,7 @@ func (s *session) conclude(j *job, err error) {
 	if s.jobs[j.topic] != j {
 		return
 	}
-	failure := &Failure{Nsqd: s.nsqd, Topic: j.topic, Debt: j.debt, Since: j.at}
+	failure := &Failure{Nsqd: s.nsqd, Topic: j.topic, Debt: j.debt, IsBare: j.isBare, Since: j.at}
 	delay, holdLimit := soon, time.Duration(0)
 	switch {
 	case err == nil && j.isOutdated: // The state that was used may lack a declaration.
