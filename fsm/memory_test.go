@@ -36,7 +36,6 @@ func TestFootprint(t *testing.T) {
 		for range 5000 {
 			operator.send(CreateTopic("t"), DeleteTopic("t"))
 		}
-		l.r.arrivals.add(0, make([]RecentArrival, arrivalsKept)...)
 		var closes []func()
 		before := heap()
 		for replica := range c.replicas {
