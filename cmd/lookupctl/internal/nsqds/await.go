@@ -3,7 +3,6 @@ package nsqds
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/client"
 	"github.com/raftlookupd/raftlookupd/cmd/lookupctl/internal/topology"
@@ -16,8 +15,8 @@ func (o Outcome) IsLeftToReplicas() bool {
 }
 
 // AwaitReplicas waits until the registry shows the channels of the steps that are left to the replicas, for one request
-// timeout at most. It sets the result of each step that they complete to DoneByReplicas, and returns all that it has
-// waited for.
+// timeout at most. It sets the result of each step that they complete to DoneByReplicas, and returns all that
+// it has waited for.
 func (f *Fleet) AwaitReplicas(ctx context.Context, outcomes []Outcome) (all []*Outcome) {
 	for i, o := range outcomes {
 		if o.IsLeftToReplicas() {
@@ -29,9 +28,10 @@ func (f *Fleet) AwaitReplicas(ctx context.Context, outcomes []Outcome) (all []*O
 	}
 	awaited := slices.Clone(all)
 	defer f.Out.Progress(func() string { return "waiting for the replicas to create the channels" })()
-	for limit := time.Now().Add(f.Lookupd.Timeout); ; {
-		awaited = f.stillAwaited(ctx, awaited)
-		if len(awaited) == 0 || time.Now().After(limit) || !await.Sleep(ctx, f.PollEvery) {
+	ctx, cancel := f.Lookupd.WithTimeout(ctx)
+	defer cancel()
+	for {
+		if awaited = f.stillAwaited(ctx, awaited); len(awaited) == 0 || !await.Sleep(ctx, f.PollEvery) {
 			return all
 		}
 	}
