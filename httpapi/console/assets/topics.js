@@ -48,8 +48,8 @@ export function topicTable(topics, sorting) {
 }
 
 const declarations = {
-  declared: () => [tag("ok", "declared"), " "],
-  suspended: () => [tag("warning", "suspended"), " "],
+  declared: () => [tag("ok", "declared"), quiet(" · ")],
+  suspended: () => [tag("warning", "suspended"), quiet(" · ")],
 };
 
 // drops names the nsqds that have deleted a channel.
