@@ -52,6 +52,7 @@ func (n *Node) Backup(ctx context.Context) (snapfile.Header, func(io.Writer) err
 // RestoreBackup replaces the registry's topics and channels with the ones in a file that Backup wrote.
 // The restore's changes go through the log like any other changes, and the history attributes them to
 // the given requester. If o.Topics is set, RestoreBackup only creates what is missing of those topics.
+// Unless o.OnlyCopy is set, it also declares the file's declared channels that have not been deleted here.
 //
 // Topics and channels that nsqds have registered are kept even if the file lacks them. The file's
 // sessions, producers, tombstones and ephemeral names are ignored. Instead, every replica registers
