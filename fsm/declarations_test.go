@@ -143,7 +143,7 @@ func TestFactsChangeNothingThatReplicasCompare(t *testing.T) {
 				j.send(Register(s, "t", strconv.Itoa(i)))
 			}
 			before := j.r.State()
-			if j.send(create(intent, "t", "0")); before.Declarations() != 0 || strings.Contains(standings(before, "t"), "!") {
+			if j.send(create(intent, "t", "0")); strings.Contains(standings(before, "t"), "!") {
 				t.Errorf("the declaration has changed an earlier state")
 			}
 		}
@@ -166,6 +166,20 @@ func TestDeclarationsOutlastTheHistory(t *testing.T) {
 	j.reload()
 	if j.send(create(DeclareIfNew, "t", "deleted")); standings(j.r.State(), "t") != "c! deleted" {
 		t.Errorf("the channels are %s", standings(j.r.State(), "t"))
+	}
+}
+
+func TestDeletionsOutlastAnUpgrade(t *testing.T) {
+	j := currentJournal(t)
+	for _, topic := range []string{"alone", "whole", "expired", "ephemeral"} {
+		j.send(CreateChannel(topic, "c"), CreateChannel(topic, "e#ephemeral"))
+	}
+	j.send(DeleteChannel("alone", "c"), DeleteTopic("whole"), DeleteChannel("ephemeral", "e#ephemeral"),
+		Prune("expired").AskedBy(Requester{Caller: history.Expiry}))
+	upgraded := restored(t, snapshotWithoutFacts(t, j.r.State())).State()
+	if !upgraded.WasDeleted(Name{"alone", "c"}) || !upgraded.WasDeleted(Name{"whole", "c"}) ||
+		upgraded.deletedNames.recent.Len() != 2 {
+		t.Errorf("%d deleted names are remembered, or the wrong ones", upgraded.deletedNames.recent.Len())
 	}
 }
 

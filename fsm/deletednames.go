@@ -3,6 +3,8 @@ package fsm
 import (
 	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
+
+	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
 // deletedNamesKept is the number of deleted channels that the registry is sure to remember. It remembers at most twice
@@ -44,6 +46,22 @@ func (d deletedNames) copy() deletedNames { return deletedNames{d.recent.Copy(),
 
 // fork is like copy for the names of a State, which other readers use.
 func (d deletedNames) fork() deletedNames { return deletedNames{new(*d.recent), new(*d.older)}.copy() }
+
+// recallDeletions fills the deleted names from the history of a snapshot that does not store them. Otherwise an old
+// list or backup would declare, after an upgrade, what was deleted before it.
+func (r *Registry) recallDeletions(records []history.Record) {
+	for i := range records {
+		record := &records[i]
+		if !record.Deletion() || record.Expired() {
+			continue
+		}
+		for _, n := range durable(append(RemovedBy(record), RemovedName{Name: Name{record.Topic, record.Channel}})) {
+			if n.Channel != "" {
+				r.deletedNames.add(n.Name)
+			}
+		}
+	}
+}
 
 // WasDeleted reports whether a client has deleted a durable channel, by itself or with its topic, and nobody has
 // declared it since. An nsqd or a copy may have created it again.

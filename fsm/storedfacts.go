@@ -75,6 +75,7 @@ func (r *Registry) restoreFacts(records []history.Record) {
 		}
 	}
 	if joined.Len() == 0 {
+		r.recallDeletions(records)
 		return
 	}
 	d := &decoder{rest: joined.String()}
