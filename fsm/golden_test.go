@@ -264,7 +264,11 @@ func TestGoldenIsRead(t *testing.T) {
 		t.Errorf("the snapshot with declarations has %q, or has lost another fact", got)
 	}
 	removal, _ := restored(t, bytesOf["snapshot with deleted names"]).State().LastRemoval(Name{Topic: "gone"}, 0)
-	want := []RemovedName{{Name: Name{"gone", ""}}, {Name: Name{"gone", "held"}, Held: true}, {Name: Name{"gone", "unheld"}}}
+	want := []RemovedName{
+		{Name: Name{"gone", ""}},
+		{Name: Name{"gone", "held"}, Held: true},
+		{Name: Name{"gone", "unheld"}},
+	}
 	if !slices.Equal(removal.Names, want) {
 		t.Errorf("the deleted names are %v, want %v", removal.Names, want)
 	}

@@ -62,7 +62,7 @@ func (d Debt) Blockers() []string {
 }
 
 // Debt returns what an nsqd lacks in a topic, whether or not it has registered the topic yet. arrival is zero unless
-// the topic may be new there. has reports whether the nsqd has a channel. If has is nil, the registry's sessions decide.
+// the topic may be new there. has reports whether the nsqd has a channel. If has is nil, the registry decides.
 func (s *State) Debt(k ProducerKey, topic string, arrival Arrival, has func(channel string) bool) (d Debt) {
 	t, _ := s.topics.Get(topic)
 	if t == nil {
@@ -109,7 +109,7 @@ func (s *State) MayBeOwed(name string) iter.Seq2[string, ProducerKey] {
 	}
 }
 
-// lackingDeclared yields the nsqds with a session that has the topic, but lacks a channel whose declaration is in force.
+// lackingDeclared yields the nsqds with a session that has the topic, but lacks a declared channel without drops.
 func (t *topic) lackingDeclared(yield func(ProducerKey) bool) {
 	var incomplete []*channel
 	for c := range t.channels.all {

@@ -111,7 +111,7 @@ func TestWhenATopicIsNew(t *testing.T) {
 
 		"left with only an ephemeral channel": {[]step{lifeOf(nsqd("a"), "orders", "e#ephemeral", CloseSession)}, old},
 		"left with it, then failed to return": {[]step{bare(Settle, CloseSession), without(CloseSession)}, old},
-		"left with it, then without":          {[]step{bare(Settle, CloseSession), without(Settle, CloseSession)}, proven},
+		"left with it, then without":          {[]step{bare(CloseSession), without(Settle, CloseSession)}, proven},
 		"left with it, then with a channel":   {[]step{bare(CloseSession), served(CloseSession)}, possible},
 		"left with a channel, then without":   {[]step{served(Settle, CloseSession), bare(CloseSession)}, old},
 		"left with it beside a new session":   {[]step{without(), bare(CloseSession)}, old},

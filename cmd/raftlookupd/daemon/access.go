@@ -93,7 +93,8 @@ func (f *accessFile) rejection() diag.Condition {
 	return diag.Condition{
 		Kind:    diag.FileRejected,
 		Subject: f.what,
-		What:    diag.Replica + " refuses writes because of its " + f.what + ": " + f.path + " is invalid or unreadable",
+		What: diag.Replica + " refuses writes because of its " + f.what + ": " +
+			f.path + " is invalid or unreadable",
 		Why: diag.Replica + " keeps the previous version, which may admit a revoked client, so " + f.clients +
 			" can only read there, and cannot save backups; lookups and the nsqds' registrations go on",
 		Do: "correct the file, and writes resume within five seconds; keep " + diag.Replica + " running, " +
