@@ -241,6 +241,23 @@ func TestPauseFollowsItsNsqd(t *testing.T) {
 			s.expect(time.Minute, "audit:0 billing:0 paused")
 			s.expectPauses(1)
 		},
+		"nor to a known one that restarts with an operator's pause, and lacks a channel": func(s *site) {
+			other := s.start("other")
+			subscribe(other, "local")
+			subscribe(s.start("third"), "foreign")
+			other.SetPaused("orders", true)
+			s.stopHalfway()
+			other.Stop()
+			s.nsqd = other
+			s.boot(other.Machine)
+			s.expect(time.Minute, "audit:0 billing:0 local:0 paused")
+		},
+		"nor to one that appears much later": func(s *site) {
+			s.stopHalfway()
+			time.Sleep(16 * time.Minute)
+			s.boot(s.AddMachine("renamed"))
+			s.expect(time.Minute, "audit:0 billing:0 10 waiting paused")
+		},
 		"nor to an empty nsqd at its address, which is repaired and then left alone": func(s *site) {
 			s.stopHalfway()
 			old := s.nsqd.Machine

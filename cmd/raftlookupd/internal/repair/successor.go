@@ -15,6 +15,9 @@ import (
 // hostname, or both. It is then paused from its start, so one look at each new session decides. Any later pause is an
 // operator's.
 
+// returnTime is how soon a paused nsqd must return if it is to be recognized under a wholly new name.
+const returnTime = 15 * time.Minute
+
 // verdict says whether a session belongs to the nsqd of a pause, although its name differs.
 type verdict int
 
@@ -37,13 +40,15 @@ type sighting struct {
 	sharesName bool
 	// isYoung is set if the nsqd connected soon after its start, so that an operator has hardly paused it since.
 	isYoung bool
+	// hasAppeared is set if the nsqd's name has turned up only since the pause, and soon after it.
+	hasAppeared bool
 }
 
 func (s sighting) verdict() verdict {
 	switch {
 	case !s.hasRestarted || !s.isPaused:
 		return stranger
-	case s.isUnfinished || (s.sharesName && s.isYoung):
+	case s.sharesName && (s.isUnfinished || s.isYoung), s.hasAppeared && s.isUnfinished:
 		return successor
 	}
 	return suspect
@@ -141,8 +146,11 @@ func (s *session) sight(ctx context.Context, state *fsm.State, p fsm.Pause) (sig
 		facts, _ := state.ChannelFacts(fsm.Name{Topic: p.Topic, Channel: channel})
 		return facts.DeclaredMillis <= p.Millis
 	}
+	pausedAt := history.At(p.Millis)
+	wasKnown := !s.previousOpened.IsZero() && s.previousOpened.Before(pausedAt)
 	return sighting{
-		hasRestarted: started.Add(nsqdapi.StartPrecision).After(history.At(p.Millis)),
+		hasRestarted: started.Add(nsqdapi.StartPrecision).After(pausedAt),
+		hasAppeared:  !wasKnown && started.Sub(pausedAt) < returnTime,
 		isPaused:     topic.Paused,
 		isUnfinished: !p.Partial && slices.ContainsFunc(topic.Lacking(state.OwedTo(p)), wasPlanned),
 		sharesName:   sharesHost && s.nsqd.TCPPort == p.Nsqd.Port,
