@@ -217,9 +217,7 @@ func (s *session) conclude(j *job, err error) {
 	case errors.Is(err, errNoQuorum):
 		holdLimit = quorumPatience
 	case errors.Is(err, errBlocked):
-		if j.failure = failure; !j.isOutdated {
-			delay = later
-		}
+		j.failure, delay = failure, later
 	default:
 		failure.Err, failure.Advice = err, advice(err)
 		j.failure, delay = failure, min(max(time.Since(j.at), soon), later)
@@ -227,6 +225,9 @@ func (s *session) conclude(j *job, err error) {
 		for topic := range s.holds {
 			s.limitHold(topic, 0)
 		}
+	}
+	if j.isOutdated && j.failure != nil { // The change may have settled the job. retryAt still spares the nsqd.
+		delay = 0
 	}
 	j.due = time.Now().Add(delay)
 	s.limitHold(j.topic, holdLimit)
