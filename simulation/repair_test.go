@@ -323,6 +323,15 @@ func TestChannelsThatAreNotOwedAreLeftAlone(t *testing.T) {
 			s.publish()
 			s.expect(2*time.Second, repaired)
 		},
+		"deleted in the registry while the others are being created": func(s *site) {
+			s.declare("audit", "billing", "retired")
+			s.at("channel=audit", func(_ *http.Request, serve func()) {
+				s.Must(s.c[0].Post("/channel/delete?topic=orders&channel=retired"))
+				serve()
+			})
+			s.publish()
+			s.expect(2*time.Second, repaired)
+		},
 		"made later on another host": func(s *site) {
 			s.publish()
 			subscribe(s.start("other"), "local")
