@@ -355,7 +355,11 @@ func (g *group) isTrue(f api.Finding) bool {
 		return !slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode == AllAddresses })
 	case diag.OverlayUnsafe:
 		return slices.ContainsFunc(g.nsqds, func(d *nsqd) bool { return d.process != nil && d.mode != AllAddresses })
-	case diag.ChannelUnheld, diag.Suspended:
+	case diag.Suspended:
+		return slices.ContainsFunc(g.nsqds, func(d *nsqd) bool {
+			return slices.ContainsFunc(sortedEntries(d.drops), func(e entry) bool { return e.Topic == f.Topics[0] })
+		})
+	case diag.ChannelUnheld:
 		// The nsqds delete channels that the registry keeps.
 		return len(g.nsqds) > 0
 	case diag.TopicDeleted:
