@@ -359,11 +359,13 @@ var actions = []action{
 		do:       (*task).declareMeantime,
 	},
 	{
-		name:     "declare for a running nsqd",
-		variants: []string{"one by one", "beside a local channel", "from an old list", "after a deletion in the registry"},
-		alone:    2,
-		client:   1,
-		do:       (*task).declareForRunning,
+		name: "declare for a running nsqd",
+		variants: []string{
+			"one by one", "beside a local channel", "from an old list", "after a deletion in the registry",
+		},
+		alone:  2,
+		client: 1,
+		do:     (*task).declareForRunning,
 	},
 	{
 		name:     "return empty",

@@ -122,7 +122,8 @@ func (d *nsqd) mayBeBlocked(topic string) bool {
 }
 
 func (d *nsqd) hasChannelOf(topic string) bool {
-	return slices.ContainsFunc(sortedEntries(d.names), func(e entry) bool { return e.Topic == topic && e.Channel != "" })
+	isChannel := func(e entry) bool { return e.Topic == topic && e.Channel != "" }
+	return slices.ContainsFunc(sortedEntries(d.names), isChannel)
 }
 
 // declarationsAreMet returns nil if each channel whose declaration is in force is on every running nsqd of its topic.
