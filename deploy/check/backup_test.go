@@ -198,7 +198,10 @@ func TestBackupJobCommand(t *testing.T) {
 		"plain":       {},
 		"certificate": secured,
 		"token": util.CoalesceTables(
-			set("nsqlookupd.auth.existingSecret", "token-auth"),
+			set("nsqlookupd", map[string]any{
+				"auth":          map[string]any{"existingSecret": "token-auth"},
+				"networkPolicy": map[string]any{"enforced": true},
+			}),
 			set("nsqlookupd.backup.tokenSecret", "backup-token")),
 		// `helm upgrade --reuse-values` from a chart that lacks the defaults.
 		"reused values": set("nsqlookupd.backup", map[string]any{"keep": nil, "schedule": nil, "persistence": nil}),

@@ -215,8 +215,9 @@ func TestChartRejectsWhatCannotWork(t *testing.T) {
 		{"nsqlookupd.preStopSleepSeconds", 0, "preStopSleepSeconds"},
 		{"nsqlookupd.backup", map[string]any{"enabled": true, "certificateSecret": "client"}, "tls.enabled"},
 		{"nsqlookupd", map[string]any{
-			"backup": map[string]any{"enabled": true},
-			"auth":   map[string]any{"existingSecret": "auth"},
+			"backup":        map[string]any{"enabled": true},
+			"auth":          map[string]any{"existingSecret": "auth"},
+			"networkPolicy": map[string]any{"enforced": true},
 		}, "backup.tokenSecret"},
 		{"nsqlookupd", map[string]any{
 			"tls":       map[string]any{"enabled": true},

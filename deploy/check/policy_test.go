@@ -78,25 +78,47 @@ func TestAllowExternal(t *testing.T) {
 
 // The chart must refuse exactly the values with which a replica would refuse to start.
 func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
+	const confirm, addFlag = "set nsqlookupd.networkPolicy.enforced=true", "add -cluster-firewalled"
+	type policy = map[string]any
+	var (
+		rendered = policy{}
+		enforced = policy{"enforced": true}
+		none     = policy{"enabled": false}
+	)
 	for _, c := range []struct {
-		hasPolicy, hasAuth bool
-		clusterTLS, flag   string
-		advice             string
+		policy           policy
+		hasAuth          bool
+		clusterTLS, flag string
+		advice           string
 	}{
-		{true, true, "", "", ""},
-		{true, true, "prefer", "", ""},
-		{false, true, "require", "", ""},
-		{false, false, "", "", ""},
-		{false, false, "prefer", "", ""},
-		{false, true, "", "", "-cluster-firewalled"},
-		{false, true, "", "-cluster-firewalled", ""},
-		{false, true, "", "-cluster-tls=off", ""},
-		{false, true, "prefer", "", "-cluster-firewalled"},
-		{false, true, "prefer", "-cluster-firewalled", ""},
-		{false, false, "", "-allow-nsqd=10.0.0.0/8", "-cluster-firewalled"},
+		{rendered, false, "", "", ""},
+		{rendered, true, "", "", confirm},
+		{rendered, true, "prefer", "", confirm},
+		{rendered, true, "require", "", ""},
+		{rendered, true, "", "-gossip-key-file=/keys/gossip", ""},
+		{rendered, true, "", "-cluster-firewalled=true", ""},
+		{rendered, true, "", "-cluster-firewalled=false", confirm},
+		{rendered, false, "", "-auth-file=/auth.toml", confirm},
+		{rendered, false, "", "-allow-nsqd=10.0.0.0/8", confirm},
+		{rendered, false, "", "-http-address=$(POD_IP):4161", confirm},
+		{rendered, false, "", "-tcp-address=127.0.0.1:4160", confirm},
+		{rendered, false, "", "-http-address=0.0.0.0:4161", ""},
+		{rendered, false, "", "-http-address=[::]:4161", ""},
+		{rendered, false, "", "-tcp-address=:4160", ""},
+		{enforced, true, "", "", ""},
+		{enforced, true, "prefer", "", ""},
+		{policy{"enabled": false, "enforced": true}, true, "", "", addFlag},
+		{none, true, "require", "", ""},
+		{none, false, "", "", ""},
+		{none, false, "prefer", "", ""},
+		{none, true, "", "", addFlag},
+		{none, true, "", "-cluster-firewalled", ""},
+		{none, true, "", "-cluster-tls=off", ""},
+		{none, true, "prefer", "", addFlag},
+		{none, true, "prefer", "-cluster-firewalled", ""},
 	} {
 		values := map[string]any{
-			"networkPolicy": map[string]any{"enabled": c.hasPolicy},
+			"networkPolicy": c.policy,
 			"tls":           map[string]any{"enabled": c.clusterTLS != "", "cluster": c.clusterTLS},
 		}
 		if c.hasAuth {
@@ -107,7 +129,7 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 		}
 		m, err := manifestsOf(set("nsqlookupd", values))
 		if c.advice != "" {
-			if err == nil || !strings.Contains(err.Error(), "add "+c.advice) {
+			if err == nil || !strings.Contains(err.Error(), c.advice) {
 				t.Errorf("%+v: %v", c, err)
 			}
 			continue
@@ -121,6 +143,17 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 	}
 }
 
+// The chart cannot see a restriction in a configuration file, or one that is added to the plain manifests.
+func TestAPolicyAloneDoesNotVouchForAFirewall(t *testing.T) {
+	m, err := readManifests(deploy + "/kubernetes")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if program, err := parsed(m.commandLine(0)); err != nil || program.ClusterFirewalled {
+		t.Errorf("the manifests confirm a firewall, or are rejected: %v", err)
+	}
+}
+
 // The chart's variables override a configuration file, so they must not state what the values leave open.
 func TestChartKeepsTheClusterTLSOfAConfigurationFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "raftlookupd.toml")
@@ -131,8 +164,9 @@ func TestChartKeepsTheClusterTLSOfAConfigurationFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		m, err := manifestsOf(set("nsqlookupd", map[string]any{
-			"auth":      map[string]any{"existingSecret": "auth"},
-			"extraArgs": []any{"-config=" + file},
+			"auth":          map[string]any{"existingSecret": "auth"},
+			"extraArgs":     []any{"-config=" + file},
+			"networkPolicy": map[string]any{"enforced": true},
 		}))
 		if err != nil {
 			t.Fatal(err)
@@ -159,6 +193,7 @@ func TestChartDoesNotOpenAClosedNamespaceUnasked(t *testing.T) {
 		return selecting("matchExpressions: [{key: " + key + ", operator: " + operator + ", values: [" + values + "]}]")
 	}
 	const own = "policyTypes: [Ingress], podSelector: {matchLabels: {app.kubernetes.io/name: raftlookupd}}, ingress: "
+	open := policy("raftlookupd", own+"[{ports: [{port: 4160}]}]")
 	for name, c := range map[string]struct {
 		running runningObjects
 		allow   any
@@ -171,15 +206,18 @@ func TestChartDoesNotOpenAClosedNamespaceUnasked(t *testing.T) {
 		"only egress": {
 			runningObjects{policy("deny", "policyTypes: [Egress], podSelector: {}")}, nil, false,
 		},
-		"one of the pods' labels": {selecting("matchLabels: {team: queues}"), nil, true},
-		"other pods":              {selecting("matchLabels: {team: web}"), nil, false},
-		"In":                      {expression("team", "In", "web, queues"), nil, true},
-		"In, other pods":          {expression("team", "In", "web"), nil, false},
-		"NotIn":                   {expression("tier", "NotIn", "web"), nil, true},
-		"Exists":                  {expression("tier", "Exists", ""), nil, false},
-		"DoesNotExist":            {expression("tier", "DoesNotExist", ""), nil, true},
-		"an upgrade of an open release": {
-			append(selecting(""), policy("raftlookupd", own+"[{ports: [{port: 4160}]}]")), nil, false,
+		"one of the pods' labels":        {selecting("matchLabels: {team: queues}"), nil, true},
+		"other pods":                     {selecting("matchLabels: {team: web}"), nil, false},
+		"In":                             {expression("team", "In", "web, queues"), nil, true},
+		"In, other pods":                 {expression("team", "In", "web"), nil, false},
+		"NotIn":                          {expression("tier", "NotIn", "web"), nil, true},
+		"Exists":                         {expression("tier", "Exists", ""), nil, false},
+		"DoesNotExist":                   {expression("tier", "DoesNotExist", ""), nil, true},
+		"an upgrade of an open release":  {runningObjects{open}, nil, false},
+		"a default deny that came later": {append(selecting(""), open), nil, true},
+		"a default deny that came later, and true": {append(selecting(""), open), true, false},
+		"another policy that is open": {
+			runningObjects{policy("other", own+"[{ports: [{port: 15008}]}]")}, nil, true,
 		},
 		"an upgrade of a closed release": {
 			runningObjects{policy("raftlookupd", own+"[{from: [{podSelector: {}}]}]")}, nil, true,

@@ -99,8 +99,6 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
-        # The NetworkPolicy closes ports 4162 and 4163. Without it, remove this setting.
-        - {name: RAFTLOOKUPD_CLUSTER_FIREWALLED, value: "true"}
         ports:
         - name: tcp
           containerPort: 4160
