@@ -102,6 +102,7 @@ func TestRestrictedClientsNeedClosedClusterPorts(t *testing.T) {
 		{rendered, false, "", "-allow-nsqd=10.0.0.0/8", confirm},
 		{rendered, false, "", "-http-address=$(POD_IP):4161", confirm},
 		{rendered, false, "", "-tcp-address=127.0.0.1:4160", confirm},
+		{rendered, false, "", "-tcp-address=[::1]:4160", confirm},
 		{rendered, false, "", "-http-address=0.0.0.0:4161", ""},
 		{rendered, false, "", "-http-address=[::]:4161", ""},
 		{rendered, false, "", "-tcp-address=:4160", ""},

@@ -22,7 +22,7 @@
 {{- if and $needsCertificates (include "raftlookupd.https" .) (not $requiresTLS) -}}
   {{- fail "nsqd cannot present the certificate that -tls-client-auth-policy requires, so new topics would lose messages: use an auth file instead, or add -tls-required=true to nsqlookupd.extraArgs if a proxy presents one for each nsqd" -}}
 {{- end -}}
-{{- $hasRestrictingFlag := regexMatch "-auth-file|-allow-nsqd|-(http|tcp)-address[= ][[]?[$1-9a-z]" $args -}}
+{{- $hasRestrictingFlag := regexMatch "-auth-file|-allow-nsqd|-(http|tcp)-address[= ][[]?(::1|[$1-9a-z])" $args -}}
 {{- $isRestricted := or $v.auth.file $v.auth.existingSecret $hasRestrictingFlag (and $needsCertificates $requiresTLS) -}}
 {{- $hasProtectingFlag := regexMatch "-cluster-tls[= ](off|require)|-cluster-firewalled( |$|=[1tT])|-gossip-key-file" $args -}}
 {{- $isProtected := or $hasProtectingFlag (include "raftlookupd.isFirewalled" .) (eq (include "raftlookupd.clusterTLS" .) "require") -}}
