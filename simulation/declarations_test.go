@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/api"
 	"github.com/raftlookupd/raftlookupd/simulation"
 )
@@ -71,6 +72,19 @@ func TestCommandsDeclareUnlessTheySkipTheNsqds(t *testing.T) {
 			s.lookupctl("channel", "create", "--skip-nsqds", "orders", "a")
 			s.lookupctl("apply", "--skip-nsqds", "-f", s.topicsFile("topics.orders = ['b']"))
 			s.expectDeclarations("a:undeclared b:undeclared")
+		},
+		"apply again, for a replica that has forgotten": func(s *site) {
+			file := s.topicsFile("topics.orders = ['audit']")
+			declaredAt := func() int64 {
+				time.Sleep(time.Second)
+				s.lookupctl("apply", "-f", file)
+				state, _ := s.c[0].Inspect()
+				facts, _ := state.Registry.ChannelFacts(fsm.Name{Topic: "orders", Channel: "audit"})
+				return facts.DeclaredMillis
+			}
+			if first := declaredAt(); declaredAt() <= first {
+				s.Errorf("the second run has not declared the channel")
+			}
 		},
 		"dry run": func(s *site) {
 			subscribe(s.nsqd, "audit")
