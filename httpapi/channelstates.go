@@ -28,9 +28,6 @@ func (s *Server) channelStates(w http.ResponseWriter, r *http.Request, q query) 
 	if err != nil {
 		return s.requestError(r, err)
 	}
-	if readScope(r).IsPartial() {
-		w.Header().Set(api.PartialHeader, "true")
-	}
 	visible := visibleTopics(r)
 	rows := func(yield func(api.ChannelState) bool) {
 		for c := range state.ChannelStates(topic) {
