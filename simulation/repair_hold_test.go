@@ -58,6 +58,15 @@ func TestNoConsumerFindsATopicBeforeItsRepair(t *testing.T) {
 			s.consumeAtOnce(2 * time.Second)
 			s.expect(time.Second, repaired)
 		},
+		"if it has just made its channel on another nsqd": func(s *site) {
+			other := s.start("other")
+			s.declare("audit")
+			s.publish()
+			time.Sleep(300 * time.Millisecond)
+			subscribe(other, "audit", "billing")
+			s.consumeAtOnce(2 * time.Second)
+			s.expect(time.Second, repaired)
+		},
 		"on a slow nsqd": func(s *site) {
 			s.declare("audit", "billing")
 			s.slowDown(time.Second)
@@ -120,12 +129,9 @@ func TestHoldEnds(t *testing.T) {
 			listedAfter(s, 6500*time.Millisecond)
 		},
 		"when the repair is blocked": func(s *site) {
-			other := s.start("other")
-			s.declare("audit")
 			s.publish()
-			time.Sleep(200 * time.Millisecond)
-			subscribe(other, "local")
-			listedAfter(s, 1200*time.Millisecond)
+			s.whileDown(func() { s.declare("audit"); subscribe(s.start("other"), "local") })
+			listedAfter(s, 500*time.Millisecond)
 			s.expect(0, untouched)
 		},
 		"when the quorum is lost, and then holds nothing": func(s *site) {

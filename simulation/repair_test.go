@@ -339,13 +339,15 @@ func TestChannelsThatAreNotOwedAreLeftAlone(t *testing.T) {
 			s.publish()
 			s.expect(15*time.Second, "20 waiting")
 		},
-		"made on another host just after the fetch": func(s *site) {
+		"made on another host after a new topic was listed": func(s *site) {
 			other := s.start("other")
 			subscribe(other, "billing")
+			s.nsqd.Intercept(func(*http.Request, func()) {})
 			s.publish()
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(2 * time.Second)
 			subscribe(other, "local")
-			s.expect(5*time.Second, untouched)
+			s.nsqd.Intercept(func(_ *http.Request, serve func()) { serve() })
+			s.expect(20*time.Second, untouched)
 			subscribe(s.nsqd, "own")
 			s.expect(time.Second, "billing:0 own:10")
 		},

@@ -25,6 +25,7 @@ const (
 // choose returns the channels to create for a job, on an nsqd that has the present ones. A topic without a channel
 // gets all its channels or none.
 func (s *session) choose(state *fsm.State, j *job, present []string) ([]string, error) {
+	s.extendFetch(j, state)
 	arrival := s.arrivalOf(j)
 	j.setDebt(s.debt(state, j.topic, arrival, present))
 	j.isBare = len(present) == 0
@@ -48,6 +49,16 @@ func (s *session) debt(state *fsm.State, topic string, arrival fsm.Arrival, pres
 		settled[channel] = true
 	}
 	return state.Debt(s.nsqd.Producer(), topic, arrival, func(channel string) bool { return settled[channel] })
+}
+
+// extendFetch makes a fresh topic's fetch count as lasting until its hold ends. That is when its first consumers create
+// their channels on other nsqds, and such a channel would otherwise block the repair.
+func (s *session) extendFetch(j *job, state *fsm.State) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if j.isFresh && s.holds[j.topic] != nil {
+		j.arrival.LackedAt = max(j.arrival.LackedAt, state.Index())
+	}
 }
 
 func (s *session) arrivalOf(j *job) fsm.Arrival {
@@ -122,7 +133,7 @@ func (s *session) judgeArrival(ctx context.Context, j *job, r *nsqdapi.Repair) e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if isNew {
-		j.arrival = j.arrival.Confirmed()
+		j.arrival, j.isFresh = j.arrival.Confirmed(), true
 	} else {
 		j.arrival = j.arrival.Refuted()
 	}

@@ -34,6 +34,8 @@ type job struct {
 
 	// session.mu guards the following fields.
 	arrival fsm.Arrival
+	// isFresh is set if the nsqd has created the topic at about the time at which it mentioned it.
+	isFresh bool
 	// due is when to look at the job next.
 	due time.Time
 	// isOutdated is set if the topic has changed since the current look began.
