@@ -38,9 +38,23 @@ func newHold(now time.Time) *hold {
 // mayHold reports whether a repair can be expected to follow soon.
 func (s *session) mayHold() bool {
 	s.mu.Lock()
-	hasFailed := !s.failedAt.IsZero() && time.Since(s.failedAt) < distrustTime
+	hasFailed := s.hasFailed()
 	s.mu.Unlock()
 	return !hasFailed && !s.repairer.cfg.Registry.CannotCommit()
+}
+
+// hasFailed reports whether a request to the nsqd has failed lately, and none has succeeded since. The caller must hold
+// s.mu.
+func (s *session) hasFailed() bool { return !s.failedAt.IsZero() && time.Since(s.failedAt) < distrustTime }
+
+// noteFailure ends all holds, and prevents new ones for a while. The caller must hold s.mu.
+func (s *session) noteFailure() {
+	if !s.hasFailed() {
+		for topic := range s.holds {
+			s.limitHold(topic, 0)
+		}
+	}
+	s.failedAt = time.Now()
 }
 
 // limitHold makes the hold of a topic, if there is one, last no longer than limit in all. The caller must hold s.mu.

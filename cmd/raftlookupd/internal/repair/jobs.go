@@ -223,10 +223,8 @@ func (s *session) conclude(j *job, err error) {
 	default:
 		failure.Err, failure.Advice = err, advice(err)
 		j.failure, delay = failure, min(max(time.Since(j.at), soon), later)
-		j.retryAt, s.failedAt = time.Now().Add(delay), time.Now()
-		for topic := range s.holds {
-			s.limitHold(topic, 0)
-		}
+		j.retryAt = time.Now().Add(delay)
+		s.noteFailure()
 	}
 	if j.isOutdated && j.failure != nil { // The change may have settled the job. retryAt still spares the nsqd.
 		delay = 0
