@@ -91,7 +91,7 @@ func (s *session) mayHavePause(p fsm.Pause) bool {
 // missing channels would destroy the evidence of that.
 func (s *session) mayBeSuccessor(state *fsm.State, topic string) bool {
 	return slices.ContainsFunc(state.Pauses(), func(p fsm.Pause) bool {
-		return p.Topic == topic && s.mayHavePause(p)
+		return p.Topic == topic && !isConnected(state, p) && s.mayHavePause(p)
 	})
 }
 
