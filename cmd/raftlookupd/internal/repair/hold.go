@@ -45,7 +45,9 @@ func (s *session) mayHold() bool {
 
 // hasFailed reports whether a request to the nsqd has failed lately, and none has succeeded since. The caller must hold
 // s.mu.
-func (s *session) hasFailed() bool { return !s.failedAt.IsZero() && time.Since(s.failedAt) < distrustTime }
+func (s *session) hasFailed() bool {
+	return !s.failedAt.IsZero() && time.Since(s.failedAt) < distrustTime
+}
 
 // noteFailure ends all holds, and prevents new ones for a while. The caller must hold s.mu.
 func (s *session) noteFailure() {
