@@ -219,6 +219,21 @@ func TestPauseFollowsItsNsqd(t *testing.T) {
 			time.Sleep(4 * time.Second)
 			s.expectPauses(0)
 		},
+		"with the pauses of its other topics, which show nothing by themselves": func(s *site) {
+			s.nsqd.Create("complete", "audit")
+			s.nsqd.Create("running", "audit")
+			s.nsqd.SetPaused("complete", true)
+			time.Sleep(time.Second)
+			for _, topic := range []string{"complete", "running"} {
+				s.Must(s.c[0].Post("/topic/record-pause?id=1&node=nsqd:4151&topic=" + topic))
+			}
+			s.stopHalfway()
+			s.boot(s.AddMachine("renamed"))
+			s.expect(15*time.Second, repaired)
+			if s.expectPauses(0); s.nsqd.Messages("complete").Paused {
+				s.Errorf("a topic stays paused")
+			}
+		},
 		"but not to one that was running, and that an operator has paused": func(s *site) {
 			other := s.start("other")
 			subscribe(other, "audit")

@@ -95,9 +95,15 @@ func (s *session) mayBeSuccessor(state *fsm.State, topic string) bool {
 	})
 }
 
+// verdictOn extends a verdict of successor to all the pauses that the same nsqd left behind, because its topics are
+// repaired together, and only some of them may show it.
 func (s *session) verdictOn(p fsm.Pause) verdict {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	isSameNsqd := s.succeeds != nil && s.succeeds.Nsqd == p.Nsqd && s.succeeds.Hostname == p.Hostname
+	if isSameNsqd && history.At(p.Millis).Before(s.opened) {
+		return successor
+	}
 	return s.verdicts[keyOf(p)]
 }
 
@@ -107,7 +113,9 @@ func (s *session) setVerdict(p fsm.Pause, v verdict) {
 	if s.verdicts == nil || len(s.verdicts) >= 2*fsm.MaxPauses {
 		s.verdicts = make(map[pauseKey]verdict)
 	}
-	s.verdicts[keyOf(p)] = v
+	if s.verdicts[keyOf(p)] = v; v == successor && s.succeeds == nil {
+		s.succeeds = &p
+	}
 }
 
 // judge returns the verdict on a pause that was recorded under another name. It calls only an nsqd that has the topic,
