@@ -34,6 +34,7 @@ func TestReadYourWrites(t *testing.T) {
 			w.checkListed(r, topic, n, true)
 			w.send(s, "UNREGISTER "+topic)
 			w.checkListed(r, topic, n, false)
+			topic += "-bare" // A topic whose channels the nsqd lacks would wait for its repair.
 			w.send(s, "REGISTER "+topic)
 			w.checkListed(r, topic, n, true)
 			disconnect(s)
