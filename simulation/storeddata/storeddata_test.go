@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -186,6 +187,13 @@ func (f fixture) checkResponses(r *simulation.Replica) {
 			stored := want.(map[string]any)["records"].([]any)
 			got = map[string]any{"records": records[:min(len(records), len(stored))]}
 			want = map[string]any{"records": stored}
+		}
+		if pauses, isPauses := want.(map[string]any)["pauses"].([]any); isPauses && f.release == "v1.5.0" {
+			// 1.5.0 stored no declarations, and took a channel that was posted after the pause for one.
+			pause := maps.Clone(pauses[0].(map[string]any))
+			isLater := func(channel any) bool { return channel == "after-the-snapshot" }
+			pause["channels"] = slices.DeleteFunc(slices.Clone(pause["channels"].([]any)), isLater)
+			want = map[string]any{"pauses": append([]any{pause}, pauses[1:]...)}
 		}
 		f.compare(r.Name()+"'s "+target, want, got)
 	}
