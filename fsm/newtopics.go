@@ -71,7 +71,7 @@ func (t *topic) forecast(m Mention, index uint64, p *producer, departed departur
 	k := m.Nsqd.Producer()
 	f := Forecast{Arrival: Arrival{LackedAt: index}, IsRegistered: t.holders.hasProducer(k)}
 	if !m.IsSettled {
-		f.Arrival = t.arrivalOn(m.Nsqd, index, p, departed.of(m.Nsqd))
+		f.Arrival = t.arrivalOn(m.Nsqd, index, p, departed.of(m.Nsqd), f.IsRegistered)
 	}
 	for c := range t.channels.all {
 		if f.MayBeOwed = c.standingOn(k, f.Arrival, index) >= owedIfNew; f.MayBeOwed {
@@ -83,7 +83,7 @@ func (t *topic) forecast(m Mention, index uint64, p *producer, departed departur
 
 // arrivalOn judges a topic that an nsqd has mentioned without a channel while it may still be registering its old
 // topics. p and last may be nil.
-func (t *topic) arrivalOn(nsqd ProducerInfo, index uint64, p *producer, last *lastTopics) Arrival {
+func (t *topic) arrivalOn(nsqd ProducerInfo, index uint64, p *producer, last *lastTopics, isRegistered bool) Arrival {
 	if last.hadBare(t.name) {
 		return Arrival{}
 	}
@@ -96,9 +96,9 @@ func (t *topic) arrivalOn(nsqd ProducerInfo, index uint64, p *producer, last *la
 	}
 	for _, other := range p.sessions {
 		// Another machine may have taken over the address.
-		isSameHost, hasTopic := other.info.Hostname == nsqd.Hostname, t.holders.has(other.identity)
+		isSameHost, hasTopic := other.info.Hostname == nsqd.Hostname, isRegistered && t.holders.has(other.identity)
 		switch {
-		case t.hasDurableChannelOf(other):
+		case hasTopic && t.hasDurableChannelOf(other):
 			a.Overlaps = true
 		case isSameHost && hasTopic:
 			return Arrival{}
