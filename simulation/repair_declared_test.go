@@ -62,6 +62,18 @@ func TestDeclaredChannelReachesEveryNsqd(t *testing.T) {
 			s.expect(300*time.Millisecond, "audit:0 billing:0")
 			s.expectNoRequests()
 		},
+		"a running one, while a fleet is connecting": func(s *site) {
+			subscribe(s.nsqd, "billing")
+			fleet := s.AddMachine("fleet").NewProcess().Host()
+			for range 101 {
+				for _, r := range s.c {
+					_, err := simulation.Identify(s.Context(), fleet, r.TCPAddress())
+					s.Must(err)
+				}
+			}
+			s.declare("audit")
+			s.expect(1100*time.Millisecond, "audit:0 billing:0")
+		},
 		"a running one, if the registry had the channel": func(s *site) {
 			subscribe(s.nsqd, "billing")
 			subscribe(s.start("other"), "audit")
