@@ -89,13 +89,7 @@ func TestTLSWithNSQ(t *testing.T) {
 	n.Process = harness.StartProcessEnv(t, s.env, "nsqd", harness.Program("nsqd"), "-tcp-address",
 		n.TCP, "-http-address", n.HTTP,
 		"-broadcast-address", "127.0.0.1", "-data-path", t.TempDir(), "-lookupd-tcp-address", s.TCP)
-	// nsqd does not ask a lookupd for channels until it has received the lookupd's peer info.
-	harness.Eventually(t, harness.Timeout, func() error {
-		if !strings.Contains(n.Stderr.String(), "peer info") {
-			return errors.New("nsqd has not received the peer info yet")
-		}
-		return nil
-	})
+	awaitLookupds(t, n)
 	harness.Eventually(t, harness.Timeout, func() error { return n.Publish("events", "first") })
 	// nsqd must have fetched and created the new topic's channels before it accepted the message.
 	if err := n.HasChannels("events", "archive"); err != nil {
@@ -125,7 +119,7 @@ func TestTLSWithNSQ(t *testing.T) {
 		t.Error(err)
 	}
 	var topics struct{ Topics []string }
-	if err := ask(http.MethodGet, "/topics", &topics); err != nil || fmt.Sprint(topics.Topics) != "[events made]" {
+	if err := ask(http.MethodGet, "/topics", &topics); err != nil || fmt.Sprint(topics.Topics) != "[events first made]" {
 		t.Errorf("topics %v, %v", topics.Topics, err)
 	}
 }
@@ -143,12 +137,7 @@ func TestNsqdWithoutTheCA(t *testing.T) {
 		}
 	}
 	n := harness.StartNsqd(t, s.Lookupd)
-	harness.Eventually(t, harness.Timeout, func() error {
-		if !strings.Contains(n.Stderr.String(), "peer info") {
-			return errors.New("nsqd has not received the peer info yet")
-		}
-		return nil
-	})
+	awaitLookupds(t, n)
 	harness.Eventually(t, harness.Timeout, func() error { return n.Publish("events", "first") })
 	harness.Eventually(t, harness.Timeout, func() error { return n.HasChannels("events", "archive") })
 	harness.Eventually(t, harness.Timeout, func() error {
@@ -259,4 +248,18 @@ func (s *secured) serial(t *testing.T, c *http.Client) string {
 	}
 	_ = resp.Body.Close()
 	return resp.TLS.PeerCertificates[0].SerialNumber.String()
+}
+
+// awaitLookupds waits until an nsqd would ask its lookupds for a new topic's channels. It logs their peer info a
+// moment before that, but announces a topic only afterwards.
+func awaitLookupds(t *testing.T, n *harness.Nsqd) {
+	t.Helper()
+	harness.Eventually(t, harness.Timeout, func() error { return n.Post("/topic/create?topic=first", "") })
+	harness.Eventually(t, harness.Timeout, func() error {
+		log := n.Stderr.String()
+		if !strings.Contains(log, "peer info") || !strings.Contains(log, "topic REGISTER first") {
+			return errors.New("nsqd has not announced a topic to a lookupd yet")
+		}
+		return nil
+	})
 }
