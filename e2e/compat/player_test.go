@@ -189,7 +189,22 @@ func (p *player) exchange(name string, c *connPair, text string) error {
 	if strings.HasPrefix(got[0], "E_") {
 		return p.expectClosed(name, c)
 	}
+	if words := strings.Fields(text); len(words) == 2 && words[0] == "REGISTER" && c.producer != "" {
+		return p.awaitTopic(c.producer, words[1])
+	}
 	return nil
+}
+
+// awaitTopic waits until raftlookupd has registered a topic for a producer. It holds a topic without a channel back
+// while the nsqd may be owed channels, until it has failed to call the nsqd.
+func (p *player) awaitTopic(producer, topic string) error {
+	return harness.Poll(harness.Timeout, func() error {
+		rows, err := p.ours.DebugRows()
+		if err == nil && !slices.Contains(harness.Keys(rows["topic:"+topic+":"]), producer) {
+			err = fmt.Errorf("%s has not registered %s for %s", p.ours.Name, topic, producer)
+		}
+		return err
+	})
 }
 
 // noResponse describes a read error in a form that can be compared between the twins.
