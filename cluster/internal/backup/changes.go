@@ -41,8 +41,7 @@ func chosenTopics(o api.RestoreOptions, wanted []topicContents) (names []string)
 }
 
 // changesFor returns the changes of a restore, except its declarations.
-func changesFor(o api.RestoreOptions, state *fsm.State, wanted []topicContents) iter.Seq[fsm.Change] {
-	present := contentsOf(state)
+func changesFor(o api.RestoreOptions, present, wanted []topicContents) iter.Seq[fsm.Change] {
 	if len(o.Topics) == 0 {
 		return changesTo(present, wanted)
 	}

@@ -16,11 +16,11 @@ type channelFacts struct {
 	shared, abandoned []string
 }
 
-func factsOf(backup *fsm.State, topic string) (f channelFacts) {
-	if fsm.IsEphemeral(topic) {
+func factsOf(backup *fsm.State, t topicContents) (f channelFacts) {
+	if fsm.IsEphemeral(t.name) {
 		return f
 	}
-	for c := range backup.ChannelStates(topic) {
+	for c := range backup.ChannelStates(t.name) {
 		if c.IsInForce() {
 			f.declared = append(f.declared, c.Channel)
 		}
@@ -29,6 +29,11 @@ func factsOf(backup *fsm.State, topic string) (f channelFacts) {
 		}
 		if c.IsAbandoned {
 			f.abandoned = append(f.abandoned, c.Channel)
+		}
+	}
+	for _, list := range []*[]string{&f.declared, &f.shared} {
+		if len(*list) == len(t.channels) { // That is usual, and the restore needs the memory.
+			*list = t.channels
 		}
 	}
 	return f
@@ -58,16 +63,24 @@ func mayDeclare(state *fsm.State, name fsm.Name) bool {
 	return !wasDeleted && !facts.IsDeclared()
 }
 
-// sharedAndMissing returns the value of RestoreReport.Shared, given the registry before the restore.
-func sharedAndMissing(state *fsm.State, wanted []topicContents) (names []api.RegistryName) {
-	for _, t := range wanted {
-		for _, channel := range t.facts.shared {
-			if _, exists := state.ChannelFacts(fsm.Name{Topic: t.name, Channel: channel}); !exists {
-				names = append(names, api.RegistryName{Topic: t.name, Channel: channel})
+// sharedAndMissing returns the value of RestoreReport.Shared, given the topics before the restore. The list can name
+// every channel, so it is allocated only once.
+func sharedAndMissing(present, wanted []topicContents) []api.RegistryName {
+	names := func(yield func(api.RegistryName) bool) {
+		for _, t := range wanted {
+			before, _ := findTopic(present, t.name)
+			for _, channel := range t.facts.shared {
+				if !hasChannel(before.channels, channel) && !yield(api.RegistryName{Topic: t.name, Channel: channel}) {
+					return
+				}
 			}
 		}
 	}
-	return names
+	count := 0
+	for range names {
+		count++
+	}
+	return slices.AppendSeq(slices.Grow([]api.RegistryName(nil), count), names)
 }
 
 // chosenChannels returns the value of RestoreReport.Channels.

@@ -51,7 +51,7 @@ func readBackup(body io.Reader) (snapfile.Header, []topicContents, error) {
 		if err := checkNames(t); err != nil {
 			return file.Header, nil, badBackup(err)
 		}
-		contents[i].facts = factsOf(registry.State(), t.name)
+		contents[i].facts = factsOf(registry.State(), t)
 	}
 	return file.Header, contents, nil
 }

@@ -31,14 +31,15 @@ func (r *Restorer) Preview(
 	}
 	state := r.Registry.State() // A read can include uncommitted changes, and such a state cannot be forked.
 	p := restoration{listCreated: true}
-	after, err := simulate(state, changesFor(o, state, wanted), p.count)
+	present := contentsOf(state)
+	after, err := simulate(state, changesFor(o, present, wanted), p.count)
 	if err != nil {
 		return api.RestoreReport{}, fmt.Errorf("preview restore: %w", err)
 	}
 	for c := range declarationsFor(o, after, wanted) {
 		p.done.Declared = append(p.done.Declared, api.RegistryName{Topic: c.Topic, Channel: c.Channel})
 	}
-	p.done.Shared = sharedAndMissing(state, wanted)
+	p.done.Shared = sharedAndMissing(present, wanted)
 	p.done.DryRun = true
 	p.done.Index = state.Index()
 	p.done.OverLimits = r.exceededLimits(after)
