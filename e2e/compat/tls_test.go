@@ -119,7 +119,8 @@ func TestTLSWithNSQ(t *testing.T) {
 		t.Error(err)
 	}
 	var topics struct{ Topics []string }
-	if err := ask(http.MethodGet, "/topics", &topics); err != nil || fmt.Sprint(topics.Topics) != "[events first made]" {
+	const want = "[events first made]"
+	if err := ask(http.MethodGet, "/topics", &topics); err != nil || fmt.Sprint(topics.Topics) != want {
 		t.Errorf("topics %v, %v", topics.Topics, err)
 	}
 }
