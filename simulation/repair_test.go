@@ -269,7 +269,7 @@ func TestOwedChannelsAreCreated(t *testing.T) {
 			s.setLinks(simnet.Link{RefusedPorts: []uint16{4151}})
 			s.publish()
 			s.expect(40*time.Second, untouched)
-			if n := strings.Count(s.c[0].Log(), "make its HTTP port reachable"); n != 1 {
+			if n := strings.Count(s.c[0].Log(), "receive messages: make its HTTP port reachable"); n != 1 {
 				s.Errorf("%d warnings", n)
 			}
 			s.Heal()
