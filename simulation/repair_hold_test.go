@@ -166,18 +166,24 @@ func TestHoldEnds(t *testing.T) {
 
 // If the registry took the nsqd's other topics for all, the held one would be new when the nsqd returns.
 func TestFirstPingWaitsForHeldTopics(t *testing.T) {
-	runSites(t, 1, map[string]func(*site){
-		"an old topic stays old": func(s *site) {
+	staysOld := func(pings int) func(*site) {
+		return func(s *site) {
 			subscribe(s.nsqd, "local")
 			s.nsqd = s.StartNsqd(s.AddMachine("unknown"))
 			s.publish()
-			time.Sleep(3 * time.Minute)
+			time.Sleep(3*time.Minute + time.Second) // This is between two of its own PINGs.
 			s.slowDown(2 * time.Second)
 			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
-			s.nsqd.Ping()
+			for range pings {
+				s.nsqd.Ping()
+			}
 			s.whileDown(func() {})
 			s.expect(15*time.Second, untouched)
-		},
+		}
+	}
+	runSites(t, 1, map[string]func(*site){
+		"an old topic stays old":     staysOld(1),
+		"also after the second PING": staysOld(2),
 		"and is passed on after them": func(s *site) {
 			s.publish()
 			s.whileDown(func() {})

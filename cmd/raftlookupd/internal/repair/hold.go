@@ -134,14 +134,19 @@ func (s *session) registerHeld(topic string) {
 	}
 }
 
-// holdPing makes the first PING wait for the current holds, and reports whether there are any. That PING tells the
-// registry that it has all the nsqd's topics, so it would take an old one that is still held for new.
-func (s *session) holdPing() bool {
+// holdPing makes the first PING wait for the current holds, and reports whether it is still waiting. That PING tells
+// the registry that it has all the nsqd's topics, so it would take an old one that is still held for new. A further
+// PING ends those holds, so that the nsqd does not seem silent.
+func (s *session) holdPing(isFirst bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, h := range s.holds {
-		h.precedesPing = true
+	for topic, h := range s.holds {
+		if isFirst {
+			h.precedesPing = true
+			s.holdsBeforePing++
+		} else if h.precedesPing {
+			s.limitHold(topic, 0)
+		}
 	}
-	s.holdsBeforePing = len(s.holds)
 	return s.holdsBeforePing > 0
 }
