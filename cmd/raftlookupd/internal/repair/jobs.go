@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftlookupd/raftlookupd/cmd/raftlookupd/internal/reach"
 	"github.com/raftlookupd/raftlookupd/fsm"
 	"github.com/raftlookupd/raftlookupd/internal/lib/await"
 )
@@ -221,7 +222,7 @@ func (s *session) conclude(j *job, err error) {
 	case errors.Is(err, errBlocked):
 		j.failure, delay = failure, later
 	default:
-		failure.Err, failure.Advice = err, advice(err)
+		failure.Err, failure.Advice = err, reach.Advice(err)
 		j.failure, delay = failure, min(max(time.Since(j.at), soon), later)
 		j.retryAt = time.Now().Add(delay)
 		s.noteFailure()

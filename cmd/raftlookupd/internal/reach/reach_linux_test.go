@@ -1,4 +1,4 @@
-package repair
+package reach
 
 import (
 	"encoding/json"
@@ -49,18 +49,17 @@ func TestLocalNsqdIsFoundWhereItListens(t *testing.T) {
 		"only its neighbor responds":          {map[string]nsqdapi.Info{source: neighbor}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &session{
-				repairer: New(Config{}),
-				nsqd:     fsm.ProducerInfo{Hostname: nsqd.Hostname, BroadcastAddress: broadcast, TCPPort: nsqd.TCPPort},
-				source:   netip.MustParseAddr(source),
-				opened:   time.Now(),
+			s := Session{
+				Nsqd:   fsm.ProducerInfo{Hostname: nsqd.Hostname, BroadcastAddress: broadcast, TCPPort: nsqd.TCPPort},
+				Source: netip.MustParseAddr(source),
+				Opened: time.Now(),
 			}
 			for ip, info := range c.listening {
-				s.nsqd.HTTPPort = serveInfo(t, ip, s.nsqd.HTTPPort, info)
+				s.Nsqd.HTTPPort = serveInfo(t, ip, s.Nsqd.HTTPPort, info)
 			}
-			api, err := s.reach(t.Context())
+			api, _, err := Rule{}.Reach(t.Context(), s)
 			defer api.HTTP.CloseIdleConnections()
-			found, _ := api.Info(t.Context(), s.httpAddress())
+			found, _ := api.Info(t.Context(), HTTPAddress(s.Nsqd))
 			if (err == nil) != c.isFound || (err == nil && found != nsqd) {
 				t.Errorf("found %+v with error %v", found, err)
 			}

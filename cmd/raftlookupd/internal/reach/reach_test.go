@@ -1,8 +1,9 @@
-package repair
+package reach
 
 import (
 	"errors"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftlookupd/raftlookupd/fsm"
@@ -19,14 +20,14 @@ func TestWhereAnNsqdIsCalled(t *testing.T) {
 		{"192.0.2.1", "127.0.0.1", ""},
 		{"192.0.2.1", "192.0.2.2", ""},
 	} {
-		s := &session{
-			repairer: New(Config{}),
-			nsqd:     fsm.ProducerInfo{BroadcastAddress: c.broadcast},
-			source:   netip.MustParseAddr(c.source),
+		s := Session{
+			SawStranger: new(atomic.Bool),
+			Nsqd:        fsm.ProducerInfo{BroadcastAddress: c.broadcast},
+			Source:      netip.MustParseAddr(c.source),
 		}
-		s.sawStranger.Store(true) // This keeps it from probing the source.
-		got, err := s.locate(t.Context())
-		if want, _ := netip.ParseAddr(c.want); got != want || errors.Is(err, errElsewhere) == want.IsValid() {
+		s.SawStranger.Store(true) // This keeps it from probing the source.
+		got, err := Rule{}.locate(t.Context(), s)
+		if want, _ := netip.ParseAddr(c.want); got != want || errors.Is(err, ErrElsewhere) == want.IsValid() {
 			t.Errorf("%s, connected from %s, is called at %s with error %v, want %q",
 				c.broadcast, c.source, got, err, c.want)
 		}
