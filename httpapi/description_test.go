@@ -180,6 +180,7 @@ var responseTypes = map[string]reflect.Type{
 	"Status":        reflect.TypeFor[api.Status](),
 	"History":       reflect.TypeFor[api.History](),
 	"Nsqds":         reflect.TypeFor[api.Nsqds](),
+	"Queues":        reflect.TypeFor[api.Queues](),
 	"Overview":      reflect.TypeFor[overview](),
 	"LeaveResult":   reflect.TypeFor[api.Left](),
 	"Keyring":       reflect.TypeFor[api.Keyring](),

@@ -17,7 +17,7 @@ func TestFilteredResponsesAreMarked(t *testing.T) {
 	for _, path := range []string{
 		"/topics", "/topics?channels=true", "/nodes", "/publishers", "/watch", "/metrics/topics", "/sd/nsqd",
 		"/cluster/status", "/cluster/history", "/cluster/nsqds", "/cluster/missing-channels", "/cluster/overview",
-		"/cluster/channels",
+		"/cluster/channels", "/queues", "/metrics/queues",
 	} {
 		for token, want := range map[string]string{"team": "true", "any": "", "read": ""} {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond) // This ends a stream.

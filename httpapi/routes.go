@@ -71,6 +71,7 @@ func table() []entry {
 		onGet(Read, "/nodes", (*Server).nodes),
 		onGet(Read, "/publishers", withQuery((*Server).publishers)),
 		onGet(Read, watchPath, (*Server).watch),
+		onGet(Read, api.QueuesPath, withQuery((*Server).queues)),
 
 		onPost(Write, "/topic/create", withTopic((*Server).createTopic)),
 		onPost(Write, "/topic/delete", withTopic((*Server).deleteTopic)),
@@ -87,6 +88,7 @@ func table() []entry {
 		onGet(Read, "/readyz", (*Server).ready),
 		onGet(Read, "/metrics", (*Server).showMetrics),
 		onGet(Read, "/metrics/topics", (*Server).showTopicMetrics),
+		onGet(Read, queueMetricsPath, (*Server).showQueueMetrics),
 		onGet(Read, "/sd/nsqd", (*Server).discoverNsqds),
 		onGet(Read, "/openapi.json", (*Server).describe),
 		onGet(Read, "/cluster/status", (*Server).status),

@@ -126,7 +126,7 @@ func (n *Nsqd) handler() http.Handler {
 		})
 	}
 	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "OK") })
-	mux.HandleFunc("GET /stats", n.serveStats)
+	mux.HandleFunc("GET /stats", func(w http.ResponseWriter, _ *http.Request) { n.serveStats(w, info.StartTime) })
 	onTopic("POST /topic/pause", func(topic, _ string) bool { return n.SetPaused(topic, true) })
 	onTopic("POST /topic/unpause", func(topic, _ string) bool { return n.SetPaused(topic, false) })
 	onTopic("POST /topic/create", func(topic, _ string) bool { n.Create(topic, ""); return true })
@@ -150,7 +150,7 @@ func (n *Nsqd) handler() http.Handler {
 }
 
 // serveStats lists the topics and their channels.
-func (n *Nsqd) serveStats(w http.ResponseWriter, _ *http.Request) {
+func (n *Nsqd) serveStats(w http.ResponseWriter, startTime int64) {
 	var topics []nsqdapi.Topic
 	for _, name := range n.Registrations() { // A topic sorts directly before its channels.
 		if _, channel, isChannel := strings.Cut(name, " "); isChannel {
@@ -162,5 +162,5 @@ func (n *Nsqd) serveStats(w http.ResponseWriter, _ *http.Request) {
 			topics = append(topics, nsqdapi.Topic{Name: name, Paused: m.Paused, Published: m.published, Queue: queue})
 		}
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"health": "OK", "topics": topics})
+	_ = json.NewEncoder(w).Encode(map[string]any{"health": "OK", "start_time": startTime, "topics": topics})
 }

@@ -8,7 +8,7 @@ const QueuesPath = "/queues"
 type Queues struct {
 	// Topics is sorted by name. It omits a named topic that neither the registry nor an nsqd has.
 	Topics []TopicQueues `json:"topics"`
-	// Unanswered holds the nsqds of these topics whose messages no count includes, sorted by node.
+	// Unanswered holds the nsqds of these topics whose messages no count includes, in address order.
 	Unanswered []UnansweredNsqd `json:"unanswered"`
 }
 
@@ -26,7 +26,7 @@ type TopicQueues struct {
 	Obstacles []Obstacle `json:"obstacles"`
 	// Channels holds the channels that the registry or any nsqd has, sorted by name.
 	Channels []ChannelQueues `json:"channels"`
-	// ByNsqd has a row for each of Nsqds, sorted by node, if the request named the topic.
+	// ByNsqd has a row for each of Nsqds, in address order, if the request named the topic.
 	ByNsqd []NsqdBacklog `json:"by_nsqd,omitempty"`
 }
 
@@ -38,9 +38,13 @@ type ChannelQueues struct {
 	Nsqds int `json:"nsqds"`
 	// Obstacles holds ChannelPaused, NoConsumer or PartlyConsumed, and ChannelMissing, in that order.
 	Obstacles []Obstacle `json:"obstacles"`
-	// ByNsqd has a row for each row of the topic's ByNsqd, in the same order.
+	// ByNsqd has a row for each row of the topic's ByNsqd, in the same order. It is omitted if the topic's channels
+	// would have more than MaxRowsByNsqd rows together, as when hundreds of nsqds each have a channel of their own.
 	ByNsqd []NsqdDelivery `json:"by_nsqd,omitempty"`
 }
+
+// MaxRowsByNsqd bounds ChannelQueues.ByNsqd.
+const MaxRowsByNsqd = 50_000
 
 // Backlog is the state of a topic's or a channel's queue, on one nsqd or in total.
 type Backlog struct {

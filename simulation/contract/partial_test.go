@@ -14,7 +14,8 @@ func someTopics(c client) {
 	c.Await("the replica is ready", r.Ready)
 	for _, path := range []string{
 		"/topics", "/nodes", "/publishers", "/metrics/topics", "/sd/nsqd", "/cluster/status", "/cluster/history",
-		"/cluster/nsqds", "/cluster/channels", "/cluster/missing-channels", "/cluster/overview",
+		"/cluster/nsqds", "/cluster/channels", "/cluster/missing-channels", "/cluster/overview", "/queues",
+		"/metrics/queues",
 	} {
 		c.expect(r, "GET "+path, "200")
 	}

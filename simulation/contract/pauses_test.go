@@ -21,6 +21,8 @@ func pauses(c client) {
 	c.expectOf(r, withHeader("POST /channel/create?topic=orders&channel=copied", api.DeclareHeader, "true"), "200")
 	c.expect(r, "GET /cluster/channels?topic=orders", "200")
 	c.expect(r, "GET /cluster/missing-channels", "200")
+	c.expect(r, "GET /queues?topic=orders", "200")
+	c.expect(r, "GET /queues?topic=a*b", "INVALID_ARG_TOPIC")
 
 	c.expect(r, record+"&id=a&node=web1:4151&partial=true", "200")
 	time.Sleep(nsqdapi.PauseLease + time.Second)

@@ -125,7 +125,8 @@ func named(t *testing.T, path string) (names []string, text string) {
 func TestMonitoringMatchesTheMetrics(t *testing.T) {
 	r := start(t, withCertificate(t, testConfig(t, "r1")))
 	_, body := r.get("/metrics")
-	known := submatches(`^# TYPE (\S+)`, body)
+	_, queues := r.get("/metrics/queues")
+	known := submatches(`^# TYPE (\S+)`, body+queues)
 	known = append(known, "raftlookupd_replica_lag_entries") // A cluster of one does not export it.
 	for _, file := range []string{"deploy/monitoring/rules.yaml", "deploy/monitoring/dashboard.json",
 		"docs/reference/metrics.md"} {

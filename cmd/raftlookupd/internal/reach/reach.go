@@ -59,6 +59,12 @@ type Session struct {
 	SawStranger *atomic.Bool
 }
 
+// IPOf returns the IP address of a connection's remote address.
+func IPOf(address string) netip.Addr {
+	from, _ := netip.ParseAddrPort(address)
+	return from.Addr().Unmap()
+}
+
 // HTTPAddress returns the host:port by which a client from Reach calls an nsqd.
 func HTTPAddress(nsqd fsm.ProducerInfo) string {
 	return net.JoinHostPort(nsqd.BroadcastAddress, strconv.Itoa(nsqd.HTTPPort))
