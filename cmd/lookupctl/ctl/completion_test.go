@@ -20,6 +20,8 @@ func TestCompletion(t *testing.T) {
 	for args, want := range map[string]string{
 		"lookup":           "a\nb\n:4\n",
 		"lookup a":         ":4\n",
+		"queues":           "a\nb\n:4\n",
+		"queues a":         ":4\n",
 		"topic create":     ":4\n",
 		"snapshot inspect": ":0\n",
 		"channel delete":   "a\nb\n:4\n",

@@ -25,7 +25,7 @@ func Documents() []any {
 		api.Undeleted{}, Event{}, history.Record{}, Changed{}, Draining{}, Imported{}, Topology{}, Applied{},
 		Enrolled{}, Shadowed{}, Joined{}, Left{}, Removed{}, Transferred{}, Saved{}, api.RestoreReport{},
 		Certificates{}, TLSStatus{}, api.Keyring{}, Token{}, Entries{}, Version{}, doctor.Report{},
-		doctor.Restart{}, conformance.Verdict{},
+		doctor.Restart{}, conformance.Verdict{}, api.Queues{},
 	}
 }
 
