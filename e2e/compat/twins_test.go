@@ -63,32 +63,39 @@ func readWait(target string) time.Duration {
 
 // request sends the same request to both twins and compares the responses.
 func (w twins) request(method, target, body string) error {
-	theirs, _, err := canonical(w.oracle, method, target, body)
+	theirs, _, err := timedRequest(w.oracle, method, target, body)
 	if err != nil {
 		return err
 	}
+	path, _, _ := strings.Cut(target, "?")
 	for start := time.Now(); ; {
-		ours, took, err := canonical(w.ours, method, target, body)
+		ours, took, err := timedRequest(w.ours, method, target, body)
 		if err != nil {
 			return err
 		}
-		differ := compare(fmt.Sprintf("%s %s (after %v)", method, target, took), theirs, ours)
-		mayBeStale := method == http.MethodGet && took >= readWait(target)
+		differ := compare(fmt.Sprintf("%s %s (after %v)", method, target, took),
+			canonicalResponse(path, theirs), canonicalResponse(path, ours))
+		mayBeStale := method == http.MethodGet && (took >= readWait(target) || isUnconfirmed(ours))
 		if differ == nil || !mayBeStale || time.Since(start) > harness.Timeout {
 			return differ
 		}
 	}
 }
 
-// canonical sends a request and returns the response in canonical form, and its latency.
-func canonical(l *harness.Lookupd, method, target, body string) (string, time.Duration, error) {
+// isUnconfirmed reports whether a response to /channels says that no quorum has confirmed it in time.
+func isUnconfirmed(a harness.Response) bool {
+	return a.Header.Get("X-Raftlookup-Unconfirmed") != "" ||
+		(a.Status == http.StatusServiceUnavailable && strings.Contains(string(a.Body), "NOT_CONFIRMED"))
+}
+
+// timedRequest sends a request, and returns the response and its latency.
+func timedRequest(l *harness.Lookupd, method, target, body string) (harness.Response, time.Duration, error) {
 	start := time.Now()
 	a, err := harness.Request(l.Client, method, "http://"+l.HTTP+target, body)
 	if err != nil {
-		return "", 0, fmt.Errorf("%s: %s %s: %w", l.Name, method, target, err)
+		return a, 0, fmt.Errorf("%s: %s %s: %w", l.Name, method, target, err)
 	}
-	path, _, _ := strings.Cut(target, "?")
-	return canonicalResponse(path, a), time.Since(start), nil
+	return a, time.Since(start), nil
 }
 
 // rawRequest sends raw bytes to both HTTP ports, for requests that net/http would not produce.
