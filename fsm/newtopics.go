@@ -35,6 +35,8 @@ type Forecast struct {
 	Arrival Arrival
 	// MayBeOwed is set if the nsqd is owed a channel of the topic, or would be if the topic proved to be new.
 	MayBeOwed bool
+	// IsSurelyNew is set if the topic is new, and no channel depends on what the nsqd itself shows.
+	IsSurelyNew bool
 	// IsRegistered is set if another session of the nsqd has the topic.
 	IsRegistered bool
 }
@@ -73,9 +75,14 @@ func (t *topic) forecast(m Mention, index uint64, p *producer, departed departur
 	if !m.IsSettled {
 		f.Arrival = t.arrivalOn(m.Nsqd, index, p, departed.of(m.Nsqd), f.IsRegistered)
 	}
+	f.IsSurelyNew = f.Arrival.LackedAt > 0
 	for c := range t.channels.all {
-		if f.MayBeOwed = c.standingOn(k, f.Arrival, index) >= owedIfNew; f.MayBeOwed {
-			break
+		switch c.standingOn(k, f.Arrival, index) {
+		case owedIfNew:
+			f.MayBeOwed, f.IsSurelyNew = true, false
+		case owed:
+			f.MayBeOwed = true
+		case excluded, unclaimed:
 		}
 	}
 	return f

@@ -67,6 +67,44 @@ func TestNoConsumerFindsATopicBeforeItsRepair(t *testing.T) {
 			s.consumeAtOnce(2 * time.Second)
 			s.expect(time.Second, repaired)
 		},
+		"if it has just made its channel on another nsqd, and this one is new": func(s *site) {
+			other := s.nsqd
+			s.declare("audit")
+			s.nsqd = s.StartNsqd(s.AddMachine("new"))
+			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
+			time.Sleep(2 * time.Second)
+			s.publish()
+			time.Sleep(300 * time.Millisecond)
+			subscribe(other, "audit", "billing")
+			s.consumeAtOnce(2 * time.Second)
+			s.expect(time.Second, repaired)
+		},
+		"if it makes its channel on another nsqd while a new one is being called": func(s *site) {
+			other := s.nsqd
+			s.declare("audit")
+			s.nsqd = s.StartNsqd(s.AddMachine("new"))
+			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
+			s.slowDown(time.Second)
+			s.publish()
+			time.Sleep(1500 * time.Millisecond)
+			subscribe(other, "audit", "billing")
+			s.consumeAtOnce(20 * time.Second)
+			s.expect(5*time.Second, repaired)
+		},
+		"if it has just made its channel on another nsqd, and this one has just reconnected": func(s *site) {
+			other := s.start("other")
+			s.declare("audit")
+			time.Sleep(3 * time.Minute)
+			s.nsqd.SetLookupds()
+			time.Sleep(time.Second)
+			s.nsqd.SetLookupds(s.c.TCPAddresses()...)
+			time.Sleep(2 * time.Second)
+			s.publish()
+			time.Sleep(300 * time.Millisecond)
+			subscribe(other, "audit", "billing")
+			s.consumeAtOnce(2 * time.Second)
+			s.expect(time.Second, repaired)
+		},
 		"on a slow nsqd": func(s *site) {
 			s.declare("audit", "billing")
 			s.slowDown(time.Second)

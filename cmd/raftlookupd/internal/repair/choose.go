@@ -32,7 +32,9 @@ func (s *session) choose(state *fsm.State, j *job, present []string) ([]string, 
 	isNew := arrival.LackedAt > 0 && time.Since(j.at) < declarationTime
 	switch {
 	case len(j.debt.Owed) == 0 || len(present) > 0:
-	case len(j.debt.Blockers()) > 0:
+	case len(j.debt.IfNew) > 0: // The next attempt asks the nsqd.
+		return nil, errNotYet
+	case len(j.debt.Unclaimed) > 0:
 		return nil, errBlocked
 	case !isNew && time.Since(j.declaredAt) < declarationTime:
 		return nil, errNotYet
@@ -51,13 +53,17 @@ func (s *session) debt(state *fsm.State, topic string, arrival fsm.Arrival, pres
 	return state.Debt(s.nsqd.Producer(), topic, arrival, func(channel string) bool { return settled[channel] })
 }
 
-// extendFetch makes a fresh topic's fetch count as lasting until its hold ends. That is when its first consumers create
+// extendFetch makes a topic's fetch count as lasting until its hold ends. That is when its first consumers create
 // their channels on other nsqds, and such a channel would otherwise block the repair.
 func (s *session) extendFetch(j *job, state *fsm.State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if j.isFresh && s.holds[j.topic] != nil {
+	switch {
+	case s.holds[j.topic] == nil:
+	case j.isSurelyNew:
 		j.arrival.LackedAt = max(j.arrival.LackedAt, state.Index())
+	case j.arrival.SeenAt > 0: // The nsqd has yet to show that the topic is new.
+		j.arrival.SeenAt = max(j.arrival.SeenAt, state.Index())
 	}
 }
 
@@ -133,7 +139,7 @@ func (s *session) judgeArrival(ctx context.Context, j *job, r *nsqdapi.Repair) e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if isNew {
-		j.arrival, j.isFresh = j.arrival.Confirmed(), true
+		j.arrival, j.isSurelyNew = j.arrival.Confirmed(), true
 	} else {
 		j.arrival = j.arrival.Refuted()
 	}

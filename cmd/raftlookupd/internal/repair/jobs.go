@@ -35,8 +35,8 @@ type job struct {
 
 	// session.mu guards the following fields.
 	arrival fsm.Arrival
-	// isFresh is set if the nsqd has created the topic at about the time at which it mentioned it.
-	isFresh bool
+	// isSurelyNew is set if the nsqd's fetch would have given it every channel that existed when it mentioned the topic.
+	isSurelyNew bool
 	// due is when to look at the job next.
 	due time.Time
 	// isOutdated is set if the topic has changed since the current look began.
