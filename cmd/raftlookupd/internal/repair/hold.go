@@ -35,6 +35,15 @@ func newHold(now time.Time) *hold {
 	return &hold{began: now, until: now.Add(holdTime), ended: make(chan struct{})}
 }
 
+// take marks h as taken and returns it. It returns nil if h is nil or taken already.
+func (h *hold) take() *hold {
+	if h == nil || h.isTaken {
+		return nil
+	}
+	h.isTaken = true
+	return h
+}
+
 // mayHold reports whether a repair can be expected to follow soon.
 func (s *session) mayHold() bool {
 	s.mu.Lock()
@@ -72,12 +81,18 @@ func (s *session) limitHold(topic string, limit time.Duration) {
 func (s *session) takeHold(topic string) *hold {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.holds[topic]
-	if h == nil || h.isTaken {
-		return nil
+	return s.holds[topic].take()
+}
+
+// takeOverdueHold is like takeHold, but leaves a hold that is not over. The topic may have been deleted and created
+// again since its hold was found to be overdue.
+func (s *session) takeOverdueHold(topic string) *hold {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h := s.holds[topic]; h != nil && !h.until.After(time.Now()) {
+		return h.take()
 	}
-	h.isTaken = true
-	return h
+	return nil
 }
 
 // endHold ends a hold that the caller has taken. It does nothing if h is nil.
@@ -110,21 +125,11 @@ func (s *session) awaitHold(topic string) {
 // passOnHolds registers the topics whose holds are over.
 func (s *session) passOnHolds(topics []string) {
 	for _, topic := range topics {
-		if !s.isOverdue(topic) { // The topic was deleted and created again meanwhile.
-			continue
-		}
-		if h := s.takeHold(topic); h != nil {
+		if h := s.takeOverdueHold(topic); h != nil {
 			s.registerHeld(topic)
 			s.endHold(topic, h)
 		}
 	}
-}
-
-func (s *session) isOverdue(topic string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	h := s.holds[topic]
-	return h != nil && !h.until.After(time.Now())
 }
 
 // registerHeld can no longer tell the nsqd of a failure, so it makes the nsqd register everything again.
