@@ -46,11 +46,11 @@ func (s *session) choose(state *fsm.State, j *job, present []string) ([]string, 
 func (s *session) debt(state *fsm.State, topic string, arrival fsm.Arrival, present []string) fsm.Debt {
 	// A registered channel that is not present has been deleted, and its UNREGISTER is on the way.
 	registered, _ := s.Channels(topic)
-	settled := make(map[string]bool, len(present))
+	hasHad := make(map[string]bool, len(present))
 	for _, channel := range slices.Concat(present, registered, s.deletedChannels(state, topic)) {
-		settled[channel] = true
+		hasHad[channel] = true
 	}
-	return state.Debt(s.nsqd.Producer(), topic, arrival, func(channel string) bool { return settled[channel] })
+	return state.Debt(s.nsqd.Producer(), topic, arrival, func(channel string) bool { return hasHad[channel] })
 }
 
 // extendFetch makes a topic's fetch count as lasting until its hold ends. That is when its first consumers create
