@@ -85,6 +85,34 @@ func (s *State) Debt(k ProducerKey, topic string, arrival Arrival, has func(chan
 	return d
 }
 
+// IsDeleted reports whether someone has deleted a channel, on an nsqd or in the registry, and nobody has declared it
+// since. An nsqd that missed the deletion may have registered it again.
+func (s *State) IsDeleted(name Name) bool {
+	facts, _ := s.ChannelFacts(name)
+	return facts.IsDropped() || s.WasDeleted(name)
+}
+
+// CommonChannels returns the channels of a topic that several nsqds have, and that nobody has deleted. They are not
+// owed for that reason, but an nsqd without any channel of the topic probably should have them. A topic's only channel
+// is omitted, because its consumer finds that nsqd at the next poll, and takes nothing from another.
+func (s *State) CommonChannels(topic string) (common []string) {
+	competing := 0
+	for _, channel := range s.ChannelNames(topic) {
+		name := Name{Topic: topic, Channel: channel}
+		if IsEphemeral(channel) || s.IsDeleted(name) {
+			continue
+		}
+		competing++
+		if facts, _ := s.ChannelFacts(name); facts.Holders > 1 {
+			common = append(common, channel)
+		}
+	}
+	if competing < 2 {
+		return nil
+	}
+	return common
+}
+
 // OwedTo returns the channels with which to finish the repair of a pause: those that were registered at the time or
 // have been declared since. It includes those that the nsqd has.
 func (s *State) OwedTo(p Pause) []string {

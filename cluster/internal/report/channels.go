@@ -8,12 +8,6 @@ import (
 	"github.com/raftlookupd/raftlookupd/internal/history"
 )
 
-// isDeleted reports whether someone has deleted a channel, on an nsqd or in the registry, and nobody has declared it
-// since. An nsqd that missed the deletion may have registered it again.
-func isDeleted(state *fsm.State, name fsm.Name, facts fsm.ChannelFacts) bool {
-	return facts.IsDropped() || state.WasDeleted(name)
-}
-
 // suspendedBy names the nsqds whose drops suspend a declaration.
 func suspendedBy(facts fsm.ChannelFacts) (nsqds []string) {
 	if !facts.IsDeclared() {
@@ -43,7 +37,7 @@ func unheldChannels(state *fsm.State, now time.Time) (unheld []findings.UnheldCh
 		}
 		u := findings.UnheldChannel{Topic: name.Topic, Channel: name.Channel, DroppedBy: suspendedBy(facts)}
 		u.New = isNew[name] && !facts.IsDropped()
-		u.Deleted = !u.New && isDeleted(state, name, facts)
+		u.Deleted = !u.New && state.IsDeleted(name)
 		unheld = append(unheld, u)
 	}
 	return unheld
@@ -60,7 +54,7 @@ func partialChannels(state *fsm.State) (partial []findings.PartialChannel) {
 			Topic:       name.Topic,
 			Channel:     name.Channel,
 			Lacking:     lacking,
-			Deleted:     isDeleted(state, name, facts),
+			Deleted:     state.IsDeleted(name),
 			IsOnOneHost: facts.Holders == 1 && lacking > 1,
 		}
 		for n := range state.NsqdsWithout(name) {

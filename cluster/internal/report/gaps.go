@@ -41,37 +41,17 @@ func gapsOf(state *fsm.State) (gaps []findings.Gap) {
 		if owed[topic] { // Each of these nsqds is owed the topic's declared channel too.
 			continue
 		}
-		shared := sharedChannels(state, topic)
-		if len(shared) == 0 {
+		common := state.CommonChannels(topic)
+		if len(common) == 0 {
 			continue
 		}
 		for _, nsqd := range nsqds[:min(len(nsqds), maxGaps-len(gaps))] {
-			g := newGap(state, nsqd, topic, shared, nil)
+			g := newGap(state, nsqd, topic, common, nil)
 			g.IsBare, g.Cause = true, findings.NotOwed
 			gaps = append(gaps, g)
 		}
 	}
 	return gaps
-}
-
-// sharedChannels returns the channels of a topic that several nsqds have, and that nobody has deleted. It omits a
-// topic's only channel, because its consumer finds a new nsqd at the next poll, and takes nothing from another.
-func sharedChannels(state *fsm.State, topic string) (shared []string) {
-	competing := 0
-	for _, channel := range state.ChannelNames(topic) {
-		name := fsm.Name{Topic: topic, Channel: channel}
-		facts, _ := state.ChannelFacts(name)
-		if fsm.IsEphemeral(channel) || isDeleted(state, name, facts) {
-			continue
-		}
-		if competing++; facts.Holders > 1 {
-			shared = append(shared, channel)
-		}
-	}
-	if competing < 2 {
-		return nil
-	}
-	return shared
 }
 
 // newGap returns the gap of an nsqd that lacks the wanted channels of a topic.
@@ -99,7 +79,7 @@ func newGap(state *fsm.State, nsqd fsm.ProducerKey, topic string, wanted, blocke
 		if !facts.IsInForce() {
 			g.Undeclared = append(g.Undeclared, channel)
 		}
-		if !exists || isDeleted(state, name, facts) {
+		if !exists || state.IsDeleted(name) {
 			g.Deleted = append(g.Deleted, channel)
 		}
 	}
