@@ -65,9 +65,10 @@ func TestPodMonitorFindsTheReplicas(t *testing.T) {
 		Spec       struct {
 			Selector            metav1.LabelSelector `json:"selector"`
 			PodMetricsEndpoints []struct {
-				Port     string `json:"port"`
-				Path     string `json:"path"`
-				Interval string `json:"interval"`
+				Port        string              `json:"port"`
+				Path        string              `json:"path"`
+				Interval    string              `json:"interval"`
+				Relabelings []map[string]string `json:"relabelings"`
 			} `json:"podMetricsEndpoints"`
 		} `json:"spec"`
 	}
@@ -86,11 +87,11 @@ func TestPodMonitorFindsTheReplicas(t *testing.T) {
 		}) {
 			t.Errorf("port %s is not that of HTTP", e.Port)
 		}
-		if e.Interval != "15s" {
+		if e.Path == "/metrics" && e.Interval != "15s" {
 			t.Errorf("the interval is %q, but the dashboard's rates assume 15s", e.Interval)
 		}
 	}
-	if len(monitor.Spec.PodMetricsEndpoints) != 1 {
-		t.Error("it has no endpoint")
+	if len(monitor.Spec.PodMetricsEndpoints) != 2 {
+		t.Error("it must scrape /metrics and /metrics/queues")
 	}
 }

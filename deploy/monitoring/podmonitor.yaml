@@ -14,3 +14,8 @@ spec:
   - port: http
     path: /metrics
     interval: 15s
+  # Each scrape of the queues makes that replica call every nsqd. The label keeps the two endpoints' up series apart.
+  - port: http
+    path: /metrics/queues
+    interval: 1m
+    relabelings: [{targetLabel: scrape, replacement: queues}]

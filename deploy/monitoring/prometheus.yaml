@@ -9,6 +9,15 @@ scrape_configs:
   static_configs:
   - targets: ["lookup1:4161", "lookup2:4161", "lookup3:4161"]
 
+# Each scrape of the queues makes that replica call every nsqd, so this job runs less often.
+- job_name: raftlookupd-queues
+  metrics_path: /metrics/queues
+  scrape_interval: 1m
+  static_configs:
+  - targets: ["lookup1:4161", "lookup2:4161", "lookup3:4161"]
+    # The alert and the dashboard need the cluster's job. The second label keeps the two jobs' up series apart.
+    labels: {job: raftlookupd, scrape: queues}
+
 # nsqd exports no Prometheus metrics, so this job probes each nsqd through a blackbox exporter at blackbox:9115.
 - job_name: nsqd
   metrics_path: /probe

@@ -48,8 +48,13 @@ rule_files: [rules.yaml]
 scrape_configs:
 - job_name: raftlookupd
   static_configs:
-%s- job_name: nsqd
-  http_sd_configs: [{url: "http://%s/sd/nsqd", refresh_interval: 1s}]
+%[1]s- job_name: queues
+  metrics_path: /metrics/queues
+  scrape_interval: 3s
+  scrape_timeout: 3s
+  static_configs: [{targets: [%[2]q], labels: {job: raftlookupd, scrape: queues}}]
+- job_name: nsqd
+  http_sd_configs: [{url: "http://%[2]s/sd/nsqd", refresh_interval: 1s}]
 `, targets.String(), c.Replicas[0].HTTP)
 	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "rules.yaml"), delay.ReplaceAll(rules, nil), 0o600),
 		os.WriteFile(filepath.Join(dir, "prometheus.yaml"), []byte(config), 0o600)); err != nil {
@@ -165,8 +170,12 @@ func TestPrometheus(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, certificate(t, 5)...)
 	n := harness.StartNsqdFor(t, c.TCPAddresses()...)
+	err := errors.Join(n.Post("/topic/create?topic=t", ""), n.Post("/channel/create?topic=t&channel=c", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
 	p := startPrometheus(t, c)
-	p.waitFor(t, `count(up{job="raftlookupd"} == 1)`, "", "=3")
+	p.waitFor(t, `count(up{job="raftlookupd",scrape=""} == 1)`, "", "=3")
 	p.waitFor(t, `sum(raftlookupd_registry_producers)`, "", "=3") // each of three replicas counts the one nsqd
 	p.waitFor(t, `count by (instance) (up{job="nsqd"})`, "instance", n.HTTP+"=1")
 	// Only the leader exports the next two metrics. A 0 from a follower would fire alerts.
