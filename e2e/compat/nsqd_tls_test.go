@@ -72,6 +72,11 @@ func TestNsqdThatRequiresTLS(t *testing.T) {
 		return ask(http.MethodPost, "/topic/create?topic=events", nil)
 	})
 	harness.Eventually(t, harness.Timeout, func() error { return hasChannel("archive") })
+	harness.Eventually(t, harness.Timeout, func() error {
+		return hasQueues(func(into any) error {
+			return harness.Call(n.Client, http.MethodGet, "https://"+s.HTTP+"/queues", "", into)
+		}, "archive: 0 waiting, 0 deferred, 0 consumers, no_consumer on 1")
+	})
 	ctl("", "enroll", n.NodeName())
 	ctl("[topics]\nevents = [\"archive\", \"billing\"]\n", "apply", "-f", "-")
 	if err := hasChannel("billing"); err != nil {
