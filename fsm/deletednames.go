@@ -15,10 +15,14 @@ const deletedNamesKept = 1 << 15
 // recent is full, it replaces older.
 type deletedNames struct {
 	recent, older *btree.Set[uint64]
+	// lastSerial is the registry's serial at the last deletion. A session with a higher one has opened since.
+	lastSerial uint64
+	// returned holds only channels that the registry has. See returned.go.
+	returned *btree.BTreeG[returnedChannel]
 }
 
 func newDeletedNames() deletedNames {
-	return deletedNames{new(btree.Set[uint64]), new(btree.Set[uint64])}
+	return deletedNames{recent: new(btree.Set[uint64]), older: new(btree.Set[uint64]), returned: newReturnedChannels()}
 }
 
 func hashOfName(n Name) uint64 { return xxh3.HashStringSeed(n.Channel, xxh3.HashString(n.Topic)) }
@@ -35,17 +39,22 @@ func (d *deletedNames) add(n Name) {
 }
 
 func (d deletedNames) remove(n Name) {
+	d.returned.Delete(returnedChannel{Name: n})
 	if hash := hashOfName(n); d.has(n) {
 		d.recent.Delete(hash)
 		d.older.Delete(hash)
 	}
 }
 
-// copy returns an independent copy. It writes to the headers of both sets, so only their owner may call it.
-func (d deletedNames) copy() deletedNames { return deletedNames{d.recent.Copy(), d.older.Copy()} }
+// copy returns an independent copy. It writes to the headers of the trees, so only their owner may call it.
+func (d deletedNames) copy() deletedNames {
+	return deletedNames{d.recent.Copy(), d.older.Copy(), d.lastSerial, d.returned.Copy()}
+}
 
 // fork is like copy for the names of a State, which other readers use.
-func (d deletedNames) fork() deletedNames { return deletedNames{new(*d.recent), new(*d.older)}.copy() }
+func (d deletedNames) fork() deletedNames {
+	return deletedNames{new(*d.recent), new(*d.older), d.lastSerial, new(*d.returned)}.copy()
+}
 
 // recallDeletions fills the deleted names from the history of a snapshot that does not store them. Otherwise an old
 // list or backup would declare, after an upgrade, what was deleted before it.

@@ -15,7 +15,7 @@ import (
 //
 // For each channel, in the snapshot's order, the sequence has the stamp of its creation, the time of its declaration,
 // the number of its drops, the nsqds, and whether there are more. Two lists of hashes follow, each after its length:
-// the recent deleted names, and the older ones.
+// the recent deleted names, and the older ones. Last come the serial of the last deletion, and the returned channels.
 
 // factRecords yields the records of factsKind. It reuses one value for all of them.
 func (s *State) factRecords(yield func(*history.Record) bool) {
@@ -47,6 +47,13 @@ func (s *State) factRecords(yield func(*history.Record) bool) {
 			if pending = binary.AppendUvarint(pending, hash); !flush(maxID) {
 				return
 			}
+		}
+	}
+	pending = binary.AppendUvarint(pending, s.deletedNames.lastSerial)
+	for c := range s.deletedNames.returned.Scan {
+		pending = binary.AppendUvarint(appendString(appendString(pending, c.Topic), c.Channel), c.fetchedFrom)
+		if !flush(maxID) {
+			return
 		}
 	}
 	flush(1)
@@ -89,6 +96,12 @@ func (r *Registry) restoreFacts(records []history.Record) {
 	for _, hashes := range []*btree.Set[uint64]{r.deletedNames.recent, r.deletedNames.older} {
 		for n := min(d.number(), deletedNamesKept); n > 0 && !d.failed; n-- {
 			hashes.Load(d.number())
+		}
+	}
+	for r.deletedNames.lastSerial = d.number(); d.rest != ""; {
+		t, channel, serial := r.topics.byName[d.readString(MaxNameLength)], d.readString(MaxNameLength), d.number()
+		if t != nil && t.channels.has(channel) {
+			r.deletedNames.returned.Set(returnedChannel{Name{t.name, keep(channel)}, serial})
 		}
 	}
 }
