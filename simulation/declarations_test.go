@@ -65,7 +65,7 @@ func TestCommandsDeclareUnlessTheySkipTheNsqds(t *testing.T) {
 			return []string{"apply", "-f", s.topicsFile("topics.orders = ['audit']")}
 		}),
 		"undelete": run(func(s *site) []string {
-			s.lookupctl("channel", "delete", "orders", "audit")
+			s.lookupctl("channel", "delete", "--skip-nsqds", "orders", "audit")
 			return []string{"channel", "undelete", "orders", "audit"}
 		}),
 		"new names": func(s *site) {
@@ -133,7 +133,7 @@ func TestUndoKeepsOnlyTheDeclarationsInForce(t *testing.T) {
 	runSites(t, 1, map[string]func(*site){
 		"undelete": func(s *site) {
 			s.declareThreeKinds()
-			s.lookupctl("topic", "delete", "orders")
+			s.lookupctl("topic", "delete", "--skip-nsqds", "orders")
 			s.lookupctl("topic", "undelete", "orders", "--skip-nsqds")
 			s.expectDeclarations(none)
 			s.lookupctl("topic", "undelete", "orders")

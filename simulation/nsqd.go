@@ -26,7 +26,7 @@ const PingInterval = 15 * time.Second
 // and waits up to a second for each response. It ignores what a response says. If there is none, it closes that
 // connection, reconnects when it has another command to send, and then registers everything again.
 //
-// It only counts messages, and its HTTP API has only what a repair of missing channels needs; see nsqdhttp.go.
+// It only counts messages, and its HTTP API has only what repairs and deletions need; see nsqdhttp.go.
 type Nsqd struct {
 	Machine *simnet.Machine
 

@@ -137,6 +137,9 @@ func (n *Nsqd) handler() http.Handler {
 		}
 		return exists
 	})
+	for _, pattern := range []string{"POST /topic/delete", "POST /channel/delete"} {
+		onTopic(pattern, func(topic, channel string) bool { n.Delete(topic, channel); return true })
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n.mu.Lock()
 		intercept := n.intercept

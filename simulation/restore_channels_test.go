@@ -15,7 +15,7 @@ func (s *site) saveAndDelete(channels ...string) (file string) {
 	time.Sleep(time.Second)
 	s.lookupctl("snapshot", "save", file)
 	for _, channel := range channels {
-		s.lookupctl("channel", "delete", "orders", channel)
+		s.lookupctl("channel", "delete", "--skip-nsqds", "orders", channel)
 	}
 	return file
 }
@@ -123,7 +123,7 @@ func TestWholeRestoreCreatesTheDeclaredChannels(t *testing.T) {
 				declare(s)
 				file = s.saveAndDelete()
 			}, repaired)(s)
-			s.lookupctl("channel", "delete", "orders", "audit")
+			s.lookupctl("channel", "delete", "--skip-nsqds", "orders", "audit")
 			s.nsqd.Delete("orders", "audit")
 			s.lookupctl("snapshot", "restore", "--force", "--prune", file)
 			s.expect(5*time.Second, "billing:10")
@@ -132,7 +132,7 @@ func TestWholeRestoreCreatesTheDeclaredChannels(t *testing.T) {
 			declare(s)
 			file := s.saveAndDelete()
 			subscribe(s.nsqd, "audit", "billing")
-			s.lookupctl("channel", "delete", "orders", "audit")
+			s.lookupctl("channel", "delete", "--skip-nsqds", "orders", "audit")
 			s.nsqd.Delete("orders", "audit")
 			s.lookupctl("snapshot", "restore", "--force", file)
 			s.expect(5*time.Second, "billing:0")

@@ -45,8 +45,8 @@ func TestUndeleteBringsBackChannelsAndNsqds(t *testing.T) {
 		mustLookupctl(w, c[0], "channel create --skip-nsqds orders unused")
 		w.Await("the nsqds are listed", lists(c, "orders", "n1", "n2"))
 
-		mustLookupctl(w, c[0], "topic delete orders")
-		mustLookupctl(w, c[0], "topic delete other")
+		mustLookupctl(w, c[0], "topic delete --skip-nsqds orders")
+		mustLookupctl(w, c[0], "topic delete --skip-nsqds other")
 		// Run the command that the history offers.
 		_, offered, _ := strings.Cut(mustLookupctl(w, c[1], "history orders"), "to undo: lookupctl ")
 		out, err := w.Lookupctl(w.Operator, strings.Fields(offered)...)
@@ -60,7 +60,7 @@ func TestUndeleteBringsBackChannelsAndNsqds(t *testing.T) {
 			w.Errorf("a channel that no nsqd had was created on n1")
 		}
 
-		mustLookupctl(w, c[0], "channel delete orders billing")
+		mustLookupctl(w, c[0], "channel delete --skip-nsqds orders billing")
 		out = mustLookupctl(w, c[1], "channel undelete orders billing")
 		if !strings.Contains(out, "n1:4150, n2:4150") {
 			w.Errorf("undelete printed:\n%s", out)
@@ -159,10 +159,10 @@ func TestUndeleteLeavesOtherTopicsAlone(t *testing.T) {
 		w.Await("the nsqd has registered", exports(c, "orders=billing reset=old"))
 		time.Sleep(time.Second) // Let every replica commit its copy of the registrations.
 		mustLookupctl(w, c[0], "snapshot save --force "+file)
-		mustLookupctl(w, c[0], "topic delete reset")
+		mustLookupctl(w, c[0], "topic delete --skip-nsqds reset")
 		mustLookupctl(w, c[0], "topic create reset")
 		for _, undo := range []string{"topic undelete orders", "snapshot restore --topic orders " + file} {
-			mustLookupctl(w, c[0], "topic delete orders")
+			mustLookupctl(w, c[0], "topic delete --skip-nsqds orders")
 			mustLookupctl(w, c[0], undo)
 			w.Await("the nsqd is listed", lists(c, "orders", "n1"))
 			time.Sleep(time.Second)
@@ -179,7 +179,7 @@ func TestUndeletedTopicSurvivesTheLossOfQuorum(t *testing.T) {
 		w.StartNsqd(w.AddMachine("n1"), c.TCPAddresses()...).Create("orders", "billing")
 		w.Await("the nsqd has registered", exports(c, "orders=billing"))
 		time.Sleep(time.Second)
-		mustLookupctl(w, c[0], "topic delete orders")
+		mustLookupctl(w, c[0], "topic delete --skip-nsqds orders")
 		mustLookupctl(w, c[1], "topic undelete orders")
 		c[1].Kill()
 		c[2].Kill()
@@ -203,7 +203,7 @@ func TestUndeleteAfterAChannelWasCreatedAgain(t *testing.T) {
 		}
 		w.Await("the nsqds are listed", lists(c, "orders", "n1", "n2"))
 		time.Sleep(time.Second)
-		mustLookupctl(w, c[0], "topic delete orders")
+		mustLookupctl(w, c[0], "topic delete --skip-nsqds orders")
 		mustLookupctl(w, c[1], "channel create orders billing")
 		if out := mustLookupctl(w, c[2], "topic undelete orders"); !strings.Contains(out, "n1:4150, n2:4150") {
 			w.Errorf("undelete printed:\n%s", out)
@@ -272,7 +272,7 @@ func TestUndeleteReachesAHeldRegistrationThroughASnapshot(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		n.Create("orders", "billing")
 		time.Sleep(time.Second)
-		mustLookupctl(w, others[0], "topic delete orders")
+		mustLookupctl(w, others[0], "topic delete --skip-nsqds orders")
 		mustLookupctl(w, others[0], "topic undelete orders")
 		for i := range 10 {
 			w.Must(others[0].Post(fmt.Sprint("/topic/create?topic=filler-", i)))

@@ -82,6 +82,9 @@ func TestNsqdThatRequiresTLS(t *testing.T) {
 	if err := hasChannel("billing"); err != nil {
 		t.Error(err)
 	}
+	if out := ctl("", "channel", "delete", "--from-nsqds", "events", "billing"); hasChannel("billing") == nil {
+		t.Error(errors.New(out))
+	}
 	if out := ctl("", "drain", n.NodeName(), "--wait"); !strings.Contains(out, "has no messages left") {
 		t.Error(errors.New(out))
 	}

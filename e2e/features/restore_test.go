@@ -33,7 +33,7 @@ func TestRestoreAfterAccidentalDelete(t *testing.T) {
 	harness.Eventually(t, harness.ClusterTimeout, lists(2))
 	r, backup := c.Replicas[2], filepath.Join(t.TempDir(), "registry.snap")
 	r.Lookupctl(t, "snapshot", "save", backup)
-	r.Lookupctl(t, "topic", "delete", "orders")
+	r.Lookupctl(t, "topic", "delete", "--skip-nsqds", "orders")
 	r.Lookupctl(t, "topic", "create", "odrers")
 
 	const planned = "+ topic orders\n- topic odrers\n"

@@ -31,7 +31,7 @@ func TestUndelete(t *testing.T) {
 	harness.Eventually(t, harness.ClusterTimeout, func() error { return current.HasChannel("orders", "billing") })
 	current.Lookupctl(t, "channel", "create", "orders", "later")
 
-	old.Lookupctl(t, "topic", "delete", "orders")
+	old.Lookupctl(t, "topic", "delete", "--skip-nsqds", "orders")
 	// The history survives a restart, and the last release reads a snapshot that has the names.
 	current.Stop(t, syscall.SIGTERM)
 	current.Start(t)

@@ -242,7 +242,7 @@ func (l *lifecycle) upgrade() {
 }
 
 func (l *lifecycle) deleteAndUndo() {
-	l.admin.run("lookupctl channel create orders audit; lookupctl topic delete orders")
+	l.admin.run("lookupctl channel create orders audit; lookupctl topic delete orders --skip-nsqds")
 	l.admin.fails(1, "lookupctl lookup orders")
 	l.admin.run(step(l.t, "docs/emergencies.md#who-deleted-it"))
 	l.admin.run(step(l.t, "docs/backups.md#undoing-a-deletion-without-a-backup"))

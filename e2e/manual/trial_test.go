@@ -165,7 +165,7 @@ func TestLeavingATrial(t *testing.T) {
 	s.on("nsqd2").run("systemctl restart nsqd")
 	s.awaitOrders(nsqlookupds, "nsqd1", "nsqd2")
 	lookup1.fails(1, s.enter)
-	lookup1.run("lookupctl channel delete jobs retired")
+	lookup1.run("lookupctl channel delete --skip-nsqds jobs retired")
 	lookup1.follow(s.enter)
 	lookup1.run("lookupctl doctor")
 
@@ -227,7 +227,7 @@ func TestMigratingAfterATrial(t *testing.T) {
 	lookup1 := s.on("lookup1")
 	s.deleteJobs()
 	lookup1.fails(1, s.enter)
-	lookup1.run("lookupctl topic delete jobs")
+	lookup1.run("lookupctl topic delete --skip-nsqds jobs")
 	lookup1.follow(s.enter)
 
 	const file = "/etc/default/raftlookupd"

@@ -75,8 +75,8 @@ func TestApply(t *testing.T) {
 		t.Errorf("posted %q", calls)
 	}
 	lookupctl(t, a, "apply", "-f", file, "--prune").want(t, 1, pruned+"2 created, 2 deleted\n",
-		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their "+
-			"messages\n")
+		"lookupctl: 1 not deleted, because nsqds would register them again; to delete them and their "+
+			"messages, run 'lookupctl topic delete' or 'channel delete' with --from-nsqds\n")
 	if calls := a.asked("POST")[len(created):]; !slices.Equal(calls,
 		append(created, "/channel/delete?channel=old&topic=changed", "/topic/delete?topic=old")) {
 		t.Errorf("posted %q", calls)
@@ -154,8 +154,8 @@ func TestApplyWithNothingToCreate(t *testing.T) {
 	r.do(t, "--addr", a.URL, "-o", "json", "apply", "--prune", "-f", "-").want(t, 1, `{"dry_run":false,"changes":[`+
 		`{"action":"held","topic":"changed","channel":"","nsqds":["n1:4151"]},{"action":"create","topic":"same",`+
 		`"channel":"b","nsqds":[]}]}`+"\n",
-		"lookupctl: 1 not deleted, because nsqds would register them again; use nsqadmin to delete them and their "+
-			"messages\n")
+		"lookupctl: 1 not deleted, because nsqds would register them again; to delete them and their "+
+			"messages, run 'lookupctl topic delete' or 'channel delete' with --from-nsqds\n")
 }
 
 func TestApplyRejectsTablesThatDifferInCase(t *testing.T) {

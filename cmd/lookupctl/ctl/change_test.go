@@ -38,9 +38,7 @@ func TestMissingTargets(t *testing.T) {
 		"GET /channels?consistency=linearizable&topic=t": ok(`{"channels":["x"]}`),
 		"GET /channels":         ok(`{"channels":[]}`),
 		"GET /nodes":            ok(nodesJSON),
-		"POST /topic/delete":    ok(""),
 		"POST /topic/tombstone": ok(""),
-		"POST /channel/delete":  ok(""),
 	})
 	for args, want := range map[string]string{
 		"topic delete nope":          "topic nope does not exist; topics: t, u",
@@ -65,55 +63,35 @@ func TestMissingTargets(t *testing.T) {
 	if calls := a.asked("POST"); len(calls) > 0 {
 		t.Errorf("asked for %q", calls)
 	}
-	lookupctl(t, a, "topic", "delete", "t").want(t, 0, "deleted topic t\n", "")
-	lookupctl(t, a, "channel", "delete", "t", "x").want(t, 0, "deleted channel x of topic t\n", "")
 	lookupctl(t, a, "topic", "tombstone", "t1", "n2:4150").want(t, 0, "tombstoned n2:4150 for topic t1\n", "")
 }
 
-func TestDeleteWarnsIfNsqdsStillHaveIt(t *testing.T) {
+// Without /cluster/missing-channels, and for an ephemeral channel, only /debug shows who has a channel.
+func TestDeleteReadsDebug(t *testing.T) {
+	const row = `[{"broadcast_address":"::1","tcp_port":4150,"http_port":4151}]`
 	a := serve(t, routes{
-		"GET /topics":   ok(`{"topics":["t1"]}`),
-		"GET /channels": ok(`{"channels":["held","free","gone#ephemeral"]}`),
-		"GET /nodes":    ok(nodesJSON), // n2 has t1, and is tombstoned for it
-		"GET /debug": ok(
-			`{"channel:t1:held":[{"broadcast_address":"::1","tcp_port":4150,"http_port":4151}]}`),
-		"POST /topic/delete":   ok(""),
+		"GET /channels":        ok(`{"channels":["held","free","held#ephemeral"]}`),
+		"GET /nodes":           ok(nodesJSON),
+		"GET /debug":           ok(`{"channel:t1:held":` + row + `,"channel:t1:held#ephemeral":` + row + `}`),
 		"POST /channel/delete": ok(""),
 	})
-	const effect = "but other nsqds no longer create it with the topic"
-	advice := func(undo string) string {
-		return "\n  to undo: lookupctl --addr http://a " + undo +
-			"\n  to delete it and its messages, run for each nsqd: curl -X POST "
-	}
-	lookupctl(t, a, "topic", "delete", "t1").want(t, 0, "deleted topic t1\n",
-		"lookupctl: warning: topic t1 still exists on n2:4150, but consumers no longer find its messages, "+
-			"and other nsqds create it without its channels, which then miss messages"+
-			advice("topic undelete t1")+"'http://n2:4151/topic/delete?topic=t1'\n")
-	lookupctl(t, a, "channel", "delete", "t1", "held").want(t, 0, "deleted channel held of topic t1\n",
-		"lookupctl: warning: channel held still exists on ::1:4150, "+effect+
-			advice("channel undelete t1 held")+"'http://[::1]:4151/channel/delete?channel=held&topic=t1'\n")
 	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n", "")
-
-	a.set("GET /debug", reply(403, `{"message":"FORBIDDEN"}`))
-	lookupctl(t, a, "channel", "delete", "t1", "free").want(t, 0, "deleted channel free of topic t1\n",
-		"lookupctl: warning: channel free may still exist on n2:4150, "+effect+
-			advice("channel undelete t1 free")+"'http://n2:4151/channel/delete?channel=free&topic=t1'\n")
-
-	// The gaps never include an ephemeral channel, whether or not an nsqd has it.
-	a.set("GET /debug", ok(`{}`))
-	a.set(missingRoute, ok(`{"nsqds":[]}`))
-	lookupctl(t, a, "channel", "delete", "t1", "gone#ephemeral").want(t, 0,
-		"deleted channel gone#ephemeral of topic t1\n", "")
+	for _, channel := range []string{"held", "held#ephemeral"} {
+		lookupctl(t, a, "channel", "delete", "t1", channel).want(t, 1, "", "lookupctl: channel "+channel+
+			" of topic t1 exists on ::1:4150, so nothing was changed; pass --from-nsqds to delete it there too, "+
+			"with its messages, or --skip-nsqds to change only the registry\n")
+		a.set("GET /cluster/nsqds", ok(`{"nsqds":[]}`))
+		a.set(missingRoute, ok(`{"nsqds":[{"broadcast_address":"n2","tcp_port":4150,"http_port":4151,`+
+			`"topics":[{"topic":"t1","missing":["held"]}]}]}`))
+	}
 }
 
 func TestChanges(t *testing.T) {
 	a := serve(t, routes{
 		"POST /topic/create":                        ok(""),
 		"POST /topic/create?topic=no%21":            reply(400, `{"message":"INVALID_ARG_TOPIC"}`),
-		"POST /topic/delete":                        ok(""),
 		"POST /topic/tombstone":                     ok(""),
 		"POST /channel/create":                      ok(""),
-		"POST /channel/delete?channel=c&topic=t":    ok(""),
 		"POST /channel/delete?channel=none&topic=t": reply(404, `{"message":"CHANNEL_NOT_FOUND"}`),
 	})
 	for _, c := range []struct {
@@ -130,14 +108,11 @@ func TestChanges(t *testing.T) {
 		{[]string{"topic", "create", "no!"}, "/topic/create?topic=no%21", 1, "",
 			"lookupctl: http://a returned INVALID_ARG_TOPIC: names must be 1 to 64 characters from . _ - a-z A-Z " +
 				"0-9, and may end in #ephemeral\n"},
-		{[]string{"topic", "delete", "t"}, "/topic/delete?topic=t", 0, "deleted topic t\n", ""},
 		{[]string{"topic", "tombstone", "t", "n:4151"}, "/topic/tombstone?node=n%3A4151&topic=t",
 			0, "tombstoned n:4151 for topic t\n", ""},
 		{[]string{"channel", "create", "--skip-nsqds", "t", "c"}, "/channel/create?channel=c&topic=t", 0,
 			"created channel c of topic t\n", ""},
-		{[]string{"channel", "delete", "t", "c"}, "/channel/delete?channel=c&topic=t", 0,
-			"deleted channel c of topic t\n", ""},
-		{[]string{"channel", "delete", "t", "none"}, "/channel/delete?channel=none&topic=t", 1, "",
+		{[]string{"channel", "delete", "t", "none", "--skip-nsqds"}, "/channel/delete?channel=none&topic=t", 1, "",
 			"lookupctl: http://a returned CHANNEL_NOT_FOUND: list the topic's channels with 'lookupctl channels " +
 				"TOPIC'\n"},
 	} {
@@ -161,7 +136,8 @@ func TestDeleteDoesNotAskOnATerminal(t *testing.T) {
 		"POST /topic/delete": ok(""),
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	code := Run(ctx, []string{"--addr", a.URL, "topic", "delete", "t1"}, nil, terminal, terminal, terminal)
+	code := Run(ctx, []string{"--addr", a.URL, "topic", "delete", "t1", "--skip-nsqds"}, nil,
+		terminal, terminal, terminal)
 	cancel()
 	if code != 0 || len(a.asked("POST")) != 1 {
 		t.Errorf("exit code %d after %q", code, a.asked("POST"))

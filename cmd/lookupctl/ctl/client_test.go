@@ -54,7 +54,7 @@ func TestFailover(t *testing.T) {
 		}
 		for _, first := range []string{gone, serve(t, routes{call: reply(503, `{"message":"NO_LEADER"}`)}).URL} {
 			r := (&run{env: []string{"LOOKUPCTL_ADDR=" + first + "," + b.URL}}).do(t, strings.Fields(args)...)
-			if r.code != 0 || r.stderr.String() != "" {
+			if r.code != 0 || (r.stderr.String() != "" && !strings.Contains(args, "delete")) { // It warns of nsqds.
 				t.Errorf("%s: exit code %d, %s", args, r.code, r.stderr.String())
 			}
 		}
@@ -127,7 +127,7 @@ func TestRejectedReadCostsNoSecondTimeout(t *testing.T) {
 	for command, read := range map[string]http.HandlerFunc{
 		"lookup t":                        absent,
 		"channel create t c --skip-nsqds": absent,
-		"topic delete t":                  unauthorized,
+		"topic delete t --skip-nsqds":     unauthorized,
 		"drain 10.0.0.1:4151":             unauthorized,
 	} {
 		t.Run(command, func(t *testing.T) {

@@ -109,10 +109,14 @@ type Nodes struct {
 
 // Changed is what the subcommands of `topic` and `channel` print.
 type Changed struct {
-	Done    string `json:"done"` // created, deleted or tombstoned
+	Done    string `json:"done"` // created, deleted, tombstoned, or "would delete" after --dry-run
 	Topic   string `json:"topic"`
 	Channel string `json:"channel"` // empty for a change to a topic
 	Node    string `json:"node"`    // the tombstoned producer
+	// Nsqds names the nsqds on which --from-nsqds has deleted it.
+	Nsqds []string `json:"nsqds,omitzero"`
+	// Messages counts what --from-nsqds has deleted there. For a topic, each channel's copy counts.
+	Messages *int64 `json:"messages,omitzero"`
 }
 
 // Draining is what `drain` prints.

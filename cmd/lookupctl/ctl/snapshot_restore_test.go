@@ -160,7 +160,7 @@ func TestRestoreDryRunNamesTheChannelsForNsqds(t *testing.T) {
 func TestWholeRestoreCreatesWhatTheResponseNames(t *testing.T) {
 	for _, c := range []struct{ field, flags, created, says string }{
 		{"declared", "", "a", "declared for every nsqd of their topics: t/a\n"},
-		{"declared", "--force", "a", "delete it again with nsqadmin"},
+		{"declared", "--force", "a", "delete it again after the restore"},
 		{"declared", "--dry-run", "", "t/a\n"},
 		{"shared", "", "", "channel a of topic t is missing on "}, // No live nsqd has it.
 	} {

@@ -17,16 +17,16 @@ once a quorum has committed the change. To list topics, run 'lookupctl topics'.`
 		Long:              "create creates a topic. It succeeds if the topic already exists.",
 		Example:           "  lookupctl topic create greetings",
 		ValidArgsFunction: cobra.NoFileCompletions, // The topic does not exist yet.
-	}), p.changeCommand("/topic/delete", &cobra.Command{
+	}), p.deleteCommand(&cobra.Command{
 		Use:   "delete TOPIC",
-		Short: "Delete a topic and its channels",
-		Long: `delete removes a topic, its channels and their nsqd registrations from the
-registry. It does not delete the topic from the nsqds, which register it again
-when they reconnect. Use nsqadmin to delete it from both.
-
-If an nsqd still has the topic, or if the topic does not exist, delete prints a
-warning and exits with 0. 'lookupctl topic undelete' undoes a deletion.`,
-		Example: "  lookupctl topic delete greetings",
+		Short: "Delete a topic and its channels, also on the nsqds with --from-nsqds",
+		Long: `delete removes a topic and its channels from the registry. It refuses, and
+changes nothing, if a live nsqd has the topic, or if it cannot tell. Choose one
+of the next two flags then. If the topic does not exist, it prints a warning and
+exits with 0. 'lookupctl topic undelete' brings a topic back.`,
+		Example: `  lookupctl topic delete greetings
+  lookupctl topic delete orders --from-nsqds --dry-run
+  lookupctl topic delete orders --from-nsqds   # stop its publishers first`,
 	}), p.undeleteCommand("/topic/undelete", &cobra.Command{
 		Use:   "undelete TOPIC",
 		Short: "Bring back a deleted topic with its channels and nsqds",
@@ -36,8 +36,8 @@ channels that were declared are declared again. It needs no backup and deletes
 nothing. The history keeps the last 1024 deletions. Repeating it later also
 brings back any of those channels that have been deleted since.
 
-If the topic was deleted on the nsqds too, as nsqadmin does, its messages are
-gone. The nsqds get back the channels that were in use.` + nsqdChannelsHelp + `
+If the topic was deleted on the nsqds too, by --from-nsqds or nsqadmin, its
+messages are gone. The nsqds get back the channels that were in use.` + nsqdChannelsHelp + `
 
 The TOPIC * undoes a deletion of all topics.`,
 		Example: `  lookupctl topic undelete greetings

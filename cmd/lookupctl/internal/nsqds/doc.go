@@ -10,6 +10,7 @@
 //	repair.go, outcome.go    how a step is carried out, and its typed outcome
 //	await.go                 the wait for the replicas to complete a step that has failed
 //	holders.go               which nsqds have a topic or channel that is about to be deleted
+//	delete.go                the plan that deletes a topic or channels on the nsqds
 //	empty.go, left.go        the wait for a drained nsqd
 //	enroll.go, enroll_*.go   which nsqds to point at which replicas, and which addresses to remove
 //	enroller*.go             how one nsqd's addresses change without a gap in lookups

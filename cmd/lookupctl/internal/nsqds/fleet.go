@@ -24,7 +24,7 @@ type Fleet struct {
 	// PollEvery is the pause between two attempts of a request.
 	PollEvery time.Duration
 
-	// clusterMu guards cluster, which is nil until the hostname of an nsqd differs.
+	// clusterMu guards cluster, which is nil until a check needs it.
 	clusterMu await.Mutex
 	cluster   *clusterInfo
 }

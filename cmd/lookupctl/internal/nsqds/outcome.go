@@ -67,15 +67,15 @@ func (s Step) Curl(path, channel string) string {
 	return "curl -fsS -X POST " + diag.Quote("http://"+s.Nsqd.HTTPAddress()+path+"?"+query)
 }
 
-// Advice returns the next step after the outcome's error, to be appended to that error.
-func (o Outcome) Advice() string {
+// Advice returns the next step after a request to an nsqd has failed, to be appended to the error.
+func Advice(err error) string {
 	switch {
-	case errors.Is(o.Err, errOtherNsqd):
+	case errors.Is(err, errOtherNsqd):
 		return "; check its -broadcast-address and -broadcast-http-port, or restart it if its machine was renamed"
-	case errors.As(o.Err, new(*nsqdapi.Error)):
+	case errors.As(err, new(*nsqdapi.Error)):
 		return "; check the nsqd's log"
 	}
-	return cmp.Or(adviceOnTLS(o.Err), "; make its HTTP port reachable from this machine")
+	return cmp.Or(adviceOnTLS(err), "; make its HTTP port reachable from this machine")
 }
 
 // adviceOnTLS is like client.AdviceOnTLS, for a request to an nsqd. A timer's --cacert is the file with which

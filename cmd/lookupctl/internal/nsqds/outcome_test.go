@@ -11,7 +11,7 @@ func TestAdviceKeepsTheCAOfNsqdsApart(t *testing.T) {
 		"in SSL_CERT_FILE":        x509.UnknownAuthorityError{},
 		"reissue the certificate": x509.HostnameError{Certificate: &x509.Certificate{}},
 	} {
-		if got := (Outcome{Err: err}).Advice(); !strings.Contains(got, want) {
+		if got := Advice(err); !strings.Contains(got, want) {
 			t.Errorf("%v: got %q, want %q", err, got, want)
 		}
 	}

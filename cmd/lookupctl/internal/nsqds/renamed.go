@@ -34,13 +34,18 @@ func (f *Fleet) checkRenamed(ctx context.Context, n Nsqd, info nsqdapi.Info) err
 	if slices.ContainsFunc(cluster.registered, func(other client.Producer) bool { return mayBeOther(n, info, other) }) {
 		return mismatch
 	}
-	machine := f.aliases(ctx, n.HTTPAddress(), thisMachine)
-	for _, address := range addresses {
-		if cluster.lookupds.contains(f.aliases(ctx, address, machine), hostaddr.PortOf(address)) {
-			return nil
-		}
+	if len(f.foreignTo(ctx, cluster, n, addresses)) == len(addresses) {
+		return mismatch
 	}
-	return mismatch
+	return nil
+}
+
+// foreignTo returns those of an nsqd's lookupd addresses that are not known to lead to the cluster.
+func (f *Fleet) foreignTo(ctx context.Context, cluster *clusterInfo, n Nsqd, addresses []string) []string {
+	machine := f.aliases(ctx, n.HTTPAddress(), thisMachine)
+	return slices.DeleteFunc(slices.Clone(addresses), func(address string) bool {
+		return cluster.lookupds.contains(f.aliases(ctx, address, machine), hostaddr.PortOf(address))
+	})
 }
 
 // mayBeOther reports whether the /info from the address of n may come from the other registered nsqd.
@@ -56,7 +61,7 @@ func mayBeOther(n Nsqd, info nsqdapi.Info, other client.Producer) bool {
 	return sharesAddress || (other.TCPPort == info.TCPPort && !isElsewhere)
 }
 
-// clusterInfo is what checkRenamed needs to know about the cluster.
+// clusterInfo is what checkRenamed and otherLookupds need to know about the cluster.
 type clusterInfo struct {
 	// registered holds the nsqds, once for each hostname that they have registered.
 	registered []client.Producer

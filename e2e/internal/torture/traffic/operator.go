@@ -51,8 +51,8 @@ func (t *Traffic) administer(ctx context.Context, replica *fleet.Replica, o hist
 	if what == "channel" {
 		args = append(args, o.Channel)
 	}
-	if o.Action == history.CreateChannel {
-		args = append(args, "--skip-nsqds") // The history would lack the nsqds' registrations of the channel.
+	if o.Action != history.CreateTopic {
+		args = append(args, "--skip-nsqds") // The history would lack what the command changes on the nsqds.
 	}
 	o.Start = t.now()
 	failure := t.command(ctx, replica, true, args...)
